@@ -9,6 +9,7 @@
 #include "node/base/assert.h"
 #include "node/base/overloaded.h"
 #include "node/kv/command_bytes.h"
+#include "node/server/replies.h"
 #include "node/server/verdict.h"
 
 namespace tidemark::server {
@@ -121,8 +122,10 @@ void ForwardedRequests::ProposeFor(const Asker& asker, const ForwardWrite& ask) 
 bool ForwardedRequests::AnswersFromState(const Asker& asker, const raft::Payload& command) {
   if (!HasOutcome(node_, command)) return false;
   if (peers_.said_enough() && !HasShortOutcome(node_, command)) return true;
-  const std::optional<kv::ApplyResult> known = node_.state().Known(kv::CommandIn(command));
-  if (!known) return false;
+  const kv::Command decoded = kv::CommandIn(command);
+  const std::optional<kv::ApplyResult> known = node_.state().Known(decoded);
+  // The outcome may be that of another operation with the same hash, which the node would refuse.
+  if (!known || !CanComeOf(decoded.operation, known->outcome.result)) return false;
   Answer(asker, *known);
   return true;
 }

@@ -80,7 +80,9 @@ TEST_F(Once, TwoOperationsWithOneHashAreNotMixedUp) {
   ASSERT_EQ(kv::HashOperation(kv::Write{"x", value}), kv::HashOperation(kv::Txn()));
   const Client client = Open("n1");
   EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce(value, client.Id(1, 1)))), 0u);
-  for (const char* node : {"n1", "n2"}) {
+  // n2 comes first, or it would find n1's entry.
+  for (const char* node : {"n2", "n1"}) {
+    cluster_.Advance(200);
     const ReplyBody reply = cluster_.Ask(node, WriteRequest{kv::Txn(), client.Id(1, 1)});
     EXPECT_EQ(AsError(reply).reason, Reason::kSeqReused);
   }
@@ -385,6 +387,29 @@ TEST_F(OnceWithFewAnswers, WhatIsNotToldAtOnceIsToldLater) {
     ASSERT_NE(cluster_.Answer(one), nullptr);
     EXPECT_NE(IndexOf(*cluster_.Answer(one)), 0u) << AsError(*cluster_.Answer(one)).text;
   }
+}
+
+// The snapshot has the outcomes of three writes, and n3 tells one of them at once. The others are
+// forgotten before their next copies are in the log.
+TEST_F(OnceWithFewAnswers, WhatIsForgottenBeforeItIsToldIsOpen) {
+  const Client client = Open("n1");
+  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  std::vector<int64_t> asked;
+  for (const uint64_t seq : {1, 2, 3}) {
+    asked.push_back(cluster_.Send("n3", PutOnce("1", client.Id(seq, 1))));
+  }
+  cluster_.Advance(100);
+  Fill();
+  cluster_.lose = [](const PeerMessage& message) {
+    return message.header.from.id == "n3" && std::holds_alternative<Question>(message.body);
+  };
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked[0]) != nullptr; }, 5'000));
+  EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce("2", client.Id(4, 4)))), 0u);
+  cluster_.lose = nullptr;
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked[2]) != nullptr; }, 2'000));
+  const Error open = AsError(*cluster_.Answer(asked[2]));
+  EXPECT_EQ(open.code, ErrorCode::kIndefinite) << open.text;
+  EXPECT_FALSE(open.reason) << "the client would send it again under another id";
 }
 
 // Writes at n1 that were answered with an open outcome.

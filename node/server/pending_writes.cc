@@ -183,9 +183,11 @@ void PendingWrites::ProposeOrForward(Pending* write) {
 }
 
 // If this node has the entry in its log, it will learn the outcome by applying it. If the entry is
-// replaced there, this node asks again.
+// replaced there, this node asks again. A log that ends in an earlier term may not be the leader's,
+// and stays so while the disk is full.
 void PendingWrites::Retry(Pending* write) {
-  const bool seen = !node_.leads() && write->has_id() &&
+  const bool has_leaders_log = node_.log().last().term == node_.raft().term();
+  const bool seen = !node_.leads() && has_leaders_log && write->has_id() &&
                     tail_ids_.Has(node_, write->name, kv::HasClientsId(write->payload));
   if (seen) return pending_.ScheduleRetry(write, node_.NextRetry());
   ProposeOrForward(write);
@@ -315,6 +317,7 @@ void PendingWrites::Replaced() {
     if (IsForgotten(node_.state(), command.id)) {
       return GiveUp(write, OutcomeMissed(node_, command));
     }
+    if (node_.state().Keeps(command.id, /*of_client=*/true)) write->is_in_a_snapshot = true;
     if (clients_.said_enough()) return;
     if (const auto known = node_.state().Known(command)) Finish(write, command, *known);
   });
@@ -345,10 +348,12 @@ void PendingWrites::Finish(Pending* pending, const kv::Command& command,
   if (!CanComeOf(command.operation, applied.outcome.result)) {
     return Finish(pending, command, {{applied.outcome.index, kv::SeqReused{}}, std::nullopt});
   }
-  const std::unique_ptr<Pending> write = Remove(pending);
-  if (command.has_clients_id) open_ids_.erase(command.id.name());
   const kv::Result& result = applied.outcome.result;
   const bool forgotten = std::holds_alternative<kv::OutcomeForgotten>(result);
+  // This is a later copy. A client that was told "forgotten" would conclude that nothing was done.
+  if (forgotten && pending->is_in_a_snapshot) return GiveUp(pending, OutcomeMissed(node_, command));
+  const std::unique_ptr<Pending> write = Remove(pending);
+  if (command.has_clients_id) open_ids_.erase(command.id.name());
   const bool closed = std::holds_alternative<kv::WriterClosed>(result);
   const bool own = writer_.Gave(command);
   if (own) Release(command.id, result);

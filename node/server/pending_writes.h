@@ -105,6 +105,8 @@ class PendingWrites {
     // id in its own log. The outcome is open until the entry is applied. Copies that other nodes
     // hold are not known here.
     bool may_be_in_a_log = false;
+    // An installed snapshot had an outcome under its id, so this node never applies the first copy.
+    bool is_in_a_snapshot = false;
     size_t bytes_in_window = 0;  // of window_
     bool has_waited = false;     // for room in window_
 

@@ -143,6 +143,30 @@ TEST_F(RepeatedQuestion, IsNotAskedAboutAWriteInTheOwnLog) {
   EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(write) != nullptr; }));
 }
 
+// Only n2 gets the entry of n1, which then dies. n2 has no room for the entry that would replace
+// it, and its first question to the next leader is lost.
+TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
+  Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
+  cluster.Write("n2", "x", "0");
+  cluster.Advance(200);
+  cluster.Partition({{"n1", "n2"}, {"n3", "n4", "n5"}});
+  const int64_t write = cluster.Send("n2", testing::Put("1"));
+  cluster.Advance(10);
+  cluster.disk("n2").room = 0;
+  cluster.Advance(100);
+  cluster.Kill("n1");
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return !cluster.leader().empty(); }));
+  int asked = 0;
+  cluster.lose = [&](const PeerMessage& message) {
+    const bool to_leader = message.header.to.id == cluster.leader();
+    return to_leader && std::holds_alternative<Question>(message.body) && ++asked == 1;
+  };
+  cluster.Heal();
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(write) != nullptr; }));
+  EXPECT_NE(testing::IndexOf(*cluster.Answer(write)), 0u);
+  EXPECT_EQ(asked, 2);
+}
+
 // n1's disk acknowledges nothing and makes no room. Each copy of the question contains a value.
 TEST_F(RepeatedQuestion, ThatWaitsForRoomIsHeldOnce) {
   cluster_.disk("n1").full = false;
