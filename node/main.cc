@@ -32,6 +32,9 @@
 namespace tidemark {
 namespace {
 
+// jemalloc maps 8 MiB for the first allocation, and crashes if the system refuses that.
+[[gnu::constructor(101)]] void LookForRoomToStart() { RequireAddressSpace(size_t{12} << 20); }
+
 struct Flags {
   flags::NodeFlags node;
   std::string clock = "real";

@@ -96,6 +96,17 @@ if ! grep -q __asan_init "$node" && ! grep -q __tsan_init "$node"; then
     came=$?
     [ $came -ne 1 ] && [ $came -lt 128 ] || fail "harness simulate, ulimit -v $limit: ended with $came" "$(cat output errors)"
   done
+  # Less and less, until the system cannot even load the program (127). Just above that, memory
+  # runs out before main.
+  for program in "$node" "$client" "$harness"; do
+    limit=40000
+    while prlimit --as=$(((limit - 1000) * 1024)) "$program" --help >output 2>errors; do limit=$((limit - 1000)); done
+    for ((came = 0; came == 0 || came == no_resources; limit -= 40)); do
+      prlimit --as=$((limit * 1024)) "$program" --help >output 2>errors
+      came=$?
+    done
+    [ $came -eq 127 ] || fail "${program##*/} --help, ulimit -v $((limit + 40)): ended with $came" "$(cat errors)"
+  done
   (ulimit -v 120000 && exec "$harness" explore --depth=11 >output 2>errors)
   ends $no_resources 'harness explore, ulimit -v'
   says 'harness: the system refuses more memory' 'harness explore, ulimit -v'

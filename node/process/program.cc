@@ -1,5 +1,6 @@
 #include "node/process/program.h"
 
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -64,14 +65,22 @@ const char* Advice(int code) {
   std::abort();
 }
 
+// Runs before the constructors of static objects, some of which allocate memory.
+[[gnu::constructor(101)]] void ExpectNoMemory() { std::set_new_handler(NoMemory); }
+
 }  // namespace
 
 void BeginProgram(const char* program) {
   name = program;
   OccupyStandardDescriptors();
   std::signal(SIGXFSZ, SIG_IGN);
-  std::set_new_handler(NoMemory);
   std::set_terminate(EndUncaught);
+}
+
+void RequireAddressSpace(size_t bytes) {
+  void* const room = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (room == MAP_FAILED) NoMemory();
+  munmap(room, bytes);
 }
 
 std::string MissingValue(int argc, const char* const* argv) {

@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_NODE_PROCESS_PROGRAM_H_
 #define TIDEMARK_NODE_PROCESS_PROGRAM_H_
 
+#include <cstddef>
 #include <string>
 
 namespace tidemark {
@@ -17,8 +18,13 @@ inline constexpr int kNoResources = 8;
 // -f), the write fails instead of a signal ending the process. If there is no more memory, or if a
 // std::system_error is not caught, prints a message and ends the process immediately with
 // kNoResources. Nothing is unwound, so nothing that was under way is acknowledged. Any other
-// exception that is not caught is a bug: prints a message and aborts.
+// exception that is not caught is a bug: prints a message and aborts. A lack of memory ends the
+// process in this way even before main.
 void BeginProgram(const char* program);
+
+// Ends the process as for a lack of memory if the system would not map so many more bytes.
+// Allocates nothing, so it may be called before main.
+void RequireAddressSpace(size_t bytes);
 
 // Looks for an argument `--name=` without a value, as `--name="$UNSET"` becomes. CLI11 would take
 // the next argument for the value, and a flag for given. Returns what is wrong with the first one
