@@ -51,6 +51,14 @@ void ByteFieldReader::Bytes(std::string_view name, std::string& bytes, uint64_t 
   if (bytes.size() > most) Refuse(name, Concat(most, " bytes at most"), bytes.size());
 }
 
+void ByteFieldReader::Refuse(std::string_view name, std::string_view expected) {
+  in_->Refuse(name, Concat("expected ", expected));
+}
+
+void ByteFieldReader::Refuse(std::string_view name, std::string_view expected, uint64_t got) {
+  in_->Refuse(name, Concat("expected ", expected, ", got ", got));
+}
+
 void ByteFieldReader::RefuseNumber(std::string_view name, uint64_t low, uint64_t high,
                                    uint64_t got) {
   Refuse(name, Concat("an integer from ", low, " to ", high), got);

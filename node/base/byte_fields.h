@@ -155,7 +155,10 @@ class ByteFieldReader {
   void NameOrNull(std::string_view name, std::string& node) { node = in_->String(name); }
   void OptionalText(std::string_view name, std::string& text) { text = in_->String(name); }
   void Names(std::string_view name, std::vector<std::string>& nodes);
-  void Value(std::string_view name, std::string& canonical) { canonical = in_->String(name); }
+  void Value(std::string_view name, std::string& canonical) {
+    canonical.clear();
+    canonical.append(in_->View(name));
+  }
   void OptionalValue(std::string_view name, std::optional<std::string>& canonical) {
     if (in_->Bool(name)) Value(name, canonical.emplace());
   }
@@ -183,12 +186,8 @@ class ByteFieldReader {
     if (in_->Bool(named)) either.template emplace<Named>();
     std::visit([this](auto& part) { Describe(*this, part); }, either);
   }
-  void Refuse(std::string_view name, std::string_view expected) {
-    in_->Refuse(name, Concat("expected ", expected));
-  }
-  void Refuse(std::string_view name, std::string_view expected, uint64_t got) {
-    in_->Refuse(name, Concat("expected ", expected, ", got ", got));
-  }
+  [[gnu::cold]] void Refuse(std::string_view name, std::string_view expected);
+  [[gnu::cold]] void Refuse(std::string_view name, std::string_view expected, uint64_t got);
 
  protected:
   ByteReader* in() { return in_; }

@@ -4,11 +4,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <string_view>
 
 #include "node/base/assert.h"
 #include "node/base/hash.h"
+#include "node/base/short_text.h"
 
 namespace tidemark::kv {
 
@@ -27,24 +27,18 @@ class GrowingTextHash {
   // last byte: an append replaces the bracket that closes a list.
   void Grow(std::string_view text) {
     for (; taken_ + kWordBytes < text.size(); taken_ += kWordBytes) {
-      state_ = HashStep(state_, Word(text.data() + taken_, kWordBytes));
+      state_ = HashStep(state_, FewBytesAt(text.data() + taken_, kWordBytes));
     }
   }
 
   // The hash of `text`, which must be the text of the last Grow.
   uint64_t Finish(std::string_view text) const {
-    const uint64_t tail = Word(text.data() + taken_, text.size() - taken_);
+    const uint64_t tail = FewBytesAt(text.data() + taken_, text.size() - taken_);
     return HashFinish(HashStep(HashStep(state_, tail), text.size()));
   }
 
  private:
   static constexpr size_t kWordBytes = 8;
-
-  static uint64_t Word(const char* from, size_t bytes) {
-    uint64_t word = 0;
-    if (bytes > 0) std::memcpy(&word, from, bytes);
-    return word;
-  }
 
   uint64_t state_;
   size_t taken_ = 0;  // bytes included in state_: whole words, never the text's last byte

@@ -55,7 +55,9 @@ Outcomes::Outcomes(const Outcomes* base)
       sum_(base->sum_) {}
 
 const Outcomes::Kept* Outcomes::Find(uint64_t seq) const {
-  const auto own = own_.find(seq);
+  // Most commands are new, and have the highest seq.
+  const bool is_higher = own_.empty() || seq > own_.rbegin()->first;
+  const auto own = is_higher ? own_.end() : own_.find(seq);
   if (own != own_.end()) return &own->second;
   if (base_ == nullptr || Dropped(seq)) return nullptr;
   const auto below = base_->own_.find(seq);

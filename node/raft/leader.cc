@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "node/base/assert.h"
+#include "node/base/short_text.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {
@@ -66,7 +67,7 @@ bool Raft::TailHasRoomFor(size_t bytes) const {
 
 const Progress* Raft::FindPeer(const NodeId& id) const {
   for (const Progress& peer : std::get<Leader>(role_).peers) {
-    if (peer.peer().id == id) return &peer;
+    if (SameText(peer.peer().id, id)) return &peer;
   }
   return nullptr;
 }

@@ -9,6 +9,7 @@
 
 #include "node/base/assert.h"
 #include "node/base/overloaded.h"
+#include "node/base/short_text.h"
 #include "node/raft/terms.h"
 
 namespace tidemark::raft {
@@ -72,7 +73,7 @@ Admission Raft::Admit(Time now, const Header& header, const Body* body) {
   if (lost_entry_ || removed_at_) return Admission::kRefused;
   // Never answer a refusal with a refusal, or two nodes would do that for ever.
   const bool may_answer = body == nullptr || !IsRefusal(*body);
-  if (header.to.id != self().id || !Knows(header, body)) return Admission::kRefused;
+  if (!SameText(header.to.id, self().id) || !Knows(header, body)) return Admission::kRefused;
   // A node without a log belongs to the cluster of whoever leads it.
   const bool joins = HasNothing() && body != nullptr && IsLeaders(*body);
   const bool foreign = header.cluster && cluster() && header.cluster != cluster() && !joins;
@@ -100,7 +101,7 @@ Admission Raft::Admit(Time now, const Header& header, const Body* body) {
 // A node may have become a member in an entry that this one does not have yet. It may need this
 // node's vote, or lead this node.
 bool Raft::Knows(const Header& header, const Body* body) const {
-  if (!header.from.incarnation || header.from.id == self().id) return false;
+  if (!header.from.incarnation || SameText(header.from.id, self().id)) return false;
   const bool of_cluster = header.cluster && header.cluster == cluster();
   const bool leads_here = header.cluster && log_.empty() && body != nullptr && IsLeaders(*body);
   return of_cluster || leads_here || IsPeer(header.from.id);
@@ -311,7 +312,7 @@ void Raft::ReportLeaderChange() {
   const bool known = reported_leader_.term == hard_state_.term && !reported_leader_.id.empty();
   if (known && leads()) return;
   const NodeId& now = leader();
-  const bool same = now == reported_leader_.id;
+  const bool same = SameText(now, reported_leader_.id);
   if (same && (now.empty() || reported_leader_.term == hard_state_.term)) return;
   // BecameLeader and SteppedDown report this node's own leadership.
   const bool own = leads() || (now.empty() && reported_leader_.id == self().id);

@@ -17,6 +17,7 @@
 #include "node/base/membership.h"
 #include "node/base/shared_bytes.h"
 #include "node/base/shared_value.h"
+#include "node/base/short_text.h"
 #include "node/base/strong.h"
 
 namespace tidemark::raft {
@@ -49,7 +50,7 @@ struct Member {
   auto operator<=>(const Member&) const = default;
   // Members are compared for each message, so the cheaper comparison comes first.
   bool operator==(const Member& other) const {
-    return incarnation == other.incarnation && id == other.id;
+    return incarnation == other.incarnation && SameText(id, other.id);
   }
 };
 

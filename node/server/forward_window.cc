@@ -29,7 +29,9 @@ bool ForwardWindow::Admit(uint64_t number, size_t bytes) {
 
 void ForwardWindow::Remove(uint64_t number, size_t bytes) {
   if (bytes == 0) {
-    for (Lane* lane : {&short_, &long_}) lane->waiting.erase(number);
+    for (Lane* lane : {&short_, &long_}) {
+      if (!lane->waiting.empty()) lane->waiting.erase(number);
+    }
     return;
   }
   Lane& lane = LaneOf(bytes);

@@ -8,6 +8,7 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
 #include "node/server/options.h"
+#include "node/server/requests.h"
 
 namespace tidemark::server {
 
@@ -35,6 +36,10 @@ class NodeView {
   std::optional<kv::Session> session() const {
     if (state_->history().empty()) return std::nullopt;
     return state_->history().At(applied_.value());
+  }
+  // The same for the reply to `to`, which has none unless its request was in a session.
+  std::optional<kv::Session> SessionFor(const ClientRef& to) const {
+    return to.in_session ? session() : std::nullopt;
   }
   // The cluster of this node's log. At a leader that a quorum has confirmed, that is committed. The
   // state may still be that of a former cluster, whose entries this one begins with.

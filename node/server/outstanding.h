@@ -32,6 +32,17 @@ template <typename T>
 class Outstanding {
  public:
   // REQUIRES: neither `number` nor `expires` is lower than in any call before.
+  T* Add(uint64_t number, Time expires, std::unique_ptr<T> request) {
+    TM_ASSERT(slots_.empty() || slots_.back().number < number);
+    TM_ASSERT(slots_.empty() || last_expiry_ <= expires);
+    last_expiry_ = expires;
+    T* const added = request.get();
+    added->number = number;
+    added->expires = expires;
+    slots_.push_back({number, std::move(request)});
+    ++size_;
+    return added;
+  }
   T* Add(uint64_t number, Time expires, T&& request) {
     return Add(number, expires, std::make_unique<T>(std::move(request)));
   }
@@ -39,15 +50,15 @@ class Outstanding {
   T* Add(uint64_t number, Time expires) { return Add(number, expires, std::make_unique<T>()); }
   // Returns nullptr if there is no such request (any more).
   T* Find(uint64_t number) {
-    const auto slot = Locate(number);
-    return slot == slots_.end() ? nullptr : slot->request.get();
+    Slot* const slot = Locate(number);
+    return slot == nullptr ? nullptr : slot->request.get();
   }
 
   // Removes the request and returns it.
   std::unique_ptr<T> Remove(T* request) {
     ScheduleRetry(request, Time::Never());
-    const auto slot = Locate(request->number);
-    TM_ASSERT(slot != slots_.end() && slot->request.get() == request);
+    Slot* const slot = Locate(request->number);
+    TM_ASSERT(slot != nullptr && slot->request.get() == request);
     std::unique_ptr<T> removed = std::move(slot->request);
     --size_;
     DropEmpty();
@@ -106,24 +117,17 @@ class Outstanding {
     std::unique_ptr<T> request;  // null after its removal
   };
 
-  T* Add(uint64_t number, Time expires, std::unique_ptr<T> request) {
-    TM_ASSERT(slots_.empty() || slots_.back().number < number);
-    TM_ASSERT(slots_.empty() || last_expiry_ <= expires);
-    last_expiry_ = expires;
-    T* const added = request.get();
-    added->number = number;
-    added->expires = expires;
-    slots_.push_back({number, std::move(request)});
-    ++size_;
-    return added;
+  // Returns null if there is no such slot.
+  Slot* Locate(uint64_t number) {
+    const bool is_first = !slots_.empty() && slots_.front().number == number;
+    return is_first ? &slots_.front() : Search(number);
   }
 
-  typename std::deque<Slot>::iterator Locate(uint64_t number) {
-    if (!slots_.empty() && slots_.front().number == number) return slots_.begin();
+  [[gnu::noinline]] Slot* Search(uint64_t number) {
     const auto slot =
         std::lower_bound(slots_.begin(), slots_.end(), number,
                          [](const Slot& one, uint64_t wanted) { return one.number < wanted; });
-    return slot != slots_.end() && slot->number == number ? slot : slots_.end();
+    return slot != slots_.end() && slot->number == number ? &*slot : nullptr;
   }
 
   // Keeps the first slot in use, and at least half of all.

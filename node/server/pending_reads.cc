@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/base/assert.h"
+#include "node/base/in_place.h"
 #include "node/server/refusals.h"
 #include "node/server/replies.h"
 
@@ -142,8 +143,11 @@ void PendingReads::Serve(Pending* pending) {
   TM_ASSERT(node_.applied() >= *pending->read_index);
   const std::unique_ptr<Pending> read = Remove(pending);
   const std::optional<std::string_view> value = node_.state().Get(read->key);
-  if (!value) return clients_.Reply(std::move(read->from), KeyMissing(read->key), node_.session());
-  clients_.Reply(std::move(read->from), ReadOk{std::string(*value)}, node_.session());
+  const std::optional<kv::Session> session = node_.SessionFor(read->from);
+  if (!value) return clients_.Reply(std::move(read->from), KeyMissing(read->key), session);
+  const auto ok = [&] { return ReadOk{std::string(*value)}; };
+  clients_.ReplyWith(
+      std::move(read->from), [&] { return MakeVariant<ReplyBody>(ok); }, session);
 }
 
 void PendingReads::Suspend() {

@@ -10,20 +10,21 @@
 #include <vector>
 
 #include "node/base/assert.h"
+#include "node/base/in_place.h"
 #include "node/server/refusals.h"
 #include "node/server/replies.h"
 
 namespace tidemark::server {
 
 void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Token& token) {
-  Pending read;
-  read.number = peers_.NewNumber();
-  read.need = NeedOf(request.last_write_index, token, from.in_session);
-  read.from = std::move(from);
-  read.token = token;
-  read.arrived = node_.now();
-  read.wait_until = node_.now() + request.max_wait.value_or(node_.options().follower_wait);
-  read.request = std::move(request);
+  const uint64_t number = peers_.NewNumber();
+  const Duration may_wait = request.max_wait.value_or(node_.options().follower_wait);
+  Read read{.from = from,
+            .request = request,
+            .token = token,
+            .need = NeedOf(request.last_write_index, token, from.in_session),
+            .arrived = node_.now(),
+            .wait_until = node_.now() + may_wait};
   const RywDecision decision = Decide(read);
   if (AnsweredAtOnce(decision) && !clients_.said_enough()) {
     Explain(decision, &read);
@@ -33,19 +34,24 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
     return clients_.Reply(std::move(read.from),
                           TooManyWaiting(node_, read.need, ProspectOf(read).wait));
   }
-  DecideAgain(Enter(std::move(read)));
+  DecideAgain(Enter(number, read));
 }
 
-PendingRywReads::Pending* PendingRywReads::Enter(Pending&& read) {
-  const uint64_t number = read.number;
-  if (read.need > node_.applied()) by_need_.emplace(read.need, number);
-  if (read.token && read.token->index > node_.applied().value()) {
-    by_token_.emplace(raft::Index(read.token->index), number);
+PendingRywReads::Pending::Pending(const Read& read)
+    : Kept{std::move(read.from), std::move(read.request), read.token},
+      Read{kept_from,    kept_request,    kept_token,      read.need,
+           read.arrived, read.wait_until, read.explanation} {}
+
+PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, const Read& arrived) {
+  Pending* const read = pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(arrived));
+  if (read->need > node_.applied()) by_need_.emplace(read->need, number);
+  if (read->token && read->token->index > node_.applied().value()) {
+    by_token_.emplace(raft::Index(read->token->index), number);
   }
-  by_wait_.emplace(read.wait_until, number);
-  bytes_ += read.SizeBytes();
-  if (read.from.in_session) ++in_session_;
-  return pending_.Add(number, node_.NewExpiry(), std::move(read));
+  by_wait_.emplace(read->wait_until, number);
+  bytes_ += read->SizeBytes();
+  if (read->from.in_session) ++in_session_;
+  return read;
 }
 
 std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read) {
@@ -73,12 +79,12 @@ bool PendingRywReads::Full() const {
          bytes_ >= node_.options().max_waiting_bytes;
 }
 
-Prospect PendingRywReads::ProspectOf(const Pending& read) const {
+Prospect PendingRywReads::ProspectOf(const Read& read) const {
   if (read.need <= node_.applied()) return Prospect();
   return forecast_.Predict(node_.applied(), read.need);
 }
 
-RywSituation PendingRywReads::SituationOf(const Pending& read) const {
+RywSituation PendingRywReads::SituationOf(const Read& read) const {
   RywSituation situation{.refused = VerdictOn(node_, read.token) != kv::Verdict::kHolds,
                          .leads = node_.leads(),
                          .applied = node_.applied(),
@@ -95,7 +101,7 @@ RywSituation PendingRywReads::SituationOf(const Pending& read) const {
 }
 
 // A read whose session proves more entries than this step may execute ahead waits like others.
-RywDecision PendingRywReads::Decide(const Pending& read) {
+RywDecision PendingRywReads::Decide(const Read& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
   if (decision != RywDecision::kServeProved || clients_.said_enough()) return decision;
@@ -123,7 +129,7 @@ void PendingRywReads::AnswerPostponed() {
   }
 }
 
-void PendingRywReads::Answer(RywDecision decision, Pending* read) {
+void PendingRywReads::Answer(RywDecision decision, Read* read) {
   switch (decision) {
     case RywDecision::kRefuse:
       return Refuse(read, VerdictOn(node_, read->token), node_.leader(), node_.applied());
@@ -132,7 +138,9 @@ void PendingRywReads::Answer(RywDecision decision, Pending* read) {
     case RywDecision::kServeProved:
       return ServeProved(read);
     case RywDecision::kServeAsLeader:
-      return Serve(read, ServedByLeader{node_.self(), Reason::kServedByLeader});
+      return Serve(read, MakeVariant<server::Served>([this] {
+                     return ServedByLeader{node_.self(), Reason::kServedByLeader};
+                   }));
     case RywDecision::kConfirm:
     case RywDecision::kWaitForEntries:
     case RywDecision::kForwardBehind:
@@ -164,7 +172,7 @@ void PendingRywReads::AwaitWhatIsMissing(RywDecision decision, Pending* read) {
   TM_ASSERT(false && "nothing is missing");
 }
 
-void PendingRywReads::Explain(RywDecision decision, Pending* read) const {
+void PendingRywReads::Explain(RywDecision decision, Read* read) const {
   if (!read->request.explain || decision == RywDecision::kRefuse) return;
   // If the read has waited, the reason for that is the explanation, not that it is served now.
   const bool serves = AnsweredAtOnce(decision);
@@ -182,38 +190,43 @@ void PendingRywReads::Explain(RywDecision decision, Pending* read) const {
                                   .expected_redirect = prospect.redirect};
 }
 
-ServedByFollower PendingRywReads::ServedHere(const Pending& read) const {
+ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
   return {node_.self(), node_.applied(), (node_.now() - read.arrived).ToMillis(), {}};
 }
 
 // Value, check and reported index belong together, because nothing is applied in between.
-void PendingRywReads::Serve(Pending* read, server::Served&& served) {
+void PendingRywReads::Serve(Read* read, server::Served&& served) {
   TM_ASSERT(node_.applied() >= read->need);
-  ReplyValue(read, node_.state().Get(read->request.key), std::move(served), node_.session());
+  ReplyValue(read, node_.state().Get(read->request.key), std::move(served),
+             node_.SessionFor(read->from));
 }
 
-void PendingRywReads::ServeProved(Pending* read) {
+void PendingRywReads::ServeProved(Read* read) {
   TM_ASSERT(read->token);
   ServedByFollower served = ServedHere(*read);
   served.proved_index = raft::Index(read->token->index);
   ReplyValue(read, proved_.Get(*read->token, read->request.key), std::move(served), read->token);
 }
 
-void PendingRywReads::Refuse(Pending* read, kv::Verdict verdict, const raft::NodeId& leader,
+void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader,
                              raft::Index committed) {
   Reply(read, RefusedRead(verdict, read->token, read->need, leader, committed));
 }
 
-void PendingRywReads::ReplyValue(Pending* read, std::optional<std::string_view> value,
+void PendingRywReads::ReplyValue(Read* read, std::optional<std::string_view> value,
                                  server::Served&& served,
                                  const std::optional<kv::Session>& session) {
-  if (value) return Reply(read, RywReadOk{std::string(*value), std::move(served)}, session);
-  Error error = KeyMissing(read->request.key);
-  error.served = std::move(served);
-  Reply(read, std::move(error), session);
+  if (!value) {
+    Error error = KeyMissing(read->request.key);
+    error.served = std::move(served);
+    return Reply(read, std::move(error), session);
+  }
+  const auto ok = [&] { return RywReadOk{std::string(*value), std::move(served)}; };
+  const auto body = [&] { return MakeVariant<ReplyBody>(ok); };
+  clients_.ReplyWith(std::move(read->from), body, session, read->explanation);
 }
 
-void PendingRywReads::Reply(Pending* read, ReplyBody&& body,
+void PendingRywReads::Reply(Read* read, ReplyBody&& body,
                             const std::optional<kv::Session>& session) {
   clients_.Reply(std::move(read->from), std::move(body), session, read->explanation);
 }

@@ -71,48 +71,62 @@ class PendingRywReads {
   size_t in_session() const { return in_session_; }
 
  private:
-  struct Pending : OutstandingRequest {
-    ClientRef from;
-    RywReadRequest request;
-    Token token;
+  // A read that is decided about. It refers to its request, because most reads are answered when
+  // they arrive, and need no copy.
+  struct Read {
+    ClientRef& from;
+    RywReadRequest& request;
+    const Token& token;
     raft::Index need;
     Time arrived;
     Time wait_until;
+    std::optional<Explanation> explanation;
+  };
+  // The request of a read that waits.
+  struct Kept {
+    ClientRef kept_from;
+    RywReadRequest kept_request;
+    Token kept_token;
+  };
+  struct Pending : OutstandingRequest, private Kept, Read {
+    // Takes the request that `read` refers to.
+    explicit Pending(const Read& read);
+    Pending(const Pending&) = delete;
+    Pending& operator=(const Pending&) = delete;
+
     // The question about this read that the leader has not answered yet.
     enum class Asked { kNothing, kCatchUpRequest, kServe } asked = Asked::kNothing;
     uint64_t read_id = 0;                     // raft's id, if this node leads; otherwise zero
     Reason reason = Reason::kFollowerBehind;  // why it was forwarded
     bool patience_set = false;
-    std::optional<Explanation> explanation;
 
     size_t SizeBytes() const;
   };
   using ByIndex = std::set<std::pair<raft::Index, uint64_t>>;
 
-  Pending* Enter(Pending&& read);
+  Pending* Enter(uint64_t number, const Read& arrived);
   // Removes the read and returns it.
   std::unique_ptr<Pending> Remove(Pending* read);
   bool Full() const;
-  RywSituation SituationOf(const Pending& read) const;
-  RywDecision Decide(const Pending& read);
-  Prospect ProspectOf(const Pending& read) const;
+  RywSituation SituationOf(const Read& read) const;
+  RywDecision Decide(const Read& read);
+  Prospect ProspectOf(const Read& read) const;
   // Decides about a pending read again.
   void DecideAgain(Pending* read);
   void DecideReached(ByIndex* reads);
   void DecideHopeful();
-  void Explain(RywDecision decision, Pending* read) const;
+  void Explain(RywDecision decision, Read* read) const;
 
   // Answers a read that is not, or no longer, in the table. REQUIRES: AnsweredAtOnce(decision).
-  void Answer(RywDecision decision, Pending* read);
-  ServedByFollower ServedHere(const Pending& read) const;
-  void Serve(Pending* read, server::Served&& served);
-  void ServeProved(Pending* read);
-  void Refuse(Pending* read, kv::Verdict verdict, const raft::NodeId& leader,
-              raft::Index committed);
+  void Answer(RywDecision decision, Read* read);
+  ServedByFollower ServedHere(const Read& read) const;
+  void Serve(Read* read, server::Served&& served);
+  void ServeProved(Read* read);
+  void Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader, raft::Index committed);
   // Replies with `value`, or with an error if the key is missing.
-  void ReplyValue(Pending* read, std::optional<std::string_view> value, server::Served&& served,
+  void ReplyValue(Read* read, std::optional<std::string_view> value, server::Served&& served,
                   const std::optional<kv::Session>& session);
-  void Reply(Pending* read, ReplyBody&& body, const std::optional<kv::Session>& session = {});
+  void Reply(Read* read, ReplyBody&& body, const std::optional<kv::Session>& session = {});
 
   // REQUIRES: not AnsweredAtOnce(decision).
   void AwaitWhatIsMissing(RywDecision decision, Pending* read);

@@ -14,14 +14,10 @@ constexpr uint64_t kLeastRoom = 512;
 
 }  // namespace
 
-void ReplyPort::Reply(ClientRef to, ReplyBody&& body, const std::optional<kv::Session>& session,
+void ReplyPort::Reply(ClientRef&& to, ReplyBody&& body, const std::optional<kv::Session>& session,
                       const std::optional<Explanation>& explanation) {
-  budget_->Spend(AnswerBytes(body));
-  server::Reply& reply = out_->replies.emplace_back();
-  if (to.in_session) reply.session = session;
-  reply.to = std::move(to);
-  reply.body = std::move(body);
-  reply.explanation = explanation;
+  ReplyWith(
+      std::move(to), [&] { return std::move(body); }, session, explanation);
 }
 
 void PeerPort::Send(const raft::NodeId& peer, StateHash hash) { SendBody(peer, hash); }

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "node/base/in_place.h"
 #include "node/kv/session.h"
 #include "node/raft/raft.h"
 #include "node/server/consensus.h"
@@ -42,8 +43,18 @@ class ReplyPort {
 
   // `session` is the token that the reply carries: what its receiver has seen. It is left out if
   // the request was in no session. A refusal must have none.
-  void Reply(ClientRef to, ReplyBody&& body, const std::optional<kv::Session>& session = {},
+  void Reply(ClientRef&& to, ReplyBody&& body, const std::optional<kv::Session>& session = {},
              const std::optional<Explanation>& explanation = {});
+  // Does the same with the body that `make` returns, which is not moved.
+  template <typename Make>
+  void ReplyWith(ClientRef&& to, const Make& make, const std::optional<kv::Session>& session,
+                 const std::optional<Explanation>& explanation = {}) {
+    const bool in_session = to.in_session;
+    const server::Reply& reply = out_->replies.emplace_back(InPlace([&] {
+      return server::Reply{std::move(to), make(), in_session ? session : std::nullopt, explanation};
+    }));
+    budget_->Spend(AnswerBytes(reply.body));
+  }
   bool said_enough() const { return budget_->spent(); }
 
  private:

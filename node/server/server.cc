@@ -9,6 +9,7 @@
 
 #include "node/base/assert.h"
 #include "node/base/overloaded.h"
+#include "node/base/short_text.h"
 #include "node/server/apply.h"
 #include "node/server/list_members.h"
 #include "node/server/refusals.h"
@@ -48,6 +49,7 @@ bool HasClientsId(const RequestBody& body) {
 template <typename T>
 void Clear(std::vector<T>* used) {
   constexpr size_t kKept = 256;
+  if (used->empty()) return;
   used->clear();
   if (used->capacity() > kKept) [[unlikely]] {
     *used = std::vector<T>();
@@ -463,7 +465,8 @@ bool Server::FinishReads() {
 }
 
 bool Server::UpdateLeadership() {
-  if (leadership_.term == raft_.term() && leadership_.leader == raft_.leader()) return false;
+  if (leadership_.term == raft_.term() && SameText(leadership_.leader, raft_.leader()))
+    return false;
   leadership_ = {raft_.leader(), raft_.term()};
   forwarded_.LeaderChanged();
   writes_.LeaderChanged();
@@ -558,13 +561,16 @@ void Server::SayNothingMore() {
 bool Server::UpdateServing() {
   if (sound() == serving_) return false;
   serving_ = sound();
-  if (serving_) return true;
+  if (!serving_) RefuseAll();
+  return true;
+}
+
+void Server::RefuseAll() {
   writes_.Suspend();
   reads_.Suspend();
   ryw_reads_.Suspend();
   transfers_.Suspend();
   forwarded_.Suspend();
-  return true;
 }
 
 Time Server::Deadline() const {

@@ -144,6 +144,8 @@ class Server {
   bool UpdateMayPropose();
   bool UpdateMembership();
   void UpdateBootstrapDeadline();
+  // Answers all open requests, because this node's state can no longer be trusted.
+  [[gnu::cold]] void RefuseAll();
   // This node's disk was rolled back: writes the mark once, and drops everything that was to be
   // sent.
   void SayNothingMore();

@@ -15,6 +15,7 @@
 #include "node/base/assert.h"
 #include "node/base/limits.h"
 #include "node/base/overloaded.h"
+#include "node/base/short_text.h"
 #include "node/disk/workers.h"
 #include "node/events/words.h"
 #include "node/storage/files/file_system.h"
@@ -161,7 +162,7 @@ void StdioDriver::Take(const std::string& dest, wire::AdvanceRequest& advance) {
 
 void StdioDriver::Take(const std::string& dest, server::ClientRequest& request) {
   if (node_ == nullptr) return Refuse(dest, request.from, NotInitialized());
-  if (Misdirected(dest, request.from)) return;
+  if (Misdirected(dest, &request.from)) return;
   // Requests that are under way at the same time are concurrent, so a read may overtake an earlier
   // write. If this node is alone, its writes do not wait for other nodes, so reads can wait for
   // them.
@@ -179,7 +180,7 @@ void StdioDriver::Take(const std::string& dest, server::PeerMessage& message) {
                             ": this node has not been initialized"),
                kTooEarly);
   }
-  if (!Misdirected(dest, std::nullopt)) pending_.emplace_back(std::move(message));
+  if (!Misdirected(dest, nullptr)) pending_.emplace_back(std::move(message));
 }
 
 void StdioDriver::Take(const std::string& /*dest*/, wire::AuthRequest& /*auth*/) {
@@ -211,17 +212,20 @@ size_t StdioDriver::LimitFor(std::string_view beginning) const {
                                                   : options_.server.raft.limits);
 }
 
-bool StdioDriver::Misdirected(const std::string& dest,
-                              const std::optional<server::ClientRef>& from) {
-  if (dest == node_->server().node_id()) return false;
+bool StdioDriver::Misdirected(const std::string& dest, const server::ClientRef* from) {
+  if (SameText(dest, node_->server().node_id())) return false;
+  RefuseMisdirected(dest, from);
+  return true;
+}
+
+void StdioDriver::RefuseMisdirected(const std::string& dest, const server::ClientRef* from) {
   const std::string text = wire::Misdirected(node_->server().node_id(), dest);
   Log(log::Level::kWarning, text, kMisdirected);
-  if (from) {
+  if (from != nullptr) {
     Refuse(dest, *from, {.code = server::ErrorCode::kMalformed, .text = text});
   } else {
     ++rejected_;
   }
-  return true;
 }
 
 void StdioDriver::Refuse(const std::string& dest, const server::ClientRef& to,

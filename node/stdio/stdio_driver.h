@@ -70,7 +70,9 @@ class StdioDriver : private host::FrontEnd {
   // Messages between nodes may be longer, because they contain clients' values and more.
   size_t LimitFor(std::string_view beginning) const;
   bool HoldsMany() const;
-  bool Misdirected(const std::string& dest, const std::optional<server::ClientRef>& from);
+  // Refuses a message that is for another node, and returns true then. `from` is null for a peer's.
+  bool Misdirected(const std::string& dest, const server::ClientRef* from);
+  [[gnu::cold]] void RefuseMisdirected(const std::string& dest, const server::ClientRef* from);
 
   void StartNode(const wire::InitRequest& init);
   // Answers init if it is time to, or (`now_or_never`) in any case.

@@ -12,6 +12,7 @@
 
 #include "node/base/assert.h"
 #include "node/base/concat.h"
+#include "node/base/in_place.h"
 #include "node/base/overloaded.h"
 #include "node/server/requests.h"
 #include "node/wire/client/request_codec.h"
@@ -65,8 +66,8 @@ std::optional<ClientRef> Answerable(const Value& message, const GatewayOptions& 
 
 // `message` contains what could be read.
 template <typename Value>
-Incoming Refuse(const Value& message, std::string_view line, server::Error error,
-                const GatewayOptions& options) {
+[[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, server::Error error,
+                              const GatewayOptions& options) {
   TM_ASSERT(!error.text.empty());
   std::string log = Concat("refused a message: ", Escaped(error.text, 1000),
                            "; it begins: ", Escaped(line, kExcerptBytes));
@@ -107,20 +108,14 @@ Incoming RefuseUnknown(const JsonView& message, std::string_view line, std::stri
 
 using Message = decltype(Incoming::message);
 
-void DecodeAsked(const RequestType& type, const Checked& body, std::string_view src,
-                 Message* message) {
+Message DecodeAsked(const RequestType& type, const Checked& body, std::string_view src) {
   const int64_t msg_id = body.Field("msg_id").Int(std::numeric_limits<int64_t>::min(),
                                                   std::numeric_limits<int64_t>::max());
   if (IsForServer(type)) {
-    auto& request = message->emplace<server::ClientRequest>();
-    request.from.client = src;
-    request.from.request = msg_id;
-    return DecodeClientRequest(type, body, &request);
+    return MakeVariant<Message>([&] { return DecodeClientRequest(type, body, src, msg_id); });
   }
-  ConnectionRequest request = DecodeConnectionRequest(type, body, {std::string(src), msg_id});
-  std::visit(
-      [message](auto& asked) { message->emplace<std::decay_t<decltype(asked)>>(std::move(asked)); },
-      request);
+  return std::visit([](auto asked) { return Message(std::move(asked)); },
+                    DecodeConnectionRequest(type, body, {std::string(src), msg_id}));
 }
 
 // On a client's own connection the names are known.
@@ -128,9 +123,14 @@ std::string_view NameIn(const Checked& field, const GatewayOptions& options) {
   return options.of_one_client && !field.present() ? "" : field.Text();
 }
 
-// Fills in everything but the `id`.
-void DecodeMessage(const JsonView& json, std::string_view line, const GatewayOptions& options,
-                   Incoming* incoming) {
+std::optional<uint64_t> IdOf(const JsonView& json) {
+  const JsonView* const id = json.Find("id");
+  const std::optional<int64_t> number = id == nullptr ? std::nullopt : id->AsInt64();
+  return number && *number >= 0 ? std::optional(static_cast<uint64_t>(*number)) : std::nullopt;
+}
+
+// Decodes a line that is valid JSON.
+Incoming DecodeMessage(const JsonView& json, std::string_view line, const GatewayOptions& options) {
   Problem problem;
   Checked message(json, &problem);
   message.Object();
@@ -139,32 +139,19 @@ void DecodeMessage(const JsonView& json, std::string_view line, const GatewayOpt
   Checked body = message.Field("body");
   body.Object();
   const std::string_view type = body.Field("type").Text();
-  if (!problem.found()) {
+  const auto decode = [&]() -> Message {
+    if (problem.found()) return Refused();
     const bool replies = body.json()->Find("in_reply_to") != nullptr;
     const RequestType* const request = replies ? nullptr : FindRequest(type, SourceOf(options));
-    if (request != nullptr) {
-      DecodeAsked(*request, body, src, &incoming->message);
-    } else if (IsPeerMessage(type) && !options.of_one_client) {
-      incoming->message = DecodePeerMessage(type, body, std::string(src), std::string(dest));
-    } else {
-      *incoming = RefuseUnknown(json, line, type, options);
-      return;
+    if (request != nullptr) return DecodeAsked(*request, body, src);
+    if (!IsPeerMessage(type) || options.of_one_client) {
+      return RefuseUnknown(json, line, type, options).message;
     }
-  }
-  if (problem.found()) {
-    *incoming = Refuse(json, line, Malformed(std::move(problem.text)), options);
-  } else {
-    incoming->dest = dest;
-  }
-}
-
-Incoming DecodeNumbered(const JsonView& json, std::string_view line,
-                        const GatewayOptions& options) {
-  Incoming incoming;
-  DecodeMessage(json, line, options, &incoming);
-  const JsonView* id = json.Find("id");
-  const std::optional<int64_t> number = id == nullptr ? std::nullopt : id->AsInt64();
-  if (number && *number >= 0) incoming.id = static_cast<uint64_t>(*number);
+    return DecodePeerMessage(type, body, std::string(src), std::string(dest));
+  };
+  Incoming incoming{std::string(dest), std::nullopt, decode()};
+  if (problem.found()) incoming = Refuse(json, line, Malformed(std::move(problem.text)), options);
+  incoming.id = IdOf(json);
   return incoming;
 }
 
@@ -197,7 +184,7 @@ void DropLastNumber(Json* partial) {
 Incoming DecodeUncertain(std::string_view line, size_t number_end, const GatewayOptions& options) {
   ParseError error;
   const absl::StatusOr<Json> json = ParseInWords(line, kClientLimits, &error);
-  if (json.ok()) return DecodeNumbered(ViewsOf(*json).root(), line, options);
+  if (json.ok()) return DecodeMessage(ViewsOf(*json).root(), line, options);
   // If the error follows a number directly, the number may be incomplete: "01" and "0-" are not
   // message 0.
   const size_t whole = WithoutLastNumber(line.substr(0, error.offset)).size();
@@ -239,18 +226,16 @@ Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& opt
   BrokenScan broken;
   const std::optional<JsonScan> scan = ScanJson(line, kFromNode.max_depth, &broken);
   const JsonView& read = scan ? scan->root() : broken.read->root();
-  if (truncated) return Refuse(read, line, TooLong(options), options);
+  const bool is_long = line.size() > options.max_line_bytes;
+  const bool as_of_client = scan && !is_long && scan->depth <= kClientLimits.max_depth;
   // A longer line was read because its `src` is a peer's name, which a client can use as well. An
   // entry with such a request could be too long for the other nodes.
-  const bool from_peer = IsFromPeer(read, options);
-  if (scan && line.size() > options.max_line_bytes && !from_peer) {
-    return Refuse(read, line, TooLong(options), options);
+  if (!truncated && (as_of_client || (scan && IsFromPeer(read, options)))) {
+    return DecodeMessage(read, line, options);
   }
-  if (scan && (scan->depth <= kClientLimits.max_depth || from_peer)) {
-    return DecodeNumbered(read, line, options);
-  }
+  if (truncated || (scan && is_long)) return Refuse(read, line, TooLong(options), options);
   if (IsBlank(line)) return Refuse(read, line, Malformed("the line is empty"), options);
-  if (line.size() > options.max_line_bytes || BytesInWords(line, broken) > kMostInWords) {
+  if (is_long || BytesInWords(line, broken) > kMostInWords) {
     return Refuse(read, line, MalformedLate(broken, line.size(), options), options);
   }
   return DecodeUncertain(line, broken.number_end, options);

@@ -11,7 +11,9 @@
 
 #include "node/base/assert.h"
 #include "node/base/concat.h"
+#include "node/base/in_place.h"
 #include "node/base/membership_fields.h"
+#include "node/base/short_text.h"
 #include "node/base/time.h"
 #include "node/kv/command.h"
 #include "node/raft/types.h"
@@ -30,62 +32,69 @@ using server::RequestBody;
 
 constexpr int64_t kDayMs = int64_t{24} * 60 * 60 * 1000;
 
-// Each function below reads the body of one type of request into `*request`.
-
-void DecodeEcho(const Checked& body, RequestBody* request) {
-  request->emplace<server::EchoRequest>().echo = body.Field("echo").Canonical();
+// Returns the write whose operation `make` returns.
+template <typename Make>
+RequestBody WriteOf(const Make& make) {
+  return MakeVariant<RequestBody>(
+      [&] { return server::WriteRequest{MakeVariant<kv::Operation>(make)}; });
 }
 
-void DecodeStatus(const Checked&, RequestBody* request) {
-  request->emplace<server::StatusRequest>();
+// Each function below reads the body of one type of request.
+
+RequestBody DecodeEcho(const Checked& body) {
+  return server::EchoRequest{body.Field("echo").Canonical()};
 }
 
-void DecodeRead(const Checked& body, RequestBody* request) {
-  request->emplace<server::ReadRequest>().key = body.Field("key").Canonical();
+RequestBody DecodeStatus(const Checked&) { return server::StatusRequest{}; }
+
+RequestBody DecodeRead(const Checked& body) {
+  return MakeVariant<RequestBody>(
+      [&] { return server::ReadRequest{body.Field("key").Canonical()}; });
 }
 
-// Returns the operation of a write, whose fields are to be read.
-template <typename Operation>
-Operation& Change(RequestBody* request) {
-  return request->emplace<server::WriteRequest>().operation.emplace<Operation>();
+RequestBody DecodeWrite(const Checked& body) {
+  return WriteOf([&] {
+    return kv::Write{body.Field("key").Canonical(), body.Field("value").Canonical()};
+  });
 }
 
-void DecodeWrite(const Checked& body, RequestBody* request) {
-  auto& write = Change<kv::Write>(request);
-  write.key = body.Field("key").Canonical();
-  write.value = body.Field("value").Canonical();
+RequestBody DecodeCas(const Checked& body) {
+  return WriteOf([&] {
+    return kv::Cas{.key = body.Field("key").Canonical(),
+                   .from = body.Field("from").Canonical(),
+                   .to = body.Field("to").Canonical(),
+                   .create_if_not_exists = body.Field("create_if_not_exists").BoolOr(false)};
+  });
 }
 
-void DecodeCas(const Checked& body, RequestBody* request) {
-  auto& cas = Change<kv::Cas>(request);
-  cas.key = body.Field("key").Canonical();
-  cas.from = body.Field("from").Canonical();
-  cas.to = body.Field("to").Canonical();
-  cas.create_if_not_exists = body.Field("create_if_not_exists").BoolOr(false);
+RequestBody DecodeDelete(const Checked& body) {
+  return server::WriteRequest{kv::Delete{body.Field("key").Canonical()}};
 }
 
-void DecodeDelete(const Checked& body, RequestBody* request) {
-  Change<kv::Delete>(request).key = body.Field("key").Canonical();
+RequestBody DecodeTxn(const Checked& body) {
+  return server::WriteRequest{kv::Txn{DecodeTxnOps(body.Field("txn"), TxnValues::kOfWrites)}};
 }
 
-void DecodeTxn(const Checked& body, RequestBody* request) {
-  Change<kv::Txn>(request).ops = DecodeTxnOps(body.Field("txn"), TxnValues::kOfWrites);
+std::optional<Duration> DecodeWait(const Checked& wait) {
+  if (!wait.present()) return std::nullopt;
+  return Duration::Millis(wait.Int(0, kDayMs));
 }
 
-void DecodeRywRead(const Checked& body, RequestBody* request) {
-  auto& read = request->emplace<server::RywReadRequest>();
-  read.key = body.Field("key").Canonical();
-  read.last_write_index = raft::Index(body.Field("last_write_index").Uint(kMaxSafeInteger));
-  // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
-  read.prefer_follower = body.Field("prefer_follower").BoolOr(true);
-  Checked max_wait = body.Field("max_wait_ms");
-  if (max_wait.present()) read.max_wait = Duration::Millis(max_wait.Int(0, kDayMs));
-  read.explain = body.Field("explain").BoolOr(false);
+RequestBody DecodeRywRead(const Checked& body) {
+  return MakeVariant<RequestBody>([&] {
+    return server::RywReadRequest{
+        .key = body.Field("key").Canonical(),
+        .last_write_index = raft::Index(body.Field("last_write_index").Uint(kMaxSafeInteger)),
+        // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
+        .prefer_follower = body.Field("prefer_follower").BoolOr(true),
+        .max_wait = DecodeWait(body.Field("max_wait_ms")),
+        .explain = body.Field("explain").BoolOr(false)};
+  });
 }
 
-void DecodeOpen(const Checked&, RequestBody* request) { Change<kv::OpenClient>(request); }
+RequestBody DecodeOpen(const Checked&) { return server::WriteRequest{kv::OpenClient{}}; }
 
-void DecodeFate(const Checked& body, RequestBody* request) {
+RequestBody DecodeFate(const Checked& body) {
   Checked write_id = body.Field("write_id");
   write_id.Object();
   kv::WriteId id;
@@ -100,7 +109,7 @@ void DecodeFate(const Checked& body, RequestBody* request) {
   id.key = key.present() ? key.Hex(16) : 0;
   kv::ToldName told = id.Told();
   if (tag.present()) told.tag = tag.Hex(16);
-  request->emplace<server::WriteRequest>().operation = kv::Fate{told};
+  return server::WriteRequest{kv::Fate{told}};
 }
 
 MemberRole DecodeRole(const Checked& role) {
@@ -134,45 +143,42 @@ kv::ChangeMember DecodeChange(const Checked& body, kv::ChangeMember::Kind kind) 
   return change;
 }
 
-void ChangeMembers(const Checked& body, kv::ChangeMember change, RequestBody* request) {
-  auto& write = request->emplace<server::WriteRequest>();
-  write.operation = std::move(change);
-  write.wait = body.Field("wait").BoolOr(false);
+RequestBody ChangeMembers(const Checked& body, kv::ChangeMember change) {
+  return server::WriteRequest{.operation = std::move(change),
+                              .wait = body.Field("wait").BoolOr(false)};
 }
 
-void DecodeAddMember(const Checked& body, RequestBody* request) {
+RequestBody DecodeAddMember(const Checked& body) {
   kv::ChangeMember change = DecodeChange(body, kv::ChangeMember::Kind::kAdd);
   change.role = DecodeRole(body.Field("role"));
-  ChangeMembers(body, std::move(change), request);
+  return ChangeMembers(body, std::move(change));
 }
 
-void DecodeRemoveMember(const Checked& body, RequestBody* request) {
-  ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kRemove), request);
+RequestBody DecodeRemoveMember(const Checked& body) {
+  return ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kRemove));
 }
 
-void DecodeReplaceMember(const Checked& body, RequestBody* request) {
+RequestBody DecodeReplaceMember(const Checked& body) {
   kv::ChangeMember change = DecodeChange(body, kv::ChangeMember::Kind::kReplace);
   const Checked by = body.Field("by");
   change.by = ShortName(by);
   if (change.by == change.node) by.Refuse("another node than the one that it replaces");
-  ChangeMembers(body, std::move(change), request);
+  return ChangeMembers(body, std::move(change));
 }
 
-void DecodePromote(const Checked& body, RequestBody* request) {
-  ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kPromote), request);
+RequestBody DecodePromote(const Checked& body) {
+  return ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kPromote));
 }
 
-void DecodeDemote(const Checked& body, RequestBody* request) {
-  ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kDemote), request);
+RequestBody DecodeDemote(const Checked& body) {
+  return ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kDemote));
 }
 
-void DecodeTransferLeader(const Checked& body, RequestBody* request) {
-  request->emplace<server::TransferRequest>().to = OptionalName(body.Field("to"));
+RequestBody DecodeTransferLeader(const Checked& body) {
+  return server::TransferRequest{OptionalName(body.Field("to"))};
 }
 
-void DecodeMembers(const Checked&, RequestBody* request) {
-  request->emplace<server::MembersRequest>();
-}
+RequestBody DecodeMembers(const Checked&) { return server::MembersRequest{}; }
 
 InitRequest DecodeInit(const Checked& body, ClientRef from) {
   InitRequest init{std::move(from), body.Field("node_id").Name(), body.Field("node_ids").NodeIds()};
@@ -196,8 +202,8 @@ struct RequestType {
   enum class Known { kEverywhere, kOnStdin, kWithVirtualClock, kOnConnections };
 
   std::string_view name;
-  void (*decode)(const Checked& body, RequestBody* request);  // null: see DecodeConnectionRequest
-  bool takes_session = false;                                 // all others ignore it
+  RequestBody (*decode)(const Checked& body);  // null: see DecodeConnectionRequest
+  bool takes_session = false;                  // all others ignore it
   Once once = Once::kIgnored;
   Known known = Known::kEverywhere;
 };
@@ -257,7 +263,7 @@ kv::WriteId DecodeOnce(const Checked& once) {
 }
 
 void TakeOnce(const RequestType& type, const Checked& once, RequestBody* request) {
-  if (!once.present() || type.once == Once::kIgnored) return;
+  if (type.once == Once::kIgnored) return;
   if (type.once == Once::kRefused) {
     once.Complain(
         Concat("only writes and changes of the members take one, ", type.name, " does not"));
@@ -271,22 +277,23 @@ void TakeOnce(const RequestType& type, const Checked& once, RequestBody* request
 
 const RequestType* FindRequest(std::string_view name, Source source) {
   for (const RequestType& type : kTypes) {
-    if (type.name == name) return IsKnown(type, source) ? &type : nullptr;
+    if (SameText(type.name, name)) return IsKnown(type, source) ? &type : nullptr;
   }
   return nullptr;
 }
 
 bool IsForServer(const RequestType& type) { return type.decode != nullptr; }
 
-void DecodeClientRequest(const RequestType& type, const Checked& body,
-                         server::ClientRequest* request) {
+server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
+                                          std::string_view client, int64_t msg_id) {
   TM_ASSERT(IsForServer(type));
-  type.decode(body, &request->body);
-  TakeOnce(type, body.Field("once"), &request->body);
+  server::ClientRequest request{{std::string(client), msg_id}, type.decode(body), std::nullopt};
+  if (const Checked once = body.Field("once"); once.present()) TakeOnce(type, once, &request.body);
   const Checked session = body.Field("session");
-  if (!session.present() || !type.takes_session) return;
-  request->from.in_session = true;
-  request->session = DecodeClientSession(session);
+  if (!session.present() || !type.takes_session) return request;
+  request.from.in_session = true;
+  request.session = DecodeClientSession(session);
+  return request;
 }
 
 ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked& body,

@@ -52,8 +52,8 @@ bool IsForServer(const RequestType& type);
 
 // Each of these reads the body of a request of this type. If that reports an error in the body, the
 // result is invalid.
-void DecodeClientRequest(const RequestType& type, const Checked& body,
-                         server::ClientRequest* request);
+server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
+                                          std::string_view client, int64_t msg_id);
 ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked& body,
                                           server::ClientRef from);
 

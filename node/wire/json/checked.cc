@@ -38,6 +38,14 @@ std::string AnyOf(std::span<const std::string_view> names) {
   return text;
 }
 
+// Returns what the reader gets in place of the value.
+template <typename Integer>
+[[gnu::cold, gnu::noinline]] Integer RefuseInteger(const Checked& value, Integer low,
+                                                   Integer high) {
+  value.Refuse(Concat("an integer from ", low, " to ", high));
+  return low;
+}
+
 }  // namespace
 
 Checked Checked::Item(size_t index) const {
@@ -53,18 +61,6 @@ size_t Checked::Items(size_t min, size_t max) const {
     Complain(Concat("expected ", min, " to ", max, " items, got ", size));
   }
   return ok() ? json_->items().size() : 0;
-}
-
-void Checked::Object() const {
-  if (!present() || !json_->is_object()) Refuse("an object");
-}
-
-std::string_view Checked::Text() const {
-  if (present() && json_->is_string() && !json_->string_value().empty()) {
-    return json_->string_value();
-  }
-  Refuse("a string that is not empty");
-  return "";
 }
 
 std::string Checked::Canonical() const {
@@ -83,16 +79,14 @@ int64_t Checked::Int(int64_t low, int64_t high) const {
   TM_ASSERT(low <= high);
   std::optional<int64_t> value = present() ? json_->AsInt64() : std::nullopt;
   if (value && *value >= low && *value <= high) return *value;
-  Refuse(Concat("an integer from ", low, " to ", high));
-  return low;
+  return RefuseInteger(*this, low, high);
 }
 
 uint64_t Checked::Uint(uint64_t low, uint64_t high) const {
   TM_ASSERT(low <= high);
   std::optional<uint64_t> value = present() ? json_->AsUint64() : std::nullopt;
   if (value && *value >= low && *value <= high) return *value;
-  Refuse(Concat("an integer from ", low, " to ", high));
-  return low;
+  return RefuseInteger(*this, low, high);
 }
 
 uint64_t Checked::Hex(int digits) const {

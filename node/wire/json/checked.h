@@ -44,11 +44,19 @@ class Checked {
   // array.
   size_t Items(size_t min, size_t max) const;
   // Expects an object. Not needed before reading fields.
-  void Object() const;
+  void Object() const {
+    if (!present() || !json_->is_object()) Refuse("an object");
+  }
   // Reads a string that is not empty.
   std::string Name() const { return std::string(Text()); }
   // The same. The result refers to the text that was read.
-  std::string_view Text() const;
+  std::string_view Text() const {
+    if (present() && json_->is_string() && !json_->string_value().empty()) {
+      return json_->string_value();
+    }
+    Refuse("a string that is not empty");
+    return "";
+  }
   // Reads any value. Returns its canonical text.
   std::string Canonical() const;
   bool Bool() const;
@@ -70,9 +78,9 @@ class Checked {
   std::vector<std::string> NodeIds() const;
 
   // Reports that something else was expected here.
-  void Refuse(std::string_view expected) const;
+  [[gnu::cold]] void Refuse(std::string_view expected) const;
   // Reports an error about this value in the caller's words.
-  void Complain(std::string_view what) const;
+  [[gnu::cold]] void Complain(std::string_view what) const;
 
  private:
   Checked(const JsonView* json, const Checked* parent, std::string_view name, size_t index)

@@ -17,20 +17,6 @@ inline uint64_t EightBytesAt(const char* at) {
   return word;
 }
 
-// The same for fewer than eight bytes. Spaces take the place of the others.
-inline uint64_t FewBytesAt(const char* at, size_t size) {
-  uint64_t word = 0x2020202020202020;
-  if (size >= 4) {
-    uint32_t first = 0;
-    uint32_t last = 0;
-    std::memcpy(&first, at, 4);
-    std::memcpy(&last, at + size - 4, 4);
-    return word << 8 * size | uint64_t{last} << 8 * (size - 4) | first;
-  }
-  while (size-- > 0) word = word << 8 | static_cast<unsigned char>(at[size]);
-  return word;
-}
-
 // Marks the bytes that are not plain (0xFF instead of 0): control characters, quotes, backslashes,
 // and parts of characters of several bytes. All others may stand in a string as they are, whatever
 // their neighbours are.

@@ -1,9 +1,10 @@
-// Reads JSON numbers that are plain integers.
+// Reads and writes JSON numbers that are plain integers.
 #ifndef TIDEMARK_NODE_WIRE_JSON_INTEGER_H_
 #define TIDEMARK_NODE_WIRE_JSON_INTEGER_H_
 
 #include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <system_error>
@@ -13,7 +14,7 @@ namespace tidemark::wire {
 // from_chars accepts neither '+' nor white space, and a JSON number has no leading zeros. So if it
 // reads the whole text, this was a plain integer.
 template <typename Integer>
-std::optional<Integer> ParseLongInteger(std::string_view text) {
+[[gnu::noinline]] std::optional<Integer> ParseLongInteger(std::string_view text) {
   Integer value = 0;
   const char* end = text.data() + text.size();
   auto [stopped, error] = std::from_chars(text.data(), end, value);
@@ -32,6 +33,20 @@ std::optional<Integer> ParseInteger(std::string_view text) {
     value = 10 * value + static_cast<Integer>(c - '0');
   }
   return value;
+}
+
+inline constexpr size_t kMostDigits = 20;  // of an integer of 64 bits, with its sign
+
+// Writes a number below 10⁸, and may change eight bytes. Returns the place behind its digits.
+char* WriteSmallInteger(uint32_t number, char* at);
+
+// Does the same for any integer, and may change kMostDigits bytes.
+template <typename Integer>
+char* WriteInteger(Integer number, char* at) {
+  if (static_cast<uint64_t>(number) >= 100'000'000) [[unlikely]] {  // or negative
+    return std::to_chars(at, at + kMostDigits, number).ptr;
+  }
+  return WriteSmallInteger(static_cast<uint32_t>(number), at);
 }
 
 }  // namespace tidemark::wire

@@ -2,7 +2,6 @@
 #ifndef TIDEMARK_NODE_WIRE_JSON_OBJECT_WRITER_H_
 #define TIDEMARK_NODE_WIRE_JSON_OBJECT_WRITER_H_
 
-#include <charconv>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +13,7 @@
 
 #include "node/base/assert.h"
 #include "node/base/concat.h"
+#include "node/wire/json/integer.h"
 #include "node/wire/json/text_end.h"
 
 namespace tidemark::wire {
@@ -39,9 +39,7 @@ class ObjectWriter {
   }
   template <std::integral T>
   [[gnu::always_inline]] void Integer(std::string_view name, T number) {
-    constexpr size_t kMostDigits = 20;
-    char* const at = Key(name, kMostDigits);
-    end_.Extend(std::to_chars(at, at + kMostDigits, number).ptr);
+    end_.Extend(WriteInteger(number, Key(name, kMostDigits)));
   }
   template <std::integral T>
   void IntegerOrNull(std::string_view name, const std::optional<T>& number) {

@@ -8,6 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "node/base/concat.h"
+#include "node/wire/json/integer.h"
 #include "node/wire/json/json.h"
 
 namespace tidemark::wire {
@@ -39,6 +40,27 @@ TEST(ObjectWriter, EscapesEachByteWhereverItStands) {
       }
     }
   }
+}
+
+template <typename Integer>
+void ExpectWrittenInDecimal(Integer number) {
+  char text[kMostDigits];
+  ASSERT_EQ(std::string(text, WriteInteger(number, text)), std::to_string(number));
+}
+
+TEST(ObjectWriter, WritesIntegersOfAllSizes) {
+  // Each half of eight digits is split by itself.
+  for (int64_t half = 0; half < 10'000; ++half) {
+    for (const int64_t number : {half, half * 10'000, half * 10'001, half * 10'000 + 9'999}) {
+      ExpectWrittenInDecimal(number);
+    }
+  }
+  for (int64_t power = 1; power < std::numeric_limits<int64_t>::max() / 10; power *= 10) {
+    for (const int64_t number : {power - 1, power, -power}) ExpectWrittenInDecimal(number);
+  }
+  ExpectWrittenInDecimal(-1);
+  ExpectWrittenInDecimal(std::numeric_limits<int64_t>::min());
+  ExpectWrittenInDecimal(std::numeric_limits<uint64_t>::max());
 }
 
 TEST(ObjectWriter, WritesTextsOfAllSizes) {

@@ -29,15 +29,8 @@ bool IsPlain(char c) {
   return byte >= 0x20 && byte < 0x80 && c != '"' && c != '\\';
 }
 
-// Returns how many of eight bytes come before the first that is not plain.
-size_t PlainOfEight(const char* bytes) {
-  return static_cast<size_t>(std::countr_zero(NotPlain(EightBytesAt(bytes)))) / 8;
-}
-
-// Returns how many digits the first of eight bytes are.
-size_t DigitsOfEight(const char* bytes) {
-  return static_cast<size_t>(std::countr_zero(NoDigit(EightBytesAt(bytes)))) / 8;
-}
+// Returns how many of eight bytes come before the first that is marked.
+size_t BytesBefore(uint64_t marks) { return static_cast<size_t>(std::countr_zero(marks)) / 8; }
 
 // --- UTF-8 ---------------------------------------------------------------------------------------
 
@@ -79,10 +72,9 @@ size_t SizeOfCharacter(const char* at, const char* end) {
 
 // Skips eight bytes at a time. Stops at a byte that is not plain, or where fewer than eight remain.
 const char* SkipEights(const char* at, const char* end) {
-  while (end - at >= 8) {
-    const size_t plain = PlainOfEight(at);
-    at += plain;
-    if (plain < 8) break;
+  for (; end - at >= 8; at += 8) {
+    const uint64_t marks = NotPlain(EightBytesAt(at));
+    if (marks != 0) return at + BytesBefore(marks);
   }
   return at;
 }
@@ -215,6 +207,10 @@ class Scanner {
     *at = SkipBlanks(*at);
     return CharAt(*at);
   }
+  // Does the same, and returns whether that character is `expected`.
+  bool NextIs(char expected, const char** at) const {
+    return CharAt(*at) == expected || Next(at) == expected;
+  }
   [[gnu::noinline]] const char* SkipBlanks(const char* at) const {
     while (IsBlank(CharAt(at))) ++at;
     return at;
@@ -225,20 +221,22 @@ class Scanner {
   // Closes an array or object in which reading has stopped. Returns null.
   [[gnu::noinline]] const char* BreakOff(JsonView* begin, bool is_object);
 
-  // The functions for each type are not inlined, so that this one only jumps to one of them.
-  // Blanks may stand before the value.
-  const char* TakeValue(const char* at);
+  // Blanks may stand before the value. Plain strings and small integers are read without a call,
+  // because the fields of most messages are nothing else.
+  [[gnu::always_inline]] inline const char* TakeValue(const char* at);
+  [[gnu::noinline]] const char* TakeOtherValue(const char* at);
   template <char kClose>
   [[gnu::noinline]] const char* TakeNested(const char* at);
   template <char kClose>
   const char* TakeParts(const char* at);
-  const char* TakeMember(const char* at);
+  [[gnu::always_inline]] inline const char* TakeMember(const char* at);
   [[gnu::noinline]] const char* TakeLiteral(const char* at, std::string_view literal,
                                             JsonView value);
   const char* TakeDigits(const char* at) const;
   [[gnu::noinline]] const char* TakeNumber(const char* begin);
+  const char* EndNumber(const char* begin, const char* at);
   // Reads a string from behind its first quote on.
-  [[gnu::noinline]] const char* TakeString(const char* begin);
+  [[gnu::always_inline]] inline const char* TakeString(const char* begin);
   const char* EndPlain(const char* begin, const char* at);
   [[gnu::noinline]] const char* TakeRest(const char* begin, const char* at);
   const char* TakeEscapes(const char* begin, const char* at);
@@ -257,7 +255,7 @@ class Scanner {
 
 bool Scanner::TakeAll() {
   const JsonView* const begin = scan_->views.end();
-  const char* at = TakeValue(begin_);
+  const char* at = CharAt(begin_) == '{' ? TakeNested<'}'>(begin_) : TakeValue(begin_);
   if (at != nullptr) {
     Next(&at);
     if (at == end_) return true;
@@ -296,9 +294,16 @@ const char* Scanner::BreakOff(JsonView* begin, bool is_object) {
 }
 
 const char* Scanner::TakeValue(const char* at) {
-  switch (Next(&at)) {
-    case '"':
-      return TakeString(at + 1);
+  const char first = Next(&at);
+  if (first == '"') return TakeString(at + 1);
+  if (first < '1' || first > '9') return TakeOtherValue(at);
+  const char* const end = TakeDigits(at);
+  const char behind = CharAt(end);
+  return behind == ',' || behind == '}' ? EndNumber(at, end) : TakeNumber(at);
+}
+
+const char* Scanner::TakeOtherValue(const char* at) {
+  switch (CharAt(at)) {
     case '[':
       return TakeNested<']'>(at);
     case '{':
@@ -342,10 +347,10 @@ const char* Scanner::TakeParts(const char* at) {
 }
 
 const char* Scanner::TakeMember(const char* at) {
-  if (Next(&at) != '"') return Stop(at);
+  if (!NextIs('"', &at)) return Stop(at);
   at = TakeString(at + 1);
   if (at == nullptr) return nullptr;
-  return Next(&at) == ':' ? TakeValue(at + 1) : Stop(at);
+  return NextIs(':', &at) ? TakeValue(at + 1) : Stop(at);
 }
 
 const char* Scanner::TakeLiteral(const char* at, std::string_view literal, JsonView value) {
@@ -357,10 +362,9 @@ const char* Scanner::TakeLiteral(const char* at, std::string_view literal, JsonV
 
 const char* Scanner::TakeDigits(const char* at) const {
   if (!IsDigit(CharAt(at))) return nullptr;
-  while (end_ - at >= 8) {
-    const size_t digits = DigitsOfEight(at);
-    at += digits;
-    if (digits < 8) return at;
+  for (; end_ - at >= 8; at += 8) {
+    const uint64_t marks = NoDigit(EightBytesAt(at));
+    if (marks != 0) return at + BytesBefore(marks);
   }
   while (at != end_ && IsDigit(*at)) ++at;
   return at;
@@ -374,7 +378,11 @@ const char* Scanner::TakeNumber(const char* begin) {
     ++at;
     at = TakeDigits(CharAt(at) == '+' || CharAt(at) == '-' ? at + 1 : at);
   }
-  if (at == nullptr) return Stop(begin);
+  return at == nullptr ? Stop(begin) : EndNumber(begin, at);
+}
+
+// Adds a number that ends before `at`.
+const char* Scanner::EndNumber(const char* begin, const char* at) {
   number_end_ = at;
   scan_->views.Add(JsonView::Number({begin, static_cast<size_t>(at - begin)}));
   return at;

@@ -1,12 +1,15 @@
 // Makes JSON texts from other texts, without building a tree.
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
 #include "node/base/assert.h"
 #include "node/base/concat.h"
 #include "node/wire/json/eight_bytes.h"
+#include "node/wire/json/integer.h"
 #include "node/wire/json/json.h"
 #include "node/wire/json/text_end.h"
 
@@ -21,9 +24,9 @@ bool CopyEight(uint64_t word, char* to) {
   return NotPlain(word) == 0;
 }
 
-// Does the same for a text of at least eight bytes. Most texts are shorter, and would take longer
-// if the compiler set up this loop for them too.
-[[gnu::noinline]] bool CopyLong(std::string_view text, char* to) {
+// Does the same for a text of at least eight bytes.
+bool CopyLong(std::string_view text, char* to) {
+  TM_ASSERT(text.size() >= 8);
   const size_t last = text.size() - 8;
   for (size_t i = 0; i < last; i += 8) {
     if (!CopyEight(EightBytesAt(text.data() + i), to + i)) return false;
@@ -71,6 +74,22 @@ size_t EndOfString(std::string_view text, size_t begin) {
 
 }  // namespace
 
+// Splits the number into halves, quarters and digits, each time all parts with one multiplication.
+// This takes a third of the time of to_chars, and each reply has several numbers.
+char* WriteSmallInteger(uint32_t number, char* at) {
+  TM_ASSERT(number < 100'000'000);
+  const uint64_t halves = number / 10'000 | uint64_t{number % 10'000} << 32;
+  const uint64_t hundreds = halves * 10'486 >> 20 & 0x0000007F0000007F;  // each half / 100
+  const uint64_t quarters = hundreds | (halves - 100 * hundreds) << 16;
+  const uint64_t tens = quarters * 103 >> 10 & 0x000F000F000F000F;  // each quarter / 10
+  const uint64_t digits = tens | (quarters - 10 * tens) << 8;
+  // The last digit stays even if it is zero.
+  const int leading_zeros = std::countr_zero(digits | uint64_t{1} << 56) / 8;
+  const uint64_t text = (digits | 0x3030303030303030) >> 8 * leading_zeros;
+  std::memcpy(at, &text, sizeof text);
+  return at + 8 - leading_zeros;
+}
+
 void AppendQuoted(std::string_view text, std::string* out) {
   out->push_back('"');
   size_t copied = 0;
@@ -97,12 +116,9 @@ void AppendSpacedText(std::string_view canonical, std::string* out) {
   out->append(canonical, copied);
 }
 
-void TextEnd::PutQuoted(std::string_view text) {
+void TextEnd::PutLongQuoted(std::string_view text) {
   const size_t size = text.size();
-  if (room() < size + 10) return PutEscaped(text);
-  const bool plain =
-      size < 8 ? CopyEight(FewBytesAt(text.data(), size), at_ + 1) : CopyLong(text, at_ + 1);
-  if (!plain) return PutEscaped(text);
+  if (room() < size + 10 || !CopyLong(text, at_ + 1)) return PutEscaped(text);
   at_[0] = at_[size + 1] = '"';
   at_ += size + 2;
 }

@@ -4,11 +4,14 @@
 #define TIDEMARK_NODE_WIRE_JSON_TEXT_END_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
 #include <string>
 #include <string_view>
 
 #include "node/base/assert.h"
+#include "node/base/short_text.h"
+#include "node/wire/json/eight_bytes.h"
 
 namespace tidemark::wire {
 
@@ -33,7 +36,18 @@ class TextEnd {
     at_ += piece.size();
   }
   // Do the same as AppendQuoted and AppendSpacedText.
-  void PutQuoted(std::string_view text);
+  [[gnu::always_inline]] void PutQuoted(std::string_view text) {
+    // Most texts are names of a few letters.
+    const size_t size = text.size();
+    if (size >= 8 || room() < 10) return PutLongQuoted(text);
+    constexpr uint64_t kSpaces = 0x2020202020202020;
+    const uint64_t word = FewBytesAt(text.data(), size) | kSpaces << 8 * size;
+    if (NotPlain(word) != 0) return PutEscaped(text);
+    char* const at = at_;
+    std::memcpy(at + 1, &word, sizeof word);
+    at[0] = at[size + 1] = '"';
+    at_ = at + size + 2;
+  }
   void PutSpaced(std::string_view canonical);
 
   // Returns the string, which now ends where the last piece does. More pieces may follow.
@@ -42,6 +56,7 @@ class TextEnd {
  private:
   size_t room() const { return static_cast<size_t>(waiting_ + sizeof waiting_ - at_); }
   void PutLong(std::string_view piece);
+  void PutLongQuoted(std::string_view text);
   void PutEscaped(std::string_view text);
 
   std::string* text_;

@@ -13,7 +13,7 @@
 
 #include "absl/types/span.h"
 #include "node/base/assert.h"
-#include "node/wire/json/integer.h"
+#include "node/base/short_text.h"
 #include "node/wire/json/json.h"
 #include "node/wire/json/member_sort.h"
 #include "node/wire/json/text_end.h"
@@ -147,15 +147,7 @@ const JsonView* JsonView::FindAmongMany(std::string_view key) const {
   return parts()[2 * low].text() == key ? &parts()[2 * low + 1] : nullptr;
 }
 
-std::optional<int64_t> JsonView::AsInt64() const {
-  return is_number() ? ParseInteger<int64_t>(text()) : std::nullopt;
-}
-std::optional<uint64_t> JsonView::AsUint64() const {
-  return is_number() ? ParseInteger<uint64_t>(text()) : std::nullopt;
-}
-
-std::string JsonView::Canonical() const {
-  if (const std::string_view written = AsWritten(); !written.empty()) return std::string(written);
+std::string JsonView::Rewritten() const {
   std::string out;
   TextEnd end(&out);
   PutValue(*this, &end);
@@ -218,7 +210,7 @@ void JsonViews::CloseArray(JsonView* begin) {
 
 bool JsonViews::OccursBefore(const JsonView* key, const JsonView* begin) {
   for (const JsonView* other = begin; other != key; other += 2) {
-    if (other->text() == key->text()) return true;
+    if (SameText(other->text(), key->text())) return true;
   }
   return false;
 }

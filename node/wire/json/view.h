@@ -13,6 +13,7 @@
 
 #include "absl/types/span.h"
 #include "node/base/assert.h"
+#include "node/wire/json/integer.h"
 #include "node/wire/json/json.h"
 #include "node/wire/json/member_sort.h"
 
@@ -98,9 +99,16 @@ class JsonView {
     }
     return nullptr;
   }
-  std::optional<int64_t> AsInt64() const;
-  std::optional<uint64_t> AsUint64() const;
-  std::string Canonical() const;
+  std::optional<int64_t> AsInt64() const {
+    return is_number() ? ParseInteger<int64_t>(text()) : std::nullopt;
+  }
+  std::optional<uint64_t> AsUint64() const {
+    return is_number() ? ParseInteger<uint64_t>(text()) : std::nullopt;
+  }
+  std::string Canonical() const {
+    const std::string_view written = AsWritten();
+    return written.empty() ? Rewritten() : std::string(written);
+  }
   // Returns a copy that owns its data, with members in the order of the text.
   Json Tree() const;
 
@@ -120,6 +128,8 @@ class JsonView {
   std::string_view text() const { return {static_cast<const char*>(at_), size_}; }
   // The items, or keys and values alternately.
   const JsonView* parts() const { return static_cast<const JsonView*>(at_); }
+  // The canonical text of a value that was not written like that.
+  std::string Rewritten() const;
   Json ArrayTree() const;
   Json ObjectTree() const;
 
