@@ -66,7 +66,7 @@ const char* Advice(int code) {
 }
 
 // Runs before the constructors of static objects, some of which allocate memory.
-[[gnu::constructor(101)]] void ExpectNoMemory() { std::set_new_handler(NoMemory); }
+[[gnu::constructor(101)]] void InstallNewHandler() { std::set_new_handler(NoMemory); }
 
 }  // namespace
 

@@ -37,7 +37,7 @@ class NodeView {
     if (state_->history().empty()) return std::nullopt;
     return state_->history().At(applied_.value());
   }
-  // The same for the reply to `to`, which has none unless its request was in a session.
+  // The session for the reply to `to`; nullopt if its request had none.
   std::optional<kv::Session> SessionFor(const ClientRef& to) const {
     return to.in_session ? session() : std::nullopt;
   }

@@ -146,7 +146,7 @@ TEST_F(RepeatedQuestion, IsNotAskedAboutAWriteInTheOwnLog) {
 // Only n2 gets the entry of n1, which then dies. n2 has no room for the entry that would replace
 // it, and its first question to the next leader is lost.
 TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
-  Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
+  testing::Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
   cluster.Write("n2", "x", "0");
   cluster.Advance(200);
   cluster.Partition({{"n1", "n2"}, {"n3", "n4", "n5"}});

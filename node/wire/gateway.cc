@@ -227,10 +227,11 @@ Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& opt
   const std::optional<JsonScan> scan = ScanJson(line, kFromNode.max_depth, &broken);
   const JsonView& read = scan ? scan->root() : broken.read->root();
   const bool is_long = line.size() > options.max_line_bytes;
-  const bool as_of_client = scan && !is_long && scan->depth <= kClientLimits.max_depth;
-  // A longer line was read because its `src` is a peer's name, which a client can use as well. An
-  // entry with such a request could be too long for the other nodes.
-  if (!truncated && (as_of_client || (scan && IsFromPeer(read, options)))) {
+  const bool within_client_limits = scan && !is_long && scan->depth <= kClientLimits.max_depth;
+  // A longer line was read because its `src` is a peer's name. But a client can use that as well,
+  // so the type must be a peer's too: an entry with such a request could be too long for other
+  // nodes.
+  if (!truncated && (within_client_limits || (scan && IsFromPeer(read, options)))) {
     return DecodeMessage(read, line, options);
   }
   if (truncated || (scan && is_long)) return Refuse(read, line, TooLong(options), options);

@@ -221,7 +221,7 @@ class Scanner {
   // Closes an array or object in which reading has stopped. Returns null.
   [[gnu::noinline]] const char* BreakOff(JsonView* begin, bool is_object);
 
-  // Blanks may stand before the value. Plain strings and small integers are read without a call,
+  // Blanks may stand before the value. Plain strings and positive integers are read without a call,
   // because the fields of most messages are nothing else.
   [[gnu::always_inline]] inline const char* TakeValue(const char* at);
   [[gnu::noinline]] const char* TakeOtherValue(const char* at);

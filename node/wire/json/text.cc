@@ -118,7 +118,7 @@ void AppendSpacedText(std::string_view canonical, std::string* out) {
 
 void TextEnd::PutLongQuoted(std::string_view text) {
   const size_t size = text.size();
-  if (room() < size + 10 || !CopyLong(text, at_ + 1)) return PutEscaped(text);
+  if (room() < size + 2 || !CopyLong(text, at_ + 1)) return PutEscaped(text);
   at_[0] = at_[size + 1] = '"';
   at_ += size + 2;
 }

@@ -39,10 +39,10 @@ class TextEnd {
   [[gnu::always_inline]] void PutQuoted(std::string_view text) {
     // Most texts are names of a few letters.
     const size_t size = text.size();
-    if (size >= 8 || room() < 10) return PutLongQuoted(text);
+    if (size >= 8) return PutLongQuoted(text);
     constexpr uint64_t kSpaces = 0x2020202020202020;
     const uint64_t word = FewBytesAt(text.data(), size) | kSpaces << 8 * size;
-    if (NotPlain(word) != 0) return PutEscaped(text);
+    if (NotPlain(word) != 0 || room() < sizeof word + 2) return PutEscaped(text);
     char* const at = at_;
     std::memcpy(at + 1, &word, sizeof word);
     at[0] = at[size + 1] = '"';
