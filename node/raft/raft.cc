@@ -69,6 +69,8 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
   CheckInvariants(*this, &last_checked_);
 }
 
+Raft::~Raft() = default;
+
 Admission Raft::Admit(Time now, const Header& header, const Body* body) {
   if (lost_entry_ || removed_at_) return Admission::kRefused;
   // Never answer a refusal with a refusal, or two nodes would do that for ever.

@@ -142,6 +142,7 @@ class Raft {
   // `random` must outlive this object.
   Raft(Identity identity, const Options& options, Restored restored, Random* random, Time now);
   Raft& operator=(const Raft&) = delete;
+  ~Raft();
 
   // --- Inputs. Call CollectReady after each step ------------------------------------------------
 

@@ -20,6 +20,9 @@ constexpr int64_t kIntervalsToDecide = 2;
 
 }  // namespace
 
+Audit::Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events)
+    : node_(*node), others_(*others), storage_(*storage), events_(*events) {}
+
 void Audit::Applied(raft::Index index, uint64_t hash) {
   TM_ASSERT(index);
   if (own_.size() < kOwnHashes && (own_.empty() || own_[index.value() % own_.size()].index)) {

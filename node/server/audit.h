@@ -31,8 +31,7 @@ class Audit {
     kDiffers,
   };
 
-  Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events)
-      : node_(*node), others_(*others), storage_(*storage), events_(*events) {}
+  Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events);
 
   // Restores what an earlier start of this node has found.
   void Remember(const Quarantine& quarantine) {

@@ -7,6 +7,9 @@
 
 namespace tidemark::server {
 
+CatchUpRequests::CatchUpRequests(const NodeView* node, PeerPort* peers)
+    : node_(*node), peers_(*peers) {}
+
 void CatchUpRequests::Want(raft::Index need, std::optional<Duration> round_trip) {
   TM_ASSERT(need > node_.applied());
   if (!node_.options().request_catch_up) return;

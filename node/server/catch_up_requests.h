@@ -16,7 +16,7 @@ namespace tidemark::server {
 
 class CatchUpRequests {
  public:
-  CatchUpRequests(const NodeView* node, PeerPort* peers) : node_(*node), peers_(*peers) {}
+  CatchUpRequests(const NodeView* node, PeerPort* peers);
 
   // A read waits for `need`. Sends a request now, or as soon as one is allowed.
   void Want(raft::Index need, std::optional<Duration> round_trip);

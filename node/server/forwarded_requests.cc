@@ -64,6 +64,10 @@ bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
 
 }  // namespace
 
+ForwardedRequests::ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log,
+                                     ReadIndexPort* read_index)
+    : node_(*node), peers_(*peers), log_(*log), read_index_(*read_index) {}
+
 void ForwardedRequests::Asked(const raft::NodeId& from, const Question& question) {
   const Asker asker{from, question.boot_id, question.number};
   if (!node_.leads()) return Answer(asker, NotLeader{node_.leader()});

@@ -22,8 +22,7 @@ namespace tidemark::server {
 
 class ForwardedRequests {
  public:
-  ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index)
-      : node_(*node), peers_(*peers), log_(*log), read_index_(*read_index) {}
+  ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index);
 
   // Answers the question now or later. A node that does not lead says so; nothing is forwarded
   // twice. A question that is repeated before it is answered (same node, boot id and number) is

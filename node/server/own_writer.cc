@@ -15,6 +15,17 @@ constexpr size_t kMaxOpenSeqs = 65'536;
 
 }  // namespace
 
+OwnWriter::OwnWriter(const NodeView* node, PeerPort* peers, LogPort* log, StoragePort* storage,
+                     EventPort* events, OpeningBits* bits, const WriterNumber& on_disk)
+    : node_(*node),
+      peers_(*peers),
+      log_(*log),
+      storage_(*storage),
+      events_(*events),
+      random_bits_(*bits),
+      number_(on_disk.number),
+      on_disk_(on_disk) {}
+
 bool OwnWriter::usable() const {
   return writer_ != 0 && node_.state().writers().nodes().Find(writer_) != nullptr;
 }

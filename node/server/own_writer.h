@@ -21,15 +21,7 @@ class OwnWriter {
  public:
   // `on_disk` is the highest number under which this incarnation has opened a writer.
   OwnWriter(const NodeView* node, PeerPort* peers, LogPort* log, StoragePort* storage,
-            EventPort* events, OpeningBits* bits, const WriterNumber& on_disk)
-      : node_(*node),
-        peers_(*peers),
-        log_(*log),
-        storage_(*storage),
-        events_(*events),
-        random_bits_(*bits),
-        number_(on_disk.number),
-        on_disk_(on_disk) {}
+            EventPort* events, OpeningBits* bits, const WriterNumber& on_disk);
 
   // Whether its opening is applied and the state still knows the writer, so that it can give ids.
   bool usable() const;

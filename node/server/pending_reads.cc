@@ -13,6 +13,14 @@
 
 namespace tidemark::server {
 
+PendingReads::PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* clients,
+                           PeerPort* peers, ReadIndexPort* read_index)
+    : node_(*node),
+      writes_(*writes),
+      clients_(*clients),
+      peers_(*peers),
+      read_index_(*read_index) {}
+
 void PendingReads::Add(ClientRef&& from, std::string&& key, const Token& token) {
   // Applied entries are committed, so no leader is needed to judge the session against them.
   const kv::Verdict verdict = VerdictOn(node_, token);

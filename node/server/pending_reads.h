@@ -26,12 +26,7 @@ namespace tidemark::server {
 class PendingReads {
  public:
   PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* clients,
-               PeerPort* peers, ReadIndexPort* read_index)
-      : node_(*node),
-        writes_(*writes),
-        clients_(*clients),
-        peers_(*peers),
-        read_index_(*read_index) {}
+               PeerPort* peers, ReadIndexPort* read_index);
 
   // Call this before the first read of a step.
   void BeginStep() { read_id_of_step_ = 0; }

@@ -16,6 +16,15 @@
 
 namespace tidemark::server {
 
+PendingRywReads::PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
+                                 ReadIndexPort* read_index)
+    : node_(*node),
+      clients_(*clients),
+      peers_(*peers),
+      read_index_(*read_index),
+      catch_up_requests_(node, peers),
+      proved_(node) {}
+
 void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Token& token) {
   const uint64_t number = peers_.NewNumber();
   const Duration may_wait = request.max_wait.value_or(node_.options().follower_wait);
@@ -34,16 +43,17 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
     return clients_.Reply(std::move(read.from),
                           TooManyWaiting(node_, read.need, ProspectOf(read).wait));
   }
-  DecideAgain(Enter(number, read));
+  DecideAgain(Enter(number, std::move(read)));
 }
 
-PendingRywReads::Pending::Pending(const Read& read)
+PendingRywReads::Pending::Pending(Read&& read)
     : Kept{std::move(read.from), std::move(read.request), read.token},
       Read{kept_from,    kept_request,    kept_token,      read.need,
            read.arrived, read.wait_until, read.explanation} {}
 
-PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, const Read& arrived) {
-  Pending* const read = pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(arrived));
+PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read&& incoming) {
+  Pending* const read =
+      pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(std::move(incoming)));
   if (read->need > node_.applied()) by_need_.emplace(read->need, number);
   if (read->token && read->token->index > node_.applied().value()) {
     by_token_.emplace(raft::Index(read->token->index), number);

@@ -27,13 +27,7 @@ namespace tidemark::server {
 class PendingRywReads {
  public:
   PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
-                  ReadIndexPort* read_index)
-      : node_(*node),
-        clients_(*clients),
-        peers_(*peers),
-        read_index_(*read_index),
-        catch_up_requests_(node, peers),
-        proved_(node) {}
+                  ReadIndexPort* read_index);
 
   // Call this at the beginning of each step.
   void BeginStep() { proved_.BeginStep(); }
@@ -71,8 +65,8 @@ class PendingRywReads {
   size_t in_session() const { return in_session_; }
 
  private:
-  // A read that is decided about. It refers to its request, because most reads are answered when
-  // they arrive, and need no copy.
+  // What deciding and answering a read needs. It only refers to the request, because most reads are
+  // answered when they arrive, and need no copy.
   struct Read {
     ClientRef& from;
     RywReadRequest& request;
@@ -90,7 +84,7 @@ class PendingRywReads {
   };
   struct Pending : OutstandingRequest, private Kept, Read {
     // Takes the request that `read` refers to.
-    explicit Pending(const Read& read);
+    explicit Pending(Read&& read);
     Pending(const Pending&) = delete;
     Pending& operator=(const Pending&) = delete;
 
@@ -104,7 +98,7 @@ class PendingRywReads {
   };
   using ByIndex = std::set<std::pair<raft::Index, uint64_t>>;
 
-  Pending* Enter(uint64_t number, const Read& arrived);
+  Pending* Enter(uint64_t number, Read&& incoming);
   // Removes the read and returns it.
   std::unique_ptr<Pending> Remove(Pending* read);
   bool Full() const;

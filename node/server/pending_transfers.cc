@@ -7,6 +7,10 @@
 
 namespace tidemark::server {
 
+PendingTransfers::PendingTransfers(const NodeView* node, ReplyPort* clients, PeerPort* peers,
+                                   LogPort* log)
+    : node_(*node), clients_(*clients), peers_(*peers), log_(*log) {}
+
 void PendingTransfers::Add(ClientRef from, raft::NodeId to) {
   Pending transfer;
   transfer.from = std::move(from);

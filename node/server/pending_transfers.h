@@ -16,8 +16,7 @@ namespace tidemark::server {
 
 class PendingTransfers {
  public:
-  PendingTransfers(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log)
-      : node_(*node), clients_(*clients), peers_(*peers), log_(*log) {}
+  PendingTransfers(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log);
 
   // Hands the leadership over to `to`, or, if that is empty, to any other voter.
   void Add(ClientRef from, raft::NodeId to);

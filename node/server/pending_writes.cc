@@ -66,6 +66,19 @@ std::vector<raft::NodeId> AwaitedBy(const WriteRequest& request) {
 
 }  // namespace
 
+PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers,
+                             LogPort* log, StoragePort* storage, EventPort* events,
+                             OpeningBits* bits, const WriterNumber& writer_number)
+    : node_(*node),
+      clients_(*clients),
+      peers_(*peers),
+      log_(*log),
+      events_(*events),
+      random_bits_(*bits),
+      changes_(node, clients),
+      window_(node),
+      writer_(node, peers, log, storage, events, bits, writer_number) {}
+
 void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token) {
   const bool has_clients_id = request.once.has_value();
   if (const auto beyond = BeyondByItself(node_, request.operation)) {

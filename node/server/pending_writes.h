@@ -36,16 +36,7 @@ class PendingWrites {
   // `writer_number` is the highest number under which this incarnation has opened a writer.
   PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log,
                 StoragePort* storage, EventPort* events, OpeningBits* bits,
-                const WriterNumber& writer_number)
-      : node_(*node),
-        clients_(*clients),
-        peers_(*peers),
-        log_(*log),
-        events_(*events),
-        random_bits_(*bits),
-        changes_(node, clients),
-        window_(node),
-        writer_(node, peers, log, storage, events, bits, writer_number) {}
+                const WriterNumber& writer_number);
 
   // Adds a write. `token` is what its client has seen. A write that comes with an id of its client
   // keeps that id.

@@ -49,7 +49,6 @@ bool HasClientsId(const RequestBody& body) {
 template <typename T>
 void Clear(std::vector<T>* used) {
   constexpr size_t kKept = 256;
-  if (used->empty()) return;
   used->clear();
   if (used->capacity() > kKept) [[unlikely]] {
     *used = std::vector<T>();
@@ -130,6 +129,8 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
   audit_.Replaced(node_.applied(), state_->Hash());
   last_standing_.applied = node_.applied();
 }
+
+Server::~Server() = default;
 
 Output& Server::Step(Time now, absl::Span<Input> inputs) {
   BeginStep(now);

@@ -54,6 +54,7 @@ class Server {
          Time now);
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
+  ~Server();
 
   // Handles `inputs` in order, then everything that is due at `now`, which must never decrease. The
   // first call must have no inputs; it returns what the start itself causes. The caller must carry

@@ -21,6 +21,9 @@ bool IsAsWanted(const raft::Configuration& configuration, const Membership& memb
 
 }  // namespace
 
+WaitingChanges::WaitingChanges(const NodeView* node, ReplyPort* clients)
+    : node_(*node), clients_(*clients) {}
+
 void WaitingChanges::Add(uint64_t number, ClientRef from, std::vector<raft::NodeId> nodes,
                          ChangeMemberOk ok, std::optional<kv::Session> session) {
   TM_ASSERT(!nodes.empty() && !ok.changing);

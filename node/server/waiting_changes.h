@@ -18,7 +18,7 @@ namespace tidemark::server {
 
 class WaitingChanges {
  public:
-  WaitingChanges(const NodeView* node, ReplyPort* clients) : node_(*node), clients_(*clients) {}
+  WaitingChanges(const NodeView* node, ReplyPort* clients);
 
   // Replies to `from` with `ok` and `session` when each of `nodes` has the role in the cluster that
   // operators want for it, or has left if they want that. If this takes longer than the timeout of
