@@ -113,22 +113,10 @@ cc_library(
     deps = ["//node/wire/json"],
 )
 
-cc_test(
-    name = "cluster_test",
-    size = "medium",
-    srcs = ["cluster_test.cc"],
-    data = ["//node"],
-    deps = [
-        ":client",
-        "//harness/network:served_cluster",
-        "//node/base",
-        "//third_party:gtest_main",
-    ],
-)
-
 bundled_tests(
     name = "tests",
-    size = "small",
+    size = "medium",
+    data = ["//node"],
     deps = [
         ":body",
         ":client",
@@ -136,6 +124,7 @@ bundled_tests(
         ":network",
         "//client/testing:fake_node",
         "//client/testing:played_endpoints",
+        "//harness/network:served_cluster",
         "//node/base",
         "//node/net:connection",
         "//node/net:sockets",

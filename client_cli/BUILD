@@ -176,8 +176,7 @@ bundled_library(
         "//harness/base:status_text",
         "//harness/report:replay",
         "//harness/transcript:files",
-        "//harness/transcript:fill_in",
-        "//harness/transcript:pattern",
+        "//harness/transcript:script",
         "//node/base",
         "//node/wire/json",
         "//third_party:absl",
@@ -223,37 +222,6 @@ sh_test(
     ],
 )
 
-cc_test(
-    name = "terminal_test",
-    size = "small",
-    srcs = ["terminal_test.cc"],
-    data = [
-        ":client_cli",
-        "//node",
-    ],
-    deps = [
-        "//cluster:temp_dir",
-        "//node/base",
-        "//node/net/testing:await",
-        "//third_party:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "remote_test",
-    size = "small",
-    srcs = ["remote_test.cc"],
-    data = [":client_cli"],
-    deps = [
-        "//client/testing:fake_node",
-        "//cluster:temp_dir",
-        "//node/base",
-        "//node/net/testing:await",
-        "//node/wire/json",
-        "//third_party:gtest_main",
-    ],
-)
-
 cc_library(
     name = "played_caller",
     testonly = True,
@@ -266,7 +234,11 @@ cc_library(
 
 bundled_tests(
     name = "tests",
-    size = "small",
+    size = "medium",
+    data = [
+        ":client_cli",
+        "//node",
+    ],
     deps = [
         ":calls",
         ":language",
@@ -275,11 +247,13 @@ bundled_tests(
         ":session_file",
         "//client:body",
         "//client:core",
+        "//client/testing:fake_node",
         "//cluster",
         "//cluster:temp_dir",
         "//harness/base:status_text",
         "//harness/testing:fake_node_path",
         "//node/base",
+        "//node/net/testing:await",
         "//node/wire/json",
         "//third_party:absl",
         "//third_party:gtest_main",

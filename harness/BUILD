@@ -8,19 +8,17 @@ cc_binary(
     data = ["//node"],  # the node that it replays against by default
     deps = [
         ":commands",
-        ":report_command",
         ":workspace_path",
         "//node/process:program",
         "//node/process:standard_streams",
-        "//third_party:cli11",
     ],
 )
 
-# All commands but harness report, which other folders use.
 bundled_library(
     name = "commands",
     srcs = [
         "check_command.cc",
+        "commands.cc",
         "draw_replay.cc",
         "draw_replay.h",
         "explore_command.cc",
@@ -31,6 +29,7 @@ bundled_library(
         "replay_command.cc",
         "replay_summary.cc",
         "replay_summary.h",
+        "report_command.cc",
         "rerun_command.cc",
         "review_command.cc",
         "shrink_command.cc",
@@ -38,10 +37,12 @@ bundled_library(
     ],
     hdrs = [
         "check_command.h",
+        "commands.h",
         "explore_command.h",
         "player_options.h",
         "recording_commands.h",
         "replay_command.h",
+        "report_command.h",
         "rerun_command.h",
         "review_command.h",
         "simulate_command.h",
@@ -50,15 +51,13 @@ bundled_library(
     visibility = ["//visibility:private"],
     deps = [
         ":node_program",
-        ":report_command",
         ":workspace_path",
         "//cluster:temp_dir",
         "//harness/base:counts",
         "//harness/base:processors",
         "//harness/base:status_text",
-        "//harness/check:describe",
+        "//harness/check:checkers",
         "//harness/check:history",
-        "//harness/check:report",
         "//harness/check/formats:files",
         "//harness/explore:explorer",
         "//harness/explore:world",
@@ -70,16 +69,10 @@ bundled_library(
         "//harness/simulation:campaign",
         "//harness/transcript",
         "//harness/transcript:files",
-        "//harness/transcript:junit",
-        "//harness/transcript:pending",
         "//harness/transcript:player",
-        "//harness/transcript:report",
-        "//harness/transcript:review",
-        "//harness/transcript:select",
-        "//harness/transcript:shrink",
-        "//harness/transcript:templates",
         "//node/base",
         "//node/base:whole_file",
+        "//node/process:program",
         "//node/storage/files",
         "//third_party:absl",
         "//third_party:cli11",
@@ -95,22 +88,6 @@ cc_test(
         ":commands",
         "//third_party:cli11",
         "//third_party:gtest_main",
-    ],
-)
-
-cc_library(
-    name = "report_command",
-    srcs = ["report_command.cc"],
-    hdrs = ["report_command.h"],
-    visibility = ["//harness/report:__pkg__"],
-    deps = [
-        ":workspace_path",
-        "//harness/base:counts",
-        "//harness/base:status_text",
-        "//harness/report",
-        "//harness/transcript:files",
-        "//third_party:absl",
-        "//third_party:cli11",
     ],
 )
 

@@ -17,7 +17,7 @@
 namespace tidemark {
 namespace {
 
-constexpr int kUnreadable = 2;
+constexpr int kNoRunToDraw = 2;
 constexpr int kCannotWrite = 3;
 
 struct Arguments {
@@ -52,10 +52,10 @@ absl::Status Draw(const Arguments& arguments, const report::Run& run) {
 int Report(const Arguments& arguments) {
   constexpr int64_t kUsPerMs = 1000;
   if (arguments.to_ms > 0 && arguments.to_ms < arguments.from_ms) {
-    return Fail(kUnreadable, absl::InvalidArgumentError("--to-ms is before --from-ms"));
+    return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
   absl::StatusOr<report::Run> run = report::ReadRun(WorkspacePath(arguments.path));
-  if (!run.ok()) return Fail(kUnreadable, run.status());
+  if (!run.ok()) return Fail(kNoRunToDraw, run.status());
   if (arguments.from_ms > 0 || arguments.to_ms > 0) {
     const int64_t to = arguments.to_ms > 0 ? arguments.to_ms * kUsPerMs : run->end_us();
     *run = report::Window(*run, arguments.from_ms * kUsPerMs, to);

@@ -7,7 +7,7 @@ namespaces of two sources must differ, and a source must undefine its macros.
 # The most sources of a unit. node/server takes 18 s of CPU as one unit, and 108 s file by file. Tests
 # are changed more often, so fewer of them are compiled again with one that changes.
 _UNIT = 25
-_UNIT_OF_TESTS = 10
+_UNIT_OF_TESTS = 20
 
 def _unit_impl(ctx):
     ctx.actions.write(

@@ -37,3 +37,10 @@ cc_library(
     srcs = ["xml_text.cc"],
     hdrs = ["xml_text.h"],
 )
+
+cc_library(
+    name = "flags",
+    srcs = ["flags.cc"],
+    hdrs = ["flags.h"],
+    deps = ["//third_party:cli11"],
+)

@@ -12,23 +12,20 @@ filegroup(
     visibility = ["//docs:__pkg__"],
 )
 
-cc_library(
+bundled_library(
     name = "history",
-    srcs = ["history.cc"],
+    srcs = [
+        "describe.cc",
+        "history.cc",
+    ],
     hdrs = [
+        "describe.h",
         "history.h",
         "violation.h",
     ],
-    deps = ["//third_party:absl"],
-)
-
-cc_library(
-    name = "describe",
-    srcs = ["describe.cc"],
-    hdrs = ["describe.h"],
     deps = [
-        ":history",
         "//node/base",
+        "//third_party:absl",
     ],
 )
 
@@ -56,73 +53,37 @@ bundled_library(
     ],
 )
 
-cc_library(
-    name = "sessions",
-    srcs = [
-        "session_indexes.cc",
-        "session_lists.cc",
-        "session_values.cc",
-    ],
-    hdrs = ["sessions.h"],
-    deps = [
-        ":common",
-        ":describe",
-        ":history",
-        "//node/base",
-        "//third_party:absl",
-    ],
-)
-
+# The checkers, and the report of all of them on one history.
 bundled_library(
-    name = "witness",
-    srcs = [
-        "log_order.cc",
-        "log_order.h",
-        "unplaced.cc",
-        "unplaced.h",
-        "witness.cc",
-    ],
-    hdrs = ["witness.h"],
-    deps = [
-        ":common",
-        ":describe",
-        ":history",
-        "//node/base",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "search",
+    name = "checkers",
     srcs = [
         "digest.h",
         "groups.cc",
         "groups.h",
+        "log_order.cc",
+        "log_order.h",
+        "report.cc",
         "search.cc",
+        "session_indexes.cc",
+        "session_lists.cc",
+        "session_values.cc",
         "timeline.cc",
         "timeline.h",
+        "unplaced.cc",
+        "unplaced.h",
+        "witness.cc",
     ],
-    hdrs = ["search.h"],
+    hdrs = [
+        "report.h",
+        "search.h",
+        "sessions.h",
+        "witness.h",
+    ],
     deps = [
         ":common",
-        ":describe",
         ":history",
         "//node/base",
         "//third_party:absl",
-    ],
-)
-
-# Reads and writes histories as files.
-cc_library(
-    name = "report",
-    srcs = ["report.cc"],
-    hdrs = ["report.h"],
-    deps = [
-        ":common",
-        ":history",
-        ":search",
-        ":sessions",
-        ":witness",
     ],
 )
 
@@ -132,16 +93,14 @@ cc_binary(
     testonly = True,
     srcs = ["check_benchmark.cc"],
     deps = [
+        ":checkers",
         ":history",
-        ":search",
-        ":sessions",
         ":testing",
-        ":witness",
         "//third_party:benchmark_main",
     ],
 )
 
-cc_library(
+bundled_library(
     name = "testing",
     testonly = True,
     srcs = [
@@ -163,14 +122,10 @@ bundled_tests(
     name = "tests",
     size = "small",
     deps = [
+        ":checkers",
         ":common",
-        ":describe",
         ":history",
-        ":report",
-        ":search",
-        ":sessions",
         ":testing",
-        ":witness",
         "//node/base",
         "//third_party:absl",
         "//third_party:gtest_main",

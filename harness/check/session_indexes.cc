@@ -26,9 +26,9 @@ struct Session {
   Highest read;   // of reads that the session remembers
 };
 
-class Checker {
+class IndexChecker {
  public:
-  explicit Checker(const History& history) : history_(history) {}
+  explicit IndexChecker(const History& history) : history_(history) {}
 
   std::vector<Violation> Run() {
     const std::vector<Operation>& operations = history_.operations();
@@ -90,7 +90,7 @@ class Checker {
 }  // namespace
 
 std::vector<Violation> CheckSessionIndexes(const History& history) {
-  return Checker(history).Run();
+  return IndexChecker(history).Run();
 }
 
 }  // namespace tidemark::check

@@ -36,16 +36,16 @@ struct Key {
 };
 
 // What a session's next read of a key must contain at least, as sizes of an open list.
-struct Known {
+struct KnownOfList {
   size_t own = 0;  // SIZE_MAX: an element that is in no list that was read
   uint32_t own_operation = 0;
   size_t read = 0;
   uint32_t read_operation = 0;
 };
 
-class Checker {
+class ListChecker {
  public:
-  explicit Checker(const History& history) : history_(history) {}
+  explicit ListChecker(const History& history) : history_(history) {}
 
   std::vector<Violation> Run() {
     CollectKeys();
@@ -145,7 +145,7 @@ class Checker {
     if (lists.appended.find(element)->second.attempts > 1) return;  // which of them is in a list?
     auto end = lists.ends.find(element);
     const size_t size = end == lists.ends.end() ? SIZE_MAX : end->second;
-    Known& known = known_[{op.session, step.key}];
+    KnownOfList& known = known_[{op.session, step.key}];
     if (size > known.own) {
       known.own = size;
       known.own_operation = i;
@@ -154,7 +154,7 @@ class Checker {
 
   void Read(uint32_t i, const Operation& op, TextId key, const Key& lists, std::string_view list) {
     if (!IsList(list) || !IsStartOf(list, lists.longest)) return Diverged(i, key, lists);
-    Known& known = known_[{op.session, key}];
+    KnownOfList& known = known_[{op.session, key}];
     const size_t size = OpenList(list).size();
     if (size < known.own) {
       Short("read-your-writes", i, key, "what the session itself appended in", known.own_operation);
@@ -193,12 +193,12 @@ class Checker {
 
   const History& history_;
   absl::flat_hash_map<TextId, Key> keys_;
-  absl::flat_hash_map<std::pair<uint64_t, TextId>, Known> known_;  // by session and key
+  absl::flat_hash_map<std::pair<uint64_t, TextId>, KnownOfList> known_;  // by session and key
   Findings findings_;
 };
 
 }  // namespace
 
-std::vector<Violation> CheckLists(const History& history) { return Checker(history).Run(); }
+std::vector<Violation> CheckLists(const History& history) { return ListChecker(history).Run(); }
 
 }  // namespace tidemark::check

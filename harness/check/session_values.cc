@@ -66,9 +66,9 @@ struct Heard {
   uint32_t operation = 0;
 };
 
-class Checker {
+class ValueChecker {
  public:
-  explicit Checker(const History& history)
+  explicit ValueChecker(const History& history)
       : history_(history), list_keys_(ListKeys(history)), written_(history) {}
 
   std::vector<Violation> Run() {
@@ -222,6 +222,8 @@ class Checker {
 
 }  // namespace
 
-std::vector<Violation> CheckSessionValues(const History& history) { return Checker(history).Run(); }
+std::vector<Violation> CheckSessionValues(const History& history) {
+  return ValueChecker(history).Run();
+}
 
 }  // namespace tidemark::check

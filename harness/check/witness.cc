@@ -43,9 +43,9 @@ std::string_view PromiseOf(const Operation& op) {
   return op.function == Function::kTxn ? "strict serializability" : "linearizability";
 }
 
-class Checker {
+class WitnessChecker {
  public:
-  explicit Checker(const History& history)
+  explicit WitnessChecker(const History& history)
       : history_(history), model_(history), unplaced_(history, model_), log_(history, model_) {}
 
   std::vector<Violation> Run() {
@@ -190,7 +190,7 @@ std::vector<Violation> CheckWitness(const History& history) {
              Concat(Describe(history, *blind),
                     " was acknowledged without an index, so its place in the log is not known")}};
   }
-  return Checker(history).Run();
+  return WitnessChecker(history).Run();
 }
 
 }  // namespace tidemark::check

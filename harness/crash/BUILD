@@ -1,6 +1,6 @@
 # Tests real nodes on real disks that crash, fail and fill up.
 
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -41,8 +41,8 @@ cc_library(
         ":crash",
         "//cluster:temp_dir",
         "//harness:node_program",
+        "//harness/base:flags",
         "//third_party:absl",
-        "//third_party:cli11",
     ],
     alwayslink = True,
 )
@@ -73,8 +73,8 @@ cc_library(
         "//cluster",
         "//cluster:temp_dir",
         "//harness:node_program",
+        "//harness/base:flags",
         "//third_party:absl",
-        "//third_party:cli11",
     ],
     alwayslink = True,
 )
@@ -118,59 +118,25 @@ cc_test(
         "//cluster",
         "//cluster:temp_dir",
         "//harness:node_program",
+        "//harness/base:flags",
         "//third_party:absl",
-        "//third_party:cli11",
     ],
 )
 
-cc_test(
-    name = "start_test",
-    size = "small",
-    srcs = ["start_test.cc"],
+bundled_tests(
+    name = "tests",
+    size = "medium",
     data = ["//node"],
     deps = [
         ":crash",
-        "//cluster",
-        "//cluster:process",
-        "//cluster:temp_dir",
-        "//harness:node_program",
-        "//node/wire/json",
-        "//third_party:absl",
-        "//third_party:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "maelstrom_test",
-    size = "small",
-    srcs = ["maelstrom_test.cc"],
-    data = ["//node"],
-    deps = [
         "//cluster",
         "//cluster:envelope",
         "//cluster:process",
         "//cluster:temp_dir",
         "//harness:node_program",
         "//node/base",
-        "//third_party:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "rolled_back_test",
-    size = "medium",
-    srcs = ["rolled_back_test.cc"],
-    data = ["//node"],
-    deps = [
-        ":crash",
-        "//cluster",
-        "//cluster:process",
-        "//cluster:temp_dir",
-        "//harness:node_program",
-        "//node/base",
         "//node/wire/json",
+        "//third_party:absl",
         "//third_party:gtest_main",
     ],
 )
-
-no_other_tests()

@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
+#include "harness/base/flags.h"
 #include "harness/crash/dialogue.h"
 #include "harness/crash/strace_log.h"
 #include "harness/node_program.h"
@@ -155,14 +155,14 @@ absl::StatusOr<bool> FailAt(const std::string& program, int failing, int window)
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("fails each sync of a run of 500 operations in turn");
   int window = 8;
   int step = 1;
   std::string given;
-  app.add_option("--window", window, "how many writes are under way at once")->take_last();
-  app.add_option("--step", step, "leave out syncs: fail each so many'th only")->take_last();
-  app.add_option("--node", given, "the node's program");
-  CLI11_PARSE(app, argc, argv);
+  ReadPlainFlags("fails each sync of a run of 500 operations in turn",
+                 {{"--window", &window, "how many writes are under way at once"},
+                  {"--step", &step, "leave out syncs: fail each so many'th only"},
+                  {"--node", &given, "the node's program"}},
+                 argc, argv);
   const absl::StatusOr<std::string> program = FindNodeProgram(given);
   if (!program.ok()) {
     std::printf("%s\n", std::string(program.status().message()).c_str());

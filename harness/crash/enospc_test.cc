@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
+#include "harness/base/flags.h"
 #include "harness/crash/dialogue.h"
 #include "harness/crash/small_disk.h"
 #include "harness/node_program.h"
@@ -296,12 +296,11 @@ absl::Status Run(const std::string& given, int cycles) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("fills up the disks of real nodes");
   int cycles = 20;
   std::string given;
-  app.add_option("--cycles", cycles, "how often")->take_last();
-  app.add_option("--node", given, "the node's program");
-  CLI11_PARSE(app, argc, argv);
+  ReadPlainFlags("fills up the disks of real nodes",
+                 {{"--cycles", &cycles, "how often"}, {"--node", &given, "the node's program"}},
+                 argc, argv);
   const absl::Status status = Run(given, cycles);
   if (status.ok()) return 0;
   std::printf("%s\n", std::string(status.message()).c_str());

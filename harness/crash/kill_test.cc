@@ -3,10 +3,10 @@
 #include <cstdio>
 #include <string>
 
-#include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cluster/temp_dir.h"
+#include "harness/base/flags.h"
 #include "harness/crash/kill_run.h"
 #include "harness/node_program.h"
 
@@ -35,16 +35,17 @@ absl::Status Run(KillOptions options) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("kills real nodes under load and looks for what they have lost");
   KillOptions options;
-  app.add_option("--cycles", options.cycles, "how often to kill")->take_last();
-  app.add_option("--seed", options.seed, "what is drawn; the rest is the machine's")->take_last();
-  app.add_option("--nodes", options.nodes, "how many")->take_last();
-  app.add_option("--clients", options.clients, "how many, each in a session")->take_last();
-  app.add_option("--node", options.node_program, "the node's program");
-  app.add_option("--dir", options.dir,
-                 "keep what the nodes write to disk and to stderr here (default: a temporary one)");
-  CLI11_PARSE(app, argc, argv);
+  ReadPlainFlags(
+      "kills real nodes under load and looks for what they have lost",
+      {{"--cycles", &options.cycles, "how often to kill"},
+       {"--seed", &options.seed, "what is drawn; the rest is the machine's"},
+       {"--nodes", &options.nodes, "how many"},
+       {"--clients", &options.clients, "how many, each in a session"},
+       {"--node", &options.node_program, "the node's program"},
+       {"--dir", &options.dir,
+        "keep what the nodes write to disk and to stderr here (default: a temporary one)"}},
+      argc, argv);
   const absl::Status status = Run(options);
   if (status.ok()) return 0;
   std::printf("%s\n", std::string(status.message()).c_str());

@@ -18,7 +18,7 @@ namespace {
 namespace fs = std::filesystem;
 using ::testing::HasSubstr;
 
-constexpr Duration kPatience = Duration::Millis(60'000);
+constexpr Duration kRollbackPatience = Duration::Millis(60'000);
 
 class RolledBackTest : public ::testing::Test {
  protected:
@@ -26,7 +26,7 @@ class RolledBackTest : public ::testing::Test {
       : dir_(*cluster::TempDir::Create()),
         program_(*FindNodeProgram("")),
         world_(Options()),
-        dialogue_(&world_, kPatience) {}
+        dialogue_(&world_, kRollbackPatience) {}
 
   std::string Data(const std::string& name) const { return dir_.path() + "/data/" + name; }
   cluster::WorldOptions Options() const {

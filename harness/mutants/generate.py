@@ -30,14 +30,40 @@ FLAGS = ("storm", "calm")
 LISTS = ("expect", "faults")
 SEEDS = NUMBERS + FLAGS + ("faults",)
 
-LIST = """#include "harness/mutants/mutant.h"
+LIST = """#include "absl/strings/str_split.h"
+#include "harness/mutants/mutant.h"
 
 namespace tidemark::mutants {
 
-const std::vector<Mutant>& AllMutants() {
-  static const auto* const all = new std::vector<Mutant>{
+namespace {
+
+// Constants, because code that makes as many strings would take the compiler many seconds.
+struct ConstantRow {
+  const char *name = "", *area = "";
+  uint32_t number = 0;
+  const char *script = "", *search = "", *expect = "";
+  uint64_t first_seed = 0;
+  const char* faults = "";
+  int nodes = 0;
+  int64_t seconds = 0, rate = 0;
+  bool calm = false, storm = false;
+};
+constexpr ConstantRow kRows[] = {
 %s
-  };
+};
+
+}  // namespace
+
+const std::vector<Mutant>& AllMutants() {
+  static const auto* const all = [] {
+    auto* const made = new std::vector<Mutant>;
+    for (const ConstantRow& row : kRows) {
+      made->push_back({row.name, row.area, row.number, row.script, row.search,
+                       absl::StrSplit(row.expect, '|', absl::SkipEmpty()), row.first_seed, row.faults,
+                       row.nodes, row.seconds, row.rate, row.calm, row.storm});
+    }
+    return made;
+  }();
   return *all;
 }
 
@@ -187,7 +213,8 @@ def literal(value):
 def initialiser(row):
     fields = ["name", "area", "number", "script", "search", "expect",
               "first_seed", "faults", "nodes", "seconds", "rate", "calm", "storm"]
-    values = {**row, "number": number_of(row["name"]), "faults": ",".join(row.get("faults", []))}
+    values = {**row, "number": number_of(row["name"]), "faults": ",".join(row.get("faults", [])),
+              "expect": "|".join(row.get("expect", []))}
     return "{%s}," % ", ".join(".%s = %s" % (field, literal(values[field])) for field in fields if values.get(field))
 
 

@@ -12,6 +12,16 @@ _GENERATOR = [
     "generate.py",
 ]
 
+# These folders have few files, which include the same headers. They are compiled with another one.
+_TOGETHER = {
+    "node/disk": "node/host",
+    "node/recording": "node/host",
+    "node/stdio": "node/host",
+    "node/storage": "node/storage/snapshot",
+    "node/storage/files": "node/storage/log",
+    "node/wire": "node/wire/json",
+}
+
 def _path(label):
     return label[2:].replace(":", "/")
 
@@ -63,7 +73,8 @@ def switched_sources(name, sources, tables, checks, invariants, deps):
     )
     folders = {}
     for path in paths:
-        folders.setdefault("%s/%s" % (name, path.rpartition("/")[0]), []).append("%s/%s" % (name, path))
+        folder = path.rpartition("/")[0]
+        folders.setdefault("%s/%s" % (name, _TOGETHER.get(folder, folder)), []).append("%s/%s" % (name, path))
     for folder, copies in folders.items():
         bundled_library(
             name = folder,

@@ -1,6 +1,6 @@
 # Real nodes that talk over TCP.
 
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -24,27 +24,6 @@ cc_library(
         "//node/net/testing:client",
         "//node/wire/json",
         "//third_party:absl",
-    ],
-)
-
-cc_test(
-    name = "serve_test",
-    size = "medium",
-    srcs = ["serve_test.cc"],
-    data = [
-        "//:tools/certs",
-        "//node",
-    ],
-    deps = [
-        ":served_cluster",
-        "//cluster:process",
-        "//cluster:temp_dir",
-        "//harness:node_program",
-        "//node/base",
-        "//node/net/testing:await",
-        "//node/storage/files",
-        "//node/storage/log",
-        "//third_party:gtest_main",
     ],
 )
 
@@ -81,8 +60,8 @@ bundled_library(
     ],
     deps = [
         "//client",
+        "//harness/check:checkers",
         "//harness/check:history",
-        "//harness/check:report",
         "//node/base",
         "//node/net:connection",
     ],
@@ -97,10 +76,10 @@ cc_binary(
         "//cluster:process",
         "//cluster:temp_dir",
         "//harness:node_program",
+        "//harness/base:flags",
         "//node/base",
         "//node/net:connection",
         "//third_party:absl",
-        "//third_party:cli11",
     ],
 )
 
@@ -112,20 +91,6 @@ sh_test(
     data = [
         ":partition_run",
         "//node",
-    ],
-)
-
-cc_test(
-    name = "members_test",
-    size = "medium",
-    srcs = ["members_test.cc"],
-    data = ["//node"],
-    deps = [
-        ":recorded_clients",
-        ":served_cluster",
-        "//client",
-        "//node/base",
-        "//third_party:gtest_main",
     ],
 )
 
@@ -165,20 +130,6 @@ cc_binary(
     ],
 )
 
-cc_test(
-    name = "snapshot_test",
-    size = "medium",
-    srcs = ["snapshot_test.cc"],
-    data = ["//node"],
-    deps = [
-        ":fill",
-        ":served_cluster",
-        "//node/base",
-        "//node/net:connection",
-        "//third_party:gtest_main",
-    ],
-)
-
 cc_binary(
     name = "snapshot_benchmark",
     testonly = True,
@@ -188,12 +139,35 @@ cc_binary(
         ":fill",
         ":served_cluster",
         ":times",
+        "//harness/base:flags",
         "//node/base",
         "//node/net:connection",
         "//node/net/testing:await",
         "//third_party:absl",
-        "//third_party:cli11",
     ],
 )
 
-no_other_tests()
+bundled_tests(
+    name = "tests",
+    size = "medium",
+    data = [
+        "//:tools/certs",
+        "//node",
+    ],
+    shard_count = 2,
+    deps = [
+        ":fill",
+        ":recorded_clients",
+        ":served_cluster",
+        "//client",
+        "//cluster:process",
+        "//cluster:temp_dir",
+        "//harness:node_program",
+        "//node/base",
+        "//node/net:connection",
+        "//node/net/testing:await",
+        "//node/storage/files",
+        "//node/storage/log",
+        "//third_party:gtest_main",
+    ],
+)

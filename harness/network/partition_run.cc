@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "cluster/process.h"
 #include "cluster/temp_dir.h"
+#include "harness/base/flags.h"
 #include "harness/network/recorded_clients.h"
 #include "harness/node_program.h"
 #include "node/base/assert.h"
@@ -146,12 +146,12 @@ absl::StatusOr<int> InjectFaults(const Options& options, Cluster* cluster, Recor
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("Partitions and kills nodes in network namespaces (see partition_test.sh)");
   Options options;
-  app.add_option("--seconds", options.seconds, "How long to inject faults");
-  app.add_option("--seed", options.seed, "The seed that determines the faults");
-  app.add_option("--node", options.node_program, "The node's program");
-  CLI11_PARSE(app, argc, argv);
+  ReadPlainFlags("Partitions and kills nodes in network namespaces (see partition_test.sh)",
+                 {{"--seconds", &options.seconds, "How long to inject faults"},
+                  {"--seed", &options.seed, "The seed that determines the faults"},
+                  {"--node", &options.node_program, "The node's program"}},
+                 argc, argv);
   const auto dir = cluster::TempDir::Create();
   const auto program = FindNodeProgram(options.node_program);
   if (!dir.ok() || !program.ok()) return 2;

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "harness/base/flags.h"
 #include "harness/network/fill.h"
 #include "harness/network/served_cluster.h"
 #include "harness/network/times.h"
@@ -147,16 +147,14 @@ absl::Status Run(const Flags& flags) {
 int Main(int argc, char** argv) {
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   Flags flags;
-  CLI::App app("Measures writes while a snapshot is sent.");
-  app.add_option("--bytes", flags.bytes, "The size of the snapshot file")->capture_default_str();
-  app.add_option("--dir", flags.disk, "Where the nodes keep their data during the run")
-      ->capture_default_str();
-  app.add_option("--writers", flags.writers, "How many clients write")->capture_default_str();
-  app.add_option("--seconds-before", flags.seconds_before,
-                 "How long to measure before the snapshot")
-      ->capture_default_str();
-  app.add_option("node_flags", flags.node_flags, "Flags for `node serve`, after --");
-  CLI11_PARSE(app, argc, argv);
+  ReadPlainFlags(
+      "Measures writes while a snapshot is sent.",
+      {{"--bytes", &flags.bytes, "The size of the snapshot file"},
+       {"--dir", &flags.disk, "Where the nodes keep their data during the run"},
+       {"--writers", &flags.writers, "How many clients write"},
+       {"--seconds-before", &flags.seconds_before, "How long to measure before the snapshot"},
+       {"node_flags", &flags.node_flags, "Flags for `node serve`, after --"}},
+      argc, argv);
   const absl::Status ended = Run(flags);
   if (ended.ok()) return 0;
   std::printf("%s\n", std::string(ended.message()).c_str());

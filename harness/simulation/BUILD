@@ -71,10 +71,8 @@ bundled_library(
         "units.h",
     ],
     deps = [
-        "//harness/check:describe",
+        "//harness/check:checkers",
         "//harness/check:history",
-        "//harness/check:report",
-        "//harness/check:search",
         "//harness/check/log",
         "//node/base",
         "//node/events",
@@ -126,8 +124,8 @@ bundled_library(
     ],
     deps = [
         ":simulation",
+        "//harness/check:checkers",
         "//harness/check:history",
-        "//harness/check:report",
         "//harness/check/formats:jsonl",
         "//harness/recording:request_line",
         "//node/base",

@@ -17,104 +17,103 @@ filegroup(
     visibility = ["//docs:__pkg__"],
 )
 
-# Replays transcripts: from the file to the verdict.
-cc_library(
+# What the commands do with transcripts: replay, report, update, review and shrink them.
+bundled_library(
     name = "transcript",
     srcs = [
+        "difference_text.cc",
+        "failure.cc",
+        "further.cc",
         "jobs.cc",
+        "junit.cc",
+        "pending.cc",
         "replay.cc",
+        "report.cc",
+        "review.cc",
+        "rewrite.cc",
+        "select.cc",
+        "settle.cc",
+        "shrink.cc",
+        "templates.cc",
+        "terminal.cc",
+        "varying.cc",
+        "wrap.cc",
     ],
     hdrs = [
+        "difference_text.h",
+        "failure.h",
+        "further.h",
         "jobs.h",
+        "junit.h",
+        "pending.h",
         "replay.h",
+        "report.h",
+        "review.h",
+        "rewrite.h",
+        "select.h",
+        "settle.h",
+        "shrink.h",
+        "templates.h",
+        "terminal.h",
+        "varying.h",
+        "wrap.h",
     ],
     deps = [
-        ":changes",
         ":files",
-        ":line_diff",
-        ":lines",
-        ":match",
-        ":pending",
         ":player",
-        ":report",
         ":script",
-        ":settle",
+        "//cluster:envelope",
         "//cluster:process",
+        "//cluster:service",
         "//cluster:temp_dir",
         "//harness/base:processors",
         "//harness/base:status_text",
+        "//harness/base:xml_text",
         "//node/base",
         "//node/base:whole_file",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "pattern",
-    srcs = [
-        "pattern.cc",
-        "regex.cc",
-    ],
-    hdrs = [
-        "pattern.h",
-        "regex.h",
-    ],
-    deps = [
-        "//node/base",
         "//node/wire/json",
         "//third_party:absl",
     ],
 )
 
-cc_library(
-    name = "fill_in",
-    srcs = ["fill_in.cc"],
-    hdrs = ["fill_in.h"],
-    deps = [
-        ":pattern",
-        "//node/base",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
+# The language of transcripts: reading them, matching their lines, and how two differ.
+bundled_library(
     name = "script",
     srcs = [
+        "assign.cc",
+        "changes.cc",
+        "diff.cc",
         "directive.cc",
         "fields.cc",
+        "fill_in.cc",
+        "line_diff.cc",
+        "lines.cc",
+        "match.cc",
+        "pattern.cc",
         "redaction.cc",
+        "regex.cc",
         "script.cc",
     ],
     hdrs = [
+        "assign.h",
+        "changes.h",
+        "common.h",
+        "diff.h",
         "directive.h",
         "fields.h",
+        "fill_in.h",
+        "line_diff.h",
+        "lines.h",
+        "match.h",
+        "pattern.h",
         "redaction.h",
+        "regex.h",
         "script.h",
     ],
     deps = [
-        ":fill_in",
-        ":lines",
-        ":pattern",
         "//cluster:service",
         "//harness/base:status_text",
         "//node/base",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "match",
-    srcs = [
-        "assign.cc",
-        "match.cc",
-    ],
-    hdrs = [
-        "assign.h",
-        "match.h",
-    ],
-    deps = [
-        ":pattern",
         "//node/wire/json",
         "//third_party:absl",
     ],
@@ -139,119 +138,9 @@ bundled_library(
         "requests.h",
     ],
     deps = [
-        ":match",
         ":script",
         "//cluster",
         "//cluster:network",
-        "//harness/base:status_text",
-        "//node/base",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "lines",
-    srcs = ["lines.cc"],
-    hdrs = [
-        "common.h",
-        "lines.h",
-    ],
-    deps = ["//node/base"],
-)
-
-cc_library(
-    name = "line_diff",
-    srcs = ["line_diff.cc"],
-    hdrs = ["line_diff.h"],
-    deps = [
-        ":lines",
-        "//node/base",
-    ],
-)
-
-cc_library(
-    name = "changes",
-    srcs = ["changes.cc"],
-    hdrs = ["changes.h"],
-    deps = [
-        ":lines",
-        ":match",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "rewrite",
-    srcs = ["rewrite.cc"],
-    hdrs = ["rewrite.h"],
-    deps = [
-        ":lines",
-        ":match",
-        ":player",
-        ":script",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "settle",
-    srcs = [
-        "settle.cc",
-        "varying.cc",
-    ],
-    hdrs = [
-        "settle.h",
-        "varying.h",
-    ],
-    deps = [
-        ":lines",
-        ":match",
-        ":pattern",
-        ":player",
-        ":rewrite",
-        ":script",
-        "//node/base",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "diff",
-    srcs = ["diff.cc"],
-    hdrs = ["diff.h"],
-    deps = [
-        ":match",
-        "//node/base",
-        "//node/wire/json",
-    ],
-)
-
-cc_library(
-    name = "report",
-    srcs = [
-        "difference_text.cc",
-        "further.cc",
-        "report.cc",
-    ],
-    hdrs = [
-        "difference_text.h",
-        "further.h",
-        "report.h",
-    ],
-    deps = [
-        ":changes",
-        ":diff",
-        ":lines",
-        ":match",
-        ":player",
-        ":script",
-        "//cluster:envelope",
-        "//cluster:process",
-        "//cluster:service",
         "//harness/base:status_text",
         "//node/base",
         "//node/wire/json",
@@ -268,99 +157,6 @@ cc_library(
         "//node/base:whole_file",
         "//third_party:absl",
     ],
-)
-
-cc_library(
-    name = "pending",
-    srcs = ["pending.cc"],
-    hdrs = ["pending.h"],
-    deps = [
-        ":changes",
-        ":files",
-        "//node/base",
-        "//node/base:whole_file",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-# Shows pending changes to the user.
-cc_library(
-    name = "review",
-    srcs = [
-        "review.cc",
-        "terminal.cc",
-        "wrap.cc",
-    ],
-    hdrs = [
-        "review.h",
-        "terminal.h",
-        "wrap.h",
-    ],
-    deps = [
-        ":changes",
-        ":lines",
-        ":match",
-        ":pending",
-        ":report",
-        "//harness/base:status_text",
-        "//node/base",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "select",
-    srcs = ["select.cc"],
-    hdrs = ["select.h"],
-    deps = [
-        ":lines",
-        "//node/base",
-        "//node/base:whole_file",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "junit",
-    srcs = ["junit.cc"],
-    hdrs = ["junit.h"],
-    deps = [
-        ":report",
-        ":transcript",
-        "//harness/base:xml_text",
-        "//node/base",
-    ],
-)
-
-cc_library(
-    name = "shrink",
-    srcs = [
-        "failure.cc",
-        "shrink.cc",
-    ],
-    hdrs = [
-        "failure.h",
-        "shrink.h",
-    ],
-    deps = [
-        ":diff",
-        ":match",
-        ":player",
-        ":script",
-        "//harness/base:status_text",
-        "//node/base",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "templates",
-    srcs = ["templates.cc"],
-    hdrs = ["templates.h"],
 )
 
 cc_library(
@@ -382,22 +178,10 @@ bundled_tests(
     name = "tests",
     size = "small",
     deps = [
-        ":changes",
-        ":diff",
         ":files",
-        ":junit",
-        ":line_diff",
-        ":match",
-        ":pattern",
-        ":pending",
         ":player",
         ":replay_fixture",
-        ":review",
-        ":rewrite",
         ":script",
-        ":select",
-        ":settle",
-        ":shrink",
         ":transcript",
         "//cluster:temp_dir",
         "//harness/base:status_text",

@@ -205,10 +205,10 @@ absl::StatusOr<Step> ParseNote(const Json& object) {
   return Finish(fields, Silent{});
 }
 
-using Parser = absl::StatusOr<Step> (*)(const Json& object);
+using DirectiveParser = absl::StatusOr<Step> (*)(const Json& object);
 
-const std::map<std::string_view, Parser>& Parsers() {
-  static const auto& parsers = *new std::map<std::string_view, Parser>{
+const std::map<std::string_view, DirectiveParser>& Parsers() {
+  static const auto& parsers = *new std::map<std::string_view, DirectiveParser>{
       {"advance_ms", ParseAdvance},
       {"any_order", ParseAnyOrder},
       {"close_stdin", ParseCloseStdin},

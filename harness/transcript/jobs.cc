@@ -63,7 +63,7 @@ class StopSignals {
 };
 
 // A process that replays one file after the other. It is told their numbers and answers with a
-// Result, which the text follows.
+// JobEnd, which the text follows.
 struct Worker {
   pid_t pid = -1;  // -1: it has not been started, or has died
   int fd = -1;
@@ -72,7 +72,7 @@ struct Worker {
   std::string said;
 };
 
-struct Result {
+struct JobEnd {
   Verdict verdict = Verdict::kPassed;
   size_t text_bytes = 0;
 };
@@ -176,7 +176,7 @@ class Pool {
     size_t file = 0;
     while (read(fd, &file, sizeof file) == sizeof file) {
       const Replayed replayed = ReplayIn(Concat(dir_, "/", file), files_[file], options_);
-      WriteAll(fd, BytesOf(Result{replayed.verdict, replayed.text.size()}) + replayed.text);
+      WriteAll(fd, BytesOf(JobEnd{replayed.verdict, replayed.text.size()}) + replayed.text);
     }
     _exit(1);
   }
@@ -202,7 +202,7 @@ class Pool {
     if (got < 0 && errno == EINTR) return;
     if (got <= 0) return TakeDeath(worker);
     worker->said.append(bytes, static_cast<size_t>(got));
-    Result result;
+    JobEnd result;
     if (worker->said.size() < sizeof result) return;
     std::memcpy(&result, worker->said.data(), sizeof result);
     if (worker->said.size() < sizeof result + result.text_bytes) return;

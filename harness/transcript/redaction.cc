@@ -11,7 +11,7 @@ namespace {
 
 using wire::Json;
 
-void Redact(Json* value, const Redaction& redaction, size_t depth) {
+void RedactFrom(Json* value, const Redaction& redaction, size_t depth) {
   if (depth == redaction.path.size()) {
     *value = Json::String(redaction.pattern);
     return;
@@ -19,10 +19,10 @@ void Redact(Json* value, const Redaction& redaction, size_t depth) {
   const std::string& part = redaction.path[depth];
   if (value->is_object()) {
     for (auto& [key, member] : value->mutable_members()) {
-      if (part == "*" || part == key) Redact(&member, redaction, depth + 1);
+      if (part == "*" || part == key) RedactFrom(&member, redaction, depth + 1);
     }
   } else if (value->is_array() && part == "*") {
-    for (Json& item : value->mutable_items()) Redact(&item, redaction, depth + 1);
+    for (Json& item : value->mutable_items()) RedactFrom(&item, redaction, depth + 1);
   }
 }
 
@@ -48,7 +48,7 @@ absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view
 }
 
 Json Redacted(Json message, const std::vector<Redaction>& redactions) {
-  for (const Redaction& redaction : redactions) Redact(&message, redaction, 0);
+  for (const Redaction& redaction : redactions) RedactFrom(&message, redaction, 0);
   return message;
 }
 

@@ -247,61 +247,33 @@ bundled_library(
     ],
 )
 
-cc_test(
-    name = "security_test",
-    size = "small",
-    srcs = [
-        "certificates_fixture.h",
-        "secure_peers_test.cc",
-        "security_test.cc",
-    ],
+cc_library(
+    name = "certificates_fixture",
+    testonly = True,
+    hdrs = ["certificates_fixture.h"],
+    visibility = ["//visibility:private"],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "medium",
     data = [
         "//:tools/certs",
         "//node/net/testing:certificates.sh",
     ],
+    shard_count = 2,
     deps = [
+        ":certificates_fixture",
         ":clients",
         ":connection",
         ":hello",
         ":peers",
         ":security",
+        ":serve",
         ":sockets",
         ":tls",
         "//node/base",
-        "//node/net/testing:await",
-        "//node/net/testing:client",
-        "//node/server:interface",
-        "//third_party:absl",
-        "//third_party:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "network_driver_test",
-    size = "small",
-    srcs = ["network_driver_test.cc"],
-    deps = [
-        ":hello",
-        ":serve",
-        "//node/base",
         "//node/base:whole_file",
-        "//node/net/testing:await",
-        "//node/net/testing:client",
-        "//node/wire/peer:frame",
-        "//third_party:gtest_main",
-    ],
-)
-
-bundled_tests(
-    name = "tests",
-    size = "small",
-    deps = [
-        ":clients",
-        ":connection",
-        ":hello",
-        ":peers",
-        ":sockets",
-        "//node/base",
         "//node/net/testing:await",
         "//node/net/testing:client",
         "//node/net/testing:next_release",

@@ -72,47 +72,6 @@ cc_library(
     ],
 )
 
-cc_test(
-    name = "damage_test",
-    size = "medium",
-    srcs = ["damage_test.cc"],
-    deps = [
-        ":storage",
-        ":storage_testing",
-        "//third_party:absl",
-        "//third_party:gtest_main",
-        "//third_party:xxhash",
-    ],
-)
-
-cc_test(
-    name = "crash_test",
-    size = "medium",
-    srcs = ["crash_test.cc"],
-    deps = [
-        ":storage",
-        ":storage_testing",
-        "//node/base",
-        "//node/kv:command",
-        "//third_party:absl",
-        "//third_party:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "sweep_test",
-    size = "medium",
-    srcs = ["sweep_test.cc"],
-    deps = [
-        ":storage",
-        ":storage_testing",
-        "//node/kv",
-        "//node/raft:types",
-        "//third_party:absl",
-        "//third_party:gtest_main",
-    ],
-)
-
 # Measured with: bazel run --config=opt //node/storage:append_benchmark
 cc_binary(
     name = "append_benchmark",
@@ -197,7 +156,8 @@ cc_binary(
 
 bundled_tests(
     name = "tests",
-    size = "small",
+    size = "medium",
+    shard_count = 4,
     visibility = ["//harness/mutants:__pkg__"],
     deps = [
         ":force_new_cluster",

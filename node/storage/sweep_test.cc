@@ -61,7 +61,7 @@ struct Node {
 };
 
 // Everything that a start returns, as one text.
-std::string SumOf(const NodeStorage& storage) {
+std::string SumOfStorage(const NodeStorage& storage) {
   const server::Recovered& recovered = storage.recovered;
   const Remembered remembered = Remember(recovered);
   std::string sum = remembered.hard_state + remembered.number;
@@ -83,7 +83,7 @@ class Sweep : public testing::Test {
     SimulatedFileSystem whole = node_.files;
     absl::StatusOr<NodeStorage> opened = node_.Open();
     EXPECT_TRUE(opened.ok()) << opened.status();
-    if (opened.ok()) sum_ = SumOf(*opened);
+    if (opened.ok()) sum_ = SumOfStorage(*opened);
     opened = absl::UnknownError("closed");
     node_.files = whole;
   }
@@ -108,7 +108,7 @@ class Sweep : public testing::Test {
     const absl::StatusOr<NodeStorage> opened = node.Open();
     if (wanted == Outcome::kHarmless) {
       ASSERT_TRUE(opened.ok()) << what << ": " << opened.status();
-      ASSERT_EQ(SumOf(*opened), sum_) << what;
+      ASSERT_EQ(SumOfStorage(*opened), sum_) << what;
       return;
     }
     ASSERT_FALSE(opened.ok()) << what << " is not noticed";

@@ -26,7 +26,6 @@ bundled_library(
     deps = [
         "//harness/base:status_text",
         "//harness/check:common",
-        "//harness/check:describe",
         "//harness/check:history",
         "//node/base",
         "//node/wire/json",
@@ -77,10 +76,9 @@ bundled_tests(
     deps = [
         ":edn",
         ":jsonl",
+        "//harness/check:checkers",
         "//harness/check:common",
-        "//harness/check:describe",
         "//harness/check:history",
-        "//harness/check:report",
         "//harness/check:testing",
         "//node/base",
         "//third_party:absl",

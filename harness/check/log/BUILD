@@ -1,4 +1,4 @@
-load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//harness:__subpackages__"])
 
@@ -40,22 +40,9 @@ bundled_library(
     ],
 )
 
-cc_test(
-    name = "past_test",
+bundled_tests(
+    name = "tests",
     size = "small",
-    srcs = ["past_test.cc"],
-    deps = [
-        ":log",
-        "//node/kv",
-        "//node/raft:types",
-        "//third_party:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "members_test",
-    size = "small",
-    srcs = ["members_test.cc"],
     deps = [
         ":log",
         "//node/base",
@@ -64,5 +51,3 @@ cc_test(
         "//third_party:gtest_main",
     ],
 )
-
-no_other_tests()

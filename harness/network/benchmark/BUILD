@@ -21,11 +21,11 @@ cc_binary(
     data = ["//node"],
     deps = [
         "//client",
+        "//harness/base:flags",
         "//harness/network:served_cluster",
         "//harness/network:times",
         "//node/base",
         "//node/net:connection",
-        "//third_party:cli11",
     ],
 )
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "CLI/CLI.hpp"
 #include "client/client.h"
+#include "harness/base/flags.h"
 #include "harness/network/served_cluster.h"
 #include "harness/network/times.h"
 #include "node/base/assert.h"
@@ -32,10 +32,9 @@ bool FollowersAreComplete(const wire::Json& status) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app("Measures how long no write is acknowledged after the leader was killed");
   int kills = 300;
-  app.add_option("--kills", kills, "How often to kill the leader");
-  CLI11_PARSE(app, argc, argv);
+  ReadPlainFlags("Measures how long no write is acknowledged after the leader was killed",
+                 {{"--kills", &kills, "How often to kill the leader"}}, argc, argv);
   ServedCluster cluster(kNodes);
   cluster.StartAll({"--bootstrap"});
   client::Client client({.endpoints = cluster.EndpointsOf(kNodes)});

@@ -1,0 +1,49 @@
+#include "harness/commands.h"
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+#include <string>
+
+#include "harness/check_command.h"
+#include "harness/explore_command.h"
+#include "harness/recording_commands.h"
+#include "harness/replay_command.h"
+#include "harness/report_command.h"
+#include "harness/rerun_command.h"
+#include "harness/review_command.h"
+#include "harness/simulate_command.h"
+#include "harness/transcript_commands.h"
+#include "node/process/program.h"
+
+namespace tidemark {
+
+int RunCommand(int argc, char** argv) {
+  constexpr int kWrongArguments = 2;
+  if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) {
+    std::fprintf(stderr, "harness: %s\n", wrong.c_str());
+    return kWrongArguments;
+  }
+  CLI::App app("Tidemark's test harness");
+  app.require_subcommand(1);
+  app.set_help_all_flag("--help-all", "Print the help of all commands");
+  int exit_status = 0;
+  AddCheckCommand(&app, &exit_status);
+  AddExploreCommand(&app, &exit_status);
+  AddMergeCommand(&app, &exit_status);
+  AddNewCommand(&app, &exit_status);
+  AddRecordCommand(&app, &exit_status);
+  AddReplayCommand(&app, &exit_status);
+  AddRerunCommand(&app, &exit_status);
+  AddReviewCommands(&app, &exit_status);
+  AddShrinkCommand(&app, &exit_status);
+  AddReportCommand(&app, &exit_status);
+  AddSimulateCommand(&app, &exit_status);
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    exit_status = app.exit(error) == 0 ? 0 : kWrongArguments;
+  }
+  return exit_status;
+}
+
+}  // namespace tidemark
