@@ -43,17 +43,17 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
     return clients_.Reply(std::move(read.from),
                           TooManyWaiting(node_, read.need, ProspectOf(read).wait));
   }
-  DecideAgain(Enter(number, std::move(read)));
+  DecideAgain(Enter(number, &read));
 }
 
-PendingRywReads::Pending::Pending(Read&& read)
-    : Kept{std::move(read.from), std::move(read.request), read.token},
-      Read{kept_from,    kept_request,    kept_token,      read.need,
-           read.arrived, read.wait_until, read.explanation} {}
+PendingRywReads::Pending::Pending(Read* read)
+    : Kept{std::move(read->from), std::move(read->request), read->token},
+      Read{kept_from,     kept_request,     kept_token,       read->need,
+           read->arrived, read->wait_until, read->explanation} {}
 
-PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read&& incoming) {
+PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming) {
   Pending* const read =
-      pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(std::move(incoming)));
+      pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(incoming));
   if (read->need > node_.applied()) by_need_.emplace(read->need, number);
   if (read->token && read->token->index > node_.applied().value()) {
     by_token_.emplace(raft::Index(read->token->index), number);

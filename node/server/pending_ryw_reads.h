@@ -84,7 +84,7 @@ class PendingRywReads {
   };
   struct Pending : OutstandingRequest, private Kept, Read {
     // Takes the request that `read` refers to.
-    explicit Pending(Read&& read);
+    explicit Pending(Read* read);
     Pending(const Pending&) = delete;
     Pending& operator=(const Pending&) = delete;
 
@@ -98,7 +98,7 @@ class PendingRywReads {
   };
   using ByIndex = std::set<std::pair<raft::Index, uint64_t>>;
 
-  Pending* Enter(uint64_t number, Read&& incoming);
+  Pending* Enter(uint64_t number, Read* incoming);
   // Removes the read and returns it.
   std::unique_ptr<Pending> Remove(Pending* read);
   bool Full() const;
