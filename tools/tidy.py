@@ -23,7 +23,7 @@ import tempfile
 FLAGS = ["-std=c++20", "-I."]
 FOLDERS = ["node", "client", "client_cli", "cluster", "harness", "docs"]
 OURS = r"(^|/)(%s)/[^/].*\.(h|cc)$" % "|".join(FOLDERS)
-BUNDLE = 25  # files that are checked together
+BUNDLE = 50  # files that are checked together
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 HOME = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "tidemark"
 CACHE = HOME / "tidy"
