@@ -35,6 +35,7 @@ void Writer::Open(uint64_t client, uint64_t key) {
   if (keys_.size() <= kMaxKeys) return;
   const auto lowest = keys_.begin();
   keys_.erase(lowest->first == client ? std::next(lowest) : lowest);
+  TM_ASSERT(keys_.size() == kMaxKeys);
 }
 
 void Writer::Close(uint64_t client) {
@@ -46,7 +47,9 @@ void Writer::Close(uint64_t client) {
 
 WriteId Writer::Begin() {
   TM_ASSERT(is_open());
-  unanswered_.insert(++last_seq_);
+  TM_ASSERT(keys_.contains(client_));
+  const bool is_new = unanswered_.insert(++last_seq_).second;
+  TM_ASSERT(is_new);
   return *Find(client_, last_seq_);
 }
 

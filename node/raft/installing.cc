@@ -36,13 +36,13 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
   ready_.snapshot_pieces.push_back(std::move(piece));
 }
 
-// The message may have waited for long, so it does not show that the leader is still there. If this
-// node has lost the leader of its term, or does not know it yet, it waits for a heartbeat. What was
-// sent meanwhile is sent again.
+// A piece may have been in a socket's buffer for long, so it does not show that its leader is still
+// there. If this node has lost the leader of its term, or does not know it yet, it drops pieces
+// until a heartbeat comes, and the leader sends them again. A newer term is accepted at once.
 bool Raft::AcceptSender(Time now, const Header& header, const LeaderMessage& message) {
   if (StillFollows(message)) return true;
-  const bool waits = message.echo.term == hard_state_.term && !leads();
-  return !waits && AcceptLeader(now, header, message.echo.term);
+  const bool needs_heartbeat = message.echo.term == hard_state_.term && !leads();
+  return !needs_heartbeat && AcceptLeader(now, header, message.echo.term);
 }
 
 // Returns whether the message belongs to the snapshot that is being received. Begins to receive a
@@ -118,7 +118,8 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot) {
     Report(SnapshotContradictsLog{last});
     StepDown(now, SteppedDown::Why::kContradictsCommit);
   }
-  // The node may have begun anew since it received the last piece.
+  // The node may have become a new incarnation since the last piece, with a term below the
+  // snapshot's.
   const Term term = snapshot.last_included.term;
   if (ahead && term > hard_state_.term) AdoptTerm(now, term);
   if (ahead) Replace(snapshot);
@@ -128,9 +129,9 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot) {
   return ahead;
 }
 
-// "If existing log entry has same index and term as snapshot's last included entry, retain log
-// entries following it. Discard the entire log." In both cases everything up to the snapshot is
-// committed and on disk, as part of the snapshot if not in the log.
+// Keeps the log if it has the snapshot's last entry, and discards it otherwise (figure 13, steps 6
+// and 7). In both cases everything up to the snapshot is committed and on disk, as part of the
+// snapshot if not in the log.
 //
 // The snapshot's file is in place before the LogBase is on disk. If the node crashes in between,
 // its next start finds that the log does not contain the snapshot's last entry, and begins an empty
@@ -153,7 +154,8 @@ void Raft::SnapshotRefused(const Snapshot& snapshot) {
   if (incoming_ && incoming_->snapshot == snapshot) incoming_->StartOver();
 }
 
-// The disk answers in order. So if it had all of another snapshot by then, that is still to come.
+// `installing_` may already name a later snapshot, of which the disk has every piece too. It stays
+// then, because the disk answers in order.
 void Raft::EndInstallation(const Snapshot& snapshot) {
   if (installing_ == snapshot) installing_.reset();
 }

@@ -17,6 +17,7 @@ bool ForwardWindow::HasRoom(const Lane& lane) const {
 }
 
 bool ForwardWindow::Admit(uint64_t number, size_t bytes) {
+  TM_ASSERT(bytes > 0);  // Remove takes zero for a write that was not admitted
   Lane& lane = LaneOf(bytes);
   if (!HasRoom(lane)) {
     lane.waiting.insert(number);

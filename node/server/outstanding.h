@@ -82,6 +82,7 @@ class Outstanding {
   T* TakeDue(Time now) {
     if (retries_.empty() || retries_.begin()->first > now) return nullptr;
     T* const request = Find(retries_.begin()->second);
+    TM_ASSERT(request != nullptr);
     ScheduleRetry(request, Time::Never());
     return request;
   }

@@ -138,6 +138,7 @@ bool OwnWriter::Gave(const kv::Command& command) const {
 // Releasing the id is safe, because writes below first_unanswered are never executed any more. A
 // later fate request gets the answer "unknown".
 void OwnWriter::ReleaseLater(const kv::WriteId& id) {
+  TM_ASSERT(id.writer == writer_);
   open_until_.emplace_back(node_.now() + node_.options().open_outcome_kept, id.seq);
 }
 

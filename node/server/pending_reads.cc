@@ -51,6 +51,7 @@ void PendingReads::Ask(Pending* read) {
 // One confirmation is enough for all reads of a step: they have arrived before the step ends, and
 // nobody is asked earlier.
 void PendingReads::Confirm(Pending* read) {
+  TM_ASSERT(node_.leads());
   if (read->read_id != 0 && by_read_id_.contains(read->read_id)) return;  // under way
   auto shared = by_read_id_.find(read_id_of_step_);
   if (shared == by_read_id_.end()) {
@@ -64,7 +65,9 @@ void PendingReads::Confirm(Pending* read) {
 
 void PendingReads::AbandonConfirmation(const Pending& read) {
   const auto shared = by_read_id_.find(read.read_id);
-  if (shared == by_read_id_.end() || --shared->second.waiting > 0) return;
+  if (shared == by_read_id_.end()) return;
+  TM_ASSERT(shared->second.waiting > 0);
+  if (--shared->second.waiting > 0) return;
   by_read_id_.erase(shared);
   read_index_.Abandon(read.read_id);
 }

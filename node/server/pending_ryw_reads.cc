@@ -110,7 +110,9 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
   return situation;
 }
 
-// A read whose session proves more entries than this step may execute ahead waits like others.
+// For a proved read this also executes the proved entries ahead. If they are more than this step
+// may execute, the read is decided as if it had no proof. If the step has said enough, nothing is
+// executed, and the caller must postpone the read.
 RywDecision PendingRywReads::Decide(const Read& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
@@ -201,6 +203,7 @@ void PendingRywReads::Explain(RywDecision decision, Read* read) const {
 }
 
 ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
+  TM_ASSERT(read.arrived <= node_.now());
   return {node_.self(), node_.applied(), (node_.now() - read.arrived).ToMillis(), {}};
 }
 
@@ -260,6 +263,7 @@ void PendingRywReads::SetAsked(Pending* read, Pending::Asked what) {
 }
 
 void PendingRywReads::AwaitEntries(Pending* read) {
+  TM_ASSERT(!node_.leads());
   hopeful_.emplace(read->need, read->number);
   LimitWait(read);
   if (!MayAsk(*read, Pending::Asked::kCatchUpRequest)) return;

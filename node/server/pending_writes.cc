@@ -245,7 +245,8 @@ bool PendingWrites::MayBeInALog(const kv::WriteId& id) {
   return open_ids_.contains(id.name()) || tail_ids_.Has(node_, id.name(), /*of_client=*/true);
 }
 
-// If others have left no room, a write that has waited for them goes on waiting.
+// A write that may be in a log cannot be refused for good. One that has waited in window_ is not
+// refused for a long tail, which the writes before it have caused: it goes on waiting.
 bool PendingWrites::MayRefuse(const Pending& write, Obstacle obstacle) {
   return !write.may_be_in_a_log && (!write.has_waited || obstacle != Obstacle::kTail);
 }
@@ -321,8 +322,9 @@ void PendingWrites::Replaced() {
   writer_.FindOpeningInState();
   GiveIdsToWaiting();
   // The entries that the snapshot stands for are never applied here, so its state has to say what
-  // became of the writes with an id of their client. All others are sent to the leader again, which
-  // looks up their outcomes. So are those whose answers are more than a step gives.
+  // became of the writes with an id of their client. All others stay pending, and so do those
+  // whose answers are more than a step gives. Retry sends them to the leader again, which looks up
+  // their outcomes.
   pending_.ForEach([this](Pending* write) {
     const bool has_clients_id = write->has_id() && kv::HasClientsId(write->payload);
     if (!has_clients_id || !write->may_be_in_a_log) return;
@@ -356,6 +358,7 @@ void PendingWrites::Answered(uint64_t number, const kv::ApplyResult& applied) {
 void PendingWrites::Finish(Pending* pending, const kv::Command& command,
                            const kv::ApplyResult& applied) {
   TM_ASSERT(pending->has_id());
+  TM_ASSERT(!pending->is_in_a_snapshot || command.has_clients_id);
   // A client can construct two operations with the same hash. If it uses one id for both, the
   // second gets the outcome of the first.
   if (!CanComeOf(command.operation, applied.outcome.result)) {

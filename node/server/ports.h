@@ -55,6 +55,7 @@ class ReplyPort {
     }));
     budget_->Spend(AnswerBytes(reply.body));
   }
+  // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool said_enough() const { return budget_->spent(); }
 
  private:
@@ -82,6 +83,7 @@ class PeerPort {
     Send(peer, server::Answer{boot_id, number, std::move(result)});
   }
   void Send(const raft::NodeId& peer, StateHash hash);
+  // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool said_enough() const { return budget_->spent(); }
 
  private:

@@ -20,8 +20,9 @@ namespace tidemark::server {
 // Only looks from applied() on, and not too far ahead of it.
 bool Proves(const NodeView& node, const kv::Session& session);
 
-// The state up to an entry that a session proves to be committed. It is a copy-on-write copy of the
-// applied state, which does not change. A client that forges a session only deceives itself.
+// The state up to an entry that a session proves to be committed: a copy-on-write fork of the
+// applied state, on which the proved entries are executed. Neither the applied state nor the commit
+// index changes, so a client that forges a session only deceives itself.
 class ProvedState {
  public:
   explicit ProvedState(const NodeView* node) : node_(*node) {}

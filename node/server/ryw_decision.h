@@ -1,6 +1,7 @@
-// The decision table for read-your-writes reads (docs/protocol.md, ryw_read). Only this function
-// decides whether such a read may be served. It depends on its argument only, so tests can try
-// every case.
+// The decision table for read-your-writes reads (docs/protocol.md, ryw_read). At the node that the
+// client has asked, only this function decides whether such a read may be served; ForwardedRequests
+// decides about one that is forwarded. It depends on its argument only, so tests can try every
+// case.
 #ifndef TIDEMARK_NODE_SERVER_RYW_DECISION_H_
 #define TIDEMARK_NODE_SERVER_RYW_DECISION_H_
 
@@ -15,7 +16,7 @@ struct RywSituation {
   raft::Index applied;  // what this node's state machine has applied
   raft::Index need;     // the index that the client has seen
   bool prefer_follower = false;
-  bool proved = false;        // the session proves that the log has everything needed
+  bool proved = false;        // the session proves that the log's entry at `need` is committed
   bool waiting_helps = true;  // the missing entries are expected before the leader's answer
   bool wait_over = false;     // the reader has waited here as long as it may
   bool leader_known = false;  // another node leads and is known
@@ -26,7 +27,7 @@ enum class RywDecision {
   kRefuse,  // row 1, at any node: `refused`
   // At a follower, if the client prefers one:
   kServeAsFollower,  // row 2: it has applied `need`
-  kServeProved,      // row 3: its log has everything needed
+  kServeProved,      // row 3: the session proves that its entry at `need` is committed
   kWaitForEntries,   // row 4: the entries are expected before a leader could answer
   kForwardBehind,    // row 5: a leader is known
   // At a follower, if the client prefers the leader:

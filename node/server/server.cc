@@ -415,8 +415,9 @@ bool Server::ApplyCommitted() {
   return true;
 }
 
-// Each step applies at least one entry. If other inputs may follow it, this is so even if the step
-// has said enough: otherwise a node that is always asked for more would apply nothing.
+// With applied_bytes_per_step, new inputs come between the steps. Then a step applies one entry
+// even if it has said enough, or a node that is always asked for more would apply nothing. Without
+// it, Output::unfinished brings the next step before any new input.
 bool Server::MayApplyMore() const {
   const uint64_t limit = options_.applied_bytes_per_step;
   if (limit > 0 && applied_bytes_ == 0) return true;
@@ -567,6 +568,7 @@ bool Server::UpdateServing() {
 }
 
 void Server::RefuseAll() {
+  TM_ASSERT(!sound());
   writes_.Suspend();
   reads_.Suspend();
   ryw_reads_.Suspend();

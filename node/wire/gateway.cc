@@ -109,6 +109,7 @@ Incoming RefuseUnknown(const JsonView& message, std::string_view line, std::stri
 using Message = decltype(Incoming::message);
 
 Message DecodeAsked(const RequestType& type, const Checked& body, std::string_view src) {
+  TM_ASSERT(body.ok());
   const int64_t msg_id = body.Field("msg_id").Int(std::numeric_limits<int64_t>::min(),
                                                   std::numeric_limits<int64_t>::max());
   if (IsForServer(type)) {
@@ -196,6 +197,7 @@ Incoming DecodeUncertain(std::string_view line, size_t number_end, const Gateway
 
 // Returns how much the slower parser would read: as a rule, up to the error.
 size_t BytesInWords(std::string_view line, const BrokenScan& broken) {
+  TM_ASSERT(broken.offset <= line.size());
   const bool to_the_end = broken.what.empty() || line.starts_with(kByteOrderMark);
   return to_the_end ? line.size() : broken.offset;
 }
