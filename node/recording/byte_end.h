@@ -15,6 +15,8 @@
 
 namespace tidemark::recording {
 
+inline constexpr size_t kShortText = 2 * sizeof(uint64_t);
+
 // Copies `text` to `to` and returns where it ends there. Most texts in a recording are so short
 // that a call of memcpy would take longer.
 [[gnu::always_inline]] inline char* CopyText(std::string_view text, char* to) {
@@ -26,7 +28,7 @@ namespace tidemark::recording {
     std::memcpy(to, &word, sizeof word);
     std::memcpy(to + size - sizeof last, &last, sizeof last);
   };
-  if (size > 2 * sizeof(uint64_t)) {
+  if (size > kShortText) {
     std::memcpy(to, text.data(), size);
   } else if (size >= sizeof(uint64_t)) {
     copy_ends(uint64_t{});
@@ -63,11 +65,10 @@ class ByteEnd {
   }
   // Appends the length first.
   void PutText(std::string_view text) {
-    TM_ASSERT(text.size() <= std::numeric_limits<uint32_t>::max());
-    const auto size = static_cast<uint32_t>(text.size());
-    if (room() < sizeof size + text.size()) Grow(sizeof size + text.size());
-    std::memcpy(at_, &size, sizeof size);
-    at_ = CopyText(text, at_ + sizeof size);
+    // Without a call that returns here, a short text needs no registers to be saved.
+    if (text.size() > kShortText || room() < sizeof(uint32_t) + kShortText)
+      return GrowAndPutText(text);
+    PutTextInRoom(text);
   }
 
  private:
@@ -84,6 +85,17 @@ class ByteEnd {
   [[gnu::noinline]] void GrowAndPut(Number number) {
     Grow(sizeof number);
     Put(number);
+  }
+
+  [[gnu::noinline]] void GrowAndPutText(std::string_view text) {
+    TM_ASSERT(text.size() <= std::numeric_limits<uint32_t>::max());
+    if (room() < sizeof(uint32_t) + text.size()) Grow(sizeof(uint32_t) + text.size());
+    PutTextInRoom(text);
+  }
+  [[gnu::always_inline]] void PutTextInRoom(std::string_view text) {
+    const auto size = static_cast<uint32_t>(text.size());
+    std::memcpy(at_, &size, sizeof size);
+    at_ = CopyText(text, at_ + sizeof size);
   }
 
   std::string* const bytes_;
