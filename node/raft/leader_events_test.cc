@@ -35,7 +35,7 @@ TEST(LeaderEvents, ALeaderThatIsLostIsToldAndSoIsItsReturn) {
 TEST(LeaderEvents, ATermThatEndsALeadershipIsTold) {
   Played n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
-  n1.Advance(260);  // no longer loyal, whether or not it stands yet
+  n1.Advance(260);  // no longer sticky, whether or not it stands yet
   n1.Hear(kN2, Heartbeat(2, 2));
   n1.Hear(kN2, NewerTerm{Term(3)});
   EXPECT_EQ(n1.events(), (Events{LostLeader{"n2", Term(3)}}));

@@ -166,13 +166,13 @@ TEST(OpeningsInASnapshot, AreUsed) {
 // disk.
 TEST(OpeningsInASnapshot, AreNotDoneAgainByANodeWhoseDiskForgotThem) {
   Recovered recovered = WithLimits(Limits());
-  const raft::ConfigurationEntry& founding = *ConfigurationIn(*recovered.log[0]);
+  const raft::ConfigurationEntry& bootstrap = *ConfigurationIn(*recovered.log[0]);
   recovered.machine = std::make_shared<kv::StateMachine>();
   recovered.machine->Configure(1, 9, Limits());
   recovered.machine->BeginTerm(1, 1, 7);
   recovered.machine->Apply(2, kv::Command{{}, kv::OpenWriter{"n1", 1, 5, 0xb5}});
   recovered.log_base = {raft::Term(1), raft::Index(2)};
-  recovered.snapshot = raft::Snapshot{recovered.log_base, founding.configuration, 1, 1};
+  recovered.snapshot = raft::Snapshot{recovered.log_base, bootstrap.configuration, 1, 1};
   recovered.log.clear();
   Server server({}, {{{"n1", raft::Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1},
                 std::move(recovered), Time{});

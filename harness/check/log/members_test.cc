@@ -96,9 +96,9 @@ kv::ChangeMember AnyChange(Random* random) {
 
 TEST(WantedMembers, AreThoseOfTheStateMachine) {
   Random random(1);
-  raft::ConfigurationEntry founding{Of({Voter("n1"), Voter("n2")}), raft::Stamp(3), {}};
+  raft::ConfigurationEntry bootstrap{Of({Voter("n1"), Voter("n2")}), raft::Stamp(3), {}};
   WantedMembers members;
-  members.Configure(1, founding);
+  members.Configure(1, bootstrap);
   Membership membership{1, {{"n1"}, {"n2"}}};
   for (uint64_t index = 2; index < 20'000; ++index) {
     const kv::ChangeMember change = AnyChange(&random);

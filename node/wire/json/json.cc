@@ -47,10 +47,14 @@ void AppendAtom(const Json& json, std::string* out) {
     case Json::Type::kString:
       AppendQuoted(json.string_value(), out);
       return;
-    default:
-      TM_ASSERT(json.is_null());
+    case Json::Type::kNull:
       out->append("null");
+      return;
+    case Json::Type::kArray:
+    case Json::Type::kObject:
+      break;
   }
+  TM_ASSERT(!"an array or object is no atom");
 }
 
 }  // namespace

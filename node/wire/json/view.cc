@@ -26,20 +26,6 @@ void PutString(const JsonView& string, TextEnd* out) {
   written.empty() ? out->PutQuoted(string.string_value()) : out->Put(written);
 }
 
-void PutAtom(const JsonView& view, TextEnd* out) {
-  switch (view.type()) {
-    case Json::Type::kBool:
-      return out->Put(view.bool_value() ? "true" : "false");
-    case Json::Type::kNumber:
-      return out->Put(view.number_text());
-    case Json::Type::kString:
-      return PutString(view, out);
-    default:
-      TM_ASSERT(view.is_null());
-      return out->Put("null");
-  }
-}
-
 void PutValue(const JsonView& view, TextEnd* out);
 
 void PutItems(absl::Span<const JsonView> items, TextEnd* out) {
@@ -86,13 +72,21 @@ void PutMembers(const JsonView& object, TextEnd* out) {
 }
 
 void PutValue(const JsonView& view, TextEnd* out) {
-  if (view.is_array()) {
-    PutItems(view.items(), out);
-  } else if (view.is_object()) {
-    PutMembers(view, out);
-  } else {
-    PutAtom(view, out);
+  switch (view.type()) {
+    case Json::Type::kNull:
+      return out->Put("null");
+    case Json::Type::kBool:
+      return out->Put(view.bool_value() ? "true" : "false");
+    case Json::Type::kNumber:
+      return out->Put(view.number_text());
+    case Json::Type::kString:
+      return PutString(view, out);
+    case Json::Type::kArray:
+      return PutItems(view.items(), out);
+    case Json::Type::kObject:
+      return PutMembers(view, out);
   }
+  TM_ASSERT(!"no such type");
 }
 
 size_t CountValues(const Json& tree) {
@@ -113,10 +107,13 @@ JsonView ViewOfAtom(const Json& atom) {
       return JsonView::Number(atom.number_text());
     case Json::Type::kString:
       return JsonView::String(atom.string_value(), JsonView::Spelling::kWithEscapes);
-    default:
-      TM_ASSERT(atom.is_null());
-      return JsonView::Null();
+    case Json::Type::kNull:
+    case Json::Type::kArray:
+    case Json::Type::kObject:
+      break;
   }
+  TM_ASSERT(atom.is_null());
+  return JsonView::Null();
 }
 
 void AddViews(const Json& tree, JsonViews* views) {
