@@ -151,8 +151,9 @@ ends 7 'a recorded program'
 says error 'a recorded program'
 grep -q '"prints": "hello"' lines.jsonl || fail 'it is not recorded what a program says' "$(cat lines.jsonl)"
 
-# What is no text does not make the other lines unreadable.
-printf 'not read\n' | "$harness" record --out binary.jsonl -- printf '\377A\000\n"tab"\t\n' >output 2>errors
+# What is no text does not make the other lines unreadable. The file is complete when stdout ends,
+# which may be after the program has ended, so `cat` waits for that.
+"$harness" record --out binary.jsonl -- printf '\377A\000\n"tab"\t\n' <<<'not read' 2>errors | cat >output
 ends 0 'a program that prints no text'
 grep -qF '"prints": "\\xffA\\x00"' binary.jsonl || fail 'bytes that are no text' "$(cat binary.jsonl)"
 grep -qF '"prints": "\"tab\"\t"' binary.jsonl || fail 'text with a tab' "$(cat binary.jsonl)"

@@ -12,7 +12,8 @@ namespace tidemark::recording {
 
 // This process becomes the program: its pid, its parent, its stderr, signals and the exit status
 // are those of the program. A second process, which is no child of it, copies stdin and stdout.
-// `path` is described in line_file.h. Returns only if that is impossible.
+// It ends a moment after the program, so the file is complete only when stdout has ended. `path` is
+// described in line_file.h. Returns only if that is impossible.
 absl::Status BecomeRecorded(const std::vector<std::string>& command, const std::string& path);
 
 }  // namespace tidemark::recording
