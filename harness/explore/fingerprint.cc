@@ -58,9 +58,9 @@ void StateView::Add(const Raft& raft) {
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot,
                kept_snapshots, incoming, installing, room, quarantined, contradicted, lost,
-               removed_at, reported_unlisted, reported_leader, bootstrap_answers, refused_terms,
-               refused_entry, refuted_term, next_read_id, catch_up_requests, ready, last_checked] =
-      raft;
+               removed_at, was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers,
+               refused_terms, refused_entry, refuted_term, next_read_id, catch_up_requests, ready,
+               last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
   TM_ASSERT(!hard_state_changed && !log_changed && !incarnation_changed);

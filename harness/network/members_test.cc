@@ -107,5 +107,19 @@ TEST_F(MembersTest, ARemovedNodeSaysSoAndJoinsAgainWithoutItsData) {
   AwaitMembers(kFirst);
 }
 
+TEST_F(MembersTest, ANodeThatWasRemovedWhileItWasDownJoinsAgainWithoutItsData) {
+  const auto status = cluster_.Ask("n1", R"("type": "status")");
+  ASSERT_TRUE(status.ok()) << status.status();
+  // Until n3 has a log, there is no data that could be in its way.
+  ASSERT_EQ(cluster_.AwaitReadmission("n3"), absl::OkStatus());
+  cluster_.process("n3").Kill();
+  Change({.kind = Kind::kRemove, .node = "n3"});
+  AwaitMembers({"n1", "n2"});
+  Change({.kind = Kind::kAdd, .node = "n3"});
+  cluster_.Start("n3", {"--cluster", cluster_.ClusterOf({"n2", "n3"}), "--join",
+                        StringIn(*status, "cluster")});
+  AwaitMembers(kFirst);
+}
+
 }  // namespace
 }  // namespace tidemark::network

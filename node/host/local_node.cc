@@ -87,7 +87,8 @@ void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   host_->Step(now, inputs);
   CheckRecording();
   if (open()) AdoptLimits();
-  if (open() && host_->over()) BeginAnew(now);
+  if (open() && host_->over()) BeginAfterRollback(now);
+  if (open() && JoinsWithoutItsData()) BeginAfterRemoval(now);
 }
 
 void LocalNode::TakeFromDisk(Time now) {
@@ -138,12 +139,34 @@ void LocalNode::AdoptLimits() {
 }
 
 // Called when the mark is on disk.
-void LocalNode::BeginAnew(Time now) {
+void LocalNode::BeginAfterRollback(Time now) {
   TM_ASSERT(!host_->holds() && server().raft().lost_entry());
   const server::RolledBack mark{*server().raft().lost_entry()};
+  CloseStorage();
+  BeginAnew(start_->OpenAnew(mark), now);
+}
+
+// The directory of a node that was removed while it was down does not say so at the start. The node
+// finds out from the others, and --join then has its effect, as soon as the removal is on disk. A
+// node that is removed while it takes part stays removed: its --join is left from an earlier day.
+bool LocalNode::JoinsWithoutItsData() const {
+  const raft::Raft& raft = server().raft();
+  return raft.removed_at() && !raft.was_up_to_date() && start_->options().join && !storage_.fresh &&
+         !disk_busy();
+}
+
+void LocalNode::BeginAfterRemoval(Time now) {
+  CloseStorage();
+  BeginAnew(start_->Open(), now);
+}
+
+void LocalNode::CloseStorage() {
   workers_.reset();
   storage_ = {};
-  absl::StatusOr<storage::NodeStorage> opened = start_->OpenAnew(mark);
+}
+
+void LocalNode::BeginAnew(absl::StatusOr<storage::NodeStorage> opened, Time now) {
+  TM_ASSERT(workers_ == nullptr);
   status_ = opened.status();
   if (!status_.ok()) return;
   adopted_limits_.reset();

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "node/base/limits.h"
 #include "node/base/time.h"
@@ -52,8 +53,9 @@ class LocalNode final : private Ports {
 
   // Must be called once, before anything else. Carries out what the server does at its start.
   void Begin(Time now);
-  // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, it has
-  // begun with an empty directory when this returns, and server() refers to another object.
+  // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
+  // the cluster which it is to join has removed it while it was down, it begins with an empty
+  // directory. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
 
   // The front end must call this before it lets out what the node has sent, and before it waits.
@@ -82,7 +84,12 @@ class LocalNode final : private Ports {
   // Returns what the disk has done. If the disk has failed, sets status().
   std::vector<server::Input> CollectFromDisk();
   void AdoptLimits();
-  void BeginAnew(Time now);
+  void BeginAfterRollback(Time now);
+  bool JoinsWithoutItsData() const;
+  void BeginAfterRemoval(Time now);
+  void CloseStorage();
+  // Goes on as another incarnation with the storage that was opened, or sets status().
+  void BeginAnew(absl::StatusOr<storage::NodeStorage> opened, Time now);
   void BeginRecording(const server::StartParameters& parameters, Time now);
   // Once nothing more can be recorded: says so, and goes on without a recording.
   void CheckRecording();

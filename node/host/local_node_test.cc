@@ -84,6 +84,22 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
     append.boot_id = raft::BootId(2);
     Hear(std::move(append));
   }
+  // Starts the node as a follower, and then again with --join for the same cluster.
+  void RestartToJoin(const std::string& directory) {
+    files_ = storage::PosixFileSystem();  // which moves directories
+    start_options_.directory = ::testing::TempDir() + directory;
+    std::filesystem::remove_all(start_options_.directory);
+    StartAsFollower();
+    start_options_.join = kCluster;
+    ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
+  }
+  // n2 sends it a configuration without this node, and says that it is committed.
+  void TakeRemoval() {
+    raft::ConfigurationEntry without;
+    without.configuration = {kCluster, {kLeader}};
+    without.configuration.removed = {{node_->server().raft().self()}};
+    TakeCommitted(std::move(without));
+  }
   // A new cluster is forced on the node, and takes a write.
   void ExpectOfUseAgain() {
     start_options_.force_new_cluster = kCluster;
@@ -296,14 +312,46 @@ TEST_F(LocalNodeTest, JoinsTheClusterThatRemovedItWithoutItsData) {
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
   const raft::Incarnation first = incarnation();
-  raft::ConfigurationEntry without;
-  without.configuration = {kCluster, {kLeader}};
-  without.configuration.removed = {{node_->server().raft().self()}};
-  TakeCommitted(std::move(without));
+  TakeRemoval();
   start_options_.join = kCluster;
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
   EXPECT_THAT(log_, HasSubstr("it was removed from cluster 000000c1"));
+}
+
+// Its directory does not say so when it starts.
+TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItIsToldThatItWasRemovedWhileItWasDown) {
+  RestartToJoin("/told-late");
+  const raft::Incarnation first = incarnation();
+  Hear(raft::Removed{raft::Index(8)});
+
+  EXPECT_EQ(node_->status(), absl::OkStatus());
+  EXPECT_NE(incarnation(), first);
+  EXPECT_TRUE(files_->Exists(start_options_.directory + "/n1.former/identity"));
+  EXPECT_THAT(log_, HasSubstr("it was removed from cluster 000000c1"));
+}
+
+TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItFindsItsRemovalWhileItCatchesUp) {
+  RestartToJoin("/found-late");
+  const raft::Incarnation first = incarnation();
+  Hear(raft::AppendEntries{.term = raft::Term(1),
+                           .prev = node_->server().raft().log().last(),
+                           .commit_index = raft::Index(2),
+                           .round = 2,
+                           .boot_id = raft::BootId(2)});
+  TakeRemoval();
+  EXPECT_NE(incarnation(), first);
+}
+
+// The flag is still there from the day on which it joined. An empty node would be sent all data
+// again, although the operator has just removed it.
+TEST_F(LocalNodeTest, StaysRemovedIfItIsRemovedWhileItFollows) {
+  RestartToJoin("/removed-later");
+  const raft::Incarnation first = incarnation();
+  TakeCommitted(raft::NoOp{});
+  TakeRemoval();
+  EXPECT_EQ(incarnation(), first);
+  EXPECT_TRUE(node_->server().raft().removed_at());
 }
 
 // The flag may have been right before a new cluster was forced on this node.

@@ -18,6 +18,7 @@ void Raft::BecomeLeader(Time now) {
 
 void Raft::BeginLeading(Time now, Entry first) {
   TM_ASSERT(hard_state_.voted_for == self());
+  was_up_to_date_ = true;
   const Index last = log_.last_index();
   role_ = Leader{
       .no_op_index = last.Next(),

@@ -341,11 +341,15 @@ void Raft::HandleRemoved(const Header& header, const Removed& removed) {
   if (concerns_me && !leads()) ObeyRemoval(removed.index);
 }
 
+bool Raft::IsRemovalCommitted() const {
+  const Configuration* committed = CommittedConfiguration();
+  return committed != nullptr && committed->HasRemoved(self());
+}
+
 // The configuration may be one that this node's own log contains.
 void Raft::NoticeRemoval() {
   if (leads() || removed_at_) return;
-  const Configuration* committed = CommittedConfiguration();
-  if (committed != nullptr && committed->HasRemoved(self())) ObeyRemoval(commit_index_);
+  if (IsRemovalCommitted()) ObeyRemoval(commit_index_);
 }
 
 void Raft::ObeyRemoval(Index index) {

@@ -262,6 +262,9 @@ class Raft {
   // The configuration that says that this incarnation is no member any more; zero if there is none.
   // The node says nothing from then on and ignores all messages.
   Index removed_at() const { return removed_at_; }
+  // Whether, since its start and before any removal, this node has led or has known of every entry
+  // that its leader had committed. If a removed node has not, it was removed while it was away.
+  bool was_up_to_date() const { return was_up_to_date_; }
   // The cluster to which this node belongs; zero if there is none. If its log does not name this
   // node as a member, it is the cluster from which the node has received messages.
   ClusterId cluster() const;
@@ -400,6 +403,7 @@ class Raft {
   void LeaveOffice(Time now);
   void ForgetRemovedPeers(Time now);
   void HandleRemoved(const Header& header, const Removed& removed);
+  bool IsRemovalCommitted() const;
   void NoticeRemoval();
   void ObeyRemoval(Index index);
 
@@ -530,6 +534,7 @@ class Raft {
   bool contradicted_ = false;
   std::optional<LogPosition> lost_entry_;
   Index removed_at_;
+  bool was_up_to_date_ = false;
   // What has been reported, so that it is not reported with each message.
   bool reported_unlisted_ = false;
   struct ReportedLeader {

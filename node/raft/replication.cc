@@ -45,6 +45,9 @@ void Raft::HandleAppendEntries(Time now, const Header& header, AppendEntries& ap
   if (!match) return;
   // "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
   CommitUpTo(std::min(append.commit_index, *match));
+  if (!was_up_to_date_) {
+    was_up_to_date_ = commit_index_ >= append.commit_index && !IsRemovalCommitted();
+  }
   Reply(header, AppendReply{hard_state_.term, EchoOf(append), Appended{*match}});
 }
 
