@@ -244,8 +244,9 @@ struct RaftWords {
   }
   Notice operator()(const raft::WasRemoved& e) const {
     return Warning(me, " is no member of cluster ", Text(e.cluster),
-                   " any more: it refuses all requests. Stop it, or start it with an empty "
-                   "directory if it is to join again");
+                   " any more: with this data it refuses all requests. If it is not to join again, "
+                   "stop it. Otherwise it needs an empty directory, which a start with --join=",
+                   Text(e.cluster), " gives it");
   }
   Notice operator()(const raft::TermsExhausted& e) const {
     return Error(me, " is in term ", e.term.value(),

@@ -118,7 +118,9 @@ std::vector<Case> MakeCases() {
   add(raft::ChangesMembers{Index(9), {"n4"}, {"n3"}, {"n1", "n4"}}, Level::kInfo,
       "n1 changes the members with entry 9; new: n4; leaving: n3; voters from then on: n1, n4");
   add(raft::WasRemoved{kOurs, Index(9)}, Level::kWarning,
-      "n1 is no member of cluster 00000abc any more: it refuses all requests");
+      "n1 is no member of cluster 00000abc any more: with this data it refuses all requests. If it "
+      "is not to join again, stop it. Otherwise it needs an empty directory, which a start with "
+      "--join=00000abc gives it");
   add(server::DiskIsFull{}, Level::kWarning, "the disk of n1 is full");
   add(server::DiskHasRoom{}, Level::kWarning, "the disk of n1 has room again");
   add(server::SnapshotNotWritten{}, Level::kWarning, "n1 could not write a snapshot of its state");

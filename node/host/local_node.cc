@@ -148,7 +148,7 @@ void LocalNode::BeginAfterRollback(Time now) {
 
 // The directory of a node that was removed while it was down does not say so at the start. The node
 // finds out from the others, and --join then has its effect, as soon as the removal is on disk. A
-// node that is removed while it takes part stays removed: its --join is left from an earlier day.
+// node that has been up to date since then stays removed: its --join is left from an earlier day.
 bool LocalNode::JoinsWithoutItsData() const {
   const raft::Raft& raft = server().raft();
   return raft.removed_at() && !raft.was_up_to_date() && start_->options().join && !storage_.fresh &&

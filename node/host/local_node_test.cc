@@ -343,6 +343,19 @@ TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItFindsItsRemovalWhileItCatchesUp) 
   EXPECT_NE(incarnation(), first);
 }
 
+// A new leader does not know what is committed until its no-op is.
+TEST_F(LocalNodeTest, JoinsWithoutItsDataAlthoughANewLeaderDidNotKnowOfItsRemoval) {
+  RestartToJoin("/new-leader");
+  const raft::Incarnation first = incarnation();
+  Hear(raft::AppendEntries{.term = raft::Term(2),
+                           .prev = node_->server().raft().log().last(),
+                           .commit_index = raft::Index(1),
+                           .round = 1,
+                           .boot_id = raft::BootId(2)});
+  Hear(raft::Removed{raft::Index(8)});
+  EXPECT_NE(incarnation(), first);
+}
+
 // The flag is still there from the day on which it joined. An empty node would be sent all data
 // again, although the operator has just removed it.
 TEST_F(LocalNodeTest, StaysRemovedIfItIsRemovedWhileItFollows) {

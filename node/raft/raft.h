@@ -263,7 +263,8 @@ class Raft {
   // The node says nothing from then on and ignores all messages.
   Index removed_at() const { return removed_at_; }
   // Whether, since its start and before any removal, this node has led or has known of every entry
-  // that its leader had committed. If a removed node has not, it was removed while it was away.
+  // that its leader had committed. If a removed node has not, it was removed while it was away
+  // or still catching up.
   bool was_up_to_date() const { return was_up_to_date_; }
   // The cluster to which this node belongs; zero if there is none. If its log does not name this
   // node as a member, it is the cluster from which the node has received messages.

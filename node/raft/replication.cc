@@ -46,7 +46,9 @@ void Raft::HandleAppendEntries(Time now, const Header& header, AppendEntries& ap
   // "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
   CommitUpTo(std::min(append.commit_index, *match));
   if (!was_up_to_date_) {
-    was_up_to_date_ = commit_index_ >= append.commit_index && !IsRemovalCommitted();
+    // A leader knows what is committed only once an entry of its own term is (§8).
+    const bool leader_knows = log_.Matches({append.term, commit_index_});
+    was_up_to_date_ = leader_knows && commit_index_ >= append.commit_index && !IsRemovalCommitted();
   }
   Reply(header, AppendReply{hard_state_.term, EchoOf(append), Appended{*match}});
 }
