@@ -47,6 +47,7 @@ done
 
 # --- A disk that hangs. A node that is told to stop then must end all the same ---
 strace -f -qq -o /dev/null -e trace=fdatasync -e 'inject=fdatasync:delay_enter=120000000:when=40+' \
+  bash -c 'echo $$ >pid && exec "$@"' - \
   "$node" serve --id n1 --cluster n1=127.0.0.1 --bootstrap --client-listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --data-dir hangs 2>errors &
 tracer=$!
 python3 - <<'PY' || fail 'node serve: its disk does not hang'
@@ -65,12 +66,12 @@ except TimeoutError:
     sys.exit(0)
 sys.exit(1)
 PY
-pid=$(pgrep -P $tracer)
+pid=$(<pid)
 kill "$pid"
 mkfifo pause # nothing comes out of it
 deadline=$((SECONDS + 30))
 # Then it is a zombie, because strace does not let go of the thread that hangs.
-until [[ $(ps -o stat= -p "$pid") == Z* ]]; do
+until grep -q '^State:.*zombie' "/proc/$pid/status"; do
   [ $SECONDS -lt $deadline ] || { fail 'node serve: it does not end while its disk hangs' "$(cat errors)"; break; }
   read -rt 0.05 <>pause
 done
@@ -96,16 +97,18 @@ if ! grep -q __asan_init "$node" && ! grep -q __tsan_init "$node"; then
     came=$?
     [ $came -ne 1 ] && [ $came -lt 128 ] || fail "harness simulate, ulimit -v $limit: ended with $came" "$(cat output errors)"
   done
-  # Less and less, until the system cannot even load the program (127). Just above that, memory
-  # runs out before main.
+  # Less and less, until the system cannot even load the program. Just above that, memory runs out
+  # before main. The loader may crash too, so it is asked whether it has called any constructor.
   for program in "$node" "$client" "$harness"; do
     limit=40000
     while prlimit --as=$(((limit - 1000) * 1024)) "$program" --help >output 2>errors; do limit=$((limit - 1000)); done
     for ((came = 0; came == 0 || came == no_resources; limit -= 40)); do
-      prlimit --as=$((limit * 1024)) "$program" --help >output 2>errors
+      prlimit --as=$((limit * 1024)) env LD_DEBUG=libs "$program" --help >output 2>errors
       came=$?
     done
-    [ $came -eq 127 ] || fail "${program##*/} --help, ulimit -v $((limit + 40)): ended with $came" "$(cat errors)"
+    if grep -q 'calling init' errors || ! grep -q 'find library' errors; then
+      fail "${program##*/} --help, ulimit -v $((limit + 40)): ended with $came" "$(tail errors)"
+    fi
   done
   (ulimit -v 120000 && exec "$harness" explore --depth=11 >output 2>errors)
   ends $no_resources 'harness explore, ulimit -v'
