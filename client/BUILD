@@ -71,6 +71,7 @@ bundled_library(
         "core.cc",
         "describe.cc",
         "json.cc",
+        "judging.cc",
         "reply.cc",
         "request_text.cc",
         "results.cc",
@@ -84,6 +85,7 @@ bundled_library(
         "client.h",
         "core.h",
         "describe.h",
+        "judging.h",
         "reply.h",
         "request_text.h",
         "results.h",
@@ -95,6 +97,7 @@ bundled_library(
         "//client:__subpackages__",
         "//client_cli:__subpackages__",
         "//cluster:__subpackages__",
+        "//harness:__subpackages__",
     ],
     deps = [
         "//node/base",

@@ -55,31 +55,19 @@ Session::Session(ClientImpl* client, std::shared_ptr<SessionState> state)
 
 void Session::Start(WriteRequest request, std::function<void(WriteResult)> done,
                     std::chrono::milliseconds timeout) {
-  // It is taken first, because other threads use the session, too.
-  const std::optional<Token> sent = state_->token();
-  client::Call call;
-  call.body = TextOf(request, *state_);
-  call.is_write = true;
-  client_->Start(std::move(call), timeout, {state_, sent},
+  client_->Start(CallOf(request, state_.get()), timeout, state_,
                  CallbacksFor(client_->words(), ToWriteResult, done));
 }
 
 void Session::Start(ReadRequest request, std::function<void(ReadResult)> done,
                     std::chrono::milliseconds timeout) {
-  const std::optional<Token> sent = TokenIn(request, *state_);
-  client::Call call;
-  call.body = TextOf(request, *state_);
-  client_->Start(std::move(call), timeout, {state_, sent},
+  client_->Start(CallOf(request, state_.get()), timeout, state_,
                  CallbacksFor(client_->words(), ToReadResult, done));
 }
 
 void Session::Start(Fate request, std::function<void(FateResult)> done,
                     std::chrono::milliseconds timeout) {
-  const std::optional<Token> sent = state_->token();
-  client::Call call;
-  call.body = TextOf(request, *state_);
-  call.settles = request.write;
-  client_->Start(std::move(call), timeout, {state_, sent},
+  client_->Start(CallOf(request, state_.get()), timeout, state_,
                  CallbacksFor(client_->words(), ToFateResult, done));
 }
 
@@ -87,7 +75,7 @@ void Session::Start(ListMembers request, std::function<void(MembersResult)> done
                     std::chrono::milliseconds timeout) {
   client::Call call;
   call.body = TextOf(request);
-  client_->Start(std::move(call), timeout, {state_},
+  client_->Start(std::move(call), timeout, state_,
                  CallbacksFor(client_->words(), ToMembersResult, done));
 }
 
@@ -95,7 +83,7 @@ void Session::Start(TransferLeader request, std::function<void(TransferResult)> 
                     std::chrono::milliseconds timeout) {
   client::Call call;
   call.body = TextOf(request);
-  client_->Start(std::move(call), timeout, {state_},
+  client_->Start(std::move(call), timeout, state_,
                  CallbacksFor(client_->words(), ToTransferResult, done));
 }
 

@@ -277,8 +277,9 @@ class Session {
   void Start(TransferLeader request, std::function<void(TransferResult)> done,
              std::chrono::milliseconds timeout = {});
 
-  // What the session has seen, as text: "9f3a1c20:12:2:5be1c09a". Another process can continue from
-  // there, see Client::ContinueSession. Empty before the first reply.
+  // What the session has seen, as one word: "9f3a1c20:12:2:5be1c09a", or a longer one after calls
+  // that overlapped a change of the leader. Another process can continue from there, see
+  // Client::ContinueSession. Empty before the first reply.
   std::string token() const;
 
  private:

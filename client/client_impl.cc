@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 #include <numeric>
+#include <string_view>
 #include <utility>
 
 #include "node/base/assert.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr Duration kPatience = Duration::Millis(2'000);
 // Is as good as for ever. With more, times in microseconds would overflow.
 constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::hours{24 * 365};
+// The least that the core adds to a request of a session.
+constexpr std::string_view kEmptySession = R"(, "session": {})";
 
 }  // namespace
 
@@ -73,12 +76,11 @@ Failure ClientImpl::Refusal() const {
                  options_.max_calls, ", and max_request_bytes, ", options_.max_request_bytes)};
 }
 
-void ClientImpl::Start(Call call, std::chrono::milliseconds timeout, Origin origin,
-                       Callbacks callbacks) {
-  TM_ASSERT(origin.session != nullptr);
+void ClientImpl::Start(Call call, std::chrono::milliseconds timeout,
+                       std::shared_ptr<SessionState> session, Callbacks callbacks) {
   // Whoever starts a call whenever one has ended must not keep the client from ending.
   if (IsInCallback() && refuses_for_good_) return;
-  const size_t bytes = call.body.size();
+  const size_t bytes = call.body.size() + (call.session != nullptr ? kEmptySession.size() : 0);
   ++unfinished_;
   ++calls_;
   request_bytes_ += bytes;
@@ -91,7 +93,7 @@ void ClientImpl::Start(Call call, std::chrono::milliseconds timeout, Origin orig
   const auto limit = std::min(timeout.count() > 0 ? timeout : options_.timeout, kLongestTimeout);
   thread_.loop()->Post(
       [this, call = std::move(call), limit,
-       pending = Pending{bytes, std::move(origin), std::move(callbacks)}]() mutable {
+       pending = Pending{bytes, std::move(session), std::move(callbacks)}]() mutable {
         StartNow(std::move(call), Duration::Millis(limit.count()), std::move(pending));
       });
 }
@@ -161,11 +163,7 @@ void ClientImpl::Finish(const CallResult& result) {
   TM_ASSERT(!call.empty());
   const Pending pending = std::move(call.mapped());
   Release(pending.bytes);
-  if (result.attempts.decided) {
-    last_answered_ = result.attempts.reply->endpoint;
-    const auto& [session, sent] = pending.origin;
-    session->Observe(result.attempts.reply->body, sent);
-  }
+  if (result.attempts.decided) last_answered_ = result.attempts.reply->endpoint;
   pending.callbacks.done(result);
   --unfinished_;
 }

@@ -38,13 +38,10 @@ class ClientImpl {
   // See Client::~Client.
   ~ClientImpl();
 
-  // What a call belongs to.
-  struct Origin {
-    std::shared_ptr<SessionState> session;
-    std::optional<Token> sent = {};  // as SessionState::Observe takes it
-  };
-  // `call` needs no plan. Zero as `timeout` means Options::timeout.
-  void Start(Call call, std::chrono::milliseconds timeout, Origin origin, Callbacks callbacks);
+  // `call` needs no plan. Zero as `timeout` means Options::timeout. `session` is kept alive until
+  // the call has ended.
+  void Start(Call call, std::chrono::milliseconds timeout, std::shared_ptr<SessionState> session,
+             Callbacks callbacks);
   const EndpointWords& words() const { return words_; }
   // Whether the calling thread is the client's own, which must not wait for calls.
   bool IsInCallback() const { return std::this_thread::get_id() == thread_id_; }
@@ -52,7 +49,7 @@ class ClientImpl {
  private:
   struct Pending {
     size_t bytes = 0;
-    Origin origin;
+    std::shared_ptr<SessionState> session;
     Callbacks callbacks;
   };
 

@@ -91,7 +91,7 @@ TEST_F(ClientTest, ASessionIsCarriedFromCallToCallAndFromClientToClient) {
 }
 
 // Both writes were sent before the leader changed. The session cannot know that the second one
-// continues what it has seen, so it remembers the index alone, and so does who continues from it.
+// continues what it has seen, so it keeps both tokens, and so does who continues from it.
 TEST_F(ClientTest, ATokenCoversAllWritesThatWereAnswered) {
   FakeConnection connection = OpenClientId();
   std::future<WriteResult> first = StartWrite();
@@ -106,10 +106,13 @@ TEST_F(ClientTest, ATokenCoversAllWritesThatWereAnswered) {
                    R"("index": 15, "term": 3, "stamp": "22222222"}})");
   EXPECT_EQ(std::get<WriteOk>(first.get()).commit_index, 12u);
   EXPECT_EQ(std::get<WriteOk>(second.get()).commit_index, 15u);
-  EXPECT_EQ(session_->token(), "9f3a1c20:12-15:2:5be1c09a");
+  EXPECT_EQ(session_->token(), "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:22222222");
   std::optional<Session> continued = client_->ContinueSession(session_->token());
   std::future<ReadResult> read = Start<ReadResult>(&*continued, RywRead{"x"});
-  EXPECT_THAT(connection.Receive(), HasSubstr(R"("last_write_index": 15)"));
+  EXPECT_THAT(connection.Receive(), HasSubstr(kSession));
+  connection.Reply(R"({"type": "error", "code": 20, "session": {"cluster": "9f3a1c20", )"
+                   R"("index": 16, "term": 3, "stamp": "22222222"}})");
+  EXPECT_THAT(connection.Receive(), HasSubstr(R"("index": 15, "term": 3, "stamp": "22222222")"));
   connection.Reply(kOneRead);
   EXPECT_EQ(ErrorText(read.get()), "");
 }
@@ -124,11 +127,11 @@ TEST_F(ClientTest, AReadByIndexDoesNotReplaceTheToken) {
   connection.Reply(R"({"type": "ryw_read_ok", "value": 1, "session": {"cluster": "9f3a1c20", )"
                    R"("index": 15, "term": 3, "stamp": "22222222"}})");
   EXPECT_EQ(ErrorText(by_index.get()), "");
-  EXPECT_EQ(session_->token(), "9f3a1c20:12-15:2:5be1c09a");
+  EXPECT_EQ(session_->token(), "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:22222222");
   std::future<ReadResult> read = Start<ReadResult>(&*session_, RywRead{"x"});
-  EXPECT_THAT(connection.Receive(), HasSubstr(R"("last_write_index": 15)"));
-  connection.Reply(kOneRead);
-  EXPECT_EQ(ErrorText(read.get()), "");
+  EXPECT_THAT(connection.Receive(), HasSubstr(kSession));
+  connection.Reply(R"({"type": "error", "code": 22, "reason": "token_lost_history"})");
+  EXPECT_EQ(std::get<Failure>(read.get()).kind, Failure::Kind::kHistoryLost);
 }
 
 TEST_F(ClientTest, AMissingKeyIsAnAnswer) {

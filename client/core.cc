@@ -7,6 +7,7 @@
 #include "node/base/assert.h"
 #include "node/base/concat.h"
 #include "node/base/one_line.h"
+#include "node/wire/client/session_codec.h"
 #include "node/wire/json/from_node.h"
 
 namespace tidemark::client {
@@ -32,6 +33,20 @@ bool IsClientIdForgotten(const AttemptsResult& result) {
   return result.sent == 1 && result.reply && IsForgotten(result.reply->body);
 }
 
+// The endpoint that has just answered gets the next request first.
+void BeginWith(size_t endpoint, std::vector<size_t>* endpoints) {
+  std::rotate(endpoints->begin(), std::find(endpoints->begin(), endpoints->end(), endpoint),
+              endpoints->end());
+}
+
+// Makes `token` the last member of the object at the end of `body`.
+void AddSession(const std::optional<Token>& token, std::string* body) {
+  body->pop_back();
+  *body += ", \"session\": ";
+  token ? wire::AppendSession(*token, body) : static_cast<void>(body->append("{}"));
+  body->push_back('}');
+}
+
 }  // namespace
 
 bool ClientCore::Output::empty() const {
@@ -42,20 +57,56 @@ bool ClientCore::Output::empty() const {
 // --- Calls ---
 
 uint64_t ClientCore::Start(Call call, Time now) {
-  TM_ASSERT(call.body.size() > 2 && call.body.front() == '{');  // Send puts members before its own
+  // Send puts members before and after its own.
+  TM_ASSERT(call.body.size() > 2 && call.body.front() == '{' && call.body.back() == '}');
+  std::optional<Seen> seen;
+  if (call.session != nullptr && call.shows_token) seen = call.session->seen();
   const uint64_t number = ++last_call_;
   Running& running = calls_[number];
   running.number = number;
   running.call = std::move(call);
   running.begun_at = now;
-  if (running.call.is_write) {
-    BeginWrite(&running, now);
-    ContinueWrites(now);
+  if (seen) running.token = seen->tokens.back();
+  if (seen && seen->tokens.size() > 1) {
+    running.judging.emplace(std::move(seen->tokens));
+    Judge(&running, now);
   } else {
-    running.attempts.emplace(running.call.plan, now);
-    Advance(&running, now);
+    Begin(&running, now);
   }
+  ContinueWrites(now);
   return number;
+}
+
+void ClientCore::Judge(Running* call, Time now) {
+  call->stage = Stage::kJudges;
+  AttemptsPlan plan = call->call.plan;
+  plan.is_write = false;
+  call->attempts.emplace(std::move(plan), now);
+  Advance(call, now);
+}
+
+// The session does not take in these replies: its user has not seen them, and they may come from a
+// history that refuses the next token.
+void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
+  TM_ASSERT(call->judging);
+  if (!result.decided || !HasSeenTheState(result.reply->body)) {
+    result.uncertain = false;  // about the call's own request
+    return Finish(call, std::move(result), now);
+  }
+  ForgetRequests(call);
+  BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
+  call->judging->Accepted(TokenOf(result.reply->body).value());
+  if (!call->judging->is_done()) return Judge(call, now);
+  call->call.session->Unite(call->judging->tokens());
+  call->attempts.reset();
+  Begin(call, now);
+}
+
+void ClientCore::Begin(Running* call, Time now) {
+  if (call->call.is_write) return BeginWrite(call, now);
+  call->stage = Stage::kSends;
+  call->attempts.emplace(call->call.plan, now);
+  Advance(call, now);
 }
 
 void ClientCore::BeginWrite(Running* call, Time now) {
@@ -116,18 +167,33 @@ void ClientCore::Send(uint64_t number) {
   TM_ASSERT(!request.sent);
   TM_ASSERT(!request.unsettled);
   Running& call = calls_.at(request.call);
-  const bool opens = call.stage == Stage::kGetsClientId;
   std::string body = Concat("{\"msg_id\": ", number, ", ");
-  if (call.write) ConcatTo(&body, "\"once\": ", call.once, ", ");
-  body += (opens ? kOpenBody : std::string_view(call.call.body)).substr(1);
+  AppendMembers(call, &body);
   output_.messages.push_back({request.endpoint, std::move(body)});
   call.attempts->OnSent(request.endpoint);
   request.sent = true;
 }
 
+void ClientCore::AppendMembers(const Running& call, std::string* body) {
+  switch (call.stage) {
+    case Stage::kJudges:
+      body->append(call.judging->NextBody(), 1);
+      return AddSession(call.judging->NextToken(), body);
+    case Stage::kAwaitsClientId:
+    case Stage::kGetsClientId:
+      body->append(kOpenBody.substr(1));
+      return;
+    case Stage::kSends:
+      if (call.write) ConcatTo(body, "\"once\": ", call.once, ", ");
+      body->append(call.call.body, 1);
+      if (call.call.session != nullptr) AddSession(call.token, body);
+  }
+}
+
 void ClientCore::EndAttempts(Running* call, Time now, bool cancelled) {
   TM_ASSERT(call->attempts);
   AttemptsResult result = call->attempts->Finish(now, cancelled);
+  if (call->stage == Stage::kJudges) return TakeJudgement(call, std::move(result), now);
   if (call->stage == Stage::kGetsClientId) return TakeClientId(call, std::move(result), now);
   if (!call->write || !IsClientIdForgotten(result) || call->has_new_client_id) {
     return Finish(call, std::move(result), now);
@@ -151,11 +217,7 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
     return Finish(call, std::move(result), now);
   }
   writer_.Open(client, *key);
-  // The endpoint that has just answered gets the write first.
-  std::vector<size_t>& endpoints = call->call.plan.endpoints;
-  std::rotate(endpoints.begin(),
-              std::find(endpoints.begin(), endpoints.end(), result.reply->endpoint),
-              endpoints.end());
+  BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
   BeginWrite(call, now);
 }
 
@@ -181,8 +243,12 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
   }
   const std::optional<WriteId>& settles = call->call.settles;
   if (settles && result.decided && !IsError(result.reply->body)) Settle(*settles);
+  if (call->call.session != nullptr && call->stage == Stage::kSends && result.decided) {
+    call->call.session->Observe(result.reply->body, call->token);
+  }
   schedule_.erase({call->due, call->number});
-  output_.results.push_back({call->number, std::move(result), call->write});
+  output_.results.push_back(
+      {call->number, std::move(result), call->write, call->stage == Stage::kJudges});
   calls_.erase(call->number);
 }
 
@@ -282,6 +348,8 @@ void ClientCore::On(const LineReceived& event, Time now) {
   if (found == requests_.end() || found->second.endpoint != event.endpoint) return;
   if (!MakesSense(*body)) return DisconnectStranger(event);
   const Request request = found->second;
+  const bool judges = !request.unsettled && calls_.at(request.call).stage == Stage::kJudges;
+  if (judges && HasSeenTheState(*body) && !TokenOf(*body)) return DisconnectStranger(event);
   ForgetRequest(*number);
   Reply reply{event.endpoint, *std::move(body)};
   if (request.unsettled) return TakeLateReply(*request.unsettled, std::move(reply), now);

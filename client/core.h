@@ -1,6 +1,6 @@
-// All calls of a client that are in progress. Gives writes their ids, and sends requests to
-// endpoints until they are decided. Does no I/O and has no clock: the caller reports events, and
-// carries out what TakeOutput returns.
+// All calls of a client that are in progress. Gives writes their ids and requests their tokens, and
+// sends requests to endpoints until they are decided. Does no I/O and has no clock: the caller
+// reports events, and carries out what TakeOutput returns.
 #ifndef TIDEMARK_CLIENT_CORE_H_
 #define TIDEMARK_CLIENT_CORE_H_
 
@@ -16,6 +16,9 @@
 
 #include "client/attempts.h"
 #include "client/client.h"
+#include "client/judging.h"
+#include "client/session_state.h"
+#include "client/token.h"
 #include "client/writer.h"
 #include "node/base/time.h"
 #include "node/wire/json/json.h"
@@ -44,8 +47,12 @@ using Event = std::variant<Connected, Disconnected, LineReceived>;
 struct Call {
   std::string body;  // of the request, as request_text.h writes it
   AttemptsPlan plan;
-  bool is_write = false;           // it gets an id, and takes effect once however often it is sent
-  std::optional<WriteId> settles;  // the outcome of this write is known if the call succeeds
+  bool is_write = false;  // it gets an id, and takes effect once however often it is sent
+  std::optional<WriteId> settles = {};  // the outcome of this write is known if the call succeeds
+  // The request sees all that this session has seen when the call starts, or is refused. The
+  // session takes in the reply before the call ends, and must live until then.
+  SessionState* session = nullptr;
+  bool shows_token = true;  // false: the session only takes in the reply
 };
 struct CallResult {
   uint64_t call = 0;
@@ -53,6 +60,9 @@ struct CallResult {
   // The id of a write. nullopt if it was not sent, because the cluster gave the client no id to
   // write with; then `attempts` are those to get one.
   std::optional<WriteId> write;
+  // The request was not sent, because no node has accepted the session's tokens; `attempts` are
+  // those to have them judged.
+  bool judging = false;
 };
 // A reply about a write whose call had ended with an unknown outcome.
 struct LateReply {
@@ -102,6 +112,7 @@ class ClientCore {
 
  private:
   enum class Stage {
+    kJudges,          // the session has several tokens, and a request takes one
     kAwaitsClientId,  // another call is getting one
     kGetsClientId,
     kSends,
@@ -112,6 +123,8 @@ class ClientCore {
     Time begun_at;
     Stage stage = Stage::kSends;
     std::optional<Attempts> attempts = {};
+    std::optional<Judging> judging = {};
+    std::optional<Token> token = {};  // goes with the request
     std::optional<WriteId> write = {};
     std::string once = {};  // of `write`; the same in each attempt, whatever the client id is then
     bool has_new_client_id = false;  // the first client id had been forgotten
@@ -138,10 +151,14 @@ class ClientCore {
     std::set<uint64_t> requests;  // may still be answered
   };
 
+  void Judge(Running* call, Time now);
+  void TakeJudgement(Running* call, AttemptsResult result, Time now);
+  void Begin(Running* call, Time now);
   void BeginWrite(Running* call, Time now);
   void Advance(Running* call, Time now);
   void Ask(Running* call, size_t endpoint);
   void Send(uint64_t number);
+  static void AppendMembers(const Running& call, std::string* body);
   void EndAttempts(Running* call, Time now, bool cancelled);
   void TakeClientId(Running* call, AttemptsResult result, Time now);
   void Finish(Running* call, AttemptsResult result, Time now);

@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "node/base/overloaded.h"
-#include "node/wire/client/session_codec.h"
 #include "node/wire/json/object_writer.h"
 
 namespace tidemark::client {
@@ -102,15 +101,13 @@ class Members {
 };
 
 template <typename Request>
-std::string BodyOf(const Request& request, const SessionState& session,
-                   const std::optional<Token>& token) {
-  std::string text;
-  wire::ObjectWriter body(&text);
-  Members(session, &body)(request);
-  std::string* const out = body.Begin("session");
-  token ? wire::AppendSession(*token, out) : static_cast<void>(out->append("{}"));
+Call CallOfOne(const Request& request, SessionState* session) {
+  Call call;
+  wire::ObjectWriter body(&call.body);
+  Members(*session, &body)(request);
   body.Close();
-  return text;
+  call.session = session;
+  return call;
 }
 
 // A read at an explicit index sends no session; the session still takes in what its reply shows.
@@ -122,22 +119,22 @@ bool IsByIndexAlone(const ReadRequest& request) {
 
 }  // namespace
 
-std::string TextOf(const WriteRequest& request, const SessionState& session) {
-  return std::visit([&session](const auto& one) { return BodyOf(one, session, session.token()); },
-                    request);
+Call CallOf(const WriteRequest& request, SessionState* session) {
+  Call call = std::visit([session](const auto& one) { return CallOfOne(one, session); }, request);
+  call.is_write = true;
+  return call;
 }
 
-std::string TextOf(const ReadRequest& request, const SessionState& session) {
-  const std::optional<Token> token = TokenIn(request, session);
-  return std::visit([&](const auto& one) { return BodyOf(one, session, token); }, request);
+Call CallOf(const ReadRequest& request, SessionState* session) {
+  Call call = std::visit([session](const auto& one) { return CallOfOne(one, session); }, request);
+  call.shows_token = !IsByIndexAlone(request);
+  return call;
 }
 
-std::optional<Token> TokenIn(const ReadRequest& request, const SessionState& session) {
-  return IsByIndexAlone(request) ? std::nullopt : session.token();
-}
-
-std::string TextOf(const Fate& request, const SessionState& session) {
-  return BodyOf(request, session, session.token());
+Call CallOf(const Fate& request, SessionState* session) {
+  Call call = CallOfOne(request, session);
+  call.settles = request.write;
+  return call;
 }
 
 std::string TextOf(const ListMembers& /*request*/) { return R"({"type": "members"})"; }

@@ -95,6 +95,7 @@ bool IsAnswered(const AttemptsResult& attempts) {
 WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
   TM_ASSERT(!attempts.decided || attempts.reply);
+  if (result.judging) return ToFailure(attempts, words, "; nothing was written");
   if (!result.write) {
     Failure failure = ToFailure(attempts, words, "");
     failure.text += "; nothing was written, because the client has no id to write with yet";

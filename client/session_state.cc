@@ -8,86 +8,103 @@
 namespace tidemark::client {
 namespace {
 
-// Returns false if the token that is held is as new or newer.
-bool Raise(const Token& token, std::optional<Token>* held) {
-  if (*held && (*held)->index >= token.index) return false;
-  *held = token;
-  return true;
-}
-
-// Whether `next` says of itself that it belongs to the history of `held`, or a node that has judged
-// `held` says so. A cluster that was restored from a backup has the same id.
-bool Continues(const Token& held, const Token& next, const std::optional<Token>& sent) {
-  return sent == held || (next.term == held.term && next.stamp == held.stamp);
+bool Contains(const std::vector<Token>& tokens, const Token& token) {
+  return std::find(tokens.begin(), tokens.end(), token) != tokens.end();
 }
 
 }  // namespace
 
-SessionState::OfCluster SessionState::current() const {
-  const std::lock_guard lock(mutex_);
-  return seen_.at(cluster_);
+uint64_t SessionState::Known::index() const {
+  return std::max(last_write_index, tokens.empty() ? 0 : tokens.back().index);
 }
 
-std::optional<Token> SessionState::token() const { return current().token; }
+void SessionState::Known::Add(const std::vector<Token>& more) {
+  if (more.empty()) return;
+  tokens.insert(tokens.end(), more.begin(), more.end());
+  tokens = Seen(std::move(tokens)).tokens;
+}
 
-uint64_t SessionState::last_write_index() const { return current().last_write_index; }
+void SessionState::Known::Add(const Seen& seen) {
+  Add(seen.tokens);
+  if (seen.index > index()) last_write_index = seen.index;
+}
+
+// Merge relies on the index being larger: two processes cannot give up two tokens for each other.
+void SessionState::Known::GiveUp(const Token& proved, const Token& by) {
+  if (proved.cluster == by.cluster && proved.index < by.index) std::erase(tokens, proved);
+}
+
+uint64_t SessionState::last_write_index() const {
+  const std::lock_guard lock(mutex_);
+  return known_.last_write_index;
+}
 
 uint64_t SessionState::index() const {
-  const OfCluster now = current();
-  return std::max(now.last_write_index, now.token ? now.token->index : 0);
+  const std::lock_guard lock(mutex_);
+  return known_.index();
 }
 
 std::optional<Seen> SessionState::seen() const {
-  const OfCluster now = current();
-  if (!now.token) return std::nullopt;
-  return Seen(*now.token, now.last_write_index);
-}
-
-void SessionState::BelongTo(uint32_t cluster) {
-  if (!cluster_) seen_[cluster] = std::exchange(seen_[std::nullopt], {});
-  cluster_ = cluster;
+  const std::lock_guard lock(mutex_);
+  if (known_.tokens.empty()) return std::nullopt;
+  return Seen(known_.tokens, known_.last_write_index);
 }
 
 void SessionState::Observe(const wire::Json& body, const std::optional<Token>& sent) {
   if (!HasSeenTheState(body)) return;
   const std::optional<Token> token = TokenOf(body);
+  const uint64_t committed = UintOf(body, "commit_index").value_or(0);
   const std::lock_guard lock(mutex_);
-  if (token && !cluster_) BelongTo(token->cluster);
-  OfCluster& seen = seen_[token ? token->cluster : cluster_];
-  uint64_t index = UintOf(body, "commit_index").value_or(0);
-  if (token && (!seen.token || Continues(*seen.token, *token, sent))) {
-    Raise(*token, &seen.token);
-  } else if (token) {
-    index = std::max(index, token->index);
+  known_.last_write_index = std::max(known_.last_write_index, committed);
+  if (!token) return;
+  if (sent) known_.GiveUp(*sent, *token);
+  known_.Add(std::vector{*token});
+}
+
+void SessionState::Unite(const std::vector<Token>& tokens) {
+  const std::lock_guard lock(mutex_);
+  known_.Add(tokens);
+  for (const Token& token : tokens) known_.GiveUp(token, tokens.back());
+}
+
+// Puts aside what is known of the clusters that `other` does not name, and brings back the rest.
+void SessionState::TurnTo(const Seen& other) {
+  if (known_.tokens.empty()) return;
+  aside_[known_.tokens.back().cluster].last_write_index = known_.last_write_index;
+  for (const Token& token : std::exchange(known_, {}).tokens) {
+    aside_[token.cluster].tokens.push_back(token);
   }
-  seen.last_write_index = std::max(seen.last_write_index, index);
+  for (const Token& token : other.tokens) {
+    const auto back = aside_.extract(token.cluster);
+    if (back.empty()) continue;
+    known_.Add(back.mapped().tokens);
+    known_.last_write_index = std::max(known_.last_write_index, back.mapped().last_write_index);
+  }
 }
 
 bool SessionState::TakeOver(const Seen& other) {
   const std::lock_guard lock(mutex_);
-  BelongTo(other.token.cluster);
-  OfCluster& own = seen_[cluster_];
-  const bool has_newer_token = Raise(other.token, &own.token);
-  const bool has_seen_more = other.index > std::max(own.token->index, own.last_write_index);
-  if (has_seen_more) own.last_write_index = other.index;
-  return has_newer_token || has_seen_more;
+  TurnTo(other);
+  const Known before = known_;
+  known_.Add(other);
+  return known_.tokens != before.tokens || known_.index() != before.index();
 }
 
-void SessionState::Merge(const Seen& other, const std::optional<Token>& common) {
+void SessionState::Merge(const Seen& other, const std::optional<Seen>& common) {
   const std::lock_guard lock(mutex_);
-  BelongTo(other.token.cluster);
-  OfCluster& own = seen_[cluster_];
-  const uint64_t index = std::max(other.index, own.token ? own.token->index : 0);
-  const bool keeps_token = own.token && own.token->index > other.token.index &&
-                           Continues(other.token, *own.token, common);
-  if (!keeps_token) own.token = other.token;
-  if (index > own.token->index) own.last_write_index = std::max(own.last_write_index, index);
+  const std::vector<Token> own = known_.tokens;
+  known_.Add(other);
+  if (!common) return;
+  for (const Token& token : common->tokens) {
+    if (Contains(own, token) && Contains(other.tokens, token)) continue;
+    std::erase(known_.tokens, token);
+  }
 }
 
 void SessionState::SetIndex(uint64_t index) {
   const std::lock_guard lock(mutex_);
-  cluster_ = std::nullopt;
-  seen_ = {{cluster_, {std::nullopt, index}}};
+  known_ = {{}, index};
+  aside_.clear();
 }
 
 }  // namespace tidemark::client

@@ -6,59 +6,62 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 #include "client/token.h"
 #include "node/wire/json/json.h"
 
 namespace tidemark::client {
 
-// Only Reset and SetIndex ever lower what a session has seen. If a reply comes from another cluster
-// than the session's, what it shows is kept separately, and is used once a token of that cluster is
-// taken over. Several threads may use a session at once.
+// Only Reset and SetIndex ever lower what a session has seen. A token is given up only for one that
+// certainly proves it, too; so there may be several. Several threads may use a session at once.
 class SessionState {
  public:
-  // The newest token seen, which goes with each request; nullopt if there is none yet.
-  std::optional<Token> token() const;
   // The largest commit_index of all replies so far, or the index that was set. It goes with each
   // ryw_read.
   uint64_t last_write_index() const;
   // The index that a node must have applied to serve a read of this session.
   uint64_t index() const;
-  // All of this, from which another session can continue; nullopt if there is no token yet.
+  // All tokens and the index, from which another session can continue; nullopt if there is no token
+  // yet.
   std::optional<Seen> seen() const;
 
   // Takes in a reply. Replies may come in any order: what was seen never becomes less. A refusal
   // changes nothing, since a session that is refused must not adopt the history that refused it.
-  // `sent` is the token that the request contained, or an older one of this session. The reply's
-  // token takes the place of the session's only if it certainly belongs to the same history.
-  // Otherwise the next reply decides, which has to be at least as new.
+  // `sent` is the token that the request contained, for which the reply's token now stands.
   void Observe(const wire::Json& body, const std::optional<Token>& sent);
+  // Nodes have judged that these tokens, ordered by index, belong to one history.
+  void Unite(const std::vector<Token>& tokens);
 
-  // Continues the session with what another one has seen. Returns false if this session has already
-  // seen as much of that cluster, or more; then nothing changes.
+  // Continues the session with what another one has seen, too. What this one has seen of other
+  // clusters is put aside until a token of theirs is taken over. Returns false if that adds
+  // nothing.
   bool TakeOver(const Seen& other);
   // Another process has gone on with the same session since both had seen `common`, and has seen
-  // `other`. Its token stays, as in Observe, unless this session's one certainly belongs to the
-  // same history.
-  void Merge(const Seen& other, const std::optional<Token>& common);
+  // `other`. A token of `common` that one of the two has given up is proved by a newer one.
+  // REQUIRES: neither has begun anew since.
+  void Merge(const Seen& other, const std::optional<Seen>& common);
   // Starts anew with a bare index. That is enough for reading one's own writes, but proves nothing
   // to a node.
   void SetIndex(uint64_t index);
   void Reset() { SetIndex(0); }
 
  private:
-  // What the session has seen of one cluster.
-  struct OfCluster {
-    std::optional<Token> token;
+  struct Known {
+    std::vector<Token> tokens;  // as those of Seen
     uint64_t last_write_index = 0;
+
+    uint64_t index() const;
+    void Add(const std::vector<Token>& more);
+    void Add(const Seen& seen);
+    void GiveUp(const Token& proved, const Token& by);
   };
 
-  OfCluster current() const;
-  void BelongTo(uint32_t cluster);
+  void TurnTo(const Seen& other);
 
   mutable std::mutex mutex_;
-  std::optional<uint32_t> cluster_;  // the session's cluster; nullopt: no token yet
-  std::map<std::optional<uint32_t>, OfCluster> seen_ = {{std::nullopt, {}}};
+  Known known_;
+  std::map<uint32_t, Known> aside_;  // by cluster
 };
 
 }  // namespace tidemark::client

@@ -21,14 +21,22 @@ wire::Json Ok(const Token& token, std::string_view members = R"("type": "read_ok
   return Body(Concat("{", members, R"(, "session": )", wire::SessionJson(token).Spaced(), "}"));
 }
 
+// Returns nullopt if the session has no token. It must not have several.
+std::optional<Token> OnlyToken(const SessionState& session) {
+  const std::optional<Seen> seen = session.seen();
+  if (!seen) return std::nullopt;
+  EXPECT_EQ(seen->tokens.size(), 1u) << ToText(*seen);
+  return seen->tokens.back();
+}
+
 // Takes in the reply to a request that contained the session's token.
 void Observe(const wire::Json& reply, SessionState* session) {
-  session->Observe(reply, session->token());
+  session->Observe(reply, OnlyToken(*session));
 }
 
 TEST(SessionState, BeginsWithNothing) {
   const SessionState session;
-  EXPECT_EQ(session.token(), std::nullopt);
+  EXPECT_EQ(OnlyToken(session), std::nullopt);
   EXPECT_EQ(session.last_write_index(), 0u);
   EXPECT_EQ(session.index(), 0u);
 }
@@ -46,42 +54,41 @@ TEST(SessionState, KeepsTheLargestCommitIndex) {
 TEST(SessionState, KeepsTheNewestToken) {
   SessionState session;
   Observe(Ok(At(7)), &session);
-  EXPECT_EQ(session.token(), At(7));
+  EXPECT_EQ(OnlyToken(session), At(7));
   Observe(Ok(At(5)), &session);
-  EXPECT_EQ(session.token(), At(7));
+  EXPECT_EQ(OnlyToken(session), At(7));
   Observe(Ok(At(9)), &session);
-  EXPECT_EQ(session.token(), At(9));
+  EXPECT_EQ(OnlyToken(session), At(9));
 }
 
-TEST(SessionState, OfTwoTokensOfOneIndexTheFirstStays) {
+TEST(SessionState, OfTwoTokensOfOneIndexBothStay) {
   SessionState session;
   Observe(Ok(At(7, kHere, 2)), &session);
   Observe(Ok(At(7, kHere, 3)), &session);
-  EXPECT_EQ(session.token(), At(7, kHere, 2));
+  EXPECT_EQ(session.seen(), Seen({At(7, kHere, 2), At(7, kHere, 3)}));
 }
 
 // The cluster was restored from a backup, and has written other entries since. The node that has
 // answered did not see the session's token, so it could not refuse it.
-TEST(SessionState, AnAnswerOfAnotherHistoryIsNotAdopted) {
-  SessionState session;
-  Observe(Ok(At(7)), &session);
+TEST(SessionState, AnAnswerOfAnotherHistoryReplacesNoToken) {
   for (const uint64_t term : {3, 2}) {  // it may have reached the same term again
+    SessionState session;
+    Observe(Ok(At(7)), &session);
     const Token restored = {kHere, 9, term, 0x22222222};
     session.Observe(Ok(restored), /*sent=*/std::nullopt);
     session.Observe(Ok(restored), At(5));
-    EXPECT_EQ(session.token(), At(7));
+    EXPECT_EQ(session.seen(), Seen({At(7), restored}));
   }
-  EXPECT_EQ(session.index(), 9u) << "the next read shows at least as much, or is refused";
 }
 
 TEST(SessionState, WhatANodeHasComparedIsAdopted) {
   SessionState session;
   Observe(Ok(At(7)), &session);
   session.Observe(Ok(At(8)), std::nullopt);
-  EXPECT_EQ(session.token(), At(8)) << "it is of the same term";
+  EXPECT_EQ(OnlyToken(session), At(8)) << "it is of the same term";
   const Token next = {kHere, 9, 3, 0x22222222};
   session.Observe(Ok(next), At(8));
-  EXPECT_EQ(session.token(), next);
+  EXPECT_EQ(OnlyToken(session), next);
 }
 
 TEST(SessionState, AReadNeedsTheLargerOfBoth) {
@@ -90,7 +97,7 @@ TEST(SessionState, AReadNeedsTheLargerOfBoth) {
   EXPECT_EQ(session.index(), 7u);
   Observe(Body(R"({"type": "write_ok", "commit_index": 9})"), &session);
   EXPECT_EQ(session.index(), 9u);
-  EXPECT_EQ(session.token(), At(7));
+  EXPECT_EQ(OnlyToken(session), At(7));
 }
 
 TEST(SessionState, WhatFindsNothingHasSeenAsMuch) {
@@ -118,7 +125,7 @@ TEST(SessionState, ARefusalChangesNothing) {
        }) {
     Observe(Ok(At(9), refusal), &session);
     Observe(Ok(At(9, kThere), refusal), &session);
-    EXPECT_EQ(session.token(), At(3)) << refusal;
+    EXPECT_EQ(OnlyToken(session), At(3)) << refusal;
     EXPECT_EQ(session.index(), 3u) << refusal;
   }
   EXPECT_TRUE(session.TakeOver(At(1, kThere))) << "nothing was kept of that cluster either";
@@ -133,19 +140,21 @@ TEST(SessionState, AnswersThatSayNothingOfItChangeNothing) {
   Observe(Body(R"({"type": "write_ok", "session": {"cluster": "9f3a1c20", "index": 9}})"),
           &session);
   EXPECT_EQ(session.index(), 3u);
-  EXPECT_EQ(session.token(), std::nullopt);
+  EXPECT_EQ(OnlyToken(session), std::nullopt);
 }
 
 // --- Other clusters ---
 
+// No node has all that this session has seen. It is refused until its user chooses a cluster.
 TEST(SessionState, AnAnswerOfAnotherClusterIsKeptBeside) {
   SessionState session;
   Observe(Ok(At(7)), &session);
   Observe(Ok(At(20, kThere), R"("type": "write_ok", "commit_index": 20)"), &session);
-  EXPECT_EQ(session.token(), At(7));
-  EXPECT_EQ(session.last_write_index(), 0u);
+  EXPECT_EQ(session.seen(), Seen({At(7), At(20, kThere)}));
+  EXPECT_FALSE(session.TakeOver(At(5)));
+  EXPECT_EQ(session.seen(), Seen(At(7)));
   EXPECT_FALSE(session.TakeOver(At(5, kThere)));
-  EXPECT_EQ(session.token(), At(20, kThere));
+  EXPECT_EQ(OnlyToken(session), At(20, kThere));
   EXPECT_EQ(session.last_write_index(), 20u);
 }
 
@@ -153,10 +162,10 @@ TEST(SessionState, TakesOverATokenAndComesBack) {
   SessionState session;
   Observe(Ok(At(7), R"("type": "write_ok", "commit_index": 7)"), &session);
   EXPECT_TRUE(session.TakeOver(At(4, kThere)));
-  EXPECT_EQ(session.token(), At(4, kThere));
+  EXPECT_EQ(OnlyToken(session), At(4, kThere));
   EXPECT_EQ(session.last_write_index(), 0u) << "that write was in the other cluster";
   EXPECT_FALSE(session.TakeOver(At(6)));
-  EXPECT_EQ(session.token(), At(7));
+  EXPECT_EQ(OnlyToken(session), At(7));
   EXPECT_EQ(session.last_write_index(), 7u);
 }
 
@@ -164,10 +173,11 @@ TEST(SessionState, TakingOverNeverWeakensIt) {
   SessionState session;
   EXPECT_TRUE(session.TakeOver(At(7)));
   EXPECT_FALSE(session.TakeOver(At(5)));
-  EXPECT_FALSE(session.TakeOver(At(7, kHere, 3)));
-  EXPECT_EQ(session.token(), At(7));
+  EXPECT_EQ(OnlyToken(session), At(7));
   EXPECT_TRUE(session.TakeOver(At(8)));
-  EXPECT_EQ(session.token(), At(8));
+  EXPECT_EQ(OnlyToken(session), At(8));
+  EXPECT_TRUE(session.TakeOver(At(6, kHere, 3))) << "it may be of another history";
+  EXPECT_EQ(session.seen(), Seen({At(6, kHere, 3), At(8)}));
   session.SetIndex(9);
   EXPECT_TRUE(session.TakeOver(At(8)));
   EXPECT_EQ(session.last_write_index(), 9u);
@@ -181,7 +191,7 @@ TEST(SessionState, AnotherOneContinuesFromAllThatWasSeen) {
   session.Observe(Ok(At(13, kHere, 3)), At(7));
   SessionState next;
   EXPECT_TRUE(next.TakeOver(*session.seen()));
-  EXPECT_EQ(next.token(), At(11));
+  EXPECT_EQ(next.seen(), Seen({At(11), At(13, kHere, 3)}));
   EXPECT_EQ(next.index(), 13u);
   EXPECT_FALSE(next.TakeOver(Seen(At(11), 12)));
   EXPECT_TRUE(next.TakeOver(Seen(At(11), 14)));
@@ -199,7 +209,7 @@ TEST(SessionState, BeginsAnew) {
     EXPECT_EQ(session.index(), 1u);
   }
   session.SetIndex(5);
-  EXPECT_EQ(session.token(), std::nullopt);
+  EXPECT_EQ(OnlyToken(session), std::nullopt);
   EXPECT_EQ(session.index(), 5u);
 }
 

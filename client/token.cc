@@ -1,8 +1,11 @@
 #include "client/token.h"
 
 #include <charconv>
+#include <tuple>
+#include <utility>
 
 #include "absl/status/status.h"
+#include "node/base/assert.h"
 #include "node/base/concat.h"
 #include "node/wire/json/excerpt.h"
 
@@ -21,18 +24,14 @@ std::optional<uint64_t> ParseIndex(std::string_view text) {
   return text == Concat(index) && index <= kMaxIndex ? std::optional(index) : std::nullopt;
 }
 
-}  // namespace
-
-// The second index is within the text, and not at its end, so that a text that was cut off is never
-// a valid one with a lower index.
-std::string ToText(const Seen& seen) {
+std::string TextOfOne(const Token& token, uint64_t up_to) {
   std::string text;
-  wire::AppendSessionText(seen.token, &text);
-  if (seen.index == seen.token.index) return text;
-  return text.insert(EndOfNumber(text, text.find(':') + 1), Concat("-", seen.index));
+  wire::AppendSessionText(token, &text);
+  if (up_to <= token.index) return text;
+  return text.insert(EndOfNumber(text, text.find(':') + 1), Concat("-", up_to));
 }
 
-absl::StatusOr<Seen> ParseToken(std::string_view text) {
+absl::StatusOr<Seen> ParseOne(std::string_view text) {
   const size_t dash = EndOfNumber(text, text.find(':') + 1);
   if (!text.substr(dash).starts_with('-')) return wire::ParseSessionText(text);
   const size_t end = std::min(text.find(':', dash), text.size());
@@ -47,6 +46,63 @@ absl::StatusOr<Seen> ParseToken(std::string_view text) {
              "above the first one, ",
              token->index, ", and at most 2^53-1, not ",
              wire::Shortened(wire::Json::String(std::string(after_dash)).Canonical())));
+}
+
+// Parses tokens that follow their number, each after a plus sign.
+absl::StatusOr<Seen> ParseSeveral(std::string_view text) {
+  std::vector<Token> tokens;
+  uint64_t index = 0;
+  for (size_t plus = text.find('+'); plus != std::string_view::npos;) {
+    const size_t begin = plus + 1;
+    plus = text.find('+', begin);
+    const absl::StatusOr<Seen> one = ParseOne(text.substr(begin, plus - begin));
+    if (!one.ok()) return one.status();
+    tokens.push_back(one->tokens.front());
+    index = one->index;
+  }
+  Seen seen(std::move(tokens), index);
+  if (ToText(seen) == text) return seen;
+  return absl::InvalidArgumentError(Concat(
+      "a session of several tokens has their number and then one token of each term, ordered "
+      "by index, as 2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee; this one was cut off "
+      "or changed: ",
+      wire::Shortened(wire::Json::String(std::string(text)).Canonical())));
+}
+
+}  // namespace
+
+bool AreOfOneTerm(const Token& a, const Token& b) {
+  return a.cluster == b.cluster && a.term == b.term && a.stamp == b.stamp;
+}
+
+Seen::Seen(std::vector<Token> proofs, uint64_t up_to) {
+  TM_ASSERT(!proofs.empty());
+  std::sort(proofs.begin(), proofs.end(), [](const Token& a, const Token& b) {
+    return std::tie(a.index, a.term, a.stamp, a.cluster) <
+           std::tie(b.index, b.term, b.stamp, b.cluster);
+  });
+  for (const Token& proof : proofs) {
+    std::erase_if(tokens, [&proof](const Token& older) { return AreOfOneTerm(older, proof); });
+    tokens.push_back(proof);
+  }
+  index = std::max(tokens.back().index, up_to);
+}
+
+// The number of tokens and the second index are not at the end, so that a text that was cut off is
+// never a valid one that has seen less.
+std::string ToText(const Seen& seen) {
+  std::string newest = TextOfOne(seen.tokens.back(), seen.index);
+  if (seen.tokens.size() == 1) return newest;
+  std::string text = Concat(seen.tokens.size(), "+");
+  for (size_t i = 0; i + 1 < seen.tokens.size(); ++i) {
+    ConcatTo(&text, TextOfOne(seen.tokens[i], 0), "+");
+  }
+  return text + newest;
+}
+
+absl::StatusOr<Seen> ParseToken(std::string_view text) {
+  const bool has_several = text.find('+') < text.find(':');
+  return has_several ? ParseSeveral(text) : ParseOne(text);
 }
 
 std::optional<Token> TokenOf(const wire::Json& reply) {

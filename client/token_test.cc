@@ -30,6 +30,19 @@ TEST(Token, WithAnIndexBeyondIt) {
             ParseToken("9f3a1c20:12:2:5be1c0").status().message());
 }
 
+TEST(Token, SeveralAreOneWord) {
+  const Token later{0x9f3a1c20, 15, 3, 0xc0ffee};
+  const Seen seen({later, Token{0x9f3a1c20, 9, 2, 0x5be1c09a}, kToken});
+  const std::string text = "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee";
+  EXPECT_EQ(ToText(seen), text);
+  EXPECT_EQ(*ParseToken(text), seen);
+  EXPECT_EQ(*ParseToken("2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15-17:3:00c0ffee"),
+            Seen(seen.tokens, 17));
+  for (size_t size = 0; size < text.size(); ++size) {
+    EXPECT_FALSE(ParseToken(text.substr(0, size)).ok()) << "cut off after " << size;
+  }
+}
+
 TEST(Token, NothingElseIsOne) {
   for (const char* text : {
            "",
@@ -62,6 +75,13 @@ TEST(Token, NothingElseIsOne) {
            "9f3a1c20:12-9007199254740992:2:5be1c09a",
            "9f3a1c20:12-99999999999999999999:2:5be1c09a",
            "9f3a1c20:-15:2:5be1c09a",
+           "+",
+           "0+",
+           "1+9f3a1c20:12:2:5be1c09a",
+           "9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee",
+           "3+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee",
+           "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee+",
+           "2+9f3a1c20:12-99:2:5be1c09a+9f3a1c20:15:3:00c0ffee",
        }) {
     EXPECT_FALSE(ParseToken(text).ok()) << text;
   }

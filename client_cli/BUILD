@@ -248,6 +248,7 @@ bundled_tests(
         "//client:body",
         "//client:core",
         "//client/testing:fake_node",
+        "//client/testing:played_endpoints",
         "//cluster",
         "//cluster:temp_dir",
         "//harness/base:status_text",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/request_text.h"
+#include "client/testing/played_endpoints.h"
 #include "client_cli/help.h"
 #include "gtest/gtest.h"
 #include "harness/base/status_text.h"
@@ -30,13 +31,18 @@ std::string Refused(std::string_view line) {
 }
 
 // Returns the body of the request that a line sends, in a session that has only been given index 7.
-std::string Asks(std::string_view line, const SessionState& session) {
+std::string Asks(std::string_view line, SessionState& session) {
   const Command command = Parsed(line);
-  if (const auto* write = std::get_if<WriteRequest>(&command)) {
-    return client::TextOf(*write, session);
-  }
+  const auto* write = std::get_if<WriteRequest>(&command);
   const auto* read = std::get_if<ReadRequest>(&command);
-  return read == nullptr ? "nothing" : client::TextOf(*read, session);
+  if (write == nullptr && read == nullptr) return "nothing";
+  client::PlayedEndpoints played(1);
+  client::Call call = write ? client::CallOf(*write, &session) : client::CallOf(*read, &session);
+  call.is_write = false;  // without an id
+  call.plan = {{0}, played.After(1), Duration::Millis(1)};
+  played.Run(std::move(call));
+  const std::string sent = played.TakeSent().at(0);
+  return sent.substr(sent.find('{'));
 }
 std::string Asks(std::string_view line) {
   SessionState session;

@@ -61,20 +61,17 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
                              std::vector<size_t> endpoints) {
   since_ = caller_->Now();
   reads_ = Reads(write);
-  client::Call call;
-  call.body = client::TextOf(write, *session_);
+  client::Call call = client::CallOf(write, session_);
   call.plan = {endpoints, since_ + patience_, patience_};
-  call.is_write = true;
   return Conclude(line, caller_->Run(std::move(call)), std::move(endpoints));
 }
 
 ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult& result,
                               std::vector<size_t> endpoints) {
   const client::AttemptsResult& attempts = result.attempts;
-  if (!result.write || (!attempts.reply && !attempts.uncertain)) return ReportNotSent(attempts);
+  if (!result.write || (!attempts.reply && !attempts.uncertain)) return ReportNotSent(result);
   if (attempts.decided || !attempts.uncertain) {
     const wire::Json& reply = attempts.reply->body;
-    session_->Observe(reply, session_->token());
     ReportAnswer(attempts);
     if (client::IsForgotten(reply)) return kUnknown;
     return client::IsError(reply) ? kFailed : kOk;
@@ -87,9 +84,10 @@ ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult&
   return AskFate(*result.write, std::move(endpoints));
 }
 
-ExitStatus Delivery::ReportNotSent(const client::AttemptsResult& attempts) {
+ExitStatus Delivery::ReportNotSent(const client::CallResult& result) {
+  const client::AttemptsResult& attempts = result.attempts;
   if (attempts.reply) {
-    ReportAnswer(attempts, Request::kOpen);
+    ReportAnswer(attempts, result.judging ? Request::kWrite : Request::kOpen);
     return kFailed;
   }
   const std::string problems = client::DescribeProblems(attempts, words_);
@@ -110,16 +108,13 @@ void Delivery::ReportUnsettled(const client::WriteId& write,
 }
 
 ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> endpoints) {
-  client::Call call;
-  call.body = client::TextOf(client::Fate{write}, *session_);
+  client::Call call = client::CallOf(client::Fate{write}, session_);
   call.plan = {std::move(endpoints), caller_->Now() + patience_, patience_};
-  call.settles = write;
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   if (!attempts.decided) {
     ReportFateNotKnown(write, attempts);
     return kUnknown;
   }
-  session_->Observe(attempts.reply->body, session_->token());
   ReportAnswer(attempts, Request::kFate);
   const std::string outcome = client::StringOf(attempts.reply->body, "outcome");
   if (outcome == "committed" && reads_) {

@@ -55,7 +55,7 @@ class Delivery {
 
   ExitStatus Conclude(const std::string& line, const client::CallResult& result,
                       std::vector<size_t> endpoints);
-  ExitStatus ReportNotSent(const client::AttemptsResult& attempts);
+  ExitStatus ReportNotSent(const client::CallResult& result);
   void ReportUnsettled(const client::WriteId& write, const client::AttemptsResult& attempts);
   ExitStatus AskFate(const client::WriteId& write, std::vector<size_t> endpoints);
   void ReportFateNotKnown(const client::WriteId& write, const client::AttemptsResult& attempts);

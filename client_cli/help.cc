@@ -136,8 +136,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "Show this session, or continue another one",
        "  A session is a token, CLUSTER:INDEX:TERM:STAMP. A read with this token returns\n"
        "  nothing older, and is refused if the cluster has lost what the session has seen.\n"
-       "  Each answer contains a token; the newest one is kept.\n"
-       "    session TOKEN  continue with what another session has seen\n"
+       "  Each answer contains a token. Several are kept until a node has compared them.\n"
+       "    session TOKEN  add what another session has seen, or turn to its cluster\n"
        "    session INDEX  begin a new session with an index only: reads see everything up to\n"
        "                   it, but do not notice if the cluster has lost it\n"
        "    session reset  begin a new session with the data that the cluster has now\n"},

@@ -189,6 +189,21 @@ TEST_F(RemoteTest, ASharedSessionNeverGoesBack) {
   EXPECT_EQ(FirstLineOf(file), kToken);
 }
 
+// The cluster was restored since the token was given out, and the file's session is a later one.
+TEST_F(RemoteTest, ATokenIsJudgedAlthoughTheSharedSessionHasALargerIndex) {
+  const std::string file = home_.path() + "/session";
+  std::ofstream(file) << "9f3a1c20:40:3:00c0ffee\n";
+  RunningClient client(
+      Connect(Concat("--session ", kToken, " --session-file ", file, " write x 1")));
+  FakeConnection connection = first_.Accept();
+  EXPECT_THAT(connection.Receive(), HasSubstr(kSession));
+  connection.Reply(
+      R"({"type": "error", "code": 22, "text": "lost", "reason": "token_lost_history"})");
+  EXPECT_THAT(client.Finish(),
+              ::testing::AllOf(HasSubstr("`session reset`"), ::testing::EndsWith("(1)")));
+  EXPECT_EQ(FirstLineOf(file), Concat("2+", kToken, "+9f3a1c20:40:3:00c0ffee"));
+}
+
 // After data was lost, the session is refused everywhere. The user may begin a new one.
 TEST_F(RemoteTest, ASharedSessionCanBeginAnew) {
   const std::string file = home_.path() + "/session";

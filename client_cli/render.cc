@@ -361,9 +361,11 @@ std::string RenderBare(const Asked& asked, const Json& body, const std::string& 
 
 std::string RenderSession(const std::optional<client::Seen>& seen, uint64_t index) {
   if (seen) {
-    const std::string text = client::ToText(*seen);
-    return WithOrigin(text, Concat("cluster ", text.substr(0, text.find(':')), " up to index ",
-                                   seen->index, ", term ", seen->token.term));
+    std::string origin = "cluster ";
+    AppendHex(seen->tokens.back().cluster, 8, &origin);
+    ConcatTo(&origin, " up to index ", seen->index, ", term ", seen->tokens.back().term);
+    if (seen->tokens.size() > 1) origin += "; the next request has a node compare these tokens";
+    return WithOrigin(client::ToText(*seen), origin);
   }
   if (index == 0) return "no token yet: the first answer contains one";
   return "no token, only an index: reads see everything up to it, but do not notice if the cluster "

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <optional>
@@ -45,16 +46,16 @@ absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
   return absl::InvalidArgumentError(Concat(path, " has no session: ", MessageOf(seen.status())));
 }
 
-bool IsOfOneCluster(const std::optional<Seen>& a, const std::optional<Seen>& b) {
-  return a && b && a->token.cluster == b->token.cluster;
-}
-
-// Returns false if another client has begun the session anew since the file contained `known`: in a
-// session that goes on, neither the token nor the index ever becomes older.
-bool Continues(const std::optional<Seen>& known, const std::optional<Seen>& there) {
-  if (!known || there == known) return true;
-  if (!IsOfOneCluster(known, there) || there->index < known->index) return false;
-  return there->token == known->token || there->token.index > known->token.index;
+// Returns false if the session has begun anew between `before` and `after`. In one that goes on,
+// the index never falls, and a token is given up only for a newer one of its cluster.
+bool Continues(const std::optional<Seen>& before, const std::optional<Seen>& after) {
+  if (!before) return true;
+  if (!after || after->index < before->index) return false;
+  return std::all_of(before->tokens.begin(), before->tokens.end(), [&](const client::Token& old) {
+    return std::any_of(after->tokens.begin(), after->tokens.end(), [&](const client::Token& one) {
+      return one == old || (one.cluster == old.cluster && one.index > old.index);
+    });
+  });
 }
 
 bool IsOpenAt(int fd, const std::string& path) {
@@ -116,8 +117,11 @@ absl::Status SessionFile::Load(client::SessionState* session) {
   }
   if (!there.ok()) return there.status();
   if (*there == known_) return absl::OkStatus();
-  if (!Continues(known_, *there)) session->Reset();
-  if (*there) session->Merge(**there, KnownToken());
+  if (!Continues(known_, *there) || !Continues(known_, session->seen())) {
+    session->Reset();
+    known_.reset();
+  }
+  if (*there) session->Merge(**there, known_);
   known_ = *there;
   return absl::OkStatus();
 }
@@ -132,7 +136,7 @@ absl::Status SessionFile::Save(client::SessionState* session) {
   if (!there.ok()) return there.status();
   if (session->seen()) {
     if (!Continues(known_, *there)) return absl::OkStatus();  // the next Load follows
-    if (IsOfOneCluster(session->seen(), *there)) session->Merge(**there, KnownToken());
+    if (*there && Continues(known_, session->seen())) session->Merge(**there, known_);
   }
   const std::optional<Seen> own = session->seen();
   const absl::Status saved = own == *there ? absl::OkStatus()

@@ -18,21 +18,17 @@ class SessionFile {
 
   // To be called first. Does what Load does, and fails if the file cannot be written.
   absl::Status Begin(client::SessionState* session);
-  // Makes the session continue from the token in the file, if there is one. If another client has
+  // Makes the session continue from the tokens in the file, too. If another client has
   // begun the session anew, this one does, too. Errors: InvalidArgument if the file contains
   // something else or is a pipe, and the system's.
   absl::Status Load(client::SessionState* session);
-  // Writes the session's token to the file. If the session has begun anew and has no token yet, the
-  // file has none either. If another client has written to the file, the session takes that over
-  // first, so that it loses nothing. If another one has begun the session anew, the file stays as
-  // it is. The file is replaced as a whole. Errors: as for Load.
+  // Writes the session's tokens to the file. If the session has begun anew and has no token yet,
+  // the file has none either. If another client has written to the file, the session takes that
+  // over first, so that it loses nothing. If another one has begun the session anew, the file stays
+  // as it is. The file is replaced as a whole. Errors: as for Load.
   absl::Status Save(client::SessionState* session);
 
  private:
-  std::optional<client::Token> KnownToken() const {
-    return known_ ? std::optional(known_->token) : std::nullopt;
-  }
-
   const std::string path_;
   std::optional<client::Seen> known_;  // what the file contained when it was last read or written
 };

@@ -1,19 +1,26 @@
 #include "client_cli/session_file.h"
 
+#include <fcntl.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <filesystem>
+#include <fstream>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include "client/token.h"
 #include "cluster/temp_dir.h"
 #include "gtest/gtest.h"
 #include "node/base/concat.h"
+#include "node/net/testing/await.h"
 
 namespace tidemark::cli {
 namespace {
@@ -31,7 +38,9 @@ class Sharer {
     const absl::StatusOr<wire::Json> reply = wire::ParseJson(
         Concat(R"({"type": "read_ok", "session": {"cluster": "9f3a1c20", "index": )", index,
                R"(, "term": 2, "stamp": ")", stamp, R"("}})"));
-    session_.Observe(*reply, session_.token());
+    const std::optional<client::Seen> seen = session_.seen();
+    if (seen) session_.Unite(seen->tokens);
+    session_.Observe(*reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
   }
   // Resets the session, and continues from another one if there is a `token`.
   void Begin(std::string_view token) {
@@ -83,8 +92,83 @@ TEST_F(SessionFileTest, WhatWasLostIsNoticed) {
   a_.Save();
   b_.See(45, "22222222");
   b_.Save();
-  EXPECT_EQ(b_.Next(), "9f3a1c20:40-45:2:5be1c09a") << "a node refuses this, because 40 was lost";
-  EXPECT_EQ(a_.Next(), "9f3a1c20:40-45:2:5be1c09a");
+  const std::string both = "2+9f3a1c20:40:2:5be1c09a+9f3a1c20:45:2:22222222";
+  EXPECT_EQ(b_.Next(), both) << "a node refuses this, because 40 was lost";
+  EXPECT_EQ(a_.Next(), both);
+}
+
+TEST_F(SessionFileTest, ATokenWithASmallerIndexIsKeptUntilItIsJudged) {
+  a_.See(45, "22222222");
+  a_.Save();
+  b_.See(40);
+  b_.Save();
+  EXPECT_EQ(a_.Next(), "2+9f3a1c20:40:2:5be1c09a+9f3a1c20:45:2:22222222");
+  a_.See(45, "22222222");
+  a_.Save();
+  EXPECT_EQ(b_.Next(), "9f3a1c20:45:2:22222222");
+}
+
+TEST_F(SessionFileTest, ATokenThatComesWhileOthersAreJudgedIsKept) {
+  a_.See(20, "22222222");
+  b_.See(11);
+  a_.Save();
+  b_.Save();
+  a_.Load();
+  a_.See(30, "33333333");
+  b_.See(21, "22222222");
+  b_.Save();
+  a_.Save();
+  EXPECT_EQ(b_.Next(), "2+9f3a1c20:21:2:22222222+9f3a1c20:30:2:33333333");
+}
+
+TEST_F(SessionFileTest, AnIndexBeyondTheTokenIsKept) {
+  std::ofstream(dir_.path() + "/session") << "9f3a1c20:10-15:2:5be1c09a\n";
+  a_.See(11);
+  a_.Save();
+  EXPECT_EQ(b_.Next(), "9f3a1c20:11-15:2:5be1c09a");
+}
+
+// Whether a process waits for the lock of the file that is open as `fd`.
+bool IsAwaited(int fd) {
+  struct stat file = {};
+  EXPECT_EQ(fstat(fd, &file), 0);
+  std::ifstream locks("/proc/locks");
+  for (std::string line; std::getline(locks, line);) {
+    const bool waits = line.find("->") != std::string::npos;
+    if (waits && line.find(Concat(":", file.st_ino, " ")) != std::string::npos) return true;
+  }
+  return false;
+}
+
+// The test plays two other clients. The first replaces the file while `a` waits for its lock, and
+// the second has locked the new file by the time that `a` gets the lock of the old one.
+TEST_F(SessionFileTest, TheLockOfAFileThatWasReplacedDoesNotCount) {
+  const std::string path = dir_.path() + "/session";
+  const auto lock = [&path] {
+    const int fd = open(path.c_str(), O_RDWR | O_CLOEXEC);
+    EXPECT_EQ(flock(fd, LOCK_EX), 0);
+    return fd;
+  };
+  const auto replace = [&path](std::string_view token) {
+    std::ofstream(path + ".new") << token << "\n";
+    std::filesystem::rename(path + ".new", path);
+  };
+  const int first = lock();
+  a_.See(40, "44444444");
+  std::atomic<bool> saved = false;
+  std::thread saver([&] {
+    a_.Save();
+    saved = true;
+  });
+  EXPECT_TRUE(net::Await([&] { return IsAwaited(first); }));
+  replace("9f3a1c20:11:2:5be1c09a");
+  const int second = lock();
+  close(first);
+  EXPECT_TRUE(net::Await([&] { return saved || IsAwaited(second); }));
+  replace("9f3a1c20:12:2:5be1c09a");
+  close(second);
+  saver.join();
+  EXPECT_EQ(b_.Next(), "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:40:2:44444444");
 }
 
 TEST_F(SessionFileTest, WhatCannotBeWrittenIsNotForgotten) {

@@ -13,7 +13,6 @@
 #include "harness/base/status_text.h"
 #include "node/base/concat.h"
 #include "node/base/overloaded.h"
-#include "node/wire/json/from_node.h"
 
 namespace tidemark::cli {
 namespace {
@@ -100,6 +99,11 @@ client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
                             Duration timeout) const {
   client::Call call;
   call.body = std::move(body);
+  return Planned(std::move(call), std::move(endpoints), timeout);
+}
+
+client::Call Shell::Planned(client::Call call, std::vector<size_t> endpoints,
+                            Duration timeout) const {
   call.plan = {std::move(endpoints), caller_->Now() + timeout, timeout};
   return call;
 }
@@ -194,7 +198,7 @@ void Shell::Do(const client::ReadRequest& request) {
                                  "not ",
                                  wait.ToMillis()));
   }
-  Ask(CallFor(client::TextOf(request, *session_), EndpointsToRead(),
+  Ask(Planned(client::CallOf(request, session_), EndpointsToRead(),
               {options_.patience.us + wait.us}),
       client::NeedOf(request, *session_));
 }
@@ -211,19 +215,14 @@ void Shell::Do(const Fate& fate) {
             "writer ", fate.writer,
             " is not this session's: use `fate WRITER SEQ TAG`, with the tag from the write_id"));
   }
-  client::Call call = CallFor(client::TextOf(client::Fate{*write}, *session_), EndpointsToRead(),
-                              options_.patience);
-  call.settles = write;
-  Ask(std::move(call), 0);
+  Ask(Planned(client::CallOf(client::Fate{*write}, session_), EndpointsToRead(), options_.patience),
+      0);
 }
 
 void Shell::Ask(client::Call call, uint64_t need) {
-  const std::optional<client::Token> sent =
-      client::TokenOf(*wire::ParseJson(call.body, wire::kFromNode));
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   if (!attempts.reply) return ReportNoReply(attempts);
   const Json& body = attempts.reply->body;
-  session_->Observe(body, sent);
   // A read that finds no key has succeeded.
   if (client::IsError(body) && client::CodeOf(body) != kNoSuchKey) Worsen(kFailed);
   ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),

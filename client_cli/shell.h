@@ -97,6 +97,7 @@ class Shell final : public Host, private Reporter {
   // Finds out which of the wiped nodes have become members again.
   void UpdateWiped();
   client::Call CallFor(std::string body, std::vector<size_t> endpoints, Duration timeout) const;
+  client::Call Planned(client::Call call, std::vector<size_t> endpoints, Duration timeout) const;
   void Ask(client::Call call, uint64_t need);
   // In a session, requests that change nothing go to the node in use only, so that a user sees what
   // this node knows.
