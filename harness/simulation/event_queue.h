@@ -25,7 +25,9 @@ enum class EventKind : uint8_t {
   kDirect,     // the next step of the directed fault `what`
   kLook,       // `node` checks whether its disk has room again
   kHint,       // the disk of `node` writes how far its log is committed; `what`: the boot
-  kLaunch,     // `node` starts for the first time
+  kLaunch,     // `node` starts, unless it runs
+  kProgram,    // something happens between a program and `node`; `what`: its note
+  kSlowDown,   // links or disks become slow for good
   kPhase,      // faults end, healing is judged, …
 };
 

@@ -40,7 +40,9 @@ constexpr const char* kNames[] = {"loss",
                                   "rollback",
                                   "transfer",
                                   "members",
-                                  "second-cluster"};
+                                  "second-cluster",
+                                  "rewind",
+                                  "slow"};
 static_assert(std::size(kNames) == kFaultKinds);
 
 std::optional<uint32_t> FaultsNamed(std::string_view name) {

@@ -51,7 +51,10 @@ Fault FaultOf(ActKind kind) {
     case ActKind::kTransfer:
       return kTransfer;
     case ActKind::kMembers:
+    case ActKind::kInterruption:
       return kMembers;
+    case ActKind::kRewind:
+      return kRewind;
     case ActKind::kSecondCluster:
       return kSecondCluster;
   }
@@ -63,7 +66,8 @@ Fault FaultOf(ActKind kind) {
 bool CountsItself(ActKind kind) {
   return kind == ActKind::kOddState || kind == ActKind::kRestored || kind == ActKind::kForced ||
          kind == ActKind::kRollback || kind == ActKind::kTransfer || kind == ActKind::kMembers ||
-         kind == ActKind::kWipe || kind == ActKind::kSecondCluster;
+         kind == ActKind::kWipe || kind == ActKind::kSecondCluster || kind == ActKind::kRewind ||
+         kind == ActKind::kInterruption;
 }
 
 // Makes short spans more frequent than long ones; none is longer than `max_ms`.
@@ -154,6 +158,10 @@ void Simulation::Do(uint32_t ordinal, ActKind kind, Random* random) {
       return DoMembers(node, ordinal, span_us, random);
     case ActKind::kSecondCluster:
       return ForceSecond(machine, ordinal, span_us);
+    case ActKind::kRewind:
+      return DoRewind(ordinal, random);
+    case ActKind::kInterruption:
+      return DoInterruption(ordinal, random);
   }
 }
 
@@ -165,9 +173,25 @@ void Simulation::UndoAfter(int64_t span_us, uint32_t ordinal) {
   events_.Push(now_us_ + span_us, EventKind::kUndo, acts_[ordinal].node, ordinal);
 }
 
-void Simulation::DoCrash(Machine* machine, uint32_t ordinal, int64_t span_us) {
+void Simulation::Crash(Machine* machine) {
   Stop(machine);
   Tell(absl::StrCat(machine->id, " crashes"), absl::StrCat(R"({"kill": ")", machine->id, R"("})"));
+}
+
+void Simulation::StartAgain(Machine* machine) {
+  if (machine->up() || machine->gave_up) return;
+  Tell(absl::StrCat(machine->id, " starts again"),
+       absl::StrCat(R"({"restart": ")", machine->id, R"("})"));
+  Start(machine);
+}
+
+void Simulation::Restart(Machine* machine) {
+  Crash(machine);
+  StartAgain(machine);
+}
+
+void Simulation::DoCrash(Machine* machine, uint32_t ordinal, int64_t span_us) {
+  Crash(machine);
   UndoAfter(span_us, ordinal);
 }
 
@@ -246,10 +270,11 @@ void Simulation::Undo(uint32_t ordinal) {
       return Tell("the partition ends", R"({"heal": true})");
     case ActKind::kCrash:
     case ActKind::kWipe:
-      if (machine->up() || machine->gave_up) return;
-      Tell(absl::StrCat(machine->id, " starts again"),
-           absl::StrCat(R"({"restart": ")", machine->id, R"("})"));
-      return Start(machine);
+      return StartAgain(machine);
+    case ActKind::kRewind:
+      return ContinueRewind(ordinal);
+    case ActKind::kInterruption:
+      return EndInterruption(ordinal);
     case ActKind::kCatchUp:
       if (machine->gave_up) return;
       if (!machine->up()) Start(machine);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "harness/check/log/history_tree.h"
 #include "harness/simulation/clock.h"
 #include "harness/simulation/simulated_disk.h"
 #include "node/host/node_host.h"
@@ -38,6 +39,7 @@ struct Machine {
   Time deadline = Time::Never();
   int64_t wake_planned_us = -1;
 
+  int64_t lasting_sync_us = 0;  // each sync takes up to so much longer, for good
   int64_t slow_disk_until_us = 0;
   int64_t sync_at_least_us = 0;  // how much longer a sync takes while the disk is slow
   int64_t sync_at_most_us = 0;
@@ -50,9 +52,18 @@ struct Machine {
   bool was_odd = false;      // its state has differed at some time since its disk was new
   bool rolled_back = false;  // its disk has forgotten promises
   bool gave_up = false;      // and the node has noticed, so it is not started on this disk again
-  bool is_second_cluster = false;  // a new cluster was forced on it (second_cluster.cc)
-  uint32_t rollback_act = 0;       // the fault that rolled it back
-  int64_t work_done_us = 0;        // when the disk will have finished its work on snapshots
+  bool is_second_cluster = false;         // a new cluster was forced on it (second_cluster.cc)
+  uint32_t rollback_act = 0;              // the fault that rolled it back
+  int64_t work_done_us = 0;               // when the disk will have finished its work on snapshots
+  std::vector<SimulatedDisk> past_disks;  // to which it may go back (rewinds.cc)
+
+  // Only in runs that have programs.
+  check::HistoryTree::Place history;  // where its log ends
+  struct Figures {
+    raft::Term term;
+    raft::Index last, committed, applied;
+  };
+  Figures before_step;
 
   // The node's state at the last look, so that each step can be judged by what it changed.
   struct Seen {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "harness/simulation/chance.h"
+#include "harness/simulation/programs.h"
 #include "harness/simulation/simulation.h"
 #include "node/base/assert.h"
 #include "node/wire/gateway.h"
@@ -28,6 +29,8 @@ class Simulation::MachinePorts final : public host::Ports {
 
   void BeforeStep(absl::Span<const server::Input> inputs) override {
     if (machine_->is_second_cluster) return;
+    if (simulation_->programs_ != nullptr) machine_->before_step = FiguresOf(*machine_);
+    if (simulation_->rewound_) return;
     simulation_->onlooker_.BeforeStep(*machine_, inputs);
     machine_->was_judged = simulation_->odd_states_ && machine_->server->raft().quarantined();
   }
@@ -68,6 +71,7 @@ void Simulation::Start(Machine* machine) {
   if (recovered.machine == nullptr) {
     recovered.machine = std::make_shared<kv::StateMachine>(plan_.writers);
   }
+  if (programs_ != nullptr && !machine->is_second_cluster) TraceStart(machine, recovered);
   machine->seen = {};
   machine->seen.new_incarnation = recovered.new_incarnation;
   machine->seen.term = recovered.hard_state.term;
@@ -91,14 +95,15 @@ void Simulation::Start(Machine* machine) {
                                        machine->clock.Read(now_us_), machine->ports.get());
   machine->server = &machine->host->server();
   ObserveVote(*machine, machine->server->raft().hard_state());
-  onlooker_.Started(*machine, parameters.identity.boot_id.value());
+  if (!rewound_) onlooker_.Started(*machine, parameters.identity.boot_id.value());
   // Like node/disk, tells the node how much room there is before it takes anything else.
   server::Input room = machine->disk.LookForRoom();
   Step(machine, absl::MakeSpan(&room, 1));
 }
 
 void Simulation::Stop(Machine* machine) {
-  onlooker_.Stops(*machine);
+  if (!rewound_) onlooker_.Stops(*machine);
+  if (programs_ != nullptr) programs_->Stopped(*machine);
   machine->server = nullptr;
   machine->host.reset();
   ++machine->boot_id;
@@ -140,7 +145,7 @@ void Simulation::TakeInbox(Machine* machine) {
 
 void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   machine->host->Step(machine->clock.Read(now_us_), inputs);
-  if (machine->host->rolled_back()) return GaveUp(machine);
+  if (machine->host->rolled_back()) return rewound_ ? Rejoin(machine) : GaveUp(machine);
   machine->deadline = machine->host->deadline();
   PlanWake(machine);
 }
@@ -150,8 +155,18 @@ void Simulation::Watch(Machine* machine, const server::Output& out) {
   if (machine->was_judged) {
     for (const server::Reply& reply : out.replies) CheckQuarantine(*machine, reply);
   }
-  onlooker_.AfterStep(*machine, out);
-  Observe(machine, out);
+  if (!rewound_) {
+    onlooker_.AfterStep(*machine, out);
+    Observe(machine, out);
+  }
+  if (recorder_ != nullptr) RecordStep(*machine);
+  if (interruption_ != nullptr) WatchInterruption(*machine, out);
+  if (programs_ == nullptr) return;
+  TraceStep(machine, out);
+  for (const server::Reply& reply : out.replies) {
+    const auto* status = std::get_if<server::StatusOk>(&reply.body);
+    if (status != nullptr) CheckStatus(*machine, out, *status);
+  }
 }
 
 void Simulation::Submit(Machine* machine, server::Output* out) {
@@ -165,6 +180,9 @@ void Simulation::Submit(Machine* machine, server::Output* out) {
 void Simulation::BeginSync(Machine* machine) {
   machine->disk.BeginSync();
   int64_t latency = Draw(&chance_, plan_.disk.sync_min.us, plan_.disk.sync_max.us);
+  if (machine->lasting_sync_us > 0) {
+    latency += Draw(&chance_, machine->lasting_sync_us * 3 / 5, machine->lasting_sync_us);
+  }
   const bool slow = now_us_ < machine->slow_disk_until_us ||
                     (phase_ == Phase::kFaults && Roll(&chance_, plan_.disk.slow_permille));
   if (slow && machine->sync_at_most_us > 0 && now_us_ < machine->slow_disk_until_us) {
@@ -188,7 +206,8 @@ void Simulation::WriteHint(Machine* machine, uint32_t boot_id) {
 
 // The snapshot thread does one thing after another.
 void Simulation::PlanWork(Machine* machine) {
-  const int64_t latency = Draw(&chance_, plan_.disk.sync_min.us, plan_.disk.sync_max.us);
+  const int64_t latency =
+      Draw(&chance_, plan_.disk.sync_min.us, plan_.disk.sync_max.us + machine->lasting_sync_us);
   machine->work_done_us = std::max(machine->work_done_us, now_us_) + latency;
   events_.Push(machine->work_done_us, EventKind::kWorked, machine->number, machine->boot_id);
 }
@@ -209,7 +228,8 @@ void Simulation::Send(Machine* from, server::PeerMessage&& message) {
   }
   if (plan_.codec && !ThroughCodec(&message)) return;
   if (playing_ != nullptr && !playing_->holds.Pass(from->number, to, &message)) return;
-  const Network::Arrivals arrivals = network_.Send(from->number, to, now_us_);
+  const Load load = network_.slow() ? LoadOf(message) : Load();
+  const Network::Arrivals arrivals = network_.Send(from->number, to, now_us_, load);
   if (arrivals.empty() && recorder_ != nullptr) recorder_->Lost(now_us_, message);
   if (arrivals.empty()) return;
   for (size_t i = 1; i < arrivals.size(); ++i) Post(arrivals[i], to, server::PeerMessage(message));
@@ -237,7 +257,7 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
 
 void Simulation::Reply(Machine* machine, server::Reply&& reply) {
   if (recorder_ != nullptr) recorder_->Replied(now_us_, machine->number, reply);
-
+  if (IsProgram(reply.to)) return programs_->Replied(*machine, reply);
   const uint32_t ordinal = static_cast<uint32_t>(reply.to.request);
   clients_.attempt(ordinal).answered = true;
   Mix(reply.body.index());

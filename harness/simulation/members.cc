@@ -34,6 +34,15 @@ std::string TextOf(const server::RequestBody& order) {
                       change.by.empty() ? "" : " by ", change.by);
 }
 
+// Returns the node that `order` adds; null if it adds none.
+const raft::NodeId* AddedBy(const server::RequestBody& order) {
+  const auto* request = std::get_if<server::WriteRequest>(&order);
+  if (request == nullptr) return nullptr;
+  const auto& change = std::get<kv::ChangeMember>(request->operation);
+  if (change.kind == ChangeKind::kReplace) return &change.by;
+  return change.kind == ChangeKind::kAdd ? &change.node : nullptr;
+}
+
 }  // namespace
 
 bool Simulation::IsAble(const raft::Member& member) const {
@@ -151,15 +160,16 @@ server::RequestBody Simulation::DrawOrder(Random* random) const {
 void Simulation::DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random) {
   if (laws_.configuration() == nullptr) return;
   server::RequestBody order = DrawOrder(random);
-  if (const auto* request = std::get_if<server::WriteRequest>(&order)) {
-    const auto& change = std::get<kv::ChangeMember>(request->operation);
-    const raft::NodeId& added = change.kind == ChangeKind::kReplace ? change.by : change.node;
-    if (change.kind == ChangeKind::kAdd || change.kind == ChangeKind::kReplace) {
-      acts_[ordinal].node = MachineNumber(added);
-      const bool later = random->Between(0, 2) == 0;
-      if (later) UndoAfter(span_us, ordinal);
-      if (!later) StartEmpty(&machines_[static_cast<size_t>(MachineNumber(added))]);
-    }
+  const bool later = AddedBy(order) != nullptr && random->Between(0, 2) == 0;
+  Order(std::move(order), node, ordinal, later ? span_us : 0, random);
+}
+
+void Simulation::Order(server::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
+                       Random* random) {
+  if (const raft::NodeId* added = AddedBy(order)) {
+    acts_[ordinal].node = MachineNumber(*added);
+    if (starts_us > 0) UndoAfter(starts_us, ordinal);
+    if (starts_us == 0) StartEmpty(&machines_[static_cast<size_t>(MachineNumber(*added))]);
   }
   const std::string text = TextOf(order);
   Attempt* const attempt = clients_.Operate(kFirstOrder + ordinal, node, std::move(order), now_us_);

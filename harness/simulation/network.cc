@@ -26,12 +26,22 @@ void Network::Reseed(uint64_t seed) {
   }
 }
 
-Network::Arrivals Network::Send(int from, int to, int64_t now_us) {
+void Network::SlowDown(Duration round_trip, int64_t bytes_per_second) {
+  slow_ = true;
+  slow_delay_ = Duration{round_trip.us / 2};
+  bytes_per_second_ = bytes_per_second;
+}
+
+Network::Arrivals Network::Send(int from, int to, int64_t now_us, Load load) {
   Link& link = links_[from][to];
   Random* const random = &link.random;
   Arrivals arrivals;
   if (link.cut) return arrivals;
-  const int64_t delay = Draw(random, plan_.delay_min.us, plan_.delay_max.us);
+  int64_t delay = Draw(random, plan_.delay_min.us, plan_.delay_max.us);
+  if (slow_) {
+    delay += Draw(random, slow_delay_.us * 4 / 5, slow_delay_.us);
+    delay = link.bandwidth.Carry(load, now_us, delay, bytes_per_second_) - now_us;
+  }
   if (link.perfect) {
     arrivals.push_back(now_us + delay);
     return arrivals;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/container/inlined_vector.h"
+#include "harness/simulation/bandwidth.h"
 #include "harness/simulation/plan.h"
 #include "node/base/random.h"
 
@@ -20,7 +21,13 @@ class Network {
 
   // When a message that is sent now arrives: never, once or twice.
   using Arrivals = absl::InlinedVector<int64_t, 2>;
-  Arrivals Send(int from, int to, int64_t now_us);
+  // `load` only counts once the links are slow.
+  Arrivals Send(int from, int to, int64_t now_us, Load load = {});
+
+  // From now on a round trip takes up to `round_trip` longer, each link carries `bytes_per_second`
+  // (zero: any number), and each connection keeps its order.
+  void SlowDown(Duration round_trip, int64_t bytes_per_second);
+  bool slow() const { return slow_; }
 
   // From now on its links use different random numbers.
   void Reseed(uint64_t seed);
@@ -48,6 +55,7 @@ class Network {
     bool perfect = false;
     int64_t clogged_until_us = 0;
     Random random{0};
+    Bandwidth bandwidth;
   };
 
   std::string Split(Random* random);
@@ -57,6 +65,9 @@ class Network {
 
   const NetworkPlan plan_;
   const int nodes_;
+  bool slow_ = false;
+  Duration slow_delay_;
+  int64_t bytes_per_second_ = 0;
   std::array<std::array<Link, kMaxNodes>, kMaxNodes> links_;
 };
 

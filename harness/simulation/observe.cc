@@ -47,11 +47,13 @@ void Simulation::Observe(Machine* machine, const server::Output& out) {
                                        " takes itself for removed, but no committed configuration "
                                        "says so"));
   }
-  if (recorder_ == nullptr) return;
-  const raft::Raft& raft = machine->server->raft();
-  recorder_->Stepped(now_us_, machine->number,
+}
+
+void Simulation::RecordStep(const Machine& machine) {
+  const raft::Raft& raft = machine.server->raft();
+  recorder_->Stepped(now_us_, machine.number,
                      {raft.term().value(), raft.leads(), raft.commit_index().value(),
-                      machine->server->applied().value()});
+                      machine.server->applied().value()});
 }
 
 // Compares with what is on disk, because that was promised, whatever the node remembers of it.
@@ -87,6 +89,9 @@ void Simulation::ObserveLeader(const Machine& machine) {
   const raft::Raft& raft = machine.server->raft();
   const Machine::Seen& seen = machine.seen;
   const bool elected = raft.leads() && !(seen.leads && seen.term == raft.term());
+  if (seen.leads != raft.leads() && MustKeepLeader()) {
+    FailSteadyLeader(absl::StrCat(machine.id, elected ? " is elected" : " loses its leadership"));
+  }
   if (!elected) return;
   ++result_.elections;
   laws_.Lead(machine.member(), raft.term(), raft.log());

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "harness/simulation/landmarks.h"
+#include "harness/simulation/program_counters.h"
 #include "node/base/assert.h"
 #include "node/base/overloaded.h"
 
@@ -235,6 +236,7 @@ void Onlooker::NoteSnapshots(const Machine& machine, const server::Output& out,
 void Onlooker::NoteReplies(const server::Output& out, Scene scene) {
   Notes& notes = NotesOf(scene.machine);
   for (const server::Reply& reply : out.replies) {
+    if (IsProgram(reply.to)) continue;  // landmarks need the call
     NoteTold(reply);
     scene.reply = &reply;
     Look(Number(When::kReplies), scene);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "harness/simulation/bandwidth.h"
 #include "harness/simulation/clock.h"
 #include "harness/simulation/direction.h"
 #include "harness/simulation/event_queue.h"
@@ -24,6 +25,24 @@ raft::EntryRef EntryAt(uint64_t term, uint64_t index) {
 storage::Owner Me() { return {"n1", {"n1", "n2", "n3"}}; }
 
 server::PeerMessage Said(raft::Body body) { return {{}, std::move(body)}; }
+
+// A byte takes a microsecond in these.
+constexpr int64_t kMegabyte = 1'000'000;
+
+TEST(Bandwidth, LetsAMessageWaitBehindThoseOfItsConnection) {
+  Bandwidth link;
+  EXPECT_EQ(link.Carry({Lane::kRest, 900'000}, 0, 500, kMegabyte), 900'500);
+  EXPECT_EQ(link.Carry({Lane::kRest, 100}, 10, 500, kMegabyte), 900'600);
+  EXPECT_EQ(link.Carry({Lane::kRest, 100}, 20, 0, kMegabyte), 900'600);
+}
+
+TEST(Bandwidth, IsSharedByTheConnectionsThatAreBusy) {
+  Bandwidth link;
+  link.Carry({Lane::kRest, 900'000}, 0, 0, kMegabyte);
+  EXPECT_EQ(link.Carry({Lane::kUrgent, 100}, 10, 0, kMegabyte), 210);
+  EXPECT_EQ(link.Carry({Lane::kSnapshots, 1'000}, 1'000, 0, kMegabyte), 3'000);
+  EXPECT_EQ(link.Carry({Lane::kRest, 0}, 5'000, 0, kMegabyte), 901'100);
+}
 
 TEST(Holds, KeepWhatTheRuleNamesAndLetTheRestPass) {
   Holds holds;

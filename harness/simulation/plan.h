@@ -3,7 +3,9 @@
 #ifndef TIDEMARK_HARNESS_SIMULATION_PLAN_H_
 #define TIDEMARK_HARNESS_SIMULATION_PLAN_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "harness/simulation/settings.h"
@@ -26,6 +28,31 @@ struct DiskPlan {
   Duration sync_min, sync_max;
   int slow_permille = 0;
   Duration slow_max;
+};
+
+// The programs that use the client library.
+struct ProgramPlan {
+  int percent = 0;  // of the operations are theirs
+  size_t count = 0;
+  size_t sessions = 0;    // of each
+  Duration patience;      // until the next node is asked as well
+  int late_permille = 0;  // of the replies hold their connection up
+};
+
+// What becomes slow, and stays so.
+struct SlowPlan {
+  int64_t from_us = 0;
+  Duration round_trip;           // at most, in addition to the usual delays
+  Duration sync;                 // likewise
+  uint32_t disks = 0;            // a bit for each machine whose syncs take so long
+  int64_t bytes_per_second = 0;  // of each direction of each link; zero: no limit
+  Duration largest;              // how long the largest value takes on a link
+  bool healthy = false;          // there are no other faults
+
+  // The most that it takes to bring an entry to another disk and to learn of that.
+  int64_t hop_us() const { return round_trip.us + sync.us + largest.us; }
+  // By then the time-outs must have adapted.
+  int64_t adapted_us() const { return from_us + Duration::Millis(10'000).us + 10 * hop_us(); }
 };
 
 // The kinds of faults that begin at some moment and last for some time.
@@ -51,6 +78,8 @@ enum class ActKind : uint8_t {
   kTransfer,
   kMembers,
   kSecondCluster,
+  kRewind,
+  kInterruption,
 };
 
 struct Plan {
@@ -86,6 +115,9 @@ struct Plan {
   int lent_percent = 0;       // sessions that write under another one's writer
   // When each node is launched, as by Maelstrom (node --maelstrom); empty if all start at once.
   std::vector<int64_t> launch_us;
+  ProgramPlan programs;
+  bool rewinds = false;  // any disks go back
+  std::optional<SlowPlan> slow;
 };
 
 // Draws the plan for the seed of `settings`.

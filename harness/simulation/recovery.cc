@@ -1,7 +1,7 @@
-// After the faults, a random majority recovers for good and the rest stays broken. If the members
-// may still change, all of them recover. Writes must commit again within ten seconds, no client may
-// be left waiting, all healed replicas must end in the same state, and the members must be those
-// that operators have asked for.
+// After the faults, a random majority recovers for good and the rest stays broken. Writes must
+// commit again within ten seconds, also during a change of the members; the rest recovers only
+// then, so that the change can end. No client may be left waiting, all healed replicas must end in
+// the same state, and the members must be those that operators have asked for.
 #include <algorithm>
 #include <iterator>
 #include <string>
@@ -21,13 +21,20 @@ constexpr int64_t kSettleUs = 3'000 * kMs;
 // Within this time the members agree with what was asked for. Two incarnations of one name may have
 // to wait for each other.
 constexpr int64_t kMembersChangeUs = 60'000 * kMs;
+// What a slow cluster gets in addition (SlowPlan::hop_us). Elections may fail several times before
+// the time-outs are long enough.
+constexpr int64_t kMayTakeHops = 20;
+constexpr int64_t kMayTakeInAllHops = 100;
+constexpr int64_t kSettleHops = 5;
 // Probes have their own numbers, after all drawn ones.
 constexpr uint32_t kFirstProbe = 1u << 30;
 
 }  // namespace
 
-void Simulation::EndFaults() {
-  if (!settings_.liveness) {
+void Simulation::EndFaults(const Machine* heals_last) {
+  if (MustKeepLeader() && Leader() < 0) FailSteadyLeader("no node leads");
+  interruption_.reset();
+  if (!settings_.liveness || rewound_) {
     done_ = true;
     return;
   }
@@ -36,8 +43,9 @@ void Simulation::EndFaults() {
   Random random = Chance(settings_.seed, 8, 0);
   for (Machine& machine : machines_) EndSecond(&machine);
   if (!QuorumIsAble()) return GiveUpAsLost();
-  if (MembersMayChange()) EmptyRolledBack();
-  for (const int node : ChooseMajority(&random)) healed_[static_cast<size_t>(node)] = true;
+  rest_heals_later_ = MembersMayChange();
+  for (const int node : ChooseMajority(heals_last, &random))
+    healed_[static_cast<size_t>(node)] = true;
   EndDirection();
   burst_until_us_ = 0;
   network_.Unpartition();
@@ -50,21 +58,57 @@ void Simulation::EndFaults() {
   network_.Heal(reachable);
   BreakRest(reachable, &random);
   for (Machine& machine : machines_) {
-    if (!reachable[static_cast<size_t>(machine.number)]) continue;
-    Tell(absl::StrCat(machine.id, " recovers for good"));
-    machine.busy_until_us = 0;
-    machine.slow_disk_until_us = 0;
-    FreeDisks(1u << machine.number);
-    EndHang(&machine);
-    if (IsWanted(machine) && StartEmpty(&machine)) continue;
-    if (!machine.up()) {
-      if (machine.boot_id > 0) Start(&machine);
-    } else if (!machine.inbox.empty()) {
-      TakeInbox(&machine);
-    }
-    PlanWake(&machine);
+    if (reachable[static_cast<size_t>(machine.number)]) Recover(&machine);
   }
   SendProbes();
+}
+
+void Simulation::Recover(Machine* machine) {
+  Tell(absl::StrCat(machine->id, " recovers for good"));
+  machine->busy_until_us = 0;
+  machine->slow_disk_until_us = 0;
+  FreeDisks(1u << machine->number);
+  EndHang(machine);
+  if (IsWanted(*machine) && StartEmpty(machine)) return;
+  if (!machine->up()) {
+    if (machine->boot_id > 0) Start(machine);
+  } else if (!machine->inbox.empty()) {
+    TakeInbox(machine);
+  }
+  PlanWake(machine);
+}
+
+void Simulation::HealToo(Machine* machine) {
+  if (std::exchange(healed_[static_cast<size_t>(machine->number)], true)) return;
+  progress_at_us_ = now_us_;
+  network_.Heal(healed_);
+  Recover(machine);
+}
+
+// A leader may go on with a change because it has just heard from a node that is broken by now.
+// Then the healed nodes are no majority of the new voters, and nothing is promised to them alone.
+void Simulation::KeepQuorumHealed() {
+  std::vector<int> healed;
+  for (const Machine& machine : machines_) {
+    if (healed_[static_cast<size_t>(machine.number)]) healed.push_back(machine.number);
+  }
+  for (Machine& machine : machines_) {
+    if (IsQuorum(healed)) return;
+    if (!MayBeNeeded(machine)) continue;
+    HealToo(&machine);
+    healed.push_back(machine.number);
+  }
+}
+
+void Simulation::HealAll() {
+  rest_heals_later_ = false;
+  EmptyRolledBack();
+  for (Machine& machine : machines_) HealToo(&machine);
+}
+
+// Adds the time for so many hops in a slow cluster.
+int64_t Simulation::Stretched(int64_t span_us, int64_t hops) const {
+  return span_us + (plan_.slow ? hops * plan_.slow->hop_us() : 0);
 }
 
 // Returns whether this is a member whose state differs when the faults end and which must find out.
@@ -103,24 +147,32 @@ void Simulation::GiveUpAsLost() {
   Tell("no quorum is left");
 }
 
-// If the members may still change, a leader may count on any machine, so all of them are chosen.
-std::vector<int> Simulation::ChooseMajority(Random* random) const {
-  const bool all = MembersMayChange();
-  const bool founds = laws_.configuration() == nullptr;
+// Returns whether the machine is well, and a member by some configuration that may be in force.
+bool Simulation::MayBeNeeded(const Machine& machine) const {
+  if (machine.was_odd || machine.rolled_back) return false;
+  if (laws_.configuration() == nullptr) return machine.number < plan_.founders;
+  const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
+  return std::any_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
+    return configuration->Names(machine.member());
+  });
+}
+
+// A bootstrap needs all founders.
+std::vector<int> Simulation::ChooseMajority(const Machine* last, Random* random) const {
   std::vector<int> can;
   for (const Machine& machine : machines_) {
-    if (machine.was_odd || machine.rolled_back) continue;
-    const bool counts = founds ? machine.number < plan_.founders : IsMember(machine);
-    if (all || counts) can.push_back(machine.number);
+    if (MayBeNeeded(machine)) can.push_back(machine.number);
   }
-  if (all || founds) return can;
+  if (laws_.configuration() == nullptr) return can;
   for (size_t i = can.size(); i > 1; --i) {
     std::swap(can[i - 1],
               can[static_cast<size_t>(random->Between(0, static_cast<int64_t>(i) - 1))]);
   }
+  if (last != nullptr && std::erase(can, last->number) > 0) can.push_back(last->number);
   const int64_t most = std::ssize(can);
   std::vector<int> chosen;
   while (chosen.size() < can.size() && !IsQuorum(chosen)) chosen.push_back(can[chosen.size()]);
+  if (last != nullptr) return chosen;
   can.resize(static_cast<size_t>(random->Between(std::ssize(chosen), most)));
   return can;
 }
@@ -141,15 +193,17 @@ void Simulation::BreakRest(const std::array<bool, kMaxNodes>& healed, Random* ra
   }
 }
 
-// A node that is to leave the cluster need not serve.
+// A node that is to leave the cluster need not serve, nor one that joins before all are healed.
 bool Simulation::Served(int node) const {
   const auto number = static_cast<size_t>(node);
   const bool leaves = laws_.configuration() != nullptr && !IsWanted(machines_[number]);
-  return served_[number] || !healed_[number] || leaves;
+  const bool joins = rest_heals_later_ && !IsMember(machines_[number]);
+  return served_[number] || !healed_[number] || leaves || joins;
 }
 
 void Simulation::SendProbes() {
   TendMembers();
+  if (rest_heals_later_) KeepQuorumHealed();
   bool all_served = true;
   for (const uint32_t ordinal : probes_) {
     const Attempt& probe = clients_.attempt(ordinal);
@@ -169,11 +223,13 @@ void Simulation::SendProbes() {
     probes_.push_back(ordinal);
     Arrive(clients_.Probe(ordinal, node, now_us_));
   }
-  if (all_served) {
+  if (all_served && rest_heals_later_) {
+    HealAll();
+  } else if (all_served) {
     phase_ = Phase::kSettling;
     settles_since_us_ = now_us_;
     progress_ = 0;
-    events_.Push(now_us_ + kSettleUs, EventKind::kPhase, 0, 0);
+    events_.Push(now_us_ + Stretched(kSettleUs, kSettleHops), EventKind::kPhase, 0, 0);
     return;
   }
   events_.Push(now_us_ + kProbeEveryUs, EventKind::kPhase, 0, 0);
@@ -189,8 +245,9 @@ bool Simulation::StillCatchingUp() {
     // A leader's own log is not counted, since it also grows by what clients write.
     if (!machine.server->raft().leads()) progress += machine.seen.last().value();
   }
-  if (now_us_ - phase_began_us_ > kMayTakeInAllUs) return false;
-  if (progress == progress_) return now_us_ - progress_at_us_ <= kMayTakeUs;
+  if (now_us_ - phase_began_us_ > Stretched(kMayTakeInAllUs, kMayTakeInAllHops)) return false;
+  if (progress == progress_)
+    return now_us_ - progress_at_us_ <= Stretched(kMayTakeUs, kMayTakeHops);
   progress_ = progress;
   progress_at_us_ = now_us_;
   return true;
@@ -201,7 +258,8 @@ void Simulation::JudgeProbes() {
   if (!QuorumIsAble()) return GiveUpAsLost();
   for (int node = 0; node < plan_.nodes; ++node) {
     if (Served(node)) continue;
-    laws_.Fail("liveness", absl::StrCat("ten seconds after a majority healed, n", node + 1,
+    laws_.Fail("liveness", absl::StrCat((now_us_ - phase_began_us_) / kSecondUs,
+                                        " seconds after a majority healed, n", node + 1,
                                         " has acknowledged no write: ", WhatIsMissing(node)));
   }
   SendProbes();
@@ -225,15 +283,17 @@ void Simulation::JudgeEnd() {
   TendMembers();
   const uint64_t before = progress_;
   const bool goes_on = StillCatchingUp() && before != progress_;
-  const bool changes = MembersMustChange() && now_us_ - settles_since_us_ < kMembersChangeUs;
-  if (goes_on || changes) return events_.Push(now_us_ + kSettleUs, EventKind::kPhase, 0, 0);
+  const bool changes = MembersMustChange() &&
+                       now_us_ - settles_since_us_ < Stretched(kMembersChangeUs, kMayTakeInAllHops);
+  const int64_t settle_us = Stretched(kSettleUs, kSettleHops);
+  if (goes_on || changes) return events_.Push(now_us_ + settle_us, EventKind::kPhase, 0, 0);
   done_ = true;
   JudgeMembers();
   for (const Attempt& attempt : clients_.attempts()) {
     const Machine& machine = machines_[static_cast<size_t>(attempt.node)];
     const bool here = healed_[static_cast<size_t>(attempt.node)] && IsWanted(machine) &&
                       machine.up() && attempt.boot_id == machine.boot_id;
-    const bool young = now_us_ - attempt.asked_us <= plan_.options.request_timeout.us + kSettleUs;
+    const bool young = now_us_ - attempt.asked_us <= plan_.options.request_timeout.us + settle_us;
     if (!here || attempt.answered || (attempt.call->order && young)) continue;
     laws_.Fail("liveness", absl::StrCat(Describe(*attempt.call), " has had no answer for ",
                                         (now_us_ - attempt.asked_us) / kMs,

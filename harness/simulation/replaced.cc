@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "harness/simulation/programs.h"
 #include "harness/simulation/simulation.h"
 #include "node/base/assert.h"
 #include "node/storage/node_storage.h"
@@ -118,6 +119,7 @@ void Simulation::ReplaceHistory(check::RaftLaws&& laws, check::Ledger&& ledger, 
   laws_ = std::move(laws);
   ledger_ = std::move(ledger);
   clients_.HistoryReplaced(common);
+  if (programs_ != nullptr) programs_->HistoryMayBeLost();
 }
 
 }  // namespace tidemark::simulation

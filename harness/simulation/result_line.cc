@@ -40,6 +40,11 @@ void VisitCounts(ResultType& result, Visit visit) {
   visit(result.clients.fates);
   visit(result.clients.cancellations);
   visit(result.clients.forged);
+  visit(result.programs.invoked);
+  visit(result.programs.together);
+  visit(result.programs.served);
+  visit(result.programs.refused);
+  visit(result.programs.statuses);
 }
 
 }  // namespace

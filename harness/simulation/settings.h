@@ -42,10 +42,12 @@ enum Fault : uint32_t {
   kMembers = 1u << 27,   // operators add, remove, replace, promote and demote members
   // One machine becomes a cluster of its own although the other members live.
   kSecondCluster = 1u << 28,
+  kRewind = 1u << 29,  // any disks go back, to any moment, while any other machines are down
+  kSlow = 1u << 30,    // round trips and syncs take up to 1 s for good, and links are thin
 };
 constexpr uint32_t kNoFaults = 0;
-constexpr int kFaultKinds = 29;
-constexpr uint32_t kAllFaults = (1u << kFaultKinds) - 1;
+constexpr int kFaultKinds = 31;
+constexpr uint32_t kAllFaults = ~uint32_t{0} >> (32 - kFaultKinds);
 
 // After the moment `at_us` of the run, different random numbers are used.
 struct Reseed {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "harness/simulation/chance.h"
+#include "harness/simulation/programs.h"
 #include "harness/simulation/units.h"
 #include "node/base/assert.h"
 #include "node/base/hash.h"
@@ -18,6 +19,7 @@ constexpr uint64_t kEventsAnOperation = 1'000;  // many times more than a correc
 // What a landmark leads to comes soon or not at all, so faults end this long after the run has
 // branched off.
 constexpr int64_t kFutureUs = 3 * kSecondUs;
+constexpr int64_t kSteadyUs = 10 * kSecondUs;
 constexpr uint64_t kHealsOneIn = 4;
 // The value of an EventKind::kPhase.
 constexpr uint32_t kFaultsEnd = 1;
@@ -33,7 +35,8 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads*
       network_(plan_.network, plan_.nodes, settings_.seed),
       ledger_(plan_.writers),
       clients_(settings_, plan_, &ledger_, &laws_),
-      onlooker_({machines_, events_, post_, network_, clients_, now_us_}) {
+      onlooker_({machines_, events_, post_, network_, clients_, now_us_}),
+      histories_(plan_.writers) {
   TM_ASSERT(plan_.nodes <= kMaxNodes);
   machines_.reserve(static_cast<size_t>(plan_.nodes));
   for (int i = 0; i < plan_.nodes; ++i) {
@@ -41,6 +44,9 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads*
     machine.number = i;
     machine.id = absl::StrCat("n", i + 1);
   }
+  if (plan_.programs.percent == 0) return;
+  programs_ = std::make_unique<Programs>(Programs::World{plan_, machines_, network_, now_us_,
+                                                         &chance_, &events_, &histories_, &laws_});
 }
 
 Simulation::~Simulation() = default;
@@ -51,9 +57,8 @@ Result Simulation::Run() {
   if (!plan_.acts.empty()) {
     events_.Push(std::max(plan_.act_interval.us, launched_us), EventKind::kAct, 0, 0);
   }
-  if (settings_.operations == 0) {
-    events_.Push(settings_.sim_seconds * kSecondUs, EventKind::kPhase, 0, kFaultsEnd);
-  }
+  if (plan_.slow) events_.Push(plan_.slow->from_us, EventKind::kSlowDown, 0, 0);
+  if (settings_.operations == 0) events_.Push(FaultsEndUs(), EventKind::kPhase, 0, kFaultsEnd);
   while (!Over()) {
     if (events_.next_us() > now_us_) EndMoment();
     const Event event = events_.Pop();
@@ -73,8 +78,9 @@ Result Simulation::Run() {
   result_.violation = laws_.violation();
   result_.ended_us = now_us_;
   result_.clients = clients_.counters();
+  if (programs_ != nullptr) result_.programs = programs_->counters();
   result_.played[Place(kDoubling)] = result_.clients.doubled;
-  result_.played[Place(kSharing)] = result_.clients.together;
+  result_.played[Place(kSharing)] = result_.clients.together + result_.programs.together;
   result_.played[Place(kLargeValues)] = result_.clients.large;
   result_.played[Place(kGuessing)] = result_.clients.guesses;
   result_.committed = laws_.committed().size();
@@ -95,6 +101,13 @@ int64_t Simulation::Launch() {
     events_.Push(plan_.launch_us[static_cast<size_t>(i)], EventKind::kLaunch, i, 0);
   }
   return *std::max_element(plan_.launch_us.begin(), plan_.launch_us.end());
+}
+
+// A slow but healthy cluster gets the time to adapt, and to show that it keeps its leader.
+int64_t Simulation::FaultsEndUs() const {
+  const int64_t asked_us = settings_.sim_seconds * kSecondUs;
+  if (!plan_.slow || !plan_.slow->healthy) return asked_us;
+  return std::max(asked_us, plan_.slow->adapted_us() + kSteadyUs);
 }
 
 // To be called when everything that was due by now has happened. Only here may a run switch to
@@ -167,7 +180,12 @@ void Simulation::Dispatch(const Event& event) {
     case EventKind::kHint:
       return WriteHint(machine, event.what);
     case EventKind::kLaunch:
+      if (machine->up() || (machine->boot_id > 0 && phase_ != Phase::kFaults)) return;
       return Start(machine);
+    case EventKind::kProgram:
+      return PassProgram(event);
+    case EventKind::kSlowDown:
+      return SlowDown();
     case EventKind::kPhase:
       if (phase_ == Phase::kFaults) return EndFaults();
       if (event.what == kFaultsEnd) return;
@@ -220,7 +238,8 @@ void Simulation::FeedAll(Machine* machine, std::vector<server::Input> inputs) {
 void Simulation::BeginRequest() {
   if (phase_ != Phase::kFaults) return;
   const uint64_t wanted = settings_.operations;
-  if (wanted != 0 && clients_.counters().invoked >= wanted) return EndFaults();
+  const uint64_t of_programs = programs_ == nullptr ? 0 : programs_->counters().invoked;
+  if (wanted != 0 && clients_.counters().invoked + of_programs >= wanted) return EndFaults();
   const uint32_t ordinal = next_operation_++;
   Random random = Chance(settings_.seed, 6, ordinal);
   const int64_t times = now_us_ < burst_until_us_ ? kBurst : 1;
@@ -229,6 +248,9 @@ void Simulation::BeginRequest() {
   events_.Push(now_us_ + random.Between(1, gap_us), EventKind::kRequest, 0, 0);
   const auto& left_out = settings_.without_operations;
   if (ordinal < left_out.size() && left_out[ordinal]) return;
+  if (programs_ != nullptr && Toss(&random, plan_.programs.percent)) {
+    return programs_->Invoke(ordinal, &random);
+  }
   Attempt* const attempt = clients_.Invoke(ordinal, now_us_);
   if (attempt != nullptr) SendRequest(attempt, &random);
 }
@@ -253,6 +275,13 @@ void Simulation::Arrive(Attempt* attempt) {
   server::ClientRequest request = clients_.Request(*attempt);
   if (recorder_ != nullptr) recorder_->Requested(now_us_, attempt->node, request);
   Feed(machine, std::move(request));
+}
+
+void Simulation::PassProgram(const Event& event) {
+  std::optional<server::ClientRequest> request = programs_->Pass(event);
+  if (!request) return;
+  if (recorder_ != nullptr) recorder_->Requested(now_us_, event.node, *request);
+  Feed(&machines_[event.node], *std::move(request));
 }
 
 }  // namespace tidemark::simulation

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/types/span.h"
+#include "harness/check/log/history_tree.h"
 #include "harness/check/log/ledger.h"
 #include "harness/check/log/raft_laws.h"
 #include "harness/check/violation.h"
@@ -28,12 +29,15 @@
 #include "harness/simulation/network.h"
 #include "harness/simulation/onlooker.h"
 #include "harness/simulation/plan.h"
+#include "harness/simulation/program_counters.h"
 #include "harness/simulation/reached.h"
 #include "harness/simulation/recorder.h"
 #include "harness/simulation/settings.h"
 #include "harness/simulation/slots.h"
 
 namespace tidemark::simulation {
+
+class Programs;
 
 struct Result {
   std::optional<check::Violation> violation;
@@ -43,6 +47,7 @@ struct Result {
   uint64_t trace_hash = 0;  // of everything that happened, in order
   int64_t ended_us = 0;     // in simulated time
   Clients::Counters clients;
+  ProgramCounters programs;
   uint64_t events = 0;
   uint64_t messages = 0;
   uint64_t elections = 0;
@@ -105,9 +110,27 @@ class Simulation {
     bool works = false;
     uint32_t asked = 0;
   };
+  // The current fault that lets disks go back.
+  struct Rewind {
+    enum class Stage { kGoBack, kStart, kReturn };
+    Stage next = Stage::kGoBack;
+    Random random{0};
+    std::vector<SimulatedDisk> copies;  // by machine
+    std::array<bool, kMaxNodes> down{};
+  };
+  // The current fault that interrupts a change of the members.
+  struct Interruption {
+    uint32_t act = 0;
+    Random random{0};
+    bool only_joint = false;  // it waits for a change of the voters
+    int first = -1;           // the leaders that it has cut off
+    int second = -1;
+    int64_t until_us = 0;
+  };
 
   // simulation.cc
   int64_t Launch();
+  int64_t FaultsEndUs() const;
   void Dispatch(const Event& event);
   void Deliver(int node, uint32_t place);
   void TakeAnswer(const Answer& answer);
@@ -117,6 +140,7 @@ class Simulation {
   void BeginRequest();
   void SendRequest(Attempt* attempt, Random* random);
   void Arrive(Attempt* attempt);
+  void PassProgram(const Event& event);
   bool Over() const { return laws_.violation().has_value() || done_; }
   void FailLivelock();
   void EndMoment();
@@ -147,6 +171,7 @@ class Simulation {
 
   // observe.cc: judges what a machine did
   void Observe(Machine* machine, const server::Output& out);
+  void RecordStep(const Machine& machine);
   void ObserveVote(const Machine& machine, const raft::HardState& state);
   void ObserveAppend(Machine* machine, const raft::EntryRef& entry);
   void ObserveLeader(const Machine& machine);
@@ -161,12 +186,26 @@ class Simulation {
   bool OnDisk(const raft::Member& member, raft::LogPosition at) const;
   bool VoteOnDisk(const raft::Member& voter, const raft::Member& leader, raft::Term term) const;
 
+  // histories.cc: where each log is in the tree of all histories
+  void TraceStart(Machine* machine, const server::Recovered& recovered);
+  void TraceStep(Machine* machine, const server::Output& out);
+  void TraceBase(Machine* machine, raft::Index base, const kv::StateMachine& state);
+  void TraceEntry(Machine* machine, const raft::EntryRef& entry);
+
+  // statuses.cc: the answers to `status`
+  static Machine::Figures FiguresOf(const Machine& machine);
+  void CheckStatus(const Machine& machine, const server::Output& out,
+                   const server::StatusOk& status);
+
   // faults.cc: faults of machines and links
   void BeginAct();
   void Do(uint32_t ordinal, ActKind kind, Random* random);
   void Undo(uint32_t ordinal);
   int64_t DrawActSpan(Random* random, int64_t max_ms) const;
   void UndoAfter(int64_t span_us, uint32_t ordinal);
+  void Crash(Machine* machine);
+  void StartAgain(Machine* machine);
+  void Restart(Machine* machine);
   void DoCrash(Machine* machine, uint32_t ordinal, int64_t span_us);
   void DoWipe(Machine* machine, uint32_t ordinal, int64_t span_us);
   void DoClog(Machine* machine, Random* random);
@@ -215,10 +254,32 @@ class Simulation {
   bool MayTakeVoteOf(const raft::NodeId& id) const;
   server::RequestBody DrawOrder(Random* random) const;
   void DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random);
+  // A machine that is added starts after `starts_us`.
+  void Order(server::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
+             Random* random);
   bool MembersMustChange() const;
   bool MembersMayChange() const;
   void EmptyRolledBack();
   void TendMembers();
+
+  // interruptions.cc: a change of the members loses two leaders
+  void DoInterruption(uint32_t ordinal, Random* random);
+  void AwaitInInterruption(int64_t span_us);
+  void WatchInterruption(const Machine& machine, const server::Output& out);
+  void CutFromMost(const Machine& leader, int voters_percent, int learners_percent);
+  void EndInterruption(uint32_t ordinal);
+
+  // rewinds.cc: any disks go back
+  void DoRewind(uint32_t ordinal, Random* random);
+  void ContinueRewind(uint32_t ordinal);
+  void GoBack();
+  SimulatedDisk DrawPastDisk(const Machine& machine, Random* random);
+  void Rejoin(Machine* machine);
+
+  // slowness.cc: links and disks that stay slow
+  void SlowDown();
+  bool MustKeepLeader() const;
+  void FailSteadyLeader(const std::string& what);
 
   // second_cluster.cc: a new cluster is forced on one disk, and the other members live
   bool MayForceSecond(const Machine& machine) const;
@@ -257,12 +318,20 @@ class Simulation {
   void ReplaceHistory(check::RaftLaws&& laws, check::Ledger&& ledger, uint64_t common);
 
   // recovery.cc: after the faults
-  void EndFaults();
+  // With `heals_last`, the majority is as small as possible, and does without that machine if it
+  // can.
+  void EndFaults(const Machine* heals_last = nullptr);
+  void Recover(Machine* machine);
+  void HealToo(Machine* machine);
+  void KeepQuorumHealed();
+  void HealAll();
+  int64_t Stretched(int64_t span_us, int64_t hops) const;
   bool ToBeFoundOut(const Machine& machine) const;
   bool QuorumIsAble() const;
   void GiveUpAsLost();
   bool IsQuorum(const std::vector<int>& nodes) const;
-  std::vector<int> ChooseMajority(Random* random) const;
+  bool MayBeNeeded(const Machine& machine) const;
+  std::vector<int> ChooseMajority(const Machine* last, Random* random) const;
   void BreakRest(const std::array<bool, kMaxNodes>& healed, Random* random);
   void SendProbes();
   void JudgeProbes();
@@ -295,12 +364,17 @@ class Simulation {
   check::Ledger ledger_;
   Clients clients_;
   Onlooker onlooker_;
+  check::HistoryTree histories_;
+  std::unique_ptr<Programs> programs_;  // null if the run has none
   size_t next_reseed_ = 0;
   uint32_t next_operation_ = 1;
   uint32_t next_act_ = 0;
   std::vector<Act> acts_;
   uint64_t partition_generation_ = 0;
   std::unique_ptr<Playing> playing_;
+  std::unique_ptr<Interruption> interruption_;
+  std::unique_ptr<Rewind> rewind_;
+  bool rewound_ = false;  // disks have gone back, so Raft's laws do not hold
   // A copy of all disks, and of what was known about the log at that moment.
   struct Copy {
     std::vector<SimulatedDisk> disks;
@@ -319,6 +393,7 @@ class Simulation {
   int64_t phase_began_us_ = 0;
   int64_t settles_since_us_ = 0;
   std::array<bool, kMaxNodes> healed_{};
+  bool rest_heals_later_ = false;  // once the majority serves, so that the members can change
   std::array<bool, kMaxNodes> found_out_{};  // their states differ, and they must notice it
   std::array<bool, kMaxNodes> served_{};
   uint64_t progress_ = 0;  // the number of entries committed and applied by all healed nodes

@@ -83,6 +83,23 @@ TEST(Simulation, OperatorsChangeTheMembers) {
   EXPECT_GT(changes, 20u);
 }
 
+TEST(Simulation, ProgramsHaveSeveralCallsUnderWayAndAskForTheStatus) {
+  Settings settings;
+  settings.faults = kSharing | kCrash;
+  settings.sim_seconds = 3;
+  ProgramCounters sums;
+  for (settings.seed = 1; settings.seed <= 20; ++settings.seed) {
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << "seed " << settings.seed << ": " << result.violation->text;
+    sums.served += result.programs.served;
+    sums.together += result.programs.together;
+    sums.statuses += result.programs.statuses;
+  }
+  EXPECT_GT(sums.served, 100u);
+  EXPECT_GT(sums.together, 10u);
+  EXPECT_GT(sums.statuses, 10u);
+}
+
 TEST(Simulation, MessagesThatPassTheCodecMakeTheSameRun) {
   Settings settings;
   settings.seed = 250;  // every hundredth seed uses the codec

@@ -15,12 +15,14 @@ filegroup(
 bundled_library(
     name = "log",
     srcs = [
+        "history_tree.cc",
         "ledger.cc",
         "past.cc",
         "raft_laws.cc",
         "wanted_members.cc",
     ],
     hdrs = [
+        "history_tree.h",
         "ledger.h",
         "past.h",
         "raft_laws.h",
@@ -47,6 +49,7 @@ bundled_tests(
         ":log",
         "//node/base",
         "//node/kv",
+        "//node/kv:command_bytes",
         "//node/raft:types",
         "//third_party:gtest_main",
     ],
