@@ -62,6 +62,20 @@ TEST_F(WorkersTest, RecordsThatComeDuringASyncShareTheNext) {
   EXPECT_THAT(log_.batches, ElementsAre(1, 6));
 }
 
+TEST_F(WorkersTest, RecordsThatComeDuringASyncAreNotPersistedByIt) {
+  Make(Runs::kInThread);
+  Collect();
+  log_.gate.Close();
+  Submit(WithRecords(1, 1));
+  log_.gate.AwaitSomebody();
+  Submit(WithRecords(2, 1));
+  log_.gate.PassOnce();
+  EXPECT_THAT(Collect(), ElementsAre("persisted 1", "room 1000 behind 1"));
+  EXPECT_FALSE(workers_->persisted(2));
+  log_.gate.Open();
+  AwaitPersisted(2);
+}
+
 TEST_F(WorkersTest, WorkWakesTheThreads) {
   Make(Runs::kInThread);
   const raft::Snapshot snapshot = At(5, 1'000);

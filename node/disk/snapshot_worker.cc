@@ -13,12 +13,16 @@ SnapshotWorker::SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, Runs
 
 SnapshotWorker::~SnapshotWorker() {
   if (!thread_.joinable()) return;
+  Stop();
+  thread_.join();
+}
+
+void SnapshotWorker::Stop() {
   {
     const std::lock_guard lock(mutex_);
     stop_ = true;
   }
   changed_.notify_one();
-  thread_.join();
 }
 
 void SnapshotWorker::Take(storage::EncodedSlice slice) {

@@ -39,6 +39,8 @@ class SnapshotWorker {
   void Receive(raft::SnapshotPiece piece);
   void Read(const raft::SnapshotRead& read);
   void Keep(std::vector<raft::Snapshot> snapshots);
+  // Tells the thread to end after the task that is running. The destructor waits for that.
+  void Stop();
 
  private:
   void Submit(storage::SnapshotTask task);

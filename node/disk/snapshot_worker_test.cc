@@ -138,15 +138,23 @@ TEST_F(WorkersTest, SnapshotsAreRead) {
   EXPECT_THAT(Collect(), ElementsAre("read 0"));
 }
 
+// What has begun is finished, and what waits is dropped.
 TEST_F(WorkersTest, EndsWhileWorkIsWaiting) {
   Make(Runs::kInThread);
   snapshots_.gate.Close();
+  log_.gate.Close();
   Submit(WithSlice(5, true, false));
-  snapshots_.gate.AwaitSomebody();
-  Submit(WithSlice(5, false, false));
   Submit(WithRecords(1, 1));
+  snapshots_.gate.AwaitSomebody();
+  log_.gate.AwaitSomebody();
+  Submit(WithSlice(5, false, true));
+  Submit(WithRecords(2, 2));
+  workers_->Stop();
   snapshots_.gate.Open();
+  log_.gate.Open();
   workers_.reset();
+  EXPECT_THAT(snapshots_.calls, ElementsAre("begin", "add"));
+  EXPECT_THAT(log_.batches, ElementsAre(1));
 }
 
 }  // namespace

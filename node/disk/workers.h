@@ -31,8 +31,13 @@ class Workers {
  public:
   // The stores must outlive this object.
   Workers(storage::LogStore* log, storage::SnapshotStore* snapshots, const WorkersOptions& options);
-  // Tells the log's thread to end before waiting for the snapshots' thread.
-  ~Workers() { log_.Stop(); }
+  ~Workers() { Stop(); }
+
+  // Tells both threads to end after the work that they have begun. The destructor waits for that.
+  void Stop() {
+    log_.Stop();
+    snapshots_.Stop();
+  }
 
   // Takes everything that concerns the disk out of `out`: records, state slices, snapshot pieces
   // and reads, the snapshots to keep, log_first and committed.

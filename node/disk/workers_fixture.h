@@ -38,8 +38,17 @@ class Gate {
     std::unique_lock lock(mutex_);
     ++passing_;
     changed_.notify_all();
-    changed_.wait(lock, [this] { return open_; });
+    changed_.wait(lock, [this] { return open_ || tickets_ > 0; });
+    if (!open_) --tickets_;
     --passing_;
+  }
+  // Lets the blocked thread pass, and waits until it is blocked again.
+  void PassOnce() {
+    std::unique_lock lock(mutex_);
+    ++tickets_;
+    changed_.notify_all();
+    EXPECT_TRUE(
+        changed_.wait_for(lock, kPatience, [this] { return tickets_ == 0 && passing_ > 0; }));
   }
   // Waits until a thread is blocked.
   void AwaitSomebody() {
@@ -58,6 +67,7 @@ class Gate {
   std::condition_variable changed_;
   bool open_ = true;
   int passing_ = 0;
+  int tickets_ = 0;
 };
 
 // The test reads the members only after the worker has answered or ended.
