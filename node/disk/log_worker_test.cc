@@ -56,6 +56,9 @@ TEST_F(WorkersTest, RecordsThatComeDuringASyncShareTheNext) {
   Submit(WithRecords(3, 4));
   EXPECT_TRUE(workers_->busy());
   EXPECT_FALSE(workers_->settling());
+  log_.gate.PassOnce();
+  Collect();
+  EXPECT_TRUE(workers_->busy());
   log_.gate.Open();
   AwaitPersisted(3);
   workers_.reset();
