@@ -12,6 +12,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <filesystem>
 #include <mutex>
@@ -202,8 +203,12 @@ void MeasureRecovery(const std::string& dir) {
 }  // namespace tidemark::storage
 
 int main(int argc, char** argv) {
-  const std::string dir =
-      argc > 1 ? argv[1] : std::filesystem::temp_directory_path().string() + "/append_benchmark";
+  std::string dir = argc > 1 ? argv[1] : std::filesystem::temp_directory_path().string();
+  dir += "/append_benchmark.XXXXXX";
+  if (mkdtemp(dir.data()) == nullptr) {
+    std::perror(dir.c_str());
+    return 2;
+  }
   tidemark::storage::MeasureAppends(dir);
   tidemark::storage::MeasureRecovery(dir);
   std::filesystem::remove_all(dir);

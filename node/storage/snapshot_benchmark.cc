@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -89,7 +90,11 @@ void Run(const std::string& directory) {
 }  // namespace tidemark::storage
 
 int main(int argc, char** argv) {
-  const std::string directory = std::string(argc > 1 ? argv[1] : ".") + "/snapshot_benchmark";
+  std::string directory = std::string(argc > 1 ? argv[1] : ".") + "/snapshot_benchmark.XXXXXX";
+  if (mkdtemp(directory.data()) == nullptr) {
+    std::perror(directory.c_str());
+    return 2;
+  }
   tidemark::storage::Run(directory);
   std::filesystem::remove_all(directory);
   return 0;
