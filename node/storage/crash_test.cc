@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "gtest/gtest.h"
+#include "node/base/concat.h"
 #include "node/base/random.h"
 #include "node/kv/state_part.h"
 #include "node/storage/node_storage.h"
@@ -268,6 +269,83 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
     ExpectLives(&node.files, run.model(), run.attempted(), "failure " + std::to_string(n));
     if (testing::Test::HasFatalFailure()) return;
   }
+}
+
+// Lets the n-th operation of a node's life fail. Returns false if there are not so many.
+bool RunIntoFailure(SimulatedNode* node, uint64_t n, Random* random, Model* least, Model* most) {
+  NodeRun run(node, 3);
+  node->files.FailAt(n, random->Next());
+  absl::Status status = run.Start();
+  for (int steps = 0; steps < 120 && status.ok(); ++steps) status = run.Step();
+  *least = run.model();
+  *most = run.attempted();
+  return !status.ok();
+}
+
+// The node starts, and acknowledges `entries` more. What it has found and what it has acknowledged
+// must be on the disk.
+void ExpectStartOnSolidGround(SimulatedNode* node, const Model& least, const Model& most,
+                              int entries, Random* random) {
+  server::Recovered believed;
+  {
+    absl::StatusOr<NodeStorage> opened = node->Open();
+    ASSERT_EQ(opened.status(), absl::OkStatus());
+    believed = opened->recovered;
+    ASSERT_NO_FATAL_FAILURE(ExpectRecovered(believed, least, most, "after the failure"));
+    for (int i = 0; i < entries; ++i) {
+      const server::Record entry =
+          EntryOf(LastOf(believed).index.value() + 1, most.term + 1, std::string(900, '8'));
+      opened->log->Append({entry});
+      ASSERT_EQ(opened->log->Sync(), absl::OkStatus());
+      believed.log.push_back(std::get<raft::EntryRef>(entry));
+    }
+  }
+  node->files.Crash(random);
+  const absl::StatusOr<NodeStorage> again = node->Open();
+  ASSERT_EQ(again.status(), absl::OkStatus());
+  ASSERT_FALSE(again->fresh);
+  ASSERT_TRUE(again->recovered.snapshot == believed.snapshot);
+  ASSERT_TRUE(Remember(again->recovered) == Remember(believed));
+  for (const std::string& notice : again->notices) ASSERT_FALSE(notice.starts_with("cut "));
+}
+
+// The machine stays up, so the next process reads what the failed sync has left in memory.
+TEST(CrashTest, AStartAfterAFailureOfTheDiskTrustsNothingThatIsOnlyInMemory) {
+  uint64_t n = 1;
+  for (;; ++n) {
+    SimulatedNode failed;
+    Random random(n);
+    Model least;
+    Model most;
+    if (!RunIntoFailure(&failed, n, &random, &least, &most)) break;
+    // Forty entries fill two segments.
+    for (const int entries : {0, 1, 40}) {
+      SCOPED_TRACE(Concat("operation ", n, ", then ", entries, " entries"));
+      SimulatedNode node = failed;
+      if (random.Between(0, 3) == 0) node.files.EvictCleanPages();
+      ASSERT_NO_FATAL_FAILURE(ExpectStartOnSolidGround(&node, least, most, entries, &random));
+    }
+  }
+  EXPECT_GT(n, 200u);
+}
+
+// The zeros with which a start has covered a torn tail may be in memory only, too.
+TEST(CrashTest, AStartAfterAFailedStartTrustsNothingThatIsOnlyInMemory) {
+  SimulatedNode torn;
+  ASSERT_EQ(torn.Open().status(), absl::OkStatus());
+  std::string bytes = torn.files.Contents(SimulatedNode::SegmentPath(1));
+  bytes.replace(8192, 100, 100, 'x');
+  torn.files.SetContents(SimulatedNode::SegmentPath(1), bytes);
+  uint64_t n = 1;
+  for (;; ++n) {
+    SCOPED_TRACE(Concat("operation ", n));
+    SimulatedNode node = torn;
+    node.files.FailAt(n);
+    if (node.Open().ok()) break;
+    Random random(n);
+    ASSERT_NO_FATAL_FAILURE(ExpectStartOnSolidGround(&node, {}, {}, 1, &random));
+  }
+  EXPECT_GT(n, 4u);
 }
 
 // A crash may come when only some of several deferred syncs have been completed.

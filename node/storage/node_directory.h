@@ -25,7 +25,8 @@ absl::Status CheckLeftovers(FileSystem* file_system, const std::string& node_dir
 absl::Status CheckPrepared(FileSystem* file_system, const std::string& node_dir);
 
 // Checks that files can be created in the directory, and removed. Otherwise the node would stop as
-// soon as it takes a snapshot.
+// soon as it takes a snapshot. This changes the directory, so its next sync also writes the names
+// that a failed sync has left in the system's memory.
 absl::Status CheckWritable(FileSystem* file_system, const std::string& node_dir);
 
 // Checks that identity, snapshot and log belong together. The start, `node check` and `node dump`

@@ -1,4 +1,5 @@
 // Tests what the operating system's file system refuses, and what it detects.
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -190,7 +191,10 @@ TEST_F(PosixFiles, HaveRoomBehindTheirLogAfterACopyWithHoles) {
   MakeNode();
   const std::string path = PathOf(SegmentName(1));
   const auto has_hole = [&] {
-    return *(*files_->Open(path, FileSystem::Mode::kRead))->HasHole(0, fs::file_size(path));
+    const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    const off_t hole = lseek(file, 0, SEEK_HOLE);
+    close(file);
+    return static_cast<uint64_t>(hole) < fs::file_size(path);
   };
   const std::string before = ReadFile(path);
   EXPECT_FALSE(has_hole());

@@ -32,9 +32,6 @@ class File {
   virtual absl::Status ReadAt(uint64_t offset, size_t bytes, char* to) const = 0;
   // Writes all of `bytes`. After an error any part of them may have been written.
   virtual absl::Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
-  // Whether a part of [from, to) reads as zeros but has no room on the disk. So it is in a file
-  // that was copied without its zeros.
-  virtual absl::StatusOr<bool> HasHole(uint64_t /*from*/, uint64_t /*to*/) const { return false; }
   // A hint that these bytes will be synced later, so that writing them to disk can begin now.
   virtual void StartWriting(uint64_t /*offset*/, uint64_t /*bytes*/) {}
   virtual absl::Status Truncate(uint64_t size) = 0;
@@ -78,6 +75,7 @@ class FileSystem {
   // The names in the directory, sorted.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& directory) const = 0;
   // Creates the directory and all missing ones above it. Their names are on disk when this returns.
+  // One whose name could not be synced is removed, so that the next call does not rely on it.
   virtual absl::Status MakeDirectories(const std::string& path) = 0;
   // Makes the names in the directory durable: files that were created, renamed or removed there.
   virtual absl::Status SyncDirectory(const std::string& path) = 0;

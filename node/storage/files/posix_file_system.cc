@@ -129,14 +129,6 @@ class PosixFile final : public File {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<bool> HasHole(uint64_t from, uint64_t to) const override {
-    const off_t hole = lseek(descriptor_.number(), static_cast<off_t>(from), SEEK_HOLE);
-    if (hole >= 0) return static_cast<uint64_t>(hole) < to;
-    // Some file systems do not know.
-    if (errno == EINVAL || errno == EOPNOTSUPP) return false;
-    return SystemError(errno, "look at", path());
-  }
-
   void StartWriting(uint64_t offset, uint64_t bytes) override {
     // The sync will report any error.
     (void)sync_file_range(descriptor_.number(), static_cast<off64_t>(offset),
@@ -261,13 +253,13 @@ class Posix final : public FileSystem {
   }
 
   absl::Status MakeDirectories(const std::string& path) override {
-    if (mkdir(path.c_str(), S_IRWXU) == 0) return SyncDirectory(Parent(path));
+    if (mkdir(path.c_str(), S_IRWXU) == 0) return SyncNewDirectory(path);
     if (errno == EEXIST) return absl::OkStatus();
     const std::string parent = Parent(path);
     if (errno != ENOENT || parent == path) return SystemError(errno, "make directory", path);
     // If the parent exists now, another node has just made it.
     if (absl::Status made = MakeDirectories(parent); !made.ok()) return made;
-    if (mkdir(path.c_str(), S_IRWXU) == 0) return SyncDirectory(parent);
+    if (mkdir(path.c_str(), S_IRWXU) == 0) return SyncNewDirectory(path);
     return errno == EEXIST ? absl::OkStatus() : SystemError(errno, "make directory", path);
   }
 
@@ -305,6 +297,13 @@ class Posix final : public FileSystem {
     if (file.ok()) return PosixLock::Take(path, LOCK_SH, *std::move(file));
     if (!absl::IsNotFound(file.status())) return file.status();
     return PosixLock::Take(path, LOCK_SH, std::nullopt);
+  }
+
+ private:
+  absl::Status SyncNewDirectory(const std::string& path) {
+    absl::Status synced = SyncDirectory(Parent(path));
+    if (!synced.ok()) (void)rmdir(path.c_str());
+    return synced;
   }
 };
 

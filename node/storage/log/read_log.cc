@@ -339,12 +339,12 @@ absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& nod
       const bool follows = *announces || MayFollow(file, done, next, i + 2 == numbers->size());
       if (!follows) return DoesNotContinue(node_dir, number + 1, number);
       if (!done.ok()) return done;
-      sum.found().unannounced = !*announces;
       known_end = next.header().previous_end;
     }
     if (absl::Status taken = sum.Take(file, known_end); !taken.ok()) return taken;
     if (last && *announces) return NewestMissing(node_dir, number + 1, file);
   }
+  sum.found().verified = file.bytes().substr(0, sum.found().end);
   sum.found().last = sum.recovery().last();
   sum.found().noted_commit = sum.recovery().noted_commit();
   absl::StatusOr<RecordReplay::Result> result = sum.recovery().Finish(snapshot);

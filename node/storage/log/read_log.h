@@ -32,8 +32,7 @@ struct FoundLog {
   // them that is not zero.
   uint64_t end = 0;
   uint64_t remains_end = 0;
-  // The trailer of the last segment but one does not say yet that another one follows.
-  bool unannounced = false;
+  std::string verified;  // the bytes of that file up to `end`
   // The end of the log and the last commit hint as recorded, before the snapshot is taken into
   // account.
   raft::LogPosition last;

@@ -453,26 +453,28 @@ absl::Status MakePrepared(FileSystem* file_system, const std::string& path, uint
   return file.ok() ? file->PrepareAll() : file.status();
 }
 
-// The node counts on the room behind the last record, even on a full disk. If somebody has copied
-// the directory without its zeros, that room is not there.
-absl::Status FillHoles(File* file, const FoundLog& found) {
-  const uint64_t size = found.segments.back().header.size;
-  absl::StatusOr<bool> hole = file->HasHole(found.end, size);
-  if (!hole.ok()) return hole.status();
-  return *hole ? file->WriteAt(found.end, std::string(size - found.end, '\0')) : absl::OkStatus();
+absl::Status WriteZeros(File* file, uint64_t from, uint64_t to) {
+  const std::string zeros(std::min<uint64_t>(to - from, uint64_t{256} << 10), '\0');
+  for (; from < to; from += zeros.size()) {
+    absl::Status put = file->WriteAt(from, std::string_view(zeros).substr(0, to - from));
+    if (!put.ok()) return put;
+  }
+  return absl::OkStatus();
 }
 
-// Fills the file with zeros behind the last whole record, and syncs it.
-absl::Status ClearTail(File* file, const FoundLog& found, std::vector<std::string>* notices) {
+// Writes the whole newest segment again: its records, and zeros in place of a torn tail or of the
+// holes that a copy may have. A sync alone would not do, because Linux takes the pages of a failed
+// sync for clean. It may also drop them at any time, so the file is not read a second time.
+absl::Status Rewrite(File* file, const FoundLog& found, std::vector<std::string>* notices) {
   if (found.remains_end > found.end) {
     notices->push_back(Concat("cut ", found.remains_end - found.end, " bytes from the records in ",
                               file->path(), ", at byte ", found.end,
                               ": they were half written when the node crashed, and nothing in them "
                               "had been acknowledged. You need not do anything"));
-    absl::Status put = file->WriteAt(found.end, std::string(found.remains_end - found.end, '\0'));
-    if (!put.ok()) return put;
   }
-  if (absl::Status filled = FillHoles(file, found); !filled.ok()) return filled;
+  if (absl::Status put = file->WriteAt(0, found.verified); !put.ok()) return put;
+  const uint64_t size = found.segments.back().header.size;
+  if (absl::Status put = WriteZeros(file, found.end, size); !put.ok()) return put;
   return file->SyncAll();
 }
 
@@ -488,9 +490,10 @@ absl::Status SetBack(FileSystem* file_system, const LogPlace& place, const Found
   return (*file)->SyncData();
 }
 
-// Completes the trailer of the last segment but one, if a crash came before it was written.
+// Writes the trailer of the last segment but one. A crash may have come before it was written, or
+// its sync may have failed.
 absl::Status AnnounceLast(FileSystem* file_system, const LogPlace& place, const FoundLog& found) {
-  if (!found.unannounced) return absl::OkStatus();
+  if (found.segments.size() < 2) return absl::OkStatus();
   const SegmentHeader& header = found.segments[found.segments.size() - 2].header;
   absl::StatusOr<std::unique_ptr<File>> file =
       file_system->Open(PathOf(place, SegmentName(header.number)), FileSystem::Mode::kReadWrite);
@@ -531,9 +534,7 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const
   absl::StatusOr<std::unique_ptr<File>> active =
       file_system->Open(path, FileSystem::Mode::kReadWrite);
   if (!active.ok()) return active.status();
-  if (absl::Status cleared = ClearTail(active->get(), found, notices); !cleared.ok()) {
-    return cleared;
-  }
+  if (absl::Status put = Rewrite(active->get(), found, notices); !put.ok()) return put;
   for (const std::string& name : found.obsolete) {
     if (absl::Status gone = file_system->Remove(PathOf(place, name)); !gone.ok()) return gone;
   }

@@ -28,9 +28,10 @@ struct LogPlace {
 // returns.
 absl::Status MakeLog(FileSystem* file_system, const LogPlace& place);
 
-// Reopens the log that ReadLog has found. Clears what follows the last whole record, and syncs what
-// a process that was killed may have left unsynced. Adds messages for the operator to `notices`.
-// The store later rewrites the identity when an entry that names a new cluster is on disk.
+// Reopens the log that ReadLog has found. Clears what follows the last whole record, and writes
+// again what an earlier process may have left in the system's memory only. Adds messages for the
+// operator to `notices`. The store later rewrites the identity when an entry that names a new
+// cluster is on disk.
 absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogPlace& place,
                                                   const FoundLog& found,
                                                   std::vector<std::string>* notices);

@@ -192,6 +192,11 @@ std::vector<bool> CrashableDisk::CoveredBy(const Operation& sync) const {
 }
 
 void CrashableDisk::Do(const OperationRef& operation) {
+  if (operation->IsOfName() && !lost_names_.empty()) {
+    const auto [first, end] = lost_names_.equal_range(ParentOf(operation->path));
+    for (auto lost = first; lost != end; ++lost) pending_.push_back(lost->second);
+    lost_names_.erase(first, end);
+  }
   if (!operation->IsSync()) return pending_.push_back(operation);
   const std::vector<bool> covered = CoveredBy(*operation);
   size_t left = 0;
@@ -212,19 +217,28 @@ void CrashableDisk::ForgetUnnamed() {
   for (const OperationRef& waiting : pending_) {
     if (waiting->IsOfName()) named.insert(waiting->file);
   }
+  for (const auto& [directory, lost] : lost_names_) named.insert(lost->file);
   std::erase_if(image_.files, [&](const auto& file) { return !named.contains(file.first); });
   std::erase_if(pending_, [&](const OperationRef& waiting) {
     return !waiting->IsOfName() && !named.contains(waiting->file);
   });
 }
 
-void CrashableDisk::Lose(const Operation& sync) {
+std::vector<OperationRef> CrashableDisk::Lose(const Operation& sync) {
   const std::vector<bool> covered = CoveredBy(sync);
   std::vector<OperationRef> left;
+  std::vector<OperationRef> lost;
   for (size_t i = 0; i < pending_.size(); ++i) {
-    if (!covered[i]) left.push_back(pending_[i]);
+    if (!covered[i]) {
+      left.push_back(pending_[i]);
+    } else if (pending_[i]->IsOfName()) {
+      lost_names_.emplace(sync.path, pending_[i]);
+    } else {
+      lost.push_back(pending_[i]);
+    }
   }
   pending_.swap(left);
+  return lost;
 }
 
 Image CrashableDisk::AfterCrash(const Keep& keep) const {

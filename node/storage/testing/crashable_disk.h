@@ -98,8 +98,10 @@ class CrashableDisk {
   // A sync applies the pending operations on its file or directory to the disk. Other operations
   // become pending.
   void Do(const OperationRef& operation);
-  // A sync failed: the operations that it covered will never reach the disk.
-  void Lose(const Operation& sync);
+  // A sync failed, and no later one repeats the operations that it covered. Returns those on a
+  // file. Those on a directory are pending again when it changes once more, because it is one
+  // block.
+  std::vector<OperationRef> Lose(const Operation& sync);
   // The disk after a crash. Each pending operation may or may not have reached it, and each sector
   // of a write separately. A sector has the contents that it had after some write, never a mixture.
   // Calls `keep` for each part that makes a difference.
@@ -115,6 +117,7 @@ class CrashableDisk {
 
   Image image_;
   std::vector<OperationRef> pending_;
+  std::multimap<std::string, OperationRef> lost_names_;  // by directory, in their order
 };
 
 }  // namespace tidemark::storage

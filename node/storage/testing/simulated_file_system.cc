@@ -51,6 +51,8 @@ Operation WriteOf(uint64_t file, uint64_t offset, std::string_view bytes) {
 }  // namespace
 
 struct SimulatedFileSystem::State {
+  using Page = std::pair<uint64_t, uint64_t>;  // a file, and the number of a page in it
+
   mutable std::mutex mutex;
   Image live;                     // the visible files
   CrashableDisk disk;             // with the effects of all completed syncs
@@ -61,6 +63,8 @@ struct SimulatedFileSystem::State {
   uint64_t completed = 0;
   uint64_t operations = 0;
   std::optional<uint64_t> fail_at;
+  uint64_t spared = 0;
+  std::set<Page> unwritten;  // clean, although the disk does not have them
   uint64_t capacity = std::numeric_limits<uint64_t>::max();
   uint64_t used = 0;
   std::set<std::string> locks;
@@ -80,6 +84,7 @@ struct SimulatedFileSystem::State {
     clone->syncs = syncs;
     clone->completed = completed;
     clone->operations = operations;
+    clone->unwritten = unwritten;
     clone->capacity = capacity;
     clone->used = used;
     return clone;
@@ -90,6 +95,7 @@ struct SimulatedFileSystem::State {
     disk = CrashableDisk();
     disk.set_image(std::move(image));
     late.clear();
+    unwritten.clear();
     completed = syncs;
     used = 0;
     for (const auto& [file, contents] : live.files) used += Blocks(contents->size());
@@ -132,8 +138,45 @@ struct SimulatedFileSystem::State {
       return absl::OkStatus();
     }
     CompleteSyncs(syncs);
-    disk.Lose(sync);
+    std::set<Page> pages;
+    for (const OperationRef& lost : disk.Lose(sync)) {
+      if (lost->kind == Kind::kTruncate) continue;
+      for (uint64_t page = lost->offset / kBlockBytes;
+           page * kBlockBytes < lost->offset + lost->size; ++page) {
+        pages.insert({lost->file, page});
+      }
+    }
+    for (const Page& page : pages) {
+      if ((spared >> page.second % 64 & 1) != 0) {
+        MakeDirty(page);
+      } else {
+        unwritten.insert(page);
+      }
+    }
     return SystemError(EIO, "sync to disk", path);
+  }
+
+  // The visible part of the page, as it is in `image`.
+  std::string BytesOf(const Page& page, const Image& image) const {
+    const uint64_t size = live.At(page.first).size();
+    const uint64_t offset = page.second * kBlockBytes;
+    std::string bytes(std::min(kBlockBytes, size - std::min(size, offset)), '\0');
+    image.At(page.first).Read(offset, bytes.size(), bytes.data());
+    return bytes;
+  }
+
+  void MakeDirty(const Page& page) {
+    const std::string bytes = BytesOf(page, live);
+    if (!bytes.empty()) Do(WriteOf(page.first, page.second * kBlockBytes, bytes));
+  }
+
+  // A write to a part of a page makes all of it dirty.
+  void Touch(uint64_t file, uint64_t from, uint64_t to) {
+    auto page = unwritten.lower_bound({file, from / kBlockBytes});
+    while (page != unwritten.end() && page->first == file && page->second * kBlockBytes < to) {
+      MakeDirty(*page);
+      page = unwritten.erase(page);
+    }
   }
 
   void CompleteSyncs(uint64_t count) {
@@ -162,6 +205,7 @@ struct SimulatedFileSystem::State {
     if (full) bytes = bytes.substr(0, room / kBlockBytes * kBlockBytes - std::min(offset, room));
     if (!bytes.empty() && offset < room) {
       Do(WriteOf(file, offset, bytes));
+      Touch(file, offset, offset + bytes.size());
       used += Blocks(live.At(file).size()) - Blocks(before);
     }
     if (broken) return SystemError(EIO, "write to", path);
@@ -310,7 +354,9 @@ absl::Status SimulatedFileSystem::MakeDirectories(const std::string& path) {
         state_->ChangeName({.kind = Kind::kMakeDirectory, .path = path}, "make directory");
     if (!made.ok()) return made;
   }
-  return SyncDirectory(parent);
+  absl::Status synced = SyncDirectory(parent);
+  if (!synced.ok()) Remove(path).IgnoreError();
+  return synced;
 }
 
 absl::Status SimulatedFileSystem::SyncDirectory(const std::string& path) {
@@ -394,10 +440,19 @@ uint64_t SimulatedFileSystem::operations() const {
   return state_->operations;
 }
 
-void SimulatedFileSystem::FailAt(uint64_t n) {
+void SimulatedFileSystem::FailAt(uint64_t n, uint64_t spared) {
   const std::lock_guard<std::mutex> hold(state_->mutex);
   TM_ASSERT(n > 0);
   state_->fail_at = state_->operations + n;
+  state_->spared = spared;
+}
+
+void SimulatedFileSystem::EvictCleanPages() {
+  const std::lock_guard<std::mutex> hold(state_->mutex);
+  for (const State::Page& page : std::exchange(state_->unwritten, {})) {
+    const std::string bytes = state_->BytesOf(page, state_->disk.image());
+    if (!bytes.empty()) state_->live.Own(page.first).Write(page.second * kBlockBytes, bytes);
+  }
 }
 
 void SimulatedFileSystem::StartTrace() {

@@ -64,10 +64,17 @@ class SimulatedFileSystem final : public FileSystem {
   // How many writes, truncations, syncs and changes of names there have been so far.
   uint64_t operations() const;
   // Makes the n-th such operation from now on (1: the next) fail once, as on a broken disk. A write
-  // may then have written a part that ends at the end of a sector. What a failed sync covered never
-  // reaches the disk.
-  void FailAt(uint64_t n);
+  // may then have written a part that ends at the end of a sector.
+  //
+  // A failed sync does what it does on Linux: the pages of 4 KiB that it could not write count as
+  // clean. Every process can still read them, and later syncs succeed without writing them. Such a
+  // page reaches the disk only if somebody writes to it again, and a name only if its directory
+  // changes again. Page p of the file is not affected if bit p % 64 of `spared` is set.
+  void FailAt(uint64_t n, uint64_t spared = 0);
   void FailNext() { FailAt(1); }
+  // The system needs the memory of clean pages. Those of a failed sync then read as the disk has
+  // them.
+  void EvictCleanPages();
 
   // --- All possible crashes
   // -----------------------------------------------------------------------

@@ -185,6 +185,51 @@ TEST_F(SimulatedFileSystemTest, TheOperationThatIsToFailFailsOnce) {
   EXPECT_FALSE(file->WriteAt(0, "2222").ok());
 }
 
+// Three pages of `a` are overwritten with `b`, and the sync fails for the first two.
+class AfterAFailedSync : public SimulatedFileSystemTest {
+ protected:
+  static std::string Pages(std::string_view letters) {
+    std::string bytes;
+    for (const char letter : letters) bytes.append(4096, letter);
+    return bytes;
+  }
+  AfterAFailedSync() : file_(MakeSynced("d/a", Pages("aaa"))) {
+    EXPECT_EQ(file_->WriteAt(0, Pages("bbb")), absl::OkStatus());
+    fs_.FailAt(1, /*spared=*/0b100);
+    EXPECT_FALSE(file_->SyncData().ok());
+  }
+
+  std::unique_ptr<File> file_;
+};
+
+TEST_F(AfterAFailedSync, PagesCanBeReadThatNoSyncWrites) {
+  EXPECT_EQ(file_->SyncAll(), absl::OkStatus());
+  EXPECT_EQ(fs_.Contents("d/a"), Pages("bbb"));
+  EXPECT_EQ(AfterCrash("d/a"), Set{Pages("aab")});
+}
+
+TEST_F(AfterAFailedSync, AWriteSavesThePageThatItTouches) {
+  EXPECT_EQ(file_->WriteAt(5000, "b"), absl::OkStatus());
+  EXPECT_EQ(file_->SyncData(), absl::OkStatus());
+  EXPECT_EQ(AfterCrash("d/a"), Set{Pages("abb")});
+}
+
+TEST_F(AfterAFailedSync, EvictedPagesReadAsTheDiskHasThem) {
+  fs_.EvictCleanPages();
+  EXPECT_EQ(fs_.Contents("d/a"), Pages("aab"));
+}
+
+TEST_F(SimulatedFileSystemTest, NamesOfAFailedSyncWaitForTheNextChangeOfTheirDirectory) {
+  MakeSynced("d/a", "x");
+  EXPECT_EQ(fs_.Rename("d/a", "d/b"), absl::OkStatus());
+  fs_.FailNext();
+  EXPECT_FALSE(fs_.SyncDirectory("d").ok());
+  EXPECT_EQ(fs_.SyncDirectory("d"), absl::OkStatus());
+  EXPECT_EQ(AfterCrash("d/b"), Set{"-"});
+  MakeSynced("d/c", "y");
+  EXPECT_EQ(AfterCrash("d/b"), Set{"x"});
+}
+
 TEST_F(SimulatedFileSystemTest, EveryCrashOfATraceIsVisited) {
   auto file = MakeSynced("d/a", "0");
   fs_.StartTrace();
