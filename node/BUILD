@@ -18,6 +18,7 @@ cc_binary(
         "//node/stdio",
         "//node/stdio:auto_directory",
         "//node/storage/files",
+        "//node/upgrade:command",
         "//node/wire/client",
         "//third_party:absl",
         "//third_party:cli11",

@@ -27,6 +27,7 @@
 #include "node/stdio/auto_directory.h"
 #include "node/stdio/stdio_driver.h"
 #include "node/storage/files/file_system.h"
+#include "node/upgrade/command.h"
 #include "node/wire/client/version.h"
 
 namespace tidemark {
@@ -69,6 +70,9 @@ void Describe(CLI::App* app, Flags* flags) {
                   "bootstrapped")
       ->check(CLI::Range(int64_t{0}, flags::kDayMs))
       ->capture_default_str();
+  app->add_option("--founding-delay-ms", flags->bootstrap_delay_ms)  // its name in release 2ea0cca
+      ->check(CLI::Range(int64_t{0}, flags::kDayMs))
+      ->group("");
   app->add_flag(
       "--maelstrom", flags->maelstrom,
       "everything that Maelstrom's tests need: --stock-replies, --request-timeout-ms 900, "
@@ -107,7 +111,9 @@ void ApplyMaelstrom(const CLI::App& app, Flags* flags) {
   if (!given("--stock-replies")) flags->stock_replies = true;
   if (!given("--request-timeout-ms")) flags->node.request_timeout_ms = 900;
   if (!given("--data-dir")) flags->node.data_dir = "auto";
-  if (!given("--bootstrap-delay-ms")) flags->bootstrap_delay_ms = 250;
+  if (!given("--bootstrap-delay-ms") && !given("--founding-delay-ms")) {
+    flags->bootstrap_delay_ms = 250;
+  }
 }
 
 // If this is impossible, logs the reason and returns false.
@@ -161,6 +167,7 @@ int Main(int argc, char** argv) {
   Flags flags;
   Describe(&app, &flags);
   const inspect::Commands commands(&app);
+  const upgrade::Command upgrade(&app);
   const CLI::App* const serve = app.add_subcommand("serve",
                                                    "serve clients and other nodes over TCP instead "
                                                    "of stdin and stdout: see `node serve --help`");
@@ -171,9 +178,9 @@ int Main(int argc, char** argv) {
     app.exit(error);
     return FinishStdout("tidemark", asked ? host::kExitOk : host::kExitUsage);
   }
-  if (const std::optional<int> done = commands.Run(storage::PosixFileSystem())) {
-    return FinishStdout("tidemark", *done);
-  }
+  std::optional<int> done = commands.Run(storage::PosixFileSystem());
+  if (!done) done = upgrade.Run(storage::PosixFileSystem());
+  if (done) return FinishStdout("tidemark", *done);
   const bool data_dir_given = app.count("--data-dir") > 0;
   ApplyMaelstrom(app, &flags);
   const std::string wrong =

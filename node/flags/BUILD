@@ -26,6 +26,7 @@ bundled_library(
         "//node/server",
         "//node/storage",
         "//node/storage:largest_entry",
+        "//node/storage/log:format",
         "//third_party:absl",
         "//third_party:cli11",
     ],

@@ -10,6 +10,7 @@
 #include "node/log/notice.h"
 #include "node/raft/types.h"
 #include "node/storage/largest_entry.h"
+#include "node/storage/log/segment.h"
 
 namespace tidemark::flags {
 namespace {
@@ -122,7 +123,8 @@ void DescribeTimes(CLI::App* app, NodeFlags* flags) {
       ->capture_default_str();
   app->add_option("--election-timeout-ms", flags->election_timeout_ms,
                   "how long followers wait for a silent leader before they stand for election: a "
-                  "random time from MIN to MAX")
+                  "random time from MIN to MAX. This is the lower bound: a node lengthens its "
+                  "time-outs while it measures slow round trips or syncs")
       ->expected(2)
       ->type_name("MIN MAX")
       ->check(CLI::Range(int64_t{1}, kDayMs))
@@ -246,8 +248,10 @@ host::StartOptions StartOptionsOf(const NodeFlags& flags) {
   host::StartOptions options;
   options.directory = flags.data_dir;
   // No record may be larger than half a segment, and a record may contain a whole line.
+  const uint64_t least = std::max(flags.segment_bytes, storage::LeastSegmentBytes(LimitsOf(flags)));
+  // Segments consist of whole blocks, and all of that counts for the cluster's longest line.
   options.storage.segment_bytes =
-      std::max(flags.segment_bytes, storage::LeastSegmentBytes(LimitsOf(flags)));
+      (least + storage::kBlockBytes - 1) / storage::kBlockBytes * storage::kBlockBytes;
   if (Forces(flags)) {
     options.force_new_cluster = ClusterIdOf(flags.force_new_cluster).value_or(raft::ClusterId());
   }

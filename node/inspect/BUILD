@@ -42,7 +42,10 @@ cc_library(
     name = "commands",
     srcs = ["commands.cc"],
     hdrs = ["commands.h"],
-    visibility = ["//node:__pkg__"],
+    visibility = [
+        "//node:__pkg__",
+        "//node/upgrade:__pkg__",
+    ],
     deps = [
         ":inspect",
         "//node/base",

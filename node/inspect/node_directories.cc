@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "node/base/concat.h"
+#include "node/storage/log/format.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/rolled_back.h"
 #include "node/storage/snapshot/snapshot_names.h"
@@ -45,7 +46,11 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
   if (std::any_of(names->begin(), names->end(), IsOfNode)) return FoundDirectories{{dir}, {}};
   FoundDirectories found;
   for (const std::string& name : *names) {
-    if (IsNodeDirectory(file_system, dir, name)) {
+    if (name.ends_with(storage::kUpgradedSuffix)) {
+      found.notes.push_back(Concat(dir, "/", name,
+                                   " was kept by `node upgrade`, and no node uses it: delete it "
+                                   "when you no longer need it"));
+    } else if (IsNodeDirectory(file_system, dir, name)) {
       found.nodes.push_back(dir + "/" + name);
     } else {
       found.notes.push_back(StrayNote(file_system, dir, name));

@@ -7,6 +7,7 @@
 
 #include "absl/strings/cord.h"
 #include "node/base/concat.h"
+#include "node/storage/log/format.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/log/read_log.h"
 #include "node/storage/log/segmented_log.h"
@@ -23,6 +24,16 @@ absl::Status CheckName(const std::string& dir, const raft::NodeId& node_id) {
   return absl::InvalidArgumentError(Concat("a node that keeps its data in ", dir,
                                            " needs a name of 1 to ", kMaxNodeIdBytes,
                                            " bytes; this one has ", node_id.size()));
+}
+
+// Between two renames of an upgrade a node has no directory. It must not begin an empty one.
+absl::Status CheckNoUpgrade(const FileSystem& file_system, const std::string& node_dir) {
+  const std::string draft = Concat(node_dir, kUpgradingSuffix);
+  if (!file_system.Exists(draft)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      Concat(draft,
+             " is part of an upgrade that is not finished. Run `node upgrade DIR` again, where DIR "
+             "is the value of --data-dir"));
 }
 
 std::string Joined(const std::vector<raft::NodeId>& ids) {
@@ -100,6 +111,7 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
                                             const Options& options) {
   if (absl::Status named = CheckName(dir, owner.node_id); !named.ok()) return named;
   const std::string node_dir = dir + "/" + DirectoryName(owner.node_id);
+  if (absl::Status none = CheckNoUpgrade(*file_system, node_dir); !none.ok()) return none;
   if (absl::Status made = file_system->MakeDirectories(node_dir); !made.ok()) return made;
   absl::StatusOr<std::unique_ptr<Lock>> lock = file_system->TakeLock(node_dir + "/lock");
   if (!lock.ok()) return lock.status();

@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_STORAGE_LOG_FORMAT_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "node/base/concat.h"
@@ -13,11 +14,20 @@ namespace tidemark::storage {
 // Of identity, log and snapshots. A change to any of them gets the next number.
 inline constexpr uint32_t kFormatVersion = 8;
 
+// The format that `node upgrade` converts (node/upgrade). It writes a node's new directory under
+// its name with the first suffix, and then gives the old one the second.
+inline constexpr uint32_t kUpgradableFormat = 2;
+inline constexpr std::string_view kUpgradingSuffix = ".upgrading";
+inline constexpr std::string_view kUpgradedSuffix = ".format2";
+
 // FailedPrecondition for a file of format `version`. The message does not name the file.
 inline absl::Status OtherFormat(uint32_t version) {
-  return absl::FailedPreconditionError(Concat("it has format ", version,
-                                              ", and this program reads format ", kFormatVersion,
-                                              ". Start the program that wrote it"));
+  return absl::FailedPreconditionError(
+      Concat("it has format ", version, ", and this program reads format ", kFormatVersion, ". ",
+             version == kUpgradableFormat
+                 ? "Stop all nodes of its cluster, and convert their directories with `node "
+                   "upgrade DIR`, where DIR is the value of --data-dir"
+                 : "Start the program that wrote it"));
 }
 
 // FailedPrecondition if this program does not know the level of the cluster that `configuration` is

@@ -17,12 +17,17 @@ uint64_t SectorEnd(uint64_t offset) { return offset - offset % kSectorBytes + kS
 
 SegmentReader::SegmentReader(std::string_view bytes, const SegmentHeader& header,
                              std::optional<uint64_t> known_end)
-    : bytes_(bytes.substr(0, header.TrailerAt())),
-      start_(header.start),
-      named_end_(header.named_end),
-      known_end_(known_end) {
+    : SegmentReader(bytes.substr(0, header.TrailerAt()), kSegmentHeaderBytes, header, known_end) {
   TM_ASSERT(bytes.size() == header.size);
 }
+
+SegmentReader::SegmentReader(std::string_view bytes, uint64_t first, const SegmentHeader& header,
+                             std::optional<uint64_t> known_end)
+    : bytes_(bytes),
+      start_(header.start),
+      named_end_(header.named_end),
+      known_end_(known_end),
+      end_(first) {}
 
 absl::Status SegmentReader::DamageAt(uint64_t offset, const char* what) {
   offset_ = offset;

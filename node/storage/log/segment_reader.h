@@ -23,6 +23,9 @@ class SegmentReader {
   // Without it the records may end in a torn tail.
   SegmentReader(std::string_view bytes, const SegmentHeader& header,
                 std::optional<uint64_t> known_end);
+  // For a segment of another layout: `bytes` has no trailer, and the records begin at `first`.
+  SegmentReader(std::string_view bytes, uint64_t first, const SegmentHeader& header,
+                std::optional<uint64_t> known_end);
 
   // Returns the payload of the next record. DataLoss: the segment is damaged at offset(); the
   // message does not name the file. Must not be called again after the end or an error.
@@ -55,7 +58,7 @@ class SegmentReader {
   uint64_t named_end_;
   std::optional<uint64_t> known_end_;
   uint64_t offset_ = 0;
-  uint64_t end_ = kSegmentHeaderBytes;
+  uint64_t end_;
   uint64_t remains_end_ = 0;
   std::vector<uint64_t> flipped_;
 };

@@ -8,13 +8,13 @@
 namespace tidemark::storage {
 
 absl::StatusOr<SnapshotReader> SnapshotReader::Open(FileSystem* file_system,
-                                                    const std::string& path) {
+                                                    const std::string& path, HeaderDecoder decode) {
   absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(path, FileSystem::Mode::kRead);
   if (!file.ok()) return file.status();
   absl::StatusOr<uint64_t> size = (*file)->Size();
   if (!size.ok()) return size.status();
   SnapshotReader reader(*std::move(file), *size);
-  if (absl::Status read = reader.ReadHeader(); !read.ok()) return read;
+  if (absl::Status read = reader.ReadHeader(decode); !read.ok()) return read;
   return reader;
 }
 
@@ -36,13 +36,13 @@ absl::Status SnapshotReader::Take(size_t bytes, std::string* to) {
   return absl::OkStatus();
 }
 
-absl::Status SnapshotReader::ReadHeader() {
+absl::Status SnapshotReader::ReadHeader(HeaderDecoder decode) {
   std::string header;
   if (absl::Status taken = Take(kSnapshotStartBytes, &header); !taken.ok()) return taken;
   absl::StatusOr<size_t> bytes = SnapshotHeaderBytes(header);
   if (!bytes.ok()) return Damaged(std::string(bytes.status().message()));
   if (absl::Status taken = Take(*bytes - header.size(), &header); !taken.ok()) return taken;
-  absl::StatusOr<raft::Snapshot> snapshot = DecodeSnapshotHeader(header);
+  absl::StatusOr<raft::Snapshot> snapshot = decode(header);
   if (absl::IsFailedPrecondition(snapshot.status())) {
     return absl::FailedPreconditionError(
         Concat(file_->path(), " cannot be used: ", std::string(snapshot.status().message())));

@@ -23,8 +23,11 @@ namespace tidemark::storage {
 // of the file system. The reader must not be used after an error or after the end.
 class SnapshotReader {
  public:
-  // Opens the file and reads its header.
-  static absl::StatusOr<SnapshotReader> Open(FileSystem* file_system, const std::string& path);
+  using HeaderDecoder = absl::StatusOr<raft::Snapshot> (*)(std::string_view header);
+
+  // Opens the file and reads its header. Formats differ in that, but not in the blocks behind it.
+  static absl::StatusOr<SnapshotReader> Open(FileSystem* file_system, const std::string& path,
+                                             HeaderDecoder decode = DecodeSnapshotHeader);
 
   // Returns the next bytes of the state, which are valid until the next call. Returns nullopt if
   // there are no more and the file ends where it should.
@@ -44,7 +47,7 @@ class SnapshotReader {
   };
 
   SnapshotReader(std::unique_ptr<File> file, uint64_t size);
-  absl::Status ReadHeader();
+  absl::Status ReadHeader(HeaderDecoder decode);
   absl::Status ReadFrame(BlockFrame* frame);
   absl::Status ReadPayload(const BlockFrame& frame);
   absl::Status Unpack(const BlockFrame& frame);

@@ -1,0 +1,69 @@
+# Converts directories of format 2: the subcommand upgrade. testdata/released tests it on real ones.
+
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//visibility:private"])
+
+bundled_library(
+    name = "upgrade",
+    srcs = [
+        "new_cluster.cc",
+        "new_cluster.h",
+        "old_directory.cc",
+        "old_records.cc",
+        "old_state.cc",
+        "old_writers.cc",
+        "plan.cc",
+        "upgrade.cc",
+    ],
+    hdrs = [
+        "old_directory.h",
+        "old_records.h",
+        "old_state.h",
+        "old_writers.h",
+        "plan.h",
+        "upgrade.h",
+    ],
+    deps = [
+        "//node/base",
+        "//node/base:bytes",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/raft:types",
+        "//node/storage",
+        "//node/storage:largest_entry",
+        "//node/storage/files",
+        "//node/storage/log",
+        "//node/storage/log:format",
+        "//node/storage/snapshot:files",
+        "//node/storage/snapshot:format",
+        "//node/wire/disk:state_codec",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)
+
+cc_library(
+    name = "command",
+    srcs = ["command.cc"],
+    hdrs = ["command.h"],
+    visibility = ["//node:__pkg__"],
+    deps = [
+        ":upgrade",
+        "//node/base",
+        "//node/host:start",
+        "//node/inspect:commands",
+        "//node/storage/files",
+        "//third_party:absl",
+        "//third_party:cli11",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    deps = [
+        ":upgrade",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,56 @@
+#include "node/upgrade/command.h"
+
+#include <cstdio>
+
+#include "absl/status/status.h"
+#include "node/base/limits.h"
+#include "node/base/one_line.h"
+#include "node/base/random.h"
+#include "node/host/node_start.h"
+#include "node/inspect/commands.h"
+#include "node/upgrade/upgrade.h"
+
+namespace tidemark::upgrade {
+
+Command::Command(CLI::App* app)
+    : command_(app->add_subcommand(
+          "upgrade",
+          "convert the directories of a stopped cluster from format 2: write all its keys as a new "
+          "cluster with the same names, and keep the old directories beside the new ones; exit "
+          "status 3 if that is not possible, 5 if a node is running")) {
+  command_->add_option("DIR", dir_, "the value of --data-dir, with the directories of all nodes")
+      ->required()
+      ->check([](const std::string& dir) {
+        return std::string(dir.empty() ? "DIR is empty: say which directory" : "");
+      });
+  command_->add_flag("--accept-loss", options_.accept_loss,
+                     "go on although so many directories are missing that acknowledged writes may "
+                     "be lost");
+  const auto add = [this](const char* flag, Limit limit, std::optional<uint64_t>* value) {
+    command_
+        ->add_option(flag, *value,
+                     "this limit of the new cluster, which never changes (default: that of `node "
+                     "--help`, or more if the data needs it)")
+        ->check(CLI::Range(kLeastLimits.Of(limit), kMostLimits.Of(limit)));
+  };
+  add("--max-line-bytes", Limit::kLine, &options_.max_line_bytes);
+  add("--max-key-bytes", Limit::kKey, &options_.max_key_bytes);
+  add("--max-value-bytes", Limit::kValue, &options_.max_value_bytes);
+  add("--max-answer-bytes", Limit::kAnswer, &options_.max_answer_bytes);
+}
+
+std::optional<int> Command::Run(storage::FileSystem* files) const {
+  if (!command_->parsed()) return std::nullopt;
+  Random random(host::SystemEntropy());
+  Report report;
+  const absl::Status status = Upgrade(files, dir_, options_, &random, &report);
+  for (const std::string& line : report.warnings) {
+    std::fprintf(stderr, "tidemark warning: %s\n", OneLine(line).c_str());
+  }
+  for (const std::string& line : report.done) std::printf("%s\n", OneLine(line).c_str());
+  if (status.ok()) return inspect::kExitWell;
+  std::fprintf(stderr, "tidemark error: %s\n", OneLine(std::string(status.message())).c_str());
+  return storage::IsInUse(status) ? inspect::kExitInUse : inspect::kExitDamaged;
+}
+
+}  // namespace tidemark::upgrade

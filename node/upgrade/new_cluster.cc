@@ -1,0 +1,90 @@
+#include "node/upgrade/new_cluster.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "node/base/assert.h"
+#include "node/base/membership.h"
+#include "node/kv/command.h"
+#include "node/storage/largest_entry.h"
+#include "node/storage/log/identity.h"
+#include "node/storage/log/read_log.h"
+#include "node/storage/log/segmented_log.h"
+#include "node/storage/snapshot/open_snapshots.h"
+#include "node/wire/disk/state_codec.h"
+
+namespace tidemark::upgrade {
+
+// The state is that of a cluster which was bootstrapped in term 1, and in which an earlier
+// incarnation of the first node has written the keys one by one.
+NewCluster::NewCluster(const std::vector<raft::NodeId>& names, const Limits& limits, Keys keys,
+                       raft::Index last, Random* random)
+    : names_(names) {
+  raft::Configuration& configuration = snapshot_.configuration;
+  configuration.cluster = raft::ClusterId(random->NextIdentity32());
+  configuration.limits = limits;
+  std::vector<WantedMember> members;
+  for (const raft::NodeId& name : names) {
+    configuration.members.emplace_back(
+        raft::Member{name, raft::Incarnation(random->NextIdentity())});
+    members.push_back({.node = name});
+  }
+  machine_.BeginTerm(1, 1, random->NextIdentity32());
+  machine_.Configure(1, configuration.cluster.value(), limits);
+  machine_.ConfigureMembers(1, std::move(members), /*founds=*/true);
+
+  const kv::LogIndex writer = std::max<kv::LogIndex>(last.value(), 1) + 1;
+  const kv::OpenWriter opening{names.front(), random->NextIdentity(), 1, random->Next()};
+  machine_.Apply(writer, {.operation = opening});
+  for (uint64_t seq = 1; !keys.empty(); ++seq) {
+    auto key = keys.extract(keys.begin());
+    const kv::ApplyResult applied = machine_.Apply(
+        writer + seq, {.id = {writer, seq, seq, opening.bits},
+                       .operation = kv::Write{std::move(key.key()), std::move(key.mapped())}});
+    TM_ASSERT(std::holds_alternative<kv::Done>(applied.outcome.result));
+  }
+  snapshot_.last_included = {raft::Term(1), raft::Index(machine_.last_applied())};
+}
+
+absl::Status NewCluster::WriteSnapshot(storage::FileSystem* files, const std::string& path) {
+  constexpr size_t kSliceBytes = size_t{1} << 20;
+  absl::StatusOr<storage::OpenedSnapshots> opened = storage::OpenSnapshots(files, path);
+  if (!opened.ok()) return opened.status();
+  absl::Status status = opened->store->Begin(snapshot_);
+  std::vector<kv::StatePart> parts;
+  machine_.BeginCopy();
+  while (machine_.copying() && status.ok()) {
+    machine_.NextParts(kSliceBytes, &parts);
+    std::string bytes;
+    for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
+    status = opened->store->Add(bytes);
+  }
+  if (machine_.copying()) machine_.AbandonCopy();
+  return status.ok() ? opened->store->Finish().status() : status;
+}
+
+absl::Status NewCluster::WriteDirectory(storage::FileSystem* files, const std::string& path,
+                                        const raft::Member& member) {
+  const storage::LogPlace place{path,
+                                {member, names_, configuration().cluster},
+                                std::max(storage::Options().segment_bytes,
+                                         storage::LeastSegmentBytes(configuration().limits))};
+  if (absl::Status written = WriteSnapshot(files, path); !written.ok()) return written;
+  if (absl::Status made = storage::MakeLog(files, place); !made.ok()) return made;
+  // The log does not reach the snapshot, so opening it lets it begin behind that.
+  const absl::StatusOr<storage::FoundLog> found =
+      storage::ReadLog(files, path, member.incarnation, snapshot_);
+  if (!found.ok()) return found.status();
+  std::vector<std::string> notices;
+  const absl::StatusOr<std::unique_ptr<storage::LogStore>> log =
+      storage::OpenLog(files, place, *found, &notices);
+  if (!log.ok()) return log.status();
+  (*log)->Append({raft::HardState{snapshot_.last_included.term, {}}});
+  if (absl::Status synced = (*log)->Sync(); !synced.ok()) return synced;
+  return storage::WriteIdentity(files, path, place.identity);
+}
+
+}  // namespace tidemark::upgrade

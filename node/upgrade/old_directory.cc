@@ -1,0 +1,281 @@
+#include "node/upgrade/old_directory.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "node/base/byte_reader.h"
+#include "node/base/concat.h"
+#include "node/base/overloaded.h"
+#include "node/raft/snapshot.h"
+#include "node/storage/files/bytes.h"
+#include "node/storage/log/format.h"
+#include "node/storage/log/frame.h"
+#include "node/storage/log/identity.h"
+#include "node/storage/log/read_log.h"
+#include "node/storage/log/record_replay.h"
+#include "node/storage/log/segment.h"
+#include "node/storage/log/segment_reader.h"
+#include "node/storage/snapshot/snapshot_format.h"
+#include "node/storage/snapshot/snapshot_names.h"
+#include "node/storage/snapshot/snapshot_reader.h"
+#include "xxhash.h"
+
+namespace tidemark::upgrade::old {
+namespace {
+
+using storage::DamageAt;
+using storage::FileSystem;
+
+constexpr size_t kMagicBytes = 8;
+constexpr size_t kChecksumBytes = 8;
+constexpr size_t kHeaderBytes = 88;
+constexpr uint64_t kMostFileBytes = uint64_t{1} << 30;
+// Snapshots had a number of their own.
+constexpr uint32_t kSnapshotVersion = 1;
+
+absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path) {
+  absl::StatusOr<std::unique_ptr<storage::File>> file = files->Open(path, FileSystem::Mode::kRead);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<uint64_t> size = (*file)->Size();
+  if (!size.ok()) return size.status();
+  std::string bytes(std::min(*size, kMostFileBytes), '\0');
+  if (absl::Status read = (*file)->ReadAt(0, bytes.size(), bytes.data()); !read.ok()) return read;
+  return bytes;
+}
+
+// What stands between the magic and the checksum at the end, or nullopt if one of them is wrong.
+std::optional<std::string_view> Unsealed(std::string_view bytes, std::string_view magic) {
+  if (bytes.size() < kMagicBytes + kChecksumBytes || !bytes.starts_with(magic)) return std::nullopt;
+  const size_t end = bytes.size() - kChecksumBytes;
+  if (storage::GetInteger<uint64_t>(bytes, end) != XXH3_64bits(bytes.data(), end)) {
+    return std::nullopt;
+  }
+  return bytes.substr(kMagicBytes, end - kMagicBytes);
+}
+
+// Keeps the position, the cluster and the voters.
+absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header) {
+  ByteReader in(Unsealed(header, "TIDESNAP").value_or(""));
+  if (in.U32("version") != kSnapshotVersion) return absl::DataLossError("its header is damaged");
+  const absl::StatusOr<Record> record = DecodeRecord(in.View("configuration"));
+  if (!record.ok()) return record.status();
+  const auto* entry = std::get_if<Entry>(&*record);
+  const auto* body = entry == nullptr ? nullptr : std::get_if<Configuration>(&entry->body);
+  if (body == nullptr) return absl::DataLossError("its header has no configuration");
+  raft::Snapshot snapshot;
+  snapshot.last_included = entry->at;
+  snapshot.configuration.cluster = raft::ClusterId(body->cluster);
+  snapshot.configuration.members.assign(body->voters.begin(), body->voters.end());
+  return snapshot;
+}
+
+struct Segment {
+  std::string path;
+  storage::SegmentHeader header;
+  std::string bytes;        // header.size of them
+  uint64_t file_bytes = 0;  // may be less: that release filled a short last segment with zeros
+};
+
+absl::StatusOr<Segment> ReadSegment(FileSystem* files, const Node& node, uint64_t number) {
+  Segment segment{.path = Concat(node.path, "/", storage::SegmentName(number))};
+  absl::StatusOr<std::string> bytes = ReadFile(files, segment.path);
+  if (!bytes.ok()) return bytes.status();
+  ByteReader in(
+      Unsealed(std::string_view(*bytes).substr(0, kHeaderBytes), "TMARKLOG").value_or(""));
+  const uint64_t version = in.U64("version");
+  storage::SegmentHeader& header = segment.header;
+  header = {.number = in.U64("number"),
+            .start = in.U64("start"),
+            .size = in.U64("size"),
+            .previous_end = in.U64("previous_end"),
+            .named_end = in.U64("named_end"),
+            .before = {raft::Term(in.U64("term")), raft::Index(in.U64("index"))},
+            .incarnation = raft::Incarnation(in.U64("incarnation"))};
+  if (!in.Finish().ok() || version != storage::kUpgradableFormat ||
+      header.size < storage::kBlockBytes || header.size > kMostFileBytes ||
+      header.size % storage::kBlockBytes != 0) {
+    return DamageAt(segment.path, 0, "its header is damaged");
+  }
+  if (header.number != number || header.incarnation != node.identity.owner.incarnation) {
+    return DamageAt(segment.path, 0, "it was written under another name, or by another node");
+  }
+  segment.file_bytes = bytes->size();
+  segment.bytes = *std::move(bytes);
+  segment.bytes.resize(header.size);
+  return segment;
+}
+
+// Whether the file ends within the record at `offset`, which was written after it got its name.
+bool IsCutOff(const Segment& segment, uint64_t offset) {
+  const uint64_t position = segment.header.start + offset;
+  if (segment.file_bytes >= segment.header.size || position < segment.header.named_end)
+    return false;
+  const std::optional<storage::Frame> frame =
+      storage::DecodeFrame(position, std::string_view(segment.bytes).substr(offset));
+  return offset + (frame ? frame->RecordBytes() : storage::kFrameBytes) > segment.file_bytes;
+}
+
+// Which entries replace which has not changed, so today's RecordReplay is given their positions.
+class LogReader {
+ public:
+  explicit LogReader(Node* node) : node_(node) {}
+
+  // `known_end`: where the next segment says that these records end.
+  absl::Status Take(const Segment& segment, std::optional<uint64_t> known_end) {
+    node_->segment_bytes = std::max(node_->segment_bytes, segment.header.size);
+    absl::Status status = replay_.BeginSegment(segment.header.before, raft::ClusterId());
+    storage::SegmentReader reader(segment.bytes, kHeaderBytes, segment.header, known_end);
+    while (status.ok()) {
+      const absl::StatusOr<storage::SegmentReader::Payload> payload = reader.Next();
+      if (payload.ok() && payload->has_value()) {
+        status = Add(**payload);
+      } else if (payload.ok() || (!known_end && IsCutOff(segment, reader.offset()))) {
+        node_->torn = !payload.ok() || reader.remains_end() > reader.end();
+        return absl::OkStatus();
+      } else {
+        status = payload.status();
+      }
+    }
+    return DamageAt(segment.path, reader.offset(), std::string(status.message()));
+  }
+
+  absl::Status Finish(const std::optional<raft::Snapshot>& snapshot) {
+    const absl::StatusOr<storage::RecordReplay::Result> result = replay_.Finish(snapshot);
+    if (!result.ok()) {
+      return absl::DataLossError(
+          Concat(node_->path, " is damaged: ", std::string(result.status().message())));
+    }
+    node_->last = storage::LastOf(result->recovered);
+    for (auto& [index, entry] : entries_) {
+      if ((snapshot && index <= snapshot->last_included.index) || index > node_->last.index)
+        continue;
+      if (const auto* body = std::get_if<Configuration>(&entry.body)) node_->configuration = *body;
+      node_->entries.push_back(std::move(entry));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status Add(std::string_view payload) {
+    node_->longest_record = std::max<uint64_t>(node_->longest_record, payload.size());
+    absl::StatusOr<Record> record = DecodeRecord(payload);
+    if (!record.ok()) return record.status();
+    return std::visit(
+        Overloaded{[&](Entry& entry) {
+                     auto place = std::make_shared<raft::Entry>();
+                     place->at = entry.at;
+                     entries_[place->at.index] = std::move(entry);
+                     return replay_.Add(raft::EntryRef(std::move(place)));
+                   },
+                   [&](LogBase& base) { return replay_.Add(raft::LogBase{base.position}); },
+                   [&](Quarantine& quarantine) {
+                     node_->quarantined = quarantine.holds;
+                     return absl::OkStatus();
+                   },
+                   [](Promise&) { return absl::OkStatus(); }},
+        *record);
+  }
+
+  Node* node_;
+  storage::RecordReplay replay_;
+  std::map<raft::Index, Entry> entries_;  // the last one that was written at each index
+};
+
+absl::Status ReadSegments(FileSystem* files, const Node& node, LogReader* log) {
+  const absl::StatusOr<std::vector<uint64_t>> numbers = storage::ListSegments(files, node.path);
+  if (!numbers.ok()) return numbers.status();
+  if (numbers->empty()) return absl::DataLossError(Concat(node.path, " is damaged: it has no log"));
+  // Segments before a gap were being removed when the node stopped.
+  uint64_t number = numbers->back();
+  while (number > 0 && std::binary_search(numbers->begin(), numbers->end(), number - 1)) --number;
+  absl::StatusOr<Segment> segment = ReadSegment(files, node, number);
+  while (segment.ok() && number < numbers->back()) {
+    absl::StatusOr<Segment> next = ReadSegment(files, node, ++number);
+    if (!next.ok()) return next.status();
+    if (absl::Status taken = log->Take(*segment, next->header.previous_end); !taken.ok()) {
+      return taken;
+    }
+    segment = std::move(next);
+  }
+  return segment.ok() ? log->Take(*segment, std::nullopt) : segment.status();
+}
+
+absl::StatusOr<std::optional<raft::Snapshot>> FindSnapshot(FileSystem* files, Node* node) {
+  const absl::StatusOr<storage::SnapshotNames> names = storage::ListSnapshots(*files, node->path);
+  if (!names.ok()) return names.status();
+  if (names->installed.empty()) return std::optional<raft::Snapshot>();
+  node->snapshot = Concat(node->path, "/", storage::SnapshotName(names->installed.back()));
+  const absl::StatusOr<storage::SnapshotReader> reader =
+      storage::SnapshotReader::Open(files, node->snapshot, DecodeSnapshotHeader);
+  if (!reader.ok()) return reader.status();
+  const raft::Snapshot& snapshot = reader->snapshot();
+  if (snapshot.last_included != names->installed.back()) {
+    return DamageAt(node->snapshot, 0, "it was written under another name");
+  }
+  node->configuration.cluster = snapshot.configuration.cluster.value();
+  for (const raft::ConfiguredMember& member : snapshot.configuration.members) {
+    node->configuration.voters.push_back(member.node);
+  }
+  return std::optional(snapshot);
+}
+
+absl::Status RestoreSnapshot(FileSystem* files, const std::string& path, State* state) {
+  absl::StatusOr<storage::SnapshotReader> reader =
+      storage::SnapshotReader::Open(files, path, DecodeSnapshotHeader);
+  if (!reader.ok()) return reader.status();
+  std::string bytes;
+  while (true) {
+    const absl::StatusOr<std::optional<std::string_view>> block = reader->Next();
+    if (!block.ok()) return block.status();
+    if (!*block) return bytes.empty() ? absl::OkStatus() : reader->Damaged("its state is cut off");
+    bytes.append(**block);
+    const absl::Status restored = state->Restore(&bytes);
+    if (!restored.ok()) return reader->Damaged(std::string(restored.message()));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<Identity>> ReadIdentity(FileSystem* files, const std::string& path) {
+  const absl::StatusOr<std::string> bytes = ReadFile(files, storage::IdentityPath(path));
+  if (!bytes.ok()) return bytes.status();
+  ByteReader in(Unsealed(*bytes, "TMARKIDY").value_or(""));
+  if (in.U32("version") != storage::kUpgradableFormat && in.ok()) return std::optional<Identity>();
+  Identity identity;
+  identity.node_ids.resize(in.Count("nodes", sizeof(uint32_t)));
+  identity.owner.incarnation = raft::Incarnation(in.U64("incarnation"));
+  identity.owner.id = in.String("node");
+  for (raft::NodeId& id : identity.node_ids) id = in.String("node");
+  std::sort(identity.node_ids.begin(), identity.node_ids.end());
+  if (!in.Finish().ok() ||
+      !std::binary_search(identity.node_ids.begin(), identity.node_ids.end(), identity.owner.id)) {
+    return DamageAt(storage::IdentityPath(path), 0, "it is no intact identity");
+  }
+  return std::optional(std::move(identity));
+}
+
+absl::StatusOr<Node> ReadNode(FileSystem* files, const std::string& path, Identity identity) {
+  Node node{.path = path, .identity = std::move(identity)};
+  const absl::StatusOr<std::optional<raft::Snapshot>> snapshot = FindSnapshot(files, &node);
+  if (!snapshot.ok()) return snapshot.status();
+  LogReader log(&node);
+  if (absl::Status read = ReadSegments(files, node, &log); !read.ok()) return read;
+  if (absl::Status whole = log.Finish(*snapshot); !whole.ok()) return whole;
+  return node;
+}
+
+absl::StatusOr<Keys> ReadKeys(FileSystem* files, const Node& node) {
+  State state;
+  if (!node.snapshot.empty()) {
+    if (absl::Status read = RestoreSnapshot(files, node.snapshot, &state); !read.ok()) return read;
+  }
+  for (const Entry& entry : node.entries) state.Apply(entry);
+  return std::move(state).TakeKeys();
+}
+
+}  // namespace tidemark::upgrade::old

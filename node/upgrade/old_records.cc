@@ -1,0 +1,133 @@
+#include "node/upgrade/old_records.h"
+
+#include <cstddef>
+
+// The elements of a braced list are evaluated in their order, which is that of the fields on disk.
+namespace tidemark::upgrade::old {
+namespace {
+
+enum class RecordKind : uint8_t { kHardState = 1, kEntry, kWriterNumber, kLogBase, kQuarantine };
+enum class EntryKind : uint8_t { kTermStart = 1, kConfiguration, kCommand, kCommandWithClaims };
+enum class OperationKind : uint8_t {
+  kWrite = 1,
+  kCas,
+  kDelete,
+  kTxn,
+  kOpenWriter,
+  kOpenClient,
+  kFate,
+};
+constexpr uint8_t kClaimsOnce = 1;
+constexpr uint8_t kClaimsSession = 2;
+
+raft::LogPosition ReadPosition(ByteReader* in) {
+  return {raft::Term(in->U64("term")), raft::Index(in->U64("index"))};
+}
+
+raft::Member ReadMember(ByteReader* in) {
+  return {in->String("member"), raft::Incarnation(in->U64("incarnation"))};
+}
+
+Operation ReadOperation(ByteReader* in) {
+  const auto kind = in->Tag<OperationKind>("operation");
+  switch (kind) {
+    case OperationKind::kWrite:
+      return Write{in->String("key"), in->String("value")};
+    case OperationKind::kCas:
+      return Cas{in->String("key"), in->String("from"), in->String("to"), in->Bool("create")};
+    case OperationKind::kDelete:
+      return Delete{in->String("key")};
+    case OperationKind::kTxn:
+      return ReadTxn(in);
+    case OperationKind::kOpenWriter:
+      return ReadOpenWriter(in);
+    case OperationKind::kOpenClient:
+      return OpenClient{};
+    case OperationKind::kFate:
+      return Fate{in->U64("writer"), in->U64("seq")};
+  }
+  in->RefuseTag("operation", kind);
+  return {};
+}
+
+Command ReadCommand(uint8_t claims, ByteReader* in) {
+  std::optional<Session> session;
+  if ((claims & kClaimsSession) != 0) {
+    session = Session{in->U32("cluster"), in->U64("index"), in->U64("term"), in->U32("stamp")};
+  }
+  return {(claims & kClaimsOnce) != 0, session,          in->U64("writer"), in->U64("seq"),
+          in->U64("first_unanswered"), ReadOperation(in)};
+}
+
+Configuration ReadConfiguration(ByteReader* in) {
+  constexpr size_t kLeastMemberBytes = 12;
+  Configuration configuration{in->U32("stamp"), in->U32("cluster"), {}};
+  configuration.voters.resize(in->Count("members", kLeastMemberBytes));
+  for (raft::Member& voter : configuration.voters) voter = ReadMember(in);
+  return configuration;
+}
+
+Entry ReadEntry(ByteReader* in) {
+  const raft::LogPosition at = ReadPosition(in);
+  const auto kind = in->Tag<EntryKind>("entry");
+  switch (kind) {
+    case EntryKind::kTermStart:
+      return {at, TermStart{in->U32("stamp")}};
+    case EntryKind::kConfiguration:
+      return {at, ReadConfiguration(in)};
+    case EntryKind::kCommand:
+      return {at, ReadCommand(0, in)};
+    case EntryKind::kCommandWithClaims:
+      return {at, ReadCommand(in->U8("claims"), in)};
+  }
+  in->RefuseTag("entry", kind);
+  return {};
+}
+
+Record ReadRecord(ByteReader* in) {
+  const auto kind = in->Tag<RecordKind>("record");
+  switch (kind) {
+    case RecordKind::kHardState:
+      in->U64("term");
+      ReadMember(in);
+      return Promise{};
+    case RecordKind::kEntry:
+      return ReadEntry(in);
+    case RecordKind::kWriterNumber:
+      in->U64("number");
+      return Promise{};
+    case RecordKind::kLogBase:
+      return LogBase{ReadPosition(in)};
+    case RecordKind::kQuarantine:
+      return Quarantine{in->U64("index") != 0};
+  }
+  in->RefuseTag("record", kind);
+  return {};
+}
+
+}  // namespace
+
+Txn ReadTxn(ByteReader* in) {
+  constexpr size_t kLeastOpBytes = 9;
+  Txn txn{std::vector<TxnOp>(in->Count("txn", kLeastOpBytes))};
+  for (TxnOp& op : txn.ops) {
+    op = {in->Tag<TxnOp::Kind>("txn"), in->String("key"), in->String("value")};
+    if (op.kind < TxnOp::Kind::kRead || op.kind > TxnOp::Kind::kAppend) {
+      in->RefuseTag("txn", op.kind);
+    }
+  }
+  return txn;
+}
+
+OpenWriter ReadOpenWriter(ByteReader* in) {
+  return {in->String("node"), in->U64("incarnation"), in->U64("number")};
+}
+
+absl::StatusOr<Record> DecodeRecord(std::string_view bytes) {
+  ByteReader in(bytes);
+  Record record = ReadRecord(&in);
+  if (absl::Status whole = in.Finish(); !whole.ok()) return whole;
+  return record;
+}
+
+}  // namespace tidemark::upgrade::old

@@ -1,0 +1,302 @@
+#include "node/upgrade/upgrade.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "node/base/concat.h"
+#include "node/storage/log/format.h"
+#include "node/storage/log/identity.h"
+#include "node/storage/node_directory.h"
+#include "node/upgrade/new_cluster.h"
+#include "node/upgrade/old_directory.h"
+
+namespace tidemark::upgrade {
+namespace {
+
+using storage::kUpgradedSuffix;
+using storage::kUpgradingSuffix;
+
+absl::Status Refusal(const std::string& text) { return absl::FailedPreconditionError(text); }
+
+absl::Status InTheWay(const std::string& path) {
+  return Refusal(Concat(path, " is in the way: move it out of this directory, and try again"));
+}
+
+// Says what to do about damage.
+absl::Status Advised(const absl::Status& status) {
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(Concat(std::string(status.message()),
+                                    ". Nothing was converted. If the other nodes' directories are "
+                                    "intact, move this one away and try again"));
+}
+
+class Run {
+ public:
+  Run(storage::FileSystem* files, const std::string& dir, Report* report)
+      : files_(files), dir_(dir), report_(report) {}
+
+  absl::Status Do(const Options& options, Random* random) {
+    if (absl::Status seen = Survey(); !seen.ok()) return Advised(seen);
+    if (!in_place_.empty()) return Convert(options, random);
+    if (!drafts_.empty() && !aside_.empty()) {
+      report_->done.push_back("an earlier upgrade was interrupted, and is finished now");
+      return PlaceDrafts();
+    }
+    if (!current_.empty()) {
+      report_->done.push_back(Concat("nothing to do: the directories in ", dir_, " have format ",
+                                     storage::kFormatVersion));
+      return absl::OkStatus();
+    }
+    if (!aside_.empty()) {
+      return Refusal(Concat(dir_, " has only directories that an upgrade has kept. To convert ",
+                            "them again, remove ", kUpgradedSuffix, " from their names"));
+    }
+    return absl::NotFoundError(
+        Concat(dir_, " contains no node's directory: give the value of the nodes' --data-dir"));
+  }
+
+ private:
+  struct Found {
+    std::string path;
+    old::Identity identity;
+  };
+
+  std::string PlaceOf(const raft::NodeId& id) const {
+    return Concat(dir_, "/", storage::DirectoryName(id));
+  }
+
+  // Excludes nodes and other upgrades. A copy may lack the lock's file, and does not get one.
+  absl::Status Hold(const std::string& path) {
+    const std::string file = path + "/lock";
+    absl::StatusOr<std::unique_ptr<storage::Lock>> lock =
+        files_->Exists(file) ? files_->TakeLock(file) : files_->ShareLock(file);
+    if (lock.ok()) locks_.push_back(*std::move(lock));
+    return lock.status();
+  }
+
+  absl::Status Survey() {
+    const absl::StatusOr<std::vector<std::string>> names = files_->List(dir_);
+    if (!names.ok()) return names.status();
+    if (files_->Exists(storage::IdentityPath(dir_)) && !files_->List(dir_ + "/identity").ok()) {
+      return Refusal(Concat(dir_, " is the directory of one node. Give the one above it, which is ",
+                            "the value of --data-dir"));
+    }
+    for (const std::string& name : *names) {
+      if (absl::Status seen = Look(Concat(dir_, "/", name)); !seen.ok()) return seen;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Look(const std::string& path) {
+    if (path.ends_with(kUpgradingSuffix)) {
+      drafts_.push_back(path);
+      return absl::OkStatus();
+    }
+    const bool is_aside = path.ends_with(kUpgradedSuffix);
+    // No node's directory has a dot or a plus in its name, as lost+found has.
+    if (!is_aside && path.find_first_of(".+", dir_.size()) != std::string::npos) {
+      return absl::OkStatus();
+    }
+    if (!files_->Exists(storage::IdentityPath(path))) return absl::OkStatus();
+    absl::StatusOr<std::optional<old::Identity>> identity = old::ReadIdentity(files_, path);
+    if (!identity.ok()) return identity.status();
+    if (!identity->has_value()) {
+      current_.push_back(path);
+      return storage::ReadIdentity(files_, path).status();
+    }
+    // That release did not shorten long names.
+    const std::string place = PlaceOf((*identity)->owner.id);
+    const bool is_shortened = place.find('~', dir_.size()) != std::string::npos;
+    if (!is_aside && path != place && !is_shortened) {
+      report_->warnings.push_back(
+          Concat(path, " was ignored: node ", (*identity)->owner.id, " keeps its data in ", place));
+      return absl::OkStatus();
+    }
+    (is_aside ? aside_ : in_place_).push_back({path, **std::move(identity)});
+    return absl::OkStatus();
+  }
+
+  // Directories that are aside count only if an interrupted run has moved them: it has left drafts.
+  absl::StatusOr<std::vector<old::Node>> ReadNodes() {
+    std::vector<Found> all = in_place_;
+    if (!drafts_.empty()) all.insert(all.end(), aside_.begin(), aside_.end());
+    for (const Found& found : all) {
+      if (absl::Status held = Hold(found.path); !held.ok()) return held;
+    }
+    std::vector<old::Node> nodes;
+    for (const Found& found : all) {
+      absl::StatusOr<old::Node> node = old::ReadNode(files_, found.path, found.identity);
+      if (!node.ok()) return Advised(node.status());
+      nodes.push_back(*std::move(node));
+    }
+    return nodes;
+  }
+
+  // Notes what must be renamed, and checks that all names are free that will be needed.
+  absl::Status PlanMoves(const std::vector<raft::NodeId>& names) {
+    for (const raft::NodeId& id : names) {
+      const std::string place = PlaceOf(id);
+      const auto is_its = [&](const Found& found) { return found.identity.owner.id == id; };
+      const auto found = std::find_if(in_place_.begin(), in_place_.end(), is_its);
+      const std::string aside = Concat(place, kUpgradedSuffix);
+      if (found != in_place_.end()) {
+        moves_.emplace_back(found->path, aside);
+      } else if (files_->Exists(place)) {
+        if (absl::Status empty = HoldEmpty(place); !empty.ok()) return empty;
+        // These come first: once no old directory is in its place, all places must be free.
+        moves_.emplace(moves_.begin(), place, aside);
+      } else {
+        continue;
+      }
+      if (files_->Exists(aside)) return InTheWay(aside);
+    }
+    for (const std::string& draft : drafts_) {
+      const auto is_its = [&](const raft::NodeId& id) {
+        return draft == Concat(PlaceOf(id), kUpgradingSuffix);
+      };
+      if (std::none_of(names.begin(), names.end(), is_its)) return InTheWay(draft);
+    }
+    return absl::OkStatus();
+  }
+
+  // Somebody has emptied this node's directory, or its first start was interrupted.
+  absl::Status HoldEmpty(const std::string& path) {
+    if (std::find(current_.begin(), current_.end(), path) != current_.end()) {
+      return Refusal(Concat(path, " has format ", storage::kFormatVersion,
+                            " already, and other nodes of its cluster have format 2. Find out "
+                            "which data is in use, and move the rest out of this directory"));
+    }
+    if (files_->Exists(storage::IdentityPath(path)) ||
+        !storage::CheckLeftovers(files_, path).ok()) {
+      return InTheWay(path);
+    }
+    return Hold(path);
+  }
+
+  absl::Status Convert(const Options& options, Random* random) {
+    const absl::StatusOr<std::vector<old::Node>> nodes = ReadNodes();
+    if (!nodes.ok()) return nodes.status();
+    const std::vector<raft::NodeId>& names = nodes->front().identity.node_ids;
+    if (absl::Status free = PlanMoves(names); !free.ok()) return free;
+    const absl::StatusOr<const old::Node*> chosen =
+        ChooseSource(*nodes, options, &report_->warnings);
+    if (!chosen.ok()) return chosen.status();
+    const old::Node& source = **chosen;
+    absl::StatusOr<Keys> keys = old::ReadKeys(files_, source);
+    if (!keys.ok()) return Advised(keys.status());
+    const absl::StatusOr<Limits> limits = ChooseLimits(source, *keys, options);
+    if (!limits.ok()) return limits.status();
+    const std::string taken =
+        Concat("took ", keys->size(), " keys from ", source.path,
+               ", whose log is the most complete: it ends with entry ", source.last.index.value(),
+               " of term ", source.last.term.value(),
+               source.torn ? ", before some bytes that were half written" : "");
+    NewCluster cluster(names, *limits, *std::move(keys), source.last.index, random);
+    absl::Status status = WriteDrafts(&cluster);
+    if (status.ok()) status = MoveAside();
+    if (status.ok()) status = PlaceDrafts();
+    if (!status.ok()) {
+      return absl::Status(status.code(),
+                          Concat("the upgrade is not finished, and nothing is lost. Run it again "
+                                 "when this is mended: ",
+                                 std::string(status.message())));
+    }
+    report_->done.insert(report_->done.begin(), taken);
+    ReportCluster(cluster.configuration());
+    return absl::OkStatus();
+  }
+
+  // Removes only what an interrupted run can have written, and first what says that it is complete.
+  absl::Status Empty(const std::string& draft) {
+    const absl::StatusOr<std::vector<std::string>> strays = storage::StrayNames(*files_, draft);
+    if (!strays.ok()) return strays.status();
+    if (!strays->empty()) return InTheWay(Concat(draft, "/", strays->front()));
+    const absl::StatusOr<std::vector<std::string>> names = files_->List(draft);
+    if (!names.ok()) return names.status();
+    for (const std::string& name : *names) {  // "identity" is the first in their order
+      if (absl::Status gone = files_->Remove(Concat(draft, "/", name)); !gone.ok()) return gone;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status WriteDrafts(NewCluster* cluster) {
+    drafts_.clear();
+    for (const raft::ConfiguredMember& member : cluster->configuration().members) {
+      const std::string& draft =
+          drafts_.emplace_back(Concat(PlaceOf(member.node.id), kUpgradingSuffix));
+      absl::Status status = files_->MakeDirectories(draft);
+      if (status.ok()) status = Empty(draft);
+      if (status.ok()) status = cluster->WriteDirectory(files_, draft, member.node);
+      if (!status.ok()) return status;
+    }
+    return files_->SyncDirectory(dir_);
+  }
+
+  // Each rename is on disk before the next, because their order tells a later run what to do.
+  absl::Status Move(const std::string& from, const std::string& to) {
+    const absl::Status moved = files_->Rename(from, to);
+    return moved.ok() ? files_->SyncDirectory(dir_) : moved;
+  }
+
+  absl::Status MoveAside() {
+    for (const auto& [from, to] : moves_) {
+      if (absl::Status moved = Move(from, to); !moved.ok()) return moved;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status PlaceDrafts() {
+    const auto place_of = [](const std::string& draft) {
+      return draft.substr(0, draft.size() - kUpgradingSuffix.size());
+    };
+    for (const std::string& draft : drafts_) {
+      if (!files_->Exists(storage::IdentityPath(draft))) return InTheWay(draft);
+      if (files_->Exists(place_of(draft))) return InTheWay(place_of(draft));
+    }
+    for (const std::string& draft : drafts_) {
+      const std::string place = place_of(draft);
+      if (absl::Status moved = Move(draft, place); !moved.ok()) return moved;
+      const std::string aside = Concat(place, kUpgradedSuffix);
+      report_->done.push_back(
+          Concat("wrote ", place, files_->Exists(aside) ? Concat("; the old one is ", aside) : ""));
+    }
+    return absl::OkStatus();
+  }
+
+  void ReportCluster(const raft::Configuration& configuration) {
+    std::string line = "the new cluster is ";
+    AppendHex(configuration.cluster.value(), 8, &line);
+    report_->done.push_back(line + ": clients must begin new sessions");
+    const Limits& limits = configuration.limits;
+    if (limits == Limits()) return;
+    report_->done.push_back(
+        Concat("it has limits of its own: start its nodes with --max-line-bytes ", limits.line,
+               " --max-key-bytes ", limits.key, " --max-value-bytes ", limits.value,
+               " --max-answer-bytes ", limits.answer));
+  }
+
+  storage::FileSystem* const files_;
+  const std::string dir_;
+  Report* const report_;
+  std::vector<Found> in_place_;       // of format 2, where a node would look for them
+  std::vector<Found> aside_;          // of format 2, renamed by an upgrade
+  std::vector<std::string> current_;  // of today's format
+  std::vector<std::string> drafts_;
+  std::vector<std::pair<std::string, std::string>> moves_;
+  std::vector<std::unique_ptr<storage::Lock>> locks_;
+};
+
+}  // namespace
+
+absl::Status Upgrade(storage::FileSystem* files, const std::string& dir, const Options& options,
+                     Random* random, Report* report) {
+  std::string_view trimmed = dir;
+  while (trimmed.size() > 1 && trimmed.back() == '/') trimmed.remove_suffix(1);
+  return Run(files, std::string(trimmed), report).Do(options, random);
+}
+
+}  // namespace tidemark::upgrade
