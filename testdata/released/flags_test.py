@@ -1,0 +1,56 @@
+"""Today's programs accept the flags of the releases, with the values that these accepted."""
+
+import unittest
+
+from nodes import Piped
+from samples import CLIENT, HARNESS, HERE, NODE, THREE, InFolder
+
+PROGRAMS = {"node": NODE, "client_cli": CLIENT, "harness": HARNESS}
+
+
+def uses():
+    """Yields each command of each flags.txt, alone and with each flag and value."""
+    for listing in sorted(HERE.glob("*/flags.txt")):
+        for line in filter(None, listing.read_text().splitlines()):
+            if line.startswith("["):
+                command = line.strip("[]").split()
+                yield command, []
+                continue
+            flag, _, values = line.partition(" ")
+            for value in values.split("|"):
+                yield command, [flag, *value.split()]
+
+
+class Flags(InFolder):
+    def complains_of_the_unknown_flag_only(self, command, words):
+        """The unknown flag keeps the program from doing anything."""
+        said = self.run_program(PROGRAMS[command[0]], *command[1:2], *words, "--unknown",
+                                *command[2:], status=2)
+        return said.splitlines()[0].endswith(("not expected: --unknown", "unknown flag --unknown"))
+
+    def test_all_are_accepted(self):
+        tried = list(uses())
+        self.assertGreater(len(tried), 400)
+        refused = [use for use in tried if not self.complains_of_the_unknown_flag_only(*use)]
+        self.assertEqual(refused, [])
+
+    def test_a_missing_flag_or_value_would_be_noticed(self):
+        for command in {tuple(command) for command, _ in uses()}:
+            self.assertFalse(self.complains_of_the_unknown_flag_only(command, ["--gone"]), command)
+        self.assertFalse(self.complains_of_the_unknown_flag_only(["node"], ["--clock", "gone"]))
+
+    def test_the_simulator_knows_the_faults(self):
+        faults = sorted({words[1] for _, words in uses() if words[:1] == ["--faults"]})
+        self.run_program(HARNESS, "simulate", "--sim-seconds", "1", "--faults", ",".join(faults))
+
+    def test_the_founding_delay_is_a_hidden_name_of_the_bootstrap_delay(self):
+        self.assertNotIn("founding", self.run_program(NODE, "--help"))
+        with Piped(NODE, self.folder, THREE, "--founding-delay-ms", "86400000",
+                   "--request-timeout-ms", "500") as cluster:
+            cluster.start_all()
+            self.assertEqual(cluster.ask("n1", type="write", key=1, value=1).get("code"), 11)
+            self.assertEqual(cluster.ask("n1", type="status")["term"], 0)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,219 @@
+"""Lets the programs of a release write what is kept of it.
+
+    python3 -B testdata/released/make.py RELEASE PROGRAMS
+
+PROGRAMS is a folder with that release's `node`, and for 3293cd5b its `client_cli` and `token`.
+"""
+
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from nodes import Body, Cluster, Piped, Served, wait_for
+
+THREE = ["n1", "n2", "n3"]
+SNAPSHOTS = ("--snapshot-log-bytes", "65536")
+ODD_KEYS = [7, "7", 1.5, None, "", "ü\n\t\x01\x7f\"\\/\u2028😀", [1, [2]], {"b": 1, "a": {"é": []}}]
+KEYS = [*ODD_KEYS, "filler", "list", "cas", "created", "deleted", "scalar", "atomic", "cancelled",
+        "released", "foreign", "in session", "late", "overruled", "pending"]
+
+
+def append(key: str, value: Any) -> Body:
+    return {"type": "txn", "txn": [["append", key, value], ["r", key, None]]}
+
+
+def write_keys(cluster: Cluster) -> Body:
+    """Every kind of command, before a snapshot and behind it. Returns what its client knows."""
+    first, last = cluster.names[0], cluster.names[-1]
+    opened = cluster.call(first, type="open")
+    writer = {field: opened[field] for field in ("client", "key") if field in opened}
+
+    def once(seq: int, **more: int) -> Body:
+        return {"once": {**writer, "seq": seq, **more}}
+
+    def cancel(seq: int) -> None:
+        key = {"key": writer["key"]} if "key" in writer else {}
+        fate = cluster.call(first, type="fate",
+                            write_id={"writer": writer["client"], "seq": seq, **key})
+        assert fate["outcome"] == "cancelled", fate
+
+    for key in [*ODD_KEYS, "cas", "deleted", "scalar"]:
+        cluster.call(last, type="write", key=key, value={"was": key})
+    cluster.call(first, **append("list", "before the snapshot"), **once(2))
+    cluster.call(first, type="cas", key="cas", to=0, **{"from": 0}, **once(3))
+    cancel(4)
+    for _ in range(9):
+        cluster.call(first, type="write", key="filler", value="f" * 8000)
+    for name in cluster.names:
+        wait_for(lambda name=name: any(cluster.folder.glob(f"data/{name}/snapshot-*")), "snapshot")
+
+    cluster.call(last, **append("list", "before the snapshot"), **once(2))
+    cluster.call(last, **append("list", "under a used id"), **once(3, first_unanswered=3))
+    cluster.call(last, **append("list", "with a lower seq"), **once(1))
+    cancel(5)
+    for seq in (4, 5):
+        cluster.call(last, type="write", key="cancelled", value=seq, **once(seq))
+    retried = {**append("list", "behind the snapshot"), **once(7, first_unanswered=7)}
+    cluster.call(first, **retried)
+    commit_index = cluster.call(last, **retried)["commit_index"]
+    cluster.ask(last, type="write", key="released", value=6, **once(6))
+    cluster.call(last, type="cas", key="cas", to="swapped", **{"from": {"was": "cas"}})
+    cluster.call(last, type="cas", key="cas", to="mismatch", **{"from": 0})
+    cluster.call(last, type="cas", key="created", to=1, create_if_not_exists=True, **{"from": 0})
+    cluster.call(last, type="txn", txn=[["w", "atomic", 1], ["append", "scalar", 1]])
+    for key in ("deleted", "filler"):
+        cluster.call(last, type="delete", key=key)
+    session = cluster.call(last, type="write", key="in session", value=1, session={})["session"]
+    for wrong in ({"stamp": "00000001"}, {"cluster": "00000001"}, {"index": 1 << 40}):
+        cluster.call(last, type="write", key="foreign", value=wrong, session={**session, **wrong})
+    session = cluster.call(last, type="write", key="in session", value=2, session=session)["session"]
+    return {"session": session, "retried": retried, "commit_index": commit_index}
+
+
+def last_index(cluster: Cluster, name: str) -> int:
+    return cluster.ask(name, type="status")["last_index"]
+
+
+def await_equal_logs(cluster: Cluster) -> None:
+    wait_for(lambda: len({last_index(cluster, name) for name in cluster.names}) == 1, "equal logs")
+
+
+def served_single(programs: Path, folder: Path) -> Body:
+    token = subprocess.check_output([programs / "token", "tokens", "app", "write"], cwd=folder)
+    (folder / "app.token").write_bytes(token)
+    (folder / "app.token").chmod(0o600)
+    with Served(programs / "node", folder, ["n1"], *SNAPSHOTS, "--record", "recording",
+                "--tokens", "tokens", "--insecure-network") as cluster:
+        cluster.token = token.decode().strip()
+        cluster.start("n1", "--bootstrap")
+        known = write_keys(cluster)
+        printed = subprocess.check_output(
+            [programs / "client_cli", "--connect", cluster.address("n1"), "--token-file",
+             "app.token", "--session-file", "session", "write", "late", "1"], cwd=folder, text=True)
+        known.update(token=printed.strip(), keys=cluster.read("n1", KEYS))
+        cluster.stop("n1")
+    return known
+
+
+def served_cluster(programs: Path, folder: Path) -> Body:
+    (folder / "recordings").mkdir()
+    with Served(programs / "node", folder, THREE, *SNAPSHOTS, "--record", "recordings/") as cluster:
+        cluster.start_all("--bootstrap")
+        known = write_keys(cluster)
+        leader = cluster.leader(THREE)
+        cluster.kill(leader)
+        cluster.start(leader)
+        cluster.call(leader, type="write", key="late", value=1)
+        known["keys"] = cluster.read("n1", KEYS)
+        await_equal_logs(cluster)
+        for name in THREE:
+            cluster.stop(name)
+    return known
+
+
+def piped_single(programs: Path, folder: Path) -> Body:
+    with Piped(programs / "node", folder, ["n1"], *SNAPSHOTS) as cluster:
+        cluster.start_all()
+        known = write_keys(cluster)
+        cluster.kill("n1")
+        cluster.start("n1")
+        cluster.call("n1", type="write", key="late", value="the last write")
+        return {**known, "keys": cluster.read("n1", KEYS)}
+
+
+def piped_cluster(programs: Path, folder: Path) -> Body:
+    """n1 has the longest log, but its end was overruled. The next leader has one entry more than
+    the third node, which is not committed."""
+
+    def append_in_vain(name: str, key: str, times: int) -> None:
+        end = last_index(cluster, name) + times
+        for _ in range(times):
+            cluster.send(name, type="write", key=key, value=1)
+        wait_for(lambda: last_index(cluster, name) == end, "the entries")
+        cluster.call(name, type="ryw_read", key=key, last_write_index=0)
+
+    with Piped(programs / "node", folder, THREE, *SNAPSHOTS,
+               "--election-timeout-ms", "2000", "4000") as cluster:
+        cluster.start_all()
+        known = write_keys(cluster)
+        assert cluster.leader(THREE) == "n1"
+        await_equal_logs(cluster)
+        cluster.cut_off = {"n1"}
+        append_in_vain("n1", "overruled", 10)
+        leader = cluster.leader(["n2", "n3"])
+        cluster.call(leader, type="write", key="late", value=1)
+        keys = cluster.read(leader, KEYS)
+        cluster.cut_off.add(leader)
+        append_in_vain(leader, "pending", 1)
+        wait_for(lambda: cluster.ask(leader, type="status")["role"] != "leader", "its end")
+    return {**known, "keys": keys, "most_complete": leader}
+
+
+def piped_emptied(programs: Path, folder: Path) -> Body:
+    """n3 has lost its data, and was sent a snapshot. It has no vote."""
+    with Piped(programs / "node", folder, THREE, *SNAPSHOTS) as cluster:
+        cluster.start_all()
+        known = write_keys(cluster)
+        cluster.kill("n3")
+        shutil.rmtree(folder / "data/n3")
+        cluster.start("n3")
+        cluster.call("n3", type="write", key="late", value=1)
+        await_equal_logs(cluster)
+        assert cluster.ask("n3", type="status")["learner"]
+        return {**known, "keys": cluster.read("n1", KEYS)}
+
+
+def piped_long_list(programs: Path, folder: Path) -> Body:
+    """A list of 3 MB, in a log of many segments of which the first ones were dropped."""
+    with Piped(programs / "node", folder, ["n1"], "--segment-bytes", "262144", "--max-line-bytes",
+               "65536", "--snapshot-log-bytes", "2000000") as cluster:
+        cluster.start_all()
+        for i in range(50):
+            cluster.call("n1", type="txn", txn=[["append", "list", f"{i}" + "l" * 60_000]])
+        wait_for(lambda: not (folder / "data/n1/log-0000000000000001").exists(), "a shorter log")
+        return {"keys": cluster.read("n1", ["list"])}
+
+
+def piped_long_lines(programs: Path, folder: Path) -> Body:
+    keys = ["k" * 1_200_000, "value"]
+    with Piped(programs / "node", folder, ["n1"], "--max-line-bytes", "3000000") as cluster:
+        cluster.start_all()
+        cluster.call("n1", type="write", key=keys[0], value=1)
+        cluster.call("n1", type="write", key=keys[1], value="v" * 2_500_000)
+        return {"keys": cluster.read("n1", keys)}
+
+
+SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
+    "3293cd5b": {"single": served_single, "cluster": served_cluster},
+    "2ea0cca": {"single": piped_single, "cluster": piped_cluster, "emptied": piped_emptied,
+                "long_list": piped_long_list, "long_lines": piped_long_lines},
+}
+
+
+def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo:
+    member.uid = member.gid = member.mtime = 0
+    member.uname = member.gname = ""
+    return member
+
+
+def main(release: str, programs: str) -> None:
+    for name, write in SAMPLES[release].items():
+        with tempfile.TemporaryDirectory() as temporary:
+            folder = Path(temporary)
+            known = write(Path(programs).resolve(), folder)
+            (folder / "known.json").write_text(json.dumps(known, indent=1) + "\n")
+            with tarfile.open(Path(__file__).parent / release / f"{name}.tar.xz", "w:xz") as archive:
+                for path in sorted(folder.iterdir()):
+                    archive.add(path, path.name, filter=anonymous)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3 or sys.argv[1] not in SAMPLES:
+        sys.exit(__doc__)
+    main(*sys.argv[1:])

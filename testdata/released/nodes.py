@@ -1,0 +1,215 @@
+"""Runs the nodes of any release, and sends them requests."""
+
+import json
+import queue
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import IO, Any
+
+Body = dict[str, Any]
+
+PATIENCE_S = 60
+# Errors 0 and 13 leave the outcome open, and 11 says that nothing was done.
+TEMPORARY = (0, 11, 13)
+
+
+def wait_for(condition: Callable[[], Any], what: str) -> Any:
+    """Returns the first true result of `condition`."""
+    deadline = time.monotonic() + PATIENCE_S
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise TimeoutError(what)
+        time.sleep(0.01)
+    return result
+
+
+class Cluster:
+    """Nodes that run in `folder`, and keep their data in its `data`. They log to stderr."""
+
+    def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str) -> None:
+        self.program = program
+        self.folder = folder
+        self.names = list(names)
+        self.flags = ["--data-dir", "data", *flags]
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+
+    def __enter__(self) -> "Cluster":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for name in list(self.processes):
+            self.kill(name)
+
+    def start(self, name: str, *flags: str) -> None:
+        raise NotImplementedError
+
+    def ask(self, name: str, **body: Any) -> Body:
+        """Sends a request once, and returns the reply."""
+        raise NotImplementedError
+
+    def start_all(self, *flags: str) -> None:
+        for name in self.names:
+            self.start(name, *flags)
+
+    def kill(self, name: str) -> None:
+        process = self.processes.pop(name)
+        process.kill()
+        process.wait()
+
+    def call(self, name: str, **body: Any) -> Body:
+        """Repeats a request until the reply is no temporary error."""
+
+        def final() -> Body | None:
+            reply = self.ask(name, **body)
+            return None if reply.get("code") in TEMPORARY else reply
+
+        return wait_for(final, f"{name} does not serve a {body['type']}")
+
+    def leader(self, names: Iterable[str]) -> str:
+        def leading() -> str | None:
+            return next((n for n in names if self.ask(n, type="status")["role"] == "leader"), None)
+
+        return wait_for(leading, "no leader")
+
+    def read(self, name: str, keys: Iterable[Any]) -> list[list[Any]]:
+        """Returns [key, value] for each key, or [key] if it is missing."""
+        found = []
+        for key in keys:
+            reply = self.call(name, type="read", key=key)
+            found.append([key] if reply.get("code") == 20 else [key, reply["value"]])
+        return found
+
+
+class Piped(Cluster):
+    """Nodes on stdin and stdout. Those in `cut_off` exchange no messages with other nodes."""
+
+    def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str) -> None:
+        super().__init__(program, folder, names, *flags)
+        self.cut_off: set[str] = set()
+        self._inputs: dict[str, queue.SimpleQueue[bytes]] = {}
+        self._replies: queue.SimpleQueue[Body] = queue.SimpleQueue()
+        self._last_id = 0
+
+    def start(self, name: str, *flags: str) -> None:
+        process = subprocess.Popen([self.program, *self.flags, *flags], cwd=self.folder,
+                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=1 << 16)
+        self.processes[name] = process
+        lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+        lines.put(self._line(name, {"type": "init", "node_id": name, "node_ids": self.names}))
+        self._inputs[name] = lines
+        threading.Thread(target=self._feed, args=(lines, process.stdin), daemon=True).start()
+        threading.Thread(target=self._route, args=(process.stdout,), daemon=True).start()
+        if (reply := self._reply())["type"] != "init_ok":
+            raise RuntimeError(f"{name} does not start: {reply}")
+
+    def kill(self, name: str) -> None:
+        super().kill(name)
+        self._inputs.pop(name).put(b"")
+
+    def send(self, name: str, **body: Any) -> None:
+        """Sends a request whose reply is ignored."""
+        self._inputs[name].put(self._line(name, body))
+
+    def ask(self, name: str, **body: Any) -> Body:
+        self.send(name, **body)
+        return self._reply()
+
+    def _line(self, name: str, body: Body) -> bytes:
+        self._last_id += 1
+        message = {"src": "c1", "dest": name, "body": {**body, "msg_id": self._last_id}}
+        return json.dumps(message).encode() + b"\n"
+
+    def _reply(self) -> Body:
+        while (reply := self._replies.get(timeout=PATIENCE_S))["in_reply_to"] != self._last_id:
+            pass
+        return reply
+
+    @staticmethod
+    def _feed(lines: queue.SimpleQueue[bytes], stdin: IO[bytes]) -> None:
+        try:
+            with stdin:
+                for line in iter(lines.get, b""):
+                    stdin.write(line)
+                    stdin.flush()
+        except BrokenPipeError:  # The node was killed.
+            pass
+
+    def _route(self, stdout: IO[bytes]) -> None:
+        with stdout:
+            for line in stdout:
+                if not line.endswith(b"\n"):  # The node was killed.
+                    return
+                message = json.loads(line)
+                receiver = self._inputs.get(message["dest"])
+                if message["dest"] == "c1":
+                    self._replies.put(message["body"])
+                elif receiver and not self.cut_off & {message["src"], message["dest"]}:
+                    receiver.put(line)
+
+
+class Served(Cluster):
+    """Nodes of `node serve` on the loopback interface. Clients show `token`, if there is one."""
+
+    def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str) -> None:
+        super().__init__(program, folder, names, *flags)
+        self.token = ""
+        self._ports = {(name, use): self._reserve() for name in self.names
+                       for use in ("clients", "peers")}
+
+    def __exit__(self, *_: object) -> None:
+        super().__exit__()
+        for port in self._ports.values():
+            port.close()
+
+    @staticmethod
+    def _reserve() -> socket.socket:
+        """The system gives this port to nobody else, but a node can listen there."""
+        port = socket.socket()
+        port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        port.bind(("127.0.0.1", 0))
+        return port
+
+    def address(self, name: str, use: str = "clients") -> str:
+        return f"127.0.0.1:{self._ports[name, use].getsockname()[1]}"
+
+    def start(self, name: str, *flags: str) -> None:
+        cluster = ",".join(f"{other}={self.address(other, 'peers')}" for other in self.names)
+        self.processes[name] = subprocess.Popen(
+            [self.program, "serve", "--id", name, "--cluster", cluster, "--client-listen",
+             self.address(name), "--peer-listen", self.address(name, "peers"), *self.flags, *flags],
+            cwd=self.folder, stdin=subprocess.DEVNULL)
+        wait_for(lambda: self._listens(name), f"{name} does not listen")
+
+    def stop(self, name: str) -> int:
+        """Ends a node with SIGTERM, and returns its exit status."""
+        self.processes[name].terminate()
+        status = self.processes[name].wait(PATIENCE_S)
+        del self.processes[name]
+        return status
+
+    def ask(self, name: str, **body: Any) -> Body:
+        """Raises OSError if the node does not run, or closes the connection."""
+        requests = [{"type": "auth", "token": self.token}] if self.token else []
+        with self._connect(name) as connection, connection.makefile("rb") as lines:
+            for request in [*requests, body]:
+                connection.sendall(json.dumps({"body": {**request, "msg_id": 1}}).encode() + b"\n")
+                line = lines.readline()
+                if not line.endswith(b"\n"):
+                    raise ConnectionResetError(name)
+        return json.loads(line)["body"]
+
+    def _connect(self, name: str) -> socket.socket:
+        return socket.create_connection(self._ports[name, "clients"].getsockname(), PATIENCE_S)
+
+    def _listens(self, name: str) -> bool:
+        if (status := self.processes[name].poll()) is not None:
+            raise RuntimeError(f"{name} has ended with status {status}")
+        try:
+            self._connect(name).close()
+        except ConnectionRefusedError:
+            return False
+        return True

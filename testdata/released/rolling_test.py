@@ -1,0 +1,167 @@
+"""Upgrades a cluster of release 3293cd5b node by node, while clients use it.
+
+The release is built from git, unless RELEASED_NODE names its node program.
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+import threading
+import unittest
+from pathlib import Path
+
+from nodes import PATIENCE_S, TEMPORARY, Served, wait_for
+from samples import NODE, THREE, InFolder
+
+RELEASE = "3293cd5b"
+# Bazel gives the test a link to this file in the repository.
+REPOSITORY = Path(__file__).resolve().parents[2]
+APPENDS_IN_EACH_PHASE = 100
+
+
+def why_not_buildable():
+    for program in ("git", "bazel"):
+        if not shutil.which(program):
+            return f"{program} is not installed"
+    found = subprocess.run(["git", "-C", REPOSITORY, "cat-file", "-e", RELEASE + "^{commit}"],
+                           capture_output=True, check=False)
+    return f"git does not have commit {RELEASE}" if found.returncode else ""
+
+
+def build_release(folder):
+    sources = folder / "release"
+    sources.mkdir()
+    archive = subprocess.check_output(["git", "-C", REPOSITORY, "archive", RELEASE])
+    subprocess.run(["tar", "-x", "-C", sources], input=archive, check=True)
+    # In batch mode Bazel leaves no server behind.
+    subprocess.run(["bazel", "--batch", f"--output_user_root={folder / 'bazel'}", "build",
+                    "--noshow_progress", "--spawn_strategy=local", "//node"],
+                   cwd=sources, env={"PATH": os.environ["PATH"], "HOME": str(folder)}, check=True)
+    return sources / "bazel-bin/node/node"
+
+
+class Appender(threading.Thread):
+    """Appends 1, 2, 3, … to a list of its own, each once. After each it reads the list in its
+    session at another node. It repeats what gets a temporary error, or loses its connection."""
+
+    def __init__(self, cluster, number):
+        super().__init__(daemon=True)
+        self.cluster = cluster
+        self.key = f"list {number}"
+        self.turn = number
+        self.acknowledged = 0
+        self.retries = 0
+        self.session = {}
+        self.stops = threading.Event()
+        self.failure = None
+
+    def call(self, **body):
+        def attempt():
+            self.turn += 1
+            try:
+                reply = self.cluster.ask(THREE[self.turn % len(THREE)], session=self.session, **body)
+            except ConnectionError:
+                reply = None
+            if reply and reply.get("code") not in TEMPORARY:
+                return reply
+            self.retries += 1
+            return None
+
+        reply = wait_for(attempt, f"no node serves {body}")
+        if reply["type"] == "error":
+            raise RuntimeError(f"{body} gets {reply}")
+        self.session = reply.get("session", self.session)
+        return reply
+
+    def run(self):
+        try:
+            opened = self.call(type="open")
+            while not self.stops.is_set():
+                seq = self.acknowledged + 1
+                once = {"client": opened["client"], "key": opened["key"], "seq": seq,
+                        "first_unanswered": seq}
+                self.call(type="txn", once=once,
+                          txn=[["append", self.key, seq], ["w", "filler", "f" * 500]])
+                self.acknowledged = seq
+                found = self.call(type="ryw_read", key=self.key, last_write_index=0)["value"]
+                if found != list(range(1, seq + 1)):
+                    raise RuntimeError(f"after append {seq} it reads {found}")
+        except (OSError, RuntimeError) as failure:
+            self.failure = failure
+
+
+class RollingUpgrade(InFolder):
+    def let_clients_work(self, clients):
+        goals = [client.acknowledged + APPENDS_IN_EACH_PHASE for client in clients]
+        for client, goal in zip(clients, goals):
+            wait_for(lambda c=client, g=goal: c.acknowledged >= g or not c.is_alive(), "no progress")
+            self.assertTrue(client.is_alive(), client.failure)
+
+    def await_applied(self, cluster, name):
+        committed = cluster.call(name, type="write", key="probe", value=1)["commit_index"]
+        wait_for(lambda: cluster.ask(name, type="status")["applied_index"] >= committed, "lag")
+
+    def lead(self, cluster, name):
+        def leads():
+            cluster.ask(name, type="transfer_leader", to=name)
+            return cluster.ask(name, type="status")["role"] == "leader"
+
+        wait_for(leads, f"{name} does not lead")
+
+    def upgrade(self, released, order):
+        # Snapshots are frequent, so that a node that was away is sent one.
+        with Served(released, self.folder, THREE, "--snapshot-log-bytes", "65536") as cluster:
+            cluster.start_all("--bootstrap")
+            clients = [Appender(cluster, number) for number in range(4)]
+            for client in clients:
+                self.addCleanup(client.stops.set)
+                client.start()
+            self.let_clients_work(clients)
+            self.lead(cluster, "n1")
+            cluster.program = NODE
+            for name in order:
+                self.assertEqual(cluster.stop(name), 0)
+                self.let_clients_work(clients)
+                cluster.start(name)
+                self.await_applied(cluster, name)
+                self.let_clients_work(clients)
+                # A node of the release follows a new one, and the other way round.
+                if name != order[-1]:
+                    for leader in (name, order[-1]):
+                        self.lead(cluster, leader)
+                        self.let_clients_work(clients)
+            for client in clients:
+                client.stops.set()
+                client.join(PATIENCE_S)
+                self.assertIsNone(client.failure)
+            self.expect_all_after_a_crash(cluster, clients)
+        print(sum(client.acknowledged for client in clients), "appends,",
+              sum(client.retries for client in clients), "retries")
+
+    def expect_all_after_a_crash(self, cluster, clients):
+        for name in THREE:
+            cluster.kill(name)
+        self.run_program(NODE, "check", "data")
+        cluster.start_all()
+        for name in THREE:
+            self.await_applied(cluster, name)
+            self.assertFalse(cluster.ask(name, type="status").get("diverged"))
+            for client in clients:
+                read = cluster.call(name, type="ryw_read", key=client.key, last_write_index=0,
+                                    session=client.session)
+                self.assertEqual(read["value"], list(range(1, client.acknowledged + 1)))
+
+    def test_with_the_leader_last_and_with_the_leader_first(self):
+        ready = os.environ.get("RELEASED_NODE")
+        released = Path(ready).absolute() if ready else build_release(self.folder)
+        for order in (["n3", "n2", "n1"], ["n1", "n2", "n3"]):
+            self.upgrade(released, order)
+            shutil.rmtree(self.data)
+
+
+if __name__ == "__main__":
+    if not os.environ.get("RELEASED_NODE") and (reason := why_not_buildable()):
+        print(f"SKIPPED: {reason}, and RELEASED_NODE does not name the node of that release")
+        sys.exit(0)
+    unittest.main()

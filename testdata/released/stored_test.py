@@ -1,0 +1,83 @@
+"""Today's programs use what release 3293cd5b has stored, and run its example."""
+
+import json
+import unittest
+
+from nodes import Piped, Served
+from samples import CLIENT, EXAMPLE, HARNESS, NODE, THREE, InFolder
+
+
+class Directories(InFolder):
+    def expect_everything(self, cluster, known):
+        for name in cluster.names:
+            for key, *value in known["keys"]:
+                reply = cluster.call(name, type="ryw_read", key=key, last_write_index=0,
+                                     session=cluster.call(name, type="read", key=key,
+                                                          session=known["session"])["session"])
+                self.assertEqual([reply["value"]] if "value" in reply else [], value, key)
+            self.assertEqual(cluster.call(name, **known["retried"])["commit_index"],
+                             known["commit_index"])
+            self.assertEqual(cluster.call(name, type="write", key="new", value=name,
+                                          session=known["session"])["type"], "write_ok")
+
+    def expect_use(self, sample, names):
+        known = self.unpack(sample)
+        checked = self.run_program(NODE, "check", "data")
+        self.assertEqual(checked.count("snapshot up to entry"), len(names), checked)
+        dumped = self.run_program(NODE, "dump", "--keys", "data")
+        self.assertIn("before the snapshot", str([json.loads(l) for l in dumped.split("\n") if l]))
+        # The directories name the ports of their time, which nodes on stdin do not use. The
+        # second start reads what the first has added.
+        for _ in range(2):
+            with Piped(NODE, self.folder, names) as cluster:
+                cluster.start_all()
+                self.expect_everything(cluster, known)
+
+    def test_of_a_single_node(self):
+        self.expect_use("3293cd5b/single", ["n1"])
+
+    def test_of_a_cluster(self):
+        self.expect_use("3293cd5b/cluster", THREE)
+
+
+class Recordings(InFolder):
+    def test_of_a_single_node(self):
+        self.unpack("3293cd5b/single")
+        self.assertIn("122 steps", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_cluster(self):
+        self.unpack("3293cd5b/cluster")
+        recordings = [f"recordings/{name}" for name in THREE]
+        self.assertIn("before the snapshot", self.run_program(HARNESS, "merge", *recordings))
+        self.assertEqual(self.run_program(HARNESS, "rerun", *recordings).count("same "), 3)
+
+
+class Clients(InFolder):
+    def test_session_and_token_files(self):
+        known = self.unpack("3293cd5b/single")
+        with Served(NODE, self.folder, ["n1"], "--tokens", "tokens", "--insecure-network") as cluster:
+            cluster.start_all()
+            client = [CLIENT, "--connect", cluster.address("n1")]
+            self.run_program(*client, "read", "late", status=1)
+            client += ["--token-file", "app.token"]
+            for session in (["--session-file", "session"], ["--session", known["token"]]):
+                self.assertEqual(self.run_program(*client, *session, "read", "late"), "1\n")
+
+    def test_another_cluster_refuses_the_session_of_the_file(self):
+        self.unpack("3293cd5b/single")
+        self.data.rename(self.folder / "gone")
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all("--bootstrap")
+            said = self.run_program(CLIENT, "--connect", cluster.address("n1"), "--json",
+                                    "--session-file", "session", "read", "late", status=1)
+        self.assertIn("token_other_cluster", said)
+
+    def test_the_example(self):
+        with Served(NODE, self.folder, THREE) as cluster:
+            cluster.start_all("--bootstrap")
+            said = self.run_program(EXAMPLE, cluster.address("n1"), cluster.address("n2"))
+        self.assertRegex(said, r'^session \S+\n"hello"\n$')
+
+
+if __name__ == "__main__":
+    unittest.main()
