@@ -187,7 +187,7 @@ struct TransferOk {
   std::string leader;
 };
 
-// The request had no effect and never will.
+// The request had no effect and never will, unless `may_still_happen` is true.
 struct Failure {
   enum class Kind {
     kUnavailable,      // no node could be reached, or none could do it in time; try again later
@@ -202,6 +202,9 @@ struct Failure {
   };
   Kind kind = Kind::kUnavailable;
   std::string text;  // says what happened and what can be done, for people
+  // A node may have carried out this TransferLeader or Fate, or may still do so. Never true for
+  // other requests.
+  bool may_still_happen = false;
 };
 // It is unknown whether the write took effect, and it may still do so. Only writes end like this.
 // Session::Call(Fate{write}) settles it.

@@ -133,7 +133,11 @@ ReadResult ToReadResult(const CallResult& result, const EndpointWords& words) {
 
 FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
-  if (!IsAnswered(attempts)) return ToFailure(attempts, words, "; ask again");
+  if (!IsAnswered(attempts)) {
+    Failure failure = ToFailure(attempts, words, "; ask again");
+    failure.may_still_happen = attempts.uncertain;  // and cancel the write
+    return failure;
+  }
   const wire::Json& body = attempts.reply->body;
   return FateOk{OutcomeOf(body), UintOf(body, "commit_index").value_or(0)};
 }
@@ -153,8 +157,12 @@ MembersResult ToMembersResult(const CallResult& result, const EndpointWords& wor
 }
 
 TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words) {
-  if (!IsAnswered(result.attempts)) return ToFailure(result.attempts, words, "");
-  return TransferOk{StringOf(result.attempts.reply->body, "leader")};
+  const AttemptsResult& attempts = result.attempts;
+  if (IsAnswered(attempts)) return TransferOk{StringOf(attempts.reply->body, "leader")};
+  Failure failure = ToFailure(attempts, words, "");
+  failure.may_still_happen = attempts.uncertain;
+  if (attempts.uncertain) failure.text += "; the leadership may still be handed over";
+  return failure;
 }
 
 }  // namespace tidemark::client

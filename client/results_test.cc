@@ -124,6 +124,26 @@ TEST_F(ResultsTest, ATransferNamesTheNewLeader) {
   EXPECT_EQ(std::get<TransferOk>(ToTransferResult(Run(false), kEndpoints)).leader, "n3");
 }
 
+TEST_F(ResultsTest, ATransferWithAnOpenOutcomeMayStillHappen) {
+  const auto failure = [this] {
+    return std::get<Failure>(ToTransferResult(Run(false), kEndpoints));
+  };
+  const Replies refuses{0, R"({"type": "error", "code": 22, "text": "n3 has no vote"})"};
+  played_.Play("n1", {refuses, Replies{0, R"({"type": "error", "code": 13})"}, IsSilent{}});
+  played_.Play("n2", {refuses, refuses});
+  EXPECT_FALSE(failure().may_still_happen);
+  EXPECT_TRUE(failure().may_still_happen) << "that n2 refuses says nothing about n1";
+  EXPECT_TRUE(failure().may_still_happen) << "n1 is silent";
+  EXPECT_EQ(
+      failure().text,
+      "n1, n2 and n3 have not answered within 900 ms; the leadership may still be handed over");
+}
+
+TEST_F(ResultsTest, AFateWithoutAnAnswerMayStillCancelItsWrite) {
+  EXPECT_TRUE(std::get<Failure>(AskFate()).may_still_happen);
+  EXPECT_FALSE(std::get<Failure>(Read()).may_still_happen);
+}
+
 TEST_F(ResultsTest, Fates) {
   using Outcome = FateOk::Outcome;
   const auto fate = [this](const char* reply) {

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <utility>
@@ -53,7 +54,10 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   Shell shell(options, &session_, cluster, &caller_);
   if (awaits_leader) shell.AwaitLeader();
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
-  return status == kOk && !session_kept_ ? kFailed : status;
+  const bool delivered = session_kept_ && std::ferror(stdout) == 0;
+  if (status != kOk || delivered) return status;
+  // kFailed would tell a script that it can repeat the command.
+  return shell.has_changed() ? kUnknown : kFailed;
 }
 
 ShellOptions::Format Conversation::FormatOfResults() const {
@@ -92,7 +96,7 @@ int Conversation::RunInput(Shell* shell) {
   if (pump_.ending_signal()) return kSignalled + *pump_.ending_signal();
   if (const std::string why = input->failure(); !why.empty()) {
     std::fprintf(stderr, "client_cli: stdin cannot be read: %s\n", why.c_str());
-    return kFailed;
+    return std::max(shell->status(), kFailed);
   }
   return shell->status();
 }

@@ -10,7 +10,7 @@ enum ExitStatus : int {
   kFailed = 1,       // a command failed
   kUsage = 2,        // wrong flags, or a single command that is malformed
   kUnreachable = 3,  // the cluster does not start, or no node can be reached
-  kUnknown = 4,      // it is not known whether a write took effect, or what it has read
+  kUnknown = 4,      // a command may have taken effect or may still do so, or its result is lost
   kSignalled = 128,  // plus the signal's number
 };
 

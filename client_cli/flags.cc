@@ -15,9 +15,10 @@ constexpr char kFooter[] =
     "the outcome after `fate`.\n\n"
     "Exit status: 0 every command succeeded (also a read that finds no key), 1 one failed, 2\n"
     "the flags or a single command are malformed, 3 the cluster does not start or no node can\n"
-    "be reached, 4 it is unknown whether a write took effect or what a txn has read, or the\n"
-    "members still change, 8 the system refuses memory or file descriptors. After several\n"
-    "commands, it is the highest of their statuses.";
+    "be reached, 4 it is unknown whether a write, a transfer or a fate took effect or what a txn\n"
+    "has read, the members still change, or the result of a change could not be printed or its\n"
+    "token not kept, 8 the system refuses memory or file descriptors. After several commands, it\n"
+    "is the highest of their statuses.";
 
 void DescribeConnection(CLI::App* app, Flags* flags) {
   const char* const group = "A cluster that is already running";

@@ -113,7 +113,10 @@ std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awai
     case MemberProgress::State::kComplete:
       return Result{End::kComplete, "", reply};
     case MemberProgress::State::kUndone:
-      return Result{End::kFailed, Concat("another change has undone this one: ", to_do_), {}};
+      return Result{.end = End::kFailed,
+                    .text = Concat("another change has undone this one: ", to_do_),
+                    .members = {},
+                    .undone = true};
   }
   return std::nullopt;
 }

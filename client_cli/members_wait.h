@@ -37,6 +37,7 @@ class MembersWait {
     // If complete: the members. Nullopt if all endpoints are nodes that have left.
     std::optional<client::Reply> members;
     bool changing = false;  // a node has said that the change is not complete
+    bool undone = false;    // it has failed because of a later change
   };
 
   using Tell = std::function<void(Duration waited, const std::string& to_do)>;

@@ -149,6 +149,50 @@ TEST_F(RemoteTest, ASessionThatWasNotKeptIsAFailure) {
   EXPECT_THAT(client.Finish(), ::testing::EndsWith("No such file or directory\n(1)"));
 }
 
+// A script that repeats what has ended with 1 must not write twice.
+TEST_F(RemoteTest, AWriteWhoseTokenIsLostDoesNotSayThatItHadNoEffect) {
+  const std::string folder = home_.path() + "/folder";
+  for (const std::string& command :
+       {Concat("--session-file ", folder, "/x write x 1"), Concat("write x 1 >/dev/full")}) {
+    ASSERT_EQ(mkdir(folder.c_str(), 0700), 0);
+    RunningClient client(Connect(command));
+    FakeConnection connection = first_.Accept();
+    connection.Receive();
+    connection.Reply(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
+    connection.Receive();
+    std::filesystem::remove_all(folder);
+    connection.Reply(Concat(R"({"type": "write_ok", "commit_index": 12, )", kSession));
+    EXPECT_THAT(client.Finish(), ::testing::EndsWith("(4)")) << command;
+  }
+}
+
+TEST_F(RemoteTest, ATransferOrFateThatMayStillHappenEndsWith4) {
+  for (const char* command : {"transfer n2", "fate 2 7 00000000000000ab"}) {
+    for (const auto& [code, status] : {std::pair(13, 4), std::pair(11, 1), std::pair(0, 4)}) {
+      RunningClient client(Concat("--connect ", first_.endpoint(), " ", command));
+      FakeConnection connection = first_.Accept();
+      connection.Receive();
+      if (code != 0)
+        connection.Reply(Concat(R"({"type": "error", "text": "no", "code": )", code, "}"));
+      connection.Close();
+      EXPECT_THAT(client.Finish(), ::testing::EndsWith(Concat("(", status, ")")))
+          << command << ": " << code;
+    }
+  }
+}
+
+TEST_F(RemoteTest, AnAcceptedChangeThatCannotBeWatchedEndsWith4) {
+  RunningClient client(Connect("members demote n3 --wait"));
+  FakeConnection connection = first_.Accept();
+  for (const char* reply : {R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})",
+                            R"({"type": "demote_ok", "commit_index": 12})",
+                            R"({"type": "error", "code": 10, "text": "no access"})"}) {
+    connection.Receive();
+    connection.Reply(reply);
+  }
+  EXPECT_THAT(client.Finish(), ::testing::EndsWith("(4)"));
+}
+
 // A client that reads its commands from another program shares its session after each of them.
 TEST_F(RemoteTest, ASessionFileIsSharedBetweenTwoLines) {
   const std::string file = home_.path() + "/session";

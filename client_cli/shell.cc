@@ -114,6 +114,7 @@ bool Shell::Deliver(const client::WriteRequest& request) {
   if (!StartNewNode(request)) return false;
   const ExitStatus status = delivery_.Deliver(line_, request, EndpointsFrom(in_use_));
   Worsen(status);
+  has_changed_ |= status == kOk;
   const auto* change = std::get_if<client::ChangeMember>(&request);
   if (change != nullptr && status == kOk) cluster_->MembersChange(*change);
   return status == kOk;
@@ -162,6 +163,8 @@ void Shell::AwaitMembers(AwaitedMembers awaited) {
       if (!result.members || told) return;
       return ReportReply({nodes()[result.members->endpoint]}, result.members->body);
     case MembersWait::End::kFailed:
+      // A change that was accepted goes on, although nobody tells this client how far it is.
+      if (awaited.change && !result.undone) return ReportUnfinished("change_failed", result);
       return Fail("change_failed", result.text);
     case MembersWait::End::kUnreachable:
       Worsen(kUnreachable);
@@ -184,9 +187,9 @@ void Shell::ReportUnfinished(std::string_view reason, const MembersWait::Result&
 }
 
 void Shell::Do(const Transfer& transfer) {
-  Ask(CallFor(client::TextOf(client::TransferLeader{transfer.to}), EndpointsFrom(in_use_),
-              options_.patience),
-      0);
+  AskForChange(CallFor(client::TextOf(client::TransferLeader{transfer.to}), EndpointsFrom(in_use_),
+                       options_.patience),
+               "the leadership may still be handed over");
 }
 
 void Shell::Do(const client::ReadRequest& request) {
@@ -215,12 +218,30 @@ void Shell::Do(const Fate& fate) {
             "writer ", fate.writer,
             " is not this session's: use `fate WRITER SEQ TAG`, with the tag from the write_id"));
   }
-  Ask(Planned(client::CallOf(client::Fate{*write}, session_), EndpointsToRead(), options_.patience),
-      0);
+  AskForChange(
+      Planned(client::CallOf(client::Fate{*write}, session_), EndpointsToRead(), options_.patience),
+      "the question may still cancel the write: ask again");
 }
 
 void Shell::Ask(client::Call call, uint64_t need) {
+  Report(caller_->Run(std::move(call)).attempts, need);
+}
+
+void Shell::AskForChange(client::Call call, const std::string& doubt) {
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->body);
+  has_changed_ |= succeeded;
+  if (succeeded || !attempts.uncertain) return Report(attempts, 0);
+  Worsen(kUnknown);
+  if (!attempts.reply) return ReportNoReply(attempts, doubt);
+  Report(attempts, 0);
+  // The refusal of one node says nothing about an earlier attempt at another one.
+  if (client::CertaintyOf(attempts.reply->body) != client::Certainty::kUnknown) {
+    Complain("outcome_not_known", doubt, {});
+  }
+}
+
+void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
   if (!attempts.reply) return ReportNoReply(attempts);
   const Json& body = attempts.reply->body;
   // A read that finds no key has succeeded.
@@ -234,8 +255,9 @@ std::vector<size_t> Shell::EndpointsToRead() const {
   return options_.one_command ? EndpointsFrom(in_use_) : std::vector<size_t>{in_use_};
 }
 
-void Shell::ReportNoReply(const client::AttemptsResult& attempts) {
+void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {
   std::string text = client::DescribeProblems(attempts, cluster_->words());
+  if (!doubt.empty()) ConcatTo(&text, "; ", doubt);
   const std::string_view reason = ReasonOf(attempts);
   Worsen(reason == "unreachable" ? kUnreachable : kFailed);
   if (reason == "no_answer" && !cluster_->IsLost()) {

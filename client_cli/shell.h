@@ -57,6 +57,8 @@ class Shell final : public Host, private Reporter {
 
   // The exit status after the commands so far.
   ExitStatus status() const { return status_; }
+  // Whether a command has changed something in the cluster.
+  bool has_changed() const { return has_changed_; }
 
   std::string Prompt() const override;
   std::vector<std::string> TakeNews() override;
@@ -99,10 +101,14 @@ class Shell final : public Host, private Reporter {
   client::Call CallFor(std::string body, std::vector<size_t> endpoints, Duration timeout) const;
   client::Call Planned(client::Call call, std::vector<size_t> endpoints, Duration timeout) const;
   void Ask(client::Call call, uint64_t need);
+  // For a request that changes something, but is no write. `doubt` says what may still happen if
+  // its outcome is not known.
+  void AskForChange(client::Call call, const std::string& doubt);
+  void Report(const client::AttemptsResult& attempts, uint64_t need);
   // In a session, requests that change nothing go to the node in use only, so that a user sees what
   // this node knows.
   std::vector<size_t> EndpointsToRead() const;
-  void ReportNoReply(const client::AttemptsResult& attempts);
+  void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
   void ReportReply(const Asked& asked, const wire::Json& body) override;
   void ReportFailure(std::string_view reason, const std::string& text,
                      const std::optional<client::WriteId>& unsettled) override;
@@ -149,6 +155,7 @@ class Shell final : public Host, private Reporter {
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;
   ExitStatus status_ = kOk;
+  bool has_changed_ = false;
   bool exit_ = false;
   std::string line_;  // the command that is being carried out
   int line_number_ = 0;
