@@ -127,6 +127,7 @@ bundled_tests(
         ":network",
         "//client/testing:fake_node",
         "//client/testing:played_endpoints",
+        "//cluster:temp_dir",
         "//harness/network:served_cluster",
         "//node/base",
         "//node/net:connection",

@@ -93,6 +93,11 @@ cc_library(
     name = "temp_dir",
     srcs = ["temp_dir.cc"],
     hdrs = ["temp_dir.h"],
+    visibility = [
+        "//client:__pkg__",
+        "//client_cli:__subpackages__",
+        "//harness:__subpackages__",
+    ],
     deps = [
         "//node/base",
         "//third_party:absl",
