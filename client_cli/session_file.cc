@@ -40,7 +40,7 @@ absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
   if (!text.ok()) return text.status();
   if (text->empty()) return absl::NotFoundError(Concat(path, " is empty"));
   const std::string line = text->substr(0, text->find('\n'));
-  if (line.empty()) return std::nullopt;
+  if (text->find_first_not_of('\n') == std::string::npos) return std::nullopt;
   const absl::StatusOr<Seen> seen = client::ParseToken(line);
   if (seen.ok()) return *seen;
   return absl::InvalidArgumentError(Concat(path, " has no session: ", MessageOf(seen.status())));

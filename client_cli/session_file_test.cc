@@ -225,6 +225,15 @@ TEST_F(SessionFileTest, ADeviceKeepsNothingAndStaysOne) {
   EXPECT_TRUE(std::filesystem::is_character_file(null));
 }
 
+TEST_F(SessionFileTest, ATextThatBeginsWithAnEmptyLineIsNoSession) {
+  const std::string notes = dir_.path() + "/notes";
+  std::ofstream(notes) << "\nprecious\n";
+  Sharer c(notes);
+  c.See(11);
+  c.FailToSave();
+  EXPECT_EQ(std::filesystem::file_size(notes), 10u);
+}
+
 TEST_F(SessionFileTest, APipeIsRefused) {
   const std::string pipe = dir_.path() + "/pipe";
   ASSERT_EQ(mkfifo(pipe.c_str(), 0600), 0);
