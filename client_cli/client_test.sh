@@ -240,6 +240,15 @@ line 4 'line 4: members can be added, removed, replaced, promoted and demoted, n
 line 5 'line 5: error 22: the leadership was not handed over: n9 has no vote, .*'
 line 6 'line 6: c1 is the name of this client: choose another one'
 
+# --- The name of a node is no path, which --wipe would remove ---
+mkdir -p precious/inside
+session 1 --nodes 1 <<COMMANDS
+members add ../../../../../../../../../../../../../../../../../../../..$PWD/precious
+restart ../../../../../../../../../../../../../../../../../../../..$PWD/precious --wipe
+COMMANDS
+line 1 'line 1: ".*" is not a valid name for a node: .*'
+[ -e precious/inside ] || fail "a folder of the user's was wiped"
+
 # --- A wiped node counts toward no majority before it has caught up, and the client says so ---
 session 1 --timeout-ms 3000 <<'COMMANDS'
 restart n2 --wipe

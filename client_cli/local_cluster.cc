@@ -45,6 +45,7 @@ absl::Status LocalCluster::StartNew(const std::string& node) {
     return absl::InvalidArgumentError(
         Concat(node, " is the name of this client: choose another one"));
   }
+  if (absl::Status valid = cluster::CheckNodeName(node); !valid.ok()) return valid;
   AddNode(node);
   const absl::Status status = local_nodes_->StartNew(node);
   return status.ok() ? status : WhyItFailed(node, status);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -27,6 +28,36 @@ namespace fs = std::filesystem;
 // A directory gets a name with this prefix only after it is locked, so nobody can find it unlocked
 // while it is being created.
 constexpr std::string_view kLocked = "tidemark.";
+// What is in such a directory.
+constexpr char kMarker[] = "temporary";
+constexpr char kFiles[] = "files";
+
+// The marker is a symbolic link, because that is made and read in one step.
+// Its text names this very directory, so what a user has copied or renamed is not ours any more.
+std::string MarkerText(const fs::path& name, const struct stat& dir) {
+  return Concat("tidemark removes ", name.string(), ", inode ", dir.st_ino);
+}
+
+// Prepares `dir`, which is going to be called `name`.
+bool Furnish(const fs::path& dir, const fs::path& name) {
+  struct stat found = {};
+  return lstat(dir.c_str(), &found) == 0 && mkdir((dir / kFiles).c_str(), 0700) == 0 &&
+         symlink(MarkerText(name, found).c_str(), (dir / kMarker).c_str()) == 0;
+}
+
+bool IsOurs(const fs::path& dir) {
+  struct stat found = {};
+  std::error_code error;
+  return lstat(dir.c_str(), &found) == 0 && S_ISDIR(found.st_mode) && found.st_uid == geteuid() &&
+         fs::read_symlink(dir / kMarker, error) == MarkerText(dir.filename(), found);
+}
+
+// The marker goes last, so that the next owner finishes a removal that was cut short.
+void Remove(const fs::path& dir) {
+  std::error_code error;
+  fs::remove_all(dir / kFiles, error);
+  if (!error) fs::remove_all(dir, error);
+}
 
 // Locks the directory and returns the descriptor; -1 if somebody else holds the lock or we may not
 // open it.
@@ -50,12 +81,14 @@ void RemoveLeftovers(const std::string& base) {
   for (fs::directory_iterator entry(base, ignored), end; !ignored && entry != end;
        entry.increment(ignored)) {
     const std::string name = entry->path().filename();
-    if (name.substr(0, kLocked.size()) == kLocked) leftovers.push_back(entry->path());
+    if (name.substr(0, kLocked.size()) == kLocked && IsOurs(entry->path())) {
+      leftovers.push_back(entry->path());
+    }
   }
   for (const std::string& dir : leftovers) {
     const int lock = Lock(dir);
     if (lock < 0) continue;
-    fs::remove_all(dir, ignored);
+    Remove(dir);
     close(lock);
   }
 }
@@ -64,7 +97,7 @@ void RemoveLeftovers(const std::string& base) {
 std::vector<const char*> Bases() {
   std::vector<const char*> bases = {"/dev/shm", std::getenv("TEST_TMPDIR"), std::getenv("TMPDIR"),
                                     "/tmp"};
-  std::erase(bases, nullptr);
+  std::erase_if(bases, [](const char* base) { return base == nullptr || *base == '\0'; });
   for (const char* base : bases) RemoveLeftovers(base);  // which may be all that takes up the room
   std::stable_partition(bases.begin(), bases.end(), HasRoom);
   return bases;
@@ -77,15 +110,16 @@ absl::StatusOr<TempDir> TempDir::Create() {
     std::string unlocked = Concat(base, "/tidemark-new-XXXXXX");
     if (mkdtemp(unlocked.data()) == nullptr) continue;
     const int lock = Lock(unlocked);
-    std::string path = Concat(base, "/", kLocked, getpid(), ".",
-                              std::string_view(unlocked).substr(unlocked.size() - 6));
-    if (lock < 0 || std::rename(unlocked.c_str(), path.c_str()) != 0) {
+    const std::string path = Concat(base, "/", kLocked, getpid(), ".",
+                                    std::string_view(unlocked).substr(unlocked.size() - 6));
+    if (lock < 0 || !Furnish(unlocked, fs::path(path).filename()) ||
+        std::rename(unlocked.c_str(), path.c_str()) != 0) {
       const int error = errno;
       if (lock >= 0) close(lock);
-      rmdir(unlocked.c_str());
-      return absl::ErrnoToStatus(error, Concat("cannot lock ", unlocked));
+      Remove(unlocked);
+      return absl::ErrnoToStatus(error, Concat("cannot set up ", unlocked));
     }
-    return TempDir(std::move(path), lock);
+    return TempDir(Concat(path, "/", kFiles), lock);
   }
   return absl::ErrnoToStatus(errno, "cannot make a temporary directory in /dev/shm or /tmp");
 }
@@ -106,8 +140,7 @@ TempDir& TempDir::operator=(TempDir&& other) noexcept {
 }
 
 TempDir::~TempDir() {
-  std::error_code ignored;
-  if (!path_.empty() && owner_ == getpid()) fs::remove_all(path_, ignored);
+  if (!path_.empty() && owner_ == getpid()) Remove(fs::path(path_).parent_path());
   if (lock_ >= 0) close(lock_);
 }
 

@@ -12,8 +12,8 @@ class TempDir {
  public:
   // Creates a new directory, in memory if possible: in the first of /dev/shm, TEST_TMPDIR, TMPDIR
   // and /tmp that can be written and has 256 MiB left, or else in the first that can be written.
-  // Also removes the directories that killed owners have left there. A directory is in use as long
-  // as its owner, or a fork of it, lives and so holds the lock on it.
+  // Also removes the directories that killed owners have left there, which it knows by a marker. A
+  // directory is in use as long as its owner, or a fork of it, lives and so holds the lock on it.
   static absl::StatusOr<TempDir> Create();
   TempDir(TempDir&& other) noexcept;
   TempDir& operator=(TempDir&& other) noexcept;
@@ -24,7 +24,7 @@ class TempDir {
  private:
   TempDir(std::string path, int lock);
 
-  std::string path_;  // empty if moved from
+  std::string path_;  // beside the marker, in the directory that is locked; empty if moved from
   int lock_ = -1;
   int owner_ = 0;  // the pid of the creator: a forked copy must not remove the directory
 };

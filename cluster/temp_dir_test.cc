@@ -4,8 +4,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -85,14 +87,43 @@ TEST(TempDir, AForkKeepsItInUseAndDoesNotRemoveIt) {
   EXPECT_FALSE(fs::exists(path));
 }
 
-// Its name does not have the prefix of locked directories, so it may belong to anybody.
-TEST(TempDir, OtherDirectoriesAreNoneOfOurBusiness) {
-  const TempDir dir = *TempDir::Create();
-  const std::string other = fs::path(dir.path()).parent_path() / "tidemark-somebody-elses";
-  fs::create_directory(other);
+// TMPDIR is a folder of the test, where the next TempDir looks for leftovers.
+class LeftoversTest : public ::testing::Test {
+ protected:
+  LeftoversTest() { setenv("TMPDIR", base_.c_str(), 1); }
+  ~LeftoversTest() override {
+    before_ ? setenv("TMPDIR", before_->c_str(), 1) : unsetenv("TMPDIR");
+  }
+
+  const std::optional<std::string> before_ =
+      getenv("TMPDIR") ? std::optional<std::string>(getenv("TMPDIR")) : std::nullopt;
+  const TempDir dir_ = *TempDir::Create();
+  const fs::path base_ = dir_.path();
+};
+
+TEST_F(LeftoversTest, ANameDoesNotMakeADirectoryOurs) {
+  for (const char* name : {"tidemark.backup", "tidemark.4711.aB3xYz", "tidemark-new-aB3xYz"}) {
+    fs::create_directories(base_ / name / "files");
+    { const TempDir next = *TempDir::Create(); }
+    EXPECT_TRUE(fs::exists(base_ / name / "files")) << name;
+  }
+}
+
+TEST_F(LeftoversTest, WhatAUserHasCopiedOrRenamedStays) {
+  fs::path copy;
+  fs::path renamed;
+  {
+    const TempDir original = *TempDir::Create();
+    const fs::path top = fs::path(original.path()).parent_path();
+    ASSERT_TRUE(top.filename().string().starts_with("tidemark.")) << top;
+    copy = base_ / top.filename();
+    fs::copy(top, copy, fs::copy_options::recursive | fs::copy_options::copy_symlinks);
+    renamed = top.string() + ".kept";
+    fs::rename(top, renamed);
+  }
   { const TempDir next = *TempDir::Create(); }
-  EXPECT_TRUE(fs::exists(other));
-  fs::remove(other);
+  EXPECT_TRUE(fs::exists(copy));
+  EXPECT_GT(fs::remove_all(renamed), 0u);
 }
 
 }  // namespace

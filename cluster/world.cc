@@ -57,10 +57,19 @@ absl::Status JudgeInitReply(const std::string& name, const std::string& text) {
 
 }  // namespace
 
+absl::Status CheckNodeName(const std::string& name) {
+  const bool is_path = name == "." || name == ".." || name.find('/') != std::string::npos;
+  if (!name.empty() && !is_path && name.find('\0') == std::string::npos) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      Concat(wire::Json::String(name).Canonical(),
+             " is not a valid name for a node: its folder has the same name"));
+}
+
 World::World(WorldOptions options, Duration init_patience)
     : options_(std::move(options)), network_(options_.delay), init_patience_(init_patience) {}
 
 absl::Status World::Start(const std::string& name, const std::vector<std::string>& args) {
+  if (absl::Status valid = CheckNodeName(name); !valid.ok()) return valid;
   const std::vector<std::string> names = NamesFor(name);
   if (std::find(names.begin(), names.end(), name) == names.end()) {
     return absl::InvalidArgumentError(

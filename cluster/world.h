@@ -53,6 +53,10 @@ struct WorldOptions {
   bool mutes_early_words = false;
 };
 
+// A node's name is part of paths that are written and wiped, so it must not lead out of their
+// folder. Errors: InvalidArgument.
+absl::Status CheckNodeName(const std::string& name);
+
 // A line that a node printed for a receiver outside the cluster, or, after set_show_peers, for
 // another node.
 struct Line {

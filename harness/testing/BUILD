@@ -77,6 +77,16 @@ sh_test(
 )
 
 sh_test(
+    name = "tools_test",
+    size = "small",
+    srcs = ["tools_test.sh"],
+    data = [
+        "//:tools/certs",
+        "//:tools/demo",
+    ],
+)
+
+sh_test(
     name = "review_terminal_test",
     size = "small",
     srcs = ["review_terminal_test.sh"],

@@ -125,7 +125,8 @@ absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::stri
   std::error_code error;
   const std::string absolute = fs::canonical(transcript, error);
   std::string beside = Beside(transcript);
-  if (WritePending(beside, absolute, before, after).ok()) return beside;
+  const bool is_foreign = fs::exists(fs::symlink_status(beside, error)) && !ReadPending(beside);
+  if (!is_foreign && WritePending(beside, absolute, before, after).ok()) return beside;
   if (absl::Status status = MakePendingFolder(); !status.ok()) return status;
   std::string outside = Outside(transcript);
   if (absl::Status status = WritePending(outside, absolute, before, after); !status.ok()) {
@@ -135,8 +136,9 @@ absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::stri
 }
 
 void ForgetPending(const std::string& transcript) {
-  unlink(Beside(transcript).c_str());
-  unlink(Outside(transcript).c_str());
+  for (const std::string& file : {Beside(transcript), Outside(transcript)}) {
+    if (ReadPending(file)) unlink(file.c_str());
+  }
 }
 
 std::vector<Pending> FindPending(const std::vector<std::string>& folders) {

@@ -121,6 +121,15 @@ TEST_F(PendingTest, ChangesOfAnOlderVersionAreNotApplied) {
   EXPECT_EQ(Text(), "edited\n");
 }
 
+TEST_F(PendingTest, AnotherFileOfThatNameIsNeitherReplacedNorRemoved) {
+  ASSERT_EQ(WriteFileAtomically(path_ + ".pending", "my notes"), absl::OkStatus());
+  ASSERT_TRUE(KeepPending(path_, kOldText, kNewText).ok());
+  EXPECT_EQ(Only().after, kNewText);
+  ForgetPending(path_);
+  EXPECT_TRUE(FindPending({folder_}).empty());
+  EXPECT_EQ(ReadWholeFile(path_ + ".pending").value_or("gone"), "my notes");
+}
+
 TEST_F(PendingTest, OtherFilesAreLeftAlone) {
   ASSERT_EQ(WriteFileAtomically(folder_ + "/x.pending", "something else"), absl::OkStatus());
   EXPECT_TRUE(FindPending({folder_}).empty());
