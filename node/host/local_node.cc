@@ -35,6 +35,7 @@ LocalNode::~LocalNode() = default;
 void LocalNode::Make(storage::NodeStorage storage, Time now) {
   TM_ASSERT(storage.log != nullptr && storage.snapshots != nullptr);
   storage_ = std::move(storage);
+  if (had_data()) ForbidBootstrap();
   const server::StartParameters parameters = start_->DrawParameters(storage_.incarnation);
   // Every record fits into half a segment.
   const disk::WorkersOptions work{.log = runs_,
@@ -46,6 +47,16 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   Ports* const ports = this;
   host_ =
       std::make_unique<NodeHost>(options_, parameters, std::move(storage_.recovered), now, ports);
+}
+
+// Otherwise a node whose flags are still those of its first start would found a second cluster.
+void LocalNode::ForbidBootstrap() {
+  const bool has_data = !storage_.recovered.log.empty() || storage_.recovered.snapshot;
+  if (has_data || !std::exchange(options_.raft.may_bootstrap, false)) return;
+  storage_.notices.push_back(
+      Concat(start_->node_id(),
+             " does not bootstrap a cluster, because it has belonged to one: it waits for the "
+             "leader. To found a new cluster, give it another or an empty --data-dir"));
 }
 
 void LocalNode::BeginRecording(const server::StartParameters& parameters, Time now) {

@@ -67,6 +67,8 @@ class LocalNode final : private Ports {
   // message tells the operator what to do.
   const absl::Status& status() const { return status_; }
   const server::Server& server() const { return host_->server(); }
+  // See NodeStart::had_data.
+  bool had_data() const { return start_->had_data(); }
   // When to call Step again if nothing happens before.
   Time deadline() const { return host_->deadline(); }
 
@@ -81,6 +83,7 @@ class LocalNode final : private Ports {
 
  private:
   void Make(storage::NodeStorage storage, Time now);
+  void ForbidBootstrap();
   // Returns what the disk has done. If the disk has failed, sets status().
   std::vector<server::Input> CollectFromDisk();
   void AdoptLimits();
@@ -107,7 +110,7 @@ class LocalNode final : private Ports {
   }
   bool open() const override { return status_.ok() && front_end_->open(); }
 
-  const server::Options options_;
+  server::Options options_;
   const std::unique_ptr<NodeStart> start_;
   const disk::Runs runs_;
   FrontEnd* const front_end_;

@@ -254,6 +254,43 @@ TEST_F(LocalNodeTest, DoesNotStartOnADirectoryThatHasGoneBack) {
   EXPECT_TRUE(files_->Exists(aside + "-2/identity"));
 }
 
+// n1 has founded its cluster alone, and is still started as it was then.
+TEST_F(LocalNodeTest, FoundsNoSecondClusterAfterItHasMovedItsDirectoryAside) {
+  files_ = storage::PosixFileSystem();  // which moves directories
+  start_options_.rejoin_on_rollback = true;
+  for (const bool crashes : {false, true}) {
+    const std::string directory = start_options_.directory = ::testing::TempDir() + "/founder";
+    std::filesystem::remove_all(directory);
+    ASSERT_EQ(Start(), absl::OkStatus());
+    ASSERT_TRUE(node_->server().raft().cluster());
+    Record(kMark);
+    // The crash comes before there is a new directory.
+    if (crashes) std::filesystem::rename(directory + "/n1", directory + "/n1.rolled-back");
+    for (int start = 0; start < 2; ++start) {
+      log_.clear();
+      ASSERT_EQ(Start(), absl::OkStatus());
+      EXPECT_TRUE(std::holds_alternative<server::Error>(*Write()));
+      EXPECT_FALSE(node_->server().raft().cluster());
+      EXPECT_THAT(log_, HasSubstr("n1 does not bootstrap a cluster"));
+      std::filesystem::remove_all(directory + "/n1.rolled-back");  // as the log advises
+    }
+  }
+}
+
+TEST_F(LocalNodeTest, FoundsNoClusterAfterItHasBegunAnewToJoinOne) {
+  files_ = storage::PosixFileSystem();  // which moves directories
+  start_options_.directory = ::testing::TempDir() + "/joiner";
+  std::filesystem::remove_all(start_options_.directory);
+  StartAsFollower();
+  node_.reset();
+  start_options_.join = raft::ClusterId(0xc2);
+  NodeStart joins(files_, start_options_, {"n1", {"n1"}, /*may_differ=*/true}, nullptr);
+  ASSERT_EQ(joins.Open().status(), absl::OkStatus());
+  start_options_.join.reset();
+  ASSERT_EQ(Start(), absl::OkStatus());
+  EXPECT_FALSE(node_->server().raft().cluster());
+}
+
 // Its leader says that it once had entry 9.
 TEST_F(LocalNodeTest, BeginsAnewWhenItLearnsThatItsDirectoryWasRolledBack) {
   files_ = storage::PosixFileSystem();  // which moves directories

@@ -151,6 +151,7 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
     const absl::Status holds = storage::HoldsEntriesOf(configuration->limits, options_.storage);
     if (!holds.ok()) return CannotStart(holds);
   }
+  if (const absl::Status kept = RememberFormerData(&*opened); !kept.ok()) return CannotStart(kept);
   if (forces) {
     const absl::Status forced = storage::ForceNewCluster(
         owner_.node_id, *options_.force_new_cluster, &identities_, &*opened);
@@ -162,6 +163,24 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
     opened->notices.push_back(QuarantineNotice(since));
   }
   return opened;
+}
+
+// The directory that was moved aside is the sign until the record is on disk, which is before the
+// operator is told that it may be removed.
+absl::Status NodeStart::RememberFormerData(storage::NodeStorage* opened) {
+  server::Recovered& recovered = opened->recovered;
+  had_data_ = static_cast<bool>(recovered.new_incarnation.incarnation);
+  if (had_data_ || !recovered.log.empty() || recovered.snapshot) return absl::OkStatus();
+  const absl::StatusOr<std::vector<std::string>> names = files_->List(options_.directory);
+  had_data_ =
+      names.ok() && std::any_of(names->begin(), names->end(), [this](const std::string& name) {
+        return storage::IsMovedAside(name, owner_.node_id);
+      });
+  // The record would undo a vote.
+  if (!had_data_ || recovered.hard_state != raft::HardState()) return absl::OkStatus();
+  recovered.new_incarnation = {opened->incarnation};
+  opened->log->Append({recovered.new_incarnation});
+  return opened->log->Sync();
 }
 
 std::string NodeStart::QuarantineNotice(raft::Index since) const {

@@ -76,6 +76,9 @@ class NodeStart {
   // Draws the boot id, the seed and the secret for a new server of this node.
   server::StartParameters DrawParameters(raft::Incarnation incarnation);
 
+  // Whether the storage that was opened last is not the node's first: it has moved a directory
+  // aside, or has become another incarnation. Then a cluster exists, and it must not bootstrap one.
+  bool had_data() const { return had_data_; }
   const StartOptions& options() const { return options_; }
   const raft::NodeId& node_id() const { return owner_.node_id; }
 
@@ -84,6 +87,8 @@ class NodeStart {
   // Returns why the node cannot join its cluster with this data, or an empty string.
   std::string Obstacle(const server::Recovered& recovered) const;
   absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& obstacle);
+  // Sets had_data(), and keeps that in the directory if it is a new one.
+  absl::Status RememberFormerData(storage::NodeStorage* opened);
   std::string QuarantineNotice(raft::Index since) const;
   absl::Status CannotStart(const absl::Status& why) const;
 
@@ -92,6 +97,7 @@ class NodeStart {
   const storage::Owner owner_;
   const Entropy entropy_;
   Random identities_;
+  bool had_data_ = false;
 };
 
 }  // namespace tidemark::host
