@@ -67,6 +67,7 @@ bundled_library(
     srcs = [
         "connection.cc",
         "io_thread.cc",
+        "lingering_socket.cc",
         "listener.cc",
         "mailbox.cc",
     ],
@@ -74,6 +75,7 @@ bundled_library(
         "clock.h",
         "connection.h",
         "io_thread.h",
+        "lingering_socket.h",
         "listener.h",
         "mailbox.h",
         "outgoing.h",

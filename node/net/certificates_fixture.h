@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_NET_CERTIFICATES_FIXTURE_H_
 
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,9 +19,10 @@ namespace tidemark::net {
 inline const std::string& CertificateDir() {
   static const std::string* const dir = [] {
     auto* path = new std::string(Concat(std::getenv("TEST_TMPDIR"), "/certificates"));
-    const std::string command =
-        Concat("rm -rf ", *path, " && node/net/testing/certificates.sh tools/certs ", *path);
-    EXPECT_EQ(std::system(command.c_str()), 0);
+    std::filesystem::remove_all(*path);
+    const char* const command =
+        R"(node/net/testing/certificates.sh tools/certs "$TEST_TMPDIR/certificates")";
+    EXPECT_EQ(std::system(command), 0);
     return path;
   }();
   return *dir;

@@ -69,10 +69,11 @@ size_t ClientConnection::MaxRequests() const {
 }
 
 bool ClientConnection::MayRead() const {
-  return !MustWait() && waiting_lines_.empty() && !owner_->core_is_busy();
+  return disconnects_ || (!MustWait() && waiting_lines_.empty() && !owner_->core_is_busy());
 }
 
 void ClientConnection::OnBytes(std::string_view bytes) {
+  if (disconnects_) return;
   TM_ASSERT(waiting_lines_.empty());
   if (!std::exchange(has_sent_, true)) {
     const Stranger stranger = StrangerWith(bytes, owner_->options().node);
@@ -90,14 +91,14 @@ void ClientConnection::HandleLines(std::string_view bytes) {
   lines_.set_max_bytes(owner_->limits().max_line_bytes());
   bool line_ended = false;
   size_t left = owner_->options().max_lines_per_turn;
-  while (open() && !bytes.empty() && !MustWait() && left > 0) {
+  while (open() && !disconnects_ && !bytes.empty() && !MustWait() && left > 0) {
     const std::optional<LineSplitter::Line> line = lines_.Next(&bytes);
     if (!line) break;
     HandleLine(*line);
     line_ended = true;
     --left;
   }
-  waiting_lines_.assign(bytes);
+  if (!disconnects_) waiting_lines_.assign(bytes);
   owner_->SubmitRequests();
   if (!lines_.within_line()) {
     line_begun_at_ = Time::Never();
@@ -221,7 +222,8 @@ void ClientConnection::ContinueLater() {
 void ClientConnection::OnEndOfInput() {
   input_ended_ = true;
   // The last line may lack its newline.
-  if (const std::optional<LineSplitter::Line> last = lines_.Last()) HandleLine(*last);
+  const std::optional<LineSplitter::Line> last = lines_.Last();
+  if (last && !disconnects_) HandleLine(*last);
   line_begun_at_ = Time::Never();
   owner_->SubmitRequests();
   CloseIfDone();
@@ -229,7 +231,11 @@ void ClientConnection::OnEndOfInput() {
 
 void ClientConnection::CloseIfDone() {
   const bool answered = requests_.count() == 0 && waiting_lines_.empty();
-  if (answered && (input_ended_ || owner_->finishing())) CloseWhenSent();
+  if (!answered || !(input_ended_ || disconnects_ || owner_->finishing())) return;
+  if (const auto last = std::exchange(last_words_, std::nullopt)) {
+    AppendLastWords(last->first, last->second);
+  }
+  CloseWhenSent();
 }
 
 void ClientConnection::CheckTimeouts(Time now) {
@@ -242,41 +248,64 @@ void ClientConnection::CheckTimeouts(Time now) {
   if (line_begun_at_ != Time::Never() && !MayRead()) line_begun_at_ = now;
   const int64_t extra_seconds = static_cast<int64_t>(lines_.buffered_bytes() >> 16);
   const Duration for_line{options.line_timeout.us + extra_seconds * 1'000'000};
-  if (line_begun_at_ != Time::Never() && now >= line_begun_at_ + for_line) {
+  if (!disconnects_ && line_begun_at_ != Time::Never() && now >= line_begun_at_ + for_line) {
     return Disconnect(ErrorOf(server::ErrorCode::kMalformed,
                               Concat("a line had no end after ", Seconds(for_line),
                                      ": it was ignored. A message must end with a newline")));
   }
-  // A client that has asked for a lot needs some time to read it. So it is disconnected only if it
-  // has too much to read twice in a row.
-  const bool slow = unsent_bytes() > owner_->limits().max_unread_bytes();
-  if (slow && was_slow_) {
+  if (StaysSlow()) {
     Close(Concat("it does not read its answers, and ", unsent_bytes(), " bytes wait for it"));
-    return owner_->CountDisconnected();
+    if (!disconnects_) owner_->CountDisconnected();
+    return;
   }
-  was_slow_ = slow;
   if (std::exchange(waits_after_failure_, false)) return Continue();
   owner_->UpdateBufferedBytes(this);
 }
 
-void ClientConnection::Disconnect(const server::Error& error, std::string_view header) {
-  if (!open()) return;
-  if (handshake_done() && unsent_bytes() == 0) {
-    out()->append(header);
-    wire::AppendRefusal(next_msg_id_++, error, out());
-    out()->push_back('\n');
-    Flush();
-  }
-  Close(error.text);
-  owner_->CountDisconnected();
+// A client that has asked for a lot needs some time to read it, above all on a slow link. It has to
+// be as fast as a long line must be.
+bool ClientConnection::StaysSlow() {
+  constexpr size_t kLeastBytesPerSecond = size_t{64} << 10;
+  const bool too_much = unsent_bytes() > owner_->limits().max_unread_bytes();
+  const size_t unread = too_much ? unsent_bytes() + UndeliveredBytes(fd()) : 0;
+  const size_t before = std::exchange(too_much_unread_, unread);
+  return too_much && before > 0 && unread + kLeastBytesPerSecond > before;
 }
 
+void ClientConnection::Disconnect(const server::Error& error, std::string_view header) {
+  if (!open() || std::exchange(disconnects_, true)) return;
+  LogDisconnected(error.text);
+  owner_->CountDisconnected();
+  last_words_.emplace(error, header);
+  waiting_lines_.clear();
+  CloseIfDone();
+  ResumeReading();
+}
+
+void ClientConnection::Drop(const server::Error& error) {
+  if (!open()) return;
+  if (handshake_done() && unsent_bytes() == 0) AppendLastWords(error, "");
+  Close(error.text);
+  if (!disconnects_) owner_->CountDisconnected();
+}
+
+void ClientConnection::AppendLastWords(const server::Error& error, std::string_view header) {
+  out()->append(header);
+  wire::AppendRefusal(next_msg_id_++, error, out());
+  out()->push_back('\n');
+  Flush();
+}
+
+void ClientConnection::LogDisconnected(const std::string& reason) {
+  owner_->Log(log::Level::kWarning,
+              Concat("disconnected the client at ", remote_address(), ": ", reason),
+              "disconnected");
+}
+
+void ClientConnection::CloseSocket(int fd) { owner_->Linger(fd); }
+
 void ClientConnection::OnClosed(const std::string& reason) {
-  if (!reason.empty()) {
-    owner_->Log(log::Level::kWarning,
-                Concat("disconnected the client at ", remote_address(), ": ", reason),
-                "disconnected");
-  }
+  if (!reason.empty() && !disconnects_) LogDisconnected(reason);
   owner_->Remove(this);
 }
 

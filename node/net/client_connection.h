@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "node/base/line_splitter.h"
 #include "node/base/time.h"
@@ -40,8 +41,13 @@ class ClientConnection final : public Connection {
   void CheckTimeouts(Time now);
   // Closes the connection if the client's token or certificate is not accepted any more.
   void RecheckAccess();
-  // Sends `error`, behind `header`, if the client reads. Closes the connection.
+  // Handles no more lines. Once the open requests are answered, sends `error`, behind `header`, and
+  // closes the connection.
   void Disconnect(const server::Error& error, std::string_view header = "");
+  // Closes the connection at once, to free its memory. Sends `error` if the client reads.
+  void Drop(const server::Error& error);
+  // Closes the connection when the replies that it has got are sent. No more will come.
+  void Abandon() { CloseWhenSent(); }
 
   // The memory that this client's slowness costs: an unfinished line, lines that wait until fewer
   // requests are open, and replies that were not read.
@@ -55,6 +61,7 @@ class ClientConnection final : public Connection {
   void OnOpen() override;
   void OnBytes(std::string_view bytes) override;
   void OnEndOfInput() override;
+  void CloseSocket(int fd) override;
   void OnClosed(const std::string& reason) override;
   void OnSent() override { Continue(); }
   bool MayRead() const override;
@@ -71,6 +78,10 @@ class ClientConnection final : public Connection {
   // nothing must not get a thousand answers prepared.
   size_t MaxRequests() const;
   void CloseIfDone();
+  void AppendLastWords(const server::Error& error, std::string_view header);
+  void LogDisconnected(const std::string& reason);
+  // Whether the client has had too much to read since the last call, and has read little of it.
+  bool StaysSlow();
   // Handles the next lines after the thread has served others, unless they have to wait.
   void ContinueLater();
 
@@ -90,7 +101,10 @@ class ClientConnection final : public Connection {
   std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token
   int failed_authentications_ = 0;
   bool waits_after_failure_ = false;  // until the next CheckTimeouts
-  bool was_slow_ = false;  // at the last CheckTimeouts the client had too many unread bytes
+  // What the client had to read at the last CheckTimeouts; zero if that was not too much.
+  size_t too_much_unread_ = 0;
+  bool disconnects_ = false;                                         // its input is ignored
+  std::optional<std::pair<server::Error, std::string>> last_words_;  // to be sent, with the header
   size_t counted_bytes_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include "node/base/assert.h"
 #include "node/base/concat.h"
 #include "node/net/clock.h"
+#include "node/net/lingering_socket.h"
 
 namespace tidemark::net {
 namespace {
@@ -90,6 +91,11 @@ void ClientConnections::Finish() {
   for (const auto& connection : AllConnections()) connection->Continue();
 }
 
+void ClientConnections::Abandon() {
+  finishing_ = true;
+  for (const auto& connection : AllConnections()) connection->Abandon();
+}
+
 const wire::GatewayOptions& ClientConnections::gateway_options() {
   gateway_options_.max_line_bytes = limits_->max_line_bytes();
   return gateway_options_;
@@ -142,7 +148,12 @@ void ClientConnections::DisconnectTheLargest() {
                       connection->buffered_bytes(), " bytes");
   error.reason = server::Reason::kOverloaded;
   error.retry_after_ms = 1'000;
-  connection->Disconnect(error);
+  connection->Drop(error);
+}
+
+void ClientConnections::Linger(int fd) {
+  ++counts_->lingering;
+  CloseWhenDelivered(io_.loop, fd, [counts = counts_] { --counts->lingering; });
 }
 
 void ClientConnections::Remove(ClientConnection* connection) {

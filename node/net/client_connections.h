@@ -21,7 +21,14 @@ namespace tidemark::net {
 
 // Counts for all I/O threads.
 struct ClientCounts {
+  // In this order, because a connection lingers before it stops being open.
+  size_t sockets() const {
+    const size_t open = connections;
+    return open + lingering;
+  }
+
   std::atomic<size_t> connections = 0;      // open now
+  std::atomic<size_t> lingering = 0;        // closed, but their last answers are on their way
   std::atomic<size_t> buffered_bytes = 0;   // see ClientConnection::buffered_bytes
   std::atomic<uint64_t> refused_lines = 0;  // malformed, misdirected
   std::atomic<uint64_t> disconnected = 0;   // clients that were too slow
@@ -52,6 +59,8 @@ class ClientConnections {
   void RecheckAccess();
   // From now on refuses new requests and closes each connection whose requests have been answered.
   void Finish();
+  // The same, without waiting for requests that have no answer yet.
+  void Abandon();
 
   // Returns the index of the thread, of `threads`, that has the connection of `client`.
   static size_t ThreadOf(const server::ClientRef& client, size_t threads);
@@ -75,6 +84,8 @@ class ClientConnections {
   // threads buffer too much together, and those of this thread more than its share, closes one of
   // the latter, maybe this one.
   void UpdateBufferedBytes(ClientConnection* connection);
+  // Takes ownership of `fd`, and closes it when the client has got what was written to it.
+  void Linger(int fd);
   void Remove(ClientConnection* connection);
 
  private:

@@ -51,7 +51,7 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
 }
 
 void ClientPort::Accept(int fd) {
-  if (counts_.connections >= options_.max_connections) return RefuseConnection(fd);
+  if (counts_.sockets() >= options_.max_connections) return RefuseConnection(fd);
   ++counts_.connections;
   ConfigureSocket(fd, kClientLiveness);
   const size_t index = next_thread_++ % threads_.size();
@@ -75,6 +75,7 @@ void ClientPort::RefuseConnection(int fd) {
   wire::AppendRefusal(/*msg_id=*/0, error, &line);
   line.push_back('\n');
   (void)send(fd, line.data(), line.size(), MSG_NOSIGNAL);
+  DiscardInput(fd);
   close(fd);
 }
 
@@ -122,6 +123,10 @@ void ClientPort::StopListening() {
 
 void ClientPort::Finish() {
   RunInEachThread([](ClientConnections* connections) { connections->Finish(); });
+}
+
+void ClientPort::Abandon() {
+  RunInEachThread([](ClientConnections* connections) { connections->Abandon(); });
 }
 
 }  // namespace tidemark::net

@@ -39,8 +39,9 @@ class ClientPort {
   // To be called when tokens or certificates were reloaded.
   void RecheckAccess();
   void StopListening();
-  // See ClientConnections::Finish.
+  // See ClientConnections.
   void Finish();
+  void Abandon();
   const ClientCounts& counts() const { return counts_; }
 
  private:

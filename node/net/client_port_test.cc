@@ -30,6 +30,7 @@ namespace tidemark::net {
 namespace {
 
 using ::testing::AllOf;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Optional;
 using ::testing::StartsWith;
@@ -509,6 +510,75 @@ TEST_F(ClientPortTest, AfterFinishNewRequestsAreRefusedAndOpenOnesAnswered) {
     if (next.ok()) close(next->fd);
     return next.ok();
   })) << "the port is free again";
+}
+
+// More than the client's system takes unless it reads, and less than the node's does.
+constexpr int kUnreadAnswers = 40;
+
+class UnreadAnswersTest : public ClientPortTest {
+ protected:
+  void AskAndAnswer(Client* client) {
+    for (int i = 0; i < kUnreadAnswers; ++i) client->Send(Echo(i, "1"));
+    for (server::ClientRequest& one : Asked(kUnreadAnswers)) {
+      std::get<server::EchoRequest>(one.body).echo = Concat("\"", std::string(20'000, 'x'), "\"");
+      AnswerEcho(one);
+    }
+  }
+  // The client has not noticed the end, and sends another request before it reads.
+  void ExpectAllAnswers(Client* client) {
+    ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
+    EXPECT_EQ(port_->counts().sockets(), 1u) << "the process has to wait";
+    client->Send(Echo(kUnreadAnswers, "1"));
+    for (int i = 0; i < kUnreadAnswers; ++i) {
+      ASSERT_THAT(client->Line(), Optional(EndsWith("x\"}}"))) << i;
+    }
+    EXPECT_TRUE(Await([this] { return port_->counts().sockets() == 0; }));
+  }
+};
+
+TEST_F(UnreadAnswersTest, ArriveWhenTheNodeIsToldToStop) {
+  Listen();
+  Client client(at_);
+  AskAndAnswer(&client);
+  port_->Finish();
+  ExpectAllAnswers(&client);
+  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_EQ(client.problem(), "");
+}
+
+TEST_F(UnreadAnswersTest, ArriveWhenTheNodeFails) {
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1"));
+  Asked(1);  // is never answered
+  AskAndAnswer(&client);
+  port_->Abandon();
+  ExpectAllAnswers(&client);
+}
+
+TEST_F(UnreadAnswersTest, ArriveWhenTheClientIsDisconnected) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  AskAndAnswer(&client);
+  client.Send("{");
+  ExpectAllAnswers(&client);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
+}
+
+TEST_F(ClientPortTest, OpenRequestsAreAnsweredBeforeAClientIsDisconnected) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1") + "{");
+  const server::ClientRequest request = Asked(1)[0];
+  ASSERT_TRUE(Await([this] { return port_->counts().disconnected == 1; }));
+  client.Send("\n" + Echo(2, "2"));
+  AnswerEcho(request);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
+  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_TRUE(NothingElseAsked());
 }
 
 }  // namespace

@@ -1,8 +1,11 @@
 #include "node/net/connection.h"
 
+#include <unistd.h>
+
 #include <utility>
 
 #include "node/base/assert.h"
+#include "node/net/endpoint.h"
 
 namespace tidemark::net {
 
@@ -13,6 +16,11 @@ Connection::Connection(const IoContext& io, int fd, std::unique_ptr<Transport> t
       socket_(io.loop, fd),
       transport_(std::move(transport)) {
   TM_ASSERT(transport_ != nullptr && !io_.buffer.empty());
+}
+
+// If the process ends, unread input must not make the system drop what it has yet to send.
+Connection::~Connection() {
+  if (open()) DiscardInput(fd());
 }
 
 void Connection::Start() { ContinueHandshake(); }
@@ -105,19 +113,36 @@ void Connection::Flush() {
         return Close(transport_->problem());
     }
   }
-  if (closes_when_sent_ && out_.empty()) Close("");
+  CloseIfSent();
 }
 
 void Connection::CloseWhenSent() {
   closes_when_sent_ = true;
-  if (out_.empty()) Close("");
+  CloseIfSent();
+}
+
+// TLS ends with a record, for which the socket must have room.
+void Connection::CloseIfSent() {
+  if (!open() || !closes_when_sent_ || !out_.empty()) return;
+  if (handshake_done_ && !IsWritable(fd())) return AwaitWritable();
+  Close("");
 }
 
 void Connection::Close(const std::string& reason) {
   if (!open()) return;
   if (reason.empty()) transport_->CloseOutput();
-  socket_.Close();
+  CloseSocket(socket_.Release());
   OnClosed(reason);
+}
+
+void Connection::CloseSocket(int fd) {
+  DiscardInput(fd);
+  close(fd);
+}
+
+Connection::Released Connection::Release() {
+  TM_ASSERT(open() && out_.empty());
+  return {socket_.Release(), std::move(transport_)};
 }
 
 }  // namespace tidemark::net

@@ -23,9 +23,15 @@ struct IoContext {
 // For the loop's thread only. REQUIRES: the object is owned by a shared_ptr.
 class Connection : public ReadyHandler, public std::enable_shared_from_this<Connection> {
  public:
+  struct Released {
+    int fd = -1;
+    std::unique_ptr<Transport> transport;
+  };
+
   // Takes ownership of `fd`, which `transport` uses. `remote_address` is for the log.
   Connection(const IoContext& io, int fd, std::unique_ptr<Transport> transport,
              std::string remote_address);
+  ~Connection() override;
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -55,7 +61,9 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   virtual void OnBytes(std::string_view bytes) = 0;
   // Called when the other side has closed its output. It may still read.
   virtual void OnEndOfInput() = 0;
-  // Called once, within Close.
+  // Called within Close to close the socket, which it takes ownership of.
+  virtual void CloseSocket(int fd);
+  // Called once, within Close, after that.
   virtual void OnClosed(const std::string& reason) = 0;
   // Called when the other side has accepted more bytes after it had accepted none.
   virtual void OnSent() { ResumeReading(); }
@@ -68,18 +76,23 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   // What is appended to this string is sent by the next Flush.
   std::string* out() { return out_.end(); }
   const Transport& transport() const { return *transport_; }
+  const IoContext& io() const { return io_; }
+  int fd() const { return socket_.fd(); }
   // Closes the connection when everything has been sent.
   void CloseWhenSent();
+  // Gives the socket to the caller. This object is not open any more, and OnClosed is not called.
+  Released Release();
 
  private:
   void ContinueHandshake();
+  void CloseIfSent();
   void AwaitReadable();
   void AwaitWritable();
 
   const IoContext io_;
   const std::string remote_address_;
   Descriptor socket_;
-  const std::unique_ptr<Transport> transport_;
+  std::unique_ptr<Transport> transport_;  // null after Release
   Outgoing out_;
   bool handshake_done_ = false;
   bool input_ended_ = false;

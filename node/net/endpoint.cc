@@ -1,9 +1,12 @@
 #include "node/net/endpoint.h"
 
 #include <arpa/inet.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -21,6 +24,14 @@ namespace {
 void Set(int fd, int level, int option, int value) {
   // What the system does not know of these makes a connection worse, and none impossible.
   (void)setsockopt(fd, level, option, &value, sizeof value);
+}
+
+// All zero if `fd` is no socket for TCP.
+tcp_info InfoOf(int fd) {
+  tcp_info info = {};
+  socklen_t size = sizeof info;
+  (void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+  return info;
 }
 
 struct FreeAddresses {
@@ -119,6 +130,14 @@ void ConfigureSocket(int fd, const Liveness& liveness) {
   Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(liveness.unacknowledged.ToMillis()));
 }
 
+void AllowForRoundTrips(int fd, Duration least) {
+  const tcp_info info = InfoOf(fd);
+  if (info.tcpi_rtt == 0) return;  // nothing was measured yet
+  const int64_t resends_after_us = int64_t{info.tcpi_rtt} + 4 * int64_t{info.tcpi_rttvar};
+  const Duration limit{least.us + 2 * resends_after_us};
+  Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit.ToMillis()));
+}
+
 void LimitSendRate(int fd, uint64_t bytes_per_s) {
   TM_ASSERT(bytes_per_s > 0);
   (void)setsockopt(fd, SOL_SOCKET, SO_MAX_PACING_RATE, &bytes_per_s, sizeof bytes_per_s);
@@ -126,6 +145,24 @@ void LimitSendRate(int fd, uint64_t bytes_per_s) {
 
 void LimitUnsentBytes(int fd, size_t bytes) {
   Set(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
+}
+
+bool IsWritable(int fd) {
+  pollfd one{fd, POLLOUT, 0};
+  return poll(&one, 1, 0) != 0;
+}
+
+size_t UndeliveredBytes(int fd) {
+  int bytes = 0;
+  if (InfoOf(fd).tcpi_state == TCP_CLOSE || ioctl(fd, SIOCOUTQ, &bytes) != 0) return 0;
+  return static_cast<size_t>(bytes);
+}
+
+// With MSG_TRUNC, TCP copies nothing, and one call takes all that has arrived.
+bool DiscardInput(int fd) {
+  constexpr size_t kAll = size_t{1} << 30;
+  const ssize_t got = recv(fd, nullptr, kAll, MSG_TRUNC | MSG_DONTWAIT);
+  return got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
 absl::StatusOr<int> StartConnecting(const Endpoint& to) {

@@ -53,11 +53,22 @@ struct Liveness {
 };
 // Sets the options of a connected socket. Small messages are sent without delay.
 void ConfigureSocket(int fd, const Liveness& liveness);
+// Sets Liveness::unacknowledged to `least` and twice the time after which the system sends a packet
+// again, as far as that follows from the round trips that it has measured. So one lost packet ends
+// no connection on a slow link, and on a fast one the limit is `least`.
+void AllowForRoundTrips(int fd, Duration least);
 // Makes the system send no more than this. What it has accepted meanwhile waits in its buffer, and
 // when that is full, the socket is not writable.
 void LimitSendRate(int fd, uint64_t bytes_per_s);
 // Makes the system accept no more than about `bytes` that it cannot send yet.
 void LimitUnsentBytes(int fd, size_t bytes);
+
+// Whether a write would be accepted, or would fail, without waiting.
+bool IsWritable(int fd);
+// Returns how much of what was written the other side has not acknowledged, and still may.
+size_t UndeliveredBytes(int fd);
+// Reads and throws away what has arrived. Returns whether more may come.
+bool DiscardInput(int fd);
 
 // Starts to connect to `to` and returns the socket, which is non-blocking and becomes writable when
 // the attempt has ended. Returns the system's error if there is no such attempt.

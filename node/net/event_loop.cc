@@ -99,6 +99,8 @@ void Descriptor::AwaitWritable(std::shared_ptr<ReadyHandler> handler) {
                                });
 }
 
+int Descriptor::Release() { return asio_->descriptor.release(); }
+
 void Descriptor::Close() {
   asio::error_code ignored;  // the descriptor is gone either way
   asio_->descriptor.close(ignored);

@@ -65,6 +65,8 @@ class Descriptor {
   void AwaitReadable(std::shared_ptr<ReadyHandler> handler);
   void AwaitWritable(std::shared_ptr<ReadyHandler> handler);
   void Close();
+  // The same, but the descriptor stays open and is the caller's.
+  int Release();
 
  private:
   struct Asio;
