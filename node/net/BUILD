@@ -6,14 +6,25 @@ package(default_visibility = [
     "//client:__subpackages__",
     "//client_cli:__subpackages__",
     "//harness/fuzz_parsers:__pkg__",
+    "//harness/mutants:__pkg__",
     "//harness/network:__subpackages__",
+    "//harness/simulation:__pkg__",
     "//node:__subpackages__",
 ])
+
+cc_library(
+    name = "address",
+    srcs = ["address.cc"],
+    hdrs = ["address.h"],
+    deps = [
+        "//node/base",
+        "//third_party:absl",
+    ],
+)
 
 bundled_library(
     name = "sockets",
     srcs = [
-        "address.cc",
         "endpoint.cc",
         "transport.cc",
     ],
@@ -23,6 +34,7 @@ bundled_library(
         "transport.h",
     ],
     deps = [
+        ":address",
         "//node/base",
         "//third_party:absl",
     ],
@@ -149,7 +161,7 @@ cc_library(
     srcs = ["hello.cc"],
     hdrs = ["hello.h"],
     deps = [
-        ":sockets",
+        ":address",
         "//node/base",
         "//node/base:bytes",
         "//node/log:notice",
@@ -163,21 +175,15 @@ bundled_library(
     srcs = [
         "incoming_connection.cc",
         "incoming_connections.cc",
-        "met_peers.cc",
-        "missing_peers.cc",
-        "peer_addresses.cc",
-        "peer_link.cc",
+        "outgoing_connection.cc",
         "peer_port.cc",
         "waiting_frames.cc",
     ],
     hdrs = [
         "incoming_connection.h",
         "incoming_connections.h",
-        "met_peers.h",
-        "missing_peers.h",
-        "peer_addresses.h",
+        "outgoing_connection.h",
         "peer_context.h",
-        "peer_link.h",
         "peer_port.h",
         "waiting_frames.h",
     ],
@@ -188,6 +194,7 @@ bundled_library(
         ":sockets",
         "//node/base",
         "//node/log:notice",
+        "//node/net/links",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer:frame",
@@ -237,6 +244,7 @@ bundled_library(
         "//node/host:start",
         "//node/log",
         "//node/log:notice",
+        "//node/net/links",
         "//node/process:standard_streams",
         "//node/raft",
         "//node/raft:types",
@@ -279,6 +287,7 @@ bundled_tests(
         "//node/net/testing:await",
         "//node/net/testing:client",
         "//node/net/testing:next_release",
+        "//node/net/testing:peer_node",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer:frame",

@@ -26,8 +26,9 @@ struct Versions {
   bool operator==(const Versions&) const = default;
 };
 
-// Snapshots have connections of their own, so that no heartbeat has to wait behind a piece of one.
-enum class Purpose : uint8_t { kMessages = 1, kSnapshots = 2 };
+// Snapshots have connections of their own, so that no entry has to wait behind a piece of one. From
+// version 2 of the frames on, so have the urgent messages, which must not wait behind either.
+enum class Purpose : uint8_t { kMessages = 1, kSnapshots = 2, kUrgent = 3 };
 
 struct Hello {
   Versions versions;

@@ -4,30 +4,45 @@
 
 #include "node/base/assert.h"
 #include "node/base/concat.h"
-#include "node/base/one_line.h"
 #include "node/net/clock.h"
 #include "node/net/endpoint.h"
 #include "node/net/incoming_connections.h"
+#include "node/net/links/links.h"
 #include "node/net/refusal.h"
 #include "node/wire/peer/frame.h"
 
 namespace tidemark::net {
 
+namespace {
+
+// The side that sends has to notice a broken connection soon, and makes another. This side only
+// has to get rid of it. It sends nothing, so it does not know how long round trips take by now.
+constexpr Duration kIncomingLiveness = Duration::Millis(6'000);
+
+}  // namespace
+
 IncomingConnection::IncomingConnection(const IoContext& io, const PeerContext* context,
-                                       IncomingConnections* owner, int fd)
-    : Connection(io, fd, context->accept(fd), RemoteEndpoint(fd).ToString()),
+                                       IncomingConnections* owner, int fd,
+                                       std::unique_ptr<Transport> transport, std::string received)
+    : Connection(io, fd, std::move(transport), RemoteEndpoint(fd).ToString()),
       context_(context),
       owner_(owner),
-      opened_at_(Now()) {}
+      mailbox_(owner->is_urgent() ? context->urgent : context->core),
+      opened_at_(Now()),
+      partial_(std::move(received)) {
+  ConfigureSocket(fd, {.idle = context->options.liveness, .unacknowledged = kIncomingLiveness});
+}
 
 void IncomingConnection::OnBytes(std::string_view bytes) {
-  const size_t received = bytes.size();
   const bool continues = !partial_.empty();
   if (continues) {
     partial_.append(bytes);
     bytes = partial_;
   }
-  while (!bytes.empty() && (peer_ ? ReadFrame(&bytes) : ReadHello(&bytes))) continue;
+  const size_t received = bytes.size();
+  if (!peer_ && !bytes.empty()) ReadHello(&bytes);
+  while (id_ && !bytes.empty() && ReadFrame(&bytes)) continue;
+  const size_t decoded = received - bytes.size();
   if (bytes.empty()) {
     std::string().swap(partial_);
   } else if (continues) {
@@ -35,50 +50,43 @@ void IncomingConnection::OnBytes(std::string_view bytes) {
   } else {
     partial_.assign(bytes);
   }
-  context_->core->Put(&messages_, received);
+  mailbox_->Put(&messages_, decoded);
 }
 
-bool IncomingConnection::ReadHello(std::string_view* bytes) {
+void IncomingConnection::ReadHello(std::string_view* bytes) {
   const absl::StatusOr<std::optional<ParsedHello>> parsed = ParseHello(*bytes);
   if (!parsed.ok()) {
     const std::string problem(parsed.status().message());
     out()->append(RefusalLine(problem));
     Flush();
-    Close(problem);
-    return false;
+    return Close(problem);
   }
-  if (!*parsed) return false;
+  if (!*parsed) return;
+  const Hello& theirs = (**parsed).hello;
+  if (theirs.purpose == Purpose::kUrgent && !owner_->is_urgent()) {
+    return owner_->HandOver(this, Release(), std::string(*bytes));
+  }
   bytes->remove_prefix((**parsed).bytes);
-  AnswerHello((**parsed).hello);
-  return peer_.has_value();
-}
-
-void IncomingConnection::AnswerHello(const Hello& theirs) {
-  TM_ASSERT(!peer_);
-  Hello own = context_->own_hello->Get();
-  own.purpose = theirs.purpose;
-  own.refusal = context_->CertificateProblem(transport(), theirs.node.id);
-  if (own.refusal.empty()) own.refusal = ReasonToRefuse(own, theirs);
-  AppendHello(own, out());
-  if (own.refusal.empty()) return Accept(theirs);
-  context_->Log(log::Level::kWarning,
-                Concat("refused a connection of ", theirs.node.id, " at ", remote_address(), ": ",
-                       own.refusal),
-                Concat("refused ", theirs.node.id));
-  CloseWhenSent();
-}
-
-// The message also wakes the core thread, which may have to connect to the peer.
-void IncomingConnection::Accept(const Hello& theirs) {
   peer_ = theirs.node;
-  boot_id_ = theirs.boot_id;
-  peer_address_ = OneLine(theirs.peer_address, 300);
-  if (context_->met == nullptr) return;
-  if (!context_->met->Opened(Now(), peer_->id, boot_id_, theirs.peer_address)) return;
-  context_->Log(
-      log::Level::kDebug,
-      Concat(peer_->id, " has connected, and says that others reach it at ", peer_address_),
-      Concat("met ", peer_->id));
+  context_->events->Greeted(
+      {io().loop, std::static_pointer_cast<IncomingConnection>(shared_from_this())}, theirs,
+      context_->CertificateProblem(transport(), theirs.node.id));
+}
+
+void IncomingConnection::Answer(const Greeting& greeting) {
+  TM_ASSERT(peer_ && !id_);
+  AppendHello(greeting.answer, out());
+  id_ = greeting.id;
+  if (!id_) {
+    context_->Log(log::Level::kWarning,
+                  Concat("refused a connection of ", peer_->id, " at ", remote_address(), ": ",
+                         greeting.answer.refusal),
+                  Concat("refused ", peer_->id));
+    CloseWhenSent();
+  }
+  Flush();
+  if (open()) OnBytes({});
+  ResumeReading();
 }
 
 bool IncomingConnection::ReadFrame(std::string_view* bytes) {
@@ -95,13 +103,9 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
     Close(std::string(message.status().message()));
     return false;
   }
-  if (message->header.from != *peer_) {
-    Close(Concat("it sends messages of another node than ", peer_->id, ", which has said hello"));
-    return false;
-  }
-  const raft::ClusterId cluster = message->header.cluster;
-  if (context_->options.join && cluster && cluster != *context_->options.join) {
-    Close("it belongs to another cluster than the one in --join");
+  const std::string reason = ReasonToClose(*peer_, message->header, context_->join);
+  if (!reason.empty()) {
+    Close(reason);
     return false;
   }
   messages_.emplace_back(*std::move(message));
@@ -115,20 +119,9 @@ void IncomingConnection::RecheckCertificate() {
 }
 
 void IncomingConnection::CheckTimeouts(Time now) {
-  if (!peer_ && now >= opened_at_ + context_->options.handshake_timeout) {
+  if (!peer_ && now >= opened_at_ + context_->handshake_timeout) {
     Close("it has not said hello in time");
   }
-  if (peer_ && context_->met != nullptr && context_->met->HasTwin(now, peer_->id)) ReportTwin();
-}
-
-// Both are heard, because nobody knows which one has the newer data.
-void IncomingConnection::ReportTwin() {
-  context_->Log(
-      log::Level::kError,
-      Concat("two processes run as ", peer_->id, ", one of them at ", peer_address_,
-             ". If one has a copy of the other's directory, both vote under one name, and "
-             "acknowledged writes can be lost. Stop the one that was started by mistake"),
-      Concat("twins ", peer_->id));
 }
 
 void IncomingConnection::OnClosed(const std::string& reason) {
@@ -138,7 +131,7 @@ void IncomingConnection::OnClosed(const std::string& reason) {
                   Concat("closed the connection of ", name, " at ", remote_address(), ": ", reason),
                   Concat("closed the connection of ", name));
   }
-  if (peer_ && context_->met != nullptr) context_->met->Closed(peer_->id, boot_id_);
+  if (id_) context_->events->Closed(id_, reason);
   owner_->Remove(this);
 }
 

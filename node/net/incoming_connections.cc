@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <utility>
+
 #include "node/base/assert.h"
 #include "node/net/clock.h"
 
@@ -20,9 +22,25 @@ void IncomingConnections::Add(int fd) {
     return LogTooManyIncoming(*context_);
   }
   ++*open_;
-  auto connection = std::make_shared<IncomingConnection>(io_, context_, this, fd);
+  Start(fd, context_->accept(fd), "");
+}
+
+void IncomingConnections::Start(int fd, std::unique_ptr<Transport> transport,
+                                std::string received) {
+  auto connection = std::make_shared<IncomingConnection>(io_, context_, this, fd,
+                                                         std::move(transport), std::move(received));
   connections_.emplace(connection.get(), connection);
   connection->Start();
+}
+
+void IncomingConnections::HandOver(IncomingConnection* connection, Connection::Released socket,
+                                   std::string received) {
+  TM_ASSERT(urgent_ != nullptr);
+  connections_.erase(connection);
+  urgent_->loop()->Post([urgent = urgent_, received = std::move(received),
+                         socket = std::make_shared<Connection::Released>(std::move(socket))] {
+    urgent->Start(socket->fd, std::move(socket->transport), received);
+  });
 }
 
 void IncomingConnections::Remove(IncomingConnection* connection) {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "node/net/incoming_connection.h"
@@ -18,9 +19,14 @@ void LogTooManyIncoming(const PeerContext& context);
 // For its thread only.
 class IncomingConnections {
  public:
-  // The pointers must outlive this object. `open` counts the connections of all threads.
-  IncomingConnections(const IoContext& io, const PeerContext* context, std::atomic<size_t>* open)
-      : io_(io), context_(context), open_(open) {}
+  // The pointers must outlive this object. `open` counts the connections of all threads. `urgent`
+  // are the connections of the thread for urgent messages; null if this is that thread.
+  IncomingConnections(const IoContext& io, const PeerContext* context, std::atomic<size_t>* open,
+                      IncomingConnections* urgent)
+      : io_(io), context_(context), open_(open), urgent_(urgent) {}
+
+  // Any thread may call this.
+  EventLoop* loop() const { return io_.loop; }
 
   // Takes ownership of `fd`, a new connection. If all places are taken, it gets that of the one
   // here that has not said hello for the longest time, or is closed. Otherwise somebody who only
@@ -32,10 +38,16 @@ class IncomingConnections {
   void CheckTimeouts();
   // To be called when certificates were reloaded.
   void RecheckCertificates();
-  // For the connections.
+
+  // The rest is for the connections.
+
+  bool is_urgent() const { return urgent_ == nullptr; }
+  // Lets the thread for urgent messages go on with the socket of `connection`.
+  void HandOver(IncomingConnection* connection, Connection::Released socket, std::string received);
   void Remove(IncomingConnection* connection);
 
  private:
+  void Start(int fd, std::unique_ptr<Transport> transport, std::string received);
   // Returns whether there was one.
   bool CloseOldestSilent();
   // Returns a copy, because a call to a connection may remove it.
@@ -44,6 +56,7 @@ class IncomingConnections {
   const IoContext io_;
   const PeerContext* const context_;
   std::atomic<size_t>* const open_;
+  IncomingConnections* const urgent_;
   std::map<IncomingConnection*, std::shared_ptr<IncomingConnection>> connections_;
 };
 

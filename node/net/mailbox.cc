@@ -59,6 +59,16 @@ void Mailbox::Put(LogMessage message) {
   if (wakes) Wake();
 }
 
+void Mailbox::Put(Errand errand) {
+  bool wakes = false;
+  {
+    const std::lock_guard lock(mutex_);
+    contents_.errands.push_back(std::move(errand));
+    wakes = !std::exchange(awake_, true);
+  }
+  if (wakes) Wake();
+}
+
 void Mailbox::Wake() {
   const uint64_t one = 1;
   const ssize_t written = write(wake_fd_, &one, sizeof one);

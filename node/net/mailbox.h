@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -20,8 +21,12 @@ struct LogMessage {
   std::string kind;
 };
 
+// Something that the core thread is to do, because it concerns objects of that thread.
+using Errand = std::function<void()>;
+
 struct MailboxContents {
   std::vector<server::Input> inputs;  // those of one thread are in the order of its calls
+  std::vector<Errand> errands;
   std::vector<LogMessage> log_messages;
   size_t log_messages_dropped = 0;  // because there were too many
   bool was_full = false;            // the I/O threads have stopped reading and must be resumed
@@ -42,6 +47,7 @@ class Mailbox {
   // was read must not be lost.
   void Put(std::vector<server::Input>* inputs, size_t bytes);
   void Put(LogMessage message);
+  void Put(Errand errand);
   // Whether the core thread has so much to do that the I/O threads should read nothing more.
   bool full() const { return bytes_.load(std::memory_order_relaxed) >= max_bytes_; }
 

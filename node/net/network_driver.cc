@@ -32,32 +32,15 @@ std::vector<raft::NodeId> NamesIn(const std::map<raft::NodeId, Address>& nodes) 
   return names;
 }
 
-std::vector<raft::NodeId> PeersIn(const NetworkOptions& options) {
-  std::vector<raft::NodeId> peers = NamesIn(options.cluster);
-  std::erase(peers, options.id);
-  return peers;
-}
-
-std::map<raft::NodeId, std::string> MembersAmong(const PeerAddresses& peers,
-                                                 const raft::Configuration* configuration) {
-  std::map<raft::NodeId, std::string> members;
-  for (const auto& [node, addresses] : peers) {
-    const bool is_member = configuration != nullptr && configuration->Find(node) != nullptr;
-    if (is_member) members[node] = ToString(addresses.front());
-  }
-  return members;
-}
-
-Hello FirstHello(const NetworkOptions& options) {
+LinkOptions LinkOptionsOf(const NetworkOptions& options) {
   Hello hello;
   hello.versions = {wire::kOldestPeerVersion, wire::kNewestPeerVersion};
-  hello.node.id = options.id;
   hello.node_ids = NamesIn(options.cluster);
   hello.peer_address = options.server.raft.peer_address;
   hello.client_address = options.server.raft.client_address;
   hello.bootstraps = options.server.raft.may_bootstrap;
   if (hello.bootstraps) hello.learners = options.server.raft.learners;
-  return hello;
+  return {std::move(hello), options.cluster, options.start.join};
 }
 
 // Says for whom a node without data waits, and why.
@@ -76,10 +59,10 @@ NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, log::Log*
     : options_(std::move(options)),
       signals_(signals),
       log_(log),
+      urgent_mailbox_(options_.mailbox_bytes),
       mailbox_(options_.mailbox_bytes),
       client_mailbox_(options_.mailbox_bytes),
-      limits_(options_.server.raft.limits),
-      hello_(FirstHello(options_)) {
+      limits_(options_.server.raft.limits) {
   TM_ASSERT(options_.cluster.contains(options_.id) && options_.io_threads > 0);
 }
 
@@ -100,6 +83,7 @@ host::ExitStatus NetworkDriver::Run() {
     Log(log::Level::kInfo, Concat(options_.id, " has stopped: ", step_times_.ToString()));
   } else {
     Log(log::Level::kError, std::string(status.message()));
+    DeliverLastAnswers();
   }
   log_->Finish(Now());
   return status.ok() ? host::kExitOk : host::ExitStatusOf(status);
@@ -123,7 +107,8 @@ absl::Status NetworkDriver::Start() {
   if (!storage.ok()) return storage.status();
   log_->set_node(options_.id);
   const bool is_empty = storage->recovered.log.empty() && !storage->recovered.snapshot;
-  if (is_empty && !options_.server.raft.may_bootstrap) {
+  const bool bootstraps = options_.server.raft.may_bootstrap && !start->had_data();
+  if (is_empty && !bootstraps) {
     Log(log::Level::kInfo, Concat(options_.id, " has no data and ", AwaitedLeader(options_)));
   }
   const disk::Runs runs =
@@ -131,14 +116,11 @@ absl::Status NetworkDriver::Start() {
   host::FrontEnd* const front_end = this;
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end);
-  UpdateIdentity();
   started_at_ = Now();
-  missing_peers_ = std::make_unique<MissingPeers>(started_at_, PeersIn(options_));
-  if (is_empty && options_.server.raft.may_bootstrap) {
-    missing_report_at_ = started_at_ + kMissingReportInterval;
-  }
+  if (is_empty && bootstraps) missing_report_at_ = started_at_ + kMissingReportInterval;
   StartThreads(*clients, *peers);
   node_->Begin(Now());
+  if (node_->status().ok()) UpdateLinks();
   Flush();
   return node_->status();
 }
@@ -149,17 +131,15 @@ void NetworkDriver::StartThreads(const ListeningSocket& clients, const Listening
     threads_.push_back(std::make_unique<IoThread>());
     threads.push_back(threads_.back().get());
   }
+  threads_.push_back(std::make_unique<IoThread>());
   PeerContext context;
   context.options = options_.peers;
-  context.options.join = options_.start.join;
-  context.own_hello = &hello_;
   context.limits = &limits_;
   context.core = &mailbox_;
-  context.missing = missing_peers_.get();
-  context.met = &met_peers_;
+  context.urgent = &urgent_mailbox_;
   security_->Configure(&context);
-  peers_ = std::make_unique<PeerPort>(threads, peers.fd, std::move(context));
-  UpdatePeers();
+  peers_ = std::make_unique<PeerPort>(PeerThreads{threads, threads_.back().get()}, peers.fd,
+                                      std::move(context), LinkOptionsOf(options_));
   ClientOptions clients_options = options_.clients;
   security_->Configure(&clients_options);
   clients_ = std::make_unique<ClientPort>(threads, clients.fd, clients_options, &limits_,
@@ -171,7 +151,8 @@ void NetworkDriver::StartThreads(const ListeningSocket& clients, const Listening
 }
 
 Time NetworkDriver::NextDeadline() const {
-  return std::min({node_->deadline(), log_->deadline(), phase_deadline_, missing_report_at_});
+  return std::min({node_->deadline(), peers_->deadline(), log_->deadline(), phase_deadline_,
+                   missing_report_at_});
 }
 
 void NetworkDriver::Wait() {
@@ -183,7 +164,8 @@ void NetworkDriver::Wait() {
   }
   // Nothing wakes this thread when the last client has been answered.
   if (phase_ != Phase::kRunning) timeout_ms = kShutdownPollMs;
-  pollfd fds[] = {{mailbox_.wake_fd(), POLLIN, 0},
+  pollfd fds[] = {{urgent_mailbox_.wake_fd(), POLLIN, 0},
+                  {mailbox_.wake_fd(), POLLIN, 0},
                   {client_mailbox_.wake_fd(), POLLIN, 0},
                   {node_->wake_fd(), POLLIN, 0},
                   {signals_->fd(), POLLIN, 0}};
@@ -211,14 +193,17 @@ void NetworkDriver::HandleSignals() {
 }
 
 std::vector<server::Input> NetworkDriver::TakeInputs() {
-  std::vector<server::Input> inputs = TakeFrom(&mailbox_);
-  if (requests_.empty()) requests_.Fill(TakeFrom(&client_mailbox_));
+  MailboxContents of_peers = mailbox_.TakeAll();
+  peers_->Handle(&of_peers);
+  std::vector<server::Input> inputs = Unpack(std::move(of_peers));
+  if (requests_.empty()) requests_.Fill(Unpack(client_mailbox_.TakeAll()));
+  // Last, so that the step sees every sign of life that has arrived before it looks at the clock.
+  for (server::Input& input : Unpack(urgent_mailbox_.TakeAll())) inputs.push_back(std::move(input));
   requests_.TakeNext(&inputs);
   return inputs;
 }
 
-std::vector<server::Input> NetworkDriver::TakeFrom(Mailbox* mailbox) {
-  MailboxContents contents = mailbox->TakeAll();
+std::vector<server::Input> NetworkDriver::Unpack(MailboxContents contents) {
   if (contents.was_full) {
     clients_->ResumeReading();
     peers_->ResumeReading();
@@ -242,8 +227,7 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
   if (node_->disk_ready()) node_->TakeFromDisk(begun_at);
   if (!inputs.empty()) node_->Step(begun_at, absl::MakeSpan(inputs));
   if (!node_->status().ok()) return;
-  UpdateIdentity();
-  UpdatePeers();
+  UpdateLinks();
   if (peer_certificates_changed_.exchange(false)) peers_->RecheckCertificates();
   if (missing_report_at_ <= begun_at) ReportMissingPeers(begun_at);
   Flush();
@@ -280,37 +264,10 @@ void NetworkDriver::Log(log::Level level, std::string text) {
   log_->Tell(Now(), {level, std::move(text)});
 }
 
-void NetworkDriver::UpdateIdentity() {
-  const raft::Raft& raft = node_->server().raft();
-  const raft::Configuration* configuration = raft.log().configuration();
-  // A node without data already says which cluster it is to join, so that no other one takes it in.
-  // Otherwise its directory would belong to that one, and be moved aside at each start.
-  const raft::ClusterId cluster =
-      raft.cluster() ? raft.cluster() : options_.start.join.value_or(raft::ClusterId());
-  const Identity now{raft.self(), raft.identity().boot_id, cluster,
-                     configuration == nullptr ? raft::Level() : configuration->level};
-  if (now == identity_) return;
-  const Identity before = std::exchange(identity_, now);
-  hello_.Set(now.node, now.boot_id, now.cluster, now.level);
-  // A node that joins its first cluster keeps its connections, or a bootstrap would begin with
-  // broken ones. So does one whose cluster reaches another level, since its peers know that level.
-  const bool same = before.node == now.node && before.boot_id == now.boot_id &&
-                    (!before.cluster || before.cluster == now.cluster);
-  if (peers_ != nullptr && !same) peers_->Reconnect();
-}
-
-void NetworkDriver::UpdatePeers() {
-  const server::Server& server = node_->server();
-  const raft::Log& log = server.raft().log();
-  const PeersKnownBy now{log.configured_at(), server.machine().membership_hash(),
-                         met_peers_.changes(), static_cast<bool>(server.raft().removed_at())};
-  if (now == peers_known_by_) return;
-  peers_known_by_ = now;
-  const PeerSources sources{options_.cluster, log.configuration(), server.machine().membership()};
-  const PeerAddresses peers =
-      now.removed ? PeerAddresses() : FindPeers(options_.id, sources, &met_peers_);
-  peers_->SetPeers(peers);
-  hello_.SetMembers(MembersAmong(peers, log.configuration()));
+void NetworkDriver::UpdateLinks() {
+  View view = ViewOf(node_->server());
+  view.had_data = node_->had_data();
+  peers_->Update(view);
 }
 
 void NetworkDriver::ReloadSecurity(bool always) {
@@ -336,7 +293,7 @@ void NetworkDriver::ReportMissingPeers(Time now) {
     return;
   }
   missing_report_at_ = now + kMissingReportInterval;
-  const std::string missing = missing_peers_->Describe(now);
+  const std::string missing = peers_->links().DescribeMissing(now);
   if (missing.empty()) return;
   Log(log::Level::kWarning,
       Concat(options_.id, " has waited for ", (now - started_at_).ToMillis() / 1'000,
@@ -369,12 +326,22 @@ void NetworkDriver::CheckShutdown(Time now) {
       return;
     case Phase::kFinishing:
     case Phase::kGivingUp:
-      if (clients_->counts().connections == 0 || (late && phase_ == Phase::kGivingUp)) {
+      if (clients_->counts().sockets() == 0 || (late && phase_ == Phase::kGivingUp)) {
         phase_ = Phase::kStopped;
       } else if (late) {
         Enter(Phase::kGivingUp, kGiveUpTimeout);
       }
   }
+}
+
+void NetworkDriver::DeliverLastAnswers() {
+  if (clients_ == nullptr) return;
+  clients_->StopListening();
+  node_->SaveRecording();
+  clients_->Flush();
+  clients_->Abandon();
+  const Time deadline = Now() + kGiveUpTimeout;
+  while (clients_->counts().sockets() > 0 && Now() < deadline) poll(nullptr, 0, kShutdownPollMs);
 }
 
 }  // namespace tidemark::net

@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,8 +25,6 @@
 #include "node/net/endpoint.h"
 #include "node/net/io_thread.h"
 #include "node/net/mailbox.h"
-#include "node/net/met_peers.h"
-#include "node/net/missing_peers.h"
 #include "node/net/peer_context.h"
 #include "node/net/peer_port.h"
 #include "node/net/request_queue.h"
@@ -73,23 +70,6 @@ class NetworkDriver final : private host::FrontEnd {
     kGivingUp,     // so are those that have no answer yet: with an error
     kStopped,
   };
-  // What the peers know of this node.
-  struct Identity {
-    raft::Member node;
-    raft::BootId boot_id;
-    raft::ClusterId cluster;
-    raft::Level level;  // of the cluster
-    bool operator==(const Identity&) const = default;
-  };
-
-  // What decides to which nodes this one connects, and where.
-  struct PeersKnownBy {
-    raft::LogPosition configuration;
-    uint64_t membership_hash = 0;
-    uint64_t met = 0;
-    bool removed = false;  // this node says nothing any more
-    bool operator==(const PeersKnownBy&) const = default;
-  };
 
   // Opens the ports and the data directory and starts the threads.
   absl::Status Start();
@@ -100,14 +80,16 @@ class NetworkDriver final : private host::FrontEnd {
   void HandleSignals();
   // Returns the peers' messages and some of the clients' requests.
   std::vector<server::Input> TakeInputs();
-  std::vector<server::Input> TakeFrom(Mailbox* mailbox);
+  // Logs what is to be logged, and returns the inputs.
+  std::vector<server::Input> Unpack(MailboxContents contents);
   void Step(std::vector<server::Input> inputs);
   void Flush();
-  void UpdateIdentity();
-  void UpdatePeers();
+  void UpdateLinks();
   void BeginFinishing();
   void Enter(Phase phase, Duration timeout);
   void CheckShutdown(Time now);
+  // Lets the answers that a node has given before it failed reach their clients.
+  void DeliverLastAnswers();
   // Tells the operator which nodes a bootstrap still lacks.
   void ReportMissingPeers(Time now);
   // Runs in the first I/O thread, because it reads files.
@@ -123,23 +105,19 @@ class NetworkDriver final : private host::FrontEnd {
   const NetworkOptions options_;
   Signals* const signals_;
   log::Log* const log_;
-  Mailbox mailbox_;         // for everything but the clients
+  Mailbox urgent_mailbox_;  // for the peers' urgent messages
+  Mailbox mailbox_;         // for everything else but the clients
   Mailbox client_mailbox_;  // is emptied when `requests_` is empty
   RequestQueue requests_;
   SharedLimits limits_;
-  OwnHello hello_;
   std::unique_ptr<Security> security_;
-  Identity identity_;  // in hello_
-  std::vector<std::unique_ptr<IoThread>> threads_;
+  std::vector<std::unique_ptr<IoThread>> threads_;  // the last one is for urgent messages
   std::unique_ptr<ClientPort> clients_;
   std::unique_ptr<PeerPort> peers_;
   std::unique_ptr<host::LocalNode> node_;
   StepTimes step_times_;
-  MetPeers met_peers_;
-  std::optional<PeersKnownBy> peers_known_by_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
   Time started_at_;
-  std::unique_ptr<MissingPeers> missing_peers_;
   Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();

@@ -2,80 +2,46 @@
 
 #include <unistd.h>
 
+#include <optional>
+#include <random>
 #include <utility>
-#include <variant>
 
 #include "node/base/assert.h"
 #include "node/base/concat.h"
+#include "node/net/clock.h"
 #include "node/net/endpoint.h"
 
 namespace tidemark::net {
-namespace {
 
-bool IsSnapshotPiece(const server::PeerMessage& message) {
-  const auto* consensus = std::get_if<raft::Body>(&message.body);
-  return consensus != nullptr && std::holds_alternative<raft::InstallSnapshot>(*consensus);
-}
-
-}  // namespace
-
-PeerPort::PeerPort(std::vector<IoThread*> threads, int listening_fd, PeerContext context)
-    : threads_(std::move(threads)), context_(std::move(context)) {
-  TM_ASSERT(!threads_.empty());
-  for (IoThread* thread : threads_) {
-    incoming_.push_back(
-        std::make_unique<IncomingConnections>(thread->io(), &context_, &open_incoming_));
-    thread->RunEverySecond([incoming = incoming_.back().get()] { incoming->CheckTimeouts(); });
-  }
+PeerPort::PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links)
+    : threads_(std::move(threads)),
+      context_(std::move(context)),
+      links_(std::make_unique<Links>(links, Now(), std::random_device()())) {
+  TM_ASSERT(!threads_.shared.empty() && threads_.urgent != nullptr);
+  context_.events = this;
+  context_.join = links.join;
+  context_.handshake_timeout = links.handshake_timeout;
+  const auto serve = [this](IoThread* thread, IncomingConnections* urgent) {
+    auto all =
+        std::make_unique<IncomingConnections>(thread->io(), &context_, &open_incoming_, urgent);
+    thread->RunEverySecond([incoming = all.get()] { incoming->CheckTimeouts(); });
+    return all;
+  };
+  std::unique_ptr<IncomingConnections> urgent = serve(threads_.urgent, nullptr);
+  for (IoThread* thread : threads_.shared) incoming_.push_back(serve(thread, urgent.get()));
+  incoming_.push_back(std::move(urgent));
   const auto failed = [this](const std::string& reason) {
     context_.Log(log::Level::kError, Concat("no peer's connection can be accepted: ", reason),
                  "accept peers");
   };
+  EventLoop* const loop = threads_.shared.back()->loop();
   listener_ = std::make_shared<Listener>(
-      threads_.back()->loop(), listening_fd,
+      loop, listening_fd,
       Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed});
-  threads_.back()->loop()->Post([listener = listener_] { listener->Start(); });
+  loop->Post([listener = listener_] { listener->Start(); });
 }
 
-void PeerPort::SetPeers(const PeerAddresses& peers) {
-  std::erase_if(peers_, [&peers](const auto& peer) {
-    const bool ends = !peers.contains(peer.first);
-    if (ends) End(peer.second);
-    return ends;
-  });
-  for (const auto& [id, addresses] : peers) {
-    const auto found = peers_.find(id);
-    if (found != peers_.end()) {
-      SetAddresses(addresses, &found->second);
-      continue;
-    }
-    peers_.emplace(id, Peer{addresses, NewOutbox(id, addresses, Purpose::kMessages),
-                            NewOutbox(id, addresses, Purpose::kSnapshots)});
-  }
-}
-
-void PeerPort::SetAddresses(const std::vector<Address>& addresses, Peer* peer) {
-  if (peer->addresses == addresses) return;
-  peer->addresses = addresses;
-  for (const Outbox* outbox : {&peer->messages, &peer->snapshots}) {
-    outbox->thread->loop()->Post(
-        [link = outbox->link, addresses] { link->SetAddresses(addresses); });
-  }
-}
-
-void PeerPort::End(const Peer& peer) {
-  for (const Outbox* outbox : {&peer.messages, &peer.snapshots}) {
-    outbox->thread->loop()->Post([link = outbox->link] { link->End(); });
-  }
-}
-
-PeerPort::Outbox PeerPort::NewOutbox(const raft::NodeId& peer,
-                                     const std::vector<Address>& addresses, Purpose purpose) {
-  IoThread* const thread = threads_[next_link_thread_++ % threads_.size()];
-  auto link = std::make_shared<PeerLink>(thread->io(), &context_, peer, addresses, purpose);
-  thread->loop()->Post([link] { link->Start(); });
-  return {thread, std::move(link), {}};
-}
+PeerPort::~PeerPort() = default;
 
 // If all places are taken, the connection may still get that of a silent one, once its thread comes
 // to it. Only a few may wait for that.
@@ -86,58 +52,120 @@ void PeerPort::Accept(int fd) {
     return LogTooManyIncoming(context_);
   }
   ++new_incoming_;
-  const Duration liveness = context_.options.liveness;
-  ConfigureSocket(fd, {.idle = liveness, .unacknowledged = liveness});
-  const size_t index = next_thread_++ % threads_.size();
-  threads_[index]->loop()->Post([this, incoming = incoming_[index].get(), fd] {
+  IncomingConnections* const incoming = incoming_[next_thread_++ % threads_.shared.size()].get();
+  incoming->loop()->Post([this, incoming, fd] {
     --new_incoming_;
     incoming->Add(fd);
   });
 }
 
+void PeerPort::Greeted(Greeter greeter, Hello theirs, std::string objection) {
+  context_.core->Put([this, greeter = std::move(greeter), theirs = std::move(theirs),
+                      objection = std::move(objection)] {
+    Greeting greeting = links_->Greeted(Now(), theirs, objection);
+    if (greeting.id) greeters_.emplace(greeting.id, greeter);
+    greeter.loop->Post([this, weak = greeter.connection, greeting = std::move(greeting)] {
+      const std::shared_ptr<IncomingConnection> connection = weak.lock();
+      if (connection != nullptr && connection->open()) return connection->Answer(greeting);
+      if (greeting.id) Closed(greeting.id, "");
+    });
+  });
+}
+
+void PeerPort::Answered(ConnectionId id, Hello theirs, std::string objection) {
+  context_.core->Put([this, id, theirs = std::move(theirs), objection = std::move(objection)] {
+    links_->Answered(Now(), id, theirs, objection);
+  });
+}
+
+void PeerPort::Closed(ConnectionId id, std::string reason) {
+  context_.core->Put([this, id, reason = std::move(reason)] {
+    outboxes_.erase(id);
+    greeters_.erase(id);
+    links_->Closed(Now(), id, reason);
+  });
+}
+
+void PeerPort::Update(const View& view) {
+  links_->Update(Now(), view);
+  CarryOut();
+}
+
+void PeerPort::Handle(MailboxContents* contents) {
+  for (const Errand& errand : std::exchange(contents->errands, {})) errand();
+  if (links_->deadline() != Time::Never()) links_->PassDeadline(Now());
+  CarryOut();
+  LinkOutput* const out = links_->output();
+  for (server::Input& input : out->inputs) contents->inputs.push_back(std::move(input));
+  for (LinkNotice& one : out->notices) {
+    contents->log_messages.push_back({std::move(one.notice), std::move(one.kind)});
+  }
+  out->inputs.clear();
+  out->notices.clear();
+}
+
+Time PeerPort::deadline() const { return links_->output()->empty() ? links_->deadline() : Now(); }
+
+void PeerPort::CarryOut() {
+  LinkOutput* const out = links_->output();
+  for (Call& call : out->calls) Dial(std::move(call));
+  for (const ConnectionId id : out->ends) End(id);
+  out->calls.clear();
+  out->ends.clear();
+}
+
+void PeerPort::Dial(Call call) {
+  IoThread* const thread = call.hello.purpose == Purpose::kUrgent
+                               ? threads_.urgent
+                               : threads_.shared[next_dialing_thread_++ % threads_.shared.size()];
+  auto dialer = std::make_shared<Dialer>(thread->io(), &context_);
+  outboxes_.emplace(call.id, Outbox{thread, dialer});
+  thread->loop()->Post([dialer, call = std::move(call)] { dialer->Start(call); });
+}
+
+void PeerPort::End(ConnectionId id) {
+  if (const auto outbox = outboxes_.extract(id)) {
+    outbox.mapped().thread->loop()->Post([dialer = outbox.mapped().dialer] { dialer->End(); });
+  }
+  if (const auto greeter = greeters_.extract(id)) {
+    greeter.mapped().loop->Post([weak = greeter.mapped().connection] {
+      if (const auto connection = weak.lock()) connection->Close("");
+    });
+  }
+}
+
 void PeerPort::Send(server::PeerMessage message) {
-  const auto found = peers_.find(message.header.to.id);
-  if (found == peers_.end()) return;
-  Outbox& outbox = IsSnapshotPiece(message) ? found->second.snapshots : found->second.messages;
+  const std::optional<Route> route = links_->RouteOf(message);
+  if (!route) return;
+  Outbox& outbox = outboxes_.at(route->id);
+  outbox.version = route->version;
   outbox.messages.push_back(std::move(message));
 }
 
 void PeerPort::Flush() {
-  for (auto& [id, peer] : peers_) {
-    Flush(&peer.messages);
-    Flush(&peer.snapshots);
+  for (auto& [id, outbox] : outboxes_) {
+    if (outbox.messages.empty()) continue;
+    outbox.thread->loop()->Post([dialer = outbox.dialer, version = outbox.version,
+                                 messages = std::exchange(outbox.messages, {})] {
+      if (const auto connection = dialer->connection()) connection->Send(messages, version);
+    });
   }
 }
 
-void PeerPort::Flush(Outbox* outbox) {
-  if (outbox->messages.empty()) return;
-  auto messages = std::exchange(outbox->messages, {});
-  outbox->thread->loop()->Post(
-      [link = outbox->link, messages = std::move(messages)] { link->Send(messages); });
-}
-
 void PeerPort::ResumeReading() {
-  for (size_t i = 0; i < threads_.size(); ++i) {
-    threads_[i]->loop()->Post([incoming = incoming_[i].get()] { incoming->ResumeReading(); });
+  for (const auto& all : incoming_) {
+    all->loop()->Post([incoming = all.get()] { incoming->ResumeReading(); });
   }
 }
 
 void PeerPort::RecheckCertificates() {
-  for (size_t i = 0; i < threads_.size(); ++i) {
-    threads_[i]->loop()->Post([incoming = incoming_[i].get()] { incoming->RecheckCertificates(); });
+  for (const auto& all : incoming_) {
+    all->loop()->Post([incoming = all.get()] { incoming->RecheckCertificates(); });
   }
-  for (const auto& [id, peer] : peers_) {
-    for (const Outbox* outbox : {&peer.messages, &peer.snapshots}) {
-      outbox->thread->loop()->Post([link = outbox->link] { link->RecheckCertificate(); });
-    }
-  }
-}
-
-void PeerPort::Reconnect() {
-  for (const auto& [id, peer] : peers_) {
-    for (const Outbox* outbox : {&peer.messages, &peer.snapshots}) {
-      outbox->thread->loop()->Post([link = outbox->link] { link->Reconnect(); });
-    }
+  for (const auto& [id, outbox] : outboxes_) {
+    outbox.thread->loop()->Post([dialer = outbox.dialer] {
+      if (const auto connection = dialer->connection()) connection->RecheckCertificate();
+    });
   }
 }
 

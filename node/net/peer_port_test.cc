@@ -1,7 +1,7 @@
 // What a node accepts from others that connect to it. The test plays them.
 #include "node/net/peer_port.h"
 
-#include <memory>
+#include <future>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,44 +10,20 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/net/clock.h"
-#include "node/net/endpoint.h"
 #include "node/net/testing/await.h"
 #include "node/net/testing/client.h"
+#include "node/net/testing/peer_node.h"
 
 namespace tidemark::net {
 namespace {
 
 class PeerPortTest : public ::testing::Test {
  protected:
-  PeerPortTest() : mailbox_(1'000'000), limits_(Limits()), hello_(HelloOf({"n1", kSame}, 1)) {}
-  ~PeerPortTest() override { thread_.Stop(); }
-
-  static Hello HelloOf(const raft::Member& node, uint64_t boot_id) {
-    Hello hello;
-    hello.node = node;
-    hello.boot_id = raft::BootId(boot_id);
-    hello.node_ids = {"n1", "n2"};
-    return hello;
-  }
-  void Listen() {
-    const auto listening = net::Listen({"127.0.0.1", 0});
-    ASSERT_TRUE(listening.ok()) << listening.status();
-    at_ = listening->endpoint.port();
-    PeerContext context;
-    context.options = options_;
-    context.own_hello = &hello_;
-    context.limits = &limits_;
-    context.core = &mailbox_;
-    context.met = &met_;
-    context.accept = context.connect = NewPlainTransport;
-    port_ = std::make_unique<PeerPort>(std::vector<IoThread*>{&thread_}, listening->fd,
-                                       std::move(context));
-  }
+  void Listen() { n1_.Start(); }
   // Says hello as n2, and returns whether n1 answers.
-  static bool SayHello(Client* n2, uint64_t boot_id = 2) {
+  static bool SayHello(Client* n2, Purpose purpose = Purpose::kMessages) {
     std::string hello;
-    AppendHello(HelloOf(kN2, boot_id), &hello);
+    AppendHello({.purpose = purpose, .node = kN2, .node_ids = {"n1", "n2"}}, &hello);
     n2->Send(hello);
     const auto complete = [](std::string_view received) {
       const auto parsed = ParseHello(received);
@@ -62,86 +38,56 @@ class PeerPortTest : public ::testing::Test {
                       wire::kNewestPeerVersion, &frame);
     return frame;
   }
-  // Takes what has arrived at the core thread.
-  void Take() {
-    MailboxContents contents = mailbox_.TakeAll();
-    for (const server::Input& input : contents.inputs) {
-      if (std::holds_alternative<server::PeerMessage>(input)) ++heard_;
-    }
-    for (const LogMessage& message : contents.log_messages) log_ += message.notice.text + "\n";
-  }
-  bool AwaitMessages(size_t count) {
-    return Await([&] {
-      Take();
-      return heard_ >= count;
-    });
-  }
-  bool AwaitLog(std::string_view text) {
-    return Await([&] {
-      Take();
-      return log_.find(text) != std::string::npos;
-    });
-  }
+  size_t heard() { return n1_.Received<server::PeerMessage>().size(); }
+  bool AwaitMessages(size_t count) { return n1_.AwaitInput<server::PeerMessage>(count); }
+  bool AwaitLog(std::string_view text) { return n1_.AwaitLog(text); }
 
   static constexpr raft::Incarnation kSame{5};
   static inline const raft::Member kN2{"n2", kSame};
 
-  PeerOptions options_;
-  Mailbox mailbox_;
-  SharedLimits limits_;
-  OwnHello hello_;
-  MetPeers met_;
-  IoThread thread_;
-  std::unique_ptr<PeerPort> port_;
-  uint16_t at_ = 0;
-  size_t heard_ = 0;
-  std::string log_;
+  PeerNode n1_{"n1"};
+  const uint16_t at_ = n1_.address().port;
 };
 
 TEST_F(PeerPortTest, AMessageMayArriveInParts) {
   Listen();
-  {
-    Client n2(at_);
-    ASSERT_TRUE(SayHello(&n2));
-    std::string frames;
-    for (int i = 0; i < 10; ++i) frames += FrameOf(kN2);
-    const size_t part = frames.size() / 20 + 1;  // a bit more than half a frame
-    for (size_t i = 0; i < frames.size(); i += part) n2.Send(frames.substr(i, part));
-    EXPECT_TRUE(AwaitMessages(10));
-    EXPECT_EQ(met_.Addresses({}).size(), 1u);
-  }
-  EXPECT_TRUE(Await([&] { return met_.Addresses({}).empty(); })) << "n2 has gone";
+  Client n2(at_);
+  ASSERT_TRUE(SayHello(&n2));
+  std::string frames;
+  for (int i = 0; i < 10; ++i) frames += FrameOf(kN2);
+  const size_t part = frames.size() / 20 + 1;  // a bit more than half a frame
+  for (size_t i = 0; i < frames.size(); i += part) n2.Send(frames.substr(i, part));
+  EXPECT_TRUE(AwaitMessages(10));
 }
 
 // n2 had no cluster when it said hello, and bootstraps one.
 TEST_F(PeerPortTest, AMessageOfAnotherClusterThanTheOneToJoinEndsTheConnection) {
-  options_.join = raft::ClusterId(0xa);
+  n1_.links.join = raft::ClusterId(0xc);
   Listen();
   Client n2(at_);
   ASSERT_TRUE(SayHello(&n2));
-  n2.Send(FrameOf(kN2) + FrameOf(kN2, raft::ClusterId(0xa)));
+  n2.Send(FrameOf(kN2) + FrameOf(kN2, raft::ClusterId(0xc)));
   EXPECT_TRUE(AwaitMessages(2));
   n2.Send(FrameOf(kN2, raft::ClusterId(0xb)));
   EXPECT_EQ(n2.Line(), std::nullopt);
   EXPECT_TRUE(AwaitLog("it belongs to another cluster than the one in --join"));
-  EXPECT_EQ(heard_, 2u);
+  EXPECT_EQ(heard(), 2u);
 }
 
 TEST_F(PeerPortTest, AMessageInTheNameOfAnotherNodeEndsTheConnection) {
   Listen();
   for (const raft::Member& other : {raft::Member{"n3", kSame}, {"n2", raft::Incarnation(6)}}) {
-    log_.clear();
     Client n2(at_);
     ASSERT_TRUE(SayHello(&n2));
     n2.Send(FrameOf(other));
     EXPECT_EQ(n2.Line(), std::nullopt);
     EXPECT_TRUE(AwaitLog("it sends messages of another node than n2"));
   }
-  EXPECT_EQ(heard_, 0u);
+  EXPECT_EQ(heard(), 0u);
 }
 
 TEST_F(PeerPortTest, WhoDoesNotSayHelloIsDisconnected) {
-  options_.handshake_timeout = Duration::Millis(50);
+  n1_.links.handshake_timeout = Duration::Millis(50);
   Listen();
   Client n2(at_);
   ASSERT_TRUE(SayHello(&n2));
@@ -153,7 +99,7 @@ TEST_F(PeerPortTest, WhoDoesNotSayHelloIsDisconnected) {
 }
 
 TEST_F(PeerPortTest, ConnectionsBeyondTheLimitAreClosed) {
-  options_.max_incoming = 1;
+  n1_.context.options.max_incoming = 1;
   Listen();
   {
     Client first(at_);
@@ -172,7 +118,7 @@ TEST_F(PeerPortTest, ConnectionsBeyondTheLimitAreClosed) {
 
 // These may be anybody's, even if nodes must show certificates.
 TEST_F(PeerPortTest, SilentConnectionsDoNotTakeTheLastPlaces) {
-  options_.max_incoming = 3;
+  n1_.context.options.max_incoming = 3;
   Listen();
   Client member(at_);
   ASSERT_TRUE(SayHello(&member));
@@ -184,14 +130,23 @@ TEST_F(PeerPortTest, SilentConnectionsDoNotTakeTheLastPlaces) {
   EXPECT_TRUE(AwaitMessages(2));
 }
 
-TEST_F(PeerPortTest, TwoProcessesThatStayUnderOneNameAreReported) {
-  for (const uint64_t boot_id : {7, 8}) {
-    met_.Opened(Now() - Duration::Millis(60'000), "n2", raft::BootId(boot_id), "n2:7412");
-  }
+TEST_F(PeerPortTest, AConnectionEndsWhenTheHelloThatAnsweredItBecomesWrong) {
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SayHello(&n2, 8));
-  EXPECT_TRUE(AwaitLog("two processes run as n2"));
+  ASSERT_TRUE(SayHello(&n2));
+  n1_.BecomeAnotherIncarnation();
+  EXPECT_TRUE(Await([&] { return !n2.Send(FrameOf(kN2)); }));
+}
+
+TEST_F(PeerPortTest, UrgentMessagesAreReadWhileTheOtherThreadsAreBusy) {
+  Listen();
+  Client n2(at_);
+  ASSERT_TRUE(SayHello(&n2, Purpose::kUrgent));
+  std::promise<void> goes_on;
+  n1_.shared_thread()->loop()->Post([done = goes_on.get_future().share()] { done.wait(); });
+  n2.Send(FrameOf(kN2));
+  EXPECT_TRUE(AwaitMessages(1));
+  goes_on.set_value();
 }
 
 }  // namespace

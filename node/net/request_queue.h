@@ -9,13 +9,14 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "node/base/assert.h"
 #include "node/base/time.h"
 #include "node/server/io.h"
+#include "node/server/sizes.h"
 
 namespace tidemark::net {
 
@@ -32,10 +33,13 @@ class RequestQueue {
 
   // Appends the requests for the next step to `*inputs`.
   void TakeNext(std::vector<server::Input>* inputs) {
-    taken_ = std::min(limit_, requests_.size() - next_);
-    const auto first = requests_.begin() + static_cast<ptrdiff_t>(next_);
-    std::move(first, first + static_cast<ptrdiff_t>(taken_), std::back_inserter(*inputs));
-    next_ += taken_;
+    size_t bytes = 0;
+    for (taken_ = 0; taken_ < limit_ && bytes < kMostBytes && !empty(); ++taken_) {
+      server::Input& input = requests_[next_++];
+      const auto* request = std::get_if<server::ClientRequest>(&input);
+      if (request != nullptr) bytes += server::HeldBytes(*request);
+      inputs->push_back(std::move(input));
+    }
     if (empty()) Fill({});
   }
 
@@ -52,6 +56,8 @@ class RequestQueue {
  private:
   static constexpr size_t kFewest = 16;
   static constexpr size_t kMost = 1'024;
+  // A step takes no further request once it has so many bytes, each of which it copies and hashes.
+  static constexpr size_t kMostBytes = size_t{512} << 10;
 
   std::vector<server::Input> requests_;
   size_t next_ = 0;  // the number of requests that were taken from `requests_`

@@ -1,5 +1,6 @@
 #include "node/net/request_queue.h"
 
+#include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -31,6 +32,13 @@ TEST(RequestQueueTest, MoreRequestsShareAStepWhileStepsAreShort) {
   EXPECT_EQ(Next(&queue, kLong), before);
   EXPECT_EQ(Next(&queue, kLong), before / 2);
   for (int i = 0; i < 20; ++i) EXPECT_GT(Next(&queue, kLong), 0u);
+}
+
+TEST(RequestQueueTest, LargeRequestsHaveStepsOfTheirOwn) {
+  const server::ClientRequest large{{}, server::EchoRequest{std::string(1'000'000, '1')}};
+  RequestQueue queue;
+  queue.Fill(std::vector<server::Input>(8, large));
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(Next(&queue, kShort), 1u);
 }
 
 TEST(RequestQueueTest, GivesAllRequestsOnce) {

@@ -1,5 +1,4 @@
 // Nodes accept each other only by their certificates.
-#include <algorithm>
 #include <fstream>
 #include <memory>
 #include <string>
@@ -12,11 +11,10 @@
 #include "gtest/gtest.h"
 #include "node/base/concat.h"
 #include "node/net/certificates_fixture.h"
-#include "node/net/clock.h"
-#include "node/net/peer_port.h"
 #include "node/net/security.h"
 #include "node/net/testing/await.h"
 #include "node/net/testing/client.h"
+#include "node/net/testing/peer_node.h"
 
 namespace tidemark::net {
 namespace {
@@ -33,42 +31,17 @@ Hello SecureHelloOf(const raft::NodeId& node) {
   return hello;
 }
 
-// A node's connections with others. The test is its core thread.
 struct SecureNode {
-  SecureNode(const raft::NodeId& id, const TlsFiles& files) : hello(SecureHelloOf(id)) {
+  SecureNode(const raft::NodeId& id, const TlsFiles& files) : peers(id) {
     absl::StatusOr<std::unique_ptr<Security>> loaded = Security::Load(id, {.peers = files});
     EXPECT_TRUE(loaded.ok()) << loaded.status();
     security = *std::move(loaded);
-    PeerContext context;
-    context.own_hello = &hello;
-    context.limits = &limits;
-    context.core = &mailbox;
-    security->Configure(&context);
-    const auto listening = Listen({"127.0.0.1", 0});
-    port_number = listening->endpoint.port();
-    port = std::make_unique<PeerPort>(std::vector<IoThread*>{&thread}, listening->fd,
-                                      std::move(context));
-  }
-  ~SecureNode() { thread.Stop(); }
-
-  // Whether such an input arrives at the core thread.
-  template <typename Input>
-  bool AwaitInput() {
-    return Await([this] {
-      const std::vector<server::Input> inputs = mailbox.TakeAll().inputs;
-      return std::any_of(inputs.begin(), inputs.end(), [](const server::Input& input) {
-        return std::holds_alternative<Input>(input);
-      });
-    });
+    security->Configure(&peers.context);
   }
 
-  Mailbox mailbox{1'000'000};
-  SharedLimits limits{Limits()};
-  OwnHello hello;
-  IoThread thread;
   std::unique_ptr<Security> security;
-  std::unique_ptr<PeerPort> port;
-  uint16_t port_number = 0;
+  PeerNode peers;
+  const uint16_t port_number = peers.address().port;
 };
 
 class SecurePeersTest : public ::testing::Test {
@@ -77,6 +50,9 @@ class SecurePeersTest : public ::testing::Test {
     TrustIn("peer-ca.pem");
     UseCertificateOf("n1");
     n1_ = std::make_unique<SecureNode>("n1", FilesOf("own", "trusted"));
+    n2_ = std::make_unique<SecureNode>("n2", FilesOf("n2", "peer-ca"));
+    n1_->peers.links.cluster = {{"n2", n2_->peers.address()}};
+    n1_->peers.Start();
   }
 
   // Writes down the CA that signs the certificates of nodes.
@@ -93,9 +69,12 @@ class SecurePeersTest : public ::testing::Test {
     Client client(n1_->port_number, tls);
     return RefusalOf(&client, node);
   }
-  static std::string RefusalOf(Client* client, const raft::NodeId& node) {
+  static std::string RefusalOf(Client* client, const raft::NodeId& node,
+                               Purpose purpose = Purpose::kMessages) {
+    Hello own = SecureHelloOf(node);
+    own.purpose = purpose;
     std::string hello;
-    AppendHello(SecureHelloOf(node), &hello);
+    AppendHello(own, &hello);
     client->Send(hello);
     const std::string answer = client->Rest(/*complete=*/[](std::string_view received) {
       const auto parsed = ParseHello(received);
@@ -107,6 +86,7 @@ class SecurePeersTest : public ::testing::Test {
   }
 
   std::unique_ptr<SecureNode> n1_;
+  std::unique_ptr<SecureNode> n2_;  // does not answer before it is started
 };
 
 TEST_F(SecurePeersTest, AHelloMustFitTheCertificate) {
@@ -116,38 +96,38 @@ TEST_F(SecurePeersTest, AHelloMustFitTheCertificate) {
               HasSubstr("certificate of n3 does not contain the name URI:tidemark:node/n3"));
 }
 
+TEST_F(SecurePeersTest, AConnectionForUrgentMessagesKeepsItsCertificateInItsNewThread) {
+  const auto tls = ClientTls("n2", "peer-ca");
+  Client honest(n1_->port_number, tls.get());
+  EXPECT_EQ(RefusalOf(&honest, "n2", Purpose::kUrgent), "");
+  Client mistaken(n1_->port_number, tls.get());
+  EXPECT_THAT(RefusalOf(&mistaken, "n3", Purpose::kUrgent), HasSubstr("certificate of n3"));
+}
+
 TEST_F(SecurePeersTest, ACertificateThatIsNotTrustedAnyMoreEndsItsConnection) {
   const auto tls = ClientTls("n2", "peer-ca");
   Client n2(n1_->port_number, tls.get());
   ASSERT_EQ(RefusalOf(&n2, "n2"), "");
   TrustIn("other-ca.pem");
   EXPECT_THAT(n1_->security->Reload(/*always=*/true).problems, IsEmpty());
-  n1_->port->RecheckCertificates();
-  const auto closed = [this] {
-    const std::vector<LogMessage> log = n1_->mailbox.TakeAll().log_messages;
-    return std::any_of(log.begin(), log.end(), [](const LogMessage& message) {
-      return message.notice.text.find("is not accepted any more") != std::string::npos;
-    });
-  };
-  EXPECT_TRUE(Await(closed));
+  n1_->peers.RecheckCertificates();
+  EXPECT_TRUE(n1_->peers.AwaitLog("is not accepted any more"));
 }
 
 // What is sent while a new connection is made would be lost, also heartbeats.
 TEST_F(SecurePeersTest, ConnectionsStayWhileTheirCertificatesAreAccepted) {
-  SecureNode n2("n2", FilesOf("n2", "peer-ca"));
-  n1_->port->SetPeers({{"n2", {{"127.0.0.1", n2.port_number}}}});
-  ASSERT_TRUE(n1_->AwaitInput<server::PeerConnected>());
+  n2_->peers.Start();
+  ASSERT_TRUE(n1_->peers.AwaitInput<server::PeerConnected>());
   EXPECT_TRUE(n1_->security->Reload(/*always=*/true).for_peers);
-  n1_->port->RecheckCertificates();
-  const raft::Member self = n1_->hello.Get().node;
-  n1_->port->Send({{self, n2.hello.Get().node, {}}, raft::Body(raft::CommitNotice())});
-  n1_->port->Flush();
-  EXPECT_TRUE(n2.AwaitInput<server::PeerMessage>());
+  n1_->peers.RecheckCertificates();
+  const raft::Header header{n1_->peers.node(), n2_->peers.node(), {}};
+  n1_->peers.Send({{header, raft::Body(raft::CommitNotice())}});
+  EXPECT_TRUE(n2_->peers.AwaitInput<server::PeerMessage>());
 
   TrustIn("other-ca.pem");
   EXPECT_TRUE(n1_->security->Reload(/*always=*/false).for_peers);
-  n1_->port->RecheckCertificates();
-  EXPECT_TRUE(n1_->AwaitInput<server::PeerDisconnected>());
+  n1_->peers.RecheckCertificates();
+  EXPECT_TRUE(n1_->peers.AwaitInput<server::PeerDisconnected>());
 }
 
 // Every other node would refuse this one.

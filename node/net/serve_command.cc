@@ -22,7 +22,7 @@
 #include "node/net/address.h"
 #include "node/net/clock.h"
 #include "node/net/hello.h"
-#include "node/net/met_peers.h"
+#include "node/net/links/links.h"
 #include "node/net/network_driver.h"
 #include "node/net/signals.h"
 #include "node/process/standard_streams.h"
@@ -311,11 +311,11 @@ struct ConnectionLimits {
 };
 ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads) {
   constexpr size_t kPerThread = 4;  // what an event loop needs
-  // The node connects to each of the others twice.
-  constexpr size_t kToOthers = 2 * (kMostMembers + MetPeers::kMostStrangers);
+  // The node connects to each of the others three times.
+  constexpr size_t kToOthers = 3 * (kMostMembers + Links::kMostStrangers);
   constexpr size_t kForTheRest = 64;  // files, the standard streams
   constexpr size_t kLeastPeers = 16;
-  const size_t reserved = kToOthers + kForTheRest + kPerThread * io_threads;
+  const size_t reserved = kToOthers + kForTheRest + kPerThread * (io_threads + 1);
   const size_t left = descriptors - std::min(descriptors, reserved);
   const size_t peers = std::clamp(left / 4, kLeastPeers, PeerOptions().max_incoming);
   return {.clients = std::max<size_t>(left - std::min(left, peers), 1), .peers = peers};

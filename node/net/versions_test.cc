@@ -8,10 +8,9 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/net/endpoint.h"
-#include "node/net/peer_port.h"
 #include "node/net/testing/await.h"
 #include "node/net/testing/next_release.h"
+#include "node/net/testing/peer_node.h"
 #include "node/wire/peer/frame.h"
 #include "node/wire/testing/sealed_frame.h"
 
@@ -29,78 +28,27 @@ struct Release {
 const Release kOld{{1, 1}, {}, raft::Level(1)};
 const Release kNew{kVersionsOfNextRelease, CodecOfNextRelease(), raft::Level(2)};
 
-// The connections of one node. The test is its core.
-class NodeOfRelease {
+class NodeOfRelease : public PeerNode {
  public:
-  NodeOfRelease(const raft::NodeId& id, const Release& release)
-      : mailbox_(1'000'000),
-        limits_(Limits()),
-        hello_(HelloOf(id, release)),
-        frames_(release.frames),
-        listening_(*Listen({"127.0.0.1", 0})) {}
-  ~NodeOfRelease() { thread_.Stop(); }
-
-  Address address() const { return {"127.0.0.1", listening_.endpoint.port()}; }
-  void ConnectTo(const NodeOfRelease& peer) {
-    PeerContext context;
-    context.frames = frames_;
-    context.own_hello = &hello_;
-    context.limits = &limits_;
-    context.core = &mailbox_;
-    context.accept = context.connect = NewPlainTransport;
-    port_ = std::make_unique<PeerPort>(std::vector<IoThread*>{&thread_}, listening_.fd,
-                                       std::move(context));
-    port_->SetPeers({{peer.node().id, {peer.address()}}});
+  NodeOfRelease(const raft::NodeId& id, const Release& release) : PeerNode(id) {
+    context.frames = release.frames;
+    links.hello.versions = release.versions;
+    links.hello.newest_level = release.newest_level;
   }
-  raft::Member node() const { return hello_.Get().node; }
 
+  void ConnectTo(const NodeOfRelease& peer) {
+    links.cluster = {{peer.node().id, peer.address()}};
+    Start();
+  }
   // Sends a message until the other node has received it, since it is dropped before there is a
   // connection.
   bool Reaches(NodeOfRelease* peer, const raft::Body& body) {
     return Await([&] {
-      port_->Send({{node(), peer->node(), {}}, body});
-      port_->Flush();
-      return peer->Received<server::PeerMessage>() != nullptr;
+      Send({{{node(), peer->node(), {}}, body}});
+      return !peer->Received<server::PeerMessage>().empty();
     });
   }
-  // Returns the first input of this type, or null if there has been none.
-  template <typename T>
-  const T* Received() {
-    MailboxContents contents = mailbox_.TakeAll();
-    for (server::Input& input : contents.inputs) inputs_.push_back(std::move(input));
-    for (const LogMessage& message : contents.log_messages) log_ += message.notice.text + "\n";
-    for (const server::Input& input : inputs_) {
-      if (const auto* found = std::get_if<T>(&input)) return found;
-    }
-    return nullptr;
-  }
-  bool Says(const std::string& text) {
-    return Await([&] {
-      Received<server::PeerMessage>();
-      return log_.find(text) != std::string::npos;
-    });
-  }
-
- private:
-  static Hello HelloOf(const raft::NodeId& id, const Release& release) {
-    Hello hello;
-    hello.versions = release.versions;
-    hello.newest_level = release.newest_level;
-    hello.node = {id, raft::Incarnation(5)};
-    hello.boot_id = raft::BootId(7);
-    hello.node_ids = {"n1", "n2"};
-    return hello;
-  }
-
-  Mailbox mailbox_;
-  SharedLimits limits_;
-  OwnHello hello_;
-  const FrameCodec frames_;
-  const ListeningSocket listening_;
-  IoThread thread_;
-  std::unique_ptr<PeerPort> port_;
-  std::vector<server::Input> inputs_;
-  std::string log_;
+  bool Says(const std::string& text) { return AwaitLog(text); }
 };
 
 const raft::Body kNotice = raft::CommitNotice{raft::Term(1), {raft::Term(1), raft::Index(1)}};
@@ -143,14 +91,12 @@ TEST(Releases, WithoutACommonVersionNameEachOther) {
 // The core decides with this which kinds of entries may be appended (docs/consensus.md, levels).
 TEST(Releases, SayWhichLevelTheyKnow) {
   Pair pair(kNew, kOld);
-  const server::PeerConnected* connected = nullptr;
-  ASSERT_TRUE(
-      Await([&] { return (connected = pair.n1.Received<server::PeerConnected>()) != nullptr; }));
-  EXPECT_EQ(connected->peer.node, pair.n2.node());
-  EXPECT_EQ(connected->peer.newest_level, raft::Level(1));
-  ASSERT_TRUE(
-      Await([&] { return (connected = pair.n2.Received<server::PeerConnected>()) != nullptr; }));
-  EXPECT_EQ(connected->peer.newest_level, raft::Level(2));
+  ASSERT_TRUE(pair.n1.AwaitInput<server::PeerConnected>());
+  const raft::PeerInfo n2 = pair.n1.Received<server::PeerConnected>().front().peer;
+  EXPECT_EQ(n2.node, pair.n2.node());
+  EXPECT_EQ(n2.newest_level, raft::Level(1));
+  ASSERT_TRUE(pair.n2.AwaitInput<server::PeerConnected>());
+  EXPECT_EQ(pair.n2.Received<server::PeerConnected>().front().peer.newest_level, raft::Level(2));
 }
 
 // No node sends it. If one did, the older node would say what it does not know.

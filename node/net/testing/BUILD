@@ -44,6 +44,18 @@ cc_library(
     ],
 )
 
+cc_library(
+    name = "peer_node",
+    testonly = True,
+    srcs = ["peer_node.cc"],
+    hdrs = ["peer_node.h"],
+    deps = [
+        ":await",
+        "//node/net:peers",
+        "//node/net:sockets",
+    ],
+)
+
 exports_files(
     ["certificates.sh"],
     visibility = [

@@ -1,4 +1,4 @@
-#include "node/net/missing_peers.h"
+#include "node/net/links/missing_peers.h"
 
 #include "gtest/gtest.h"
 

@@ -1,9 +1,8 @@
 // Knows which nodes a bootstrap still lacks, and why, so that the operator can be told.
-#ifndef TIDEMARK_NODE_NET_MISSING_PEERS_H_
-#define TIDEMARK_NODE_NET_MISSING_PEERS_H_
+#ifndef TIDEMARK_NODE_NET_LINKS_MISSING_PEERS_H_
+#define TIDEMARK_NODE_NET_LINKS_MISSING_PEERS_H_
 
 #include <map>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -12,7 +11,6 @@
 
 namespace tidemark::net {
 
-// Any thread may use it.
 class MissingPeers {
  public:
   // Nothing is connected to any of `peers` yet.
@@ -37,10 +35,9 @@ class MissingPeers {
     std::string reason;
   };
 
-  mutable std::mutex mutex_;
   std::map<raft::NodeId, Peer> peers_;
 };
 
 }  // namespace tidemark::net
 
-#endif  // TIDEMARK_NODE_NET_MISSING_PEERS_H_
+#endif  // TIDEMARK_NODE_NET_LINKS_MISSING_PEERS_H_

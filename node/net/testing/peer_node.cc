@@ -1,0 +1,76 @@
+#include "node/net/testing/peer_node.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <iterator>
+#include <utility>
+
+namespace tidemark::net {
+
+PeerNode::PeerNode(const raft::NodeId& id)
+    : node_{id, kIncarnation}, listening_(*Listen({"127.0.0.1", 0})) {
+  context.limits = &limits_;
+  context.core = &core_;
+  context.urgent = &urgent_;
+  context.accept = context.connect = NewPlainTransport;
+}
+
+PeerNode::~PeerNode() {
+  ends_ = true;
+  if (thread_.joinable()) thread_.join();
+  shared_.Stop();
+  urgent_thread_.Stop();
+  if (port_ == nullptr) close(listening_.fd);
+}
+
+void PeerNode::Start() {
+  port_ = std::make_unique<PeerPort>(PeerThreads{{&shared_}, &urgent_thread_}, listening_.fd,
+                                     context, links);
+  port_->Update({.node = node_});
+  thread_ = std::thread([this] { Run(); });
+}
+
+void PeerNode::Run() {
+  constexpr int kLookAtTheClockMs = 5;
+  while (!ends_) {
+    pollfd fds[] = {{core_.wake_fd(), POLLIN, 0}, {urgent_.wake_fd(), POLLIN, 0}};
+    poll(fds, std::size(fds), kLookAtTheClockMs);
+    const std::lock_guard lock(mutex_);
+    for (Mailbox* mailbox : {&core_, &urgent_}) {
+      MailboxContents contents = mailbox->TakeAll();
+      port_->Handle(&contents);
+      if (contents.was_full) port_->ResumeReading();
+      for (server::Input& input : contents.inputs) inputs_.push_back(std::move(input));
+      for (const LogMessage& message : contents.log_messages) log_ += message.notice.text + "\n";
+    }
+  }
+}
+
+void PeerNode::Send(const std::vector<server::PeerMessage>& messages) {
+  const std::lock_guard lock(mutex_);
+  for (const server::PeerMessage& message : messages) port_->Send(message);
+  port_->Flush();
+}
+
+void PeerNode::RecheckCertificates() {
+  const std::lock_guard lock(mutex_);
+  port_->RecheckCertificates();
+}
+
+void PeerNode::BecomeAnotherIncarnation() {
+  const std::lock_guard lock(mutex_);
+  node_.incarnation = node_.incarnation.Next();
+  port_->Update({.node = node_});
+}
+
+bool PeerNode::AwaitLog(std::string_view text) {
+  return Await([&] {
+    const std::lock_guard lock(mutex_);
+    const size_t found = log_.find(text);
+    if (found != std::string::npos) log_.erase(0, found + text.size());
+    return found != std::string::npos;
+  });
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,81 @@
+// A node's connections with others, and a thread that plays its core: it keeps what arrives.
+#ifndef TIDEMARK_NODE_NET_TESTING_PEER_NODE_H_
+#define TIDEMARK_NODE_NET_TESTING_PEER_NODE_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <variant>
+#include <vector>
+
+#include "node/net/endpoint.h"
+#include "node/net/peer_port.h"
+#include "node/net/testing/await.h"
+
+namespace tidemark::net {
+
+class PeerNode {
+ public:
+  static constexpr raft::Incarnation kIncarnation{5};
+
+  explicit PeerNode(const raft::NodeId& id);
+  ~PeerNode();
+
+  // These may be changed before Start.
+  PeerContext context;
+  LinkOptions links;
+
+  const raft::Member& node() const { return node_; }
+  Address address() const { return {"127.0.0.1", listening_.endpoint.port()}; }
+  // The thread for all connections but those of urgent messages.
+  IoThread* shared_thread() { return &shared_; }
+
+  void Start();
+  // Gives them to the I/O threads at once.
+  void Send(const std::vector<server::PeerMessage>& messages);
+  void RecheckCertificates();
+  void BecomeAnotherIncarnation();
+
+  // All inputs of this type that have arrived at the core.
+  template <typename T>
+  std::vector<T> Received() {
+    const std::lock_guard lock(mutex_);
+    std::vector<T> found;
+    for (const server::Input& input : inputs_) {
+      if (const auto* one = std::get_if<T>(&input)) found.push_back(*one);
+    }
+    return found;
+  }
+  template <typename T>
+  bool AwaitInput(size_t count = 1) {
+    return Await([&] { return Received<T>().size() >= count; });
+  }
+  // Waits until `text` is logged, and forgets the log up to there.
+  bool AwaitLog(std::string_view text);
+
+ private:
+  void Run();
+
+  raft::Member node_;
+  const ListeningSocket listening_;
+  Mailbox core_{size_t{32} << 20};
+  Mailbox urgent_{size_t{32} << 20};
+  SharedLimits limits_{Limits()};
+  IoThread shared_;
+  IoThread urgent_thread_;
+  std::atomic<bool> ends_ = false;
+  std::thread thread_;
+  std::mutex mutex_;  // for the rest
+  std::unique_ptr<PeerPort> port_;
+  std::vector<server::Input> inputs_;
+  std::string log_;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_TESTING_PEER_NODE_H_
