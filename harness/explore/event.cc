@@ -113,6 +113,9 @@ Texts Describe(const raft::Removed& body) {
   return {"Removed", Concat(" at index ", body.index.value())};
 }
 
+Texts Describe(const raft::Ping& body) { return {"Ping", Concat(" term ", body.term.value())}; }
+Texts Describe(const raft::Pong& body) { return {"Pong", Concat(" term ", body.term.value())}; }
+
 }  // namespace
 
 std::string TextOf(const raft::Message& message) {

@@ -52,15 +52,15 @@ struct StateView {
 };
 
 // The omitted fields follow from the others, are empty after CollectReady, or are only for the
-// operator.
+// operator. The time-outs do not adapt here, and nobody is pinged.
 void StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot,
                kept_snapshots, incoming, installing, room, quarantined, contradicted, lost,
                removed_at, was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers,
-               refused_terms, refused_entry, refuted_term, next_read_id, catch_up_requests, ready,
-               last_checked] = raft;
+               refused_terms, refused_entry, refuted_term, timeouts, own_election, blocks_election,
+               next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
   TM_ASSERT(!hard_state_changed && !log_changed && !incarnation_changed);
@@ -88,7 +88,7 @@ void StateView::Add(const Raft& raft) {
   digest->Add(uint64_t{installing.has_value()});
   if (installing) digest->Add(*installing);
   Add(room);
-  digest->Add(uint64_t{quarantined}).Add(uint64_t{contradicted});
+  digest->Add(uint64_t{quarantined}).Add(uint64_t{contradicted}).Add(uint64_t{blocks_election});
   digest->Add(lost.value_or(LogPosition())).Add(uint64_t{role.index()});
   std::visit([this](const auto& one) { Add(one); }, role);
 }
@@ -96,7 +96,7 @@ void StateView::Add(const Raft& raft) {
 // The configurations of the log are among its entries, and the one at its base is in the snapshot.
 void StateView::Add(const Log& log) const {
   const auto& [base, last, base_end_bytes, base_configuration, entries, configurations,
-               latest_configuration] = log;
+               latest_configuration, hashes] = log;
   digest->Add(base).Add(log.last_index());
   for (const auto& [entry, term, end_bytes] : entries) digest->Add(entry);
 }
@@ -133,9 +133,9 @@ void StateView::Add(const Candidate& role) const {
 
 // No disk is ever full here, so it does not matter when the leader may leave a full one.
 void StateView::Add(const Leader& role) const {
-  const auto& [no_op_index, rounds, heartbeat_deadline, quorum_deadline, peers, reads, own_disk,
-               former, transfer, did_not_take_over, may_ask_again_at, may_leave_full_disk_at,
-               wanted, last_at_heartbeats, readmitted] = role;
+  const auto& [no_op_index, rounds, heartbeat_deadline, patience, quorum_deadline, peers, reads,
+               own_disk, former, transfer, did_not_take_over, may_ask_again_at,
+               may_leave_full_disk_at, wanted, last_at_heartbeats, readmitted] = role;
   if (members_change) AddChanges(role);
   digest->Add(no_op_index).Add(DistanceAhead(now, heartbeat_deadline));
   Add(rounds);
@@ -189,7 +189,8 @@ void StateView::Add(const Progress& progress) const {
   const auto& [peer, state, probe_unanswered, round_due, notice_due, entries_sent, probed,
                match_index, acknowledged, acknowledged_round, lost, is_sent_rollback,
                rollback_round, next_index, sent_commit, inflight, transfer, receiver_watch,
-               acked_round, acked_at, last_followed, last_answered, heartbeats_near] = progress;
+               acked_round, acked_at, last_followed, last_answered, heartbeats_near, probe_is_open,
+               pings] = progress;
   digest->Add(peer)
       .Add(static_cast<uint64_t>(state))
       .Add(uint64_t{probe_unanswered})

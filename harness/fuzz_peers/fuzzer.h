@@ -118,6 +118,8 @@ class Fuzzer {
   void Hear(size_t peer, const raft::Rollback& word);
   void Hear(size_t peer, const raft::TimeoutNow& timeout);
   void Hear(size_t peer, const raft::Removed& removed);
+  void Hear(size_t peer, const raft::Ping& ping);
+  void Hear(size_t peer, const raft::Pong& pong);
   void Hear(size_t peer, const raft::BootstrapWanted& wanted);
   void Hear(size_t peer, const raft::WrongIncarnation& wrong);
   void Hear(size_t peer, const raft::WrongCluster& wrong);

@@ -115,6 +115,12 @@ void Fuzzer::Hear(size_t /*peer*/, const raft::NewerTerm& newer) {
 void Fuzzer::Hear(size_t /*peer*/, const raft::Unlisted& /*unnamed*/) {}
 void Fuzzer::Hear(size_t /*peer*/, const raft::Rollback& /*word*/) {}
 void Fuzzer::Hear(size_t /*peer*/, const raft::Removed& /*removed*/) {}
+void Fuzzer::Hear(size_t /*peer*/, const raft::Pong& /*pong*/) {}
+
+void Fuzzer::Hear(size_t peer, const raft::Ping& ping) {
+  if (phase_ == Phase::kDeaf || Chance(50)) return;
+  Post(peer, raft::Body(raft::Pong{ping.term, ping.boot_id, ping.sent_at, ping.round_trip}));
+}
 
 void Fuzzer::Hear(size_t peer, const raft::TimeoutNow& timeout) {
   term_ = std::max(term_, timeout.term.Next());

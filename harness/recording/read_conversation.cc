@@ -64,9 +64,9 @@ class PartReader {
       absl::Status read;
       if (kind == Part::kInputs) {
         ++steps_;
-        read = Take(ReadInputs(part.substr(1)));
+        read = Take(ReadInputs(part.substr(1), file_.format));
       }
-      if (kind == Part::kOutput) read = Take(OutputLines(file_.node, part.substr(1)));
+      if (kind == Part::kOutput) read = Take(OutputLines(file_.node, part.substr(1), file_.format));
       if (!read.ok()) return AtStep(path_, steps_, read);
     }
     return absl::OkStatus();

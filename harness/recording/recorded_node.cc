@@ -37,9 +37,10 @@ absl::Status Check(const Start& start) {
 
 }  // namespace
 
-RecordedNode::RecordedNode(raft::NodeId name, Start start)
+RecordedNode::RecordedNode(raft::NodeId name, Start start, uint32_t format)
     : name_(std::move(name)),
       start_(std::move(start)),
+      format_(format),
       disk_(storage::NewMemoryStorage(start_.parameters.identity.self.incarnation)),
       now_(start_.now) {
   (void)records_.BeginSegment({}, {});
@@ -100,7 +101,7 @@ absl::Status RecordedNode::Step(StepInputs step) {
   }
   const server::Output& output = server_->Step(step.now, absl::MakeSpan(step.inputs));
   output_.clear();
-  AppendOutput(name_, output, &output_);
+  AppendOutput(name_, output, &output_, format_);
   if (absl::Status asked = reports_.Expect(output); !asked.ok()) return asked;
   for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
     if (absl::Status taken = disk_.snapshots->Receive(piece); !taken.ok()) return taken;

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_RECORDING_RECORDED_NODE_H_
 #define TIDEMARK_HARNESS_RECORDING_RECORDED_NODE_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,7 +25,8 @@ namespace tidemark::recording {
 // Errors are DataLoss: no node records this. The message says what was expected instead.
 class RecordedNode {
  public:
-  RecordedNode(raft::NodeId name, Start start);
+  // Outputs are written in `format`, so that they can be compared with the recorded ones.
+  RecordedNode(raft::NodeId name, Start start, uint32_t format);
 
   // To be called before the first step.
   absl::Status Take(const raft::SnapshotPiece& piece);
@@ -42,6 +44,7 @@ class RecordedNode {
 
   const raft::NodeId name_;
   const Start start_;
+  const uint32_t format_;
   storage::NodeStorage disk_;  // has the snapshots that the node was sent
   storage::RecordReplay records_;
   std::optional<raft::Snapshot> snapshot_;  // that the node began with

@@ -62,6 +62,7 @@ class Runner {
       node_.reset();
     }
     path_ = path;
+    format_ = (*file)->format;
     if (!node.empty()) name_ = node;
     inputs_ = {};
     skipped_ = 0;
@@ -123,17 +124,17 @@ class Runner {
   }
 
   absl::Status Begin(std::string_view bytes) {
-    absl::StatusOr<Start> start = ReadStart(bytes);
+    absl::StatusOr<Start> start = ReadStart(bytes, format_);
     if (!start.ok()) return start.status();
     ++result_.starts;
     inputs_ = {};
-    node_ = std::make_unique<RecordedNode>(name_, *std::move(start));
+    node_ = std::make_unique<RecordedNode>(name_, *std::move(start), format_);
     return absl::OkStatus();
   }
 
   absl::Status Step(std::string_view bytes) {
     ++result_.steps;
-    absl::StatusOr<StepInputs> step = ReadInputs(bytes);
+    absl::StatusOr<StepInputs> step = ReadInputs(bytes, format_);
     if (!step.ok()) return step.status();
     inputs_ = bytes;
     for (const server::Input& input : step->inputs) {
@@ -146,9 +147,9 @@ class Runner {
   absl::Status Compare(std::string_view expected) {
     if (inputs_.empty()) return absl::DataLossError("an output without inputs");
     if (expected == node_->output()) return absl::OkStatus();
-    const auto lines = OutputLines(name_, expected.substr(1));
+    const auto lines = OutputLines(name_, expected.substr(1), format_);
     if (!lines.ok()) return lines.status();
-    const auto came = OutputLines(name_, node_->output().substr(1));
+    const auto came = OutputLines(name_, node_->output().substr(1), format_);
     if (!came.ok()) return came.status();
     result_.difference = StepText();
     AppendDifference(Missing(*lines, *came), Missing(*came, *lines));
@@ -169,7 +170,7 @@ class Runner {
 
   // Which step this is, and its inputs.
   std::string StepText() const {
-    const absl::StatusOr<StepInputs> step = ReadInputs(inputs_);
+    const absl::StatusOr<StepInputs> step = ReadInputs(inputs_, format_);
     TM_ASSERT(step.ok());
     std::string text = Concat(path_, ": step ", result_.steps, ", at ", step->now.us / 1000,
                               " ms of ", name_, "'s clock\n");
@@ -208,6 +209,7 @@ class Runner {
   RerunResult result_;
   uint64_t next_number_ = 0;  // of the file that continues the last one
   std::string path_;
+  uint32_t format_ = 0;  // of that file
   raft::NodeId name_;
   std::unique_ptr<RecordedNode> node_;
   std::string_view inputs_;  // of the last step

@@ -81,6 +81,12 @@ constexpr Row kRows[] = {
     {Kind::kInstallReply, kOlder, "N", "N", "N"},
     {Kind::kInstallReply, kSame, "N", "N", "AN"},
     {Kind::kInstallReply, kNewer, "", "", "D"},
+    // A leader of an older term gets its answer to the heartbeat.
+    {Kind::kPing, kOlder, "N", "N", "N"},
+    {Kind::kPing, kSame, "A", "D", ""},
+    {Kind::kPing, kNewer, "T", "D", "D"},
+    {Kind::kPong, kOlder, "N", "N", "N"},
+    {Kind::kPong, kSame, "N", "N", "N"},
     // These have no term.
     {Kind::kBootstrapWanted, kNone, "TN", "A", "N"},
     {Kind::kWrongIncarnation, kNone, "N", "N", "N"},

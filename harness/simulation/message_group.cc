@@ -9,6 +9,8 @@ struct ConsensusKind {
   MessageGroup operator()(const raft::AppendEntries&) const { return kAppends; }
   MessageGroup operator()(const raft::CommitNotice&) const { return kAppends; }
   MessageGroup operator()(const raft::TimeoutNow&) const { return kAppends; }
+  MessageGroup operator()(const raft::Ping&) const { return kAppends; }
+  MessageGroup operator()(const raft::Pong&) const { return kAppendAnswers; }
   MessageGroup operator()(const raft::AppendReply&) const { return kAppendAnswers; }
   MessageGroup operator()(const raft::InstallSnapshot&) const { return kPieces; }
   MessageGroup operator()(const raft::InstallReply&) const { return kPieceAnswers; }

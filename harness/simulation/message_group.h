@@ -10,8 +10,8 @@ namespace tidemark::simulation {
 
 // The values are bits.
 enum MessageGroup : uint32_t {
-  kAppends = 1u << 0,        // AppendEntries, CommitNotice, TimeoutNow
-  kAppendAnswers = 1u << 1,  // AppendReply, NewerTerm
+  kAppends = 1u << 0,        // AppendEntries, CommitNotice, TimeoutNow, Ping
+  kAppendAnswers = 1u << 1,  // AppendReply, NewerTerm, Pong
   kPieces = 1u << 2,         // InstallSnapshot
   kPieceAnswers = 1u << 3,   // InstallReply
   kCandidacies = 1u << 4,    // RequestVote, RequestBootstrap

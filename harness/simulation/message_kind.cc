@@ -67,6 +67,8 @@ struct KindOfRaft {
   MessageKind operator()(const raft::Rollback&) const { return MessageKind::kRollback; }
   MessageKind operator()(const raft::TimeoutNow&) const { return MessageKind::kTimeoutNow; }
   MessageKind operator()(const raft::Removed&) const { return MessageKind::kRemoved; }
+  MessageKind operator()(const raft::Ping&) const { return MessageKind::kPing; }
+  MessageKind operator()(const raft::Pong&) const { return MessageKind::kPong; }
 };
 
 struct KindOfBody {
@@ -98,6 +100,8 @@ struct TermOfRaft {
   Term operator()(const raft::Rollback& body) const { return body.term; }
   Term operator()(const raft::TimeoutNow& body) const { return body.term; }
   Term operator()(const raft::Removed&) const { return std::nullopt; }
+  Term operator()(const raft::Ping& body) const { return body.term; }
+  Term operator()(const raft::Pong& body) const { return body.term; }
 };
 
 }  // namespace
@@ -113,18 +117,43 @@ std::optional<raft::Term> TermOf(const server::PeerMessage& message) {
 
 const char* NameOf(MessageKind kind) {
   static constexpr const char* kNames[] = {
-      "pre-vote request", "vote request",     "bootstrap request",
-      "vote granted",     "vote refused",     "heartbeat",
-      "append",           "appended",         "conflict",
-      "commit notice",    "bootstrap wanted", "wrong incarnation",
-      "wrong cluster",    "snapshot probe",   "snapshot piece",
-      "snapshot answer",  "newer term",       "unlisted",
-      "rollback",         "timeout now",      "removed",
-      "forward write",    "forward read",     "read index",
-      "catch_up",         "forward transfer", "applied",
-      "read served",      "read refused",     "read index reply",
-      "catch_up_reply",   "not leader",       "no room",
-      "transfer refused", "state hash",
+      "pre-vote request",
+      "vote request",
+      "bootstrap request",
+      "vote granted",
+      "vote refused",
+      "heartbeat",
+      "append",
+      "appended",
+      "conflict",
+      "commit notice",
+      "bootstrap wanted",
+      "wrong incarnation",
+      "wrong cluster",
+      "snapshot probe",
+      "snapshot piece",
+      "snapshot answer",
+      "newer term",
+      "unlisted",
+      "rollback",
+      "timeout now",
+      "removed",
+      "ping",
+      "pong",
+      "forward write",
+      "forward read",
+      "read index",
+      "catch_up",
+      "forward transfer",
+      "applied",
+      "read served",
+      "read refused",
+      "read index reply",
+      "catch_up_reply",
+      "not leader",
+      "no room",
+      "transfer refused",
+      "state hash",
   };
   static_assert(std::size(kNames) == kMessageKinds);
   return kNames[static_cast<size_t>(kind)];

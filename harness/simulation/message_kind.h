@@ -34,6 +34,8 @@ enum class MessageKind : uint8_t {
   kRollback,
   kTimeoutNow,
   kRemoved,
+  kPing,
+  kPong,
   kForwardWrite,
   kForwardRead,
   kReadIndexRequest,

@@ -193,6 +193,25 @@ struct RaftWords {
                 ": ", e.sent_bytes, " bytes were sent, of a file of ", e.file_bytes);
   }
 
+  Notice operator()(const raft::TimeoutsLengthened& e) const {
+    const std::string failed =
+        e.failed_elections < 2
+            ? ""
+            : absl::StrCat(", and ", e.failed_elections, " elections in a row have failed");
+    return Warning(me, " lengthens its election timeouts to ", e.min.ToMillis(), " to ",
+                   e.max.ToMillis(), " ms, and further if need be: round trips take up to ",
+                   e.round_trip.ToMillis(), " ms, syncs of disks up to ", e.sync.ToMillis(), " ms",
+                   failed, ". --election-timeout-ms is the lower bound, to which they return");
+  }
+  Notice operator()(const raft::TimeoutsRestored&) const {
+    return Info("the election timeouts of ", me, " are those of --election-timeout-ms again");
+  }
+  Notice operator()(const raft::RefusedOtherHistory& e) const {
+    return Warning(me, " does not vote for ", e.candidate, ", whose log lacks entry ",
+                   e.index.value(),
+                   " as it is committed here. If this goes on, a disk was rolled back, and the two "
+                   "have different histories");
+  }
   Notice operator()(const raft::DiskHangs& e) const {
     return Warning("the disk of ", me, " hangs: it has not acknowledged entry ",
                    e.waits_for.value(), ", which a majority without ", me,

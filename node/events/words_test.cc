@@ -93,6 +93,17 @@ std::vector<Case> MakeCases() {
   add(raft::SnapshotSent{"n2", Index(9), 1000, 1010}, Level::kInfo,
       "n2 has everything up to the snapshot of n1 at index 9: 1010 bytes were sent, of a file of "
       "1000");
+  const auto ms = Duration::Millis;
+  add(raft::TimeoutsLengthened{ms(330), ms(2), 0, ms(500), ms(1000)}, Level::kWarning,
+      "n1 lengthens its election timeouts to 500 to 1000 ms, and further if need be: round trips "
+      "take up to 330 ms, syncs of disks up to 2 ms. --election-timeout-ms is the lower bound");
+  add(raft::TimeoutsLengthened{{}, {}, 2, ms(500), ms(1000)}, Level::kWarning,
+      "n1 lengthens its election timeouts to 500 to 1000 ms, and further if need be: round trips "
+      "take up to 0 ms, syncs of disks up to 0 ms, and 2 elections in a row have failed");
+  add(raft::TimeoutsRestored{}, Level::kInfo,
+      "the election timeouts of n1 are those of --election-timeout-ms again");
+  add(raft::RefusedOtherHistory{"n2", Index(7)}, Level::kWarning,
+      "n1 does not vote for n2, whose log lacks entry 7 as it is committed here");
   add(raft::DiskHangs{Index(8)}, Level::kWarning,
       "the disk of n1 hangs: it has not acknowledged entry 8");
   add(raft::DiskRolledBack{"n2", Term(4), {Term(3), Index(9)}, {Term(2), Index(5)}}, Level::kError,

@@ -60,6 +60,7 @@ bundled_library(
         "levels.cc",
         "log.cc",
         "membership.cc",
+        "pings.cc",
         "progress.cc",
         "raft.cc",
         "reads.cc",
@@ -70,7 +71,9 @@ bundled_library(
         "sending.cc",
         "snapshot_transfer.cc",
         "state.cc",
+        "term_hashes.cc",
         "terms.cc",
+        "timeouts.cc",
         "transfer.cc",
     ],
     hdrs = [
@@ -87,7 +90,9 @@ bundled_library(
         "room.h",
         "rounds.h",
         "snapshot_transfer.h",
+        "term_hashes.h",
         "terms.h",
+        "timeouts.h",
     ],
     deps = [
         ":types",

@@ -84,7 +84,8 @@ TEST_F(CommitsTold, TellsBothAtOnceWhereNoEntriesAreUnderWay) {
   Acknowledge(kN2, 3);
   EXPECT_EQ(n1_.Count<CommitNotice>(), 2u);
   EXPECT_EQ(n1_.Count<AppendEntries>(), 2u);
-  EXPECT_EQ(*n1_.Last<CommitNotice>(), (CommitNotice{Term(2), {Term(2), Index(3)}}));
+  EXPECT_EQ(*n1_.Last<CommitNotice>(),
+            (CommitNotice{Term(2), {Term(2), Index(3)}, n1_.raft().log().HashAt(Index(3))}));
   // Only once.
   Acknowledge(kN3, 3);
   EXPECT_EQ(n1_.said(), 4u);

@@ -53,8 +53,9 @@ Index Raft::HeldByPeers() const {
   Index held = kEverything;
   const auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return held;
+  const Duration patience = timeouts_.ForPromise(LastHeartbeat()).max;
   for (const Progress& peer : leader->peers) {
-    if (peer.last_answered() + options_.election_timeout_max < LastHeartbeat()) continue;
+    if (peer.last_answered() + patience < LastHeartbeat()) continue;
     held = std::min(held, HasOrWillHave(peer));
   }
   return held;
@@ -78,7 +79,8 @@ bool Raft::IsCatchingUp(const Progress& peer) const {
   const Duration timeouts = options_.election_timeout_max * kTimeouts;
   // This is more than the round trip if the beginning of the round is forgotten, so it counts only
   // up to a limit.
-  const Duration round_trip = peer.last_answered() - peer.last_followed();
+  const Duration round_trip =
+      std::max(peer.last_answered() - peer.last_followed(), timeouts_.round_trip(LastHeartbeat()));
   const Duration patience = Duration{timeouts.us + std::min(round_trip * kRoundTrips, timeouts).us};
   return peer.receiver_watch()->advanced_at() + patience >= LastHeartbeat();
 }

@@ -7,6 +7,21 @@
 
 namespace tidemark::raft {
 
+// A candidate may have learned since it began that an election takes longer than it has allowed.
+void Raft::PassElectionDeadline(Time now) {
+  auto* const candidate = std::get_if<Candidate>(&role_);
+  if (candidate != nullptr && candidate->ballot != Ballot::kPreVote && !IsWritingItsVote()) {
+    const TimeoutRange range = timeouts_.ForPromise(now);
+    if (now < own_election_.began + range.min) {
+      candidate->deadline = DrawDeadline(own_election_.began, range);
+      return;
+    }
+    timeouts_.ElectionFailed();
+  }
+  StandForElection(now);
+  ReportTimeouts(now);
+}
+
 void Raft::StandForElection(Time now) {
   if (!MayStand()) return AskWhetherRemoved(now);
   // A leader must be able to write its term's first entry. Let another node stand.
@@ -26,7 +41,7 @@ void Raft::AskWhetherRemoved(Time now) {
                       !electorate().Has(self()) && !removed_at_;
   if (!learns) return BecomeFollower({});
   BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
-  const RequestVote request{Ballot::kPreVote, hard_state_.term.Next(), log_.last()};
+  const RequestVote request = RequestFor(Ballot::kPreVote, hard_state_.term.Next());
   for (const Member& voter : electorate().Voters()) Send(voter, request, &ready_.send_now);
 }
 
@@ -60,10 +75,13 @@ void Raft::WaitForDisk(Time now) {
 
 void Raft::Campaign(Time now, Ballot ballot) {
   TM_ASSERT(MayStand());
-  role_ = Candidate{.ballot = ballot, .deadline = DrawElectionDeadline(now)};
+  const TimeoutRange range =
+      ballot == Ballot::kPreVote ? timeouts_.ForSilence(now) : timeouts_.ForPromise(now);
+  role_ = Candidate{.ballot = ballot, .deadline = DrawDeadline(now, range)};
   const Term term = hard_state_.term.Next();
   if (ballot != Ballot::kPreVote) SetHardState({term, self()});
-  const RequestVote request{ballot, term, log_.last()};
+  if (ballot != Ballot::kPreVote) own_election_ = {term, now};
+  const RequestVote request = RequestFor(ballot, term);
   // The request promises the candidate's own vote, so it waits for the disk. A pre-vote promises
   // nothing.
   auto* out = ballot != Ballot::kPreVote ? &ready_.send_durable : &ready_.send_now;
@@ -71,6 +89,10 @@ void Raft::Campaign(Time now, Ballot ballot) {
     if (voter.id != self().id) Send(voter, request, out);
   }
   if (ballot == Ballot::kPreVote) std::get<Candidate>(role_).votes.push_back(self());
+}
+
+RequestVote Raft::RequestFor(Ballot ballot, Term term) const {
+  return {ballot, term, log_.last(), log_.RecentTermsAt(log_.last_index())};
 }
 
 void Raft::CountVotes(Time now) {
@@ -92,6 +114,8 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   const auto answer = [&](bool granted) {
     Reply(header, Vote{hard_state_.term, request.ballot, request.term, granted});
   };
+  StandIfNeeded(now, header, request);
+  if (RefusesHistory(header, request)) return answer(false);
   if (request.ballot == Ballot::kPreVote) return answer(GrantsPreVote(now, request));
   // A node that hears from its leader does not vote and does not adopt the term. So a node that was
   // cut off cannot depose the leader, unless the leader wants that (dissertation §4.2.3).
@@ -102,10 +126,33 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   if (grants) {
     CastVote(header.from);
     if (auto* follower = std::get_if<Follower>(&role_)) {
-      follower->election_deadline = DrawElectionDeadline(now);
+      follower->election_deadline = DrawDeadline(now, timeouts_.ForPromise(now));
     }
   }
   answer(grants);
+}
+
+// The candidate has a configuration in which this node votes, and this node has a newer log without
+// that configuration. It cannot vote for the candidate, so it stands itself, even as a learner.
+void Raft::StandIfNeeded(Time now, const Header& header, const RequestVote& request) {
+  const Configuration* const configuration = log_.configuration();
+  const bool has_own = configuration != nullptr && configuration->cluster == cluster();
+  if (!has_own || header.to != self() || request.last >= log_.last() || Sticky(now)) return;
+  if (IsNeededInElections()) return;
+  blocks_election_ = true;
+  auto* const follower = std::get_if<Follower>(&role_);
+  if (follower != nullptr && follower->election_deadline == Time::Never()) {
+    follower->election_deadline = DrawElectionDeadline(now);
+  }
+}
+
+// After a rollback a log can look more up to date and yet lack what is committed here.
+bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
+  if (!request.history || request.last < log_.last()) return false;
+  const Index last = request.last.index;
+  if (last >= commit_index_ && !DiffersInCommitted(last, *request.history)) return false;
+  Report(RefusedOtherHistory{header.from.id, commit_index_});
+  return true;
 }
 
 bool Raft::GrantsPreVote(Time now, const RequestVote& request) const {
@@ -123,7 +170,16 @@ void Raft::CastVote(const Member& candidate) {
   if (hard_state_.voted_for != candidate) SetHardState({hard_state_.term, candidate});
 }
 
+// An election takes a round trip and two syncs. A vote says so even if it comes too late to count.
+void Raft::MeasureElection(Time now, const Vote& vote) {
+  const bool was_written = vote.ballot == Ballot::kElection || vote.ballot == Ballot::kTransfer;
+  const bool is_own = own_election_.term && vote.asked_term == own_election_.term;
+  if (!was_written || !is_own || !leader().empty()) return;
+  timeouts_.RoundTripTook(now, now - timeouts_.sync(now) * 2 - own_election_.began);
+}
+
 void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
+  MeasureElection(now, vote);
   const bool refused_bootstrap = vote.ballot == Ballot::kBootstrap && !vote.granted;
   if (vote.ballot == Ballot::kBootstrap) bootstrap_answers_.Answered(header.from.id, vote.granted);
   if (vote.term > hard_state_.term) {

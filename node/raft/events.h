@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "node/base/time.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {
@@ -258,6 +259,31 @@ struct TermsExhausted {
   bool operator==(const TermsExhausted&) const = default;
 };
 
+// `candidate` has no entry at `index`, or another one than this node has committed there.
+struct RefusedOtherHistory {
+  NodeId candidate;
+  Index index;
+  bool operator==(const RefusedOtherHistory&) const = default;
+};
+
+// --- Time-outs -----------------------------------------------------------------------------------
+
+// The time-outs are longer than the options say, because of what this node has measured. An
+// election is given from `min` to `max`.
+struct TimeoutsLengthened {
+  Duration round_trip;
+  Duration sync;
+  uint32_t failed_elections = 0;
+  Duration min;
+  Duration max;
+  bool operator==(const TimeoutsLengthened&) const = default;
+};
+
+// They are those of the options again.
+struct TimeoutsRestored {
+  bool operator==(const TimeoutsRestored&) const = default;
+};
+
 using Event =
     std::variant<BecameLeader, SteppedDown, FollowsLeader, LeaderReelected, LostLeader,
                  TransfersLeadership, TransferFailed, BootstrapsCluster, AwaitsBootstrap,
@@ -265,7 +291,8 @@ using Event =
                  RefusedTerm, RefusedSecondLeader, RefusedOtherEntry, RefusedSnapshot, IsUnlisted,
                  PeerIsUnlisted, BeganAnew, SnapshotSent, DiskHangs, DiskRolledBack, PeerRolledBack,
                  RollbackRefuted, CommittedEntryContradicted, SnapshotContradictsLog,
-                 TermsExhausted, RaisesLevel, ChangesMembers, WasRemoved>;
+                 TermsExhausted, RaisesLevel, ChangesMembers, WasRemoved, RefusedOtherHistory,
+                 TimeoutsLengthened, TimeoutsRestored>;
 
 }  // namespace tidemark::raft
 

@@ -18,7 +18,7 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
   }
   const LeaderMessage message{header.from, {install.boot_id, install.term, install.probe}};
   if (!AcceptSender(now, header, message)) return;
-  if (ContradictsCommitted(last)) return HandleContradiction(header, last);
+  if (ContradictsSnapshot(install)) return HandleContradiction(header.from.id, last.index);
   if (last.index <= commit_index_) {
     // Every later leader has what is committed here, so the snapshot contains nothing new.
     incoming_.reset();
@@ -34,6 +34,14 @@ void Raft::HandleInstallSnapshot(Time now, const Header& header, InstallSnapshot
   if (piece.end() == piece.snapshot.bytes) installing_ = piece.snapshot;
   ++incoming_->unwritten_pieces;
   ready_.snapshot_pieces.push_back(std::move(piece));
+}
+
+// This is found out before anything is written, because this node may have the only copy of what it
+// has committed.
+bool Raft::ContradictsSnapshot(const InstallSnapshot& install) const {
+  const LogPosition last = install.piece.snapshot.last_included;
+  return ContradictsCommitted(last, HistoryHash()) ||
+         (install.history && DiffersInCommitted(last.index, *install.history));
 }
 
 // A piece may have been in a socket's buffer for long, so it does not show that its leader is still
@@ -105,7 +113,7 @@ void Raft::PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_room) {
   AnswerInstall();
 }
 
-bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot) {
+bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes) {
   const Index last = snapshot.last_included.index;
   EndInstallation(snapshot);
   std::optional<LeaderMessage> message;
@@ -114,7 +122,13 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot) {
     incoming_.reset();
   }
   const bool ahead = last > commit_index_;
-  if (ahead && leads() && !log_.Matches(snapshot.last_included)) {
+  // The messages name the last terms only, and more may have been committed here since they came.
+  const Index common = std::min(last, commit_index_);
+  if (Differ(hashes.At(common), log_.HashAt(common))) {
+    HandleContradiction(message ? message->leader.id : NodeId("a leader"), common);
+    if (!ahead) return false;
+  }
+  if (ahead && leads() && !log_.Holds(snapshot.last_included, hashes.At(last))) {
     Report(SnapshotContradictsLog{last});
     StepDown(now, SteppedDown::Why::kContradictsCommit);
   }
@@ -122,7 +136,7 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot) {
   // snapshot's.
   const Term term = snapshot.last_included.term;
   if (ahead && term > hard_state_.term) AdoptTerm(now, term);
-  if (ahead) Replace(snapshot);
+  if (ahead) Replace(snapshot, hashes);
   AdoptSnapshot(snapshot);
   // A new leader is answered after its next heartbeat.
   if (message && StillFollows(*message)) AcknowledgeSnapshot(*message, last);
@@ -136,10 +150,10 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot) {
 // The snapshot's file is in place before the LogBase is on disk. If the node crashes in between,
 // its next start finds that the log does not contain the snapshot's last entry, and begins an empty
 // log behind it.
-void Raft::Replace(const Snapshot& snapshot) {
+void Raft::Replace(const Snapshot& snapshot, const TermHashes& hashes) {
   const Index last = snapshot.last_included.index;
-  if (!log_.Matches(snapshot.last_included)) {
-    log_.ResetTo(snapshot.last_included, snapshot.configuration);
+  if (!log_.Holds(snapshot.last_included, hashes.At(last))) {
+    log_.ResetTo(snapshot.last_included, snapshot.configuration, hashes);
     for (Unpersisted& step : unpersisted_) step.last_index = std::min(step.last_index, last);
     ready_.records.emplace_back(LogBase{snapshot.last_included, snapshot.configuration.cluster});
     log_changed_ = true;

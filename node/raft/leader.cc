@@ -19,11 +19,14 @@ void Raft::BecomeLeader(Time now) {
 void Raft::BeginLeading(Time now, Entry first) {
   TM_ASSERT(hard_state_.voted_for == self());
   was_up_to_date_ = true;
+  blocks_election_ = false;
+  timeouts_.LeaderFound();
   const Index last = log_.last_index();
   role_ = Leader{
       .no_op_index = last.Next(),
       .rounds = Rounds(options_.election_timeout_max, Duration{options_.heartbeat.us / 8}),
       .heartbeat_deadline = now + options_.heartbeat,
+      .patience = timeouts_.ForSilence(now).max,
   };
   first.at = {hard_state_.term, last.Next()};
   AppendOwn(std::move(first));
@@ -77,9 +80,11 @@ Progress* Raft::FindPeer(const NodeId& id) {
   return const_cast<Progress*>(std::as_const(*this).FindPeer(id));
 }
 
-// Returns whether `peer` has followed this leader within an election timeout.
+// Returns whether `peer` has followed this leader within an election timeout. Pongs alone are not
+// enough, since they come from a node whose disk hangs, too.
 bool Raft::Follows(Time now, const Progress& peer) const {
-  return peer.last_followed() + options_.election_timeout_max > now;
+  return peer.last_followed() + std::get<Leader>(role_).patience > now &&
+         peer.last_answered() + timeouts_.ForPromise(now).max > now;
 }
 
 // Returns what the leader knows about another voter; null if that does not count, because the name
@@ -119,6 +124,7 @@ void Raft::BeginRound(Time now) {
   for (Progress& peer : leader.peers) {
     peer.SetRoundDue();
     peer.AllowProbe();
+    peer.pings().awaited_round = leader.rounds.last();
   }
 }
 
@@ -135,6 +141,7 @@ void Raft::BeginHeartbeat(Time now) {
     if (!spares || !peer.heard_by_entries()) {
       peer.SetRoundDue();
       peer.AllowProbe();
+      peer.pings().awaited_round = leader.rounds.last();
     }
     peer.BeginHeartbeat();
   }
@@ -144,7 +151,7 @@ void Raft::BeginHeartbeat(Time now) {
 // will be too old. A peer followed when the last round began that it has answered, however late the
 // answer arrived.
 Time Raft::QuorumDeadline() const {
-  const Duration timeout = options_.election_timeout_max;
+  const Duration timeout = std::get<Leader>(role_).patience;
   const Time followed = electorate().Followed([&](const Member& voter) {
     return ReachedBy(voter, Time::Never() - timeout, &Progress::last_followed);
   });
@@ -153,9 +160,9 @@ Time Raft::QuorumDeadline() const {
 
 void Raft::PassLeaderDeadlines(Time now) {
   auto& leader = std::get<Leader>(role_);
-  const Time quorum_deadline = QuorumDeadline();
-  TM_ASSERT(leader.quorum_deadline.value_or(quorum_deadline) == quorum_deadline);
-  if (quorum_deadline <= now) return StepDown(now, SteppedDown::Why::kNoMajority);
+  TM_ASSERT(!leader.quorum_deadline || leader.quorum_deadline == QuorumDeadline());
+  AdaptPatience(now);
+  if (QuorumDeadline() <= now) return StepDown(now, SteppedDown::Why::kNoMajority);
   if (leader.transfer && leader.transfer->deadline <= now) EndTransfer();
   if (leader.heartbeat_deadline > now) return;
   WatchOwnDisk(now);
@@ -163,6 +170,7 @@ void Raft::PassLeaderDeadlines(Time now) {
   if (!leads()) return;
   LeaveFullDisk(now);
   leader.heartbeat_deadline = now + options_.heartbeat;
+  PlanPings(now);
   BeginHeartbeat(now);
 }
 

@@ -8,8 +8,12 @@
 namespace tidemark::raft {
 
 Log::Log(std::vector<EntryRef> entries, LogPosition base,
-         std::optional<Configuration> configuration)
-    : base_(base), last_(base), base_configuration_(std::move(configuration)) {
+         std::optional<Configuration> configuration, TermHashes hashes)
+    : base_(base),
+      last_(base),
+      base_configuration_(std::move(configuration)),
+      hashes_(std::move(hashes)) {
+  hashes_.KeepUpTo(base.index);
   for (EntryRef& entry : entries) Append(std::move(entry));
 }
 
@@ -55,6 +59,7 @@ void Log::Append(EntryRef entry) {
     latest_ = configuration;
   }
   const uint64_t end = EndAt(last_.index) + entry->SizeBytes();
+  if (entry->at.term != last_.term) hashes_.Append(last_.term, *entry);
   last_ = entry->at;
   entries_.push_back({std::move(entry), last_.term, end});
 }
@@ -64,6 +69,7 @@ void Log::TruncateFrom(Index index) {
   TM_ASSERT(index <= last_index());
   entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(Slot(index)), entries_.end());
   last_ = entries_.empty() ? base_ : entries_.back().entry->at;
+  hashes_.KeepUpTo(last_.index);
   while (!configurations_.empty() && configurations_.back() >= index) configurations_.pop_back();
   FindLatestConfiguration();
 }
@@ -81,13 +87,15 @@ void Log::CompactTo(Index index) {
   FindLatestConfiguration();
 }
 
-void Log::ResetTo(LogPosition base, Configuration configuration) {
+void Log::ResetTo(LogPosition base, Configuration configuration, TermHashes hashes) {
   entries_.clear();
   configurations_.clear();
   latest_ = nullptr;
   base_ = last_ = base;
   base_end_bytes_ = 0;
   base_configuration_ = std::move(configuration);
+  hashes_ = std::move(hashes);
+  hashes_.KeepUpTo(base.index);
 }
 
 void Log::FindLatestConfiguration() {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/raft/term_hashes.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {
@@ -19,9 +20,9 @@ class Log {
   Log() = default;
   // `entries` have the indexes after base.index, and terms that never decrease, beginning with
   // base.term. `configuration` is the latest one up to the base. It may be a later one if `entries`
-  // contain that one, too.
+  // contain that one, too. `hashes` are those up to the base, at least.
   explicit Log(std::vector<EntryRef> entries, LogPosition base = {},
-               std::optional<Configuration> configuration = {});
+               std::optional<Configuration> configuration = {}, TermHashes hashes = {});
 
   // Whether there is no history: no entries, and no snapshot that replaces any.
   bool empty() const { return entries_.empty() && !base_.index; }
@@ -39,6 +40,13 @@ class Log {
   // Returns whether the log has an entry with this index and term, at its base or after it. Every
   // log matches position zero.
   bool Matches(LogPosition position) const;
+  // The same, and the history up to there is not known to differ from the one with `hash`.
+  bool Holds(LogPosition position, HistoryHash hash) const {
+    return Matches(position) && !Differ(HashAt(position.index), hash);
+  }
+  // Requires index <= last_index(). It may be before the base.
+  HistoryHash HashAt(Index index) const { return hashes_.At(index); }
+  RecentTerms RecentTermsAt(Index index) const { return hashes_.RecentAt(index); }
   // Returns the first index after the base that has the same term as `index`. For the base, returns
   // the base.
   Index FirstOfTermAt(Index index) const;
@@ -52,7 +60,7 @@ class Log {
   // Makes `index` the base. Requires base().index <= index <= last_index().
   void CompactTo(Index index);
   // Deletes everything. The log continues after `base`.
-  void ResetTo(LogPosition base, Configuration configuration);
+  void ResetTo(LogPosition base, Configuration configuration, TermHashes hashes = {});
 
   // The configuration in force: the latest one in the log or at its base, committed or not
   // (dissertation §4.1). Null if there is none yet.
@@ -101,6 +109,7 @@ class Log {
   std::vector<Index> configurations_;  // their indexes, in ascending order
   // The last of them. Null if there is none, so that the one at the base is in force.
   const ConfigurationEntry* latest_ = nullptr;
+  TermHashes hashes_;
 };
 
 }  // namespace tidemark::raft

@@ -106,11 +106,11 @@ void Raft::FinishJointConfiguration() {
 // Called with each heartbeat.
 void Raft::ChangeMembers(Time now) {
   auto& leader = std::get<Leader>(role_);
-  // A round trip may take nearly as long as the longest election timeout.
+  // An acknowledgement may take nearly as long as the longest election timeout.
   const size_t heartbeats = std::max<size_t>(
-      1, static_cast<size_t>(options_.election_timeout_max.us / options_.heartbeat.us));
+      1, static_cast<size_t>(timeouts_.ForPromise(now).max.us / options_.heartbeat.us));
   leader.last_at_heartbeats.push_back(log_.last_index());
-  if (leader.last_at_heartbeats.size() > heartbeats) leader.last_at_heartbeats.pop_front();
+  while (leader.last_at_heartbeats.size() > heartbeats) leader.last_at_heartbeats.pop_front();
   for (Progress& peer : leader.peers) {
     const bool near = IsHeard(now, peer) && peer.match_index() >= leader.last_at_heartbeats.front();
     peer.CountHeartbeat(near, peer.acked_at() >= LastHeartbeat());
@@ -317,9 +317,9 @@ void Raft::ForgetRemovedPeers(Time now) {
 
 // A voter is. So is a node whose vote ends with the latest configuration, until that is committed:
 // those that will vote may not have it yet, and then they cannot be elected. The node does not
-// count its own vote (dissertation §4.2.2).
+// count its own vote (dissertation §4.2.2). See also StandIfNeeded.
 bool Raft::IsNeededInElections() const {
-  if (electorate().Has(self())) return true;
+  if (electorate().Has(self()) || blocks_election_) return true;
   const Index latest = log_.configuration_index();
   if (latest <= commit_index_) return false;
   const Configuration* before = log_.ConfigurationAt(latest.Prev());

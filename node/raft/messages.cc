@@ -1,6 +1,7 @@
 #include "node/raft/messages.h"
 
 #include <utility>
+#include <variant>
 
 namespace tidemark::raft {
 
@@ -13,5 +14,10 @@ Message::Message(Message&&) noexcept = default;
 Message& Message::operator=(const Message&) = default;
 Message& Message::operator=(Message&&) noexcept = default;
 Message::~Message() = default;
+
+bool IsUrgent(const Body& body) {
+  return std::holds_alternative<Ping>(body) || std::holds_alternative<Pong>(body) ||
+         std::holds_alternative<RequestVote>(body) || std::holds_alternative<Vote>(body);
+}
 
 }  // namespace tidemark::raft

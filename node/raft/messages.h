@@ -3,11 +3,13 @@
 #define TIDEMARK_NODE_RAFT_MESSAGES_H_
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "node/base/time.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 
@@ -33,9 +35,10 @@ enum class Ballot {
 };
 
 struct RequestVote {
-  Ballot ballot = Ballot::kElection;  // not kBootstrap
-  Term term;                          // in which the candidate stands, or would stand
-  LogPosition last;                   // the candidate's last entry
+  Ballot ballot = Ballot::kElection;   // not kBootstrap
+  Term term;                           // in which the candidate stands, or would stand
+  LogPosition last;                    // the candidate's last entry
+  std::optional<RecentTerms> history;  // up to there
   bool operator==(const RequestVote&) const = default;
 };
 
@@ -67,6 +70,7 @@ struct AppendEntries {
   Index commit_index;
   uint64_t round = 0;
   BootId boot_id;
+  HistoryHash prev_hash;
 };
 
 // What an answer repeats of the message that it answers. The answer counts only if boot id and term
@@ -90,7 +94,8 @@ RoundEcho EchoOf(const Sent& sent) {
 }
 
 // The follower has no entry at `prev`, or one of another term. `term` and `first_index` let the
-// leader skip a whole term (§5.3, end).
+// leader skip a whole term (§5.3, end). If it has that term from another history, it answers as if
+// its log ended before the term.
 struct Conflict {
   Index prev_index;   // that of the request, so that the leader recognizes a late answer
   Term term;          // the follower's at prev_index; zero if its log ends before that
@@ -114,6 +119,7 @@ struct InstallSnapshot {
   uint64_t probe = 0;  // the number of the last probe that was sent before, or of this one
   SnapshotPiece piece;
   BootId boot_id;
+  std::optional<RecentTerms> history;  // up to the snapshot's last entry
   bool operator==(const InstallSnapshot&) const = default;
 };
 
@@ -144,6 +150,7 @@ struct InstallReply {
 struct CommitNotice {
   Term term;
   LogPosition committed;
+  HistoryHash committed_hash;
   bool operator==(const CommitNotice&) const = default;
 };
 
@@ -169,6 +176,7 @@ struct Rollback {
   uint64_t round = 0;  // see AppendEntries
   LogPosition lost;
   BootId boot_id;
+  HistoryHash lost_hash;
   bool operator==(const Rollback&) const = default;
 };
 
@@ -203,10 +211,33 @@ struct Removed {
   bool operator==(const Removed&) const = default;
 };
 
+// A leader's sign of life for a peer whose answers are late. Neither it nor the Pong waits for
+// entries or for a disk (docs/consensus.md, slow is not dead).
+struct Ping {
+  Term term;
+  BootId boot_id;
+  Time sent_at;         // on the leader's clock
+  Duration round_trip;  // the longest that the leader has measured lately
+  bool operator==(const Ping&) const = default;
+};
+
+// Repeats the first three fields of a Ping. It keeps the leader in office, but confirms no read.
+struct Pong {
+  Term term;
+  BootId boot_id;
+  Time sent_at;
+  Duration sync;  // the longest that the sender's disk has taken lately
+  bool operator==(const Pong&) const = default;
+};
+
 using Body =
     std::variant<RequestVote, RequestBootstrap, Vote, AppendEntries, AppendReply, BootstrapWanted,
                  WrongIncarnation, WrongCluster, InstallSnapshot, InstallReply, NewerTerm, Unlisted,
-                 CommitNotice, Rollback, TimeoutNow, Removed>;
+                 CommitNotice, Rollback, TimeoutNow, Removed, Ping, Pong>;
+
+// Returns whether a message must not wait behind entries or snapshots. These messages are short,
+// and need no order among the others.
+bool IsUrgent(const Body& body);
 
 struct Message {
   // Defined in one source: where they are inline, the compiler needs half a second for them.

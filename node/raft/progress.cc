@@ -16,7 +16,7 @@ void Progress::Sent(size_t entries, Index commit_index) {
   const Index last = next_index_.Plus(entries).Prev();
   sent_commit_ = std::max(sent_commit_, std::min(commit_index, last));
   if (!replicating()) {
-    probe_unanswered_ = true;
+    probe_unanswered_ = probe_is_open_ = true;
     probed_ = last;
     return;
   }
@@ -33,7 +33,8 @@ void Progress::SentNotice(Index committed) {
 
 void Progress::Answered(Time now, uint64_t round, std::optional<Time> begun, Index has) {
   last_answered_ = std::max(last_answered_, now);
-  if (begun) last_followed_ = std::max(last_followed_, *begun);
+  if (begun) Followed(*begun);
+  pings_.answered_round = std::max(pings_.answered_round, round);
   if (has < acknowledged_.index || round <= acked_round_) return;
   acked_round_ = round;
   acked_at_ = now;
@@ -41,6 +42,7 @@ void Progress::Answered(Time now, uint64_t round, std::optional<Time> begun, Ind
 
 void Progress::Matched(Index match_index, const Log& log, uint64_t last_round) {
   TM_ASSERT(!is_sent_rollback_);
+  probe_is_open_ = false;
   const Index log_base = log.base().index;
   if (match_index > acknowledged_.index && match_index >= log_base) {
     acknowledged_ = {log.TermAt(match_index), match_index};
@@ -114,7 +116,7 @@ bool Progress::Recover(const Appended& appended, uint64_t round, uint64_t last_r
 void Progress::Probe(Index next) {
   TM_ASSERT(next > match_index_);
   state_ = State::kProbe;
-  probe_unanswered_ = false;
+  probe_unanswered_ = probe_is_open_ = false;
   probed_ = Index();
   next_index_ = next;
   inflight_.clear();

@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_NODE_RAFT_PROGRESS_H_
 #define TIDEMARK_NODE_RAFT_PROGRESS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -25,6 +26,14 @@ struct FormerPeer {
   std::optional<LogPosition> lost_entry;
 };
 
+// What a leader needs to decide whether to ping a peer, and what it has learned from that.
+struct Pings {
+  uint64_t awaited_round = 0;   // of the last heartbeat that the peer was sent
+  uint64_t answered_round = 0;  // the last one that it has answered in any way
+  bool due = false;             // until the next CollectReady
+  Duration round_trip;          // of the last Pong since the last heartbeat
+};
+
 class Progress {
  public:
   // Nothing is known about the peer yet. Until it says otherwise, the leader assumes that its log
@@ -45,10 +54,10 @@ class Progress {
   uint64_t acked_round() const { return acked_round_; }
   // When the peer first confirmed this round.
   Time acked_at() const { return acked_at_; }
-  // The beginning of the last round that the peer has answered. The peer followed this leader then
-  // or later.
+  // The beginning of the last round, or the time of the last Ping, that the peer has answered. The
+  // peer followed this leader then or later.
   Time last_followed() const { return last_followed_; }
-  // When the peer last answered anything that was sent in this term. This proves only that it runs.
+  // When the peer last answered anything but a Ping in this term. This proves only that it runs.
   Time last_answered() const { return last_answered_; }
   // Up to where the peer was told that the entries which it was sent are committed.
   Index sent_commit() const { return sent_commit_; }
@@ -60,6 +69,9 @@ class Progress {
   // Whether entries from next_index on may be sent now. At most `max_inflight` messages may be
   // unanswered; while the leader probes, only one.
   bool MaySendEntries(size_t max_inflight) const;
+  // Whether nothing has come back since the last probe, which may still be on its way.
+  bool probe_is_open() const { return probe_is_open_; }
+  Pings& pings() { return pings_; }
   bool replicating() const { return state_ == State::kReplicate; }
   // The snapshot that the peer is sent, because it needs it before any entry; null if there is
   // none.
@@ -105,13 +117,15 @@ class Progress {
   // To be called with each heartbeat: a probe that was lost, or had no effect, may be repeated.
   void AllowProbe() { probe_unanswered_ = false; }
   void SetNoticeDue() { notice_due_ = true; }
-  void NothingDue() { round_due_ = notice_due_ = false; }
+  void NothingDue() { round_due_ = notice_due_ = pings_.due = false; }
 
   // The peer has answered `round`, which began at `begun`. So it followed this leader then or
   // later. `begun` is absent if that was so long ago that it proves nothing. The answer shows that
   // the peer has the log up to `has`. Only an answer that shows everything which the peer had
   // acknowledged confirms the round: otherwise its disk may have been rolled back.
   void Answered(Time now, uint64_t round, std::optional<Time> begun, Index has);
+  // The peer has answered a Ping that was sent `at` this time.
+  void Followed(Time at) { last_followed_ = std::max(last_followed_, at); }
   // The peer's log equals `log`, the leader's, up to `match_index`. `last_round` is the last round
   // that has begun. match_index() never decreases (figure 2) unless the peer's disk is rolled back.
   // A peer that has no room for all entries of a probe is probed again. If the peer has reached the
@@ -170,6 +184,8 @@ class Progress {
   Time last_followed_;
   Time last_answered_;
   uint32_t heartbeats_near_ = 0;
+  bool probe_is_open_ = false;
+  Pings pings_;
 };
 
 // Returns the first entry that the peer is known to lack.

@@ -19,7 +19,7 @@ namespace {
 Log LogOf(Restored* restored) {
   std::optional<Configuration> configuration;
   if (restored->snapshot) configuration = restored->snapshot->configuration;
-  return Log(std::move(restored->log), restored->base, std::move(configuration));
+  return Log(std::move(restored->log), restored->base, std::move(configuration), restored->hashes);
 }
 
 }  // namespace
@@ -44,7 +44,8 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
       hard_state_(std::move(restored.hard_state)),
       log_(LogOf(&restored)),
       snapshot_(std::move(restored.snapshot)),
-      removed_at_(restored.removed_at) {
+      removed_at_(restored.removed_at),
+      timeouts_({options.election_timeout_min, options.election_timeout_max}, options.adapts) {
   TM_ASSERT(std::is_sorted(identity_.node_ids.begin(), identity_.node_ids.end()));
   TM_ASSERT(identity_.self.incarnation);
   TM_ASSERT(identity_.boot_id);
@@ -58,6 +59,11 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
   if (snapshot_) {
     TM_ASSERT(log_.Matches(snapshot_->last_included));
     commit_index_ = snapshot_->last_included.index;
+    // The node has crashed while it replaced another history with this snapshot.
+    if (Differ(log_.HashAt(commit_index_), restored.hashes.At(commit_index_))) {
+      Replace(*snapshot_, restored.hashes);
+      restored.committed = commit_index_;
+    }
   }
   TM_ASSERT(restored.committed <= log_.last_index());
   CommitUpTo(restored.committed);
@@ -73,8 +79,10 @@ Raft::~Raft() = default;
 
 Admission Raft::Admit(Time now, const Header& header, const Body* body) {
   if (lost_entry_ || removed_at_) return Admission::kRefused;
-  // Never answer a refusal with a refusal, or two nodes would do that for ever.
-  const bool may_answer = body == nullptr || !IsRefusal(*body);
+  // Never answer a refusal with a refusal, or two nodes would do that for ever. A Ping comes with a
+  // heartbeat, which is answered.
+  const bool may_answer =
+      body == nullptr || (!IsRefusal(*body) && !std::holds_alternative<Ping>(*body));
   if (!SameText(header.to.id, self().id) || !Knows(header, body)) return Admission::kRefused;
   // A node without a log belongs to the cluster of whoever leads it.
   const bool joins = HasNothing() && body != nullptr && IsLeaders(*body);
@@ -132,6 +140,8 @@ void Raft::Receive(Time now, const Header& header, Body body) {
                         [&](const Unlisted& m) { HandleUnlisted(now, header, m); },
                         [&](const Rollback& m) { HandleRollback(now, header, m); },
                         [&](const TimeoutNow& m) { HandleTimeoutNow(now, header, m); },
+                        [&](const Ping& m) { HandlePing(now, header, m); },
+                        [&](const Pong& m) { HandlePong(now, header, m); },
                         [&](const Removed& m) {
                           // Without a log it can come back at once, as another incarnation.
                           if (log_.empty()) return HandleUnlisted(now, header, Unlisted{});
@@ -145,7 +155,7 @@ void Raft::Receive(Time now, const Header& header, Body body) {
 
 void Raft::PassDeadlines(Time now) {
   if (leads()) return PassLeaderDeadlines(now);
-  if (deadline() <= now) StandForElection(now);
+  if (deadline() <= now) PassElectionDeadline(now);
 }
 
 void Raft::Persisted(Time now, uint64_t sequence) {
@@ -240,9 +250,12 @@ void Raft::AdoptTerm(Time now, Term term) {
 }
 
 void Raft::FollowLeader(Time now, const NodeId& leader) {
+  timeouts_.LeaderFound();
+  blocks_election_ = false;
+  const TimeoutRange range = timeouts_.ForSilence(now);
   BecomeFollower({.leader = leader,
-                  .sticky_until = now + options_.election_timeout_min,
-                  .election_deadline = DrawElectionDeadline(now)});
+                  .sticky_until = now + range.min,
+                  .election_deadline = DrawDeadline(now, range)});
 }
 
 void Raft::StepDown(Time now, SteppedDown::Why why) {
@@ -255,9 +268,10 @@ void Raft::StepDown(Time now, SteppedDown::Why why) {
 
 void Raft::BecomeFollower(Follower follower) { role_ = std::move(follower); }
 
-Time Raft::DrawElectionDeadline(Time now) {
-  return now + Duration{random_->Between(options_.election_timeout_min.us,
-                                         options_.election_timeout_max.us)};
+Time Raft::DrawElectionDeadline(Time now) { return DrawDeadline(now, timeouts_.ForSilence(now)); }
+
+Time Raft::DrawDeadline(Time from, TimeoutRange range) {
+  return from + Duration{random_->Between(range.min.us, range.max.us)};
 }
 
 // No node would believe a term beyond the highest one.

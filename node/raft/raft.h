@@ -31,6 +31,8 @@
 #include "node/raft/roles.h"
 #include "node/raft/room.h"
 #include "node/raft/snapshot.h"
+#include "node/raft/term_hashes.h"
+#include "node/raft/timeouts.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {
@@ -78,6 +80,9 @@ struct Options {
   Duration readmit_interval = Duration::Millis(10'000);
   // The highest level that this node knows. Only tests choose another one than their program has.
   Level newest_level = kNewestLevel;
+  // Whether a leader pings peers that are late, and the election time-outs above are only the
+  // lower bound (timeouts.h). Off for the explorer, and in recordings of format 3.
+  bool adapts = true;
 };
 
 // What the disk contained when the node started.
@@ -88,6 +93,7 @@ struct Restored {
   std::vector<EntryRef> log;         // after the base, and at least up to snapshot->last_included
   Index committed;                   // at least this much is committed; not beyond the log
   Index removed_at;                  // as removed_at(); zero: this node was not removed
+  TermHashes hashes;                 // of the snapshot
 };
 
 struct Identity {
@@ -156,6 +162,8 @@ class Raft {
   void PassDeadlines(Time now);
   // The records of step `sequence`, and of all steps before, are on disk.
   void Persisted(Time now, uint64_t sequence);
+  // Some records were on disk so long after their step.
+  void SyncTook(Time now, Duration took);
 
   // Appends a command to the leader's log (§5.3) and returns its position. Requires leads(),
   // HasRoomFor(the entry) and TailHasRoomFor(the command), and that transfers() is false.
@@ -203,8 +211,8 @@ class Raft {
   // `snapshot` is complete, correct and on disk. The log stays if it contains the snapshot's last
   // entry (§7, figure 13, steps 6 to 8). Returns true if this node did not know that so much is
   // committed. The owner replaces its state machine if the snapshot is ahead of what that has
-  // applied.
-  bool SnapshotInstalled(Time now, const Snapshot& snapshot);
+  // applied, and belongs to the log's history. `hashes` are those of the snapshot's state.
+  bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
   // `snapshot` is complete but damaged. It must be sent again.
   void SnapshotRefused(const Snapshot& snapshot);
   // After the records of step `sequence` the disk has room for `bytes` bytes of entries (RoomFor
@@ -280,6 +288,15 @@ class Raft {
   // Whether the configuration does not name this incarnation. Then its votes and acknowledgements
   // do not count.
   bool unlisted() const;
+  // Whether the cluster counts this incarnation, or a bootstrap is about to. Not while it takes the
+  // place of a former one: until that change is committed, the cluster is one node short.
+  bool IsCounted() const;
+  // Whether it is counted, and as a voter.
+  bool HasVote() const;
+  // Returns whether another incarnation is known to run under the name of `member`.
+  bool HasBegunAnew(const Member& member) const;
+  // How long to wait for another node before asking it again.
+  Duration RetryInterval(Time now) const { return timeouts_.ForSilence(now).min; }
   // Returns whether `id` is another node that this one talks to: one that the configuration in
   // force names, or that this start was told of. The latter may be unlisted.
   bool IsPeer(const NodeId& id) const;
@@ -326,6 +343,7 @@ class Raft {
   void StepDown(Time now, SteppedDown::Why why);
   void BecomeFollower(Follower follower);
   Time DrawElectionDeadline(Time now);
+  Time DrawDeadline(Time from, TimeoutRange range);
   bool MayStand() const;
   bool HasRoomToLead() const;
   // Requires a configuration.
@@ -348,6 +366,7 @@ class Raft {
   void BecomeNewIncarnation(Time now);
 
   // election.cc
+  void PassElectionDeadline(Time now);
   void StandForElection(Time now);
   void AskWhetherRemoved(Time now);
   bool IsWritingItsVote() const;
@@ -357,6 +376,10 @@ class Raft {
   void Campaign(Time now, Ballot ballot);
   void CountVotes(Time now);
   void HandleRequestVote(Time now, const Header& header, const RequestVote& request);
+  RequestVote RequestFor(Ballot ballot, Term term) const;
+  void StandIfNeeded(Time now, const Header& header, const RequestVote& request);
+  bool RefusesHistory(const Header& header, const RequestVote& request);
+  void MeasureElection(Time now, const Vote& vote);
   bool GrantsPreVote(Time now, const RequestVote& request) const;
   bool GrantsVote(const Member& candidate, LogPosition last) const;
   void HandleVote(Time now, const Header& header, const Vote& vote);
@@ -431,6 +454,14 @@ class Raft {
     return peer != nullptr ? (peer->*reached)() : T();
   }
 
+  // pings.cc
+  void AdaptPatience(Time now);
+  void PlanPings(Time now);
+  void SendPing(const Progress& peer);
+  void HandlePing(Time now, const Header& header, const Ping& ping);
+  void HandlePong(Time now, const Header& header, const Pong& pong);
+  void ReportTimeouts(Time now);
+
   // answers.cc
   Progress* AnsweringPeer(Time now, const Header& header, Term term, const RoundEcho& echo);
   void CountAnswer(Time now, const RoundEcho& echo, Index has, Progress* peer);
@@ -464,6 +495,7 @@ class Raft {
   void SendCommitNotice(Progress* peer);
   void SendHeartbeat(const Progress& peer);
   void SendSnapshot(Progress* peer, bool must_send);
+  void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
 
   // replication.cc
   bool AcceptLeader(Time now, const Header& header, Term term);
@@ -472,9 +504,10 @@ class Raft {
   Conflict ConflictAt(LogPosition prev) const;
   void SkipCompacted(AppendEntries* append) const;
   std::optional<Index> AppendNewEntries(const Header& header, AppendEntries& append);
-  bool RefusesEntry(const Header& header, const Entry& entry);
-  bool ContradictsCommitted(const LogPosition& theirs) const;
-  void HandleContradiction(const Header& header, const LogPosition& theirs);
+  bool RefusesEntry(const Header& header, const Entry& entry, HistoryHash hash);
+  bool ContradictsCommitted(const LogPosition& theirs, HistoryHash hash) const;
+  bool DiffersInCommitted(Index last, const RecentTerms& theirs) const;
+  void HandleContradiction(const NodeId& leader, Index index);
   void HandleRollback(Time now, const Header& header, const Rollback& rollback);
   void RefuteRollback(const Header& header, const Rollback& rollback);
   void TruncateFrom(Index index);
@@ -488,7 +521,8 @@ class Raft {
   bool StillFollows(const LeaderMessage& message) const;
   void AnswerInstall();
   void AcknowledgeSnapshot(const LeaderMessage& message, Index last);
-  void Replace(const Snapshot& snapshot);
+  bool ContradictsSnapshot(const InstallSnapshot& install) const;
+  void Replace(const Snapshot& snapshot, const TermHashes& hashes);
   void EndInstallation(const Snapshot& snapshot);
 
   // compaction.cc
@@ -547,6 +581,11 @@ class Raft {
   std::map<NodeId, Term> refused_terms_;  // the last one of each sender
   LogPosition refused_entry_;
   Term refuted_term_;  // in which this node refuted a rollback
+
+  Timeouts timeouts_;
+  OwnElection own_election_;
+  // A candidate counts on this node's vote and cannot get it. Until there is a leader.
+  bool blocks_election_ = false;
 
   uint64_t next_read_id_ = 1;
   std::vector<NodeId> catch_up_requests_;  // see SendCatchUp

@@ -35,9 +35,11 @@ void Raft::HandleAppendEntries(Time now, const Header& header, AppendEntries& ap
   if (!AcceptLeader(now, header, append.term)) return;
   SkipCompacted(&append);
   const bool compacted = append.prev.index < log_.base().index;
-  if (ContradictsCommitted(append.prev)) return HandleContradiction(header, append.prev);
+  if (ContradictsCommitted(append.prev, append.prev_hash)) {
+    return HandleContradiction(header.from.id, append.prev.index);
+  }
   // "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm."
-  if (!compacted && !log_.Matches(append.prev)) {
+  if (!compacted && !log_.Holds(append.prev, append.prev_hash)) {
     Reply(header, AppendReply{hard_state_.term, EchoOf(append), ConflictAt(append.prev)});
     return;
   }
@@ -53,8 +55,8 @@ void Raft::HandleAppendEntries(Time now, const Header& header, AppendEntries& ap
   Reply(header, AppendReply{hard_state_.term, EchoOf(append), Appended{*match}});
 }
 
-// If this node has an entry with the same index and term, its log is equal to the leader's up to
-// there (Log Matching). If not, the entry may still be on its way.
+// If this node has an entry with the same index, term and hash, its log is equal to the leader's up
+// to there (Log Matching). If not, the entry may still be on its way.
 void Raft::HandleCommitNotice(Time now, const Header& header, const CommitNotice& notice) {
   if (notice.term < hard_state_.term) {
     Reply(header, NewerTerm{hard_state_.term});
@@ -62,8 +64,12 @@ void Raft::HandleCommitNotice(Time now, const Header& header, const CommitNotice
   }
   if (!AcceptLeader(now, header, notice.term)) return;
   const LogPosition committed = notice.committed;
-  if (ContradictsCommitted(committed)) return HandleContradiction(header, committed);
-  if (committed.index > log_.base().index && log_.Matches(committed)) CommitUpTo(committed.index);
+  const HistoryHash hash = notice.committed_hash;
+  if (ContradictsCommitted(committed, hash)) {
+    return HandleContradiction(header.from.id, committed.index);
+  }
+  if (committed.index > log_.base().index && log_.Holds(committed, hash))
+    CommitUpTo(committed.index);
 }
 
 Conflict Raft::ConflictAt(LogPosition prev) const {
@@ -71,18 +77,24 @@ Conflict Raft::ConflictAt(LogPosition prev) const {
   // There is no entry at index 0, so the peer is wrong about its term.
   if (!prev.index) return {prev.index, Term(), Index(1)};
   TM_ASSERT(prev.index >= log_.base().index);
-  return {prev.index, log_.TermAt(prev.index), log_.FirstOfTermAt(prev.index)};
+  // If the term has happened twice, this log has none of the leader's entries of it.
+  const Term term = log_.Matches(prev) ? Term() : log_.TermAt(prev.index);
+  return {prev.index, term, log_.FirstOfTermAt(prev.index)};
 }
 
 // The log up to the base is committed, so the leader has the same (Leader Completeness). If a
-// message begins before the base, only the entries after the base matter.
+// message begins before the base, only the entries after the base matter, and the hash of the
+// others.
 void Raft::SkipCompacted(AppendEntries* append) const {
   const Index base = log_.base().index;
   if (append->prev.index >= base || append->entries.empty()) return;
   const size_t before = std::min<size_t>(base.value() - append->prev.index.value(),  //
                                          append->entries.size());
   const auto end = append->entries.begin() + static_cast<std::ptrdiff_t>(before);
-  append->prev = (*std::prev(end))->at;
+  for (auto skipped = append->entries.begin(); skipped != end; ++skipped) {
+    append->prev_hash = HashAfter(append->prev_hash, append->prev.term, **skipped);
+    append->prev = (*skipped)->at;
+  }
   append->entries.erase(append->entries.begin(), end);
 }
 
@@ -92,31 +104,32 @@ void Raft::SkipCompacted(AppendEntries* append) const {
 // where the log equals the leader's. This is before the end of the message if the disk has no room
 // for all entries. Returns nullopt if an entry was refused.
 std::optional<Index> Raft::AppendNewEntries(const Header& header, AppendEntries& append) {
-  Index match = append.prev.index;
+  LogPosition at = append.prev;
+  HistoryHash hash = append.prev_hash;
   for (EntryRef& entry : append.entries) {
-    const LogPosition at = entry->at;
-    match = at.index;
-    if (RefusesEntry(header, *entry)) return std::nullopt;
-    if (log_.Matches(at)) continue;
+    hash = HashAfter(hash, at.term, *entry);
+    at = entry->at;
+    if (RefusesEntry(header, *entry, hash)) return std::nullopt;
+    if (log_.Holds(at, hash)) continue;
     if (!HasRoomFor(RoomFor(*entry))) return at.index.Prev();
     if (at.index <= log_.last_index()) TruncateFrom(at.index);
     AppendToLog(std::move(entry));
   }
-  return match;
+  return at.index;
 }
 
-// An entry cannot differ from this node's if that is committed or has the same term (figure 3, Log
-// Matching).
-bool Raft::RefusesEntry(const Header& header, const Entry& entry) {
+// An entry cannot differ from this node's if that is committed or has the same term and hash
+// (figure 3, Log Matching).
+bool Raft::RefusesEntry(const Header& header, const Entry& entry, HistoryHash hash) {
   const LogPosition& at = entry.at;
-  if (ContradictsCommitted(at)) {
-    HandleContradiction(header, at);
+  if (ContradictsCommitted(at, hash)) {
+    HandleContradiction(header.from.id, at.index);
     return true;
   }
-  const bool has_it = at.index > log_.base().index && log_.Matches(at);
+  const bool has_it = at.index > log_.base().index && log_.Holds(at, hash);
   if (!has_it || *log_.At(at.index) == entry) return false;
   if (at.index <= commit_index_) {
-    HandleContradiction(header, at);
+    HandleContradiction(header.from.id, at.index);
   } else if (std::exchange(refused_entry_, at) != at) {
     Report(RefusedOtherEntry{header.from.id, at});
   }
@@ -124,16 +137,27 @@ bool Raft::RefusesEntry(const Header& header, const Entry& entry) {
 }
 
 // Every leader has what is committed here (figure 3, Leader Completeness).
-bool Raft::ContradictsCommitted(const LogPosition& theirs) const {
-  return theirs.index && theirs.index >= log_.base().index && theirs.index <= commit_index_ &&
-         !log_.Matches(theirs);
+bool Raft::ContradictsCommitted(const LogPosition& theirs, HistoryHash hash) const {
+  if (!theirs.index) return false;
+  if (theirs.index > commit_index_) {
+    // All entries of a term have the same hash.
+    return theirs.term == log_.TermAt(commit_index_) && Differ(hash, log_.HashAt(commit_index_));
+  }
+  return Differ(hash, log_.HashAt(theirs.index)) ||
+         (theirs.index >= log_.base().index && !log_.Matches(theirs));
+}
+
+// Returns whether a log that ends at `last` is known to have other entries than are committed here.
+bool Raft::DiffersInCommitted(Index last, const RecentTerms& theirs) const {
+  const Index common = std::min(last, commit_index_);
+  return Differ(HashIn(theirs.terms, common), log_.HashAt(common));
 }
 
 // It is not known which of the two is right. This node's state may be one that no cluster ever had.
-void Raft::HandleContradiction(const Header& header, const LogPosition& theirs) {
+void Raft::HandleContradiction(const NodeId& leader, Index index) {
   if (std::exchange(contradicted_, true)) return;
-  Report(CommittedEntryContradicted{header.from.id, theirs.index});
-  ready_.contradicted = theirs.index;
+  ready_.contradicted = std::min(index, commit_index_);
+  Report(CommittedEntryContradicted{leader, *ready_.contradicted});
 }
 
 void Raft::HandleRollback(Time now, const Header& header, const Rollback& rollback) {
@@ -145,7 +169,9 @@ void Raft::HandleRollback(Time now, const Header& header, const Rollback& rollba
   // log need not name it: that was rolled back too.
   if (header.to != self() || !rollback.lost.index) return;
   if (!AcceptLeader(now, header, rollback.term)) return;
-  if (rollback.lost.index <= log_.base().index || log_.Matches(rollback.lost)) {
+  const LogPosition& lost = rollback.lost;
+  const bool has_it = lost.index <= log_.base().index || log_.Matches(lost);
+  if (has_it && !Differ(log_.HashAt(lost.index), rollback.lost_hash)) {
     return RefuteRollback(header, rollback);
   }
   Report(DiskRolledBack{header.from.id, rollback.term, rollback.lost, log_.last()});

@@ -36,6 +36,13 @@ struct Candidate {
   std::vector<Member> votes;
 };
 
+// The last election in which a node has voted for itself. It outlives the candidacy, because votes
+// that come too late say how long an election takes.
+struct OwnElection {
+  Term term;
+  Time began;
+};
+
 // A linearizable read that waits for the proof that this node still led when the read arrived.
 struct PendingRead {
   uint64_t id = 0;
@@ -61,6 +68,7 @@ struct Leader {
   Index no_op_index;  // this term's first entry
   Rounds rounds;
   Time heartbeat_deadline;
+  Duration patience;  // the longest time-out for silence, as of the last deadline
   // What QuorumDeadline has returned; absent if anything has changed since then that it depends on.
   std::optional<Time> quorum_deadline;
   std::vector<Progress> peers;    // sorted by id, without this node

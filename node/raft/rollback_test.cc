@@ -51,7 +51,8 @@ TEST_F(RollbackLeader, FindsOutByAnAnswerToARoundThatBeganLater) {
   EXPECT_FALSE(n1_.raft().Counts(n3()));
   EXPECT_EQ(n3().match_index(), Index());
   ASSERT_NE(n1_.Last<Rollback>(), nullptr);
-  EXPECT_EQ(*n1_.Last<Rollback>(), (Rollback{Term(2), round(), At(2, 3), kBootId}));
+  EXPECT_EQ(*n1_.Last<Rollback>(),
+            (Rollback{Term(2), round(), At(2, 3), kBootId, n1_.raft().log().HashAt(Index(3))}));
   EXPECT_EQ(n1_.Count<Rollback>(), 1u);
 }
 

@@ -7,6 +7,13 @@
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {
+namespace {
+
+// A probe that is not answered is repeated with each heartbeat. With more bytes than this the
+// copies could fill a slow link, so it is repeated without its entries.
+constexpr uint64_t kLongProbe = uint64_t{4} << 10;
+
+}  // namespace
 
 void Raft::SendCatchUp(const NodeId& peer) {
   TM_ASSERT(leads());
@@ -34,6 +41,7 @@ void Raft::SendAppends() {
   for (Progress& peer : leader.peers) {
     SendAppendsTo(&peer, peer.round_due() || IsAskedToCatchUp(peer));
     if (idle || peer.notice_due()) SendCommitNotice(&peer);
+    if (peer.pings().due) SendPing(peer);
     peer.NothingDue();
   }
   catch_up_requests_.clear();
@@ -48,7 +56,8 @@ void Raft::SendAppendsTo(Progress* peer, bool must_send) {
   if (peer->next_index().Prev() < log_.base().index) return SendSnapshot(peer, must_send);
   while (peer->next_index() <= log_.last_index() &&
          peer->MaySendEntries(options_.max_inflight_messages)) {
-    SendAppend(peer, /*with_entries=*/true);
+    const bool repeats = !peer->replicating() && peer->probe_is_open();
+    SendAppend(peer, !repeats || log_.BytesAfter(peer->next_index().Prev()) <= kLongProbe);
     must_send = false;
   }
   if (must_send) SendAppend(peer, /*with_entries=*/false);
@@ -56,7 +65,9 @@ void Raft::SendAppendsTo(Progress* peer, bool must_send) {
 
 void Raft::SendRollback(const Progress& peer) {
   const uint64_t round = std::get<Leader>(role_).rounds.last();
-  Send(peer.peer(), Rollback{hard_state_.term, round, *peer.lost_entry(), identity_.boot_id},
+  const LogPosition lost = *peer.lost_entry();
+  Send(peer.peer(),
+       Rollback{hard_state_.term, round, lost, identity_.boot_id, log_.HashAt(lost.index)},
        &ready_.send_now);
 }
 
@@ -67,7 +78,8 @@ void Raft::SendAppend(Progress* peer, bool with_entries) {
                             {},
                             commit_index_,
                             std::get<Leader>(role_).rounds.last(),
-                            identity_.boot_id};
+                            identity_.boot_id,
+                            log_.HashAt(prev)};
   auto& append = std::get<AppendEntries>(body);
   size_t bytes = 0;
   for (Index i = prev.Next(); with_entries && i <= log_.last_index(); i = i.Next()) {
@@ -89,7 +101,8 @@ void Raft::SendCommitNotice(Progress* peer) {
   const Index committed = std::min(commit_index_, peer->next_index().Prev());
   if (!peer->replicating() || peer->sent_commit() >= committed) return;
   peer->SentNotice(committed);
-  Send(peer->peer(), CommitNotice{hard_state_.term, {log_.TermAt(committed), committed}},
+  Send(peer->peer(),
+       CommitNotice{hard_state_.term, {log_.TermAt(committed), committed}, log_.HashAt(committed)},
        &ready_.send_now);
 }
 
@@ -99,13 +112,16 @@ void Raft::SendCommitNotice(Progress* peer) {
 void Raft::SendHeartbeat(const Progress& peer) {
   TM_ASSERT(peer.transfer() != nullptr);
   const LogPosition acknowledged = peer.acknowledged();
+  const LogPosition prev =
+      acknowledged.index ? acknowledged : peer.transfer()->snapshot().last_included;
   Send(peer.peer(),
        AppendEntries{hard_state_.term,
-                     acknowledged.index ? acknowledged : peer.transfer()->snapshot().last_included,
+                     prev,
                      {},
                      commit_index_,
                      std::get<Leader>(role_).rounds.last(),
-                     identity_.boot_id},
+                     identity_.boot_id,
+                     log_.HashAt(prev.index)},
        &ready_.send_now);
 }
 
@@ -119,15 +135,18 @@ void Raft::SendSnapshot(Progress* peer, bool must_send) {
   }
   if (must_send) SendHeartbeat(*peer);
   SnapshotTransfer& transfer = *peer->transfer();
-  if (transfer.probe_due()) {
-    const uint64_t probe = transfer.Probe();
-    Send(peer->peer(),
-         InstallSnapshot{hard_state_.term, probe, {transfer.snapshot(), 0, {}}, identity_.boot_id},
-         &ready_.send_now);
-  }
+  if (transfer.probe_due()) SendPiece(*peer, transfer.Probe(), {transfer.snapshot(), 0, {}});
   while (auto read = transfer.NextRead(options_.snapshot_piece_bytes, options_.snapshot_window)) {
     ready_.snapshot_reads.push_back(*std::move(read));
   }
+}
+
+void Raft::SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece) {
+  RecentTerms history = log_.RecentTermsAt(piece.snapshot.last_included.index);
+  Send(peer.peer(),
+       InstallSnapshot{hard_state_.term, probe, std::move(piece), identity_.boot_id,
+                       std::move(history)},
+       &ready_.send_now);
 }
 
 void Raft::SnapshotBytes(const SnapshotPiece& piece) {
@@ -138,9 +157,7 @@ void Raft::SnapshotBytes(const SnapshotPiece& piece) {
     if (transfer == nullptr || transfer->snapshot() != piece.snapshot) continue;
     if (!transfer->FinishRead(piece)) continue;
     if (!piece.bytes.empty()) {
-      Send(peer.peer(),
-           InstallSnapshot{hard_state_.term, transfer->last_probe(), piece, identity_.boot_id},
-           &ready_.send_now);
+      SendPiece(peer, transfer->last_probe(), piece);
     } else if (piece.snapshot == *snapshot_) {
       transfer->StartOver();
     } else {

@@ -10,6 +10,18 @@
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {
+namespace {
+
+// Returns whether `member` takes the place of another incarnation in this configuration.
+bool Readmits(const Configuration* configuration, const Member& member) {
+  if (configuration == nullptr || !configuration->former) return false;
+  const std::vector<ConfiguredMember>& former = configuration->former->members;
+  return std::any_of(former.begin(), former.end(), [&](const ConfiguredMember& one) {
+    return one.node.id == member.id && one.node != member;
+  });
+}
+
+}  // namespace
 
 const NodeId& Raft::leader() const {
   static const NodeId kNobody;
@@ -33,6 +45,35 @@ ClusterId Raft::cluster() const {
 bool Raft::unlisted() const {
   const Configuration* configuration = log_.configuration();
   return configuration != nullptr && !configuration->Names(self());
+}
+
+// On a network, an empty node that has heard nobody may as well be cut off from its cluster.
+bool Raft::IsCounted() const {
+  const Configuration* configuration = log_.configuration();
+  if (configuration == nullptr) {
+    return options_.may_bootstrap && !HasALeader() && !incoming_ && options_.peer_address.empty();
+  }
+  return configuration->Names(self()) && !Readmits(configuration, self()) &&
+         !Readmits(CommittedConfiguration(), self());
+}
+
+bool Raft::HasVote() const {
+  if (!IsCounted() || removed_at_) return false;
+  if (log_.configuration() != nullptr) return electorate().Has(self());
+  return IsFounder() ||
+         !std::binary_search(options_.learners.begin(), options_.learners.end(), self().id);
+}
+
+// A follower knows this only from an open connection. What it has heard otherwise may be old.
+bool Raft::HasBegunAnew(const Member& member) const {
+  Member running = self();
+  if (member.id != self().id) {
+    const Progress* const peer = leads() ? FindPeer(member.id) : nullptr;
+    const auto info = peer_infos_.find(member.id);
+    const bool connected = info != peer_infos_.end() && info->second.newest_level;
+    running = peer != nullptr ? peer->peer() : connected ? info->second.node : member;
+  }
+  return running.incarnation && running != member && !log_.configuration()->HasRemoved(running);
 }
 
 bool Raft::IsPeer(const NodeId& id) const {

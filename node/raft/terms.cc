@@ -40,6 +40,8 @@ Classified Classify(const CommitNotice& m) { return {m.term, Kind::kOfLeader}; }
 Classified Classify(const Rollback& m) { return {m.term, Kind::kOfLeader}; }
 Classified Classify(const TimeoutNow& m) { return {m.term, Kind::kOfLeader}; }
 Classified Classify(const Removed&) { return {Term(), Kind::kRefusal}; }
+Classified Classify(const Ping& m) { return {m.term, Kind::kOfLeader}; }
+Classified Classify(const Pong& m) { return {m.term, Kind::kOther}; }
 
 Classified ClassifyBody(const Body& body) {
   return std::visit([](const auto& m) { return Classify(m); }, body);

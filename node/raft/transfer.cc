@@ -20,7 +20,7 @@ bool Raft::TransferLeadership(Time now, const NodeId& to) {
   if (leader.transfer) return true;
   const bool failed_just_now = successor->peer() == leader.did_not_take_over;
   if (failed_just_now && now < leader.may_ask_again_at) return true;
-  leader.transfer = {successor->peer(), now + options_.election_timeout_max};
+  leader.transfer = {successor->peer(), now + timeouts_.ForPromise(now).max};
   leader.may_ask_again_at = now + kBetweenTransfers;
   Report(TransfersLeadership{successor->peer().id, hard_state_.term});
   return true;

@@ -170,7 +170,8 @@ TEST_F(Successor, StandsAtOnceAndWithoutAPreVote) {
   EXPECT_EQ(n1_.Sent<RequestVote>(), nullptr) << "n1's own vote is not on disk";
   n1_.Persist();
   ASSERT_NE(n1_.Sent<RequestVote>(), nullptr);
-  EXPECT_EQ(*n1_.Sent<RequestVote>(), (RequestVote{Ballot::kTransfer, Term(3), At(2, 2)}));
+  EXPECT_EQ(*n1_.Sent<RequestVote>(), (RequestVote{Ballot::kTransfer, Term(3), At(2, 2),
+                                                   n1_.raft().log().RecentTermsAt(Index(2))}));
   n1_.Hear(kN3, Vote{Term(3), Ballot::kTransfer, Term(3), true});
   EXPECT_TRUE(n1_.raft().leads());
 }

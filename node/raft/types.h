@@ -42,6 +42,26 @@ using ClusterId = Strong<struct ClusterIdTag, uint32_t>;
 // the same term.
 using Stamp = Strong<struct StampTag, uint32_t>;
 
+// A running hash of the first index, the number and the stamp of every term up to some entry. After
+// a rollback a term can happen twice, so only logs with equal hashes are equal up to there
+// (docs/consensus.md, two histories). Zero: not known, as in messages of version 1.
+using HistoryHash = Strong<struct HistoryHashTag>;
+
+// The hash that all entries of one term have, from index `first` on.
+struct TermHash {
+  Index first;
+  HistoryHash hash;
+  bool operator==(const TermHash&) const = default;
+};
+
+// The last terms of a log, in order. With them a node that is behind can find out whether this log
+// contains what it has committed.
+struct RecentTerms {
+  std::vector<TermHash> terms;
+  bool operator==(const RecentTerms&) const = default;
+};
+inline constexpr size_t kMostRecentTerms = 64;
+
 // A name and an incarnation. Votes and acknowledgements belong to members and not to names, because
 // a node that has lost its data has forgotten what it promised.
 struct Member {

@@ -17,9 +17,9 @@ namespace {
 
 // Reads with `read`, which is given a FieldReader, and checks that nothing is left.
 template <typename Value, typename Read>
-absl::StatusOr<Value> ReadAll(std::string_view bytes, const Read& read) {
+absl::StatusOr<Value> ReadAll(std::string_view bytes, uint32_t format, const Read& read) {
   ByteReader in(bytes);
-  FieldReader fields(&in);
+  FieldReader fields(&in, PeerVersionOf(format));
   Value value;
   read(in, fields, &value);
   absl::Status status = in.Finish();
@@ -41,8 +41,8 @@ void AppendStart(const Start& start, std::string* out) {
   bytes.U64(static_cast<uint64_t>(start.now.us));
 }
 
-absl::StatusOr<Start> ReadStart(std::string_view bytes) {
-  return ReadAll<Start>(bytes, [](ByteReader& in, FieldReader& fields, Start* start) {
+absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format) {
+  return ReadAll<Start>(bytes, format, [](ByteReader& in, FieldReader& fields, Start* start) {
     Describe(fields, start->options);
     Describe(fields, start->parameters);
     start->now = ReadTime(&in);
@@ -64,7 +64,7 @@ void AppendSnapshotPiece(const raft::SnapshotPiece& piece, std::string* out) {
 
 absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes) {
   return ReadAll<raft::SnapshotPiece>(
-      bytes, [](ByteReader&, FieldReader& fields, raft::SnapshotPiece* piece) {
+      bytes, kFormatVersion, [](ByteReader&, FieldReader& fields, raft::SnapshotPiece* piece) {
         Describe(fields, *piece);
       });
 }
@@ -81,14 +81,15 @@ void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string*
   }
 }
 
-absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes) {
-  return ReadAll<StepInputs>(bytes, [](ByteReader& in, FieldReader& fields, StepInputs* step) {
-    step->now = ReadTime(&in);
-    step->inputs.resize(in.Count("inputs", 1));
-    for (server::Input& input : step->inputs) {
-      DescribeAlternative(fields, "input", input, server::kInputs);
-    }
-  });
+absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format) {
+  return ReadAll<StepInputs>(bytes, format,
+                             [](ByteReader& in, FieldReader& fields, StepInputs* step) {
+                               step->now = ReadTime(&in);
+                               step->inputs.resize(in.Count("inputs", 1));
+                               for (server::Input& input : step->inputs) {
+                                 DescribeAlternative(fields, "input", input, server::kInputs);
+                               }
+                             });
 }
 
 }  // namespace tidemark::recording

@@ -22,7 +22,9 @@
 namespace tidemark::recording {
 
 // Increase this number whenever a description changes that this folder uses.
-inline constexpr uint32_t kFormatVersion = 3;
+inline constexpr uint32_t kFormatVersion = 4;
+// Recordings from this format on can be read. A `format` below is that of the file.
+inline constexpr uint32_t kOldestFormat = 3;
 
 // The kind of a part of a recording, which is its first byte.
 enum class Part : uint8_t {
@@ -52,10 +54,10 @@ void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string*
 
 // These read what the functions above have written, without the first byte. wire::DecodeRecord
 // reads the rest of a kRecovered. Errors are DataLoss and name the field.
-absl::StatusOr<Start> ReadStart(std::string_view bytes);
+absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format = kFormatVersion);
 absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes);
 // An installed snapshot has no state: see input_fields.h.
-absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes);
+absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format = kFormatVersion);
 
 }  // namespace tidemark::recording
 

@@ -46,16 +46,18 @@ std::string TextOf(const wire::Json& json) {
   return text;
 }
 
-absl::Status CheckFormat(const std::string& path, const wire::Json& line) {
+absl::StatusOr<uint32_t> FormatOf(const std::string& path, const wire::Json& line) {
   const wire::Json* const format = line.Find("tidemark_recording");
   if (format == nullptr) return absl::DataLossError(Concat(path, " is no recording of a node"));
   const std::string found = TextOf(*format);
-  if (found == Concat(kFormatVersion)) return absl::OkStatus();
+  for (uint32_t known = kOldestFormat; known <= kFormatVersion; ++known) {
+    if (found == Concat(known)) return known;
+  }
   const wire::Json* const by = line.Find("version");
-  return absl::FailedPreconditionError(
-      Concat(path, " has format ", found, " of recordings, and this program reads format ",
-             kFormatVersion, ". Use the program of the version that wrote it, ",
-             by != nullptr ? TextOf(*by) : "which it does not name"));
+  return absl::FailedPreconditionError(Concat(
+      path, " has format ", found, " of recordings, and this program reads formats ", kOldestFormat,
+      " to ", kFormatVersion, ". Use the program of the version that wrote it, ",
+      by != nullptr ? TextOf(*by) : "which it does not name"));
 }
 
 void FindParts(size_t begin, RecordedFile* file) {
@@ -140,7 +142,9 @@ absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSyst
   if (!line.ok() || !line->is_object()) {
     return absl::DataLossError(Concat(path, " is no recording of a node"));
   }
-  if (absl::Status known = CheckFormat(path, *line); !known.ok()) return known;
+  const absl::StatusOr<uint32_t> format = FormatOf(path, *line);
+  if (!format.ok()) return format.status();
+  file->format = *format;
   const wire::Json* const node = line->Find("node");
   if (node == nullptr || !node->is_string()) {
     return absl::DataLossError(Concat(path, " does not name its node"));

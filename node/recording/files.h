@@ -37,6 +37,7 @@ raft::NodeId NodeOf(std::string_view first_line);
 struct RecordedFile {
   raft::NodeId node;    // empty if the first line is incomplete
   int64_t unix_us = 0;  // when the file was begun, in microseconds since 1970
+  uint32_t format = 0;  // zero if the first line is incomplete
   std::string bytes;
   std::vector<std::string_view> parts;  // in `bytes`, without the end mark
   // Whether the file ends with its end mark. If not, the process was killed, or the file is cut or

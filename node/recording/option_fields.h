@@ -19,8 +19,8 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
          max_bytes_per_message, max_inflight_messages, max_uncommitted_bytes,
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
-         client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval,
-         newest_level] = options;
+         client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
+         adapts] = options;
   visit.Object("heartbeat", heartbeat);
   visit.Object("election_timeout_min", election_timeout_min);
   visit.Object("election_timeout_max", election_timeout_max);
@@ -43,6 +43,8 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   visit.Bool("readmit", readmit);
   visit.Object("readmit_interval", readmit_interval);
   visit.Bits("newest_level", newest_level);
+  if (HasVersion(visit, 2)) return visit.Bool("adapts", adapts);
+  if constexpr (Visitor::kFills) adapts = false;
 }
 
 template <typename Visitor>

@@ -107,8 +107,8 @@ void AppendHead(const server::Output& output, size_t notes, std::string* out) {
 
 class LineReader {
  public:
-  LineReader(const raft::NodeId& node, std::string_view bytes)
-      : node_(node), in_(bytes), fields_(&in_) {}
+  LineReader(const raft::NodeId& node, std::string_view bytes, uint32_t format)
+      : node_(node), in_(bytes), fields_(&in_, PeerVersionOf(format)) {}
 
   void All() {
     const uint32_t records = in_.U32("records");
@@ -171,13 +171,14 @@ class LineReader {
 
 }  // namespace
 
-void AppendOutput(const raft::NodeId& node, const server::Output& output, std::string* out) {
+void AppendOutput(const raft::NodeId& node, const server::Output& output, std::string* out,
+                  uint32_t format) {
   const std::vector<std::string> notes = NotesOf(node, output);
   AppendHead(output, notes.size(), out);
   for (const server::Record& record : output.records) AppendSized(record, out);
   ByteEnd end(out);
   BasicByteWriter bytes(&end);
-  FieldWriter fields(&bytes);
+  FieldWriter fields(&bytes, PeerVersionOf(format));
   AppendAll(output.send_now, &fields);
   AppendAll(output.send_durable, &fields);
   AppendAll(output.replies, &fields);
@@ -185,8 +186,8 @@ void AppendOutput(const raft::NodeId& node, const server::Output& output, std::s
 }
 
 absl::StatusOr<std::vector<std::string>> OutputLines(const raft::NodeId& node,
-                                                     std::string_view bytes) {
-  LineReader lines(node, bytes);
+                                                     std::string_view bytes, uint32_t format) {
+  LineReader lines(node, bytes, format);
   lines.All();
   return lines.Finish();
 }

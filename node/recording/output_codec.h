@@ -2,23 +2,27 @@
 #ifndef TIDEMARK_NODE_RECORDING_OUTPUT_CODEC_H_
 #define TIDEMARK_NODE_RECORDING_OUTPUT_CODEC_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "node/raft/types.h"
+#include "node/recording/codec.h"
 #include "node/server/io.h"
 
 namespace tidemark::recording {
 
 // Appends a Part::kOutput. `node` is the name of the node, with which its events are told.
-void AppendOutput(const raft::NodeId& node, const server::Output& output, std::string* out);
+void AppendOutput(const raft::NodeId& node, const server::Output& output, std::string* out,
+                  uint32_t format = kFormatVersion);
 
 // Returns the output as text, with a line for each message, reply, record and so on. `bytes` are
 // what AppendOutput has written, without the first byte. DataLoss if they are something else.
 absl::StatusOr<std::vector<std::string>> OutputLines(const raft::NodeId& node,
-                                                     std::string_view bytes);
+                                                     std::string_view bytes,
+                                                     uint32_t format = kFormatVersion);
 
 }  // namespace tidemark::recording
 

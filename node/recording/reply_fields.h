@@ -167,11 +167,17 @@ void DescribeTexts(Visitor& visit, std::string_view name,
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
-         peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits] = status;
+         peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner] = status;
   visit.Object("node", node);
   visit.IdentityOrNull("cluster", cluster);
   DescribeEnum(visit, "role", role, Role::kLeader);
-  visit.Bool("unlisted", unlisted);
+  const bool is_format_3 = !raft::HasVersion(visit, 2);
+  if constexpr (Visitor::kFills) {
+    visit.Bool("unlisted", unlisted);
+  } else {
+    // In format 3 only a node with a log is unlisted.
+    visit.Bool("unlisted", unlisted && (!is_format_3 || last_index));
+  }
   visit.Count("term", term);
   visit.OptionalText("leader", leader);
   visit.Count("last_index", last_index);
@@ -183,6 +189,7 @@ void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   visit.Count("snapshot_index", snapshot_index);
   visit.Bool("diverged", diverged);
   DescribeTexts(visit, "bootstrap_awaits", awaits);
+  if (!is_format_3) visit.Bool("learner", learner);
 }
 
 template <typename Visitor>

@@ -138,6 +138,8 @@ void ForwardedRequests::RefuseOrWaitForRoom(const Asker& asker, const ForwardWri
   if (const auto obstacle = log_.ObstacleTo(ask.command)) {
     return Answer(asker, CannotAppend{*obstacle});
   }
+  // Its node asks again.
+  if (log_.AwaitsRemoval(ask.command)) return;
   if (!MayWaitForRoom(ask)) return Answer(asker, CannotAppend{Obstacle::kTail});
   waiting_for_room_.emplace_back(asker, ask);
   waiting_bytes_ += ask.command.size();
@@ -247,7 +249,9 @@ bool ForwardedRequests::Confirmed(uint64_t read_id, raft::Index committed) {
   if (waiting == nullptr) return false;
   const std::unique_ptr<Unconfirmed> read = reads_.Remove(waiting);
   std::visit(
-      Overloaded{[&](const ReadIndexRequest&) { Answer(read->asker, ReadIndexReply{committed}); },
+      Overloaded{[&](const ReadIndexRequest&) {
+                   Answer(read->asker, ReadIndexReply{committed, node_.log().HashAt(committed)});
+                 },
                  [&](const CatchUpRequest&) {
                    Answer(read->asker, CatchUpReply{committed, node_.cluster(), true});
                  },

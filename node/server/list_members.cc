@@ -9,7 +9,10 @@ MembersOk ListMembers(const NodeView& node) {
   const Membership& wanted = node.state().membership();
   MembersOk members{raft::Index(wanted.changed_at), false, node.leader(), {}};
   const raft::Configuration* configuration = node.log().ConfigurationAt(node.raft().commit_index());
-  if (configuration == nullptr) return members;
+  if (configuration == nullptr) {
+    members.changing = !node.raft().IsCounted();
+    return members;
+  }
   for (const WantedMember& one : wanted.members) {
     if (configuration->Find(one.node) != nullptr) continue;
     members.members.push_back({one.node, {}, one.role, one.peer_address, one.client_address});
@@ -28,7 +31,11 @@ MembersOk ListMembers(const NodeView& node) {
   }
   std::sort(members.members.begin(), members.members.end(),
             [](const MemberState& a, const MemberState& b) { return a.node < b.node; });
-  members.changing = configuration->former.has_value() ||
+  // A member that has come back without its data is still to take the place of its former self.
+  const bool readmits = std::any_of(
+      configuration->members.begin(), configuration->members.end(),
+      [&](const raft::ConfiguredMember& one) { return node.raft().HasBegunAnew(one.node); });
+  members.changing = readmits || configuration->former.has_value() ||
                      node.log().configuration_index() > node.raft().commit_index() ||
                      std::any_of(members.members.begin(), members.members.end(),
                                  [](const MemberState& one) { return one.role != one.wanted; });

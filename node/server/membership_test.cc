@@ -475,5 +475,150 @@ TEST_F(Members, AreListedWithWhatIsWanted) {
   EXPECT_EQ(members.members[3], (MemberState{"n4", {}, raft::MemberRole::kVoter, "", ""}));
 }
 
+// n1 appends the joint configuration that promotes n4, and nobody gets it. The first entry of the
+// next leader reaches n4 alone. Then n1 needs the vote of n4, which has the newest log.
+TEST_F(Members, ElectALearnerThatBlocksEveryOtherElection) {
+  cluster_.Join("n4");
+  ExpectDone("n1", Changes::kAdd, "n4");
+  Await("n1 n2 n3 n4");
+  ExpectDone("n1", Changes::kDemote, "n4");
+  Await("n1 n2 n3 (n4)");
+  cluster_.Advance(200);
+  cluster_.lose = [&](const PeerMessage& message) {
+    const raft::Header& header = message.header;
+    if (header.from.id == "n1" || header.to.id == "n1") {
+      return Log("n1").configuration()->former.has_value();
+    }
+    return In<raft::AppendEntries>(message) != nullptr && header.to.id != "n4";
+  };
+  ExpectDone("n1", Changes::kPromote, "n4");
+  const raft::NodeId second = AwaitSuccessor();
+  cluster_.Advance(5);
+  cluster_.Kill(second);
+  cluster_.lose = nullptr;
+  ASSERT_GT(Log("n4").last(), Log("n1").last());
+  ExpectWrites("n1");
+}
+
+class ReadmitsOnRequest : public Members {
+ protected:
+  ReadmitsOnRequest() : Members({.options = {.raft = {.readmit = false}}}) {
+    cluster_.Restart("n3", /*wipe=*/true);
+    cluster_.Advance(1'017);
+  }
+  bool Counts(const raft::NodeId& node) {
+    return !std::get<StatusOk>(cluster_.Ask(node, StatusRequest{})).unlisted;
+  }
+};
+
+TEST_F(ReadmitsOnRequest, ThatAreAskedOneAfterTheOther) {
+  ExpectDone("n2", Changes::kRemove, "n3");
+  ExpectDone("n2", Changes::kAdd, "n3");
+  cluster_.Advance(3'000);
+  EXPECT_TRUE(Counts("n3"));
+}
+
+TEST_F(ReadmitsOnRequest, ThatAreAskedAtOnce) {
+  cluster_.Send("n1", ChangeOf(Changes::kRemove, "n3"));
+  cluster_.Send("n1", ChangeOf(Changes::kAdd, "n3"));
+  cluster_.Advance(3'000);
+  EXPECT_TRUE(Counts("n3"));
+}
+
+TEST_F(Members, SayThatAnEmptiedNodeDoesNotCountUntilItHasTakenItsPlace) {
+  cluster_.lose = [](const PeerMessage& message) {
+    const auto* append = In<raft::AppendEntries>(message);
+    return append != nullptr && !append->entries.empty() && message.header.to.id == "n3";
+  };
+  cluster_.Restart("n3", /*wipe=*/true);
+  cluster_.Advance(1'000);
+  ASSERT_TRUE(Log("n3").empty());
+  cluster_.lose = nullptr;
+  const auto has_its_place = [&] {
+    return Configuration() == "n1 n2 n3" &&
+           Log("n1").configuration()->Names(cluster_.node("n3").raft().self());
+  };
+  const auto status = [&] { return std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{})); };
+  const auto changing = [&] {
+    return std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{})).changing;
+  };
+  for (int ms = 0; ms < 5'000 && !has_its_place(); ++ms) {
+    ASSERT_TRUE(status().unlisted && status().learner && changing()) << ms;
+    cluster_.Advance(1);
+  }
+  cluster_.Advance(100);
+  EXPECT_FALSE(status().unlisted || status().learner || changing());
+}
+
+TEST_F(Members, SayWhoHasNoVote) {
+  ExpectDone("n1", Changes::kDemote, "n3");
+  cluster_.Advance(500);
+  for (const char* node : {"n1", "n2", "n3"}) {
+    const auto status = std::get<StatusOk>(cluster_.Ask(node, StatusRequest{}));
+    EXPECT_EQ(status.learner, status.node.id == "n3");
+    EXPECT_FALSE(status.unlisted);
+  }
+}
+
+// The joint configuration has the new role already. n2 knows that it is committed, and does not get
+// the one after it.
+TEST_F(Members, AreNotSaidToHaveChangedWhileTheConfigurationIsJoint) {
+  cluster_.lose = [&](const PeerMessage& message) {
+    const auto* append = In<raft::AppendEntries>(message);
+    return append != nullptr && !append->entries.empty() && message.header.to.id == "n2" &&
+           Log("n2").configuration()->former.has_value();
+  };
+  RequestBody request = ChangeOf(Changes::kDemote, "n3");
+  std::get<WriteRequest>(request).wait = true;
+  const int64_t change = cluster_.Send("n2", std::move(request));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] {
+    return !Log("n1").configuration()->Find("n3")->votes() && !Log("n1").configuration()->former;
+  }));
+  const raft::LogPosition joint = Log("n2").configured_at();
+  cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
+                                     raft::Body(raft::CommitNotice{joint.term, joint})});
+  cluster_.Advance(1'000);
+  ASSERT_TRUE(Log("n2").configuration()->former);
+  ASSERT_EQ(cluster_.node("n2").applied(), joint.index);
+  EXPECT_EQ(cluster_.Answer(change), nullptr);
+  cluster_.lose = nullptr;
+  cluster_.Advance(500);
+  ASSERT_NE(cluster_.Answer(change), nullptr);
+  EXPECT_FALSE(std::get<ChangeMemberOk>(*cluster_.Answer(change)).changing);
+}
+
+TEST_F(Members, OfTwoNeedEachOtherForEverything) {
+  ExpectDone("n1", Changes::kRemove, "n3");
+  Await("n1 n2");
+  cluster_.Advance(200);
+  cluster_.Kill("n2");
+  const raft::Index committed = cluster_.node("n1").raft().commit_index();
+  const int64_t write = cluster_.Send("n1", Put("1"));
+  const int64_t read = cluster_.Send("n1", Get());
+  cluster_.Advance(600);
+  EXPECT_FALSE(cluster_.node("n1").raft().leads());
+  cluster_.Advance(5'000);
+  EXPECT_EQ(cluster_.leader(), "");
+  EXPECT_EQ(cluster_.node("n1").raft().commit_index(), committed);
+  EXPECT_EQ(cluster_.Answer(write), nullptr);
+  EXPECT_EQ(cluster_.Answer(read), nullptr);
+}
+
+TEST_F(Members, SayExactlyHowFarTheyAre) {
+  const raft::Index written(IndexOf(cluster_.Write("n1", "x", "1")));
+  cluster_.Advance(200);
+  CutOffLeader();
+  cluster_.Send("n1", Put("2"));
+  cluster_.Advance(10);
+  for (const char* node : {"n1", "n2"}) {
+    const auto status = std::get<StatusOk>(cluster_.Ask(node, StatusRequest{}));
+    EXPECT_EQ(status.applied_index, written);
+    EXPECT_EQ(status.commit_index, written);
+    EXPECT_EQ(status.last_index, status.node.id == "n1" ? written.Next() : written);
+    EXPECT_EQ(status.term, raft::Term(1));
+    for (const PeerProgress& peer : status.peers) EXPECT_EQ(peer.match_index, written);
+  }
+}
+
 }  // namespace
 }  // namespace tidemark::server::testing

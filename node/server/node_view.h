@@ -48,7 +48,7 @@ class NodeView {
   // When a request that arrives now expires.
   Time NewExpiry() const { return now_ + options_->request_timeout; }
   // How long to wait for an answer before a question is repeated.
-  Duration retry_interval() const { return options_->raft.election_timeout_min; }
+  Duration retry_interval() const { return raft_->RetryInterval(now_); }
   Time NextRetry() const { return now_ + retry_interval(); }
 
   // Whether requests are answered before their time has passed.

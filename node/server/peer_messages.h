@@ -65,6 +65,7 @@ struct ReadServed {
 };
 struct ReadIndexReply {
   raft::Index read_index;
+  raft::HistoryHash read_hash;  // of the entry there
   bool operator==(const ReadIndexReply&) const = default;
 };
 // The leader refuses the read, because its session or index does not belong to the cluster's

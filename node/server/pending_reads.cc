@@ -77,17 +77,19 @@ bool PendingReads::Confirmed(uint64_t read_id, raft::Index read_index) {
   if (shared == by_read_id_.end()) return false;
   const auto reads = std::move(shared->second.reads);
   by_read_id_.erase(shared);
-  for (const uint64_t number : reads) ReadIndexKnown(number, read_index);
+  for (const uint64_t number : reads)
+    ReadIndexKnown(number, read_index, node_.log().HashAt(read_index));
   return true;
 }
 
 bool PendingReads::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
-void PendingReads::ReadIndexKnown(uint64_t number, raft::Index read_index) {
+void PendingReads::ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash) {
   Pending* const read = pending_.Find(number);
   if (read == nullptr || read->read_index) return;
   pending_.ScheduleRetry(read, Time::Never());
   read->read_index = read_index;
+  read->read_hash = hash;
   read->cluster = node_.cluster();
   const bool waits = !IsNext(number) && node_.options().reads_in_order && node_.raft().alone();
   if (!waits) return ServeWhenApplied(read);
@@ -133,8 +135,10 @@ bool PendingReads::HasPostponed() const {
 // names another entry or a later one, it is refused for good.
 void PendingReads::ServeOrRefuse(Pending* read) {
   TM_ASSERT(read->read_index);
-  if (read->cluster != node_.cluster()) {
-    // This node had no log yet, and belongs to another leader's cluster now.
+  // This node had no log yet, and belongs to another leader's cluster now. Or the index is one of
+  // another history.
+  if (read->cluster != node_.cluster() ||
+      raft::Differ(read->read_hash, node_.log().HashAt(*read->read_index))) {
     read->read_index.reset();
     return Ask(read);
   }

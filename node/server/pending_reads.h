@@ -37,8 +37,8 @@ class PendingReads {
   bool Confirmed(uint64_t read_id, raft::Index read_index);
   bool Lost(uint64_t read_id);
   // The leader, which may be this node, has confirmed for question `number` that it leads, and that
-  // the read index is `read_index`.
-  void ReadIndexKnown(uint64_t number, raft::Index read_index);
+  // the read index is `read_index`, where its log has this `hash`.
+  void ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash);
   void LeaderChanged();
   // Answers what could not be answered before: applied() has risen, or a new step has begun.
   void Advanced();
@@ -65,6 +65,7 @@ class PendingReads {
     std::string key;
     Token token;
     std::optional<raft::Index> read_index;  // once confirmed; served when this is applied
+    raft::HistoryHash read_hash;            // of the entry there, at the leader
     raft::ClusterId cluster;                // whose leader has confirmed it
     uint64_t read_id = 0;                   // raft's id, if this node leads; otherwise zero
 

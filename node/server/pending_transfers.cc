@@ -26,12 +26,16 @@ void PendingTransfers::Ask(Pending* transfer) {
   const bool done = transfer->to.empty() ? leader != transfer->before : leader == transfer->to;
   if (done) return Finish(transfer, TransferOk{leader});
   pending_.ScheduleRetry(transfer, node_.NextRetry());
+  ++transfer->tries;
   if (!node_.leads()) return peers_.Ask(leader, transfer->number, ForwardTransfer{transfer->to});
   if (!log_.HandOver(transfer->to)) Refused(transfer->number);
 }
 
+// A refusal says nothing of the other tries, of which one may have led to a TimeoutNow. Then the
+// request goes on until its time is over.
 void PendingTransfers::Refused(uint64_t number) {
-  if (Pending* const transfer = pending_.Find(number)) {
+  Pending* const transfer = pending_.Find(number);
+  if (transfer != nullptr && transfer->tries == 1) {
     Finish(transfer, CannotTakeOver(node_, transfer->to));
   }
 }
@@ -57,7 +61,9 @@ void PendingTransfers::PassDeadlines() {
 }
 
 void PendingTransfers::Suspend() {
-  pending_.ForEach([this](Pending* transfer) { Finish(transfer, Untrusted(node_)); });
+  pending_.ForEach([this](Pending* transfer) {
+    Finish(transfer, transfer->tries > 0 ? UntrustedAboutTransfer(node_) : Untrusted(node_));
+  });
   TM_ASSERT(pending_.empty());
 }
 

@@ -38,6 +38,7 @@ class PendingTransfers {
     ClientRef from;
     raft::NodeId to;
     raft::NodeId before;  // the first leader that was asked
+    uint32_t tries = 0;   // how often a leader was asked
   };
 
   // Asks the leader, or answers if there is nothing to do any more.

@@ -222,7 +222,8 @@ void PendingWrites::ProposeOwn(Pending* write) {
     const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
     if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
     waiting_for_room_.insert(write->number);
-    if (obstacle == Obstacle::kTail) pending_.ScheduleRetry(write, node_.NextRetry());
+    const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
+    if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
     return;
   }
   SetMayBeInALog(write);

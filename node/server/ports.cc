@@ -1,6 +1,8 @@
 #include "node/server/ports.h"
 
+#include <algorithm>
 #include <variant>
+#include <vector>
 
 #include "node/base/assert.h"
 #include "node/kv/command.h"
@@ -11,6 +13,22 @@ namespace {
 
 // Every command needs at least this much room.
 constexpr uint64_t kLeastRoom = 512;
+
+// REQUIRES: kv::ChangesMembers(command).
+kv::ChangeMember ChangeIn(const raft::Payload& command) {
+  return std::get<kv::ChangeMember>(kv::CommandIn(command).operation);
+}
+
+// O(number of entries that are not applied).
+bool IsRemovedInTail(const NodeView& node, const raft::NodeId& name) {
+  for (raft::Index at = node.applied().Next(); at <= node.log().last_index(); at = at.Next()) {
+    const auto* const command = std::get_if<raft::Payload>(&node.log().At(at)->body);
+    if (command == nullptr || !kv::ChangesMembers(*command)) continue;
+    const kv::ChangeMember change = ChangeIn(*command);
+    if (change.kind == kv::ChangeMember::Kind::kRemove && change.node == name) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -33,7 +51,8 @@ void PeerPort::SendBody(const raft::NodeId& peer, PeerBody&& body) {
 
 bool LogPort::CanAppend(const raft::Payload& command) const {
   return Allows(command) && KeepsQuorum(command) && !raft_->transfers() &&
-         DiskHasRoomFor(command) && raft_->TailHasRoomFor(command.size());
+         DiskHasRoomFor(command) && raft_->TailHasRoomFor(command.size()) &&
+         !AwaitsRemoval(command);
 }
 
 std::optional<Obstacle> LogPort::ObstacleTo(const raft::Payload& command) const {
@@ -65,11 +84,28 @@ bool LogPort::KeepsQuorum(const raft::Payload& command) const {
   if (!kv::ChangesMembers(command)) return true;
   if (node_->state().Keeps(kv::IdOf(command), kv::HasClientsId(command))) return true;
   TM_ASSERT(raft_->leads());
-  const kv::Command decoded = kv::CommandIn(command);
-  const auto& change = std::get<kv::ChangeMember>(decoded.operation);
+  const kv::ChangeMember change = ChangeIn(command);
   using Kind = kv::ChangeMember::Kind;
   const bool takes_a_vote = change.kind == Kind::kRemove || change.kind == Kind::kDemote;
   return !takes_a_vote || change.force || raft_->CanLose(node_->now(), change.node);
+}
+
+// The leader compares names. If a name was added again before it has acted on the removal, it would
+// find nothing to do. A removal that has to wait for voters can be taken back in this way.
+bool LogPort::AwaitsRemoval(const raft::Payload& command) const {
+  if (!kv::ChangesMembers(command)) return false;
+  const kv::ChangeMember change = ChangeIn(command);
+  const raft::NodeId& name = change.kind == kv::ChangeMember::Kind::kAdd ? change.node : change.by;
+  const std::vector<raft::ConfiguredMember>& members = node_->log().configuration()->members;
+  const auto member =
+      std::find_if(members.begin(), members.end(),
+                   [&](const raft::ConfiguredMember& one) { return one.node.id == name; });
+  if (member == members.end() || !raft_->CanLose(node_->now(), name)) return false;
+  // A node may take another one's place as it is.
+  const bool has_moved =
+      !change.peer_address.empty() && change.peer_address != member->peer_address;
+  if (name == change.by && !has_moved && !raft_->HasBegunAnew(member->node)) return false;
+  return node_->state().membership().Find(name) == nullptr || IsRemovedInTail(*node_, name);
 }
 
 uint64_t StoragePort::Persist(Record&& record) {

@@ -114,6 +114,9 @@ class LogPort {
   std::optional<Obstacle> ObstacleTo(const raft::Payload& command) const;
   // Returns why no command can be appended, not even the shortest; nullopt if one can.
   std::optional<Obstacle> ObstacleToAny() const;
+  // Returns whether `command` adds a name whose removal is still to be carried out. It cannot be
+  // appended until then, and nothing says when that is.
+  bool AwaitsRemoval(const raft::Payload& command) const;
   // REQUIRES: CanAppend(command).
   raft::LogPosition Propose(raft::Payload command) {
     return consensus_->Change()->Propose(std::move(command));

@@ -71,13 +71,14 @@ bool ProvedState::Reach(const kv::Session& session) {
   // The entries that were executed ahead may have been replaced since, or may be beyond this
   // session.
   const bool goes_on =
-      machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Matches(at_);
+      machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Holds(at_, hash_);
   if (!goes_on) Begin();
   while (at_.index < end) {
     if (!MayExecuteMore()) return false;
     const raft::Index next = at_.index.Next();
     const std::optional<AppliedCommand> done = ApplyAt(log, next, machine_.get());
     at_ = log.At(next)->at;
+    hash_ = log.HashAt(next);
     executed_bytes_ += log.At(next)->SizeBytes();
     if (done) executed_bytes_ += AnswerBytes(done->applied) + CopiedBytes(*done, node_.state());
   }
@@ -95,6 +96,7 @@ void ProvedState::Begin() {
   machine_ = std::make_unique<kv::StateMachine>(&node_.state());
   from_ = node_.applied();
   at_ = {node_.log().TermAt(from_), from_};
+  hash_ = node_.log().HashAt(from_);
 }
 
 }  // namespace tidemark::server

@@ -45,6 +45,7 @@ class ProvedState {
   std::unique_ptr<kv::StateMachine> machine_;
   raft::Index from_;             // the value of applied() when the copy was made
   raft::LogPosition at_;         // the last entry that the copy has
+  raft::HistoryHash hash_;       // of that entry
   uint64_t executed_bytes_ = 0;  // in this step: of the entries, and what they have read and copied
 };
 

@@ -240,6 +240,15 @@ Error UntrustedAbout(const NodeView& node, const kv::Command& write) {
   return error;
 }
 
+Error UntrustedAboutTransfer(const NodeView& node) {
+  Error error = Untrusted(node);
+  error.code = ErrorCode::kIndefinite;
+  error.text = absl::StrCat(
+      WhyUntrusted(node),
+      "; the leadership may still be handed over: `status` at another node shows who leads");
+  return error;
+}
+
 Error OfThisTry(Error error, bool has_clients_id) {
   if (has_clients_id) {
     error.text +=

@@ -36,6 +36,8 @@ Error QuorumDoubted(const NodeView& node, const kv::Command& change);
 Error Untrusted(const NodeView& node);
 // The same for `write`, which was proposed, so that its outcome is open.
 Error UntrustedAbout(const NodeView& node, const kv::Command& write);
+// The same for a transfer of the leadership that a leader was asked for.
+Error UntrustedAboutTransfer(const NodeView& node);
 // `error` says that nothing was done. If the write has an id of its client, returns an error that
 // says so only of this attempt, because an earlier one may have been proposed.
 Error OfThisTry(Error error, bool has_clients_id);

@@ -212,7 +212,7 @@ struct StatusOk {
   raft::Member node;
   raft::ClusterId cluster;
   Role role = Role::kFollower;
-  bool unlisted = false;  // in a cluster whose configuration does not name this incarnation
+  bool unlisted = false;  // the cluster does not count this incarnation, or not yet
   raft::Term term;
   raft::NodeId leader;  // empty if not known
   raft::Index last_index;
@@ -226,6 +226,7 @@ struct StatusOk {
   bool diverged = false;       // its state may differ from the others', so it serves nothing
   // If the cluster is not bootstrapped yet: the nodes that have not agreed to the bootstrap.
   std::vector<raft::NodeId> bootstrap_awaits;
+  bool learner = false;  // it has no vote
   bool operator==(const StatusOk&) const = default;
 };
 

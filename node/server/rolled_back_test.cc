@@ -299,5 +299,72 @@ TEST_F(RolledBack, AClientsIdIsNotAnothersThatWasIssuedTheSameNumber) {
   EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutOnce("2", fresh.Id(1)))), index);
 }
 
+// --- One disk, while another node is away -------------------------------------------------------
+
+// n1 and n2 write x = 7 in term 2. Then n2 is cut off and n1 is rolled back, and n1 and n3 write x
+// = 8 in term 2 again.
+class TermTwice : public RolledBack {
+ protected:
+  void SetUp() override {
+    cluster_.Kill("n3");
+    const MemoryDisk before = cluster_.disk("n1");
+    cluster_.Restart("n1");
+    lost_ = *cluster_.AskInSession("n2", Put("7")).session;
+    for (const char* value : {"1", "2"}) cluster_.Write("n2", "y", value);
+    cluster_.Advance(200);
+    cluster_.Partition({{"n1", "n3"}, {"n2"}});
+    PutBack("n1", before);
+    cluster_.Restart("n1");
+    cluster_.Restart("n3");
+    kept_ = *cluster_.AskInSession("n3", Put("8")).session;
+    ASSERT_EQ(kept_.term, lost_.term);
+    ASSERT_NE(kept_.stamp, lost_.stamp);
+  }
+
+  kv::Session lost_;
+  kv::Session kept_;
+};
+
+TEST_F(TermTwice, TheNodeWithTheOtherHistoryServesNothing) {
+  for (const char* value : {"1", "2", "3"}) cluster_.Write("n3", "z", value);
+  cluster_.Ask("n3", TransferRequest{});
+  kept_ = *cluster_.AskInSession("n3", Get(), kept_).session;
+  cluster_.Heal();
+  cluster_.Advance(1'000);
+  for (const kv::Session& token : {kept_, lost_}) {
+    EXPECT_EQ(AsError(cluster_.AskInSession("n2", GetOwn(), token).body).reason,
+              Reason::kStateDiverged);
+  }
+  EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", GetOwn(), kept_).body), "8");
+  ExpectRefused(cluster_.AskInSession("n1", GetOwn(), lost_), Reason::kTokenLostHistory);
+}
+
+TEST_F(TermTwice, TheNodeWithTheOtherHistoryIsNotElected) {
+  ASSERT_GT(Log("n2").last(), Log("n3").last());
+  cluster_.Advance(1'000);
+  cluster_.Kill("n1");
+  cluster_.Heal();
+  cluster_.Advance(5'000);
+  EXPECT_FALSE(cluster_.node("n2").raft().leads());
+  EXPECT_TRUE(cluster_.node("n3").sound());
+}
+
+TEST_F(TermTwice, AReadIndexOfTheOtherHistoryServesNoRead) {
+  // n2 knows who leads, and has not been sent anything that it could compare.
+  cluster_.lose = [](const PeerMessage& message) {
+    const bool compares =
+        In<raft::AppendEntries>(message) != nullptr || In<raft::CommitNotice>(message) != nullptr;
+    return compares && message.header.to.id == "n2";
+  };
+  cluster_.Advance(1'000);
+  cluster_.Heal();
+  cluster_.Advance(200);
+  ASSERT_EQ(cluster_.node("n2").raft().leader(), cluster_.leader());
+  ASSERT_GE(cluster_.node("n2").applied(), Log("n3").last_index());
+  const int64_t read = cluster_.Send("n2", Get());
+  cluster_.Advance(200);
+  EXPECT_EQ(cluster_.Answer(read), nullptr);
+}
+
 }  // namespace
 }  // namespace tidemark::server::testing

@@ -88,6 +88,15 @@ void MoveAppend(std::vector<From>* from, std::vector<To>* to) {
   Clear(from);
 }
 
+raft::TermHashes HashesOf(const kv::StateMachine* state) {
+  raft::TermHashes hashes;
+  if (state == nullptr) return hashes;
+  for (const kv::TermRun& run : state->history().terms()) {
+    hashes.Begin({raft::Term(run.term), raft::Index(run.first)}, raft::Stamp(run.stamp));
+  }
+  return hashes;
+}
+
 }  // namespace
 
 Server::Server(const Options& options, const StartParameters& start_parameters, Recovered recovered,
@@ -95,11 +104,11 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
     : options_(options),
       started_(now),
       random_(start_parameters.seed),
-      consensus_(
-          start_parameters.identity, options_.raft,
-          raft::Restored{std::move(recovered.hard_state), recovered.snapshot, recovered.log_base,
-                         std::move(recovered.log), recovered.committed, recovered.removal.index},
-          &random_, now),
+      consensus_(start_parameters.identity, options_.raft,
+                 raft::Restored{std::move(recovered.hard_state), recovered.snapshot,
+                                recovered.log_base, std::move(recovered.log), recovered.committed,
+                                recovered.removal.index, HashesOf(recovered.machine.get())},
+                 &random_, now),
       state_(recovered.machine != nullptr ? std::move(recovered.machine)
                                           : std::make_shared<kv::StateMachine>()),
       node_(&options_, &raft_, state_.get()),
@@ -172,6 +181,7 @@ void Server::EndStep() {
     out_.records.emplace_back(Removal{raft_.removed_at()});
   }
   if (!out_.records.empty()) ++sequence_;
+  if (!out_.records.empty() && !timed_sync_) timed_sync_ = {sequence_, node_.now()};
   out_.sequence = sequence_;
   out_.log_first = raft_.log().first_index();
   // A leader may know entries to be committed that are not on its own disk yet.
@@ -230,7 +240,9 @@ void Server::Handle(PeerMessage& message) {
   auto* consensus = std::get_if<raft::Body>(&message.body);
   if (consensus_.Change()->Admit(node_.now(), message.header, consensus) ==
       raft::Admission::kRefused) {
-    ++rejected_messages_;
+    // The heartbeat that comes with a Ping is counted.
+    if (consensus == nullptr || !std::holds_alternative<raft::Ping>(*consensus))
+      ++rejected_messages_;
     return;
   }
   std::visit([&](auto& body) { Receive(message.header, body); }, message.body);
@@ -251,6 +263,10 @@ void Server::Receive(const raft::Header& header, StateHash& hash) {
 
 void Server::Handle(Persisted& persisted) {
   TM_ASSERT(persisted.sequence <= sequence_);
+  if (timed_sync_ && timed_sync_->sequence <= persisted.sequence) {
+    consensus_.Change()->SyncTook(node_.now(), node_.now() - timed_sync_->began);
+    timed_sync_.reset();
+  }
   consensus_.Change()->Persisted(node_.now(), persisted.sequence);
   writes_.Persisted(persisted.sequence);
 }
@@ -268,7 +284,7 @@ void Server::Receive(const raft::Header& header, Answer& answer) {
           [&](const ReadRefused& refused) { ryw_reads_.Refused(number, from, refused); },
           [&](const CatchUpReply& reply) { ryw_reads_.CatchUpAnswered(number, from, reply); },
           [&](const ReadIndexReply& confirmed) {
-            reads_.ReadIndexKnown(number, confirmed.read_index);
+            reads_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
           },
           [&](const TransferRefused&) { transfers_.Refused(number); },
           // The request is repeated when it is due, or when there is another leader.
@@ -281,7 +297,7 @@ StatusOk Server::Status() const {
       .node = raft_.self(),
       .cluster = raft_.cluster(),
       .role = static_cast<Role>(raft_.role()),
-      .unlisted = raft_.unlisted(),
+      .unlisted = !raft_.IsCounted(),
       .term = raft_.term(),
       .leader = raft_.leader(),
       .last_index = raft_.log().last_index(),
@@ -292,7 +308,8 @@ StatusOk Server::Status() const {
       .rejected_messages = rejected_messages_,
       .snapshot_index = raft_.snapshot() ? raft_.snapshot()->last_included.index : raft::Index(),
       .diverged = !sound() && !raft_.removed_at(),
-      .bootstrap_awaits = raft_.bootstrap_awaits()};
+      .bootstrap_awaits = raft_.bootstrap_awaits(),
+      .learner = !raft_.HasVote()};
   if (raft_.leads()) {
     for (const raft::Progress& peer : raft_.peers()) {
       status.peers.push_back(
@@ -525,8 +542,11 @@ void Server::Handle(SnapshotReceived& received) {
     return consensus_.Change()->SnapshotRefused(received.snapshot);
   }
   // The log may already contain all of it, and be committed further than it is applied.
-  const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot);
-  const bool applies = received.snapshot.last_included.index > node_.applied();
+  const raft::TermHashes hashes = HashesOf(received.machine.get());
+  const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot, hashes);
+  const raft::Index last = received.snapshot.last_included.index;
+  const bool applies =
+      last > node_.applied() && !raft::Differ(hashes.At(last), raft_.log().HashAt(last));
   TM_ASSERT(applies || !ahead);
   if (!applies) return;
   snapshots_.Abandon(state_.get());

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/types/span.h"
@@ -87,6 +88,12 @@ class Server {
   struct Leadership {
     raft::NodeId leader;
     raft::Term term;
+  };
+
+  // The step whose records are timed on their way to the disk.
+  struct TimedSync {
+    uint64_t sequence;
+    Time began;
   };
 
   void Handle(ClientRequest& request);
@@ -196,6 +203,7 @@ class Server {
   // Of consensus, until they are answered within the same step.
   std::vector<raft::ConfirmedRead> confirmed_reads_;
   std::vector<uint64_t> lost_reads_;
+  std::optional<TimedSync> timed_sync_;
   Standing last_standing_;
 };
 

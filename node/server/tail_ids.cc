@@ -16,7 +16,7 @@ bool TailIds::Has(const NodeView& node, const kv::WriteName& name, bool of_clien
 void TailIds::Refresh(const NodeView& node) {
   const raft::Log& log = node.log();
   // Entries were replaced: begin again.
-  if (!log.Matches(seen_)) {
+  if (!log.Holds(seen_, seen_hash_)) {
     ids_.clear();
     sorted_.clear();
     seen_ = {};
@@ -33,6 +33,7 @@ void TailIds::Refresh(const NodeView& node) {
     sorted_.insert(ids_.back().second);
   }
   seen_ = log.last();
+  seen_hash_ = log.HashAt(seen_.index);
   TM_ASSERT(ids_.size() == sorted_.size());
 }
 

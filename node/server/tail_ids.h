@@ -24,6 +24,7 @@ class TailIds {
   void Refresh(const NodeView& node);
 
   raft::LogPosition seen_;
+  raft::HistoryHash seen_hash_;
   std::deque<std::pair<raft::Index, Id>> ids_;  // in the order of the log
   std::multiset<Id> sorted_;                    // the same ids
 };

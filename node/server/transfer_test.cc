@@ -98,5 +98,28 @@ TEST_F(HandingOver, ToANodeThatDoesNotTakeOverDelaysWritesOnlyOnce) {
   }
 }
 
+TEST_F(HandingOver, StaysUncertainAfterATransferToAnotherNodeHasFailedToo) {
+  LetNobodyTakeOver();
+  const int64_t first = cluster_.Send("n1", TransferRequest{"n3"});
+  cluster_.Advance(1);
+  cluster_.Partition({{"n1", "n2"}, {"n3"}});
+  cluster_.Advance(600);
+  cluster_.Ask("n1", TransferRequest{"n2"});
+  ASSERT_NE(cluster_.Answer(first), nullptr);
+  EXPECT_EQ(AsError(*cluster_.Answer(first)).code, ErrorCode::kIndefinite);
+}
+
+TEST_F(HandingOver, StaysUncertainIfTheNodeThatHasAskedIsRemoved) {
+  LetNobodyTakeOver();
+  const int64_t transfer = cluster_.Send("n2", TransferRequest{"n3"});
+  kv::ChangeMember removal;
+  removal.kind = kv::ChangeMember::Kind::kRemove;
+  removal.node = "n2";
+  cluster_.Ask("n1", WriteRequest{removal});
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(transfer) != nullptr; }));
+  EXPECT_EQ(AsError(*cluster_.Answer(transfer)).reason, Reason::kRemoved);
+  EXPECT_EQ(AsError(*cluster_.Answer(transfer)).code, ErrorCode::kIndefinite);
+}
+
 }  // namespace
 }  // namespace tidemark::server

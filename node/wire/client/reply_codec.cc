@@ -256,6 +256,7 @@ void BodyFields::operator()(const server::StatusOk& ok) const {
   body_->HexOrNull("cluster", ok.cluster.value(), 8);
   body_->Word("role", RoleName(ok.role));
   body_->Bool("unlisted", ok.unlisted);
+  body_->Bool("learner", ok.learner);
   body_->Integer("term", ok.term.value());
   body_->StringOrNull("leader", ok.leader);
   body_->Integer("last_index", ok.last_index.value());

@@ -375,12 +375,14 @@ TEST(Reason, IsSpelledForEveryOne) {
 TEST(Status, SaysEverythingAboutAFollowerOfNoCluster) {
   server::StatusOk status;
   status.node = {"n1", raft::Incarnation(0xa1)};
-  EXPECT_EQ(Text(status),
-            Expected("status_ok",
-                     R"(, "node_id": "n1", "incarnation": "00000000000000a1", "cluster": null, )"
-                     R"("role": "follower", "unlisted": false, "term": 0, "leader": null, )"
-                     R"("last_index": 0, "commit_index": 0, "applied_index": 0, "peers": [], )"
-                     R"("version": "0.1.0", "uptime_ms": 0, "rejected_messages": 0)"));
+  EXPECT_EQ(
+      Text(status),
+      Expected(
+          "status_ok",
+          R"(, "node_id": "n1", "incarnation": "00000000000000a1", "cluster": null, )"
+          R"("role": "follower", "unlisted": false, "learner": false, "term": 0, "leader": null, )"
+          R"("last_index": 0, "commit_index": 0, "applied_index": 0, "peers": [], )"
+          R"("version": "0.1.0", "uptime_ms": 0, "rejected_messages": 0)"));
 }
 
 TEST(Status, SaysEverythingAboutALeader) {
@@ -405,7 +407,7 @@ TEST(Status, SaysEverythingAboutALeader) {
       Expected(
           "status_ok",
           R"(, "node_id": "n1", "incarnation": "fedcba9876543210", "cluster": "9f3a1c20", )"
-          R"("role": "leader", "unlisted": true, "term": 3, "leader": "n1", )"
+          R"("role": "leader", "unlisted": true, "learner": false, "term": 3, "leader": "n1", )"
           R"("last_index": 12, "commit_index": 11, "applied_index": 10, "peers": [)"
           R"({"node_id": "n2", "incarnation": "0000000000000002", "match_index": 9, "counts": true}, )"
           R"({"node_id": "n3", "incarnation": null, "match_index": 0, "counts": false}], )"

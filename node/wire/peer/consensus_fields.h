@@ -22,6 +22,14 @@
 
 namespace tidemark::raft {
 
+// Returns whether `visit` has the fields that came with this version of the messages. Only bytes
+// have versions. In JSON such fields are optional.
+template <typename Visitor>
+bool HasVersion(const Visitor& visit, uint8_t version) {
+  if constexpr (requires { visit.version(); }) return visit.version() >= version;
+  return true;
+}
+
 // --- Cases --------------------------------------------------------------------------------------
 
 constexpr Word WordOf(Ballot ballot) {
@@ -70,6 +78,38 @@ void DescribeEntryPosition(Visitor& visit, std::string_view term_name, std::stri
   }
 }
 inline constexpr Term kAnyTerm{kMaxCount};
+
+template <typename Visitor>
+void DescribeHash(Visitor& visit, std::string_view name, Given<Visitor, HistoryHash> hash) {
+  if (HasVersion(visit, 2)) visit.IdentityIfKnown(name, hash);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, TermHash> term) {
+  auto& [first, hash] = term;
+  visit.Count("first_index", first, 1);
+  visit.Bits("hash", hash);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, RecentTerms> recent) {
+  auto& [terms] = recent;
+  visit.List("terms", terms, 0, kMostRecentTerms);
+  constexpr auto kNotBefore = [](const TermHash& a, const TermHash& b) {
+    return a.first >= b.first;
+  };
+  if (std::adjacent_find(terms.begin(), terms.end(), kNotBefore) != terms.end()) {
+    visit.Refuse("terms", "terms sorted by first_index, each once");
+  }
+}
+
+// A time or a duration.
+template <typename Visitor>
+void DescribeMicroseconds(Visitor& visit, std::string_view name, Given<Visitor, int64_t> us) {
+  auto count = static_cast<uint64_t>(us);
+  visit.Count(name, count);
+  if constexpr (Visitor::kFills) us = static_cast<int64_t>(count);
+}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Member> member) {
@@ -251,13 +291,16 @@ constexpr Word WordOf(const CommitNotice*) { return {13, "commit_notice"}; }
 constexpr Word WordOf(const Rollback*) { return {14, "rollback"}; }
 constexpr Word WordOf(const TimeoutNow*) { return {15, "timeout_now"}; }
 constexpr Word WordOf(const Removed*) { return {16, "removed"}; }
+constexpr Word WordOf(const Ping*) { return {17, "leader_ping"}; }
+constexpr Word WordOf(const Pong*) { return {18, "leader_pong"}; }
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, RequestVote> request) {
-  auto& [ballot, term, last] = request;
+  auto& [ballot, term, last, history] = request;
   DescribeCase(visit, "ballot", ballot, kElectionBallots);
   visit.Count("term", term);
   DescribePosition(visit, "last_term", "last_index", last, term);
+  if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
 }
 
 template <typename Visitor>
@@ -287,10 +330,11 @@ inline bool Follow(const SentEntries& entries, Index prev) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, AppendEntries> append) {
-  auto& [term, prev, entries, commit_index, round, boot_id] = append;
+  auto& [term, prev, entries, commit_index, round, boot_id, prev_hash] = append;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
   DescribePosition(visit, "prev_term", "prev_index", prev, term);
+  DescribeHash(visit, "prev_hash", prev_hash);
   visit.Count("commit_index", commit_index);
   visit.Count("round", round);
   TM_ASSERT(Follow(entries, prev.index));
@@ -332,13 +376,14 @@ void Describe(Visitor& /*visit*/, Given<Visitor, WrongCluster> /*no fields*/) {}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, InstallSnapshot> install) {
-  auto& [term, probe, piece, boot_id] = install;
+  auto& [term, probe, piece, boot_id, history] = install;
   auto& [snapshot, offset, bytes] = piece;
   auto& [last_included, configuration, file_bytes, checksum] = snapshot;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
   visit.Count("probe", probe);
   DescribeEntryPosition(visit, "last_term", "last_index", last_included, term);
+  if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
   visit.Object("configuration", configuration);
   visit.Count("bytes", file_bytes, 1);
   visit.Bits("checksum", checksum);
@@ -362,9 +407,10 @@ void Describe(Visitor& visit, Given<Visitor, InstallReply> reply) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, CommitNotice> notice) {
-  auto& [term, committed] = notice;
+  auto& [term, committed, committed_hash] = notice;
   visit.Count("term", term);
   DescribePosition(visit, "committed_term", "committed_index", committed, term);
+  DescribeHash(visit, "committed_hash", committed_hash);
 }
 
 template <typename Visitor>
@@ -381,11 +427,12 @@ void Describe(Visitor& visit, Given<Visitor, Unlisted> unlisted) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Rollback> rollback) {
-  auto& [term, round, lost, boot_id] = rollback;
+  auto& [term, round, lost, boot_id, lost_hash] = rollback;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
   visit.Count("round", round);
   DescribeEntryPosition(visit, "lost_term", "lost_index", lost, term);
+  DescribeHash(visit, "lost_hash", lost_hash);
 }
 
 template <typename Visitor>
@@ -399,6 +446,24 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Removed> removed) {
   auto& [index] = removed;
   visit.Count("index", index, 1);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Ping> ping) {
+  auto& [term, boot_id, sent_at, round_trip] = ping;
+  visit.Count("term", term);
+  visit.Bits("boot_id", boot_id);
+  DescribeMicroseconds(visit, "sent_at_us", sent_at.us);
+  DescribeMicroseconds(visit, "round_trip_us", round_trip.us);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Pong> pong) {
+  auto& [term, boot_id, sent_at, sync] = pong;
+  visit.Count("term", term);
+  visit.Bits("boot_id", boot_id);
+  DescribeMicroseconds(visit, "sent_at_us", sent_at.us);
+  DescribeMicroseconds(visit, "sync_us", sync.us);
 }
 
 inline constexpr Alternatives<Body> kConsensusMessages([](const auto* message) {

@@ -27,6 +27,12 @@ bool IsSpoken(uint8_t version) {
   return version >= kOldestPeerVersion && version <= kNewestPeerVersion;
 }
 
+uint8_t FirstVersionOfKind(uint8_t number) {
+  const bool is_new = number == WordOf(static_cast<const raft::Ping*>(nullptr)).number ||
+                      number == WordOf(static_cast<const raft::Pong*>(nullptr)).number;
+  return is_new ? 2 : 1;
+}
+
 uint64_t Little(std::string_view bytes) {
   TM_ASSERT(bytes.size() <= sizeof(uint64_t));
   uint64_t number = 0;
@@ -50,10 +56,11 @@ absl::Status Wrong(std::string_view field, std::string_view expected, uint64_t g
   return absl::InvalidArgumentError(Concat(field, ": expected ", expected, ", got ", got));
 }
 
-absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, std::string_view body) {
+absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, uint8_t version,
+                                               std::string_view body) {
   server::PeerMessage message;
   ByteReader in(body, kBodyAt);
-  MessageByteReader fields(&in);
+  MessageByteReader fields(&in, version);
   Describe(fields, message.header);
   kind.begin(&message.body);
   DescribeBody(fields, message.body);
@@ -64,14 +71,19 @@ absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, std::string
 
 }  // namespace
 
+uint8_t FirstVersionOf(const server::PeerBody& body) {
+  return FirstVersionOfKind(WordOfBody(body).number);
+}
+
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out) {
   TM_ASSERT(IsSpoken(version));
+  TM_ASSERT(version == kNewestPeerVersion || FirstVersionOf(message.body) <= version);
   TM_ASSERT(!message.header.from.id.empty());
   TM_ASSERT(!message.header.to.id.empty());
   const size_t begin = out->size();
   out->append(kBodyAt, '\0');
   ByteWriter body(out);
-  MessageByteWriter<std::string> fields(&body);
+  MessageByteWriter<std::string> fields(&body, version);
   Describe(fields, message.header);
   DescribeBody(fields, message.body);
   const size_t length = out->size() - begin;
@@ -108,8 +120,9 @@ absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame) {
   }
   const auto number = static_cast<uint8_t>(frame[kLengthBytes]);
   const PeerKind* kind = FindPeerKind(number);
-  if (kind == nullptr) return Wrong("kind", Concat("one of version ", version), number);
-  return DecodeBody(*kind, frame.substr(kBodyAt));
+  if (kind == nullptr || FirstVersionOfKind(number) > version)
+    return Wrong("kind", Concat("one of version ", version), number);
+  return DecodeBody(*kind, version, frame.substr(kBodyAt));
 }
 
 }  // namespace tidemark::wire

@@ -24,9 +24,14 @@
 namespace tidemark::wire {
 
 inline constexpr uint8_t kOldestPeerVersion = 1;
-inline constexpr uint8_t kNewestPeerVersion = 1;
+inline constexpr uint8_t kNewestPeerVersion = 2;
 
-// Appends one frame. REQUIRES: a supported version; a frame of less than 4 GiB.
+// Returns the version from which on there is this kind of message. Where a connection has an older
+// one, the message is not sent.
+uint8_t FirstVersionOf(const server::PeerBody& body);
+
+// Appends one frame, without the fields that `version` lacks. REQUIRES: a supported version that
+// has this kind of message; a frame of less than 4 GiB.
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out);
 
 // Returns the length of the frame that `bytes` begins with, or zero if more bytes are needed.

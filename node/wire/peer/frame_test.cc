@@ -225,7 +225,7 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
             "request_vote: last_term at byte 71: expected at most the message's term 2, got 3");
   EXPECT_EQ(vote(3, {Term(3), Index(0)}),
             "request_vote: last_term at byte 71: expected 0 for index 0, got 3");
-  // With `number` in place of the last entry's term (at byte 119) or index.
+  // With `number` in place of the last entry's term (at byte 127) or index.
   const auto append = [&](size_t at, uint8_t number) {
     std::string frame =
         FrameOf({kHeader, raft::Body(raft::AppendEntries{
@@ -233,10 +233,10 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
     frame[at] = static_cast<char>(number);
     return ErrorOf(DecodeFrame(Sealed(std::move(frame))));
   };
-  EXPECT_EQ(append(119, 3), "taken");
-  EXPECT_EQ(append(127, 10), "append_entries: entries.index at byte 135: expected 9, got 10");
-  EXPECT_EQ(append(119, 2),
-            "append_entries: entries.term at byte 135: expected a term from 3 to 4, got 2");
+  EXPECT_EQ(append(127, 3), "taken");
+  EXPECT_EQ(append(135, 10), "append_entries: entries.index at byte 143: expected 9, got 10");
+  EXPECT_EQ(append(127, 2),
+            "append_entries: entries.term at byte 143: expected a term from 3 to 4, got 2");
   EXPECT_EQ(RefusalOf(raft::BootstrapWanted{{"n2", "n1"}}),
             "bootstrap_wanted: node_ids at byte 62: expected names in order, each once");
 }
@@ -244,10 +244,24 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
 TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
   std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{raft::Term(4)})});
   frame[5] = 9;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 1, got 9");
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 2, got 9");
   frame[5] = 1;
   frame[4] = 0;
   EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 1, got 0");
+  frame = FrameOf({kHeader, raft::Body(raft::Ping{})});
+  frame[5] = 1;
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 1, got 17");
+}
+
+TEST(Frame, OfVersion1HasNoHashes) {
+  const auto notice = [](raft::HistoryHash hash) {
+    return server::PeerMessage{kHeader, raft::Body(raft::CommitNotice{raft::Term(4), {}, hash})};
+  };
+  for (const uint8_t version : {1, 2}) {
+    std::string frame;
+    AppendFrame(notice(raft::HistoryHash(7)), version, &frame);
+    EXPECT_TRUE(Same(*DecodeFrame(frame), notice(raft::HistoryHash(version == 1 ? 0 : 7))));
+  }
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_NODE_WIRE_PEER_MESSAGE_BYTES_H_
 #define TIDEMARK_NODE_WIRE_PEER_MESSAGE_BYTES_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,11 +22,17 @@ namespace tidemark::wire {
 
 using EntryBodies = decltype(raft::Entry::body);
 
+// For bytes that have every field there is.
+inline constexpr uint8_t kAllVersions = UINT8_MAX;
+
 template <typename Sink>
 class MessageByteWriter : public ByteFieldWriter<Sink> {
  public:
-  using ByteFieldWriter<Sink>::ByteFieldWriter;
+  // Leaves out the fields of later versions than `version`.
+  explicit MessageByteWriter(BasicByteWriter<Sink>* out, uint8_t version = kAllVersions)
+      : ByteFieldWriter<Sink>(out), version_(version) {}
 
+  uint8_t version() const { return version_; }
   void Envelope(const raft::NodeId& from, const raft::NodeId& to) {
     this->Name("src", from);
     this->Name("dest", to);
@@ -49,12 +56,17 @@ class MessageByteWriter : public ByteFieldWriter<Sink> {
     TM_ASSERT(!command.empty());
     this->out()->Raw(command.view());
   }
+
+ private:
+  uint8_t version_;
 };
 
 class MessageByteReader : public ByteFieldReader {
  public:
-  using ByteFieldReader::ByteFieldReader;
+  explicit MessageByteReader(ByteReader* in, uint8_t version = kAllVersions)
+      : ByteFieldReader(in), version_(version) {}
 
+  uint8_t version() const { return version_; }
   void Envelope(raft::NodeId& from, raft::NodeId& to) {
     Name("src", from);
     Name("dest", to);
@@ -65,6 +77,9 @@ class MessageByteReader : public ByteFieldReader {
   void Entries(std::string_view name, raft::SentEntries& entries, raft::EntryPlace place);
   void EntryBody(EntryBodies& body);
   void Command(std::string_view name, raft::Payload& command);
+
+ private:
+  uint8_t version_;
 };
 
 }  // namespace tidemark::wire

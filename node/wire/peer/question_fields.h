@@ -9,6 +9,7 @@
 #include "node/base/described.h"
 #include "node/kv/fields.h"
 #include "node/server/peer_messages.h"
+#include "node/wire/peer/consensus_fields.h"
 
 namespace tidemark::server {
 
@@ -105,8 +106,9 @@ void Describe(Visitor& visit, Given<Visitor, ReadRefused> refused) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ReadIndexReply> reply) {
-  auto& [read_index] = reply;
+  auto& [read_index, read_hash] = reply;
   visit.Count("read_index", read_index);
+  raft::DescribeHash(visit, "read_hash", read_hash);
 }
 
 template <typename Visitor>

@@ -71,6 +71,9 @@ TEST_P(RecordedFrames, MeanWhatTheyMeant) {
     kinds.insert(WordOfBody(message->body).number);
   }
   for (const PeerKind& kind : PeerKinds()) {
+    server::PeerBody body;
+    kind.begin(&body);
+    if (FirstVersionOf(body) > version()) continue;
     EXPECT_TRUE(kinds.count(kind.word.number) != 0)
         << path() << " has no " << kind.word.name << ". This is one:\n"
         << LineOfKind(kind, version());

@@ -1,0 +1,166 @@
+// A term that has happened twice, after a rollback (docs/consensus.md, two histories).
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/raft/raft.h"
+#include "node/raft/term_hashes.h"
+#include "node/raft/testing/played.h"
+#include "node/raft/testing/snapshots.h"
+
+namespace tidemark::raft {
+namespace {
+
+// Both histories have entry 1, and term 2 from entry 2 to 4, but with other stamps. The one that n1
+// has ends there. The other one goes on with term 3.
+std::vector<EntryRef> History(uint32_t stamp) {
+  const auto entry = [](uint64_t index, auto body) {
+    return std::make_shared<const Entry>(Entry{At(2, index), std::move(body)});
+  };
+  return {Bootstrap(), entry(2, NoOp{Stamp(stamp)}), entry(3, Payload("8 bytes.")),
+          entry(4, Payload("8 bytes."))};
+}
+constexpr uint32_t kOwnStamp = 0xa;
+constexpr uint32_t kOtherStamp = 0xb;
+
+Log LedOn(uint32_t stamp) {
+  Log log(History(stamp));
+  log.Append(Noop(3, 5));
+  log.Append(Noop(3, 6));
+  return log;
+}
+
+TermHashes HashesOfLedOn(uint32_t stamp) {
+  TermHashes hashes;
+  hashes.Begin(At(1, 1), Stamp(1));
+  hashes.Begin(At(2, 2), Stamp(stamp));
+  hashes.Begin(At(3, 5), Stamp(3));
+  return hashes;
+}
+
+Played Committed(uint64_t committed) {
+  return Played(Restored{{Term(2), {}}, {}, {}, History(kOwnStamp), Index(committed)});
+}
+
+// What the leader of term 3 sends behind `prev`, up to `last`.
+AppendEntries Behind(const Log& log, uint64_t prev, uint64_t last) {
+  AppendEntries append = Append(3, {log.TermAt(Index(prev)), Index(prev)}, {}, last);
+  for (uint64_t at = prev + 1; at <= last; ++at) append.entries.push_back(log.At(Index(at)));
+  append.prev_hash = log.HashAt(Index(prev));
+  return append;
+}
+
+RequestVote Candidacy(const Log& log, Ballot ballot) {
+  return {ballot, Term(4), log.last(), log.RecentTermsAt(log.last_index())};
+}
+
+TEST(TwoHistories, HashesAreTheSameWithAndWithoutTheEntries) {
+  Log log = LedOn(kOwnStamp);
+  log.CompactTo(Index(6));
+  const TermHashes hashes = HashesOfLedOn(kOwnStamp);
+  for (uint64_t index = 0; index <= 6; ++index) {
+    EXPECT_EQ(log.HashAt(Index(index)), hashes.At(Index(index))) << index;
+    EXPECT_EQ(Differ(log.HashAt(Index(index)), LedOn(kOtherStamp).HashAt(Index(index))),
+              index >= 2);
+  }
+}
+
+TEST(TwoHistories, WhatIsNotCommittedIsReplaced) {
+  const Log other = LedOn(kOtherStamp);
+  Played n1 = Committed(1);
+  n1.Hear(kN2, Behind(other, 4, 6));
+  EXPECT_EQ(std::get<Conflict>(n1.Last<AppendReply>()->result), (Conflict{Index(4), {}, Index(2)}));
+  EXPECT_EQ(n1.raft().commit_index(), Index(1));
+  n1.Hear(kN2, Behind(other, 1, 6));
+  EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(6));
+  EXPECT_EQ(*n1.raft().log().At(Index(2)), *other.At(Index(2)));
+  EXPECT_EQ(n1.raft().log().HashAt(Index(6)), other.HashAt(Index(6)));
+}
+
+TEST(TwoHistories, ACommitNoticeOfTheOtherOneCommitsNothing) {
+  Played n1 = Committed(1);
+  n1.Hear(kN2, CommitNotice{Term(3), At(2, 4), LedOn(kOtherStamp).HashAt(Index(4))});
+  EXPECT_EQ(n1.raft().commit_index(), Index(1));
+  n1.Hear(kN2, CommitNotice{Term(3), At(2, 4), LedOn(kOwnStamp).HashAt(Index(4))});
+  EXPECT_EQ(n1.raft().commit_index(), Index(4));
+}
+
+TEST(TwoHistories, AHeartbeatContradictsWhatIsCommitted) {
+  for (const uint64_t committed : {2, 4}) {
+    Played n1 = Committed(committed);
+    n1.Hear(kN2, Behind(LedOn(kOtherStamp), 4, 4));
+    EXPECT_EQ(n1.last().contradicted, Index(committed));
+    n1.Hear(kN2, Ping{Term(3), kBootId});
+    EXPECT_EQ(n1.said(), 0u);
+  }
+}
+
+TEST(TwoHistories, DifferBelowTheBaseToo) {
+  for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
+    for (const uint64_t prev : {1, 3}) {
+      Played n1(
+          Restored{{Term(3), {}}, Taken(3, 6), At(3, 6), {}, {}, {}, HashesOfLedOn(kOwnStamp)});
+      n1.Hear(kN2, Behind(LedOn(stamp), prev, 3));
+      EXPECT_EQ(n1.last().contradicted.has_value(), stamp != kOwnStamp) << prev;
+    }
+  }
+}
+
+TEST(TwoHistories, AVoterRefusesWhoContradictsWhatItHasCommitted) {
+  for (const Ballot ballot : {Ballot::kPreVote, Ballot::kElection, Ballot::kTransfer}) {
+    const auto grants = [ballot](uint64_t committed, const Log& candidates) {
+      Played n1 = Committed(committed);
+      n1.Hear(kN2, Candidacy(candidates, ballot));
+      return n1.Last<Vote>()->granted;
+    };
+    EXPECT_TRUE(grants(4, LedOn(kOwnStamp)));
+    EXPECT_TRUE(grants(1, LedOn(kOtherStamp)));
+    EXPECT_FALSE(grants(2, LedOn(kOtherStamp)));
+    EXPECT_FALSE(grants(4, Log({Bootstrap(), History(kOwnStamp)[1], Noop(3, 3)})));
+  }
+}
+
+TEST(TwoHistories, ASnapshotOfTheOtherOneIsNotWrittenOverWhatIsCommitted) {
+  for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
+    Played n1 = Committed(3);
+    n1.Hear(kN2, InstallSnapshot{Term(3), 1, PieceOf(Taken(3, 6), 0), kBootId,
+                                 LedOn(stamp).RecentTermsAt(Index(6))});
+    EXPECT_EQ(n1.last().contradicted.has_value(), stamp != kOwnStamp);
+    EXPECT_EQ(n1.last().snapshot_pieces.empty(), stamp != kOwnStamp);
+  }
+}
+
+TEST(TwoHistories, AnInstalledSnapshotIsComparedToo) {
+  Played n1 = Committed(3);
+  n1.Do([](Raft* raft, Time now) {
+    raft->SnapshotInstalled(now, Taken(3, 6), HashesOfLedOn(kOtherStamp));
+  });
+  EXPECT_EQ(n1.last().contradicted, Index(3));
+}
+
+TEST(TwoHistories, ALogDoesNotContinueTheSnapshotOfTheOtherOne) {
+  Played installs = Committed(1);
+  installs.Do([](Raft* raft, Time now) {
+    raft->SnapshotInstalled(now, Taken(2, 3), HashesOfLedOn(kOtherStamp));
+  });
+  // It has crashed before the log's new base was on disk.
+  Played restarts(Restored{
+      {Term(2), {}}, Taken(2, 3), {}, History(kOwnStamp), {}, {}, HashesOfLedOn(kOtherStamp)});
+  for (Played* n1 : {&installs, &restarts}) {
+    EXPECT_EQ(n1->raft().log().last(), At(2, 3));
+    EXPECT_EQ(n1->raft().log().HashAt(Index(3)), LedOn(kOtherStamp).HashAt(Index(3)));
+    EXPECT_TRUE(std::holds_alternative<LogBase>(n1->last().records.back()));
+  }
+}
+
+TEST(TwoHistories, AnEntryOfTheOtherOneRefutesNoRollback) {
+  Played n1 = Committed(1);
+  n1.Hear(kN2, Rollback{Term(3), 1, At(2, 4), kBootId, LedOn(kOtherStamp).HashAt(Index(4))});
+  EXPECT_EQ(n1.raft().lost_entry(), At(2, 4));
+}
+
+}  // namespace
+}  // namespace tidemark::raft

@@ -1,0 +1,124 @@
+// Pings, and time-outs that adapt (docs/consensus.md, slow is not dead).
+#include "node/raft/timeouts.h"
+
+#include <cstdint>
+#include <string>
+#include <variant>
+
+#include "gtest/gtest.h"
+#include "node/raft/raft.h"
+#include "node/raft/testing/played.h"
+
+namespace tidemark::raft {
+namespace {
+
+Time Second(int64_t seconds) { return Time() + Duration::Millis(seconds * 1'000); }
+TimeoutRange Between(int64_t min, int64_t max) {
+  return {Duration::Millis(min), Duration::Millis(max)};
+}
+
+TEST(Timeouts, FollowWhatIsMeasuredAndComeDownAgain) {
+  Timeouts timeouts(Between(250, 500), /*adapts=*/true);
+  timeouts.RoundTripTook(Second(0), Duration::Millis(100));
+  EXPECT_EQ(timeouts.ForPromise(Second(0)), Between(250, 500));
+  EXPECT_FALSE(timeouts.TakeEvent(Second(0)));
+  timeouts.SyncTook(Second(0), Duration::Millis(400));
+  EXPECT_EQ(timeouts.ForSilence(Second(0)), Between(250, 500));
+  EXPECT_EQ(timeouts.ForPromise(Second(0)), Between(1'150, 2'300));
+  EXPECT_TRUE(std::holds_alternative<TimeoutsLengthened>(timeouts.TakeEvent(Second(0)).value()));
+  timeouts.RoundTripTook(Second(1), Duration::Millis(60'000));
+  EXPECT_EQ(timeouts.ForSilence(Second(1)), Between(2'250, 4'500));
+  EXPECT_EQ(timeouts.ForSilence(Second(6)), Between(1'125, 2'250));
+  EXPECT_FALSE(timeouts.TakeEvent(Second(6)));
+  EXPECT_EQ(timeouts.ForPromise(Second(30)), Between(250, 500));
+  EXPECT_EQ(timeouts.TakeEvent(Second(30)), Event(TimeoutsRestored{}));
+  EXPECT_FALSE(timeouts.TakeEvent(Second(31)));
+}
+
+TEST(Timeouts, BackOffUntilThereIsALeader) {
+  Timeouts timeouts(Between(250, 500), /*adapts=*/true);
+  for (const int64_t min : {250, 500, 1'000, 2'000, 4'000, 5'000, 5'000}) {
+    timeouts.ElectionFailed();
+    EXPECT_EQ(timeouts.ForPromise(Time()), Between(min, 2 * min));
+    EXPECT_EQ(timeouts.ForSilence(Time()), Between(250, 500));
+  }
+  timeouts.LeaderFound();
+  EXPECT_EQ(timeouts.ForPromise(Time()), Between(250, 500));
+}
+
+TEST(Timeouts, OfACandidateGrowWithEachElectionThatFails) {
+  Played n1(1, {Bootstrap()});
+  for (int failed = 0; failed < 4; ++failed) {
+    n1.Stand();
+    n1.Persist();
+    if (failed < 3) n1.Advance(2'000);
+  }
+  n1.Advance(999);
+  n1.Hear(kN2, Vote{n1.raft().term(), Ballot::kElection, n1.raft().term(), true});
+  EXPECT_TRUE(n1.raft().leads());
+}
+
+Pong PongFor(const Ping& ping) { return {ping.term, ping.boot_id, ping.sent_at, {}}; }
+
+TEST(Pings, AreAnsweredWithoutTheDiskAndPostponeTheElection) {
+  Played n1(1, {Bootstrap()});
+  n1.Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}));
+  for (int i = 0; i < 20; ++i) {
+    n1.Advance(100);
+    const Ping ping{Term(2), BootId(7), Second(i), {}};
+    n1.Hear(kN2, ping);
+    ASSERT_NE(n1.Sent<Pong>(), nullptr);
+    EXPECT_EQ(*n1.Sent<Pong>(), PongFor(ping));
+    EXPECT_EQ(n1.raft().leader(), "n2");
+  }
+  EXPECT_EQ(n1.Sent<AppendReply>(), nullptr);
+}
+
+TEST(Pings, KeepALeaderInOfficeForAWhileAndConfirmNoRead) {
+  Played n1(1, {Bootstrap()});
+  n1.Elect();
+  n1.Persist();
+  n1.Hear(kN2, Replied(Term(2), 1, Appended{Index(2)}));
+  const uint64_t read = n1.StartRead();
+  int64_t led_ms = 0;
+  for (; n1.raft().leads() && led_ms < 60'000; led_ms += 50) {
+    n1.Advance(50);
+    if (n1.Sent<Ping>() != nullptr) n1.Hear(kN2, PongFor(*n1.Sent<Ping>()));
+  }
+  EXPECT_GE(led_ms, 20'000);
+  EXPECT_LE(led_ms, 21'000);
+  EXPECT_FALSE(n1.Confirmed(read));
+}
+
+TEST(Pings, OfAnotherStartKeepNoLeaderInOffice) {
+  Played n1(1, {Bootstrap()});
+  n1.Elect();
+  for (int i = 0; i < 11; ++i) {
+    n1.Advance(50);
+    n1.Do([&](Raft*, Time now) { n1.Hear(kN2, Pong{Term(2), BootId(7), now, {}}); });
+  }
+  EXPECT_FALSE(n1.raft().leads());
+}
+
+TEST(Pings, FollowALongEntryAtOnce) {
+  Played n1(1, {Bootstrap()});
+  n1.Elect();
+  for (const Member& peer : {kN2, kN3}) n1.Hear(peer, Replied(Term(2), 1, Appended{Index(2)}));
+  n1.Do([](Raft* raft, Time) { raft->Propose(Payload(std::string(100'000, 'x'))); });
+  n1.Advance(50);
+  EXPECT_EQ(n1.Count<Ping>(), 2u);
+}
+
+TEST(SlowLinks, AreNotFilledWithCopiesOfAProbe) {
+  Played n1(1, {Bootstrap()});
+  n1.Elect();
+  n1.Do([](Raft* raft, Time) { raft->Propose(Payload(std::string(100'000, 'x'))); });
+  n1.Hear(kN3, Replied(Term(2), 1, Conflict{Index(3), Term(), Index(3)}));
+  ASSERT_EQ(n1.Sent<AppendEntries>()->entries.size(), 1u);
+  n1.Advance(50);
+  EXPECT_EQ(n1.Sent<AppendEntries>()->prev, At(2, 2));
+  EXPECT_TRUE(n1.Sent<AppendEntries>()->entries.empty());
+}
+
+}  // namespace
+}  // namespace tidemark::raft
