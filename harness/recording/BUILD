@@ -131,6 +131,7 @@ cc_binary(
     deps = [
         ":merge",
         ":recording",
+        "//cluster:temp_dir",
         "//node/base",
         "//node/recording",
         "//node/storage/files",

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/temp_dir.h"
 #include "harness/recording/merge.h"
 #include "harness/recording/read_conversation.h"
 #include "harness/recording/rerun.h"
@@ -138,8 +139,12 @@ int Main(const std::string& path, int count, uint64_t seed) {
   const std::string first_line = (*file)->bytes.substr(0, (*file)->bytes.find('\n') + 1);
   Parts genuine((*file)->parts.begin(), (*file)->parts.end());
   genuine.resize(std::min(genuine.size(), kMostParts));
-  const char* const folder = std::getenv("TEST_TMPDIR");
-  const std::string forged = Concat(folder == nullptr ? "/tmp" : folder, "/forged.", getpid());
+  const auto folder = cluster::TempDir::Create();
+  if (!folder.ok()) {
+    std::fprintf(stderr, "%s\n", std::string(folder.status().message()).c_str());
+    return 2;
+  }
+  const std::string forged = Concat(folder->path(), "/forged.", getpid());
   std::map<std::string, int> results;
   int crashes = 0;
   for (int i = 0; i < count; ++i) {
@@ -159,7 +164,6 @@ int Main(const std::string& path, int count, uint64_t seed) {
                   path.c_str(), seed + static_cast<uint64_t>(i));
     }
   }
-  unlink(forged.c_str());
   for (const auto& [result, times] : results) std::printf("%s: %d times\n", result.c_str(), times);
   return crashes == 0 ? 0 : 1;
 }

@@ -26,6 +26,13 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::chrono::hours kKept(24);
+// A symbolic link in each run's directory, because several nodes can make that at once. Its text
+// has the directory's name, so what a user has renamed stays.
+constexpr char kMarker[] = ".temporary";
+
+fs::path MarkerText(const fs::path& directory) {
+  return absl::StrCat("tidemark removes ", directory.filename().string());
+}
 
 absl::Status Unknown(const std::string& what) {
   return absl::FailedPreconditionError(absl::StrCat(
@@ -86,9 +93,10 @@ std::optional<std::vector<std::unique_ptr<storage::Lock>>> LockNodes(const fs::p
 bool RemoveIfOver(const fs::path& directory, const ParentRun& present) {
   const std::optional<ParentRun> run = RunOf(directory.filename().string());
   if (!run || directory.filename() == NameOf(present)) return false;
+  std::error_code error;
+  if (fs::read_symlink(directory / kMarker, error) != MarkerText(directory)) return false;
   if (!ParentIsGone(*run, present.boot_id) || !IsOld(directory)) return false;
   const auto locks = LockNodes(directory);
-  std::error_code error;
   return locks && fs::remove_all(directory, error) > 0 && !error;
 }
 
@@ -160,6 +168,8 @@ absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp, const P
   for (const std::string& path : {all_runs, made.path}) {
     if (absl::Status status = MakeOwnDirectory(path); !status.ok()) return status;
   }
+  std::error_code ignored;  // without a marker the directory merely stays
+  fs::create_symlink(MarkerText(made.path), fs::path(made.path) / kMarker, ignored);
   made.notices = RemoveOldRuns(all_runs, run);
   return made;
 }

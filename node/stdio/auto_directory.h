@@ -35,9 +35,9 @@ struct AutoDirectory {
 };
 
 // Creates `TEMP/tidemark-<user id>/<run>` if it is missing, accessible for this user only. Removes
-// the directories of other runs if the process that started them has ended, no node uses them, and
-// they are older than a day. Errors: FailedPrecondition (the path is something else than a
-// directory, or others can write to it), and those of the file system.
+// the directories of other runs if they carry its marker, the process that started them has ended,
+// no node uses them, and they are older than a day. Errors: FailedPrecondition (the path is
+// something else than a directory, or others can write to it), and those of the file system.
 absl::StatusOr<AutoDirectory> MakeAutoDirectory(const std::string& temp, const ParentRun& run);
 
 }  // namespace tidemark::stdio

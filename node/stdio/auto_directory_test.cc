@@ -35,6 +35,7 @@ class AutoDirectoryTest : public ::testing::Test {
     fs::create_directories(made / "n1");
     fs::permissions(made.parent_path(), fs::perms::owner_all);
     std::ofstream(made / "n1" / "log") << "records";
+    fs::create_symlink("tidemark removes " + name, made / ".temporary");
     fs::last_write_time(made, fs::file_time_type::clock::now() - std::chrono::hours(48));
     return made;
   }
@@ -93,6 +94,21 @@ TEST_F(AutoDirectoryTest, RunsThatAreOverAreRemovedAndThisIsSaid) {
   EXPECT_FALSE(fs::exists(no_such_process));
   ASSERT_EQ(made->notices.size(), 2u);
   EXPECT_THAT(made->notices[0] + made->notices[1], HasSubstr(other_boot.string()));
+}
+
+TEST_F(AutoDirectoryTest, OnlyWhatANodeHasMadeUnderThisNameIsRemoved) {
+  const fs::path own = MakeAutoDirectory(temp_, {"bbbb", 7, 99})->path;
+  const fs::path renamed = own.parent_path() / "kept-2026-1";
+  fs::rename(MakeAutoDirectory(temp_, {"cccc", 7, 99})->path, renamed);
+  const fs::path foreign = own.parent_path() / "backup-2026-1";
+  fs::create_directory(foreign);
+  for (const fs::path& path : {own, renamed, foreign}) {
+    fs::last_write_time(path, fs::file_time_type::clock::now() - std::chrono::hours(48));
+  }
+  ASSERT_TRUE(MakeAutoDirectory(temp_, run_).ok());
+  EXPECT_FALSE(fs::exists(own));
+  EXPECT_TRUE(fs::exists(renamed));
+  EXPECT_TRUE(fs::exists(foreign));
 }
 
 // Another node may be removing it at the same time. Here it has more levels than the process may
