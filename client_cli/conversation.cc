@@ -51,6 +51,9 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   if (flags_.timeout_ms) options.change_timeout = Duration::Millis(*flags_.timeout_ms);
   options.request_timeout = request_timeout;
   options.on_late_answer = [this] { KeepSession(); };
+  // Whoever reads an answer may start another client at once. If this fails, the attempt at the end
+  // of the command says so.
+  options.on_answer = [this] { session_file_.Save(&session_).IgnoreError(); };
   Shell shell(options, &session_, cluster, &caller_);
   if (awaits_leader) shell.AwaitLeader();
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);

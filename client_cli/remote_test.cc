@@ -181,6 +181,20 @@ TEST_F(RemoteTest, ATransferOrFateThatMayStillHappenEndsWith4) {
   }
 }
 
+// Whoever reads the answer may start another client at once, or kill this one.
+TEST_F(RemoteTest, ATokenIsInTheFileBeforeItsCommandEnds) {
+  const std::string file = home_.path() + "/session";
+  RunningClient client(Connect(Concat("--session-file ", file, " members demote n3 --wait")));
+  FakeConnection connection = first_.Accept();
+  connection.Receive();
+  connection.Reply(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
+  connection.Receive();
+  connection.Reply(Concat(R"({"type": "demote_ok", "commit_index": 12, )", kSession));
+  connection.Receive();
+  EXPECT_EQ(FirstLineOf(file), kToken);
+  connection.Reply(R"({"type": "error", "code": 10, "text": "no access"})");
+}
+
 TEST_F(RemoteTest, AnAcceptedChangeThatCannotBeWatchedEndsWith4) {
   RunningClient client(Connect("members demote n3 --wait"));
   FakeConnection connection = first_.Accept();

@@ -270,6 +270,7 @@ void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_vi
 }
 
 void Shell::ReportReply(const Asked& asked, const Json& body) {
+  options_.on_answer();
   const bool error = client::IsError(body);
   committed_at_ = client::UintOf(body, "commit_index").value_or(committed_at_);
   const bool failed = error || asked.lacks_result;

@@ -39,6 +39,8 @@ struct ShellOptions {
   std::optional<Duration> request_timeout;  // within which nodes answer every request, if known
   // Called when the session has taken in an answer that came after its command had ended.
   std::function<void()> on_late_answer = [] {};
+  // Called when the session has taken in the answer to a command, before that is printed.
+  std::function<void()> on_answer = [] {};
 };
 
 class Shell final : public Host, private Reporter {
