@@ -74,8 +74,9 @@ class Run {
     const std::string file = path + "/lock";
     absl::StatusOr<std::unique_ptr<storage::Lock>> lock =
         files_->Exists(file) ? files_->TakeLock(file) : files_->ShareLock(file);
-    if (lock.ok()) locks_.push_back(*std::move(lock));
-    return lock.status();
+    if (!lock.ok()) return lock.status();
+    locks_.push_back(*std::move(lock));
+    return absl::OkStatus();
   }
 
   absl::Status Survey() {
