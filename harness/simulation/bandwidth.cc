@@ -14,8 +14,8 @@ Load LoadOf(const server::PeerMessage& message) {
   std::string frame;
   wire::AppendFrame(message, wire::kNewestPeerVersion, &frame);
   Load load{Lane::kRest, std::ssize(frame)};
-  if (RaftBody<raft::RequestVote>(message) || RaftBody<raft::Vote>(message))
-    load.lane = Lane::kUrgent;
+  const auto* body = std::get_if<raft::Body>(&message.body);
+  if (body != nullptr && raft::IsUrgent(*body)) load.lane = Lane::kUrgent;
   if (RaftBody<raft::InstallSnapshot>(message) != nullptr) load.lane = Lane::kSnapshots;
   return load;
 }

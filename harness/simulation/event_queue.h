@@ -12,23 +12,25 @@
 namespace tidemark::simulation {
 
 enum class EventKind : uint8_t {
-  kMessage,    // a message arrives at `node`; `what`: its place in the post
-  kWake,       // the deadline that `node` has set
-  kPersisted,  // the current sync of `node` is done; `what`: the boot it belongs to
-  kWorked,     // the disk of `node` has done work for a snapshot; `what`: the boot
-  kTakeInbox,  // `node` ends a pause or a batch
-  kRequest,    // the next client operation begins
-  kArrival,    // the request of operation `what` arrives at `node`
-  kReply,      // the reply of operation `what` arrives at its client
-  kAct,        // the next fault begins
-  kUndo,       // fault `what` ends
-  kDirect,     // the next step of the directed fault `what`
-  kLook,       // `node` checks whether its disk has room again
-  kHint,       // the disk of `node` writes how far its log is committed; `what`: the boot
-  kLaunch,     // `node` starts, unless it runs
-  kProgram,    // something happens between a program and `node`; `what`: its note
-  kSlowDown,   // links or disks become slow for good
-  kPhase,      // faults end, healing is judged, …
+  kMessage,     // a message arrives at `node`; `what`: its place in the post
+  kWake,        // the deadline that `node` has set
+  kPersisted,   // the current sync of `node` is done; `what`: the boot it belongs to
+  kWorked,      // the disk of `node` has done work for a snapshot; `what`: the boot
+  kTakeInbox,   // `node` ends a pause or a batch
+  kRequest,     // the next client operation begins
+  kArrival,     // the request of operation `what` arrives at `node`
+  kReply,       // the reply of operation `what` arrives at its client
+  kAct,         // the next fault begins
+  kUndo,        // fault `what` ends
+  kDirect,      // the next step of the directed fault `what`
+  kLook,        // `node` checks whether its disk has room again
+  kHint,        // the disk of `node` writes how far its log is committed; `what`: the boot
+  kLaunch,      // `node` starts for the first time
+  kRestart,     // `node` starts again, unless it runs or the faults have ended
+  kProgram,     // something happens between a program and `node`; `what`: its note
+  kConnection,  // something happens to the connections of `node`; `what`: its note
+  kSlowDown,    // links or disks become slow for good
+  kPhase,       // faults end, healing is judged, …
 };
 
 struct Event {

@@ -42,7 +42,8 @@ constexpr const char* kNames[] = {"loss",
                                   "members",
                                   "second-cluster",
                                   "rewind",
-                                  "slow"};
+                                  "slow",
+                                  "moves"};
 static_assert(std::size(kNames) == kFaultKinds);
 
 std::optional<uint32_t> FaultsNamed(std::string_view name) {

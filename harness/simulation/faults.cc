@@ -55,6 +55,8 @@ Fault FaultOf(ActKind kind) {
       return kMembers;
     case ActKind::kRewind:
       return kRewind;
+    case ActKind::kMove:
+      return kMoves;
     case ActKind::kSecondCluster:
       return kSecondCluster;
   }
@@ -67,7 +69,7 @@ bool CountsItself(ActKind kind) {
   return kind == ActKind::kOddState || kind == ActKind::kRestored || kind == ActKind::kForced ||
          kind == ActKind::kRollback || kind == ActKind::kTransfer || kind == ActKind::kMembers ||
          kind == ActKind::kWipe || kind == ActKind::kSecondCluster || kind == ActKind::kRewind ||
-         kind == ActKind::kInterruption;
+         kind == ActKind::kInterruption || kind == ActKind::kMove;
 }
 
 // Makes short spans more frequent than long ones; none is longer than `max_ms`.
@@ -162,6 +164,8 @@ void Simulation::Do(uint32_t ordinal, ActKind kind, Random* random) {
       return DoRewind(ordinal, random);
     case ActKind::kInterruption:
       return DoInterruption(ordinal, random);
+    case ActKind::kMove:
+      return DoMove(machine, random);
   }
 }
 
@@ -188,6 +192,10 @@ void Simulation::StartAgain(Machine* machine) {
 void Simulation::Restart(Machine* machine) {
   Crash(machine);
   StartAgain(machine);
+}
+
+void Simulation::LaunchAfter(int64_t span_us, const Machine& machine) {
+  events_.Push(now_us_ + span_us, EventKind::kRestart, machine.number, 0);
 }
 
 void Simulation::DoCrash(Machine* machine, uint32_t ordinal, int64_t span_us) {
@@ -307,6 +315,7 @@ void Simulation::Undo(uint32_t ordinal) {
     case ActKind::kSlowSyncs:
     case ActKind::kForced:
     case ActKind::kTransfer:
+    case ActKind::kMove:
       return;
   }
 }

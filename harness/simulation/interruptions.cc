@@ -91,8 +91,7 @@ void Simulation::EndInterruption(uint32_t ordinal) {
   if (second->up()) Crash(second);
   const bool may_end = settings_.liveness && settings_.operations == 0;
   if (may_end && Toss(&ended->random, 70)) return EndFaults(/*heals_last=*/second);
-  events_.Push(now_us_ + ended->random.Between(1, 3'000) * kMs, EventKind::kLaunch, ended->second,
-               0);
+  LaunchAfter(ended->random.Between(1, 3'000) * kMs, *second);
 }
 
 }  // namespace tidemark::simulation

@@ -3,7 +3,9 @@
 #define TIDEMARK_HARNESS_SIMULATION_MACHINE_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "harness/check/log/history_tree.h"
@@ -57,6 +59,12 @@ struct Machine {
   int64_t work_done_us = 0;               // when the disk will have finished its work on snapshots
   std::vector<SimulatedDisk> past_disks;  // to which it may go back (rewinds.cc)
 
+  // Only in runs where nodes have addresses (moves.cc).
+  bool is_spare = false;                   // it is not in use while `gave_up`
+  int host_number = -1;                    // see AddressOf; -1 if it has none yet
+  std::map<raft::NodeId, int> told_hosts;  // its --cluster
+  bool knows_all = true;                   // that names all nodes that had an address then
+
   // Only in runs that have programs.
   check::HistoryTree::Place history;  // where its log ends
   struct Figures {
@@ -86,6 +94,10 @@ struct Machine {
   };
   Seen seen;
 };
+
+inline std::string AddressOf(int host_number) {
+  return "host" + std::to_string(host_number) + ":1";
+}
 
 // Returns the number of the machine whose node has this name; "n1" is number 0.
 inline int MachineNumber(const raft::NodeId& id) { return id[1] - '1'; }

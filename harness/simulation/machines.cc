@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "harness/simulation/chance.h"
+#include "harness/simulation/connections.h"
 #include "harness/simulation/programs.h"
 #include "harness/simulation/simulation.h"
 #include "node/base/assert.h"
@@ -90,10 +91,16 @@ void Simulation::Start(Machine* machine) {
   machine->ports = std::make_unique<MachinePorts>(this, machine);
   server::Options options = plan_.options;
   options.raft.may_bootstrap = options.raft.may_bootstrap && !machine->joins;
+  if (connections_ != nullptr) {
+    options.raft.peer_address = options.raft.client_address = AddressOf(machine->host_number);
+  }
   machine->host =
       std::make_unique<host::NodeHost>(options, parameters, std::move(recovered),
                                        machine->clock.Read(now_us_), machine->ports.get());
   machine->server = &machine->host->server();
+  if (connections_ != nullptr) {
+    connections_->Started(*machine, OwnerOf(*machine).node_ids, options.raft.may_bootstrap);
+  }
   ObserveVote(*machine, machine->server->raft().hard_state());
   if (!rewound_) onlooker_.Started(*machine, parameters.identity.boot_id.value());
   // Like node/disk, tells the node how much room there is before it takes anything else.
@@ -104,6 +111,7 @@ void Simulation::Start(Machine* machine) {
 void Simulation::Stop(Machine* machine) {
   if (!rewound_) onlooker_.Stops(*machine);
   if (programs_ != nullptr) programs_->Stopped(*machine);
+  if (connections_ != nullptr) connections_->Stopped(*machine);
   machine->server = nullptr;
   machine->host.reset();
   ++machine->boot_id;
@@ -148,6 +156,16 @@ void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   if (machine->host->rolled_back()) return rewound_ ? Rejoin(machine) : GaveUp(machine);
   machine->deadline = machine->host->deadline();
   PlanWake(machine);
+  if (connections_ == nullptr) return;
+  connections_->Stepped(*machine);
+  TellOfConnections(machine);
+}
+
+void Simulation::TellOfConnections(Machine* machine) {
+  for (server::Input& input : connections_->TakeInputs(*machine)) {
+    machine->inbox.push_back(std::move(input));
+    PlanInbox(machine, now_us_);
+  }
 }
 
 void Simulation::Watch(Machine* machine, const server::Output& out) {
@@ -219,7 +237,13 @@ bool Simulation::Launched(const Machine& machine) const {
 
 void Simulation::Send(Machine* from, server::PeerMessage&& message) {
   ++result_.messages;
-  const int to = MachineNumber(message.header.to.id);
+  const std::optional<int> route = connections_ != nullptr ? connections_->Route(*from, message)
+                                                           : MachineNumber(message.header.to.id);
+  if (!route) {
+    if (recorder_ != nullptr) recorder_->Lost(now_us_, message);
+    return;
+  }
+  const int to = *route;
   if (const Machine& receiver = machines_[static_cast<size_t>(to)]; !Launched(receiver)) {
     laws_.Fail("launch", absl::StrCat(from->id, " sends a message to ", receiver.id,
                                       ", which has not been launched yet. Maelstrom would ignore ",

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "harness/simulation/chance.h"
 #include "harness/simulation/simulation.h"
 #include "harness/simulation/units.h"
 
@@ -47,7 +48,8 @@ const raft::NodeId* AddedBy(const server::RequestBody& order) {
 
 bool Simulation::IsAble(const raft::Member& member) const {
   return std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
-    return machine.member() == member && !machine.was_odd && !machine.rolled_back;
+    return machine.member() == member && !machine.was_odd && !machine.rolled_back &&
+           !machine.is_spare;
   });
 }
 
@@ -56,8 +58,16 @@ bool Simulation::IsMember(const Machine& machine) const {
   return configuration != nullptr && configuration->Names(machine.member());
 }
 
+// Returns whether it is a member by some configuration that may be in force.
+bool Simulation::IsPerhapsMember(const Machine& machine) const {
+  const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
+  return std::any_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
+    return configuration->Names(machine.member());
+  });
+}
+
 bool Simulation::IsWanted(const Machine& machine) const {
-  return ledger_.wanted_members().members().contains(machine.id);
+  return !machine.is_spare && ledger_.wanted_members().members().contains(machine.id);
 }
 
 // Returns whether a majority would be left that can go on, in each configuration that may be in
@@ -107,18 +117,21 @@ bool Simulation::StartEmpty(Machine* machine) {
   const bool is_new = machine->boot_id == 0 && !machine->up();
   if (!is_new && !laws_.WasRemoved(machine->member())) return false;
   if (machine->up()) Stop(machine);
-  if (!is_new) LoseDisk(machine);
+  const bool runs_on = !is_new && plan_.spares > 0 && Toss(&chance_, 60);
+  if (runs_on) StartAgain(KeepFormer(machine, &chance_));
+  if (!is_new && !runs_on) LoseDisk(machine);
+  if (connections_ != nullptr) GiveHost(machine, /*knows_all=*/true, &chance_);
   machine->joins = true;
   Tell(absl::StrCat(machine->id, " starts with an empty disk"));
   Start(machine);
   return true;
 }
 
-// No node knows yet that a voter's disk was rolled back, so leaders count on it. Then operators
-// must not remove those that are well.
+// No node knows yet that a voter's disk was rolled back, or that its machine has been given up, so
+// leaders count on it. Then operators must not remove those that are well.
 bool Simulation::MayTakeVoteOf(const raft::NodeId& id) const {
   const bool misled = std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
-    return machine.rolled_back && IsMember(machine);
+    return (machine.rolled_back || machine.is_spare) && IsMember(machine);
   });
   return !misled || CanLose(machines_[static_cast<size_t>(MachineNumber(id))]);
 }
@@ -127,7 +140,7 @@ server::RequestBody Simulation::DrawOrder(Random* random) const {
   std::vector<raft::NodeId> members;
   std::vector<raft::NodeId> others;
   for (const Machine& machine : machines_) {
-    (IsWanted(machine) ? members : others).push_back(machine.id);
+    if (!machine.is_spare) (IsWanted(machine) ? members : others).push_back(machine.id);
   }
   const auto any = [&](const std::vector<raft::NodeId>& ids) {
     return ids[static_cast<size_t>(random->Between(0, std::ssize(ids) - 1))];
@@ -202,6 +215,7 @@ void Simulation::EmptyRolledBack() {
 
 // After the faults: operators empty the machines that are to be members again.
 void Simulation::TendMembers() {
+  TendSpares();
   for (Machine& machine : machines_) {
     const bool healed = healed_[static_cast<size_t>(machine.number)];
     if (!healed || !IsWanted(machine) || !StartEmpty(&machine)) continue;

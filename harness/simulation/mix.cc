@@ -170,6 +170,9 @@ void DrawPrograms(const Settings& settings, Plan* plan) {
   plan->programs.sessions = static_cast<size_t>(random.Between(1, 4));
   plan->programs.patience = Duration::Millis(plan->slow ? 2'000 : random.Between(50, 2'000));
   if (Toss(&random, 50)) plan->programs.late_permille = static_cast<int>(random.Between(1, 30));
+  // Operators need the committed log, so programs stand in for them.
+  const bool changes = plan->rewinds && (settings.faults & kMembers) != 0 && Toss(&random, 30);
+  if (changes) plan->programs.change_permille = static_cast<int>(random.Between(2, 20));
 }
 
 // Keeps only the faults that need no knowledge of the committed log, and the founders.
@@ -192,17 +195,31 @@ void Prefer(ActKind kind, Random* random, Plan* plan) {
   plan->act_span = std::min(plan->act_span, Duration::Millis(2'000));
 }
 
-void DrawRewinds(Random* random, Plan* plan) {
+void DrawRewinds(uint32_t /*faults*/, Random* random, Plan* plan) {
   KeepPlainFaults(plan);
   Prefer(ActKind::kRewind, random, plan);
   plan->rewinds = true;
 }
 
-void DrawInterruptions(Random* random, Plan* plan) {
+void DrawInterruptions(uint32_t /*faults*/, Random* random, Plan* plan) {
   plan->acts.clear();
   Prefer(ActKind::kInterruption, random, plan);
   plan->members_change = true;
   plan->nodes = std::min(kMaxNodes, plan->founders + static_cast<int>(random->Between(1, 2)));
+}
+
+// Operators may change the members meanwhile, if there is a machine left for that.
+void DrawMoves(uint32_t faults, Random* random, Plan* plan) {
+  KeepPlainFaults(plan);
+  Prefer(ActKind::kMove, random, plan);
+  plan->addresses = true;
+  plan->members_change =
+      (faults & kMembers) != 0 && plan->founders + 1 < kMaxNodes && Toss(random, 40);
+  if (plan->members_change) {
+    plan->acts.resize(2 * plan->acts.size(), ActKind::kMembers);
+    ++plan->nodes;
+  }
+  plan->spares = std::min(2, kMaxNodes - plan->nodes);
 }
 
 // With tiny limits each entry would need a round trip of its own.
@@ -226,7 +243,7 @@ void DrawThinLinks(Random* random, Plan* plan) {
   plan->slow->largest = Duration::Millis(plan->large_bytes * 1'000 / plan->slow->bytes_per_second);
 }
 
-void DrawSlowness(Random* random, Plan* plan) {
+void DrawSlowness(uint32_t faults, Random* random, Plan* plan) {
   UseUsualLimits(plan);
   SlowPlan& slow = plan->slow.emplace();
   if (Toss(random, 60)) slow.from_us = random->Between(0, 3'000'000);
@@ -246,6 +263,7 @@ void DrawSlowness(Random* random, Plan* plan) {
   plan->acts.clear();
   plan->network = {plan->network.delay_min, plan->network.delay_max};
   plan->disk = {plan->disk.sync_min, plan->disk.sync_max};
+  plan->addresses = (faults & kMoves) != 0 && Toss(random, 40);
 }
 
 // Some seeds are given to a fault that does not go together with most others. Uses random numbers
@@ -253,19 +271,22 @@ void DrawSlowness(Random* random, Plan* plan) {
 void DrawTheme(const Settings& settings, Plan* plan) {
   struct Theme {
     Fault fault;
-    int least_founders;
+    int least_founders, most_founders;
     int percent;  // of the seeds
-    void (*draw)(Random* random, Plan* plan);
+    void (*draw)(uint32_t faults, Random* random, Plan* plan);
   };
-  constexpr Theme kThemes[] = {{kRewind, 1, 0, DrawRewinds},
-                               {kSlow, 1, 0, DrawSlowness},
-                               {kMembers, 3, 0, DrawInterruptions}};
+  constexpr Theme kThemes[] = {{kRewind, 1, kMaxNodes, 7, DrawRewinds},
+                               {kSlow, 1, kMaxNodes, 5, DrawSlowness},
+                               {kMoves, 2, kMaxNodes - 1, 8, DrawMoves},
+                               {kMembers, 3, kMaxNodes, 5, DrawInterruptions}};
   if (!plan->launch_us.empty()) return;
   Random random = Chance(settings.seed, 22, 0);
   for (const Theme& theme : kThemes) {
     const bool drawn = Toss(&random, theme.percent) || plan->acts.empty();
-    if (drawn && (settings.faults & theme.fault) != 0 && plan->founders >= theme.least_founders) {
-      return theme.draw(&random, plan);
+    const bool fits =
+        plan->founders >= theme.least_founders && plan->founders <= theme.most_founders;
+    if (drawn && fits && (settings.faults & theme.fault) != 0) {
+      return theme.draw(settings.faults, &random, plan);
     }
   }
 }

@@ -56,6 +56,10 @@ Network::Arrivals Network::Send(int from, int to, int64_t now_us, Load load) {
   return arrivals;
 }
 
+Duration Network::Delay(Random* random) const {
+  return Duration{Draw(random, plan_.delay_min.us, plan_.delay_max.us) + slow_delay_.us};
+}
+
 Duration Network::ClientDelay(Random* random) const {
   return Duration{Draw(random, plan_.delay_min.us, plan_.delay_max.us)};
 }

@@ -32,6 +32,8 @@ class Network {
   // From now on its links use different random numbers.
   void Reseed(uint64_t seed);
 
+  // Draws how long a short message takes between two nodes.
+  Duration Delay(Random* random) const;
   // Draws how long a message takes between a client and a node.
   Duration ClientDelay(Random* random) const;
   bool LosesClients(Random* random) const;

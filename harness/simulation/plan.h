@@ -34,9 +34,10 @@ struct DiskPlan {
 struct ProgramPlan {
   int percent = 0;  // of the operations are theirs
   size_t count = 0;
-  size_t sessions = 0;    // of each
-  Duration patience;      // until the next node is asked as well
-  int late_permille = 0;  // of the replies hold their connection up
+  size_t sessions = 0;      // of each
+  Duration patience;        // until the next node is asked as well
+  int late_permille = 0;    // of the replies hold their connection up
+  int change_permille = 0;  // of the calls promote or demote a member
 };
 
 // What becomes slow, and stays so.
@@ -80,6 +81,7 @@ enum class ActKind : uint8_t {
   kSecondCluster,
   kRewind,
   kInterruption,
+  kMove,
 };
 
 struct Plan {
@@ -118,6 +120,8 @@ struct Plan {
   ProgramPlan programs;
   bool rewinds = false;  // any disks go back
   std::optional<SlowPlan> slow;
+  bool addresses = false;  // nodes find each other by the rules of node/net/links
+  int spares = 0;          // machines after the `nodes`, for second processes of a name
 };
 
 // Draws the plan for the seed of `settings`.

@@ -64,6 +64,13 @@ client::Call Programs::DrawCall(Pending* pending, Random* random) const {
   Session& session = *pending->session;
   const client::Json key(Concat("k", random->Between(1, kProgramKeys)));
   pending->key = key.text();
+  if (Roll(random, world_.plan.programs.change_permille)) {
+    using Kind = client::ChangeMember::Kind;
+    const client::ChangeMember change{Toss(random, 50) ? Kind::kPromote : Kind::kDemote,
+                                      AnyOf(world_.machines, random).id};
+    pending->function = Function::kChange;
+    return client::CallOf(client::WriteRequest(change), &session.state);
+  }
   const int64_t roll = random->Between(0, 99);
   if (session.unsettled && roll < 30) {
     const Unsettled write = *std::exchange(session.unsettled, std::nullopt);
@@ -104,7 +111,8 @@ void Programs::Finish(Program* program, const client::CallResult& result) {
   --pending.session->under_way;
   const client::AttemptsResult& attempts = result.attempts;
   if (!attempts.decided) {
-    if (result.write) pending.session->unsettled = Unsettled{*result.write, pending.value};
+    const bool writes = result.write && pending.function == Function::kWrite;
+    if (writes) pending.session->unsettled = Unsettled{*result.write, pending.value};
     return;
   }
   const wire::Json& body = attempts.reply->body;
@@ -150,7 +158,7 @@ void Programs::Served(const Pending& pending, const wire::Json& body) {
   if (pending.function == Function::kRead || pending.function == Function::kRywRead) {
     CheckRead(pending, body, *place);
   } else if (const std::optional<uint64_t> index = client::UintOf(body, "commit_index")) {
-    CheckWrite(pending, *index, *place);
+    if (pending.function != Function::kChange) CheckWrite(pending, *index, *place);
   }
   See(*place, &pending.session->seen);
 }
@@ -188,7 +196,7 @@ void Programs::See(Place place, std::vector<Place>* seen) const {
 }
 
 void Programs::Fail(const Pending& pending, const char* check, const std::string& text) const {
-  constexpr const char* kFunctions[] = {"write", "read", "ryw_read", "fate", "status"};
+  constexpr const char* kFunctions[] = {"write", "read", "ryw_read", "fate", "status", "change"};
   world_.laws->Fail(check,
                     Concat(kFunctions[static_cast<int>(pending.function)], " ", pending.ordinal,
                            " of key ", pending.key, " by a program ", text));

@@ -79,7 +79,7 @@ class Programs {
     int under_way = 0;
     int64_t rests_until_us = 0;
   };
-  enum class Function { kWrite, kRead, kRywRead, kFate, kStatus };
+  enum class Function { kWrite, kRead, kRywRead, kFate, kStatus, kChange };
   struct Pending {
     uint32_t ordinal = 0;
     Function function = Function::kStatus;

@@ -34,7 +34,7 @@ constexpr uint32_t kFirstProbe = 1u << 30;
 void Simulation::EndFaults(const Machine* heals_last) {
   if (MustKeepLeader() && Leader() < 0) FailSteadyLeader("no node leads");
   interruption_.reset();
-  if (!settings_.liveness || rewound_) {
+  if (!settings_.liveness || plan_.rewinds) {
     done_ = true;
     return;
   }
@@ -46,6 +46,9 @@ void Simulation::EndFaults(const Machine* heals_last) {
   rest_heals_later_ = MembersMayChange();
   for (const int node : ChooseMajority(heals_last, &random))
     healed_[static_cast<size_t>(node)] = true;
+  for (const Machine& machine : machines_) {
+    if (machine.is_spare) healed_[static_cast<size_t>(machine.number)] = true;
+  }
   EndDirection();
   burst_until_us_ = 0;
   network_.Unpartition();
@@ -64,14 +67,19 @@ void Simulation::EndFaults(const Machine* heals_last) {
 }
 
 void Simulation::Recover(Machine* machine) {
-  Tell(absl::StrCat(machine->id, " recovers for good"));
+  if (!machine->is_spare) Tell(absl::StrCat(machine->id, " recovers for good"));
   machine->busy_until_us = 0;
   machine->slow_disk_until_us = 0;
   FreeDisks(1u << machine->number);
   EndHang(machine);
   if (IsWanted(*machine) && StartEmpty(machine)) return;
+  // The one member that it was told of may stay down.
+  if (!machine->knows_all) {
+    if (machine->up()) Stop(machine);
+    TellHosts(machine);
+  }
   if (!machine->up()) {
-    if (machine->boot_id > 0) Start(machine);
+    if (machine->boot_id > 0 && !machine->is_spare) Start(machine);
   } else if (!machine->inbox.empty()) {
     TakeInbox(machine);
   }
@@ -149,12 +157,9 @@ void Simulation::GiveUpAsLost() {
 
 // Returns whether the machine is well, and a member by some configuration that may be in force.
 bool Simulation::MayBeNeeded(const Machine& machine) const {
-  if (machine.was_odd || machine.rolled_back) return false;
+  if (machine.was_odd || machine.rolled_back || machine.is_spare) return false;
   if (laws_.configuration() == nullptr) return machine.number < plan_.founders;
-  const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
-  return std::any_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
-    return configuration->Names(machine.member());
-  });
+  return IsPerhapsMember(machine);
 }
 
 // A bootstrap needs all founders.
@@ -183,7 +188,7 @@ void Simulation::BreakRest(const std::array<bool, kMaxNodes>& healed, Random* ra
     if (healed[static_cast<size_t>(machine.number)]) continue;
     const int64_t how = random->Between(0, 3);
     if (how == 0 && machine.up()) Stop(&machine);
-    for (int other = 0; other < plan_.nodes; ++other) {
+    for (int other = 0; other < std::ssize(machines_); ++other) {
       if (how == 1 || how == 2) network_.Cut(other, machine.number, true);
       if (how == 1 || how == 3) network_.Cut(machine.number, other, true);
     }
@@ -203,7 +208,7 @@ bool Simulation::Served(int node) const {
 
 void Simulation::SendProbes() {
   TendMembers();
-  if (rest_heals_later_) KeepQuorumHealed();
+  if (rest_heals_later_ || plan_.spares > 0) KeepQuorumHealed();
   bool all_served = true;
   for (const uint32_t ordinal : probes_) {
     const Attempt& probe = clients_.attempt(ordinal);
@@ -246,8 +251,10 @@ bool Simulation::StillCatchingUp() {
     if (!machine.server->raft().leads()) progress += machine.seen.last().value();
   }
   if (now_us_ - phase_began_us_ > Stretched(kMayTakeInAllUs, kMayTakeInAllHops)) return false;
-  if (progress == progress_)
-    return now_us_ - progress_at_us_ <= Stretched(kMayTakeUs, kMayTakeHops);
+  // For so long a broken leader may still be heard after it has stepped down.
+  const int64_t late_us = plan_.network.late_max.us;
+  const int64_t may_take_us = Stretched(kMayTakeUs, kMayTakeHops) + late_us;
+  if (progress == progress_) return now_us_ - progress_at_us_ <= may_take_us;
   progress_ = progress;
   progress_at_us_ = now_us_;
   return true;
@@ -289,6 +296,7 @@ void Simulation::JudgeEnd() {
   if (goes_on || changes) return events_.Push(now_us_ + settle_us, EventKind::kPhase, 0, 0);
   done_ = true;
   JudgeMembers();
+  JudgeSpares();
   for (const Attempt& attempt : clients_.attempts()) {
     const Machine& machine = machines_[static_cast<size_t>(attempt.node)];
     const bool here = healed_[static_cast<size_t>(attempt.node)] && IsWanted(machine) &&

@@ -101,7 +101,7 @@ void Simulation::Rejoin(Machine* machine) {
   Tell(absl::StrCat(machine->id, " finds that its disk was rolled back, and empties it"));
   Stop(machine);
   LoseDisk(machine);
-  events_.Push(now_us_ + chance_.Between(1, 500) * kMs, EventKind::kLaunch, machine->number, 0);
+  LaunchAfter(chance_.Between(1, 500) * kMs, *machine);
 }
 
 }  // namespace tidemark::simulation

@@ -44,9 +44,10 @@ enum Fault : uint32_t {
   kSecondCluster = 1u << 28,
   kRewind = 1u << 29,  // any disks go back, to any moment, while any other machines are down
   kSlow = 1u << 30,    // round trips and syncs take up to 1 s for good, and links are thin
+  kMoves = 1u << 31,   // processes move to other addresses, and run twice under one name
 };
 constexpr uint32_t kNoFaults = 0;
-constexpr int kFaultKinds = 31;
+constexpr int kFaultKinds = 32;
 constexpr uint32_t kAllFaults = ~uint32_t{0} >> (32 - kFaultKinds);
 
 // After the moment `at_us` of the run, different random numbers are used.

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "harness/simulation/chance.h"
+#include "harness/simulation/connections.h"
 #include "harness/simulation/programs.h"
 #include "harness/simulation/units.h"
 #include "node/base/assert.h"
@@ -32,17 +33,24 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads*
       recorder_(recorder),
       crossroads_(crossroads),
       chance_(Chance(settings_.seed, 5, 0)),
-      network_(plan_.network, plan_.nodes, settings_.seed),
+      network_(plan_.network, plan_.nodes + plan_.spares, settings_.seed),
       ledger_(plan_.writers),
       clients_(settings_, plan_, &ledger_, &laws_),
       onlooker_({machines_, events_, post_, network_, clients_, now_us_}),
       histories_(plan_.writers) {
-  TM_ASSERT(plan_.nodes <= kMaxNodes);
-  machines_.reserve(static_cast<size_t>(plan_.nodes));
-  for (int i = 0; i < plan_.nodes; ++i) {
+  TM_ASSERT(plan_.nodes + plan_.spares <= kMaxNodes);
+  machines_.reserve(kMaxNodes);
+  for (int i = 0; i < plan_.nodes + plan_.spares; ++i) {
     Machine& machine = machines_.emplace_back(plan_.segment_bytes);
     machine.number = i;
     machine.id = absl::StrCat("n", i + 1);
+    machine.is_spare = machine.gave_up = i >= plan_.nodes;
+    if (i < plan_.founders) machine.host_number = i;
+  }
+  if (plan_.addresses) {
+    connections_ = std::make_unique<Connections>(
+        Connections::World{machines_, network_, now_us_, &chance_, &events_});
+    for (int i = 0; i < plan_.founders; ++i) TellHosts(&machines_[static_cast<size_t>(i)]);
   }
   if (plan_.programs.percent == 0) return;
   programs_ = std::make_unique<Programs>(Programs::World{plan_, machines_, network_, now_us_,
@@ -180,8 +188,13 @@ void Simulation::Dispatch(const Event& event) {
     case EventKind::kHint:
       return WriteHint(machine, event.what);
     case EventKind::kLaunch:
-      if (machine->up() || (machine->boot_id > 0 && phase_ != Phase::kFaults)) return;
       return Start(machine);
+    case EventKind::kRestart:
+      if (phase_ == Phase::kFaults) StartAgain(machine);
+      return;
+    case EventKind::kConnection:
+      connections_->Pass(event);
+      return TellOfConnections(machine);
     case EventKind::kProgram:
       return PassProgram(event);
     case EventKind::kSlowDown:
@@ -198,7 +211,10 @@ void Simulation::Deliver(int node, uint32_t place) {
   if (recorder_ != nullptr) {
     recorder_->Delivered(now_us_, place, std::get<server::PeerMessage>(input));
   }
-  Feed(&machines_[static_cast<size_t>(node)], std::move(input));
+  Machine* const machine = &machines_[static_cast<size_t>(node)];
+  const bool renamed =
+      machine->is_spare && std::get<server::PeerMessage>(input).header.to.id != machine->id;
+  if (!renamed) Feed(machine, std::move(input));
 }
 
 void Simulation::TakeAnswer(const Answer& answer) {

@@ -37,6 +37,7 @@
 
 namespace tidemark::simulation {
 
+class Connections;
 class Programs;
 
 struct Result {
@@ -154,6 +155,7 @@ class Simulation {
   void Feed(Machine* machine, server::Input&& input);
   void PlanInbox(Machine* machine, int64_t at_us);
   void TakeInbox(Machine* machine);
+  void TellOfConnections(Machine* machine);
   class MachinePorts;
 
   void Step(Machine* machine, absl::Span<server::Input> inputs);
@@ -206,6 +208,7 @@ class Simulation {
   void Crash(Machine* machine);
   void StartAgain(Machine* machine);
   void Restart(Machine* machine);
+  void LaunchAfter(int64_t span_us, const Machine& machine);
   void DoCrash(Machine* machine, uint32_t ordinal, int64_t span_us);
   void DoWipe(Machine* machine, uint32_t ordinal, int64_t span_us);
   void DoClog(Machine* machine, Random* random);
@@ -247,6 +250,7 @@ class Simulation {
   // members.cc: changes of the members, and what the cluster can bear
   bool IsAble(const raft::Member& member) const;
   bool IsMember(const Machine& machine) const;
+  bool IsPerhapsMember(const Machine& machine) const;
   bool IsWanted(const Machine& machine) const;
   bool CanLose(const Machine& machine) const;
   void LoseDisk(Machine* machine);
@@ -275,6 +279,18 @@ class Simulation {
   void GoBack();
   SimulatedDisk DrawPastDisk(const Machine& machine, Random* random);
   void Rejoin(Machine* machine);
+
+  // moves.cc: processes at other addresses, and two under one name
+  void DoMove(Machine* machine, Random* random);
+  void ReplaceMachine(Machine* machine, int64_t span_us, Random* random);
+  void StartTwin(const Machine& machine, Random* random);
+  Machine* KeepFormer(Machine* machine, Random* random);
+  Machine* TakeSpare(Random* random);
+  void Retire(Machine* spare);
+  void GiveHost(Machine* machine, bool knows_all, Random* random);
+  void TellHosts(Machine* machine) const;
+  void TendSpares();
+  void JudgeSpares();
 
   // slowness.cc: links and disks that stay slow
   void SlowDown();
@@ -351,6 +367,7 @@ class Simulation {
   Random chance_;  // for identities, disks and the choices of clients
   Network network_;
   std::vector<Machine> machines_;
+  std::unique_ptr<Connections> connections_;  // null if nodes have no addresses
   // Wiped disks. The promises that they had made still count.
   std::vector<std::pair<raft::Member, SimulatedDisk>> lost_disks_;
   // For disks that are rolled back, by fault: the copy that will replace the disk, and after that

@@ -1,14 +1,31 @@
 // Tests that a run can be repeated exactly, that it does real work, and that it notices violations.
 #include "harness/simulation/simulation.h"
 
+#include <algorithm>
 #include <set>
 
 #include "gtest/gtest.h"
+#include "harness/simulation/result_line.h"
 
 namespace tidemark::simulation {
 namespace {
 
 Result RunOnce(const Settings& settings) { return Simulation(settings).Run(); }
+
+// Runs the first `count` seeds whose plans are `wanted`, none of which may fail, and sums them up.
+template <typename Wanted>
+Result RunSome(Settings settings, int count, const Wanted& wanted) {
+  Result sums;
+  for (settings.seed = 1; count > 0 && settings.seed <= 2'000; ++settings.seed) {
+    if (!wanted(DrawPlan(settings))) continue;
+    --count;
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << "seed " << settings.seed << ": " << result.violation->text;
+    AddCounts(result, &sums);
+  }
+  EXPECT_EQ(count, 0) << "too few seeds have such a plan";
+  return sums;
+}
 
 TEST(Simulation, RepeatsToTheBit) {
   std::set<uint64_t> hashes;
@@ -98,6 +115,38 @@ TEST(Simulation, ProgramsHaveSeveralCallsUnderWayAndAskForTheStatus) {
   EXPECT_GT(sums.served, 100u);
   EXPECT_GT(sums.together, 10u);
   EXPECT_GT(sums.statuses, 10u);
+}
+
+TEST(Simulation, SessionsAreServedOrRefusedWhereDisksGoBack) {
+  const Result sums =
+      RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) { return plan.rewinds; });
+  EXPECT_GT(sums.played[Place(kRewind)], 10u);
+  EXPECT_GT(sums.programs.served, 1'000u);
+  EXPECT_GT(sums.programs.refused, 10u);
+}
+
+TEST(Simulation, AMajorityGoesOnWithAChangeThatWasInterrupted) {
+  const Result sums = RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) {
+    return std::count(plan.acts.begin(), plan.acts.end(), ActKind::kInterruption) > 0;
+  });
+  EXPECT_GT(sums.played[Place(kMembers)], 10u);
+  EXPECT_GT(sums.elections, 20u);
+  EXPECT_EQ(sums.lost, 0u);
+}
+
+TEST(Simulation, ASlowClusterKeepsItsLeader) {
+  const Result sums = RunSome({.sim_seconds = 1, .nodes = 3}, 4, [](const Plan& plan) {
+    return plan.slow && plan.slow->healthy && plan.slow->hop_us() > 1'000'000;
+  });
+  EXPECT_EQ(sums.played[Place(kSlow)], 4u);
+  EXPECT_GT(sums.clients.ok, 100u);
+}
+
+TEST(Simulation, NodesFindEachOtherWhereProcessesMove) {
+  const Result sums =
+      RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) { return plan.spares > 0; });
+  EXPECT_GT(sums.played[Place(kMoves)], 30u);
+  EXPECT_GT(sums.committed, 500u);
 }
 
 TEST(Simulation, MessagesThatPassTheCodecMakeTheSameRun) {
