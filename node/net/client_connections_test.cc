@@ -98,5 +98,16 @@ TEST_F(PatienceTest, ALongAnswerMayStillBeOnItsWayOnce) {
   EXPECT_THAT(client_->Line(), Optional(HasSubstr("echo_ok")));
 }
 
+TEST_F(PatienceTest, AClientWithMuchToReadStaysAsLongAsItReads) {
+  Connect();
+  client_->Send(Concat(kBegin, kEnd));
+  AnswerWith(std::string(30'000'000, 'x'));
+  for (size_t bytes = 1'000'000; bytes < 4'000'000; bytes += 1'000'000) {
+    client_->Rest([bytes](std::string_view received) { return received.size() >= bytes; });
+    CheckTimeouts();
+  }
+  EXPECT_EQ(counts_.disconnected, 0u);
+}
+
 }  // namespace
 }  // namespace tidemark::net

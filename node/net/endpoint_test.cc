@@ -2,6 +2,9 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include "gtest/gtest.h"
 
@@ -28,6 +31,24 @@ TEST(EndpointTest, OnlyThisMachineReachesALoopbackAddress) {
   for (const char* number : {"0.0.0.0", "10.0.0.1", "::", "2001:db8::1"}) {
     EXPECT_FALSE(WithNumber(number).IsLoopback()) << number;
   }
+}
+
+TEST(EndpointTest, AFastLinkIsGivenUpAfterLittleMoreThanTheLeastTime) {
+  const ListeningSocket listening = *Listen({"127.0.0.1", 0});
+  const int fd = *StartConnecting(listening.endpoint);
+  pollfd connected{fd, POLLOUT, 0};
+  ASSERT_EQ(poll(&connected, 1, 30'000), 1);
+  AllowForRoundTrips(fd, Duration::Millis(1'500));
+  tcp_info info = {};
+  socklen_t size = sizeof info;
+  ASSERT_EQ(getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size), 0);
+  unsigned limit_ms = 0;
+  size = sizeof limit_ms;
+  ASSERT_EQ(getsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, &size), 0);
+  // The first measurement has a variance of half itself, so a packet is sent again after three.
+  EXPECT_NEAR(limit_ms, 1'500 + 6 * info.tcpi_rtt / 1'000.0, 1.5);
+  close(fd);
+  close(listening.fd);
 }
 
 }  // namespace

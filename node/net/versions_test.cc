@@ -1,5 +1,6 @@
-// Nodes of two releases in one cluster. The newer one speaks versions 1 and 2 of the frames, the
-// older one only version 1 (node/net/testing/next_release.h).
+// Nodes of two releases in one cluster: this one, and the next one, which speaks one more version
+// of the frames (node/net/testing/next_release.h).
+#include <future>
 #include <memory>
 #include <string>
 #include <utility>
@@ -25,7 +26,7 @@ struct Release {
   FrameCodec frames;
   raft::Level newest_level;
 };
-const Release kOld{{1, 1}, {}, raft::Level(1)};
+const Release kOld{{wire::kOldestPeerVersion, wire::kNewestPeerVersion}, {}, raft::Level(1)};
 const Release kNew{kVersionsOfNextRelease, CodecOfNextRelease(), raft::Level(2)};
 
 class NodeOfRelease : public PeerNode {
@@ -64,7 +65,7 @@ struct Pair {
 
 TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
   Pair pair(kNew, kOld);
-  const ReadOfVersion2 before = ReadSoFar();
+  const ReadOfNextVersion before = ReadSoFar();
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
   ASSERT_TRUE(pair.n2.Reaches(&pair.n1, kNotice));
   EXPECT_EQ(ReadSoFar(), before);
@@ -72,18 +73,45 @@ TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
 
 TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {
   Pair pair(kNew, kNew);
-  const ReadOfVersion2 before = ReadSoFar();
+  const ReadOfNextVersion before = ReadSoFar();
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
   EXPECT_GT(ReadSoFar().fields, before.fields);
   EXPECT_GT(ReadSoFar().kinds, before.kinds);
 }
 
+TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
+  Pair pair(kOld, kOld);
+  const auto pinged = [&pair] {
+    const size_t before = pair.n2.Received<server::PeerMessage>().size();
+    pair.n1.Send({{{pair.n1.node(), pair.n2.node(), {}}, raft::Body(raft::Ping{})}});
+    return Await([&] { return pair.n2.Received<server::PeerMessage>().size() > before; },
+                 Duration::Millis(100));
+  };
+  // The other threads are needed until the connection is there.
+  EXPECT_TRUE(Await([&] {
+    std::promise<void> goes_on;
+    const std::shared_future<void> done = goes_on.get_future().share();
+    for (NodeOfRelease* node : {&pair.n1, &pair.n2}) {
+      const auto busy = std::make_shared<std::promise<void>>();
+      const std::future<void> is_busy = busy->get_future();
+      node->shared_thread()->loop()->Post([busy, done] {
+        busy->set_value();
+        done.wait();
+      });
+      is_busy.wait();
+    }
+    const bool arrived = pinged() && pinged();  // the first may be one of an earlier attempt
+    goes_on.set_value();
+    return arrived;
+  }));
+}
+
 TEST(Releases, WithoutACommonVersionNameEachOther) {
   Release newest = kNew;
-  newest.versions = {2, 2};
+  newest.versions = {kNextVersion, kNextVersion};
   Pair pair(newest, kOld);
   const std::string reason =
-      "n1 supports version 2 of the protocol between nodes, and n2 version 1: update the older";
+      "n1 supports version 3 of the protocol between nodes, and n2 versions 1 to 2: update the";
   EXPECT_TRUE(pair.n1.Says(reason)) << "n2 refuses, and n1 repeats why";
   EXPECT_TRUE(pair.n2.Says(reason));
 }
@@ -103,11 +131,11 @@ TEST(Releases, SayWhichLevelTheyKnow) {
 TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
   const server::PeerMessage message{{{"n1", raft::Incarnation(1)}, {"n2", {}}, {}}, kNotice};
   std::string frame;
-  CodecOfNextRelease().append(message, 2, &frame);
-  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 1, got 2");
-  frame[5] = 1;
+  CodecOfNextRelease().append(message, kNextVersion, &frame);
+  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 2, got 3");
+  frame[5] = wire::kNewestPeerVersion;
   EXPECT_EQ(wire::DecodeFrame(wire::Sealed(frame)).status().message(),
-            "kind: expected one of version 1, got 127");
+            "kind: expected one of version 2, got 127");
 }
 
 }  // namespace

@@ -20,20 +20,20 @@ constexpr std::string_view kField = "a field";
 std::atomic<size_t> fields_read = 0;
 std::atomic<size_t> kinds_read = 0;
 
-// Version 2 is made from version 1: the new field is at the end.
+// The next version is made from the newest one: the new field is at the end.
 void Append(const server::PeerMessage& message, uint8_t version, std::string* out) {
-  if (version == 1) return wire::AppendFrame(message, version, out);
-  TM_ASSERT(version == 2);
+  if (version < kNextVersion) return wire::AppendFrame(message, version, out);
+  TM_ASSERT(version == kNextVersion);
   std::string frame;
-  wire::AppendFrame(message, 1, &frame);
+  wire::AppendFrame(message, wire::kNewestPeerVersion, &frame);
   if (frame[kKindAt] == kOldKind) frame[kKindAt] = static_cast<char>(kNewKind);
-  frame[kVersionAt] = 2;
+  frame[kVersionAt] = kNextVersion;
   frame.append(kField);
   out->append(wire::Sealed(std::move(frame)));
 }
 
 absl::StatusOr<server::PeerMessage> Decode(std::string_view bytes) {
-  if (bytes.size() < wire::kFrameHeadBytes + kField.size() || bytes[kVersionAt] != 2) {
+  if (bytes.size() < wire::kFrameHeadBytes + kField.size() || bytes[kVersionAt] != kNextVersion) {
     return wire::DecodeFrame(bytes);
   }
   std::string frame(bytes);
@@ -41,7 +41,7 @@ absl::StatusOr<server::PeerMessage> Decode(std::string_view bytes) {
   if (!frame.ends_with(kField)) return absl::InvalidArgumentError("the new field is missing");
   ++fields_read;
   frame.resize(frame.size() - kField.size());
-  frame[kVersionAt] = 1;
+  frame[kVersionAt] = wire::kNewestPeerVersion;
   if (frame[kKindAt] == static_cast<char>(kNewKind)) {
     ++kinds_read;
     frame[kKindAt] = kOldKind;
@@ -53,6 +53,6 @@ absl::StatusOr<server::PeerMessage> Decode(std::string_view bytes) {
 
 FrameCodec CodecOfNextRelease() { return {Append, Decode}; }
 
-ReadOfVersion2 ReadSoFar() { return {fields_read, kinds_read}; }
+ReadOfNextVersion ReadSoFar() { return {fields_read, kinds_read}; }
 
 }  // namespace tidemark::net

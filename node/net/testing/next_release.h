@@ -1,5 +1,5 @@
-// A release that does not exist yet. It speaks versions 1 and 2 of the frames between nodes.
-// Version 2 has one more field in each message and one more kind of message.
+// A release that does not exist yet. It speaks our versions of the frames between nodes and the
+// next one, which has one more field in each message and one more kind of message.
 #ifndef TIDEMARK_NODE_NET_TESTING_NEXT_RELEASE_H_
 #define TIDEMARK_NODE_NET_TESTING_NEXT_RELEASE_H_
 
@@ -8,23 +8,25 @@
 #include <string>
 
 #include "node/net/peer_context.h"
+#include "node/wire/peer/frame.h"
 
 namespace tidemark::net {
 
-inline constexpr Versions kVersionsOfNextRelease{1, 2};
+inline constexpr uint8_t kNextVersion = wire::kNewestPeerVersion + 1;
+inline constexpr Versions kVersionsOfNextRelease{wire::kOldestPeerVersion, kNextVersion};
 
-// The kind of message that version 2 has for CommitNotice.
+// The kind of message that the next version has for CommitNotice.
 inline constexpr uint8_t kNewKind = 127;
 
 FrameCodec CodecOfNextRelease();
 
 // How many messages with the new field, and how many of the new kind, have been read so far.
-struct ReadOfVersion2 {
+struct ReadOfNextVersion {
   size_t fields = 0;
   size_t kinds = 0;
-  bool operator==(const ReadOfVersion2&) const = default;
+  bool operator==(const ReadOfNextVersion&) const = default;
 };
-ReadOfVersion2 ReadSoFar();
+ReadOfNextVersion ReadSoFar();
 
 }  // namespace tidemark::net
 
