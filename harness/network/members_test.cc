@@ -43,6 +43,23 @@ class MembersTest : public ::testing::Test {
     cluster_.process(name).Kill();
     cluster_.Wipe(name);
   }
+  void AwaitRemovalKnown(const std::string& name) {
+    EXPECT_EQ(cluster_.AwaitReply(
+                  name, R"("type": "read", "key": "x")",
+                  [](const wire::Json& read) { return StringIn(read, "reason") == "removed"; }),
+              absl::OkStatus());
+  }
+  // Waits until the configuration says that clients reach n3 at this machine.
+  void AwaitN3At(const std::string& machine) {
+    const std::string address = cluster_.EndpointsOf({machine})[0];
+    const auto names_it = [&](const wire::Json& reply) {
+      const wire::Json* const members = reply.Find("members");
+      return members != nullptr && members->items().size() == 3 &&
+             StringIn(members->items()[2], "client") == address;
+    };
+    ASSERT_EQ(cluster_.AwaitReply("n1", R"("type": "members")", names_it), absl::OkStatus());
+    AwaitMembers(kFirst);
+  }
   // Expects that the clients have got an answer to everything that they have asked.
   static void ExpectNoErrors(RecordedClients* clients) {
     EXPECT_THAT(clients->Finish(), IsEmpty());
@@ -94,10 +111,7 @@ TEST_F(MembersTest, EachNodeLosesItsDataAndIsAMemberAgainByItself) {
 TEST_F(MembersTest, ARemovedNodeSaysSoAndJoinsAgainWithoutItsData) {
   Change({.kind = Kind::kRemove, .node = "n3"});
   AwaitMembers({"n1", "n2"});
-  EXPECT_EQ(cluster_.AwaitReply(
-                "n3", R"("type": "read", "key": "x")",
-                [](const wire::Json& read) { return StringIn(read, "reason") == "removed"; }),
-            absl::OkStatus());
+  AwaitRemovalKnown("n3");
   const auto status = cluster_.Ask("n1", R"("type": "status")");
   ASSERT_TRUE(status.ok()) << status.status();
   cluster_.process("n3").Kill();
@@ -118,7 +132,35 @@ TEST_F(MembersTest, ANodeThatWasRemovedWhileItWasDownJoinsAgainWithoutItsData) {
   Change({.kind = Kind::kAdd, .node = "n3"});
   cluster_.Start("n3", {"--cluster", cluster_.ClusterOf({"n2", "n3"}), "--join",
                         StringIn(*status, "cluster")});
-  AwaitMembers(kFirst);
+  AwaitN3At("n3");  // it has said hello as the former incarnation first
+}
+
+TEST_F(MembersTest, AReplacedMachineThatComesBackIsToldSoAndTakesNothingFromTheMember) {
+  ASSERT_EQ(cluster_.AwaitReadmission("n3"), absl::OkStatus());
+  cluster_.process("n3").Kill();
+  cluster_.AddMachine("spare", "n3");
+  StartNew("spare", "n1");
+  AwaitN3At("spare");
+  StartFirst("n3");
+  AwaitRemovalKnown("n3");
+  cluster_.process("spare").Kill();
+  ASSERT_EQ(cluster_.AwaitInLog("n1", "which was removed").status(), absl::OkStatus());
+  StartNew("spare", "n1");
+  cluster_.process("n2").Kill();
+  EXPECT_EQ(cluster_.AwaitReply(
+                "n1", R"("type": "write", "key": "x", "value": 1)",
+                [](const wire::Json& reply) { return StringIn(reply, "type") == "write_ok"; }),
+            absl::OkStatus());
+}
+
+TEST_F(MembersTest, ANameJoinsAtAnotherAddressWhileItsRemovedProcessRuns) {
+  Change({.kind = Kind::kRemove, .node = "n3"});
+  AwaitMembers({"n1", "n2"});
+  AwaitRemovalKnown("n3");
+  cluster_.AddMachine("spare", "n3");
+  StartNew("spare", "n1");
+  Change({.kind = Kind::kAdd, .node = "n3"});
+  AwaitN3At("spare");
 }
 
 }  // namespace

@@ -148,6 +148,48 @@ TEST(ServeTest, ANodeWithoutALeaderThatIsToldToStopAnswersAllTheSame) {
   EXPECT_EQ(cluster.process("n1").Reap(Duration::Millis(5'000)), cluster::ExitStatus{});
 }
 
+// The client is slow to read, and sends another request before it has noticed the end.
+TEST(ServeTest, ANodeThatIsToldToStopLosesNoAnswerThatIsOnItsWay) {
+  constexpr int kRequests = 16;
+  const auto dir = cluster::TempDir::Create();
+  const std::string certificates = dir->path() + "/certificates/";
+  ASSERT_EQ(std::system(Concat("tools/certs ", certificates, " n1").c_str()), 0);
+  const auto tls =
+      net::Tls::Load({"", "", certificates + "client-ca.pem"}, net::Certificates::kRequired, "");
+  ASSERT_TRUE(tls.ok()) << tls.status();
+  for (const net::Tls* used : {static_cast<net::Tls*>(nullptr), tls->get()}) {
+    ServedCluster cluster({"n1"});
+    cluster.UseTls(used);
+    const std::string own = certificates + "n1-client";
+    std::vector<std::string> flags = {"--bootstrap"};
+    if (used != nullptr) {
+      flags.insert(flags.end(), {"--client-cert", own + ".pem", "--client-key", own + ".key"});
+    }
+    cluster.Start("n1", flags);
+    const std::string big = Concat(R"("key": "big", "value": ")", std::string(50'000, 'b'), "\"");
+    ASSERT_EQ(TypeOf(cluster.Ask("n1", R"("type": "write", )" + big)), "write_ok");
+    net::Client client(cluster.client_port("n1"), used);
+    const std::string request = R"({"body": {"type": "txn", "msg_id": 1, )"
+                                R"("txn": [["append", "l", 1], ["r", "big", null]]}})"
+                                "\n";
+    for (int i = 0; i < kRequests; ++i) client.Send(request);
+    const auto has_all = [](const wire::Json& read) {
+      return read.Find("value") != nullptr && read.Find("value")->items().size() == kRequests;
+    };
+    ASSERT_EQ(cluster.AwaitReply("n1", R"("type": "read", "key": "l")", has_all), absl::OkStatus());
+    // Once the node has closed this one, it has come to the other one too, or does so at once.
+    net::Client idle(cluster.client_port("n1"), used);
+    ASSERT_NE(idle.Ask(R"({"body": {"type": "echo", "msg_id": 1, "echo": 1}})"), std::nullopt);
+    ASSERT_EQ(kill(cluster.process("n1").pid(), SIGTERM), 0);
+    ASSERT_EQ(idle.Line(), std::nullopt);
+    client.Send(request);
+    for (int i = 0; i < kRequests; ++i) {
+      ASSERT_THAT(client.Line().value_or("").substr(0, 100), HasSubstr("txn_ok")) << i;
+    }
+    EXPECT_EQ(cluster.process("n1").Reap(kTimeToExit), cluster::ExitStatus{});
+  }
+}
+
 // What `node dump` prints about the data of a stopped node.
 std::string DumpOf(const ServedCluster& cluster, const std::string& name) {
   const auto dir = cluster::TempDir::Create();

@@ -55,7 +55,8 @@ ServedCluster::ServedCluster(const std::vector<std::string>& names, const std::s
       data_dir_(disk.empty() ? dir_.path() + "/data" : NewDirectoryIn(disk)),
       program_(*FindNodeProgram("")) {
   for (const std::string& name : names) {
-    nodes_[name] = {std::make_unique<ReservedPort>(), std::make_unique<ReservedPort>(), nullptr};
+    nodes_[name] = {name, data_dir_, std::make_unique<ReservedPort>(),
+                    std::make_unique<ReservedPort>(), nullptr};
   }
 }
 
@@ -69,7 +70,7 @@ std::string ServedCluster::ClusterOf(const std::vector<std::string>& names) cons
   std::string cluster;
   for (const std::string& name : names) {
     const uint16_t port = nodes_.at(name).peers->number();
-    ConcatTo(&cluster, cluster.empty() ? "" : ",", name, "=127.0.0.1:", port);
+    ConcatTo(&cluster, cluster.empty() ? "" : ",", nodes_.at(name).id, "=127.0.0.1:", port);
   }
   return cluster;
 }
@@ -87,7 +88,7 @@ void ServedCluster::Start(const std::string& name, const std::vector<std::string
   std::vector<std::string> command = {program_,
                                       "serve",
                                       "--id",
-                                      name,
+                                      node.id,
                                       "--client-listen",
                                       Concat("127.0.0.1:", node.clients->number()),
                                       "--peer-listen",
@@ -96,10 +97,12 @@ void ServedCluster::Start(const std::string& name, const std::vector<std::string
   const auto lacks = [&args](const char* flag) {
     return std::find(args.begin(), args.end(), flag) == args.end();
   };
-  if (lacks("--data-dir")) command.insert(command.end(), {"--data-dir", data_dir()});
+  if (lacks("--data-dir")) command.insert(command.end(), {"--data-dir", node.data_dir});
   if (lacks("--cluster")) {
     std::vector<std::string> all;
-    for (const auto& [other, unused] : nodes_) all.push_back(other);
+    for (const auto& [machine, other] : nodes_) {
+      if (other.id == node.id ? machine == name : machine == other.id) all.push_back(machine);
+    }
     command.insert(command.end(), {"--cluster", ClusterOf(all)});
   }
   auto process = cluster::Process::Spawn({command, Concat(dir_.path(), "/", name, ".stderr")});
@@ -111,9 +114,15 @@ void ServedCluster::StartAll(const std::vector<std::string>& args) {
   for (const auto& [name, node] : nodes_) Start(name, args);
 }
 
+void ServedCluster::AddMachine(const std::string& machine, const std::string& name) {
+  TM_ASSERT(!nodes_.contains(machine));
+  nodes_[machine] = {name, Concat(data_dir_, "/", machine), std::make_unique<ReservedPort>(),
+                     std::make_unique<ReservedPort>(), nullptr};
+}
+
 void ServedCluster::Wipe(const std::string& name) {
   std::error_code error;
-  std::filesystem::remove_all(Concat(data_dir(), "/", name), error);
+  std::filesystem::remove_all(Concat(nodes_.at(name).data_dir, "/", nodes_.at(name).id), error);
   TM_ASSERT(!error);
 }
 

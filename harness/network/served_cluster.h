@@ -55,6 +55,9 @@ class ServedCluster {
   // they contain --data-dir, it is data_dir().
   void Start(const std::string& name, const std::vector<std::string>& args = {});
   void StartAll(const std::vector<std::string>& args = {});
+  // Adds a second machine for the node `name`, with ports and a directory of its own. The other
+  // functions know it as `machine`.
+  void AddMachine(const std::string& machine, const std::string& name);
   // Removes the data of a node that does not run.
   void Wipe(const std::string& name);
   // Gives a node that does not run another port for its peers.
@@ -90,6 +93,8 @@ class ServedCluster {
 
  private:
   struct Node {
+    std::string id;
+    std::string data_dir;
     std::unique_ptr<ReservedPort> clients;
     std::unique_ptr<ReservedPort> peers;
     std::unique_ptr<cluster::Process> process;  // null before the first start
