@@ -99,7 +99,7 @@ def main(compiler):
         header, behind, source = WIDENED
         text = (tree / header).read_text(encoding="utf-8")
         (tree / header).write_text(text.replace(behind, behind + "  uint64_t probe_field = 0;\n"), encoding="utf-8")
-        if "decomposes into 3 elements" not in errors(compiler, tree, source)[1]:
+        if "decomposes into 4 elements" not in errors(compiler, tree, source)[1]:
             wrong.append(f"{source} compiles though it does not know probe_field")
         (tree / header).write_text(text, encoding="utf-8")
         for added in ADDED:

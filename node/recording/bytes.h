@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_RECORDING_BYTES_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "node/base/byte_reader.h"
 #include "node/recording/byte_end.h"
@@ -19,12 +20,21 @@ constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : 2; }
 class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
  public:
   using MessageByteWriter::MessageByteWriter;
+  // The base class would describe the part to itself, and it knows no version.
+  template <typename Part>
+  void Object(std::string_view /*name*/, const Part& part) {
+    Describe(*this, part);
+  }
   void BodyKind(const server::PeerBody& body) { out()->Tag(wire::WordOfBody(body).number); }
 };
 
 class FieldReader : public wire::MessageByteReader {
  public:
   using MessageByteReader::MessageByteReader;
+  template <typename Part>
+  void Object(std::string_view name, Part& part) {
+    Within(name, [&] { Describe(*this, part); });
+  }
   void BodyKind(server::PeerBody& body) {
     const uint8_t number = in()->U8("type");
     const wire::PeerKind* kind = wire::FindPeerKind(number);
