@@ -1,5 +1,11 @@
 #include "node/net/event_loop.h"
 
+#include <cstddef>
+#include <map>
+#include <mutex>
+#include <string>
+#include <system_error>
+#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -16,20 +22,50 @@ namespace tidemark::net {
 namespace {
 
 using Wait = asio::posix::stream_descriptor::wait_type;
+using Endpoints = absl::StatusOr<std::vector<Endpoint>>;
+
+// Each costs a thread.
+constexpr size_t kMostLookups = 128;
+
+// Blocks for as long as the name server takes.
+Endpoints LookUp(const Address& address) {
+  asio::io_context context{1};
+  asio::ip::tcp::resolver resolver(context);
+  asio::error_code error;
+  std::vector<Endpoint> endpoints;
+  for (const auto& result : resolver.resolve(address.host, Concat(address.port), error)) {
+    endpoints.emplace_back(result.endpoint().data(), result.endpoint().size());
+  }
+  if (!endpoints.empty()) return endpoints;
+  return absl::UnavailableError(
+      Concat("\"", address.host, "\" is not a known host: ", error.message()));
+}
+
+// A lookup cannot be interrupted, so its thread may outlive the loop that waits for it.
+struct WayBack {
+  std::mutex mutex;
+  EventLoop* loop = nullptr;  // null once it is gone
+};
 
 }  // namespace
 
 struct EventLoop::Asio {
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> guard{context.get_executor()};
+  const std::shared_ptr<WayBack> way_back = std::make_shared<WayBack>();
+  std::map<std::string, std::vector<ResolveCallback>> lookups;  // who waits for each address
 };
 
 struct Descriptor::Asio {
   asio::posix::stream_descriptor descriptor;
 };
 
-EventLoop::EventLoop() : asio_(std::make_unique<Asio>()) {}
-EventLoop::~EventLoop() = default;
+EventLoop::EventLoop() : asio_(std::make_unique<Asio>()) { asio_->way_back->loop = this; }
+
+EventLoop::~EventLoop() {
+  const std::lock_guard lock(asio_->way_back->mutex);
+  asio_->way_back->loop = nullptr;
+}
 
 void EventLoop::Run() { asio_->context.run(); }
 void EventLoop::Stop() { asio_->context.stop(); }
@@ -50,7 +86,6 @@ void EventLoop::RunAfter(Duration delay, std::function<void()> task) {
 
 void EventLoop::Resolve(const Address& address, ResolveCallback done) {
   TM_ASSERT(done != nullptr);
-  // One thread resolves all names, and one name may keep it waiting for long.
   asio::error_code is_name;
   const asio::ip::address number = asio::ip::make_address(address.host, is_name);
   if (!is_name) {
@@ -59,20 +94,29 @@ void EventLoop::Resolve(const Address& address, ResolveCallback done) {
       done(std::vector<Endpoint>{endpoint});
     });
   }
-  auto resolver = std::make_shared<asio::ip::tcp::resolver>(asio_->context);
-  const auto found = [resolver, address, done = std::move(done)](
-                         const asio::error_code& error,
-                         const asio::ip::tcp::resolver::results_type& results) {
-    if (error == asio::error::operation_aborted) return;
-    std::vector<Endpoint> endpoints;
-    for (const auto& result : results) {
-      endpoints.emplace_back(result.endpoint().data(), result.endpoint().size());
-    }
-    if (!endpoints.empty()) return done(std::move(endpoints));
-    done(absl::UnavailableError(
-        Concat("\"", address.host, "\" is not a known host: ", error.message())));
+  // A name server may be silent for long. So no name waits for another, and none is asked for
+  // twice.
+  std::vector<ResolveCallback>& waiting = asio_->lookups[ToString(address)];
+  waiting.push_back(std::move(done));
+  if (waiting.size() > 1) return;
+  const auto finish = [this, address](const Endpoints& found) {
+    const auto lookup = asio_->lookups.extract(ToString(address));
+    for (const ResolveCallback& callback : lookup.mapped()) callback(found);
   };
-  resolver->async_resolve(address.host, Concat(address.port), found);
+  const auto refuse = [&](const char* why) {
+    const std::string text = Concat("\"", address.host, "\" cannot be looked up now: ", why);
+    Post([finish, text] { finish(absl::UnavailableError(text)); });
+  };
+  if (asio_->lookups.size() > kMostLookups) return refuse("too many other names have no answer");
+  try {
+    std::thread([way_back = asio_->way_back, address, finish] {
+      const Endpoints found = LookUp(address);
+      const std::lock_guard lock(way_back->mutex);
+      if (way_back->loop != nullptr) way_back->loop->Post([finish, found] { finish(found); });
+    }).detach();
+  } catch (const std::system_error& error) {
+    refuse(error.what());
+  }
 }
 
 Descriptor::Descriptor(EventLoop* loop, int fd)

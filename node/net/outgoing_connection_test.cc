@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -112,6 +113,21 @@ TEST_F(OutgoingTest, TellsWhenAConnectionBeginsAndEnds) {
   shutdown(Connect(), SHUT_RDWR);
   EXPECT_TRUE(n1_.AwaitInput<server::PeerDisconnected>());
   EXPECT_TRUE(n1_.AwaitLog("it has closed the connection"));
+}
+
+TEST_F(OutgoingTest, CallsThatWaitForTheSameNameAllGetItsAddresses) {
+  IoThread thread;
+  std::atomic<int> resolved = 0;
+  const auto count = [&resolved](const absl::StatusOr<std::vector<Endpoint>>& found) {
+    if (found.ok() && found->front().IsLoopback() && found->front().port() == 7) ++resolved;
+  };
+  for (const int expected : {2, 4}) {
+    thread.loop()->Post([&] {
+      for (int i = 0; i < 2; ++i) thread.loop()->Resolve({"localhost", 7}, count);
+    });
+    EXPECT_TRUE(Await([&] { return resolved == expected; }));
+  }
+  thread.Stop();
 }
 
 TEST_F(OutgoingTest, EndsWhenItsHelloBecomesWrong) {

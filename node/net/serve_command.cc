@@ -311,11 +311,13 @@ struct ConnectionLimits {
 };
 ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads) {
   constexpr size_t kPerThread = 4;  // what an event loop needs
-  // The node connects to each of the others three times.
+  // The node connects to each of the others three times. Of a low limit this gets half,
+  // which suffices unless the cluster is huge.
   constexpr size_t kToOthers = 3 * (kMostMembers + Links::kMostStrangers);
   constexpr size_t kForTheRest = 64;  // files, the standard streams
   constexpr size_t kLeastPeers = 16;
-  const size_t reserved = kToOthers + kForTheRest + kPerThread * (io_threads + 1);
+  const size_t reserved =
+      std::min(kToOthers, descriptors / 2) + kForTheRest + kPerThread * (io_threads + 1);
   const size_t left = descriptors - std::min(descriptors, reserved);
   const size_t peers = std::clamp(left / 4, kLeastPeers, PeerOptions().max_incoming);
   return {.clients = std::max<size_t>(left - std::min(left, peers), 1), .peers = peers};

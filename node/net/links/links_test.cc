@@ -312,6 +312,16 @@ TEST_F(LinksTest, ManyProcessesOfOneNameLeaveRoomForTheMember) {
   EXPECT_LE(outgoing_.size(), 9u);
 }
 
+TEST_F(LinksTest, ManyProcessesThatCannotBeReachedCostFewCalls) {
+  Start();
+  for (uint64_t i = 0; i < 100; ++i) {
+    silent_.insert(Concat("x", i));
+    Launch({"n3", raft::Incarnation(100 + i)}, Concat("x", i));
+    CallFrom(Concat("x", i));
+  }
+  EXPECT_LE(outgoing_.size(), 4u);
+}
+
 TEST_F(LinksTest, AllConnectionsAreReplacedWhenTheHelloBecomesWrong) {
   Launch(kOld3, "old");
   Start();

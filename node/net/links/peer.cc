@@ -17,6 +17,8 @@ constexpr Duration kHeadStart = Duration::Millis(3'000);
 constexpr Duration kLongestRestart = Duration::Millis(10'000);
 // The member, its successor, and one more that has to be told that it was removed.
 constexpr size_t kMostLinks = 3;
+// As many as get their head start within the time for a handshake.
+constexpr size_t kMostAttempts = 4;
 
 // Whether the message is meant for whoever is the member, or is to become it. The core puts on it
 // the incarnation that it has heard last, which may be any.
@@ -91,7 +93,7 @@ ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const bool is_called = std::any_of(attempts_.begin(), attempts_.end(), [&](const Attempt& one) {
     return one.target.address == *address;
   });
-  if (is_called) return id;
+  if (is_called || attempts_.size() >= kMostAttempts) return id;
   likely_ = Target{*address};
   call_at_ = now;
   return id;
