@@ -94,6 +94,17 @@ sh_test(
     ],
 )
 
+sh_test(
+    name = "slow_link_test",
+    size = "medium",
+    srcs = ["slow_link_test.py"],
+    data = [
+        "//:tools/certs",
+        "//node",
+    ],
+    tags = ["full"],
+)
+
 cc_library(
     name = "fill",
     testonly = True,

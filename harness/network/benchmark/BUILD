@@ -60,3 +60,20 @@ sh_binary(
         "//node/benchmark:throughput",
     ],
 )
+
+cc_binary(
+    name = "slow_sync.so",
+    srcs = ["slow_sync.cc"],
+    linkshared = True,
+)
+
+sh_binary(
+    name = "slow",
+    srcs = ["slow.py"],
+    data = [
+        "nodes.py",
+        "slow_links.py",
+        ":slow_sync.so",
+        "//node",
+    ],
+)

@@ -18,20 +18,25 @@ def free_ports(count):
 class Cluster:
     """Its nodes have accepted a write when the constructor returns. They end with the `with` statement."""
 
-    def __init__(self, size, *flags, ask=None):
+    def __init__(self, size, *flags, ask=None, relay=None, env=None):
+        """`relay` returns the port at which the others reach a node that listens for them at the given one."""
         self.dir = tempfile.TemporaryDirectory(prefix="tidemark-")
         self.ports = free_ports(size)
         peers = free_ports(size)
-        cluster = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(peers))
+        cluster = ",".join(f"n{i + 1}=127.0.0.1:{relay(port) if relay else port}" for i, port in enumerate(peers))
         self.log = open(f"{self.dir.name}/log", "w+", encoding="utf-8")
-        self.processes = [
-            subprocess.Popen(
-                ["node/node", "serve", "--id", f"n{i + 1}", "--cluster", cluster, "--bootstrap",
-                 "--client-listen", f"127.0.0.1:{self.ports[i]}", "--peer-listen", f"127.0.0.1:{peers[i]}",
-                 "--data-dir", f"{self.dir.name}/data", *flags], stderr=self.log)
+        self.commands = [
+            ["node/node", "serve", "--id", f"n{i + 1}", "--cluster", cluster, "--bootstrap",
+             "--client-listen", f"127.0.0.1:{self.ports[i]}", "--peer-listen", f"127.0.0.1:{peers[i]}",
+             "--data-dir", f"{self.dir.name}/data", *flags]
             for i in range(size)]
+        self.env = env
+        self.processes = [self.start(i) for i in range(size)]
         self.ask = ask or self.ask_plainly
         self.until("write_ok", type="write", key="first", value=1)
+
+    def start(self, number: int) -> subprocess.Popen:
+        return subprocess.Popen(self.commands[number], stderr=self.log, env=self.env)
 
     def __enter__(self):
         return self
