@@ -24,6 +24,7 @@ bundled_library(
         "disk_faults.cc",
         "fates.cc",
         "faults.cc",
+        "healing.cc",
         "histories.cc",
         "holds.cc",
         "interruptions.cc",
@@ -54,6 +55,7 @@ bundled_library(
         "simulation.cc",
         "slowness.cc",
         "statuses.cc",
+        "themes.cc",
         "tokens.cc",
     ],
     hdrs = [
@@ -82,6 +84,7 @@ bundled_library(
         "simulated_disk.h",
         "simulation.h",
         "slots.h",
+        "themes.h",
         "units.h",
     ],
     deps = [

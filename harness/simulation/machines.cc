@@ -281,7 +281,11 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
 
 void Simulation::Reply(Machine* machine, server::Reply&& reply) {
   if (recorder_ != nullptr) recorder_->Replied(now_us_, machine->number, reply);
-  if (IsProgram(reply.to)) return programs_->Replied(*machine, reply);
+  if (IsProgram(reply.to)) {
+    // The codec may assert on a reply that was found wrong, and would hide what is wrong with it.
+    if (!Over()) programs_->Replied(*machine, reply);
+    return;
+  }
   const uint32_t ordinal = static_cast<uint32_t>(reply.to.request);
   clients_.attempt(ordinal).answered = true;
   Mix(reply.body.index());

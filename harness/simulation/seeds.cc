@@ -63,6 +63,10 @@ int RunSeeds(const Batch& batch) {
       static_cast<unsigned long long>(did.forged), static_cast<unsigned long long>(did.once_writes),
       static_cast<unsigned long long>(did.repetitions), static_cast<unsigned long long>(did.fates),
       static_cast<unsigned long long>(did.cancellations));
+  std::printf("programs: %llu calls served, %llu refused for a lost history, %llu statuses\n",
+              static_cast<unsigned long long>(sums.programs.served),
+              static_cast<unsigned long long>(sums.programs.refused),
+              static_cast<unsigned long long>(sums.programs.statuses));
   std::printf("played: %s\n", PlayedText(sums.played).c_str());
   // If nothing happened, the run proves nothing.
   const bool idle = did.session_reads < batch.seeds || sums.elections < batch.seeds ||

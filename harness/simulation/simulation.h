@@ -333,7 +333,7 @@ class Simulation {
   void StopAll();
   void ReplaceHistory(check::RaftLaws&& laws, check::Ledger&& ledger, uint64_t common);
 
-  // recovery.cc: after the faults
+  // healing.cc: who recovers after the faults
   // With `heals_last`, the majority is as small as possible, and does without that machine if it
   // can.
   void EndFaults(const Machine* heals_last = nullptr);
@@ -341,7 +341,6 @@ class Simulation {
   void HealToo(Machine* machine);
   void KeepQuorumHealed();
   void HealAll();
-  int64_t Stretched(int64_t span_us, int64_t hops) const;
   bool ToBeFoundOut(const Machine& machine) const;
   bool QuorumIsAble() const;
   void GiveUpAsLost();
@@ -349,6 +348,9 @@ class Simulation {
   bool MayBeNeeded(const Machine& machine) const;
   std::vector<int> ChooseMajority(const Machine* last, Random* random) const;
   void BreakRest(const std::array<bool, kMaxNodes>& healed, Random* random);
+
+  // recovery.cc: what is required of them
+  int64_t Stretched(int64_t span_us, int64_t hops) const;
   void SendProbes();
   void JudgeProbes();
   void JudgeEnd();
