@@ -25,7 +25,7 @@ class SlowLinks:
         listening = socket.create_server(("127.0.0.1", 0))
         # What the relay has not read yet has to wait at the sender, as on a real link.
         listening.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
-        server = asyncio.start_server(lambda *near: self._connect(*near, port), sock=listening)
+        server = asyncio.start_server(lambda reader, writer: self._connect(reader, writer, port), sock=listening)
         asyncio.run_coroutine_threadsafe(server, self._loop).result()
         return listening.getsockname()[1]
 
