@@ -183,10 +183,19 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "shell",
-    srcs = ["shell.cc"],
-    hdrs = ["shell.h"],
+    srcs = [
+        "printer.cc",
+        "shell.cc",
+        "shell_cluster.cc",
+        "shell_requests.cc",
+        "shell_status.cc",
+    ],
+    hdrs = [
+        "printer.h",
+        "shell.h",
+    ],
     deps = [
         ":calls",
         ":language",

@@ -63,10 +63,10 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   return shell.has_changed() ? kUnknown : kFailed;
 }
 
-ShellOptions::Format Conversation::FormatOfResults() const {
-  if (flags_.json) return ShellOptions::Format::kJson;
+OutputFormat Conversation::FormatOfResults() const {
+  if (flags_.json) return OutputFormat::kJson;
   const bool for_program = !flags_.command.empty() && !IsTerminal(STDOUT_FILENO);
-  return for_program ? ShellOptions::Format::kBare : ShellOptions::Format::kText;
+  return for_program ? OutputFormat::kBare : OutputFormat::kText;
 }
 
 absl::Status Conversation::BeginSession() {

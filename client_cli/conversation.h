@@ -33,7 +33,7 @@ class Conversation {
           bool awaits_leader);
 
  private:
-  ShellOptions::Format FormatOfResults() const;
+  OutputFormat FormatOfResults() const;
   // Returns an error if the session that the user has named cannot be used.
   absl::Status BeginSession();
   void Converse(LineSource* input, Shell* shell);

@@ -1,4 +1,5 @@
-// Carries out the commands of a session and prints their results.
+// Carries out the commands of a session and prints their results. Requests are in
+// shell_requests.cc, questions for the status in shell_status.cc, faults in shell_cluster.cc.
 #ifndef TIDEMARK_CLIENT_CLI_SHELL_H_
 #define TIDEMARK_CLIENT_CLI_SHELL_H_
 
@@ -18,6 +19,7 @@
 #include "client_cli/exit_status.h"
 #include "client_cli/input.h"
 #include "client_cli/members_wait.h"
+#include "client_cli/printer.h"
 #include "client_cli/render.h"
 #include "client_cli/waiting_caller.h"
 #include "node/base/time.h"
@@ -25,12 +27,7 @@
 namespace tidemark::cli {
 
 struct ShellOptions {
-  enum class Format {
-    kText,
-    kJson,  // JSON lines
-    kBare,  // the value of a read and the token of a write alone, for other programs
-  };
-  Format format = Format::kText;
+  OutputFormat format = OutputFormat::kText;
   bool terminal = false;     // a user can read news at once
   bool one_command = false;  // no further command follows that would use the session
   bool watched = false;      // a user sees stderr
@@ -58,7 +55,7 @@ class Shell final : public Host, private Reporter {
   void AwaitLeader();
 
   // The exit status after the commands so far.
-  ExitStatus status() const { return status_; }
+  ExitStatus status() const { return out_.status(); }
   // Whether a command has changed something in the cluster.
   bool has_changed() const { return has_changed_; }
 
@@ -67,8 +64,6 @@ class Shell final : public Host, private Reporter {
   const std::vector<std::string>& nodes() const override { return cluster_->nodes(); }
 
  private:
-  using Members = std::vector<wire::Json::Member>;
-
   bool Execute(const absl::StatusOr<Command>& command);
   void Do(const Nothing&) {}
   void Do(const client::WriteRequest& request);
@@ -116,12 +111,10 @@ class Shell final : public Host, private Reporter {
                      const std::optional<client::WriteId>& unsettled) override;
 
   void TakeOver(const client::Seen& other);
-  void PrintSession(std::string_view first = "", Members more = {});
+  void PrintSession(std::string_view first = "", Printer::Members more = {});
 
   void ReportSlow(const std::vector<size_t>& endpoints);
   std::string WhatItWaitsFor(size_t endpoint);
-  // Returns the position in the script, for errors: "line 3: "; empty at a terminal.
-  std::string Where() const;
 
   NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts);
   void PrintStatusBody(const NodeStatus& status);
@@ -137,18 +130,10 @@ class Shell final : public Host, private Reporter {
   // about that; may be empty.
   std::string MoveOn();
 
-  // Prints a result, as text or as JSON.
-  void Print(std::string_view text, Members own);
-  void PrintLine(std::string_view line);
-  // The command has failed.
-  void Fail(std::string_view reason, const std::string& text);
-  void Fail(std::string_view reason, const absl::Status& status);
-  // Prints a failure, which need not be that of the command.
-  void Complain(std::string_view reason, const std::string& text, Members more);
-  void Worsen(ExitStatus status) { status_ = std::max(status_, status); }
   void PrintNews();
 
   const ShellOptions options_;
+  Printer out_;
   client::SessionState* const session_;
   ClusterControl* const cluster_;
   WaitingCaller* const caller_;
@@ -156,11 +141,9 @@ class Shell final : public Host, private Reporter {
   size_t in_use_ = 0;
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;
-  ExitStatus status_ = kOk;
   bool has_changed_ = false;
   bool exit_ = false;
   std::string line_;  // the command that is being carried out
-  int line_number_ = 0;
 };
 
 }  // namespace tidemark::cli
