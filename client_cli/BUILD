@@ -151,6 +151,7 @@ bundled_library(
     name = "local_cluster",
     srcs = [
         "cluster_control.cc",
+        "holds.cc",
         "local_cluster.cc",
         "local_nodes.cc",
         "node_log.cc",
@@ -160,6 +161,7 @@ bundled_library(
     ],
     hdrs = [
         "cluster_control.h",
+        "holds.h",
         "local_cluster.h",
         "local_nodes.h",
         "node_log.h",
@@ -173,6 +175,7 @@ bundled_library(
         "//client:core",
         "//cluster",
         "//cluster:envelope",
+        "//cluster:network",
         "//harness/base:status_text",
         "//harness/report:replay",
         "//harness/transcript:files",

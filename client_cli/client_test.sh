@@ -345,6 +345,45 @@ line 4 '\{"type": "error", "in_reply_to": 5, .*"reason": "token_other_cluster".*
 line 6 '\{"type": "write_ok", "in_reply_to": 6, .*'
 line 8 '\{"type": "write_ok", "in_reply_to": 7, .*'
 
+# --- Nodes that are held, and nodes that lag ---
+session 0 <<'COMMANDS'
+hold n2
+write x 1
+use n2
+get x
+hold n2 --until-read
+get x
+hold n2
+write x 2
+hold n2 --until-read
+read x
+hold n2
+lag n3 30
+status
+heal
+read x
+status
+COMMANDS
+line 4 '1   served by n1 .*: n2 was behind and forwarded the read, .*'
+line 6 '1   served by n2 at index 4, waited [0-9]+ ms until it had index 4'
+line 8 'ok at index 5 .*'
+line 10 '2   linearizable, asked n2, .*'
+line 12 'messages to and from n3 are 30 ms late until `heal`'
+[ "$(grep '^faults' <<<"$output")" = 'faults: n2 is held; n3 lags by 30 ms' ] || fail 'wrong faults' "$output"
+session 0 --nodes 2 --json < <(printf 'lag n2 30\nhold n1 --until-read\n')
+line 1 '\{"type": "lag_ok", "node": "n2", "ms": 30\}'
+line 2 '\{"type": "hold_ok", "node": "n1", "until_read": true\}'
+# The write needs n2, so it takes a message in each direction.
+session 0 --nodes 2 < <(printf 'write x 1\nlag n2 50\nwrite x 2\n')
+line 3 'ok at index [0-9]+ \(n1, [0-9]{3,} ms\)'
+session 1 --nodes 1 < <(printf 'lag n1\nlag n1 5001\nlag n9 1\nhold\nhold n1 --until\nhold n9\n')
+line 1 'line 1: the time in ms is missing; usage: lag NODE MS'
+line 2 'line 2: a lag in ms must be a whole number from 0 to 5000, not 5001; .*'
+line 3 'line 3: there is no node n9; .*'
+line 4 'line 4: the node is missing; usage: hold NODE \[--until-read\]'
+line 5 'line 5: unknown option --until .*'
+line 6 'line 6: there is no node n9; .*'
+
 # --- A recorded session replays exactly, with its faults and the node that joined ---
 session 1 --replayable <<'COMMANDS'
 write x new
@@ -358,18 +397,27 @@ partition n1 | n2 n3
 write z 1
 status
 heal
+lag n2 20
 members add n4
 get "$y"
 restart n3 --wipe
 write x newer
 record another.jsonl
 record
+hold n2
+read x
+heal
+read x
 COMMANDS
 line 2 'this session is recorded from its beginning to its end in session.jsonl'
-grep -q '^line 16: this session is being recorded already, from its beginning, in session.jsonl$' <<<"$output" ||
+grep -q '^line 17: this session is being recorded already, from its beginning, in session.jsonl$' <<<"$output" ||
   fail 'recorded twice?' "$output"
 replayed=$("$harness" replay --match=bytes --node "$node" session.jsonl) || fail "$replayed" "$(cat session.jsonl)"
 grep -qF '{"note": "write x newer"}' session.jsonl || fail 'commands are not noted' "$(cat session.jsonl)"
+grep -q '^line 19: a transcript cannot say `hold`' <<<"$output" || fail 'held in a transcript?' "$output"
+for delay in '21, "link": ["n1", "n2"]' '21, "link": ["n2", "n4"]' 1; do
+  grep -qF "{\"delay_ms\": $delay}" session.jsonl || fail "no delay of $delay" "$(cat session.jsonl)"
+done
 session 1 --nodes 1 <<<'record real.jsonl'
 line 1 'line 1: the nodes of this session have real clocks, .* --replayable'
 session 1 --nodes 1 --replayable <<'COMMANDS'

@@ -32,6 +32,14 @@ absl::Status ClusterControl::Partition(const std::vector<std::vector<std::string
   return NotHere("partition");
 }
 
+absl::Status ClusterControl::Lag(const std::string& /*node*/, Duration /*lag*/) {
+  return NotHere("lag");
+}
+
+absl::Status ClusterControl::Hold(const std::string& /*node*/, bool /*until_read*/) {
+  return NotHere("hold");
+}
+
 absl::Status ClusterControl::Heal() { return NotHere("heal"); }
 
 absl::Status ClusterControl::Record(const std::string& /*path*/) { return NotHere("record"); }

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/describe.h"
+#include "node/base/time.h"
 
 namespace tidemark::cli {
 
@@ -35,6 +36,8 @@ class ClusterControl {
   virtual absl::StatusOr<std::string> Kill(const std::string& node);
   virtual absl::StatusOr<std::string> Restart(const std::string& node, bool wipe);
   virtual absl::Status Partition(const std::vector<std::vector<std::string>>& groups);
+  virtual absl::Status Lag(const std::string& node, Duration lag);
+  virtual absl::Status Hold(const std::string& node, bool until_read);
   virtual absl::Status Heal();
   // Starts a node that is to join the cluster, if it is one of the client's own nodes and is new.
   // nodes() has it from then on, even if it does not start.
@@ -57,6 +60,9 @@ class ClusterControl {
 
   // Returns the partition, for example "n1 | n2 n3"; empty if there is none.
   virtual std::string partition() const { return ""; }
+  // Returns the holds and lags, for example "n2 is held; n3 lags by 200 ms"; empty if there are
+  // none.
+  virtual std::string HoldsAndLags() const { return ""; }
   // Returns what may keep the nodes from answering: "; n2 is not running; partition n1 | n2 n3".
   virtual std::string WhatIsWrong() const { return ""; }
   // Returns the advice that would bring back a leader, for example "`heal` ends the partition";

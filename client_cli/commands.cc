@@ -18,6 +18,8 @@ namespace tidemark::cli {
 namespace {
 
 constexpr uint64_t kMaxWaitMs = 86'400'000;  // a day, the most that nodes accept
+// Messages on a link keep their order, so it stays slow for this long after `heal`.
+constexpr uint64_t kMaxLagMs = 5'000;
 
 // The arguments of a command, taken one by one. The first error is remembered and returned by
 // Finish, so a parser needs no checks in between.
@@ -77,8 +79,8 @@ class Arguments {
     return client::Json::FromText(TakeJson(what).Canonical());
   }
 
-  uint64_t Number(std::string_view what, std::string_view kind) {
-    return ToNumber(Text(what), kind, client::kMaxIndex);
+  uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex) {
+    return ToNumber(Text(what), kind, max);
   }
 
   void Complain(std::string what) {
@@ -333,6 +335,22 @@ absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
   return arguments.Finish(std::move(partition));
 }
 
+absl::StatusOr<Command> ParseLag(Arguments& arguments) {
+  Lag lag;
+  arguments.RefuseOtherOptions();
+  lag.node = arguments.Text("the node");
+  lag.ms = arguments.Number("the time in ms", "a lag in ms", kMaxLagMs);
+  return arguments.Finish(std::move(lag));
+}
+
+absl::StatusOr<Command> ParseHold(Arguments& arguments) {
+  Hold hold;
+  hold.until_read = arguments.TakeFlag("--until-read");
+  arguments.RefuseOtherOptions();
+  hold.node = arguments.Text("the node");
+  return arguments.Finish(std::move(hold));
+}
+
 absl::StatusOr<Command> ParseHeal(Arguments& arguments) { return arguments.Finish(Heal{}); }
 
 absl::StatusOr<Command> ParseRecord(Arguments& arguments) {
@@ -362,7 +380,8 @@ Parser ParserOf(std::string_view name) {
       {"kill", ParseKill},       {"restart", ParseRestart}, {"partition", ParsePartition},
       {"heal", ParseHeal},       {"help", ParseHelp},       {"exit", ParseExit},
       {"session", ParseSession}, {"members", ParseMembers}, {"transfer", ParseTransfer},
-      {"record", ParseRecord},   {"diagram", ParseDiagram},
+      {"record", ParseRecord},   {"diagram", ParseDiagram}, {"lag", ParseLag},
+      {"hold", ParseHold},
   };
   return parsers.at(name);
 }

@@ -79,6 +79,16 @@ struct Partition {
   std::vector<std::vector<std::string>> groups;
   bool operator==(const Partition&) const = default;
 };
+struct Lag {
+  std::string node;
+  uint64_t ms = 0;
+  bool operator==(const Lag&) const = default;
+};
+struct Hold {
+  std::string node;
+  bool until_read = false;
+  bool operator==(const Hold&) const = default;
+};
 struct Heal {
   bool operator==(const Heal&) const = default;
 };
@@ -104,7 +114,7 @@ struct Nothing {  // an empty line or a comment
 using Command =
     std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
                  ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
-                 Restart, Partition, Heal, Record, Diagram, Help, Exit>;
+                 Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

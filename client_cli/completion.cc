@@ -29,8 +29,13 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
   if (command == "ryw" || command == "get") {
     return {"--leader", "--explain", "--index", "--max-wait"};
   }
+  if (command == "hold") {
+    std::vector<std::string> words = nodes;
+    words.emplace_back("--until-read");
+    return words;
+  }
   for (std::string_view takes_nodes :
-       {"use", "status", "kill", "restart", "partition", "transfer"}) {
+       {"use", "status", "kill", "restart", "partition", "lag", "transfer"}) {
     if (command == takes_nodes) return nodes;
   }
   return {};

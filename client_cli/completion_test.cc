@@ -26,6 +26,9 @@ TEST(Completions, OfCommands) {
 
 TEST(Completions, OfNodes) {
   EXPECT_EQ(Completions("use ", Nodes()), Nodes());
+  EXPECT_EQ(Completions("lag ", Nodes()), Nodes());
+  EXPECT_EQ(Completions("hold n", Nodes()), Nodes());
+  EXPECT_EQ(Completions("hold n2 -", Nodes()), Texts{"--until-read"});
   EXPECT_EQ(Completions("kill n2", Nodes()), Texts{"n2"});
   EXPECT_EQ(Completions("partition n1 | n", Nodes()), Nodes());
   EXPECT_EQ(Completions("partition n1|n3", Nodes()), Texts{"n3"});

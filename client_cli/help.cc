@@ -160,7 +160,22 @@ const std::vector<CommandHelp>& AllCommands() {
        "Drop all messages between these groups until heal",
        "  Nodes that you do not name form another group. This replaces an earlier partition.\n"
        "  The client still reaches all nodes. Example: partition n1 | n2 n3\n"},
-      {"heal", {}, "heal", "End the partition", ""},
+      {"lag",
+       {},
+       "lag NODE MS",
+       "Make a node's messages late until heal",
+       "  Messages between this node and the others take MS ms longer, in each direction: at\n"
+       "  most 5000, and 0 ends it. Those between the client and the node are not late.\n"},
+      {"hold",
+       {},
+       "hold NODE [--until-read]",
+       "Keep new entries from a node until heal",
+       "  The node still hears the leader, but falls behind. It forwards a get that needs what it\n"
+       "  lacks; a read must wait. If no majority gets the entries, writes must wait too. A hold\n"
+       "  has no effect on a leader. A transcript cannot say it, so --replayable refuses it.\n"
+       "    --until-read  the entries arrive 50 ms after the next get or read at this node, so\n"
+       "                  it waits for them and then answers itself\n"},
+      {"heal", {}, "heal", "End the partition, all lags and all holds", ""},
       {"record",
        {},
        "record FILE",

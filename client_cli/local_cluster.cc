@@ -94,10 +94,32 @@ absl::Status LocalCluster::Partition(const std::vector<std::vector<std::string>>
   return absl::OkStatus();
 }
 
+absl::Status LocalCluster::Lag(const std::string& node, Duration lag) {
+  local_nodes_->Lag(node, lag);
+  return absl::OkStatus();
+}
+
+absl::Status LocalCluster::Hold(const std::string& node, bool until_read) {
+  if (local_nodes_->Hold(node, until_read)) return absl::OkStatus();
+  return absl::UnimplementedError(
+      "a transcript cannot say `hold`, so it does not work with --replayable; `lag` and "
+      "`partition` do");
+}
+
 absl::Status LocalCluster::Heal() {
   local_nodes_->Heal();
   partition_.clear();
   return absl::OkStatus();
+}
+
+std::string LocalCluster::HoldsAndLags() const {
+  std::string text;
+  for (const std::string& node : nodes()) {
+    if (local_nodes_->IsHeld(node)) ConcatTo(&text, text.empty() ? "" : "; ", node, " is held");
+    const int64_t lag_ms = local_nodes_->LagOf(node).ToMillis();
+    if (lag_ms > 0) ConcatTo(&text, text.empty() ? "" : "; ", node, " lags by ", lag_ms, " ms");
+  }
+  return text;
 }
 
 std::string LocalCluster::WhatIsWrong() const {
@@ -109,6 +131,7 @@ std::string LocalCluster::WhatIsWrong() const {
     ConcatTo(&text, "; ", node, " was wiped and does not count toward a majority");
   }
   if (!partition_.empty()) ConcatTo(&text, "; partition ", partition_);
+  if (const std::string faults = HoldsAndLags(); !faults.empty()) ConcatTo(&text, "; ", faults);
   return text;
 }
 
@@ -121,7 +144,8 @@ std::string LocalCluster::Remedy() const {
   for (const std::string& node : nodes()) {
     if (!Runs(node)) return Concat("`restart ", node, "` brings it back");
   }
-  return "";
+  const std::string faults = HoldsAndLags();
+  return faults.empty() ? "" : Concat("`heal` ends the faults (", faults, ")");
 }
 
 bool LocalCluster::IsLost() const { return voters_.size() > 1 && 2 * Counted() <= voters_.size(); }

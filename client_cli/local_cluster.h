@@ -25,6 +25,8 @@ class LocalCluster final : public ClusterControl {
   absl::StatusOr<std::string> Kill(const std::string& node) override;
   absl::StatusOr<std::string> Restart(const std::string& node, bool wipe) override;
   absl::Status Partition(const std::vector<std::vector<std::string>>& groups) override;
+  absl::Status Lag(const std::string& node, Duration lag) override;
+  absl::Status Hold(const std::string& node, bool until_read) override;
   absl::Status Heal() override;
   absl::Status StartNew(const std::string& node) override;
   void Type(std::string_view command) override { transcript_->Type(command); }
@@ -35,6 +37,7 @@ class LocalCluster final : public ClusterControl {
   void CountsAgain(const std::string& node) override { wiped_.erase(node); }
 
   std::string partition() const override { return partition_; }
+  std::string HoldsAndLags() const override;
   std::string WhatIsWrong() const override;
   std::string Remedy() const override;
   bool IsLost() const override;

@@ -1,9 +1,11 @@
 #include "client_cli/local_nodes.h"
 
 #include <algorithm>
+#include <optional>
 #include <variant>
 
 #include "client_cli/render.h"
+#include "cluster/envelope.h"
 #include "node/base/assert.h"
 #include "node/base/overloaded.h"
 #include "node/wire/json/json.h"
@@ -13,6 +15,11 @@ namespace tidemark::cli {
 namespace {
 
 using wire::Json;
+
+bool IsRead(const std::string& request) {
+  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(request);
+  return envelope && (envelope->type() == "ryw_read" || envelope->type() == "read");
+}
 
 }  // namespace
 
@@ -58,7 +65,12 @@ absl::Status LocalNodes::StartNew(const std::string& name) {
   transcript_->Start(world_->Now(), name);
   world_->AddName(name);
   if (absl::Status status = world_->Start(name); !status.ok()) return status;
-  return world_->Init(name);
+  if (absl::Status status = world_->Init(name); !status.ok()) return status;
+  for (const auto& [other, lag] : lags_) {
+    SetDelay(name, other);
+    SetDelay(other, name);
+  }
+  return absl::OkStatus();
 }
 
 void LocalNodes::Partition(const std::vector<std::vector<std::string>>& groups) {
@@ -66,9 +78,48 @@ void LocalNodes::Partition(const std::vector<std::vector<std::string>>& groups) 
   world_->network().Partition(groups);
 }
 
+void LocalNodes::Lag(const std::string& name, Duration lag) {
+  lags_[name] = lag;
+  for (const std::string& other : names_) {
+    if (other == name) continue;
+    SetDelay(name, other);
+    SetDelay(other, name);
+  }
+}
+
+Duration LocalNodes::LagOf(const std::string& name) const {
+  const auto lag = lags_.find(name);
+  return lag == lags_.end() ? Duration{0} : lag->second;
+}
+
+void LocalNodes::SetDelay(const std::string& from, const std::string& to) {
+  const Duration delay{delay_.us + LagOf(from).us + LagOf(to).us};
+  Direct(Json::Object({{"delay_ms", Json::Number(delay.ToMillis())},
+                       {"link", Json::Array({Json::String(from), Json::String(to)})}}));
+  world_->network().SetDelay(from, to, delay);
+}
+
+bool LocalNodes::Hold(const std::string& name, bool until_read) {
+  if (pace_->holds() == nullptr) return false;
+  pace_->holds()->Begin(name, until_read);
+  return true;
+}
+
+bool LocalNodes::IsHeld(const std::string& name) const {
+  return pace_->holds() != nullptr && pace_->holds()->Has(name);
+}
+
 void LocalNodes::Heal() {
   Direct(Json::Object({{"heal", Json::Bool(true)}}));
   world_->network().Heal();
+  if (!lags_.empty()) {
+    lags_.clear();
+    Direct(Json::Object({{"delay_ms", Json::Number(delay_.ToMillis())}}));
+    world_->network().SetDelay(delay_);
+  }
+  if (pace_->holds() == nullptr) return;
+  pace_->holds()->EndAll(Now());
+  pace_->GoOn();
 }
 
 Time LocalNodes::NextDue() const { return events_.empty() ? pace_->NextDue() : Now(); }
@@ -83,6 +134,7 @@ std::vector<client::Event> LocalNodes::TakeEvents() {
 void LocalNodes::OnLine(const cluster::Line& line) {
   const size_t endpoint = EndpointOf(line.node);
   if (line.to != kClientName || !connected_[endpoint]) return;
+  if (IsHeld(line.node)) pace_->holds()->Answered(line.node, Now());
   events_.emplace_back(client::LineReceived{endpoint, line.text});
 }
 
@@ -114,6 +166,7 @@ void LocalNodes::Send(size_t endpoint, const std::string& body) {
   line.append(body).push_back('}');
   Hear();
   transcript_->Send(world_->Now(), names_[endpoint], line);
+  if (IsHeld(names_[endpoint]) && IsRead(line)) pace_->holds()->AskedToRead(names_[endpoint]);
   // If the node ends now, its exit is reported soon.
   static_cast<void>(world_->Send(names_[endpoint], line));
 }

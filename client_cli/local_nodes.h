@@ -4,6 +4,7 @@
 #define TIDEMARK_CLIENT_CLI_LOCAL_NODES_H_
 
 #include <cstddef>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,12 +23,13 @@ inline constexpr char kClientName[] = "c1";
 
 class LocalNodes final : public NodeLinks {
  public:
-  // Endpoint i is the node names[i].
-  LocalNodes(cluster::World* world, Pace* pace, std::vector<std::string> names,
+  // Endpoint i is the node names[i]. `delay` is that of the network.
+  LocalNodes(cluster::World* world, Pace* pace, std::vector<std::string> names, Duration delay,
              SessionTranscript* transcript)
       : world_(world),
         pace_(pace),
         transcript_(transcript),
+        delay_(delay),
         names_(std::move(names)),
         connected_(names_.size()) {}
 
@@ -38,6 +40,13 @@ class LocalNodes final : public NodeLinks {
   absl::Status StartNew(const std::string& name);
   // See cluster::Network.
   void Partition(const std::vector<std::vector<std::string>>& groups);
+  // Messages between this node and the others take so much longer.
+  void Lag(const std::string& name, Duration lag);
+  Duration LagOf(const std::string& name) const;
+  // See Holds. Returns false if this session cannot do it.
+  bool Hold(const std::string& name, bool until_read);
+  bool IsHeld(const std::string& name) const;
+  // Ends the partition, all lags and all holds.
   void Heal();
   // Takes what the nodes have said and done. TakeEvents returns it later.
   void Hear();
@@ -55,12 +64,15 @@ class LocalNodes final : public NodeLinks {
  private:
   size_t EndpointOf(const std::string& name) const;
   void Direct(const wire::Json& directive);
+  void SetDelay(const std::string& from, const std::string& to);
   void OnLine(const cluster::Line& line);
   void OnExit(const cluster::Exit& exit);
 
   cluster::World* const world_;
   Pace* const pace_;
   SessionTranscript* const transcript_;
+  const Duration delay_;
+  std::map<std::string, Duration> lags_;
   std::vector<std::string> names_;
   std::vector<bool> connected_;  // by endpoint
   std::vector<client::Event> events_;

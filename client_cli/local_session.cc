@@ -75,7 +75,7 @@ int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, cons
       "the nodes of this session have real clocks, so it cannot be replayed: start the client with "
       "--replayable");
   RealPace pace(&world);
-  LocalNodes nodes(&world, &pace, options.names, &transcript);
+  LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
                        options.stderr_dir);
   return Converse(flags, options, timing, &nodes, &cluster, &signals);
@@ -94,7 +94,7 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
   SessionTranscript transcript(timing.flags);
   transcript.Begin(options.names, options.seed, delay);
   VirtualPace pace(&world, &transcript);
-  LocalNodes nodes(&world, &pace, options.names, &transcript);
+  LocalNodes nodes(&world, &pace, options.names, delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
                        options.stderr_dir);
   const int status = Converse(flags, options, timing, &nodes, &cluster, &signals);

@@ -85,14 +85,14 @@ std::string ServedByProof(const Json& body) {
 }
 
 std::string ServedByFollower(const Asked& asked, const Json& body) {
-  if (Has(body, "proved_index")) return ServedByProof(body);
-  std::string text =
-      Concat("served by ", Text(body, "served_by"), " at index ",
-             Text(body, "follower_applied_index"), ", waited ", Text(body, "waited_ms"), " ms");
-  if (IntegerOr(body, "waited_ms", 0) > 0) {
-    ConcatTo(&text, " until it had index ", asked.need);
-  }
-  if (Has(body, "reason")) ConcatTo(&text, " (", Text(body, "reason"), ")");
+  const bool proved = Has(body, "proved_index");
+  const bool waited = IntegerOr(body, "waited_ms", 0) > 0;
+  if (proved && !waited) return ServedByProof(body);
+  std::string text = Concat("served by ", Text(body, "served_by"), " at index ",
+                            Text(body, proved ? "proved_index" : "follower_applied_index"),
+                            ", waited ", Text(body, "waited_ms"), " ms");
+  if (waited) ConcatTo(&text, " until it had index ", asked.need);
+  if (!proved && Has(body, "reason")) ConcatTo(&text, " (", Text(body, "reason"), ")");
   return text;
 }
 

@@ -80,6 +80,8 @@ class Shell final : public Host, private Reporter {
   void Do(const Kill& kill);
   void Do(const Restart& restart);
   void Do(const Partition& partition);
+  void Do(const Lag& lag);
+  void Do(const Hold& hold);
   void Do(const Heal& heal);
   void Do(const Record& record);
   void Do(const Diagram& diagram);

@@ -50,6 +50,26 @@ void Shell::Do(const Partition& partition) {
              {TypeMember("partition_ok"), {"groups", ToJson(partition.groups)}});
 }
 
+void Shell::Do(const Lag& lag) {
+  if (!Find(lag.node)) return;
+  const absl::Status done = cluster_->Lag(lag.node, Duration::Millis(static_cast<int64_t>(lag.ms)));
+  if (!done.ok()) return out_.Fail("not_possible", done);
+  out_.Print(Concat("messages to and from ", lag.node, " are ",
+                    lag.ms == 0 ? "on time" : Concat(lag.ms, " ms late until `heal`")),
+             {TypeMember("lag_ok"), TextMember("node", lag.node), {"ms", Json::Number(lag.ms)}});
+}
+
+void Shell::Do(const Hold& hold) {
+  if (!Find(hold.node)) return;
+  const absl::Status done = cluster_->Hold(hold.node, hold.until_read);
+  if (!done.ok()) return out_.Fail("not_possible", done);
+  out_.Print(Concat(hold.node, " gets no entries until ",
+                    hold.until_read ? "shortly after it is asked for a read" : "`heal`"),
+             {TypeMember("hold_ok"),
+              TextMember("node", hold.node),
+              {"until_read", Json::Bool(hold.until_read)}});
+}
+
 void Shell::Do(const Heal&) {
   if (const absl::Status done = cluster_->Heal(); !done.ok())
     return out_.Fail("not_possible", done);

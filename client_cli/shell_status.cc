@@ -35,6 +35,8 @@ void Shell::Do(const ShowStatus& status) {
   out_.PrintLine(RenderStatus(rows));
   const std::string partition = cluster_->partition();
   if (!partition.empty()) out_.PrintLine(Concat("partition: ", partition));
+  const std::string faults = cluster_->HoldsAndLags();
+  if (!faults.empty()) out_.PrintLine(Concat("faults: ", faults));
 }
 
 NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts) {

@@ -54,7 +54,7 @@ class WaitingCallerTest : public ::testing::Test {
   Signals signals_;
   SessionTranscript transcript_{{}};
   RealPace pace_{&world_};
-  LocalNodes nodes_{&world_, &pace_, kNodes, &transcript_};
+  LocalNodes nodes_{&world_, &pace_, kNodes, Duration::Millis(1), &transcript_};
   Calls calls_{&nodes_, kNodes.size()};
   Pump pump_{&calls_, &signals_, /*interrupt_ends=*/true};
   WaitingCaller caller_{&calls_, &pump_};

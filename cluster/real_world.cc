@@ -81,6 +81,7 @@ void RealWorld::DeliverDue() {
   const Time now = Now();
   while (std::optional<Network::Delivery> delivery = network_.TakeDue(now)) {
     if (Serve(*delivery)) continue;
+    if (filter_ && !filter_(&*delivery)) continue;
     delivery->line.push_back('\n');
     if (Running(delivery->to)) nodes_.at(delivery->to).process->Write(delivery->line);
   }

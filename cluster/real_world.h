@@ -2,8 +2,10 @@
 #ifndef TIDEMARK_CLUSTER_REAL_WORLD_H_
 #define TIDEMARK_CLUSTER_REAL_WORLD_H_
 
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/world.h"
@@ -30,6 +32,10 @@ class RealWorld final : public World {
   void AddTo(std::vector<pollfd>* fds) const;
   Time NextDelivery() const { return network_.NextDelivery(); }
 
+  // `filter` gets each message between nodes when it arrives, and may change it. If it returns
+  // false, the message is not delivered.
+  void set_filter(std::function<bool(Network::Delivery*)> filter) { filter_ = std::move(filter); }
+
  private:
   absl::StatusOr<bool> Step(Time limit) override;
   std::vector<std::string> ClockArguments(const Node& node) const override;
@@ -39,6 +45,7 @@ class RealWorld final : public World {
   void Collect(Node& node);
 
   const Time epoch_;
+  std::function<bool(Network::Delivery*)> filter_;
 };
 
 }  // namespace tidemark::cluster
