@@ -83,6 +83,7 @@ sh_test(
     data = [
         "//:tools/certs",
         "//:tools/demo",
+        "//:tools/which_bazel",
     ],
 )
 

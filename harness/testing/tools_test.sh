@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The scripts in tools/ remove, replace and stop only what they have made themselves.
+# The scripts in tools/ remove, replace and stop only what they have made themselves, and they find
+# a Bazel that can build the project.
 set -euo pipefail
 
 tools=$PWD/tools
@@ -31,3 +32,14 @@ for name in peer-ca client-ca admin n1-client ../n1 ''; do
   "$tools/certs" certs n2 "$name=db1" && fail "certs accepted a node named \"$name\""
 done
 diff -r before certs
+
+mkdir bin
+with_bazel() {
+  printf '#!/bin/sh\necho "bazel %s"\n' "$1" >bin/bazel
+  chmod +x bin/bazel
+  PATH=$PWD/bin:$PATH "$tools/which_bazel" 2>said || true
+}
+[ "$(with_bazel 4.2.3)" = "$PWD/bin/bazel" ] || fail "Bazel 4 in PATH is not used"
+[ ! -s said ] || fail "a complaint about Bazel 4: $(cat said)"
+[ "$(with_bazel 8.4.1)" != "$PWD/bin/bazel" ] || fail "Bazel 8 is used"
+[[ $(cat said) == "Tidemark needs Bazel 4, but $PWD/bin/bazel is version 8.4.1"* ]] || fail "about Bazel 8: $(cat said)"
