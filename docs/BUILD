@@ -94,6 +94,7 @@ sh_test(
         "//node/wire/peer:sources",
         "//third_party:common_headers.h",
     ],
+    tags = ["long"],
 )
 
 no_other_tests()

@@ -95,6 +95,7 @@ cc_test(
         "--step=10",
     ],
     data = ["//node"],
+    tags = ["long"],
     deps = [":eio"],
 )
 
@@ -113,6 +114,7 @@ cc_test(
     size = "medium",
     srcs = ["enospc_test.cc"],
     data = ["//node"],
+    tags = ["long"],
     deps = [
         ":crash",
         "//cluster",

@@ -110,6 +110,7 @@ cc_library(
 cc_test(
     name = "carried_out_test",
     size = "medium",
+    tags = ["long"],
     deps = [":carried_out"],
 )
 
@@ -151,6 +152,7 @@ cc_library(
 cc_test(
     name = "searches_test",
     size = "medium",
+    tags = ["long"],
     deps = [":searches"],
 )
 

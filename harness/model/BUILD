@@ -18,6 +18,7 @@ cc_test(
     name = "reads_test",
     size = "medium",
     srcs = ["reads_test.cc"],
+    tags = ["long"],
     deps = [
         ":model",
         "//third_party:gtest_main",

@@ -241,6 +241,7 @@ sh_test(
     size = "medium",
     srcs = [":catch"],
     args = ["--control"],
+    tags = ["long"],
 )
 
 # Does the steps of a recorded node again with a mutant of its state machine.
@@ -271,6 +272,7 @@ sh_test(
         ":rerun",
         "//node",
     ],
+    tags = ["long"],
 )
 
 sh_binary(

@@ -92,6 +92,7 @@ sh_test(
         ":partition_run",
         "//node",
     ],
+    tags = ["long"],
 )
 
 sh_test(

@@ -183,6 +183,7 @@ cc_test(
         "60",
     ],
     shard_count = 4,
+    tags = ["long"],
     deps = [
         ":campaign",
         ":simulation",
