@@ -13,3 +13,9 @@ exports_files(
         "//node/net:__pkg__",
     ],
 )
+
+filegroup(
+    name = "tool_files",
+    srcs = glob(["tools/*"]),
+    visibility = ["//docs:__pkg__"],
+)

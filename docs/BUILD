@@ -1,9 +1,9 @@
 load("//:tools/bundle.bzl", "no_other_tests")
 
-# protocol.md says what the node does: its examples are transcripts, and no message is left out. The
-# mutants' test reads simulation.md, and the recipe in transcripts.md is tried out by a test.
+# The mutants' test reads simulation.md. The examples in golden.md and transcripts.md are run.
 exports_files(
     [
+        "golden.md",
         "simulation.md",
         "transcripts.md",
     ],
@@ -25,6 +25,8 @@ cc_test(
     size = "small",
     srcs = ["protocol_test.cc"],
     data = [
+        "errors.md",
+        "messages.md",
         "protocol.md",
         "//testdata/protocol:transcripts_files",
     ],
@@ -48,10 +50,8 @@ sh_test(
     args = ["$(location %s)" % page for page in PAGES],
     data = [
         "commands_test.py",
-        "//:tools/coverage",
-        "//:tools/like_maelstrom",
-        "//:tools/run",
-        "//:tools/test",
+        "//:tool_files",
+        "//client_cli",
         "//harness",
         "//harness/fuzz_peers",
         "//node",

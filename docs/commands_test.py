@@ -1,4 +1,5 @@
 """Checks the commands that README and these pages show: it runs them, or checks that their programs know the flags in them."""
+import functools
 import os
 import re
 import shlex
@@ -14,9 +15,9 @@ def commands():
         with open(page, encoding="utf-8") as file:
             text = file.read()
         for language, block in re.findall(r"^```([^\n]*)\n(.*?)^```", text, re.M | re.S):
-            for line in block.replace("\\\n", " ").splitlines() if not language else []:
+            for line in block.replace("\\\n", " ").splitlines() if language in ("", "sh") else []:
                 line = re.sub(r"\s+#\s.*", "", line).strip()
-                if re.match(r"(bazel|bazel-bin/\S+|tools/\S+|echo|printf|maelstrom|node)(\s|$)", line):
+                if re.match(r"(bazel|bazel-bin/\S+|tools/\S+|echo|printf|maelstrom|node|client_cli)(\s|$)", line):
                     yield page, line
 
 
@@ -29,6 +30,26 @@ def help_of(program, words):
 
 def flags(words):
     return {word.split("=")[0] for word in words if re.match(r"--[a-z]", word)}
+
+
+def flags_in(text):
+    return set(re.findall(r"--[a-z][a-z-]*", text))
+
+
+def reference():
+    with open("docs/commands.md", encoding="utf-8") as file:
+        return file.read()
+
+
+def client_says(lines):
+    client = ["client_cli/client_cli", "--nodes=1", "--node=node/node"]
+    return subprocess.run(client, input=lines, capture_output=True, text=True, check=True).stdout
+
+
+@functools.cache
+def client_commands():
+    """Returns the help of all commands at the prompt."""
+    return client_says("".join(f"help {name}\n" for name in re.findall(r"^  ([a-z]+) ", client_says("help"), re.M)))
 
 
 class Commands(unittest.TestCase):
@@ -86,6 +107,27 @@ class Commands(unittest.TestCase):
             if words[0] == "node":
                 with self.subTest(page=page, line=line):
                     self.check("node/node", words[1:])
+
+    def test_the_client_knows_its_flags(self):
+        for page, line in commands():
+            words = shlex.split(line)
+            if words[0] == "client_cli":
+                with self.subTest(page=page, line=line):
+                    self.assertLessEqual(flags(words), flags_in(help_of("client_cli/client_cli", []) + client_commands()))
+
+    def test_the_reference_has_every_flag_and_no_other(self):
+        helps = [help_of("client_cli/client_cli", []), client_commands()]
+        helps += [help_of("node/node", [command]) for command in ("", "serve", "check", "dump", "upgrade")]
+        commands_of_users = set(re.findall(r"^  ([a-z]+)  ", help_of("harness/harness", []), re.M)) - {"simulate", "explore"}
+        helps += [help_of("harness/harness", [command]) for command in commands_of_users]
+        self.assertEqual(flags_in(reference()), flags_in("".join(helps)) - {"--help-all", "--flag"})  # the second is an example
+
+    def test_the_reference_has_every_command(self):
+        for text in client_says("help"), help_of("harness/harness", []), help_of("node/node", []):
+            names = re.findall(r"^  ([a-z]+) ", text, re.M)
+            self.assertGreater(len(names), 3)
+            for name in names:
+                self.assertRegex(reference(), rf"`(node )?{name}[ `]")
 
     def test_tools_are_there(self):
         for page, line in commands():

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <set>
 #include <utility>
 
 namespace tidemark::docs {
@@ -50,9 +49,7 @@ Page::Page(std::string_view text) {
 
 std::vector<std::string> Page::Differences(const Files& files) const {
   std::vector<std::string> differences;
-  std::set<std::string> shown;
   for (const Example& example : examples_) {
-    shown.insert(example.file);
     const auto file = files.find(example.file);
     if (file == files.end()) {
       differences.push_back(example.file + ": there is no such file");
@@ -60,9 +57,6 @@ std::vector<std::string> Page::Differences(const Files& files) const {
       differences.push_back(example.file + ": the page and the file differ; the file is\n" +
                             file->second);
     }
-  }
-  for (const auto& [name, text] : files) {
-    if (shown.count(name) == 0) differences.push_back(name + ": the page does not show it");
   }
   return differences;
 }

@@ -25,8 +25,7 @@ class Page {
 
   const std::vector<Example>& examples() const { return examples_; }
 
-  // Returns a sentence for each example that differs from its file, and for each file without an
-  // example.
+  // Returns a sentence for each example that differs from its file.
   std::vector<std::string> Differences(const Files& files) const;
   // Returns those of `words` that the prose does not name, neither as `word` nor at the beginning
   // of `word {fields}`.

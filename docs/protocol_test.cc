@@ -1,5 +1,5 @@
-// Tests docs/protocol.md: its examples equal the transcripts of testdata/protocol, which are
-// replayed as tests of their own, and it leaves out no message and no reason.
+// Tests the pages about the protocol: their examples equal transcripts of testdata/protocol, which
+// are replayed as tests of their own, and they leave out no message and no reason.
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -31,43 +31,53 @@ Files ReadExamples() {
   return files;
 }
 
-const Page& Protocol() {
-  static const Page* const kPage = new Page(ReadFile("docs/protocol.md"));
-  return *kPage;
+Page ReadPage(const std::string& name) { return Page(ReadFile("docs/" + name)); }
+
+// All transcripts of the folder, as a page that shows them.
+Page AllExamples() {
+  std::string text;
+  for (const auto& [name, lines] : ReadExamples()) {
+    text.append("```jsonl ").append(name).append("\n").append(lines).append("```\n");
+  }
+  return Page(text);
 }
 
-// --- The page -----------------------------------------------------------------------------------
+// --- The pages ----------------------------------------------------------------------------------
 
-TEST(ProtocolPage, ShowsItsTranscriptsByteForByteAndAllOfThem) {
-  EXPECT_EQ(Protocol().Differences(ReadExamples()), Words());
+TEST(ProtocolPages, ShowTheirTranscriptsByteForByte) {
+  for (const char* name : {"protocol.md", "messages.md"}) {
+    const Page page = ReadPage(name);
+    EXPECT_FALSE(page.examples().empty()) << name;
+    EXPECT_EQ(page.Differences(ReadExamples()), Words()) << name;
+  }
 }
 
-TEST(ProtocolPage, NamesAndShowsEveryRequest) {
+TEST(ProtocolPages, NameAndShowEveryRequest) {
   const Words requests = wire::Requests();
   ASSERT_EQ(requests.front(), "init");
-  EXPECT_EQ(Protocol().Unlisted(requests), Words());
-  EXPECT_EQ(Protocol().Unshown("type", requests), Words());
+  EXPECT_EQ(ReadPage("protocol.md").Unlisted(requests), Words());
+  EXPECT_EQ(ReadPage("protocol.md").Unshown("type", requests), Words());
 }
 
-TEST(ProtocolPage, NamesAndShowsEveryReply) {
-  Words replies = wire::Replies();
-  EXPECT_EQ(Protocol().Unshown("type", replies), Words());
-  ASSERT_EQ(std::erase(replies, "error"), 1u);  // the prose does not name it as a type
-  EXPECT_EQ(Protocol().Unlisted(replies), Words());
+TEST(ProtocolPages, NameAndShowEveryReply) {
+  const Words replies = wire::Replies();
+  EXPECT_EQ(ReadPage("protocol.md").Unshown("type", replies), Words());
+  EXPECT_EQ(ReadPage("errors.md").Unlisted(ReadPage("protocol.md").Unlisted(replies)), Words());
 }
 
-TEST(ProtocolPage, NamesAndShowsEveryReason) {
+// The reasons of a read that succeeds are in protocol.md.
+TEST(ProtocolPages, NameEveryReasonAndATranscriptHasIt) {
   const Words reasons = wire::Reasons();
   ASSERT_EQ(reasons.back(), "removed");
-  EXPECT_EQ(Protocol().Unlisted(reasons), Words());
-  EXPECT_EQ(Protocol().Unshown("reason", reasons), Words());
+  EXPECT_EQ(ReadPage("errors.md").Unlisted(ReadPage("protocol.md").Unlisted(reasons)), Words());
+  EXPECT_EQ(AllExamples().Unshown("reason", reasons), Words());
 }
 
-TEST(ProtocolPage, NamesAndShowsEveryMessageBetweenNodes) {
+TEST(ProtocolPages, NameEveryMessageBetweenNodesAndATranscriptHasIt) {
   const Words messages = wire::PeerMessages();
   ASSERT_EQ(messages.back(), "state_hash");
-  EXPECT_EQ(Protocol().Unlisted(messages), Words());
-  EXPECT_EQ(Protocol().Unshown("type", messages), Words());
+  EXPECT_EQ(ReadPage("messages.md").Unlisted(messages), Words());
+  EXPECT_EQ(AllExamples().Unshown("type", messages), Words());
 }
 
 // --- Checks that the comparison can fail ---------------------------------------------------------
@@ -83,8 +93,6 @@ TEST(Page, IsComparedWithItsFiles) {
   EXPECT_EQ(page.Differences({{"a.jsonl", "{\"type\":\"hello\"}\n"}}).size(), 1u) << "a space";
   EXPECT_EQ(page.Differences({{"a.jsonl", "{\"type\": \"hello\"}"}}).size(), 1u) << "a newline";
   EXPECT_EQ(page.Differences({}), Words{"a.jsonl: there is no such file"});
-  EXPECT_EQ(page.Differences({{"a.jsonl", "{\"type\": \"hello\"}\n"}, {"b.jsonl", ""}}),
-            Words{"b.jsonl: the page does not show it"});
 }
 
 TEST(Page, IsAskedForWords) {

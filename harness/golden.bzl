@@ -1,6 +1,6 @@
 """Golden transcripts as Bazel tests, of Tidemark's node or of any other that speaks Maelstrom's protocol.
 
-Another repository loads these rules as `@tidemark//harness:golden.bzl`. See docs/transcripts.md, and examples/python_kv for such a repository.
+Another repository loads these rules as `@tidemark//harness:golden.bzl`. See docs/golden.md, and examples/python_kv for such a repository.
 """
 
 _SCRIPT = """#!/bin/sh

@@ -66,26 +66,27 @@ sh_test(
     ],
 )
 
-# Runs the examples of docs/transcripts.md.
+# Runs the examples of docs/golden.md and docs/transcripts.md.
 sh_test(
     name = "transcript_page_test",
     size = "small",
     srcs = ["transcript_page_test.sh"],
     data = [
         "transcript_page_test.py",
+        "//docs:golden.md",
         "//docs:transcripts.md",
         "//harness",
         "//node",
     ],
 )
 
-# Follows the recipe of docs/transcripts.md.
+# Follows the recipe of docs/golden.md.
 sh_test(
     name = "transcript_recipe_test",
     size = "small",
     srcs = ["transcript_recipe_test.sh"],
     data = [
-        "//docs:transcripts.md",
+        "//docs:golden.md",
         "//harness",
         "//node",
     ],

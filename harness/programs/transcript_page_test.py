@@ -1,4 +1,4 @@
-"""Runs the examples of docs/transcripts.md: commands with their output, and transcripts that pass or fail.
+"""Runs the examples of a page: commands with their output, and transcripts that pass or fail.
 
   transcript_page_test.py PAGE HARNESS NODE [--write]     with --write, writes the output of the commands into the page
 """

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Follows the recipe of docs/transcripts.md with the real node, and checks that the transcript that
+# Follows the recipe of docs/golden.md with the real node, and checks that the transcript that
 # comes out tests its answers.
 set -uo pipefail
 
 harness=$PWD/harness/harness
 node=$PWD/node/node
-page=$PWD/docs/transcripts.md
+page=$PWD/docs/golden.md
 cd "$TEST_TMPDIR" || exit 1
 
 fail() {

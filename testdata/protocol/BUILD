@@ -1,6 +1,7 @@
 load("//harness:golden.bzl", "golden_suite")
 
-# The examples of docs/protocol.md: //docs:protocol_test keeps the two equal.
+# An example of each message and each reason. docs/protocol.md and docs/messages.md show some:
+# //docs:protocol_test keeps those equal.
 golden_suite(
     srcs = glob(["*.jsonl"]),
     together = True,
