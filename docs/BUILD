@@ -58,6 +58,29 @@ sh_test(
     ] + PAGES,
 )
 
+# Types README and the tutorial at a terminal.
+sh_test(
+    name = "typed_test",
+    size = "medium",
+    srcs = ["typed_test.py"],
+    data = [
+        "tutorial.md",
+        "//:README.md",
+        "//:tool_files",
+        "//client_cli",
+        "//harness",
+        "//node",
+    ],
+)
+
+# It reads the whole source tree, which Bazel does not know as its input. So it is never cached.
+sh_test(
+    name = "links_test",
+    size = "small",
+    srcs = ["links_test.py"],
+    tags = ["external"],
+)
+
 # Checks what CONTRIBUTING.md says about adding a message.
 sh_test(
     name = "new_case_test",

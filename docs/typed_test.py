@@ -1,0 +1,177 @@
+#!/usr/bin/env python3
+"""Types README and the tutorial at a terminal, and compares what comes with what they show.
+
+A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed.
+README's one other block is the first session, which //client_cli:first_session_test types.
+
+The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
+built or installed. Run it at the top of a tree that has tools/, the pages and the programs, as Bazel does.
+"""
+import os
+import pathlib
+import pty
+import random
+import re
+import select
+import shutil
+import socket
+import subprocess
+import tempfile
+import termios
+import unittest
+
+PROGRAMS = pathlib.Path.cwd()
+SHOWN_PROMPT = re.compile(r"(\$ |n\d @\d+> )(.*)")
+PROMPT = re.compile(r"(?:<status (\d+)>\$ |n\d @\d+> )\Z")
+DEMO_PORTS = "127.0.0.1:74"  # and two more digits
+
+BAZEL = r"""#!/bin/bash
+program() { echo "$PROGRAMS/${1#//}/${1#//}"; }
+case $1 in
+  --version | version) echo 'bazel 4.2.3' ;;
+  info) echo "$PROGRAMS" ;;
+  build) for word; do [[ $word != //* ]] || [ -x "$(program "$word")" ] || exit 1; done ;;
+  run) [ "$3" = -- ] && BUILD_WORKSPACE_DIRECTORY=$PWD BUILD_WORKING_DIRECTORY=$PWD exec "$(program "$2")" "${@:4}" ;;
+  test) for word; do
+      [[ $word != --build_event_json_file=* ]] ||
+        echo '{"id": {"testSummary": {"label": "//x"}}, "testSummary": {"overallStatus": "PASSED"}}' >"${word#*=}"
+    done ;;
+  *) exit 2 ;;
+esac
+"""
+MAELSTROM = r"""#!/bin/bash
+[[ $* =~ ^test\ -w\ lin-kv\ --bin\ ([^ ]+)\ --node-count\ ([0-9]+)\ .*\ --\ (.*) ]] || exit 2
+tools/like_maelstrom --nodes "${BASH_REMATCH[2]}" --seconds 1 --store run -- "${BASH_REMATCH[1]}" ${BASH_REMATCH[3]} &&
+  "$PROGRAMS/harness/harness" check run/run.history
+"""
+
+
+def matches(shown, output):
+    """Times, terms and session tokens may differ. `…` stands for any text, and on a line of its own for any lines."""
+    def masked(text):
+        text = re.sub(r"\b[0-9a-f]{8}:(\d+):\d+:[0-9a-f]{8}\b", r"TOKEN:\1", text)
+        return re.sub(r"\b\d+ ms\b|\bterm \d+|(?<=cluster )[0-9a-f]{8}\b", "N", text)
+
+    lines = (r"(.*\n)*" if line == "…" else ".*".join(map(re.escape, masked(line).split("…"))) + "\n" for line in shown)
+    return re.fullmatch("".join(lines), masked(output)) is not None
+
+
+def steps(block):
+    """Returns the prompt, the command and the lines of output of each step."""
+    result = []
+    for line in block.splitlines():
+        if typed := SHOWN_PROMPT.fullmatch(line):
+            result.append((typed[1], typed[2], []))
+        else:
+            result[-1][2].append(line)
+    return result
+
+
+def free_ports():
+    """Returns a replacement for DEMO_PORTS, so that a demo that runs on this machine is left alone."""
+    for hundreds in random.sample(range(100, 320), 50):
+        try:
+            for port in 11, 12, 21, 22, 31, 32:
+                with socket.socket() as probe:
+                    probe.bind(("127.0.0.1", hundreds * 100 + port))
+        except OSError:
+            continue
+        return f"127.0.0.1:{hundreds}"
+    raise RuntimeError("no free ports")
+
+
+class Terminal:
+    def __init__(self, folder, environment):
+        self.master, slave = pty.openpty()
+        termios.tcsetwinsize(slave, (50, 1000))
+        self.shell = subprocess.Popen(["setsid", "--ctty", "bash", "--norc", "--noediting", "-i"],
+                                      stdin=slave, stdout=slave, stderr=slave, cwd=folder, env=environment)
+        os.close(slave)
+        self.read()
+
+    def close(self):
+        os.close(self.master)  # hangs up
+        self.shell.wait()
+
+    def read(self):
+        """Reads up to the next prompt. Keeps that, and the last exit status if it is the shell's."""
+        data, text = b"", ""
+        while not (prompt := PROMPT.search(text)):
+            if not select.select([self.master], [], [], 120)[0]:
+                raise TimeoutError(f"no prompt after: {text}")
+            data += os.read(self.master, 65536)
+            text = re.sub(r"\r|\x1b\[[0-9;?]*[A-Za-z]", "", data.decode(errors="replace"))
+        self.prompt, self.status = ("$ ", int(prompt[1])) if prompt[1] else (prompt[0], 0)
+        return text[:prompt.start()]
+
+    def type(self, command):
+        """Returns the output, without the echo of the command."""
+        os.write(self.master, command.encode() + b"\n")
+        return self.read().partition("\n")[2]
+
+
+class Pages(unittest.TestCase):
+    def open_terminal(self):
+        scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
+        self.addCleanup(scratch.cleanup)
+        top = pathlib.Path(scratch.name)
+        self.ports = free_ports()
+        shutil.copytree("tools", top / "tools")
+        (top / "bazel-bin").symlink_to(PROGRAMS)
+        (top / "bin").mkdir()
+        demo = (top / "tools/demo").read_text(encoding="utf-8")
+        self.assertEqual(demo.count("127.0.0.1:"), demo.count(DEMO_PORTS))
+        scripts = {"bin/bazel": BAZEL, "bin/maelstrom": MAELSTROM, "tools/setup": "#!/bin/sh\n",
+                   "tools/demo": demo.replace(DEMO_PORTS, self.ports)}
+        for name, text in scripts.items():
+            (top / name).unlink(missing_ok=True)
+            (top / name).write_text(text, encoding="utf-8")
+            (top / name).chmod(0o755)
+        environment = {"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": str(top), "TMPDIR": str(top), "TERM": "dumb",
+                       "LANG": "C.UTF-8", "PS1": "<status $?>$ ", "PROGRAMS": str(PROGRAMS)}
+        self.addCleanup(subprocess.run, [top / "tools/demo", "stop"], env=environment, capture_output=True, check=True)
+        self.terminal = Terminal(top, environment)
+        self.addCleanup(self.terminal.close)
+
+    def type_commands(self, block):
+        for command in block.splitlines():
+            output = self.terminal.type(command)
+            if self.terminal.prompt != "$ ":
+                output += self.terminal.type("exit")
+            self.assertEqual(self.terminal.status, 0, f"{command}\n{output}")
+
+    def type_session(self, block):
+        for prompt, command, shown in steps(block.replace(DEMO_PORTS, self.ports)):
+            self.assertEqual(self.terminal.prompt, prompt, f"the prompt before: {command}")
+            output = self.terminal.type(command)
+            self.assertTrue(matches(shown, output), f"{command}\nThe page shows {shown}, but this came:\n{output}")
+            self.assertEqual(self.terminal.status, 1 if output.startswith("FAILED") else 0, command)
+
+    def type_page(self, name):
+        """Returns the blocks that were not typed."""
+        self.open_terminal()
+        blocks = re.findall(r"^```(\w*)\n(.*?)^```$", pathlib.Path(name).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
+        self.assertGreater(len(blocks), 3)
+        typists = {"sh": self.type_commands, "console": self.type_session}
+        for kind, block in blocks:
+            if kind in typists:
+                typists[kind](block)
+        return [block for kind, block in blocks if kind not in typists]
+
+    def test_readme(self):
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["n1 @0> "])
+
+    def test_tutorial(self):
+        self.assertEqual(self.type_page("docs/tutorial.md"), [])
+
+    def test_other_output_does_not_match(self):
+        shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]
+        self.assertTrue(matches(shown, "ok at index 4 (n1, 12 ms)\nby n2\n"))
+        self.assertTrue(matches(shown, "ok at index 4 (n1, 12 ms)\na\nb\nby n2\n"))
+        self.assertFalse(matches(shown, "ok at index 5 (n1, 12 ms)\nby n2\n"))
+        self.assertFalse(matches(shown, "ok at index 4 (n1, 12 ms)\nby n2\nerror\n"))
+        self.assertFalse(matches([], "error\n"))
+
+
+if __name__ == "__main__":
+    unittest.main()
