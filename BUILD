@@ -7,6 +7,7 @@ exports_files(
         "README.md",
     ] + glob(["tools/*"]),
     visibility = [
+        "//client_cli:__pkg__",
         "//docs:__pkg__",
         "//harness/network:__subpackages__",
         "//harness/testing:__pkg__",

@@ -234,6 +234,17 @@ sh_test(
     ],
 )
 
+sh_test(
+    name = "first_session_test",
+    size = "small",
+    srcs = ["first_session_test.sh"],
+    data = [
+        "first_session_test.py",
+        ":client_cli",
+        "//:README.md",
+    ],
+)
+
 cc_library(
     name = "played_caller",
     testonly = True,

@@ -1,0 +1,59 @@
+"""Types the first session of README.md at a terminal, and compares what the client shows."""
+
+import os
+import pty
+import re
+import select
+import subprocess
+import unittest
+from pathlib import Path
+
+PROMPT = r"n\d @\d+> "
+PATIENCE_S = 30
+
+
+def without_times(text):
+    return re.sub(r"\b\d+ ms\b", "… ms", text)
+
+
+class FirstSessionTest(unittest.TestCase):
+    def setUp(self):
+        readme = Path("README.md").read_text(encoding="utf-8")
+        self.session = re.search(r"^(n1 @0> .*?)^```", readme, re.MULTILINE | re.DOTALL)[1]
+
+    def start_client(self):
+        self.terminal, other_end = pty.openpty()
+        self.addCleanup(os.close, self.terminal)
+        home = os.environ["TEST_TMPDIR"]
+        client = subprocess.Popen(
+            ["client_cli/client_cli"], stdin=other_end, stdout=other_end, stderr=other_end,
+            env={"HOME": home, "TMPDIR": home, "TERM": "dumb"},
+        )
+        os.close(other_end)
+        self.addCleanup(client.wait)
+        self.addCleanup(client.terminate)
+
+    def until_prompt(self):
+        shown = ""
+        while not re.search(rf"\n{PROMPT}\Z", shown):
+            self.assertTrue(select.select([self.terminal], [], [], PATIENCE_S)[0], shown)
+            shown += os.read(self.terminal, 4096).decode(errors="replace").replace("\r", "")
+        return shown
+
+    def test_the_client_shows_what_the_page_does(self):
+        self.start_client()
+        shown = self.until_prompt().rpartition("\n")[2]
+        for command in re.findall(rf"^{PROMPT}(.*\n)", self.session, re.MULTILINE):
+            os.write(self.terminal, command.encode())
+            shown += self.until_prompt()
+        self.maxDiff = None
+        self.assertEqual(without_times(shown[: shown.rindex("\n") + 1]), without_times(self.session))
+
+    def test_it_has_a_write_a_follower_that_waits_and_one_that_redirects(self):
+        self.assertRegex(
+            self.session, r"(?s)ok at index.*waited \d+ ms until it had.*was behind and forwarded"
+        )
+
+
+if __name__ == "__main__":
+    unittest.main()
