@@ -16,4 +16,4 @@ int Slowly(long call, int fd) {
 }  // namespace
 
 extern "C" int fsync(int fd) { return Slowly(SYS_fsync, fd); }
-extern "C" int fdatasync(int fd) { return Slowly(SYS_fdatasync, fd); }
+extern "C" int fdatasync(int fildes) { return Slowly(SYS_fdatasync, fildes); }
