@@ -2,6 +2,7 @@
 // broken. If the members may still change, the rest recovers too, but only once the majority has
 // served.
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -69,7 +70,9 @@ void Simulation::Recover(Machine* machine) {
 void Simulation::HealToo(Machine* machine) {
   if (std::exchange(healed_[static_cast<size_t>(machine->number)], true)) return;
   progress_at_us_ = now_us_;
-  network_.Heal(healed_);
+  std::array<bool, kMaxNodes> reachable = healed_;
+  for (size_t i = 0; i < reachable.size(); ++i) reachable[i] = reachable[i] || found_out_[i];
+  network_.Heal(reachable);
   Recover(machine);
 }
 
@@ -91,7 +94,9 @@ void Simulation::KeepQuorumHealed() {
 void Simulation::HealAll() {
   rest_heals_later_ = false;
   EmptyRolledBack();
-  for (Machine& machine : machines_) HealToo(&machine);
+  for (Machine& machine : machines_) {
+    if (!machine.was_odd) HealToo(&machine);
+  }
 }
 
 // Returns whether this is a member whose state differs when the faults end and which must find out.
