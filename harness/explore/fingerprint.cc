@@ -59,8 +59,8 @@ void StateView::Add(const Raft& raft) {
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot,
                kept_snapshots, incoming, installing, room, quarantined, contradicted, lost,
                removed_at, was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers,
-               refused_terms, refused_entry, refuted_term, timeouts, own_election, blocks_election,
-               next_read_id, catch_up_requests, ready, last_checked] = raft;
+               refused_terms, refused_entry, refuted_term, timeouts, own_election, gave_way_in,
+               blocks_election, next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
   TM_ASSERT(!hard_state_changed && !log_changed && !incarnation_changed);

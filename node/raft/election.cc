@@ -101,6 +101,7 @@ void Raft::CountVotes(Time now) {
   const bool own_is_durable = candidate.ballot != Ballot::kPreVote && HasOwnVoteOnDisk();
   if (own_is_durable && std::find(votes.begin(), votes.end(), self()) == votes.end()) {
     votes.push_back(self());
+    own_election_.asked = now;
   }
   if (!electorate().Won(votes)) return;
   // A snapshot may have shown meanwhile that this node's vote has ended.
@@ -116,7 +117,11 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   };
   StandIfNeeded(now, header, request);
   if (RefusesHistory(header, request)) return answer(false);
-  if (request.ballot == Ballot::kPreVote) return answer(GrantsPreVote(now, request));
+  if (request.ballot == Ballot::kPreVote) {
+    const bool would_vote = GrantsPreVote(now, request);
+    if (would_vote) GiveWay(now, header.from.id, request);
+    return answer(would_vote);
+  }
   // A node that hears from its leader does not vote and does not adopt the term. So a node that was
   // cut off cannot depose the leader, unless the leader wants that (dissertation §4.2.3).
   const bool sticky = request.ballot != Ballot::kTransfer && Sticky(now);
@@ -155,6 +160,21 @@ bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
   return true;
 }
 
+// In a slow cluster everybody's time-out passes during the first node's pre-vote, and all would
+// vote for themselves. So a node that grants a pre-vote waits for that election. Of two that ask at
+// once, the one with the newer log or else the smaller name goes on. A node waits once for each
+// term, because the candidate may be deaf.
+void Raft::GiveWay(Time now, const NodeId& candidate, const RequestVote& request) {
+  if (!timeouts_.PromiseIsLengthened(now) || gave_way_in_ >= request.term) return;
+  auto* const own = std::get_if<Candidate>(&role_);
+  const bool asks_too = own != nullptr && own->ballot == Ballot::kPreVote;
+  if (asks_too && request.last == log_.last() && self().id < candidate) return;
+  gave_way_in_ = request.term;
+  const Time until = std::max(deadline(), DrawDeadline(now, timeouts_.ForPromise(now)));
+  if (asks_too) return BecomeFollower({.election_deadline = until});
+  (own != nullptr ? own->deadline : std::get<Follower>(role_).election_deadline) = until;
+}
+
 bool Raft::GrantsPreVote(Time now, const RequestVote& request) const {
   return request.term > hard_state_.term && !Sticky(now) && request.last >= log_.last();
 }
@@ -174,8 +194,9 @@ void Raft::CastVote(const Member& candidate) {
 void Raft::MeasureElection(Time now, const Vote& vote) {
   const bool was_written = vote.ballot == Ballot::kElection || vote.ballot == Ballot::kTransfer;
   const bool is_own = own_election_.term && vote.asked_term == own_election_.term;
-  if (!was_written || !is_own || !leader().empty()) return;
-  timeouts_.RoundTripTook(now, now - timeouts_.sync(now) * 2 - own_election_.began);
+  if (!was_written || !is_own || own_election_.asked > now || !leader().empty()) return;
+  const Duration sync = own_election_.asked - own_election_.began;
+  timeouts_.RoundTripTook(now, now - sync - own_election_.asked);
 }
 
 void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {

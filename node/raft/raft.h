@@ -379,6 +379,7 @@ class Raft {
   RequestVote RequestFor(Ballot ballot, Term term) const;
   void StandIfNeeded(Time now, const Header& header, const RequestVote& request);
   bool RefusesHistory(const Header& header, const RequestVote& request);
+  void GiveWay(Time now, const NodeId& candidate, const RequestVote& request);
   void MeasureElection(Time now, const Vote& vote);
   bool GrantsPreVote(Time now, const RequestVote& request) const;
   bool GrantsVote(const Member& candidate, LogPosition last) const;
@@ -584,6 +585,7 @@ class Raft {
 
   Timeouts timeouts_;
   OwnElection own_election_;
+  Term gave_way_in_;  // see GiveWay
   // A candidate counts on this node's vote and cannot get it. Until there is a leader.
   bool blocks_election_ = false;
 

@@ -41,6 +41,7 @@ struct Candidate {
 struct OwnElection {
   Term term;
   Time began;
+  Time asked = Time::Never();  // when its own vote was on disk, so that the requests left
 };
 
 // A linearizable read that waits for the proof that this node still led when the read arrived.

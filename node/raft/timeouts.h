@@ -51,6 +51,7 @@ class Timeouts {
   // How long to wait for what two disks must write, one after the other: votes, or entries.
   TimeoutRange ForPromise(Time now) const;
   bool SilenceIsLengthened(Time now) const { return ForSilence(now) != least_; }
+  bool PromiseIsLengthened(Time now) const { return ForPromise(now) != least_; }
 
   // Returns an event once when they have become longer, and once when there is no reason for that
   // any more.

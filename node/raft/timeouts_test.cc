@@ -58,6 +58,22 @@ TEST(Timeouts, OfACandidateGrowWithEachElectionThatFails) {
   EXPECT_TRUE(n1.raft().leads());
 }
 
+TEST(Timeouts, OfASlowClusterLetOneCandidateGoFirstAndOnlyOnce) {
+  const RequestVote request{Ballot::kPreVote, Term(2), At(1, 1)};
+  Played n2(HardState{Term(1), {}}, {Bootstrap()}, kN2);
+  n2.Do([](Raft* raft, Time now) { raft->SyncTook(now, Duration::Millis(1'000)); });
+  n2.Advance(500);
+  n2.Hear(kN3, request);
+  EXPECT_EQ(n2.raft().role(), Raft::Role::kCandidate);
+  n2.Hear(kN1, request);
+  EXPECT_TRUE(n2.Last<Vote>()->granted);
+  EXPECT_EQ(n2.raft().role(), Raft::Role::kFollower);
+  EXPECT_GT(n2.raft().deadline(), Second(2));
+  n2.Advance(5'000);
+  n2.Hear(kN1, request);
+  EXPECT_EQ(n2.raft().role(), Raft::Role::kCandidate);
+}
+
 Pong PongFor(const Ping& ping) { return {ping.term, ping.boot_id, ping.sent_at, {}}; }
 
 TEST(Pings, AreAnsweredWithoutTheDiskAndPostponeTheElection) {
