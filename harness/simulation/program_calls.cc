@@ -121,6 +121,8 @@ void Programs::Finish(Program* program, const client::CallResult& result) {
     if (!client::IsError(body)) ++counters_.statuses;
     return;
   }
+  // The leader refuses such a change by who answers it, before the state is looked at.
+  if (client::StringOf(body, "reason") == "no_quorum") return;
   if (client::HasSeenTheState(body)) Served(pending, body);
 }
 
