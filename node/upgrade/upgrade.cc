@@ -1,5 +1,7 @@
 #include "node/upgrade/upgrade.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -24,6 +26,14 @@ absl::Status Refusal(const std::string& text) { return absl::FailedPreconditionE
 
 absl::Status InTheWay(const std::string& path) {
   return Refusal(Concat(path, " is in the way: move it out of this directory, and try again"));
+}
+
+// Such a directory cannot be renamed, and what it contains may be on another disk for a reason.
+bool IsLinkOrMount(const std::string& path) {
+  struct stat own {};
+  struct stat above {};
+  if (lstat(path.c_str(), &own) != 0 || stat((path + "/..").c_str(), &above) != 0) return false;
+  return S_ISLNK(own.st_mode) || own.st_dev != above.st_dev;
 }
 
 // Says what to do about damage.
@@ -94,6 +104,8 @@ class Run {
 
   absl::Status Look(const std::string& path) {
     if (path.ends_with(kUpgradingSuffix)) {
+      const absl::StatusOr<std::optional<old::Identity>> owner = old::ReadIdentity(files_, path);
+      if (IsLinkOrMount(path) || (owner.ok() && owner->has_value())) return InTheWay(path);
       drafts_.push_back(path);
       return absl::OkStatus();
     }
@@ -154,6 +166,14 @@ class Run {
         continue;
       }
       if (files_->Exists(aside)) return InTheWay(aside);
+    }
+    for (const auto& [from, to] : moves_) {
+      if (!IsLinkOrMount(from)) continue;
+      return Refusal(
+          Concat(from,
+                 " is a symbolic link or a mount point, which cannot be moved aside. Copy the "
+                 "nodes' directories into one plain directory, upgrade that, and put the new ones "
+                 "in their places"));
     }
     for (const std::string& draft : drafts_) {
       const auto is_its = [&](const raft::NodeId& id) {

@@ -178,6 +178,15 @@ class OfACluster(Upgrade):
         self.assertIn("may be lost", self.upgrade("--accept-loss"))
         self.expect_keys(changed(changed(self.known["keys"], "late"), "overruled", 1), THREE)
 
+    def test_a_link_is_refused_before_anything_is_moved(self):
+        (self.data / "n2").rename(self.folder / "elsewhere")
+        (self.data / "n2").symlink_to(self.folder / "elsewhere")
+        self.assertIn("data/n2 is a symbolic link", self.refusal())
+
+    def test_an_old_directory_with_the_name_of_a_draft_is_kept(self):
+        (self.data / "n2").rename(self.data / "n2.upgrading")
+        self.assertIn("data/n2.upgrading is in the way", self.refusal())
+
     def test_a_running_node_is_not_disturbed(self):
         with open(self.data / "n3/lock") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
