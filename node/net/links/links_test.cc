@@ -180,6 +180,19 @@ TEST_F(LinksTest, CallsEverybodyThatIsKnownAtEveryAddressInTurn) {
   EXPECT_THAT(std::set(called_.begin(), called_.end()), ElementsAre("b", "c", "d", "old"));
 }
 
+TEST_F(LinksTest, CallsAProcessSoonThatHasStartedDuringACall) {
+  Configure({MemberAt(kNew3, "new")}, {kOld3});
+  silent_ = {"new", "old"};
+  Start();
+  Pass(kSecond * 3);
+  ASSERT_EQ(called_.back(), "old");
+  silent_.erase("old");
+  Launch(kOld3, "old");
+  CallFrom("old");
+  Pass(kSecond);
+  EXPECT_EQ(Receiver(kOld3, kAcknowledgement), "old");
+}
+
 TEST_F(LinksTest, StaysWithTheAddressThatWorks) {
   Configure({MemberAt(kOld3, "gone")}, {});
   Launch(kOld3, "old").peer_address = "gone";

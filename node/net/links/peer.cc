@@ -13,6 +13,8 @@ namespace {
 // A call that has no answer after this time goes on, but the next one is made beside it. So a slow
 // link has the time that it needs, and a dead address does not hold up the others for as long.
 constexpr Duration kHeadStart = Duration::Millis(3'000);
+// A call that was under way when its process started may never be answered. So long it is given.
+constexpr Duration kCalledTooEarly = Duration::Millis(1'000);
 // So long a restart may look like two processes, until it is noticed that a machine has died.
 constexpr Duration kLongestRestart = Duration::Millis(10'000);
 // The member, its successor, and one more that has to be told that it was removed.
@@ -93,9 +95,9 @@ ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const bool is_called = std::any_of(attempts_.begin(), attempts_.end(), [&](const Attempt& one) {
     return one.target.address == *address;
   });
-  if (is_called || attempts_.size() >= kMostAttempts) return id;
+  if (attempts_.size() >= kMostAttempts) return id;
   likely_ = Target{*address};
-  call_at_ = now;
+  call_at_ = is_called ? std::min(call_at_, now + kCalledTooEarly) : now;
   return id;
 }
 
@@ -125,6 +127,7 @@ void Peer::Closed(Time now, ConnectionId id, const std::string& reason) {
 
 void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
   heard_.Add(theirs, {});
+  if (likely_ && likely_->address == attempt.target.address) likely_.reset();
   if (!theirs.members.empty() && theirs.members.size() <= kMostMembers) named_ = theirs.members;
   if (HasLinkTo(ProcessOf(theirs))) {
     context_->End(attempt.id);
@@ -140,11 +143,12 @@ void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
 }
 
 void Peer::LoseLink(Time now, LinkAt link, const std::string& reason) {
-  likely_ = link->target();
+  const Target target = link->target();
+  if (!likely_) likely_ = target;
   backoff_.Lasted(now - link->begun_at());
   link->End();
   links_.erase(link);
-  Fail(now, *likely_, reason);
+  Fail(now, target, reason);
 }
 
 // While the name has a link, a failure at another address is nothing to worry about.
