@@ -54,7 +54,8 @@ Time ForwardWindow::NextRetry(size_t bytes) const {
   const Lane& lane = IsShort(bytes) ? short_ : long_;
   const uint64_t more =
       std::min(kMostIntervals, lane.bytes * kMostIntervals / std::max<uint64_t>(limit, 1));
-  return node_.now() + node_.retry_interval() * static_cast<int64_t>(1 + more);
+  // Only the first interval grows with the round trip, or a request could expire before its retry.
+  return node_.NextRetry() + node_.options().raft.election_timeout_min * static_cast<int64_t>(more);
 }
 
 }  // namespace tidemark::server
