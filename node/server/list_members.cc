@@ -21,7 +21,10 @@ MembersOk ListMembers(const NodeView& node) {
     const WantedMember* asked = wanted.Find(one.node.id);
     const bool stays = asked != nullptr && asked->replaced_by.empty();
     const auto role = stays ? std::optional(asked->role) : std::nullopt;
-    members.members.push_back({one.node.id, one.role, role, one.peer_address, one.client_address});
+    // A node that has come back without its data is no member until it has taken its former place.
+    const bool returns = stays && node.raft().HasBegunAnew(one.node);
+    const auto has = returns ? std::nullopt : std::optional(one.role);
+    members.members.push_back({one.node.id, has, role, one.peer_address, one.client_address});
   };
   for (const raft::ConfiguredMember& one : configuration->members) add(one);
   if (configuration->former) {
@@ -31,11 +34,7 @@ MembersOk ListMembers(const NodeView& node) {
   }
   std::sort(members.members.begin(), members.members.end(),
             [](const MemberState& a, const MemberState& b) { return a.node < b.node; });
-  // A member that has come back without its data is still to take the place of its former self.
-  const bool readmits = std::any_of(
-      configuration->members.begin(), configuration->members.end(),
-      [&](const raft::ConfiguredMember& one) { return node.raft().HasBegunAnew(one.node); });
-  members.changing = readmits || configuration->former.has_value() ||
+  members.changing = configuration->former.has_value() ||
                      node.log().configuration_index() > node.raft().commit_index() ||
                      std::any_of(members.members.begin(), members.members.end(),
                                  [](const MemberState& one) { return one.role != one.wanted; });

@@ -533,6 +533,8 @@ TEST_F(Members, SayThatAnEmptiedNodeDoesNotCountUntilItHasTakenItsPlace) {
   cluster_.Restart("n3", /*wipe=*/true);
   cluster_.Advance(1'000);
   ASSERT_TRUE(Log("n3").empty());
+  EXPECT_EQ(std::get<MembersOk>(cluster_.Ask("n1", MembersRequest{})).members.back().role,
+            std::nullopt);
   cluster_.lose = nullptr;
   const auto has_its_place = [&] {
     return Configuration() == "n1 n2 n3" &&
