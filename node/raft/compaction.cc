@@ -53,9 +53,8 @@ Index Raft::HeldByPeers() const {
   Index held = kEverything;
   const auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return held;
-  const Duration patience = timeouts_.ForPromise(LastHeartbeat()).max;
   for (const Progress& peer : leader->peers) {
-    if (peer.last_answered() + patience < LastHeartbeat()) continue;
+    if (peer.last_answered() + PatienceWith(LastHeartbeat(), peer) < LastHeartbeat()) continue;
     held = std::min(held, HasOrWillHave(peer));
   }
   return held;

@@ -162,5 +162,13 @@ TEST(TwoHistories, AnEntryOfTheOtherOneRefutesNoRollback) {
   EXPECT_EQ(n1.raft().lost_entry(), At(2, 4));
 }
 
+TEST(TwoHistories, ARemovalInTheOtherOneRemovesNobody) {
+  for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
+    Played n1 = Committed(3);
+    n1.Hear(kN2, Removed{Index(6), LedOn(stamp).RecentTermsAt(Index(6))});
+    EXPECT_EQ(n1.raft().removed_at(), Index(stamp == kOwnStamp ? 6 : 0));
+  }
+}
+
 }  // namespace
 }  // namespace tidemark::raft

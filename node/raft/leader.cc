@@ -83,8 +83,9 @@ Progress* Raft::FindPeer(const NodeId& id) {
 // Returns whether `peer` has followed this leader within an election timeout. Pongs alone are not
 // enough, since they come from a node whose disk hangs, too.
 bool Raft::Follows(Time now, const Progress& peer) const {
-  return peer.last_followed() + std::get<Leader>(role_).patience > now &&
-         peer.last_answered() + timeouts_.ForPromise(now).max > now;
+  const Duration silence = std::max(std::get<Leader>(role_).patience, peer.pings().patience);
+  return peer.last_followed() + silence > now &&
+         peer.last_answered() + PatienceWith(now, peer) > now;
 }
 
 // Returns what the leader knows about another voter; null if that does not count, because the name

@@ -1,6 +1,7 @@
 // The leader changes the members of the cluster with joint consensus (§6; dissertation §4.3;
 // docs/consensus.md, membership), and a node learns that it is no member any more.
 #include <algorithm>
+#include <deque>
 #include <utility>
 #include <variant>
 
@@ -106,15 +107,19 @@ void Raft::FinishJointConfiguration() {
 // Called with each heartbeat.
 void Raft::ChangeMembers(Time now) {
   auto& leader = std::get<Leader>(role_);
-  // An acknowledgement may take nearly as long as the longest election timeout.
-  const size_t heartbeats = std::max<size_t>(
-      1, static_cast<size_t>(timeouts_.ForPromise(now).max.us / options_.heartbeat.us));
-  leader.last_at_heartbeats.push_back(log_.last_index());
-  while (leader.last_at_heartbeats.size() > heartbeats) leader.last_at_heartbeats.pop_front();
+  std::deque<Index>& lasts = leader.last_at_heartbeats;
+  lasts.push_back(log_.last_index());
+  size_t kept = 1;
   for (Progress& peer : leader.peers) {
-    const bool near = IsHeard(now, peer) && peer.match_index() >= leader.last_at_heartbeats.front();
+    // An acknowledgement may take nearly as long as the longest election timeout.
+    const size_t heartbeats = std::max<size_t>(
+        1, static_cast<size_t>(PatienceWith(now, peer).us / options_.heartbeat.us));
+    kept = std::max(kept, heartbeats);
+    const Index earlier = lasts[lasts.size() - std::min(heartbeats, lasts.size())];
+    const bool near = IsHeard(now, peer) && peer.match_index() >= earlier;
     peer.CountHeartbeat(near, peer.acked_at() >= LastHeartbeat());
   }
+  while (lasts.size() > kept) lasts.pop_front();
   ForgetRemovedPeers(now);
   if (!MayChangeConfiguration() || log_.configuration()->former) return;
   if (!electorate().Has(self())) return LeaveOffice(now);
@@ -337,6 +342,7 @@ void Raft::LeaveOffice(Time now) {
 
 void Raft::HandleRemoved(const Header& header, const Removed& removed) {
   const bool concerns_me = header.to == self() && header.cluster && header.cluster == cluster();
+  if (removed.history && DiffersInCommitted(removed.index, *removed.history)) return;
   // A leader finds out by itself, and hands over first.
   if (concerns_me && !leads()) ObeyRemoval(removed.index);
 }

@@ -208,6 +208,7 @@ struct WrongCluster {
 // which is committed, says so.
 struct Removed {
   Index index;
+  std::optional<RecentTerms> history;  // up to there
   bool operator==(const Removed&) const = default;
 };
 

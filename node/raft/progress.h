@@ -32,6 +32,8 @@ struct Pings {
   uint64_t answered_round = 0;  // the last one that it has answered in any way
   bool due = false;             // until the next CollectReady
   Duration round_trip;          // of the last Pong since the last heartbeat
+  Duration round_trip_before;   // the same, a heartbeat earlier
+  Duration patience;            // how long its acknowledgements may take, as of its last Pong
 };
 
 class Progress {
@@ -72,6 +74,7 @@ class Progress {
   // Whether nothing has come back since the last probe, which may still be on its way.
   bool probe_is_open() const { return probe_is_open_; }
   Pings& pings() { return pings_; }
+  const Pings& pings() const { return pings_; }
   bool replicating() const { return state_ == State::kReplicate; }
   // The snapshot that the peer is sent, because it needs it before any entry; null if there is
   // none.

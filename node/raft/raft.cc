@@ -90,7 +90,11 @@ Admission Raft::Admit(Time now, const Header& header, const Body* body) {
   // This comes first: if all others have lost their data since it was removed, it knows none of
   // their present incarnations.
   if (!foreign && RefusesRemoved(header, body)) {
-    if (may_answer) Send(header.from, Removed{commit_index_}, &ready_.send_now);
+    // A node that is in doubt about its history must not end another one's.
+    if (may_answer && !quarantined_ && !contradicted_) {
+      Send(header.from, Removed{commit_index_, log_.RecentTermsAt(commit_index_)},
+           &ready_.send_now);
+    }
     return Admission::kRefused;
   }
   if (header.to.incarnation && header.to.incarnation != self().incarnation) {

@@ -457,6 +457,8 @@ class Raft {
 
   // pings.cc
   void AdaptPatience(Time now);
+  bool SetsThePace(const Member& peer) const;
+  Duration PatienceWith(Time now, const Progress& peer) const;
   void PlanPings(Time now);
   void SendPing(const Progress& peer);
   void HandlePing(Time now, const Header& header, const Ping& ping);

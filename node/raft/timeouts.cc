@@ -12,6 +12,10 @@ constexpr Duration kHalfLife = Duration::Millis(5'000);
 constexpr Duration kLongestMeasured = Duration::Millis(1'500);
 constexpr Duration kLongestNeeded = Duration::Millis(5'000);
 
+Duration NeededWith(Duration round_trip, Duration sync) {
+  return Duration{round_trip.us * 3 / 2 + sync.us * 5 / 2};
+}
+
 }  // namespace
 
 void FadingPeak::Add(Time now, Duration measured) {
@@ -41,11 +45,17 @@ TimeoutRange Timeouts::ForSilence(Time now) const {
 
 TimeoutRange Timeouts::ForPromise(Time now) const { return AtLeast(NeededForPromise(now)); }
 
+Duration Timeouts::ForPromiseOf(Duration round_trip, Duration sync) const {
+  const Duration needed =
+      NeededWith(std::min(round_trip, kLongestMeasured), std::min(sync, kLongestMeasured));
+  return AtLeast(std::min(needed, kLongestNeeded)).max;
+}
+
 Duration Timeouts::SlowestSync(Time now) const { return std::max(sync(now), peers_sync_.At(now)); }
 
 // One election may fail by chance, with split votes. Each further one doubles the time.
 Duration Timeouts::NeededForPromise(Time now) const {
-  Duration needed{round_trip(now).us * 3 / 2 + SlowestSync(now).us * 5 / 2};
+  Duration needed = NeededWith(round_trip(now), SlowestSync(now));
   for (uint32_t failed = 1; failed < failed_elections_ && needed < kLongestNeeded; ++failed) {
     needed = std::max({needed, least_.min, Duration::Millis(1)}) * 2;
   }

@@ -50,6 +50,8 @@ class Timeouts {
   TimeoutRange ForSilence(Time now) const;
   // How long to wait for what two disks must write, one after the other: votes, or entries.
   TimeoutRange ForPromise(Time now) const;
+  // The longest time-out for a promise if the whole cluster were as slow as this.
+  Duration ForPromiseOf(Duration round_trip, Duration sync) const;
   bool SilenceIsLengthened(Time now) const { return ForSilence(now) != least_; }
   bool PromiseIsLengthened(Time now) const { return ForPromise(now) != least_; }
 

@@ -116,6 +116,20 @@ TEST(Pings, OfAnotherStartKeepNoLeaderInOffice) {
   EXPECT_FALSE(n1.raft().leads());
 }
 
+TEST(Pings, ThatWereHeldUpByAnOutageLengthenNothing) {
+  for (const int64_t next_ms : {2, 1'000}) {
+    Played n1(1, {Bootstrap()});
+    n1.Elect();
+    for (const int64_t took_ms : {int64_t{1'000}, next_ms}) {
+      n1.Do([&](Raft*, Time now) {
+        n1.Hear(kN2, Pong{Term(2), kBootId, now - Duration::Millis(took_ms), {}});
+      });
+      n1.Advance(50);
+    }
+    EXPECT_EQ(n1.Sent<Ping>()->round_trip, Duration::Millis(next_ms == 2 ? 0 : 1'000));
+  }
+}
+
 TEST(Pings, FollowALongEntryAtOnce) {
   Played n1(1, {Bootstrap()});
   n1.Elect();

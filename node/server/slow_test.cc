@@ -129,5 +129,22 @@ TEST(SlowIsNotDead, EachNodeSaysOnceThatItAdapts) {
   EXPECT_EQ(lengthened, 3);
 }
 
+TEST(SlowIsNotDead, ADistantLearnerJoinsAndDelaysNoFailover) {
+  Cluster cluster({});
+  cluster.Write("n1", "x", "0");
+  cluster.Join("n4");
+  for (const char* node : {"n1", "n2", "n3"}) cluster.Slow(node, "n4", Duration::Millis(500));
+  kv::ChangeMember addition;
+  addition.kind = kv::ChangeMember::Kind::kAdd;
+  addition.node = "n4";
+  addition.role = MemberRole::kLearner;
+  cluster.Ask("n1", WriteRequest{addition});
+  cluster.Advance(10'000);
+  EXPECT_NE(cluster.node("n1").raft().log().configuration()->Find("n4"), nullptr);
+  cluster.Kill("n1");
+  cluster.Advance(510);
+  EXPECT_GT(cluster.node("n2").raft().term(), raft::Term(1));
+}
+
 }  // namespace
 }  // namespace tidemark::server::testing

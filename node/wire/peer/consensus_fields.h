@@ -444,8 +444,9 @@ void Describe(Visitor& visit, Given<Visitor, TimeoutNow> timeout) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Removed> removed) {
-  auto& [index] = removed;
+  auto& [index, history] = removed;
   visit.Count("index", index, 1);
+  if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
 }
 
 template <typename Visitor>
