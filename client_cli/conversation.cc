@@ -57,8 +57,7 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   Shell shell(options, &session_, cluster, &caller_);
   if (awaits_leader) shell.AwaitLeader();
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
-  const bool delivered = session_kept_ && std::ferror(stdout) == 0;
-  if (status != kOk || delivered) return status;
+  if (status != kOk || session_kept_) return status;
   // kFailed would tell a script that it can repeat the command.
   return shell.has_changed() ? kUnknown : kFailed;
 }

@@ -16,8 +16,8 @@ constexpr char kFooter[] =
     "Exit status: 0 every command succeeded (also a read that finds no key), 1 one failed, 2\n"
     "the flags or a single command are malformed, 3 the cluster does not start or no node can\n"
     "be reached, 4 it is unknown whether a write, a transfer or a fate took effect or what a txn\n"
-    "has read, the members still change, or the result of a change could not be printed or its\n"
-    "token not kept, 8 the system refuses memory or file descriptors. After several commands, it\n"
+    "has read, the members still change, or the session token of a change could not be\n"
+    "kept, 8 the system refuses memory or file descriptors. After several commands, it\n"
     "is the highest of their statuses.";
 
 void DescribeConnection(CLI::App* app, Flags* flags) {

@@ -152,18 +152,15 @@ TEST_F(RemoteTest, ASessionThatWasNotKeptIsAFailure) {
 // A script that repeats what has ended with 1 must not write twice.
 TEST_F(RemoteTest, AWriteWhoseTokenIsLostDoesNotSayThatItHadNoEffect) {
   const std::string folder = home_.path() + "/folder";
-  for (const std::string& command :
-       {Concat("--session-file ", folder, "/x write x 1"), Concat("write x 1 >/dev/full")}) {
-    ASSERT_EQ(mkdir(folder.c_str(), 0700), 0);
-    RunningClient client(Connect(command));
-    FakeConnection connection = first_.Accept();
-    connection.Receive();
-    connection.Reply(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
-    connection.Receive();
-    std::filesystem::remove_all(folder);
-    connection.Reply(Concat(R"({"type": "write_ok", "commit_index": 12, )", kSession));
-    EXPECT_THAT(client.Finish(), ::testing::EndsWith("(4)")) << command;
-  }
+  ASSERT_EQ(mkdir(folder.c_str(), 0700), 0);
+  RunningClient client(Connect(Concat("--session-file ", folder, "/x write x 1")));
+  FakeConnection connection = first_.Accept();
+  connection.Receive();
+  connection.Reply(R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})");
+  connection.Receive();
+  std::filesystem::remove_all(folder);
+  connection.Reply(Concat(R"({"type": "write_ok", "commit_index": 12, )", kSession));
+  EXPECT_THAT(client.Finish(), ::testing::EndsWith("(4)"));
 }
 
 TEST_F(RemoteTest, ATransferOrFateThatMayStillHappenEndsWith4) {
