@@ -95,8 +95,8 @@ ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const bool is_called = std::any_of(attempts_.begin(), attempts_.end(), [&](const Attempt& one) {
     return one.target.address == *address;
   });
-  if (attempts_.size() >= kMostAttempts) return id;
   likely_ = Target{*address};
+  if (attempts_.size() >= kMostAttempts) return id;
   call_at_ = is_called ? std::min(call_at_, now + kCalledTooEarly) : now;
   return id;
 }
