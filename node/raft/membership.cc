@@ -255,7 +255,11 @@ bool Raft::CanLose(Time now, const NodeId& voter) const {
 
 // Otherwise nothing could be committed after the change, not even another one.
 bool Raft::IsAnsweredByMajorityOf(Time now, const Configuration& configuration) const {
-  return IsWonBy(configuration, [&](const Progress& peer) { return IsHeard(now, peer); });
+  // A voter gets no more patience than CheckQuorum has.
+  const Duration patience = std::get<Leader>(role_).patience;
+  return IsWonBy(configuration, [&](const Progress& peer) {
+    return IsHeard(now, peer) && peer.last_followed() + patience > now;
+  });
 }
 
 // Returns whether this node and the peers that `answers` accepts are a majority of the members of

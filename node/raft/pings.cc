@@ -58,6 +58,7 @@ void Raft::PlanPings(Time now) {
   for (Progress& peer : leader.peers) {
     const Index has = std::max(peer.match_index(), log_.base().index);
     const bool late = peer.pings().answered_round < peer.pings().awaited_round;
+    if (!late) peer.pings().patience = Duration();
     peer.pings().due = !peer.lost_entry() && (all || late || log_.BytesAfter(has) > kLongOnTheWire);
   }
 }
