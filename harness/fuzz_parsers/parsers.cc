@@ -53,7 +53,7 @@ bool AcceptsFrame(std::string_view input) {
   const absl::StatusOr<server::PeerMessage> message = wire::DecodeFrame(frame);
   if (!message.ok()) return false;
   std::string again;
-  wire::AppendFrame(*message, wire::kNewestPeerVersion, &again);
+  wire::AppendFrame(*message, /*version=*/static_cast<uint8_t>(input[1]), &again);
   TM_ASSERT(again == frame);  // each message has one form
   return true;
 }

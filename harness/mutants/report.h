@@ -1,4 +1,4 @@
-// Prints the table of docs/mutants.md.
+// Prints what catches each mutant.
 #ifndef TIDEMARK_HARNESS_MUTANTS_REPORT_H_
 #define TIDEMARK_HARNESS_MUTANTS_REPORT_H_
 

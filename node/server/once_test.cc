@@ -290,7 +290,8 @@ TEST_F(Once, WhatTheLeaderHasForgottenTheLogStillTells) {
   cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
     if (message.header.to.id != "n3") return {Duration{}};
     if (std::holds_alternative<Answer>(message.body) && !std::exchange(is_lost, true)) return {};
-    const bool of_log = std::holds_alternative<raft::Body>(message.body);
+    const auto* const consensus = std::get_if<raft::Body>(&message.body);
+    const bool of_log = consensus != nullptr && !raft::IsUrgent(*consensus);
     return {Duration::Millis(of_log ? 1'000 : 0)};
   };
   cluster_.Advance(3'000);
@@ -518,7 +519,8 @@ TEST_F(OpenOutcomesOfReads, WhatTheLeaderHasForgottenTheLogStillTells) {
   cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
     if (message.header.to.id != "n3") return {Duration{}};
     if (std::holds_alternative<Answer>(message.body) && !std::exchange(is_lost, true)) return {};
-    const bool of_log = std::holds_alternative<raft::Body>(message.body);
+    const auto* const consensus = std::get_if<raft::Body>(&message.body);
+    const bool of_log = consensus != nullptr && !raft::IsUrgent(*consensus);
     return {Duration::Millis(of_log ? 1'000 : 0)};
   };
   cluster_.Advance(3'000);

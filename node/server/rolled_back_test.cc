@@ -330,7 +330,7 @@ TEST_F(TermTwice, TheNodeWithTheOtherHistoryServesNothing) {
   cluster_.Ask("n3", TransferRequest{});
   kept_ = *cluster_.AskInSession("n3", Get(), kept_).session;
   cluster_.Heal();
-  cluster_.Advance(1'000);
+  cluster_.Advance(100);
   for (const kv::Session& token : {kept_, lost_}) {
     EXPECT_EQ(AsError(cluster_.AskInSession("n2", GetOwn(), token).body).reason,
               Reason::kStateDiverged);
