@@ -41,7 +41,8 @@ class Etcd:
 
     def __enter__(self):
         self.dir = tempfile.TemporaryDirectory(prefix="etcd-")
-        ports, peers = free_ports(3), free_ports(3)
+        free = free_ports(6)
+        ports, peers = free[:3], free[3:]
         cluster = ",".join(f"n{i}=http://127.0.0.1:{port}" for i, port in enumerate(peers))
         self.urls = [f"http://127.0.0.1:{port}" for port in ports]
         self.processes = [

@@ -21,8 +21,8 @@ class Cluster:
     def __init__(self, size, *flags, ask=None, relay=None, env=None):
         """`relay` returns the port at which the others reach a node that listens for them at the given one."""
         self.dir = tempfile.TemporaryDirectory(prefix="tidemark-")
-        self.ports = free_ports(size)
-        peers = free_ports(size)
+        ports = free_ports(2 * size)  # at once, or the system may name one twice
+        self.ports, peers = ports[:size], ports[size:]
         cluster = ",".join(f"n{i + 1}=127.0.0.1:{relay(port) if relay else port}" for i, port in enumerate(peers))
         self.log = open(f"{self.dir.name}/log", "w+", encoding="utf-8")
         self.commands = [
