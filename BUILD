@@ -1,4 +1,45 @@
-# Each program and library has a package of its own; the top level has none.
+# Each program and library has a package of its own. The top level says who may use which.
+
+# The insides of the node. Of the harness only `simulate`, `explore` and `rerun` need them.
+package_group(
+    name = "node_users",
+    packages = [
+        "//bench/...",
+        "//docs",
+        "//harness",
+        "//harness/recording",
+        "//node/...",
+        "//testdata/...",
+        "//verification/...",
+    ],
+)
+
+package_group(
+    name = "harness_users",
+    packages = [
+        "//bench/...",
+        "//harness/...",
+        "//testdata/...",
+        "//verification/...",
+    ],
+)
+
+package_group(
+    name = "verification_users",
+    packages = [
+        "//bench/...",
+        "//harness",
+        "//verification/...",
+    ],
+)
+
+package_group(
+    name = "protocol_users",
+    packages = [
+        "-//common/...",
+        "//...",
+    ],
+)
 
 # Their commands are tried (docs/commands_test.py).
 exports_files(
@@ -6,13 +47,7 @@ exports_files(
         "CONTRIBUTING.md",
         "README.md",
     ] + glob(["tools/*"]),
-    visibility = [
-        "//client_cli:__pkg__",
-        "//docs:__pkg__",
-        "//harness/network:__subpackages__",
-        "//harness/testing:__pkg__",
-        "//node/net:__pkg__",
-    ],
+    visibility = ["//:__subpackages__"],
 )
 
 filegroup(

@@ -4,16 +4,6 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])
 
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
-
 bundled_library(
     name = "client",
     srcs = [
@@ -26,8 +16,8 @@ bundled_library(
     deps = [
         ":core",
         ":network",
-        "//node/base",
-        "//node/net:connection",
+        "//common/base",
+        "//common/net:connection",
     ],
 )
 
@@ -53,12 +43,14 @@ bundled_library(
     visibility = ["//client_cli:__subpackages__"],
     deps = [
         ":core",
-        "//node/base",
-        "//node/base:line_splitter",
-        "//node/net:connection",
-        "//node/net:sockets",
-        "//node/net:tls",
-        "//node/wire/json",
+        "//common/base",
+        "//common/json",
+        "//common/net:address",
+        "//common/net:connection",
+        "//common/net:sockets",
+        "//common/text",
+        "//common/text:line_splitter",
+        "//common/tls",
         "//third_party:absl",
     ],
 )
@@ -94,16 +86,17 @@ bundled_library(
         "writer.h",
     ],
     visibility = [
+        "//:harness_users",
         "//client:__subpackages__",
         "//client_cli:__subpackages__",
         "//cluster:__subpackages__",
-        "//harness:__subpackages__",
     ],
     deps = [
-        "//node/base",
-        "//node/kv:tag",
-        "//node/wire/client:session",
-        "//node/wire/json",
+        "//common/base",
+        "//common/json",
+        "//common/text",
+        "//protocol",
+        "//protocol:session",
         "//third_party:absl",
     ],
 )
@@ -113,7 +106,7 @@ cc_library(
     testonly = True,
     hdrs = ["body.h"],
     visibility = ["//client_cli:__subpackages__"],
-    deps = ["//node/wire/json"],
+    deps = ["//common/json"],
 )
 
 bundled_tests(
@@ -128,12 +121,12 @@ bundled_tests(
         "//client/testing:fake_node",
         "//client/testing:played_endpoints",
         "//cluster:temp_dir",
-        "//harness/network:served_cluster",
-        "//node/base",
-        "//node/net:connection",
-        "//node/net:sockets",
-        "//node/wire/client:session",
-        "//node/wire/json",
+        "//cluster/testing:served_cluster",
+        "//common/base",
+        "//common/json",
+        "//common/net:connection",
+        "//common/net:sockets",
+        "//protocol:session",
         "//third_party:gtest_main",
     ],
 )

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::client {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/reply.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::client {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "node/base/time.h"
-#include "node/wire/json/json.h"
+#include "common/base/time.h"
+#include "common/json/json.h"
 
 namespace tidemark::client {
 

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 namespace tidemark::client {
 

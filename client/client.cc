@@ -10,7 +10,7 @@
 #include "client/results.h"
 #include "client/session_state.h"
 #include "client/token.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::client {
 namespace {

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/net/clock.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
 
 namespace tidemark::client {
 namespace {

@@ -20,8 +20,8 @@
 #include "client/describe.h"
 #include "client/network.h"
 #include "client/session_state.h"
-#include "node/base/time.h"
-#include "node/net/io_thread.h"
+#include "common/base/time.h"
+#include "common/net/io_thread.h"
 
 namespace tidemark::client {
 

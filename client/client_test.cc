@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "client/testing/fake_node.h"
+#include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::client {
 namespace {

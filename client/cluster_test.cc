@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/client.h"
+#include "cluster/testing/served_cluster.h"
 #include "gtest/gtest.h"
-#include "harness/network/served_cluster.h"
 
 namespace tidemark::client {
 namespace {

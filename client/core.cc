@@ -4,11 +4,11 @@
 #include <string_view>
 
 #include "client/reply.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
-#include "node/wire/client/session_codec.h"
-#include "node/wire/json/from_node.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/text/one_line.h"
+#include "protocol/session_codec.h"
 
 namespace tidemark::client {
 namespace {

@@ -20,8 +20,8 @@
 #include "client/session_state.h"
 #include "client/token.h"
 #include "client/writer.h"
-#include "node/base/time.h"
-#include "node/wire/json/json.h"
+#include "common/base/time.h"
+#include "common/json/json.h"
 
 namespace tidemark::client {
 

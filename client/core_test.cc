@@ -7,9 +7,9 @@
 #include "client/describe.h"
 #include "client/reply.h"
 #include "client/testing/played_endpoints.h"
+#include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::client {
 namespace {

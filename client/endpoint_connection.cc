@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "client/reply.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/object_writer.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/object_writer.h"
 
 namespace tidemark::client {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "node/base/line_splitter.h"
-#include "node/base/time.h"
-#include "node/net/connection.h"
+#include "common/base/time.h"
+#include "common/net/connection.h"
+#include "common/text/line_splitter.h"
 
 namespace tidemark::client {
 

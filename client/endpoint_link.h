@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "client/endpoint_connection.h"
-#include "node/net/address.h"
-#include "node/net/connection.h"
-#include "node/net/endpoint.h"
-#include "node/net/tls.h"
+#include "common/net/address.h"
+#include "common/net/connection.h"
+#include "common/net/endpoint.h"
+#include "common/tls/tls.h"
 
 namespace tidemark::client {
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "common/net/io_thread.h"
 #include "gtest/gtest.h"
-#include "node/net/io_thread.h"
 
 namespace tidemark::client {
 namespace {

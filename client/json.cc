@@ -1,4 +1,4 @@
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 #include <utility>
 

@@ -9,9 +9,9 @@
 #include "client/request_text.h"
 #include "client/results.h"
 #include "client/testing/played_endpoints.h"
+#include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::client {
 namespace {

@@ -1,8 +1,8 @@
 #include "client/network.h"
 
 #include "absl/status/status.h"
-#include "node/base/trimmed.h"
-#include "node/net/address.h"
+#include "common/net/address.h"
+#include "common/text/trimmed.h"
 
 namespace tidemark::client {
 namespace {

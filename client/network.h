@@ -13,8 +13,8 @@
 #include "client/client.h"
 #include "client/core.h"
 #include "client/endpoint_link.h"
-#include "node/net/connection.h"
-#include "node/net/tls.h"
+#include "common/net/connection.h"
+#include "common/tls/tls.h"
 
 namespace tidemark::client {
 

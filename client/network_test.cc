@@ -9,11 +9,11 @@
 #include <variant>
 
 #include "cluster/temp_dir.h"
+#include "cluster/testing/served_cluster.h"
+#include "common/base/concat.h"
+#include "common/net/io_thread.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "harness/network/served_cluster.h"
-#include "node/base/concat.h"
-#include "node/net/io_thread.h"
 
 namespace tidemark::client {
 namespace {

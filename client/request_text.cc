@@ -3,8 +3,8 @@
 #include <string_view>
 #include <variant>
 
-#include "node/base/overloaded.h"
-#include "node/wire/json/object_writer.h"
+#include "common/base/overloaded.h"
+#include "common/json/object_writer.h"
 
 namespace tidemark::client {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/token.h"
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 namespace tidemark::client {
 

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "client/body.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::client {
 namespace {

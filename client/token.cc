@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/wire/json/excerpt.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
 
 namespace tidemark::client {
 namespace {

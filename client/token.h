@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/wire/client/session_text.h"
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
+#include "protocol/session_text.h"
 
 namespace tidemark::client {
 

@@ -4,9 +4,9 @@
 #include <charconv>
 #include <iterator>
 
-#include "node/base/assert.h"
-#include "node/kv/tag.h"
-#include "node/wire/json/object_writer.h"
+#include "common/base/assert.h"
+#include "common/json/object_writer.h"
+#include "protocol/tag.h"
 
 namespace tidemark::client {
 namespace {

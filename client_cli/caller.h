@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/core.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::cli {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/core.h"
-#include "client_cli/background.h"
 #include "client_cli/node_links.h"
+#include "client_cli/terminal/background.h"
 
 namespace tidemark::cli {
 

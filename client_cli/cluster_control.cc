@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::cli {
 namespace {

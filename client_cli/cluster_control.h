@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/describe.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::cli {
 

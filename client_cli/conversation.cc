@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "client/token.h"
-#include "client_cli/terminal_input.h"
-#include "harness/base/status_text.h"
-#include "node/base/concat.h"
+#include "client_cli/terminal/terminal_input.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
 
 namespace tidemark::cli {
 namespace {

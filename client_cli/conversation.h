@@ -8,12 +8,12 @@
 #include "client/session_state.h"
 #include "client_cli/calls.h"
 #include "client_cli/cluster_control.h"
+#include "client_cli/commands/shell.h"
 #include "client_cli/flags.h"
-#include "client_cli/input.h"
-#include "client_cli/pump.h"
 #include "client_cli/session_file.h"
-#include "client_cli/shell.h"
-#include "client_cli/signals.h"
+#include "client_cli/terminal/input.h"
+#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/signals.h"
 #include "client_cli/waiting_caller.h"
 
 namespace tidemark::cli {

@@ -2,7 +2,7 @@
 
 #include "CLI/CLI.hpp"
 #include "client_cli/exit_status.h"
-#include "node/process/program.h"
+#include "common/process/program.h"
 
 namespace tidemark::cli {
 namespace {

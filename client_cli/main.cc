@@ -3,11 +3,11 @@
 #include <optional>
 
 #include "client_cli/flags.h"
-#include "client_cli/local_session.h"
-#include "client_cli/remote_session.h"
-#include "harness/workspace_path.h"
-#include "node/process/program.h"
-#include "node/process/standard_streams.h"
+#include "client_cli/local/local_session.h"
+#include "client_cli/remote/remote_session.h"
+#include "common/process/program.h"
+#include "common/process/standard_streams.h"
+#include "common/process/workspace_path.h"
 
 int main(int argc, char** argv) {
   using namespace tidemark::cli;

@@ -14,10 +14,10 @@
 
 #include "absl/status/statusor.h"
 #include "client/token.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
 
 namespace tidemark::cli {
 namespace {

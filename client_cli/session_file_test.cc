@@ -18,9 +18,9 @@
 
 #include "client/token.h"
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
+#include "common/testing/await.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/net/testing/await.h"
 
 namespace tidemark::cli {
 namespace {

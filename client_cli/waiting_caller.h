@@ -11,7 +11,7 @@
 
 #include "client_cli/caller.h"
 #include "client_cli/calls.h"
-#include "client_cli/pump.h"
+#include "client_cli/terminal/pump.h"
 
 namespace tidemark::cli {
 

@@ -8,16 +8,16 @@
 
 #include "client/describe.h"
 #include "client/reply.h"
-#include "client_cli/local_nodes.h"
-#include "client_cli/pace.h"
-#include "client_cli/pump.h"
-#include "client_cli/session_transcript.h"
-#include "client_cli/signals.h"
+#include "client_cli/local/local_nodes.h"
+#include "client_cli/local/pace.h"
+#include "client_cli/local/session_transcript.h"
+#include "client_cli/terminal/pump.h"
+#include "client_cli/terminal/signals.h"
 #include "cluster/real_world.h"
+#include "cluster/testing/fake_node_path.h"
+#include "common/base/concat.h"
+#include "common/base/time.h"
 #include "gtest/gtest.h"
-#include "harness/testing/fake_node_path.h"
-#include "node/base/concat.h"
-#include "node/base/time.h"
 
 namespace tidemark::cli {
 namespace {

@@ -1,20 +1,10 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = [
+    "//:harness_users",
     "//client_cli:__subpackages__",
     "//cluster:__subpackages__",
-    "//harness:__subpackages__",
 ])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
 
 bundled_library(
     name = "cluster",
@@ -33,8 +23,8 @@ bundled_library(
         ":network",
         ":process",
         ":service",
-        "//node/base",
-        "//node/wire/json",
+        "//common/base",
+        "//common/json",
         "//third_party:absl",
     ],
 )
@@ -44,8 +34,8 @@ cc_library(
     srcs = ["service.cc"],
     hdrs = ["service.h"],
     deps = [
-        "//node/base",
-        "//node/wire/json",
+        "//common/base",
+        "//common/json",
     ],
 )
 
@@ -61,7 +51,7 @@ bundled_library(
     ],
     deps = [
         ":line_buffer",
-        "//node/base",
+        "//common/base",
         "//third_party:absl",
     ],
 )
@@ -76,7 +66,7 @@ cc_library(
     name = "network",
     srcs = ["network.cc"],
     hdrs = ["network.h"],
-    deps = ["//node/base"],
+    deps = ["//common/base"],
 )
 
 cc_library(
@@ -84,7 +74,7 @@ cc_library(
     srcs = ["envelope.cc"],
     hdrs = ["envelope.h"],
     deps = [
-        "//node/wire/json",
+        "//common/json",
         "//third_party:absl",
     ],
 )
@@ -94,12 +84,24 @@ cc_library(
     srcs = ["temp_dir.cc"],
     hdrs = ["temp_dir.h"],
     visibility = [
+        "//:harness_users",
         "//client:__pkg__",
         "//client_cli:__subpackages__",
-        "//harness:__subpackages__",
+        "//cluster/testing:__pkg__",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//third_party:absl",
+    ],
+)
+
+cc_library(
+    name = "node_program",
+    srcs = ["node_program.cc"],
+    hdrs = ["node_program.h"],
+    deps = [
+        "//common/base",
+        "//common/process:workspace_path",
         "//third_party:absl",
     ],
 )
@@ -115,9 +117,9 @@ bundled_tests(
         ":process",
         ":service",
         ":temp_dir",
-        "//harness/testing:fake_node_path",
-        "//node/base",
-        "//node/base:whole_file",
+        "//cluster/testing:fake_node_path",
+        "//common/base",
+        "//common/text:whole_file",
         "//third_party:gtest_main",
     ],
 )

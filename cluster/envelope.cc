@@ -5,7 +5,7 @@
 #include <system_error>
 
 #include "absl/status/statusor.h"
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 namespace tidemark::cluster {
 namespace {

@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::cluster {
 

@@ -11,8 +11,8 @@
 #include <cstring>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 
 namespace tidemark::cluster {
 namespace {

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/line_buffer.h"
 #include "cluster/spawn.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 struct pollfd;
 

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
 
 namespace tidemark::cluster {
 namespace {

@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
-#include "node/base/concat.h"
-#include "node/wire/json/from_node.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
 
 namespace tidemark::cluster {
 namespace {

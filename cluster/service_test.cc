@@ -2,8 +2,8 @@
 
 #include <string>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::cluster {
 namespace {

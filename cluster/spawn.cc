@@ -9,8 +9,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 
 namespace tidemark::cluster {
 namespace {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::cluster {
 namespace {

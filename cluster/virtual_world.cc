@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "cluster/envelope.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 
 namespace tidemark::cluster {
 namespace {

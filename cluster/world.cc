@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_join.h"
 #include "cluster/envelope.h"
-#include "node/base/concat.h"
-#include "node/wire/json/excerpt.h"
-#include "node/wire/json/json.h"
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
+#include "common/json/json.h"
 
 namespace tidemark::cluster {
 namespace {

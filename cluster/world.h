@@ -28,7 +28,7 @@
 #include "cluster/network.h"
 #include "cluster/process.h"
 #include "cluster/service.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::cluster {
 

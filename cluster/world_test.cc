@@ -9,10 +9,10 @@
 
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
+#include "cluster/testing/fake_node_path.h"
 #include "cluster/virtual_world.h"
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "harness/testing/fake_node_path.h"
-#include "node/base/concat.h"
 
 namespace tidemark::cluster {
 namespace {

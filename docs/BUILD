@@ -8,8 +8,8 @@ exports_files(
         "transcripts.md",
     ],
     visibility = [
-        "//harness/mutants:__pkg__",
-        "//harness/programs:__pkg__",
+        "//verification/mutants:__pkg__",
+        "//verification/programs:__pkg__",
     ],
 )
 
@@ -53,8 +53,8 @@ sh_test(
         "//:tool_files",
         "//client_cli",
         "//harness",
-        "//harness/fuzz_peers",
         "//node",
+        "//verification/fuzz_peers",
     ] + PAGES,
 )
 
@@ -81,43 +81,16 @@ sh_test(
     tags = ["external"],
 )
 
-# Checks what CONTRIBUTING.md says about adding a message.
+# Checks what CONTRIBUTING.md says about adding a message. It reads the source tree too.
 sh_test(
     name = "new_case_test",
     size = "medium",
     srcs = ["new_case_test.sh"],
-    data = [
-        "new_case_test.py",
-        "//client:sources",
-        "//cluster:sources",
-        "//harness/base:sources",
-        "//harness/check:sources",
-        "//harness/check/formats:sources",
-        "//harness/check/log:sources",
-        "//harness/recording:sources",
-        "//harness/simulation:sources",
-        "//harness/transcript:sources",
-        "//node/base:sources",
-        "//node/events:sources",
-        "//node/host:sources",
-        "//node/kv:sources",
-        "//node/log:sources",
-        "//node/raft:sources",
-        "//node/recording:sources",
-        "//node/server:sources",
-        "//node/storage:sources",
-        "//node/storage/files:sources",
-        "//node/storage/log:sources",
-        "//node/storage/snapshot:sources",
-        "//node/storage/testing:sources",
-        "//node/wire:sources",
-        "//node/wire/client:sources",
-        "//node/wire/disk:sources",
-        "//node/wire/json:sources",
-        "//node/wire/peer:sources",
-        "//third_party:common_headers.h",
+    data = ["new_case_test.py"],
+    tags = [
+        "external",
+        "long",
     ],
-    tags = ["long"],
 )
 
 no_other_tests()

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-PROGRAMS = {"//harness": "harness/harness", "//harness/fuzz_peers": "harness/fuzz_peers/fuzz_peers"}
+PROGRAMS = {"//harness": "harness/harness", "//verification/fuzz_peers": "verification/fuzz_peers/fuzz_peers"}
 
 
 def commands():

@@ -15,18 +15,18 @@ import tempfile
 
 # The header, the text that the new case is inserted into, and the name of the case.
 ADDED = [
-    ("node/server/requests.h", "using RequestBody = std::variant<", "ProbeRequest"),
-    ("node/server/requests.h", "using ReplyBody = std::variant<", "ProbeReply"),
+    ("protocol/requests.h", "using RequestBody = std::variant<", "ProbeRequest"),
+    ("protocol/requests.h", "using ReplyBody = std::variant<", "ProbeReply"),
     ("node/server/peer_messages.h", "  std::variant<ForwardWrite, ForwardRead,", "ProbeAsk"),
     ("node/server/peer_messages.h", "  std::variant<kv::ApplyResult, ReadServed,", "ProbeAnswer"),
     ("node/raft/messages.h", "using Body =\n    std::variant<", "ProbeMessage"),
     ("node/raft/types.h", "  std::variant<NoOp, SharedValue<ConfigurationEntry>,", "ProbeEntry"),
     ("node/raft/events.h", "using Event =\n    std::variant<", "ProbeRaftEvent"),
     ("node/server/events.h", "using Event = std::variant<", "ProbeEvent"),
-    ("node/kv/command.h", "using Operation = std::variant<", "ProbeOperation"),
-    ("node/kv/command.h", "using Result = std::variant<", "ProbeResult"),
+    ("protocol/command.h", "using Operation = std::variant<", "ProbeOperation"),
+    ("protocol/command.h", "using Result = std::variant<", "ProbeResult"),
     ("node/server/records.h", "using Record = std::variant<", "ProbeRecord"),
-    ("harness/transcript/script.h", "using Step =\n    std::variant<", "ProbeStep"),
+    ("harness/transcript/script/script.h", "using Step =\n    std::variant<", "ProbeStep"),
     ("client/client.h", "using ReadRequest = std::variant<", "ProbeCall"),
 ]
 
@@ -39,9 +39,9 @@ COMMON_HEADERS = "third_party/common_headers.h"
 MUST_STOP = {
     "client/request_text.cc": ["ProbeCall"],
     "harness/recording/request_line.cc": ["ProbeOperation", "ProbeRequest"],
-    "harness/simulation/answers.cc": ["ProbeReply"],
-    "harness/simulation/observe.cc": ["ProbeRecord"],
-    "harness/transcript/script.cc": ["ProbeStep"],
+    "verification/simulation/checks/answers.cc": ["ProbeReply"],
+    "verification/simulation/checks/observe.cc": ["ProbeRecord"],
+    "harness/transcript/script/script.cc": ["ProbeStep"],
     "node/kv/command_bytes.cc": ["ProbeOperation", r"LevelOf\(.*ProbeOperation"],
     "node/events/raft_words.cc": ["ProbeRaftEvent"],
     "node/events/words.cc": ["ProbeEvent"],
@@ -54,7 +54,7 @@ MUST_STOP = {
     "node/server/replies.cc": ["ProbeOperation", "ProbeResult"],
     "node/server/server.cc": ["ProbeAnswer", "ProbeRequest"],
     "node/storage/log/segmented_log.cc": ["ProbeRecord"],
-    "node/wire/client/reply_codec.cc": ["ProbeReply"],
+    "protocol/reply_codec.cc": ["ProbeReply"],
     "node/wire/peer/frame.cc": [r"Describe\(.*ProbeMessage"],
     "node/wire/peer/messages.cc": ["ProbeAnswer", "ProbeAsk", "ProbeMessage", "ProbeResult"],
 }
@@ -89,8 +89,8 @@ def errors(compiler, tree, source):
 def main(compiler):
     with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as scratch:
         tree = pathlib.Path(scratch)
-        for folder in ("client", "cluster", "harness", "node", "third_party"):
-            shutil.copytree(folder, tree / folder, symlinks=False)
+        for folder in ("client", "cluster", "common", "harness", "node", "protocol", "third_party", "verification"):
+            shutil.copytree(pathlib.Path(__file__).resolve().parents[1] / folder, tree / folder, symlinks=False)
         precompile(compiler, tree)
         status, said = errors(compiler, tree, "node/raft/terms.cc")
         if status != 0:

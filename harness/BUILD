@@ -8,9 +8,9 @@ cc_binary(
     data = ["//node"],  # the node that it replays against by default
     deps = [
         ":commands",
-        ":workspace_path",
-        "//node/process:program",
-        "//node/process:standard_streams",
+        "//common/process:program",
+        "//common/process:standard_streams",
+        "//common/process:workspace_path",
     ],
 )
 
@@ -50,32 +50,33 @@ bundled_library(
     ],
     visibility = ["//visibility:private"],
     deps = [
-        ":node_program",
-        ":workspace_path",
+        "//cluster:node_program",
         "//cluster:temp_dir",
-        "//harness/base:counts",
-        "//harness/base:processors",
-        "//harness/base:status_text",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/process:counts",
+        "//common/process:processors",
+        "//common/process:program",
+        "//common/process:workspace_path",
+        "//common/text",
+        "//common/text:whole_file",
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats:files",
-        "//harness/explore:explorer",
-        "//harness/explore:world",
         "//harness/recording",
         "//harness/recording:merge",
         "//harness/recording:pass_through",
         "//harness/report",
         "//harness/report:replay",
-        "//harness/simulation:campaign",
         "//harness/transcript",
         "//harness/transcript:files",
         "//harness/transcript:player",
-        "//node/base",
-        "//node/base:whole_file",
-        "//node/process:program",
         "//node/storage/files",
         "//third_party:absl",
         "//third_party:cli11",
+        "//verification/explore:explorer",
+        "//verification/explore:world",
+        "//verification/simulation:campaign",
     ],
 )
 
@@ -89,34 +90,6 @@ cc_test(
         "//third_party:cli11",
         "//third_party:gtest_main",
     ],
-)
-
-cc_library(
-    name = "node_program",
-    srcs = ["node_program.cc"],
-    hdrs = ["node_program.h"],
-    visibility = [
-        "//client_cli:__subpackages__",
-        "//cluster:__subpackages__",
-        "//harness:__subpackages__",
-    ],
-    deps = [
-        ":workspace_path",
-        "//node/base",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "workspace_path",
-    srcs = ["workspace_path.cc"],
-    hdrs = ["workspace_path.h"],
-    visibility = [
-        "//client_cli:__subpackages__",
-        "//cluster:__subpackages__",
-        "//harness:__subpackages__",
-    ],
-    deps = ["//node/base"],
 )
 
 no_other_tests()

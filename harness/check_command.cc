@@ -9,8 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/base/counts.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/process/counts.h"
+#include "common/process/workspace_path.h"
 #include "harness/check/describe.h"
 #include "harness/check/formats/files.h"
 #include "harness/check/report.h"
@@ -18,8 +20,6 @@
 #include "harness/report/run.h"
 #include "harness/report/text.h"
 #include "harness/report_command.h"
-#include "harness/workspace_path.h"
-#include "node/base/concat.h"
 
 namespace tidemark {
 namespace {

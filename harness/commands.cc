@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string>
 
+#include "common/process/program.h"
 #include "harness/check_command.h"
 #include "harness/explore_command.h"
 #include "harness/recording_commands.h"
@@ -13,7 +14,6 @@
 #include "harness/review_command.h"
 #include "harness/simulate_command.h"
 #include "harness/transcript_commands.h"
-#include "node/process/program.h"
 
 namespace tidemark {
 

@@ -4,11 +4,11 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
 #include "harness/report/read_replay.h"
 #include "harness/report_command.h"
-#include "harness/transcript/difference_text.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
+#include "harness/transcript/match/difference_text.h"
 
 namespace tidemark {
 namespace {

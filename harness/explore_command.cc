@@ -10,15 +10,15 @@
 #include <string>
 #include <vector>
 
-#include "harness/base/counts.h"
-#include "harness/base/processors.h"
-#include "harness/explore/commands.h"
-#include "harness/explore/explorer.h"
-#include "harness/explore/options.h"
-#include "harness/explore/report.h"
-#include "harness/explore/searches.h"
-#include "harness/explore/starts.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
+#include "common/process/counts.h"
+#include "common/process/processors.h"
+#include "verification/explore/commands.h"
+#include "verification/explore/explorer.h"
+#include "verification/explore/options.h"
+#include "verification/explore/report.h"
+#include "verification/explore/searches.h"
+#include "verification/explore/starts.h"
 
 namespace tidemark {
 namespace {

@@ -1,9 +1,9 @@
 // The harness: replays transcripts against real nodes, simulates whole clusters, explores every
 // execution of small ones, checks histories of clients, and draws what happened.
+#include "common/process/program.h"
+#include "common/process/standard_streams.h"
+#include "common/process/workspace_path.h"
 #include "harness/commands.h"
-#include "harness/workspace_path.h"
-#include "node/process/program.h"
-#include "node/process/standard_streams.h"
 
 int main(int argc, char** argv) {
   tidemark::BeginProgram("harness");

@@ -3,11 +3,11 @@
 #include <string>
 #include <vector>
 
-#include "harness/base/status_text.h"
+#include "common/base/status_text.h"
+#include "common/process/workspace_path.h"
 #include "harness/recording/merge.h"
 #include "harness/recording/read_conversation.h"
 #include "harness/recording_commands.h"
-#include "harness/workspace_path.h"
 
 namespace tidemark {
 namespace {

@@ -5,12 +5,12 @@
 #include <string_view>
 #include <system_error>
 
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/process/workspace_path.h"
 #include "harness/transcript/files.h"
-#include "harness/transcript/templates.h"
+#include "harness/transcript/script/templates.h"
 #include "harness/transcript_commands.h"
-#include "harness/workspace_path.h"
-#include "node/base/concat.h"
 
 namespace tidemark {
 namespace {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
-#include "harness/base/counts.h"
-#include "harness/node_program.h"
-#include "node/base/concat.h"
+#include "cluster/node_program.h"
+#include "common/base/concat.h"
+#include "common/process/counts.h"
 
 namespace tidemark {
 namespace {

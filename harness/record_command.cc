@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/base/status_text.h"
+#include "common/base/status_text.h"
 #include "harness/recording/pass_through.h"
 #include "harness/recording_commands.h"
 

@@ -5,9 +5,12 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/base/counts.h"
-#include "harness/base/processors.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/process/counts.h"
+#include "common/process/processors.h"
+#include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
 #include "harness/draw_replay.h"
 #include "harness/player_options.h"
 #include "harness/replay_summary.h"
@@ -17,9 +20,6 @@
 #include "harness/transcript/replay.h"
 #include "harness/transcript/select.h"
 #include "harness/transcript/terminal.h"
-#include "harness/workspace_path.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
 
 namespace tidemark {
 namespace {

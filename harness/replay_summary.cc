@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark {
 

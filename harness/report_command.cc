@@ -5,14 +5,14 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "harness/base/counts.h"
-#include "harness/base/status_text.h"
+#include "common/base/status_text.h"
+#include "common/process/counts.h"
+#include "common/process/workspace_path.h"
 #include "harness/report/page.h"
 #include "harness/report/read_file.h"
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
 #include "harness/transcript/files.h"
-#include "harness/workspace_path.h"
 
 namespace tidemark {
 namespace {

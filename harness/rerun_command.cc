@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "harness/base/counts.h"
-#include "harness/base/status_text.h"
+#include "common/base/status_text.h"
+#include "common/process/counts.h"
+#include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
 #include "harness/recording/rerun.h"
 #include "harness/transcript/terminal.h"
-#include "harness/workspace_path.h"
-#include "node/base/one_line.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark {

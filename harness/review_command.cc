@@ -11,11 +11,11 @@
 #include <system_error>
 #include <vector>
 
-#include "harness/transcript/pending.h"
-#include "harness/transcript/review.h"
+#include "common/base/concat.h"
+#include "common/process/workspace_path.h"
 #include "harness/transcript/terminal.h"
-#include "harness/workspace_path.h"
-#include "node/base/concat.h"
+#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/review.h"
 
 namespace tidemark {
 namespace {

@@ -3,16 +3,16 @@
 #include <string>
 
 #include "cluster/temp_dir.h"
-#include "harness/base/processors.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/process/processors.h"
+#include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
+#include "common/text/whole_file.h"
 #include "harness/player_options.h"
 #include "harness/transcript/files.h"
-#include "harness/transcript/shrink.h"
+#include "harness/transcript/update/shrink.h"
 #include "harness/transcript_commands.h"
-#include "harness/workspace_path.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
-#include "node/base/whole_file.h"
 
 namespace tidemark {
 namespace {

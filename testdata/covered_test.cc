@@ -6,12 +6,12 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/text/whole_file.h"
 #include "gtest/gtest.h"
 #include "harness/transcript/files.h"
-#include "harness/transcript/script.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
-#include "node/wire/json/json.h"
+#include "harness/transcript/script/script.h"
 #include "node/wire/testing/vocabulary.h"
 
 namespace tidemark {

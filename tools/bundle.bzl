@@ -56,7 +56,7 @@ def _tests_of_no_target():
         if rule["kind"] == "_unit" or rule["kind"].startswith("cc_"):
             for source in rule.get("srcs") or []:
                 found[source.lstrip(":")] = True
-    return [source for source in native.glob(["*_test.cc"]) if source not in found]
+    return [source for source in native.glob(["**/*_test.cc"]) if source not in found]
 
 def no_other_tests():
     """Fails if the folder has a *_test.cc that no target above contains. For folders without bundled_tests."""
@@ -65,7 +65,7 @@ def no_other_tests():
         fail("No target is made of %s." % ", ".join(forgotten))
 
 def bundled_tests(name, deps, visibility = None, **kwargs):
-    """A cc_test of all *_test.cc in the folder that no target above contains. It must be the last target.
+    """A cc_test of all *_test.cc in the package that no target above contains. It must be the last target.
 
     Args:
       name: of the test; the library <name>_lib contains its test cases

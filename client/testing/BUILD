@@ -9,7 +9,7 @@ cc_library(
     testonly = True,
     srcs = ["fake_node.cc"],
     hdrs = ["fake_node.h"],
-    deps = ["//node/base"],
+    deps = ["//common/base"],
 )
 
 cc_library(
@@ -19,6 +19,6 @@ cc_library(
     hdrs = ["played_endpoints.h"],
     deps = [
         "//client:core",
-        "//node/base",
+        "//common/base",
     ],
 )

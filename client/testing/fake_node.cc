@@ -8,8 +8,8 @@
 
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 
 namespace tidemark::client {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::client {
 

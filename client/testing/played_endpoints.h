@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "client/core.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::client {
 

@@ -1,16 +1,7 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/moved.bzl", "moved")
 
-package(default_visibility = ["//harness:__subpackages__"])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:harness_users"])
 
 bundled_library(
     name = "history",
@@ -24,7 +15,8 @@ bundled_library(
         "violation.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//common/text",
         "//third_party:absl",
     ],
 )
@@ -45,10 +37,13 @@ bundled_library(
         "state.h",
         "written.h",
     ],
-    visibility = ["//harness/check:__subpackages__"],
+    visibility = [
+        "//harness/check:__subpackages__",
+        "//verification/log:__pkg__",
+    ],
     deps = [
         ":history",
-        "//node/base",
+        "//common/base",
         "//third_party:absl",
     ],
 )
@@ -82,21 +77,8 @@ bundled_library(
     deps = [
         ":common",
         ":history",
-        "//node/base",
+        "//common/base",
         "//third_party:absl",
-    ],
-)
-
-# Run it with: bazel run --config=opt //harness/check:check_benchmark
-cc_binary(
-    name = "check_benchmark",
-    testonly = True,
-    srcs = ["check_benchmark.cc"],
-    deps = [
-        ":checkers",
-        ":history",
-        ":testing",
-        "//third_party:benchmark_main",
     ],
 )
 
@@ -114,9 +96,13 @@ bundled_library(
     ],
     deps = [
         ":history",
-        "//node/base",
+        "//common/base",
     ],
 )
+
+moved({
+    "check_benchmark": "//bench/verification:check_benchmark",
+})
 
 bundled_tests(
     name = "tests",
@@ -126,7 +112,7 @@ bundled_tests(
         ":common",
         ":history",
         ":testing",
-        "//node/base",
+        "//common/base",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

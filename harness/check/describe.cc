@@ -4,8 +4,8 @@
 #include <charconv>
 #include <system_error>
 
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::check {
 namespace {

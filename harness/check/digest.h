@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "node/base/hash.h"
+#include "common/base/hash.h"
 
 namespace tidemark::check {
 

@@ -1,6 +1,6 @@
 #include "harness/check/findings.h"
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::check {
 

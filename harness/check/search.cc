@@ -7,13 +7,13 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
+#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/digest.h"
 #include "harness/check/groups.h"
 #include "harness/check/operation.h"
 #include "harness/check/state.h"
 #include "harness/check/timeline.h"
-#include "node/base/concat.h"
 
 namespace tidemark::check {
 namespace {

@@ -2,11 +2,11 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/operation.h"
 #include "harness/check/sessions.h"
-#include "node/base/concat.h"
 
 namespace tidemark::check {
 namespace {

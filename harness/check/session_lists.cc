@@ -7,13 +7,13 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/string_view.h"
+#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/list_text.h"
 #include "harness/check/operation.h"
 #include "harness/check/sessions.h"
 #include "harness/check/written.h"
-#include "node/base/concat.h"
 
 namespace tidemark::check {
 namespace {

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/operation.h"
 #include "harness/check/sessions.h"
 #include "harness/check/written.h"
-#include "node/base/concat.h"
 
 namespace tidemark::check {
 namespace {

@@ -1,9 +1,9 @@
+#include "common/base/random.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "harness/check/sessions.h"
 #include "harness/check/testing/build_history.h"
 #include "harness/check/testing/random_history.h"
-#include "node/base/random.h"
 
 namespace tidemark::check {
 namespace {

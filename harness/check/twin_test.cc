@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "harness/check/describe.h"
 #include "harness/check/search.h"
@@ -11,7 +12,6 @@
 #include "harness/check/testing/permutations.h"
 #include "harness/check/testing/random_history.h"
 #include "harness/check/witness.h"
-#include "node/base/random.h"
 
 namespace tidemark::check {
 namespace {

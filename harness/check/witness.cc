@@ -9,13 +9,13 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/log_order.h"
 #include "harness/check/operation.h"
 #include "harness/check/state.h"
 #include "harness/check/unplaced.h"
-#include "node/base/concat.h"
 
 namespace tidemark::check {
 namespace {

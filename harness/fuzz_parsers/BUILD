@@ -1,50 +1,5 @@
-load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/moved.bzl", "moved")
 
-package(
-    default_testonly = True,
-    default_visibility = ["//visibility:private"],
-)
-
-cc_library(
-    name = "parsers",
-    srcs = ["parsers.cc"],
-    hdrs = ["parsers.h"],
-    deps = [
-        "//harness/recording:input_text",
-        "//harness/recording:request_line",
-        "//node/base",
-        "//node/net:access",
-        "//node/net:hello",
-        "//node/recording",
-        "//node/wire:gateway",
-        "//node/wire/client",
-        "//node/wire/json",
-        "//node/wire/peer:frame",
-        "//node/wire/testing:random_messages",
-        "//third_party:absl",
-        "//third_party:xxhash",
-    ],
-)
-
-bundled_tests(
-    name = "tests",
-    size = "small",
-    deps = [
-        ":parsers",
-        "//node/base",
-        "//node/recording",
-        "//third_party:gtest_main",
-    ],
-)
-
-# Needs clang and --config=fuzz, see fuzzer.cc.
-cc_binary(
-    name = "fuzzer",
-    srcs = ["fuzzer.cc"],
-    linkopts = ["-fsanitize=fuzzer"],
-    tags = ["manual"],
-    deps = [
-        ":parsers",
-        "//node/base",
-    ],
-)
+moved({
+    "fuzzer": "//verification/fuzz_parsers:fuzzer",
+})

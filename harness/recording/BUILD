@@ -2,17 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library")
 
-package(default_visibility = ["//harness:__subpackages__"])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:harness_users"])
 
 bundled_library(
     name = "recording",
@@ -26,10 +16,10 @@ bundled_library(
     hdrs = ["rerun.h"],
     deps = [
         ":input_text",
+        "//common/base",
+        "//common/base:abort_report",
         "//harness/transcript",
         "//harness/transcript:script",
-        "//node/base",
-        "//node/base:abort_report",
         "//node/kv",
         "//node/raft:types",
         "//node/recording",
@@ -58,13 +48,13 @@ bundled_library(
         ":input_text",
         ":message_text",
         "//cluster:service",
+        "//common/base",
+        "//common/json",
+        "//common/text:whole_file",
         "//harness/transcript:script",
-        "//node/base",
-        "//node/base:whole_file",
         "//node/recording",
         "//node/server:interface",
         "//node/storage/files",
-        "//node/wire/json",
         "//third_party:absl",
     ],
 )
@@ -81,10 +71,11 @@ bundled_library(
     linkopts = ["-pthread"],
     deps = [
         ":message_text",
-        "//node/base",
-        "//node/base:line_splitter",
+        "//common/base",
+        "//common/json",
+        "//common/text",
+        "//common/text:line_splitter",
         "//node/storage/log",
-        "//node/wire/json",
         "//third_party:absl",
     ],
 )
@@ -95,7 +86,7 @@ cc_library(
     hdrs = ["input_text.h"],
     deps = [
         ":request_line",
-        "//node/base",
+        "//common/base",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer",
@@ -108,11 +99,12 @@ cc_library(
     srcs = ["request_line.cc"],
     hdrs = ["request_line.h"],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//common/json",
         "//node/kv:command",
         "//node/raft:types",
         "//node/server:interface",
-        "//node/wire/json",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -120,10 +112,10 @@ cc_library(
 cc_library(
     name = "message_text",
     hdrs = ["message_text.h"],
-    deps = ["//node/wire/json"],
+    deps = ["//common/json"],
 )
 
-# harness/programs:recording_test runs it.
+# verification/programs:recording_test runs it.
 cc_binary(
     name = "forged",
     testonly = True,
@@ -132,7 +124,7 @@ cc_binary(
         ":merge",
         ":recording",
         "//cluster:temp_dir",
-        "//node/base",
+        "//common/base",
         "//node/recording",
         "//node/storage/files",
         "//node/storage/log:format",

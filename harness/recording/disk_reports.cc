@@ -4,8 +4,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/concat.h"
-#include "node/base/overloaded.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::recording {
 namespace {

@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 #include "harness/recording/merge.h"
 #include "harness/recording/read_conversation.h"
 #include "harness/recording/rerun.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
 #include "node/recording/codec.h"
 #include "node/recording/files.h"
 #include "node/storage/files/file_system.h"

@@ -2,9 +2,9 @@
 
 #include <variant>
 
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "harness/recording/request_line.h"
-#include "node/base/concat.h"
-#include "node/base/overloaded.h"
 #include "node/wire/peer/peer_codec.h"
 
 namespace tidemark::recording {

@@ -9,14 +9,14 @@
 #include <cstring>
 #include <utility>
 
+#include "common/base/concat.h"
+#include "common/base/last_words.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
+#include "common/text/one_line.h"
 #include "harness/recording/message_text.h"
-#include "node/base/concat.h"
-#include "node/base/last_words.h"
-#include "node/base/one_line.h"
 #include "node/storage/log/identity.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
-#include "node/wire/json/object_writer.h"
 
 namespace tidemark::recording {
 namespace {

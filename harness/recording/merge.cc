@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "cluster/service.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
 #include "harness/recording/message_text.h"
-#include "harness/transcript/fill_in.h"
-#include "node/base/concat.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
-#include "node/wire/json/object_writer.h"
+#include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::recording {
 namespace {

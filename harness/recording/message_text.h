@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 namespace tidemark::recording {
 

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <thread>
 
+#include "common/base/concat.h"
+#include "common/text/line_splitter.h"
 #include "harness/recording/line_file.h"
-#include "node/base/concat.h"
-#include "node/base/line_splitter.h"
 
 namespace tidemark::recording {
 namespace {

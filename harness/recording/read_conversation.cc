@@ -9,16 +9,16 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/text/whole_file.h"
 #include "harness/recording/input_text.h"
 #include "harness/recording/message_text.h"
 #include "harness/transcript/lines.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
 #include "node/recording/codec.h"
 #include "node/recording/files.h"
 #include "node/recording/output_codec.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::recording {
 namespace {

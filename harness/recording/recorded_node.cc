@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/recording/output_codec.h"
 
 namespace tidemark::recording {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "common/base/time.h"
 #include "harness/recording/disk_reports.h"
-#include "node/base/time.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"

@@ -6,11 +6,11 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/overloaded.h"
-#include "node/wire/json/json.h"
-#include "node/wire/json/object_writer.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
 
 namespace tidemark {
 namespace {

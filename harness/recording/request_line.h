@@ -5,7 +5,7 @@
 #include <string>
 
 #include "node/raft/types.h"
-#include "node/server/requests.h"
+#include "protocol/requests.h"
 
 namespace tidemark {
 

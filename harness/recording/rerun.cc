@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/base/abort_report.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "harness/recording/input_text.h"
 #include "harness/recording/recorded_node.h"
-#include "harness/transcript/difference_text.h"
-#include "node/base/abort_report.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "harness/transcript/match/difference_text.h"
 #include "node/recording/codec.h"
 #include "node/recording/files.h"
 #include "node/recording/output_codec.h"

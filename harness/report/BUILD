@@ -2,7 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = ["//harness:__subpackages__"])
+package(default_visibility = ["//:harness_users"])
 
 # The page's own files, as constants.
 cc_library(
@@ -60,10 +60,10 @@ bundled_library(
     ],
     deps = [
         ":page_files",
-        "//harness/base:status_text",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/json",
         "//harness/transcript:script",
-        "//node/base",
-        "//node/wire/json",
         "//third_party:absl",
     ],
 )
@@ -73,8 +73,8 @@ cc_library(
     srcs = ["read_replay.cc"],
     hdrs = ["read_replay.h"],
     visibility = [
+        "//:harness_users",
         "//client_cli:__pkg__",
-        "//harness:__subpackages__",
     ],
     deps = [
         ":page",
@@ -101,13 +101,13 @@ bundled_library(
     ],
     deps = [
         ":page",
-        "//harness/base:status_text",
-        "//harness/base:xml_text",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/text:whole_file",
+        "//common/text:xml_text",
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats:files",
-        "//node/base",
-        "//node/base:whole_file",
         "//third_party:absl",
     ],
 )
@@ -134,8 +134,8 @@ bundled_tests(
     ],
     deps = [
         ":report",
-        "//harness/base:status_text",
-        "//node/base",
+        "//common/base",
+        "//common/base:status_text",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::report {
 namespace {

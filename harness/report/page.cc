@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/json/json.h"
 #include "harness/report/page_files.h"
 #include "harness/report/texts.h"
-#include "node/base/concat.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::report {
 namespace {

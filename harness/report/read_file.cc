@@ -2,14 +2,14 @@
 
 #include <string_view>
 
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/json.h"
+#include "common/text/whole_file.h"
 #include "harness/check/formats/files.h"
 #include "harness/check/report.h"
 #include "harness/report/read_history.h"
 #include "harness/report/read_transcript.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::report {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/report/words.h"
-#include "node/base/concat.h"
 
 namespace tidemark::report {
 namespace {

@@ -3,7 +3,7 @@
 #include "cluster/temp_dir.h"
 #include "harness/report/read_transcript.h"
 #include "harness/transcript/recording.h"
-#include "harness/transcript/script.h"
+#include "harness/transcript/script/script.h"
 
 namespace tidemark::report {
 

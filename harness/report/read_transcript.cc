@@ -10,16 +10,16 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
 #include "harness/report/links.h"
 #include "harness/report/states.h"
 #include "harness/report/words.h"
-#include "harness/transcript/directive.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/pattern.h"
-#include "node/base/concat.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
+#include "harness/transcript/script/directive.h"
+#include "harness/transcript/script/pattern.h"
 
 namespace tidemark::report {
 namespace {

@@ -3,9 +3,10 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "harness/base/status_text.h"
 #include "harness/report/page.h"
 #include "harness/report/read_file.h"
 #include "harness/report/read_transcript.h"
@@ -13,7 +14,6 @@
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
 #include "harness/report/texts.h"
-#include "node/base/concat.h"
 
 namespace tidemark::report {
 namespace {

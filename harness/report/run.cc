@@ -5,7 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::report {
 namespace {

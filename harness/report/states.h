@@ -6,8 +6,8 @@
 #include <map>
 #include <vector>
 
+#include "common/json/json.h"
 #include "harness/report/run.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::report {
 

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/base/xml_text.h"
+#include "common/base/concat.h"
+#include "common/text/xml_text.h"
 #include "harness/report/page_files.h"
 #include "harness/report/words.h"
-#include "node/base/concat.h"
 
 namespace tidemark::report {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <tuple>
 
+#include "common/base/concat.h"
 #include "harness/report/words.h"
-#include "node/base/concat.h"
 
 namespace tidemark::report {
 namespace {

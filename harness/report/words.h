@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 namespace tidemark::report {
 

@@ -1,29 +1,6 @@
 load("//harness:golden.bzl", "golden_suite")
 
-package(default_visibility = ["//harness:__subpackages__"])
-
-cc_binary(
-    name = "fake_node",
-    srcs = ["fake_node.cc"],
-    deps = [
-        "//cluster:envelope",
-        "//cluster:line_buffer",
-        "//node/wire/json",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "fake_node_path",
-    testonly = True,
-    hdrs = ["fake_node_path.h"],
-    data = [":fake_node"],
-    visibility = [
-        "//client_cli:__subpackages__",
-        "//cluster:__subpackages__",
-        "//harness:__subpackages__",
-    ],
-)
+package(default_visibility = ["//:harness_users"])
 
 # Runs transcripts, and the notation that docs/transcripts.md describes, against fake nodes.
 golden_suite(
@@ -31,7 +8,7 @@ golden_suite(
         ["*.jsonl"],
         exclude = ["real_time.jsonl"],
     ),
-    node = ":fake_node",
+    node = "//cluster/testing:fake_node",
 )
 
 golden_suite(
@@ -39,7 +16,7 @@ golden_suite(
     srcs = ["real_time.jsonl"],
     clock = "real",
     match = "json",
-    node = ":fake_node",
+    node = "//cluster/testing:fake_node",
 )
 
 sh_test(
@@ -60,7 +37,7 @@ sh_test(
     srcs = ["command_line_test.sh"],
     data = [
         "conversation.jsonl",
-        ":fake_node",
+        "//cluster/testing:fake_node",
         "//harness",
     ],
 )
@@ -94,7 +71,7 @@ sh_test(
     data = [
         "conversation.jsonl",
         "review_terminal_test.py",
-        ":fake_node",
+        "//cluster/testing:fake_node",
         "//harness",
     ],
 )

@@ -3,7 +3,7 @@
 set -uo pipefail
 
 harness=$PWD/harness/harness
-node=$PWD/harness/testing/fake_node
+node=$PWD/cluster/testing/fake_node
 conversation=$PWD/harness/testing/conversation.jsonl
 cd "$TEST_TMPDIR" || exit 1
 export HARNESS_PENDING_DIR=$PWD/outside

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "cluster/envelope.h"
-#include "node/wire/json/json.h"
+#include "common/json/json.h"
 
 namespace tidemark::transcript {
 namespace {

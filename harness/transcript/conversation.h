@@ -11,10 +11,10 @@
 #include <string_view>
 
 #include "cluster/world.h"
+#include "common/base/time.h"
 #include "harness/transcript/exchanges.h"
 #include "harness/transcript/recording.h"
 #include "harness/transcript/requests.h"
-#include "node/base/time.h"
 
 namespace tidemark::transcript {
 

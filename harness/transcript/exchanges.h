@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::transcript {
 

@@ -13,8 +13,8 @@
 #include <system_error>
 #include <utility>
 
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/text/whole_file.h"
 #include "gtest/gtest.h"
-#include "node/base/whole_file.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -4,12 +4,12 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
-#include "harness/transcript/diff.h"
-#include "harness/transcript/difference_text.h"
-#include "harness/transcript/match.h"
-#include "node/base/concat.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "harness/transcript/match/diff.h"
+#include "harness/transcript/match/difference_text.h"
+#include "harness/transcript/match/match.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/transcript/changes.h"
 #include "harness/transcript/player.h"
-#include "harness/transcript/script.h"
+#include "harness/transcript/script/script.h"
+#include "harness/transcript/update/changes.h"
 
 namespace tidemark::transcript {
 

@@ -24,8 +24,8 @@
 #include "absl/status/statusor.h"
 #include "cluster/spawn.h"
 #include "cluster/temp_dir.h"
-#include "harness/base/processors.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
+#include "common/process/processors.h"
 
 namespace tidemark::transcript {
 namespace {

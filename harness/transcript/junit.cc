@@ -5,9 +5,9 @@
 #include <filesystem>
 #include <string_view>
 
-#include "harness/base/xml_text.h"
-#include "harness/transcript/difference_text.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
+#include "common/text/xml_text.h"
+#include "harness/transcript/match/difference_text.h"
 
 namespace tidemark::transcript {
 namespace {

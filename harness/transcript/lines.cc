@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::transcript {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/transcript/common.h"
+#include "harness/transcript/match/common.h"
 
 namespace tidemark::transcript {
 

@@ -10,11 +10,11 @@
 #include "cluster/envelope.h"
 #include "cluster/real_world.h"
 #include "cluster/virtual_world.h"
-#include "harness/base/status_text.h"
-#include "harness/transcript/assign.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "harness/transcript/conversation.h"
-#include "harness/transcript/fill_in.h"
-#include "node/base/concat.h"
+#include "harness/transcript/match/assign.h"
+#include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "harness/transcript/comparer.h"
+#include "common/base/time.h"
 #include "harness/transcript/exchanges.h"
-#include "harness/transcript/match.h"
+#include "harness/transcript/match/comparer.h"
+#include "harness/transcript/match/match.h"
 #include "harness/transcript/recording.h"
 #include "harness/transcript/requests.h"
-#include "harness/transcript/script.h"
-#include "node/base/time.h"
+#include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
 

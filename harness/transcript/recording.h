@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "cluster/network.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::transcript {
 

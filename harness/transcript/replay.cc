@@ -5,19 +5,19 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "harness/base/status_text.h"
-#include "harness/transcript/changes.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/text/one_line.h"
+#include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/further.h"
-#include "harness/transcript/line_diff.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/pending.h"
 #include "harness/transcript/report.h"
-#include "harness/transcript/script.h"
-#include "harness/transcript/settle.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
-#include "node/base/whole_file.h"
+#include "harness/transcript/script/script.h"
+#include "harness/transcript/update/changes.h"
+#include "harness/transcript/update/line_diff.h"
+#include "harness/transcript/update/pending.h"
+#include "harness/transcript/update/settle.h"
 
 namespace tidemark::transcript {
 namespace {

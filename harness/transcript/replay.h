@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/transcript/match.h"
+#include "harness/transcript/match/match.h"
 #include "harness/transcript/player.h"
 
 namespace tidemark::transcript {

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
 #include "gtest/gtest.h"
 #include "harness/transcript/jobs.h"
-#include "harness/transcript/replay_fixture.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
+#include "harness/transcript/testing/replay_fixture.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -11,15 +11,15 @@
 #include "cluster/envelope.h"
 #include "cluster/process.h"
 #include "cluster/service.h"
-#include "harness/base/status_text.h"
-#include "harness/transcript/diff.h"
-#include "harness/transcript/difference_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/text/one_line.h"
 #include "harness/transcript/lines.h"
-#include "harness/transcript/match.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
+#include "harness/transcript/match/diff.h"
+#include "harness/transcript/match/difference_text.h"
+#include "harness/transcript/match/match.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "harness/transcript/player.h"
-#include "harness/transcript/script.h"
+#include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "harness/transcript/script.h"
+#include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
 

@@ -6,10 +6,10 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/text/whole_file.h"
 #include "harness/transcript/lines.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::transcript {
 namespace {

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/base/status_text.h"
 #include "gtest/gtest.h"
-#include "harness/base/status_text.h"
 #include "harness/transcript/files.h"
 
 namespace tidemark::transcript {

@@ -2,15 +2,12 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//harness/mutants:__pkg__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # What a mutant is made of.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(
@@ -28,7 +25,7 @@ bundled_library(
         "workers.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/kv",
         "//node/raft:types",
         "//node/server:interface",
@@ -42,11 +39,11 @@ bundled_library(
 cc_library(
     name = "workers_fixture",
     testonly = True,
-    hdrs = ["workers_fixture.h"],
+    hdrs = ["testing/workers_fixture.h"],
     visibility = ["//visibility:private"],
     deps = [
         ":disk",
-        "//node/base",
+        "//common/base",
         "//node/kv",
         "//node/raft:types",
         "//node/server:interface",
@@ -60,7 +57,7 @@ cc_library(
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":disk",
         ":workers_fixture",

@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::disk {
 

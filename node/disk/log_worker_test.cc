@@ -7,8 +7,8 @@
 #include "absl/status/status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "node/disk/testing/workers_fixture.h"
 #include "node/disk/workers.h"
-#include "node/disk/workers_fixture.h"
 
 namespace tidemark::disk {
 namespace {

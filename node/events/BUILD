@@ -2,20 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//harness/simulation:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "events",
@@ -26,7 +13,7 @@ bundled_library(
     ],
     hdrs = ["words.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/log:notice",
         "//node/raft:types",
         "//node/server:interface",

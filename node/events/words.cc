@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/overloaded.h"
+#include "common/base/overloaded.h"
 #include "node/events/raft_words.h"
 
 namespace tidemark::events {

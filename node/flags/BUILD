@@ -2,7 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = ["//node:__subpackages__"])
+package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "flags",
@@ -17,7 +17,8 @@ bundled_library(
         "settings.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//common/text",
         "//node/host:start",
         "//node/log",
         "//node/log:notice",
@@ -27,6 +28,7 @@ bundled_library(
         "//node/storage",
         "//node/storage:largest_entry",
         "//node/storage/log:format",
+        "//protocol",
         "//third_party:absl",
         "//third_party:cli11",
     ],

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
-#include "node/base/trimmed.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "common/text/trimmed.h"
 
 namespace tidemark::flags {
 namespace {

@@ -5,8 +5,8 @@
 #include <map>
 #include <system_error>
 
-#include "node/base/time.h"
-#include "node/base/trimmed.h"
+#include "common/base/time.h"
+#include "common/text/trimmed.h"
 #include "node/log/notice.h"
 #include "node/raft/types.h"
 #include "node/storage/largest_entry.h"

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "CLI/CLI.hpp"
-#include "node/base/limits.h"
 #include "node/host/node_start.h"
 #include "node/log/log.h"
 #include "node/recording/options.h"
 #include "node/server/options.h"
 #include "node/storage/node_storage.h"
+#include "protocol/limits.h"
 
 namespace tidemark::flags {
 

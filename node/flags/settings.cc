@@ -11,9 +11,9 @@
 #include <system_error>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
 #include "node/flags/config_file.h"
 
 namespace tidemark::flags {

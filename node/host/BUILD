@@ -1,27 +1,11 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//harness/explore:__subpackages__",
-    "//harness/fuzz_peers:__subpackages__",
-    "//harness/mutants:__subpackages__",
-    "//harness/simulation:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 # What a mutant is made of.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 cc_library(
@@ -29,7 +13,7 @@ cc_library(
     srcs = ["node_host.cc"],
     hdrs = ["node_host.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
@@ -49,7 +33,7 @@ bundled_library(
         "node_start.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/raft:types",
         "//node/recording:options",
         "//node/server",
@@ -70,7 +54,7 @@ cc_library(
     deps = [
         ":host",
         ":start",
-        "//node/base",
+        "//common/base",
         "//node/disk",
         "//node/kv",
         "//node/log:notice",
@@ -81,6 +65,7 @@ cc_library(
         "//node/storage",
         "//node/storage:largest_entry",
         "//node/storage/files",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -88,7 +73,7 @@ cc_library(
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":host",
         ":local_node",

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/cord.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::host {
 namespace {

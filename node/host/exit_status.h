@@ -15,7 +15,7 @@ enum ExitStatus : int {
   kExitInput = 6,       // stdin cannot be read (5 is used by node check: a node is running there)
   kExitRolledBack = 7,  // the data directory was rolled back to an older state
   kExitNetwork = 9,     // a port cannot be opened
-  // kNoResources (node/process/program.h): the system refuses memory, threads or file descriptors
+  // kNoResources (common/process/program.h): the system refuses memory, threads or file descriptors
 };
 
 // Returns the error `why` with `exit_status` attached to it.

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/host/exit_status.h"
 #include "node/kv/state_machine.h"
 #include "node/storage/largest_entry.h"

@@ -12,8 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
-#include "node/base/limits.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/disk/workers.h"
 #include "node/host/node_host.h"
 #include "node/host/node_start.h"
@@ -23,6 +22,7 @@
 #include "node/server/options.h"
 #include "node/server/server.h"
 #include "node/storage/node_storage.h"
+#include "protocol/limits.h"
 
 namespace tidemark::host {
 

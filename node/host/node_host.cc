@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::host {
 namespace {

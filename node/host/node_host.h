@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/types/span.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/server/io.h"
 #include "node/server/options.h"
 #include "node/server/server.h"

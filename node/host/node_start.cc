@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/host/exit_status.h"
 #include "node/storage/force_new_cluster.h"
 #include "node/storage/largest_entry.h"

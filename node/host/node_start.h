@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/raft/types.h"
 #include "node/recording/options.h"
 #include "node/server/io.h"

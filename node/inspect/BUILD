@@ -21,7 +21,8 @@ bundled_library(
         "node_reader.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//common/json",
         "//node/kv",
         "//node/kv:command",
         "//node/raft:types",
@@ -33,7 +34,6 @@ bundled_library(
         "//node/storage/snapshot:format",
         "//node/wire/disk:record_text",
         "//node/wire/disk:state_codec",
-        "//node/wire/json",
         "//third_party:absl",
     ],
 )
@@ -48,7 +48,8 @@ cc_library(
     ],
     deps = [
         ":inspect",
-        "//node/base",
+        "//common/base",
+        "//common/text",
         "//node/storage/files",
         "//third_party:absl",
         "//third_party:cli11",
@@ -61,6 +62,7 @@ bundled_tests(
     deps = [
         ":commands",
         ":inspect",
+        "//common/json",
         "//node/kv",
         "//node/kv:command",
         "//node/kv:command_bytes",
@@ -69,7 +71,7 @@ bundled_tests(
         "//node/storage",
         "//node/storage/testing:simulated_file_system",
         "//node/wire/disk:state_codec",
-        "//node/wire/json",
+        "//protocol",
         "//third_party:absl",
         "//third_party:cli11",
         "//third_party:gtest_main",

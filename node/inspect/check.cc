@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/inspect/node_directories.h"
 #include "node/inspect/node_reader.h"
 #include "node/kv/state_machine.h"

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/base/one_line.h"
+#include "common/text/one_line.h"
 #include "node/inspect/check.h"
 #include "node/inspect/node_directories.h"
 

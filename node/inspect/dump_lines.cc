@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "common/json/fields.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
 #include "node/wire/disk/record_text.h"
 #include "node/wire/disk/state_fields.h"
-#include "node/wire/json/fields.h"
-#include "node/wire/json/json.h"
-#include "node/wire/json/object_writer.h"
 
 namespace tidemark::inspect {
 namespace {

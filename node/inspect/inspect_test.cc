@@ -11,13 +11,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 #include "node/inspect/check.h"
 #include "node/inspect/dump.h"
 #include "node/inspect/node_directories.h"
-#include "node/kv/command.h"
 #include "node/kv/command_bytes.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
@@ -27,7 +27,7 @@
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/simulated_file_system.h"
 #include "node/wire/disk/state_codec.h"
-#include "node/wire/json/json.h"
+#include "protocol/command.h"
 
 namespace tidemark::inspect {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/rolled_back.h"

@@ -1,48 +1,25 @@
 # The state machine: it executes commands and returns results. It does not depend on Raft.
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/moved.bzl", "moved")
 
-package(default_visibility = [
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # The files that mutants are made from.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
-)
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 cc_library(
     name = "command",
     srcs = ["quote.cc"],
     hdrs = [
-        "command.h",
         "quote.h",
         "slice.h",
         "state_part.h",
     ],
-    deps = [":tag"],
-)
-
-cc_library(
-    name = "tag",
-    hdrs = [
-        "session.h",
-        "tag.h",
-    ],
-    visibility = ["//visibility:public"],
-    deps = ["//node/base"],
+    deps = ["//protocol"],
 )
 
 # What the log, disks and messages carry.
@@ -52,12 +29,13 @@ cc_library(
     hdrs = [
         "claims.h",
         "command_bytes.h",
-        "fields.h",
     ],
     deps = [
         ":command",
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
+        "//protocol",
+        "//protocol:fields",
         "//third_party:absl",
     ],
 )
@@ -66,7 +44,7 @@ cc_library(
     name = "hash",
     hdrs = ["hash.h"],
     visibility = ["//visibility:private"],
-    deps = ["//node/base"],
+    deps = ["//common/base"],
 )
 
 cc_library(
@@ -76,7 +54,8 @@ cc_library(
     deps = [
         ":command",
         ":hash",
-        "//node/base",
+        "//common/base",
+        "//protocol",
     ],
 )
 
@@ -96,7 +75,7 @@ bundled_library(
     deps = [
         ":command",
         ":hash",
-        "//node/base",
+        "//common/base",
         "//third_party:absl",
     ],
 )
@@ -119,7 +98,8 @@ bundled_library(
     deps = [
         ":command",
         ":hash",
-        "//node/base",
+        "//common/base",
+        "//protocol",
     ],
 )
 
@@ -141,7 +121,8 @@ bundled_library(
         ":command",
         ":hash",
         ":outcomes",
-        "//node/base",
+        "//common/base",
+        "//protocol",
     ],
 )
 
@@ -169,7 +150,8 @@ bundled_library(
         ":history",
         ":outcomes",
         ":writers",
-        "//node/base",
+        "//common/base",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -177,55 +159,51 @@ bundled_library(
 cc_library(
     name = "twin",
     testonly = True,
-    srcs = ["twin.cc"],
-    hdrs = ["twin.h"],
+    srcs = ["testing/twin.cc"],
+    hdrs = ["testing/twin.h"],
     visibility = ["//visibility:private"],
     deps = [
         ":command",
         ":outcomes",
         ":writers",
-        "//node/base",
+        "//common/base",
+        "//protocol",
     ],
 )
 
 cc_library(
     name = "drawer",
     testonly = True,
-    srcs = ["drawer.cc"],
-    hdrs = ["drawer.h"],
+    srcs = ["testing/drawer.cc"],
+    hdrs = ["testing/drawer.h"],
     visibility = ["//visibility:private"],
     deps = [
         ":command",
         ":writers",
-        "//node/base",
+        "//common/base",
+        "//protocol",
     ],
 )
 
 cc_library(
     name = "txn_ops",
     testonly = True,
-    hdrs = ["txn_ops.h"],
+    hdrs = ["testing/txn_ops.h"],
     visibility = ["//visibility:private"],
-    deps = [":command"],
-)
-
-# bazel run --config=opt //node/kv:state_machine_benchmark
-cc_binary(
-    name = "state_machine_benchmark",
-    testonly = True,
-    srcs = ["state_machine_benchmark.cc"],
     deps = [
         ":command",
-        ":kv",
-        "//node/base",
-        "//third_party:benchmark_main",
+        "//protocol",
     ],
 )
+
+moved({
+    "state_machine_benchmark": "//bench/node:state_machine_benchmark",
+})
 
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":command",
         ":command_bytes",
@@ -238,7 +216,8 @@ bundled_tests(
         ":twin",
         ":txn_ops",
         ":writers",
-        "//node/base",
+        "//common/base",
+        "//protocol",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

@@ -4,8 +4,8 @@
 
 #include <variant>
 
-#include "node/base/overloaded.h"
-#include "node/kv/command.h"
+#include "common/base/overloaded.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

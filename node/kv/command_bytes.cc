@@ -8,12 +8,12 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/byte_fields.h"
-#include "node/base/concat.h"
-#include "node/base/described.h"
+#include "common/base/assert.h"
+#include "common/base/byte_fields.h"
+#include "common/base/concat.h"
+#include "common/base/described.h"
 #include "node/kv/claims.h"
-#include "node/kv/fields.h"
+#include "protocol/command_fields.h"
 
 namespace tidemark::kv {
 namespace {

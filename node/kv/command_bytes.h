@@ -15,9 +15,9 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "node/base/byte_reader.h"
-#include "node/base/shared_bytes.h"
-#include "node/kv/command.h"
+#include "common/base/byte_reader.h"
+#include "common/base/shared_bytes.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::kv {
 namespace {

@@ -9,11 +9,11 @@
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
-#include "node/kv/drawer.h"
 #include "node/kv/state_builder.h"
 #include "node/kv/state_machine.h"
 #include "node/kv/state_part.h"
+#include "node/kv/testing/drawer.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

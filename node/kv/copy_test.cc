@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/state_builder.h"
 #include "node/kv/state_machine.h"
 #include "node/kv/state_part.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

@@ -6,7 +6,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/hash.h"
 #include "node/kv/slice.h"
 

@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
 #include "node/kv/hash.h"
 #include "node/kv/slice.h"
 

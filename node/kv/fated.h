@@ -2,7 +2,7 @@
 #ifndef TIDEMARK_NODE_KV_FATED_H_
 #define TIDEMARK_NODE_KV_FATED_H_
 
-#include "node/kv/command.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
-#include "node/kv/drawer.h"
 #include "node/kv/state_machine.h"
+#include "node/kv/testing/drawer.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

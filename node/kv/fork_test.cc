@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/state_machine.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "node/base/assert.h"
-#include "node/base/hash.h"
-#include "node/base/short_text.h"
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/base/short_text.h"
 
 namespace tidemark::kv {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {

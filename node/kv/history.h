@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/kv/session.h"
 #include "node/kv/state_part.h"
+#include "protocol/session.h"
 
 namespace tidemark::kv {
 

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/session.h"
+#include "protocol/session.h"
 
 namespace tidemark::kv {
 namespace {

@@ -4,7 +4,7 @@
 #include <limits>
 #include <new>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {

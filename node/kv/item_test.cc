@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
 #include "node/kv/blocks.h"
 #include "node/kv/hash.h"
 

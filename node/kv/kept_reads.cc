@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/hash.h"
 #include "node/kv/outcomes.h"
 #include "node/kv/result_hash.h"

@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "node/kv/command.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

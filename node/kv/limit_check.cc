@@ -2,7 +2,7 @@
 
 #include <variant>
 
-#include "node/base/overloaded.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::kv {
 namespace {

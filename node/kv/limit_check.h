@@ -7,8 +7,8 @@
 #include <optional>
 #include <string_view>
 
-#include "node/base/limits.h"
-#include "node/kv/command.h"
+#include "protocol/command.h"
+#include "protocol/limits.h"
 
 namespace tidemark::kv {
 

@@ -4,10 +4,10 @@
 #include <string_view>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/limit_check.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/txn_ops.h"
+#include "node/kv/testing/txn_ops.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

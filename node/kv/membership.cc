@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/base/membership.h"
-#include "node/kv/command.h"
+#include "protocol/command.h"
+#include "protocol/membership.h"
 
 namespace tidemark::kv {
 

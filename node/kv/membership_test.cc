@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/state_machine.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

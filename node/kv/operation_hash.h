@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "node/kv/command.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

@@ -3,7 +3,7 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/hash.h"
 #include "node/kv/kept_reads.h"
 #include "node/kv/result_hash.h"

@@ -8,7 +8,7 @@
 #include <map>
 #include <optional>
 
-#include "node/kv/command.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

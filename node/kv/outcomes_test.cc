@@ -5,8 +5,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/operation_hash.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/kv/command.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

@@ -1,11 +1,11 @@
 // Tests where a command's session is checked, and which session its result contains.
-#include "node/kv/session.h"
+#include "protocol/session.h"
 
 #include <optional>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/state_machine.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

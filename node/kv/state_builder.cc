@@ -2,9 +2,9 @@
 
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::kv {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/kv/command.h"
 #include "node/kv/state_machine.h"
 #include "node/kv/state_part.h"
 #include "node/kv/writers.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

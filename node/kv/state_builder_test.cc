@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/state_part.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

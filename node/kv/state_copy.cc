@@ -1,7 +1,7 @@
 // Copying a state machine while it continues to execute commands.
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/slice.h"
 #include "node/kv/state_machine.h"
 

@@ -4,8 +4,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/kv/hash.h"
 #include "node/kv/limit_check.h"
 #include "node/kv/membership.h"

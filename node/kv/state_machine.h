@@ -10,14 +10,14 @@
 #include <string_view>
 #include <vector>
 
-#include "node/base/limits.h"
-#include "node/base/membership.h"
-#include "node/base/shared_value.h"
-#include "node/kv/command.h"
+#include "common/base/shared_value.h"
 #include "node/kv/data.h"
 #include "node/kv/history.h"
 #include "node/kv/state_part.h"
 #include "node/kv/writers.h"
+#include "protocol/command.h"
+#include "protocol/limits.h"
+#include "protocol/membership.h"
 
 namespace tidemark::kv {
 

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
-#include "node/kv/drawer.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/twin.h"
+#include "node/kv/testing/drawer.h"
+#include "node/kv/testing/twin.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

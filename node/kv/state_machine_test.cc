@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
-#include "node/kv/txn_ops.h"
+#include "node/kv/testing/txn_ops.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

@@ -10,8 +10,8 @@
 #include <variant>
 #include <vector>
 
-#include "node/kv/command.h"
-#include "node/kv/session.h"
+#include "protocol/command.h"
+#include "protocol/session.h"
 
 namespace tidemark::kv {
 

@@ -4,7 +4,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/item.h"
 #include "node/kv/limit_check.h"
 #include "node/kv/quote.h"

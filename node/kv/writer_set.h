@@ -9,10 +9,10 @@
 #include <optional>
 #include <vector>
 
-#include "node/kv/command.h"
 #include "node/kv/kept_reads.h"
 #include "node/kv/outcomes.h"
 #include "node/kv/state_part.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

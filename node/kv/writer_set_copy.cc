@@ -1,5 +1,5 @@
 // Copying a set of writers while it continues to be used.
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/slice.h"
 #include "node/kv/writer_set.h"
 

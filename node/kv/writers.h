@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/kv/command.h"
 #include "node/kv/state_part.h"
 #include "node/kv/writer_set.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 

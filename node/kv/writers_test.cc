@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
+#include "protocol/command.h"
 
 namespace tidemark::kv {
 namespace {

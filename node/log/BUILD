@@ -3,17 +3,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = ["//node:__subpackages__"])
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 cc_library(
     name = "notice",
@@ -36,7 +26,8 @@ bundled_library(
     ],
     deps = [
         ":notice",
-        "//node/base",
+        "//common/base",
+        "//common/text",
     ],
 )
 
@@ -46,7 +37,7 @@ bundled_tests(
     deps = [
         ":log",
         ":notice",
-        "//node/base",
+        "//common/base",
         "//third_party:gtest_main",
     ],
 )

@@ -1,6 +1,6 @@
 // Tests how a process with a log ends: lines that wait are written before the last message, but the
 // process does not wait for the reader forever.
-#include "node/base/last_words.h"
+#include "common/base/last_words.h"
 
 #include <fcntl.h>
 #include <sys/wait.h>
@@ -10,8 +10,8 @@
 #include <csignal>
 #include <string>
 
+#include "common/base/assert.h"
 #include "gtest/gtest.h"
-#include "node/base/assert.h"
 #include "node/log/log.h"
 
 namespace tidemark::log {

@@ -5,8 +5,8 @@
 #include <cstdio>
 #include <ctime>
 
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::log {
 namespace {

@@ -4,9 +4,9 @@
 #include <chrono>
 #include <cstdint>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/last_words.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/last_words.h"
 
 namespace tidemark::log {
 namespace {

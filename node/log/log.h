@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/log/line.h"
 #include "node/log/notice.h"
 #include "node/log/repetitions.h"

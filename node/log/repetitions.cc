@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::log {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/log/notice.h"
 
 namespace tidemark::log {

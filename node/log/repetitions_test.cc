@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::log {
 namespace {

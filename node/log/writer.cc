@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::log {
 namespace {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <string>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::log {
 namespace {

@@ -2,123 +2,25 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//client:__subpackages__",
-    "//client_cli:__subpackages__",
-    "//harness/fuzz_parsers:__pkg__",
-    "//harness/mutants:__pkg__",
-    "//harness/network:__subpackages__",
-    "//harness/simulation:__pkg__",
-    "//node:__subpackages__",
-])
-
-cc_library(
-    name = "address",
-    srcs = ["address.cc"],
-    hdrs = ["address.h"],
-    deps = [
-        "//node/base",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "sockets",
-    srcs = [
-        "endpoint.cc",
-        "transport.cc",
-    ],
-    hdrs = [
-        "address.h",
-        "endpoint.h",
-        "transport.h",
-    ],
-    deps = [
-        ":address",
-        "//node/base",
-        "//third_party:absl",
-    ],
-)
-
-# Asio's headers cost two seconds wherever they are included: here alone.
-cc_library(
-    name = "event_loop",
-    srcs = ["event_loop.cc"],
-    hdrs = ["event_loop.h"],
-    deps = [
-        ":sockets",
-        "//node/base",
-        "//third_party:absl",
-        "//third_party:asio",
-    ],
-)
-
-# OpenSSL's, likewise.
-bundled_library(
-    name = "tls",
-    srcs = [
-        "openssl.cc",
-        "openssl.h",
-        "sha256.cc",
-        "tls.cc",
-    ],
-    hdrs = [
-        "sha256.h",
-        "tls.h",
-    ],
-    deps = [
-        ":sockets",
-        "//node/base",
-        "//third_party:absl",
-        "//third_party:openssl",
-    ],
-)
-
-bundled_library(
-    name = "connection",
-    srcs = [
-        "connection.cc",
-        "io_thread.cc",
-        "lingering_socket.cc",
-        "listener.cc",
-        "mailbox.cc",
-    ],
-    hdrs = [
-        "clock.h",
-        "connection.h",
-        "io_thread.h",
-        "lingering_socket.h",
-        "listener.h",
-        "mailbox.h",
-        "outgoing.h",
-    ],
-    deps = [
-        ":event_loop",
-        ":sockets",
-        "//node/base",
-        "//node/log:notice",
-        "//node/raft:types",
-        "//node/server:interface",
-        "//third_party:absl",
-    ],
-)
+package(default_visibility = ["//:node_users"])
 
 # What clients may do, by their tokens and certificates.
 bundled_library(
     name = "access",
     srcs = [
-        "access.cc",
-        "tokens.cc",
+        "clients/access.cc",
+        "clients/tokens.cc",
     ],
     hdrs = [
-        "access.h",
-        "tokens.h",
+        "clients/access.h",
+        "clients/tokens.h",
     ],
     deps = [
-        ":tls",
-        "//node/base",
-        "//node/base:whole_file",
+        "//common/base",
+        "//common/text:whole_file",
+        "//common/tls",
         "//node/server:interface",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -126,44 +28,47 @@ bundled_library(
 bundled_library(
     name = "clients",
     srcs = [
-        "client_connection.cc",
-        "client_connections.cc",
-        "client_port.cc",
-        "refusal.cc",
+        "clients/client_connection.cc",
+        "clients/client_connections.cc",
+        "clients/client_port.cc",
+        "clients/refusal.cc",
     ],
     hdrs = [
-        "client_connection.h",
-        "client_connections.h",
-        "client_options.h",
-        "client_port.h",
-        "refusal.h",
-        "request_queue.h",
-        "request_table.h",
+        "clients/client_connection.h",
+        "clients/client_connections.h",
+        "clients/client_options.h",
+        "clients/client_port.h",
+        "clients/refusal.h",
+        "clients/request_queue.h",
+        "clients/request_table.h",
     ],
     deps = [
         ":access",
-        ":connection",
-        ":sockets",
-        "//node/base",
-        "//node/base:line_splitter",
+        ":mailbox",
+        "//common/base",
+        "//common/net:connection",
+        "//common/net:sockets",
+        "//common/text:line_splitter",
         "//node/log:notice",
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
         "//node/wire:gateway",
-        "//node/wire/client",
+        "//protocol",
+        "//protocol:codec",
         "//third_party:absl",
     ],
 )
 
 cc_library(
     name = "hello",
-    srcs = ["hello.cc"],
-    hdrs = ["hello.h"],
+    srcs = ["peers/hello.cc"],
+    hdrs = ["peers/hello.h"],
     deps = [
-        ":address",
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
+        "//common/net:address",
+        "//common/text",
         "//node/log:notice",
         "//node/raft:types",
         "//third_party:absl",
@@ -173,28 +78,30 @@ cc_library(
 bundled_library(
     name = "peers",
     srcs = [
-        "incoming_connection.cc",
-        "incoming_connections.cc",
-        "outgoing_connection.cc",
-        "peer_port.cc",
-        "waiting_frames.cc",
+        "peers/incoming_connection.cc",
+        "peers/incoming_connections.cc",
+        "peers/outgoing_connection.cc",
+        "peers/peer_port.cc",
+        "peers/waiting_frames.cc",
     ],
     hdrs = [
-        "incoming_connection.h",
-        "incoming_connections.h",
-        "outgoing_connection.h",
-        "peer_context.h",
-        "peer_port.h",
-        "waiting_frames.h",
+        "peers/incoming_connection.h",
+        "peers/incoming_connections.h",
+        "peers/outgoing_connection.h",
+        "peers/peer_context.h",
+        "peers/peer_port.h",
+        "peers/waiting_frames.h",
     ],
     deps = [
         ":clients",
-        ":connection",
         ":hello",
-        ":sockets",
-        "//node/base",
+        ":mailbox",
+        "//common/base",
+        "//common/net:connection",
+        "//common/net:sockets",
+        "//common/text",
         "//node/log:notice",
-        "//node/net/links",
+        "//node/net/peers/links",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer:frame",
@@ -209,9 +116,9 @@ cc_library(
     deps = [
         ":clients",
         ":peers",
-        ":sockets",
-        ":tls",
-        "//node/base",
+        "//common/base",
+        "//common/net:sockets",
+        "//common/tls",
         "//node/raft:types",
         "//third_party:absl",
     ],
@@ -232,36 +139,44 @@ bundled_library(
     ],
     deps = [
         ":clients",
-        ":connection",
         ":hello",
+        ":mailbox",
         ":peers",
         ":security",
-        ":sockets",
-        "//node/base",
+        "//common/base",
+        "//common/net:address",
+        "//common/net:connection",
+        "//common/net:sockets",
+        "//common/process:standard_streams",
+        "//common/text",
         "//node/events",
         "//node/flags",
         "//node/host:local_node",
         "//node/host:start",
         "//node/log",
         "//node/log:notice",
-        "//node/net/links",
-        "//node/process:standard_streams",
+        "//node/net/peers/links",
         "//node/raft",
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
         "//node/storage/files",
         "//node/wire/peer:frame",
+        "//protocol",
         "//third_party:absl",
         "//third_party:cli11",
     ],
 )
 
 cc_library(
-    name = "certificates_fixture",
-    testonly = True,
-    hdrs = ["certificates_fixture.h"],
-    visibility = ["//visibility:private"],
+    name = "mailbox",
+    srcs = ["mailbox.cc"],
+    hdrs = ["mailbox.h"],
+    deps = [
+        "//common/base",
+        "//node/log:notice",
+        "//node/server:interface",
+    ],
 )
 
 bundled_tests(
@@ -269,23 +184,24 @@ bundled_tests(
     size = "medium",
     data = [
         "//:tools/certs",
-        "//node/net/testing:certificates.sh",
+        "//common/testing:certificates.sh",
     ],
     shard_count = 2,
     deps = [
-        ":certificates_fixture",
         ":clients",
-        ":connection",
         ":hello",
+        ":mailbox",
         ":peers",
         ":security",
         ":serve",
-        ":sockets",
-        ":tls",
-        "//node/base",
-        "//node/base:whole_file",
-        "//node/net/testing:await",
-        "//node/net/testing:client",
+        "//common/base",
+        "//common/net:connection",
+        "//common/net:sockets",
+        "//common/testing:await",
+        "//common/testing:certificates_fixture",
+        "//common/testing:client",
+        "//common/text:whole_file",
+        "//common/tls",
         "//node/net/testing:next_release",
         "//node/net/testing:peer_node",
         "//node/raft:types",

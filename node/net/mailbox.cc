@@ -9,7 +9,7 @@
 #include <system_error>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::net {
 namespace {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
 #include "node/events/words.h"
-#include "node/net/clock.h"
 #include "node/storage/files/file_system.h"
 #include "node/wire/peer/frame.h"
 

@@ -10,12 +10,12 @@
 #include <thread>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/testing/await.h"
+#include "common/testing/client.h"
+#include "common/text/whole_file.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
-#include "node/net/testing/await.h"
-#include "node/net/testing/client.h"
 #include "node/wire/peer/frame.h"
 
 namespace tidemark::net {

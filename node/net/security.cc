@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/base/concat.h"
-#include "node/net/refusal.h"
+#include "common/base/concat.h"
+#include "node/net/clients/refusal.h"
 
 namespace tidemark::net {
 namespace {

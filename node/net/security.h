@@ -9,11 +9,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/net/client_options.h"
-#include "node/net/endpoint.h"
-#include "node/net/peer_context.h"
-#include "node/net/tls.h"
-#include "node/net/tokens.h"
+#include "common/net/endpoint.h"
+#include "common/tls/tls.h"
+#include "node/net/clients/client_options.h"
+#include "node/net/clients/tokens.h"
+#include "node/net/peers/peer_context.h"
 
 namespace tidemark::net {
 

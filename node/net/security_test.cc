@@ -19,15 +19,15 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "common/testing/await.h"
+#include "common/testing/certificates_fixture.h"
+#include "common/testing/client.h"
+#include "common/tls/sha256.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/net/certificates_fixture.h"
-#include "node/net/client_port.h"
-#include "node/net/clock.h"
-#include "node/net/sha256.h"
-#include "node/net/testing/await.h"
-#include "node/net/testing/client.h"
+#include "node/net/clients/client_port.h"
 
 namespace tidemark::net {
 namespace {

@@ -10,23 +10,23 @@
 #include <utility>
 
 #include "CLI/CLI.hpp"
-#include "node/base/concat.h"
-#include "node/base/last_words.h"
-#include "node/base/membership.h"
-#include "node/base/one_line.h"
-#include "node/base/trimmed.h"
+#include "common/base/concat.h"
+#include "common/base/last_words.h"
+#include "common/net/address.h"
+#include "common/net/clock.h"
+#include "common/process/standard_streams.h"
+#include "common/text/one_line.h"
+#include "common/text/trimmed.h"
 #include "node/flags/node_flags.h"
 #include "node/flags/settings.h"
 #include "node/host/node_start.h"
 #include "node/log/log.h"
-#include "node/net/address.h"
-#include "node/net/clock.h"
-#include "node/net/hello.h"
-#include "node/net/links/links.h"
 #include "node/net/network_driver.h"
+#include "node/net/peers/hello.h"
+#include "node/net/peers/links/links.h"
 #include "node/net/signals.h"
-#include "node/process/standard_streams.h"
 #include "node/storage/files/file_system.h"
+#include "protocol/membership.h"
 
 namespace tidemark::net {
 namespace {

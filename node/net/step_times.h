@@ -10,8 +10,8 @@
 #include <cstdint>
 #include <string>
 
-#include "node/base/concat.h"
-#include "node/base/time.h"
+#include "common/base/concat.h"
+#include "common/base/time.h"
 
 namespace tidemark::net {
 

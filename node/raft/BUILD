@@ -1,29 +1,11 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//harness/check:__subpackages__",
-    "//harness/explore:__subpackages__",
-    "//harness/fuzz_peers:__subpackages__",
-    "//harness/mutants:__subpackages__",
-    "//harness/recording:__subpackages__",
-    "//harness/simulation:__subpackages__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # What a mutant is made of.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
-)
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(
@@ -39,7 +21,8 @@ bundled_library(
         "types.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -96,7 +79,8 @@ bundled_library(
     ],
     deps = [
         ":types",
-        "//node/base",
+        "//common/base",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -104,11 +88,11 @@ bundled_library(
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":raft",
         ":types",
-        "//node/base",
+        "//common/base",
         "//node/raft/testing:members",
         "//node/raft/testing:played",
         "//node/raft/testing:snapshots",

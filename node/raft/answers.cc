@@ -1,8 +1,8 @@
 // The leader: handles the answers of its peers, and commits entries (§5.3, §5.4.2).
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

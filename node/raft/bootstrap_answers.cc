@@ -1,6 +1,6 @@
 #include "node/raft/bootstrap_answers.h"
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::raft {
 namespace {

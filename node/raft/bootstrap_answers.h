@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {

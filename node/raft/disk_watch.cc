@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::raft {
 namespace {

@@ -3,7 +3,7 @@
 #ifndef TIDEMARK_NODE_RAFT_DISK_WATCH_H_
 #define TIDEMARK_NODE_RAFT_DISK_WATCH_H_
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <variant>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::raft {
 namespace {

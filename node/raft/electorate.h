@@ -11,7 +11,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "absl/types/span.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
 
 namespace tidemark::raft {
 namespace {

@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 
 namespace tidemark::raft {

@@ -1,6 +1,6 @@
 #include "node/raft/invariants.h"
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/raft/progress.h"
 #include "node/raft/raft.h"
 

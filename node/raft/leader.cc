@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/short_text.h"
+#include "common/base/assert.h"
+#include "common/base/short_text.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

@@ -5,8 +5,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 

@@ -9,7 +9,7 @@
 #include <deque>
 #include <optional>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/log.h"
 #include "node/raft/messages.h"
 #include "node/raft/receiver_watch.h"

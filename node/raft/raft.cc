@@ -7,9 +7,9 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
-#include "node/base/short_text.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "common/base/short_text.h"
 #include "node/raft/terms.h"
 
 namespace tidemark::raft {

@@ -16,10 +16,8 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "node/base/limits.h"
-#include "node/base/membership.h"
-#include "node/base/random.h"
-#include "node/base/time.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
 #include "node/raft/bootstrap_answers.h"
 #include "node/raft/electorate.h"
 #include "node/raft/events.h"
@@ -34,6 +32,8 @@
 #include "node/raft/term_hashes.h"
 #include "node/raft/timeouts.h"
 #include "node/raft/types.h"
+#include "protocol/limits.h"
+#include "protocol/membership.h"
 
 namespace tidemark::raft {
 
@@ -322,8 +322,8 @@ class Raft {
   uint64_t persisted_sequence() const { return persisted_sequence_; }
 
  private:
-  // Gives harness/explore access to the whole state, here and in the classes that a node consists
-  // of, so that it can copy and compare nodes.
+  // Gives verification/explore access to the whole state, here and in the classes that a node
+  // consists of, so that it can copy and compare nodes.
   friend struct StateView;
   Raft(const Raft&) = default;
 

@@ -3,7 +3,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

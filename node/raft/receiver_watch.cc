@@ -1,6 +1,6 @@
 #include "node/raft/receiver_watch.h"
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::raft {
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::raft {
 

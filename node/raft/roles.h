@@ -8,13 +8,13 @@
 #include <optional>
 #include <vector>
 
-#include "node/base/membership.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/disk_watch.h"
 #include "node/raft/messages.h"
 #include "node/raft/progress.h"
 #include "node/raft/rounds.h"
 #include "node/raft/types.h"
+#include "protocol/membership.h"
 
 namespace tidemark::raft {
 

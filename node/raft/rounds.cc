@@ -1,6 +1,6 @@
 #include "node/raft/rounds.h"
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::raft {
 

@@ -6,7 +6,7 @@
 #include <deque>
 #include <optional>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 
 namespace tidemark::raft {
 

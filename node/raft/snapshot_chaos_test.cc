@@ -13,10 +13,10 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/hash.h"
+#include "common/base/overloaded.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/hash.h"
-#include "node/base/overloaded.h"
-#include "node/base/random.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

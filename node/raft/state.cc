@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/types/span.h"
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

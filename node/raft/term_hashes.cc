@@ -5,9 +5,9 @@
 #include <optional>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/hash.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::raft {
 namespace {

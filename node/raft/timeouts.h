@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/events.h"
 
 namespace tidemark::raft {

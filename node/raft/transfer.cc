@@ -3,7 +3,7 @@
 #include <tuple>
 #include <variant>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

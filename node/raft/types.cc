@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <variant>
 
-#include "node/base/overloaded.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::raft {
 

@@ -13,30 +13,17 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/limits.h"
-#include "node/base/membership.h"
-#include "node/base/shared_bytes.h"
-#include "node/base/shared_value.h"
-#include "node/base/short_text.h"
-#include "node/base/strong.h"
+#include "common/base/shared_bytes.h"
+#include "common/base/shared_value.h"
+#include "common/base/strong.h"
+#include "protocol/ids.h"
+#include "protocol/limits.h"
+#include "protocol/membership.h"
 
 namespace tidemark::raft {
 
-using Term = Strong<struct TermTag>;
-using Index = Strong<struct IndexTag>;
-
-// A node's name, from `init`.
-using NodeId = std::string;
-
-// 64 random bits that identify the data of a node. Each start without data is a new incarnation.
-// Zero: not known.
-using Incarnation = Strong<struct IncarnationTag>;
-
 // 64 random bits that identify one start of a node, with data or without.
 using BootId = Strong<struct BootIdTag>;
-
-// The cluster to which a history belongs; zero if there is none yet. Written as eight hex digits.
-using ClusterId = Strong<struct ClusterIdTag, uint32_t>;
 
 // 32 random bits in the first entry of each term. They distinguish two histories that have reached
 // the same term.
@@ -61,20 +48,6 @@ struct RecentTerms {
   bool operator==(const RecentTerms&) const = default;
 };
 inline constexpr size_t kMostRecentTerms = 64;
-
-// A name and an incarnation. Votes and acknowledgements belong to members and not to names, because
-// a node that has lost its data has forgotten what it promised.
-struct Member {
-  NodeId id;
-  Incarnation incarnation;
-  auto operator<=>(const Member&) const = default;
-  // Members are compared for each message, so the cheaper comparison comes first.
-  bool operator==(const Member& other) const {
-    return incarnation == other.incarnation && SameText(id, other.id);
-  }
-};
-
-using tidemark::MemberRole;
 
 // A member as its configuration describes it. A member alone is a voter without addresses.
 struct ConfiguredMember {

@@ -2,25 +2,12 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 # What a mutant is made of.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 cc_library(
@@ -50,9 +37,10 @@ bundled_library(
     ],
     deps = [
         ":options",
-        "//node/base",
-        "//node/base:abort_report",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:abort_report",
+        "//common/base:bytes",
+        "//common/json",
         "//node/events",
         "//node/kv:command",
         "//node/raft",
@@ -63,12 +51,13 @@ bundled_library(
         "//node/storage/log",
         "//node/storage/log:format",
         "//node/storage/snapshot:files",
-        "//node/wire/client",
         "//node/wire/disk:binary",
         "//node/wire/disk:record_text",
-        "//node/wire/json",
         "//node/wire/peer",
         "//node/wire/peer:messages",
+        "//protocol",
+        "//protocol:codec",
+        "//protocol:fields",
         "//third_party:absl",
         "//third_party:xxhash",
     ],
@@ -77,12 +66,12 @@ bundled_library(
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":recording",
         "//node/server:interface",
         "//node/storage/files",
-        "//node/wire/client",
+        "//protocol:codec",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "node/base/assert.h"
-#include "node/base/byte_writer.h"
+#include "common/base/assert.h"
+#include "common/base/byte_writer.h"
 
 namespace tidemark::recording {
 

@@ -1,11 +1,11 @@
-// The visitors (node/base/described.h) that write and read the binary form of recordings.
+// The visitors (common/base/described.h) that write and read the binary form of recordings.
 #ifndef TIDEMARK_NODE_RECORDING_BYTES_H_
 #define TIDEMARK_NODE_RECORDING_BYTES_H_
 
 #include <cstdint>
 #include <string_view>
 
-#include "node/base/byte_reader.h"
+#include "common/base/byte_reader.h"
 #include "node/recording/byte_end.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/message_bytes.h"

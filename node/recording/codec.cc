@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
-#include "node/base/byte_reader.h"
-#include "node/base/byte_writer.h"
+#include "common/base/assert.h"
+#include "common/base/byte_reader.h"
+#include "common/base/byte_writer.h"
 #include "node/recording/bytes.h"
 #include "node/recording/input_fields.h"
 #include "node/recording/option_fields.h"

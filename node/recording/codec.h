@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/io.h"

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
 #include "node/recording/codec.h"
 #include "node/storage/log/frame.h"
 #include "node/storage/log/identity.h"
-#include "node/wire/client/version.h"
-#include "node/wire/json/json.h"
-#include "node/wire/json/object_writer.h"
+#include "protocol/version.h"
 
 namespace tidemark::recording {
 namespace {

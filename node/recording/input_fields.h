@@ -1,9 +1,9 @@
-// The descriptions (node/base/described.h) of a node's inputs, except the messages of other nodes,
-// which node/wire/peer describes.
+// The descriptions (common/base/described.h) of a node's inputs, except the messages of other
+// nodes, which node/wire/peer describes.
 #ifndef TIDEMARK_NODE_RECORDING_INPUT_FIELDS_H_
 #define TIDEMARK_NODE_RECORDING_INPUT_FIELDS_H_
 
-#include "node/base/described.h"
+#include "common/base/described.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/recording/request_fields.h"

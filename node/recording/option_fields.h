@@ -1,15 +1,15 @@
-// The descriptions (node/base/described.h) of what a node is started with: its options and its
+// The descriptions (common/base/described.h) of what a node is started with: its options and its
 // identities.
 #ifndef TIDEMARK_NODE_RECORDING_OPTION_FIELDS_H_
 #define TIDEMARK_NODE_RECORDING_OPTION_FIELDS_H_
 
-#include "node/base/described.h"
-#include "node/base/limits_fields.h"
+#include "common/base/described.h"
 #include "node/raft/raft.h"
 #include "node/recording/reply_fields.h"
 #include "node/recording/request_fields.h"
 #include "node/server/options.h"
 #include "node/server/server.h"
+#include "protocol/limits_fields.h"
 
 namespace tidemark::raft {
 

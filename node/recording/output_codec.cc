@@ -6,20 +6,20 @@
 #include <optional>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
-#include "node/base/byte_reader.h"
-#include "node/base/byte_writer.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/byte_reader.h"
+#include "common/base/byte_writer.h"
+#include "common/base/concat.h"
+#include "common/json/object_writer.h"
 #include "node/events/words.h"
 #include "node/recording/bytes.h"
 #include "node/recording/codec.h"
 #include "node/recording/input_fields.h"
 #include "node/recording/reply_fields.h"
-#include "node/wire/client/reply_codec.h"
 #include "node/wire/disk/binary.h"
 #include "node/wire/disk/record_text.h"
-#include "node/wire/json/object_writer.h"
 #include "node/wire/peer/peer_codec.h"
+#include "protocol/reply_codec.h"
 #include "xxhash.h"
 
 namespace tidemark::recording {

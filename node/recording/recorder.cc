@@ -4,8 +4,8 @@
 #include <chrono>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/recording/files.h"
 #include "node/recording/output_codec.h"
 #include "node/storage/log/frame.h"

@@ -17,8 +17,8 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
-#include "node/base/abort_report.h"
-#include "node/base/time.h"
+#include "common/base/abort_report.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/recording/codec.h"
 #include "node/recording/options.h"

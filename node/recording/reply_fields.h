@@ -1,5 +1,5 @@
-// The descriptions (node/base/described.h) of replies to clients, which define their binary form in
-// recordings. On the way to a client, replies are JSON (node/wire/client/reply_codec.h).
+// The descriptions (common/base/described.h) of replies to clients, which define their binary form
+// in recordings. On the way to a client, replies are JSON (protocol/reply_codec.h).
 #ifndef TIDEMARK_NODE_RECORDING_REPLY_FIELDS_H_
 #define TIDEMARK_NODE_RECORDING_REPLY_FIELDS_H_
 
@@ -9,12 +9,12 @@
 #include <string_view>
 #include <type_traits>
 
-#include "node/base/described.h"
-#include "node/base/limits_fields.h"
-#include "node/kv/fields.h"
+#include "common/base/described.h"
 #include "node/recording/request_fields.h"
-#include "node/server/requests.h"
 #include "node/wire/peer/consensus_fields.h"
+#include "protocol/command_fields.h"
+#include "protocol/limits_fields.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 

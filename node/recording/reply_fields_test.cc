@@ -1,7 +1,7 @@
 #include "node/recording/reply_fields.h"
 
 #include "gtest/gtest.h"
-#include "node/wire/client/reply_codec.h"
+#include "protocol/reply_codec.h"
 
 namespace tidemark::server {
 namespace {

@@ -1,5 +1,5 @@
-// The descriptions (node/base/described.h) of clients' requests, which define their binary form in
-// recordings. On the way to a node, requests are JSON (node/wire/client/request_codec.h).
+// The descriptions (common/base/described.h) of clients' requests, which define their binary form
+// in recordings. On the way to a node, requests are JSON (protocol/request_codec.h).
 #ifndef TIDEMARK_NODE_RECORDING_REQUEST_FIELDS_H_
 #define TIDEMARK_NODE_RECORDING_REQUEST_FIELDS_H_
 
@@ -7,10 +7,10 @@
 #include <string_view>
 #include <variant>
 
-#include "node/base/described.h"
-#include "node/base/time.h"
-#include "node/kv/fields.h"
-#include "node/server/requests.h"
+#include "common/base/described.h"
+#include "common/base/time.h"
+#include "protocol/command_fields.h"
+#include "protocol/requests.h"
 
 namespace tidemark {
 

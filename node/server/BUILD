@@ -1,29 +1,12 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/moved.bzl", "moved")
 
-package(default_visibility = [
-    "//harness/check:__subpackages__",
-    "//harness/explore:__subpackages__",
-    "//harness/fuzz_peers:__subpackages__",
-    "//harness/mutants:__subpackages__",
-    "//harness/recording:__subpackages__",
-    "//harness/simulation:__subpackages__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # What a mutant is made of.
 exports_files(
-    glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
-)
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
+    glob(["**/*.cc"]),
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(
@@ -37,12 +20,12 @@ bundled_library(
         "io.h",
         "peer_messages.h",
         "records.h",
-        "requests.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/kv:command",
         "//node/raft:types",
+        "//protocol",
     ],
 )
 
@@ -50,70 +33,71 @@ bundled_library(
     name = "server",
     srcs = [
         "apply.cc",
-        "audit.cc",
-        "audit_verdict.cc",
-        "catch_up_forecast.cc",
-        "catch_up_requests.cc",
-        "forward_window.cc",
+        "audit/audit.cc",
+        "audit/audit_verdict.cc",
         "forwarded_requests.cc",
         "invariants.cc",
-        "list_members.cc",
-        "own_writer.cc",
-        "pending_reads.cc",
-        "pending_ryw_reads.cc",
-        "pending_transfers.cc",
-        "pending_writes.cc",
+        "members/list_members.cc",
+        "members/pending_transfers.cc",
+        "members/waiting_changes.cc",
         "ports.cc",
-        "proof.cc",
+        "reads/catch_up_forecast.cc",
+        "reads/catch_up_requests.cc",
+        "reads/pending_reads.cc",
+        "reads/pending_ryw_reads.cc",
+        "reads/proof.cc",
+        "reads/ryw_decision.cc",
+        "reads/verdict.cc",
         "refusals.cc",
         "replies.cc",
-        "ryw_decision.cc",
         "server.cc",
         "sizes.cc",
         "snapshot_taker.cc",
-        "tail_ids.cc",
-        "verdict.cc",
-        "waiting_changes.cc",
+        "writes/forward_window.cc",
+        "writes/own_writer.cc",
+        "writes/pending_writes.cc",
+        "writes/tail_ids.cc",
     ],
     hdrs = [
         "apply.h",
-        "audit.h",
-        "audit_verdict.h",
-        "catch_up_forecast.h",
-        "catch_up_requests.h",
+        "audit/audit.h",
+        "audit/audit_verdict.h",
         "consensus.h",
-        "forward_window.h",
         "forwarded_requests.h",
         "invariants.h",
-        "list_members.h",
+        "members/list_members.h",
+        "members/pending_transfers.h",
+        "members/waiting_changes.h",
         "node_view.h",
-        "opening_bits.h",
         "options.h",
         "outstanding.h",
-        "own_writer.h",
-        "pending_reads.h",
-        "pending_ryw_reads.h",
-        "pending_transfers.h",
-        "pending_writes.h",
         "ports.h",
-        "proof.h",
+        "reads/catch_up_forecast.h",
+        "reads/catch_up_requests.h",
+        "reads/pending_reads.h",
+        "reads/pending_ryw_reads.h",
+        "reads/proof.h",
+        "reads/ryw_decision.h",
+        "reads/verdict.h",
         "refusals.h",
         "replies.h",
-        "ryw_decision.h",
         "server.h",
         "sizes.h",
         "snapshot_taker.h",
-        "tail_ids.h",
-        "verdict.h",
-        "waiting_changes.h",
+        "writes/forward_window.h",
+        "writes/opening_bits.h",
+        "writes/own_writer.h",
+        "writes/pending_writes.h",
+        "writes/tail_ids.h",
     ],
     deps = [
         ":interface",
-        "//node/base",
+        "//common/base",
         "//node/kv",
         "//node/kv:command_bytes",
         "//node/raft",
         "//node/raft:types",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -133,35 +117,25 @@ cc_test(
     ],
 )
 
-# What one request costs: the top of the file says how to run it.
-cc_binary(
-    name = "server_benchmark",
-    testonly = True,
-    srcs = ["server_benchmark.cc"],
-    deps = [
-        ":interface",
-        ":server",
-        "//node/base",
-        "//node/wire:gateway",
-        "//node/wire/client",
-        "//third_party:absl",
-    ],
-)
+moved({
+    "server_benchmark": "//bench/node:server_benchmark",
+})
 
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":interface",
         ":server",
-        "//node/base",
+        "//common/base",
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/raft",
         "//node/raft:types",
         "//node/server/testing:cluster",
         "//node/server/testing:sessions",
+        "//protocol",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

@@ -4,8 +4,8 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/kv/command_bytes.h"
 
 namespace tidemark::server {

@@ -5,10 +5,10 @@
 
 #include <optional>
 
-#include "node/kv/command.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/log.h"
 #include "node/raft/types.h"
+#include "protocol/command.h"
 
 namespace tidemark::server {
 

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
-#include "node/server/requests.h"
 #include "node/server/sizes.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server::testing {
 namespace {

@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/server/requests.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

@@ -6,10 +6,10 @@
 
 #include "absl/types/span.h"
 #include "gtest/gtest.h"
-#include "node/server/requests.h"
 #include "node/server/server.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "node/base/random.h"
-#include "node/base/time.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::server {

@@ -6,11 +6,11 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/kv/command_bytes.h"
+#include "node/server/reads/verdict.h"
 #include "node/server/replies.h"
-#include "node/server/verdict.h"
 
 namespace tidemark::server {
 

@@ -10,13 +10,13 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/time.h"
-#include "node/kv/command.h"
+#include "common/base/time.h"
 #include "node/server/apply.h"
 #include "node/server/node_view.h"
 #include "node/server/outstanding.h"
 #include "node/server/peer_messages.h"
 #include "node/server/ports.h"
+#include "protocol/command.h"
 
 namespace tidemark::server {
 

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <variant>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/server/server.h"
 
 namespace tidemark::server {

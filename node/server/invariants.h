@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/server/io.h"
 

@@ -10,14 +10,14 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/kv/state_part.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/events.h"
 #include "node/server/peer_messages.h"
 #include "node/server/records.h"
-#include "node/server/requests.h"
+#include "protocol/requests.h"
 
 namespace tidemark::kv {
 class StateMachine;

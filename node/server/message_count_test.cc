@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

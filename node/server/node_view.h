@@ -4,11 +4,11 @@
 
 #include <optional>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
 #include "node/server/options.h"
-#include "node/server/requests.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 

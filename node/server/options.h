@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::server {

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/time.h"
+#include "common/base/assert.h"
+#include "common/base/time.h"
 
 namespace tidemark::server {
 

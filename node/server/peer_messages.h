@@ -9,9 +9,9 @@
 #include <utility>
 #include <variant>
 
-#include "node/kv/command.h"
 #include "node/raft/messages.h"
 #include "node/raft/types.h"
+#include "protocol/command.h"
 
 namespace tidemark::server {
 

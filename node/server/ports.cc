@@ -4,9 +4,9 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/kv/command.h"
+#include "common/base/assert.h"
 #include "node/kv/command_bytes.h"
+#include "protocol/command.h"
 
 namespace tidemark::server {
 namespace {

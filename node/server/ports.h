@@ -9,15 +9,15 @@
 #include <string>
 #include <utility>
 
-#include "node/base/in_place.h"
-#include "node/kv/session.h"
+#include "common/base/in_place.h"
 #include "node/raft/raft.h"
 #include "node/server/consensus.h"
 #include "node/server/io.h"
 #include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
-#include "node/server/requests.h"
 #include "node/server/sizes.h"
+#include "protocol/requests.h"
+#include "protocol/session.h"
 
 namespace tidemark::server {
 

@@ -10,9 +10,9 @@
 #include "gtest/gtest.h"
 #include "node/kv/command_bytes.h"
 #include "node/server/peer_messages.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

@@ -6,14 +6,14 @@
 #include <cstddef>
 #include <optional>
 
-#include "node/base/time.h"
-#include "node/kv/command.h"
-#include "node/kv/session.h"
+#include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
-#include "node/server/requests.h"
-#include "node/server/verdict.h"
+#include "node/server/reads/verdict.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
+#include "protocol/session.h"
 
 namespace tidemark::server {
 

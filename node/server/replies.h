@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "node/kv/command.h"
-#include "node/server/requests.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

@@ -7,11 +7,11 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
-#include "node/base/short_text.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "common/base/short_text.h"
 #include "node/server/apply.h"
-#include "node/server/list_members.h"
+#include "node/server/members/list_members.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
 

@@ -9,24 +9,24 @@
 #include <vector>
 
 #include "absl/types/span.h"
-#include "node/base/random.h"
-#include "node/base/time.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
-#include "node/server/audit.h"
+#include "node/server/audit/audit.h"
 #include "node/server/consensus.h"
 #include "node/server/forwarded_requests.h"
 #include "node/server/invariants.h"
 #include "node/server/io.h"
+#include "node/server/members/pending_transfers.h"
 #include "node/server/node_view.h"
-#include "node/server/opening_bits.h"
 #include "node/server/options.h"
-#include "node/server/pending_reads.h"
-#include "node/server/pending_ryw_reads.h"
-#include "node/server/pending_transfers.h"
-#include "node/server/pending_writes.h"
 #include "node/server/ports.h"
+#include "node/server/reads/pending_reads.h"
+#include "node/server/reads/pending_ryw_reads.h"
 #include "node/server/snapshot_taker.h"
+#include "node/server/writes/opening_bits.h"
+#include "node/server/writes/pending_writes.h"
 
 namespace tidemark::server {
 

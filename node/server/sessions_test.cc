@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
-#include "node/server/requests.h"
+#include "node/server/reads/verdict.h"
 #include "node/server/testing/cluster.h"
-#include "node/server/verdict.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server::testing {
 namespace {

@@ -3,7 +3,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/overloaded.h"
+#include "common/base/overloaded.h"
 #include "node/kv/outcomes.h"
 
 namespace tidemark::server {

@@ -4,9 +4,9 @@
 
 #include <cstddef>
 
-#include "node/kv/command.h"
 #include "node/server/peer_messages.h"
-#include "node/server/requests.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 

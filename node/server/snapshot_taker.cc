@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::server {
 namespace {

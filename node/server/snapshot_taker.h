@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/raft/snapshot.h"
 #include "node/server/io.h"
 #include "node/server/node_view.h"

@@ -14,10 +14,10 @@
 #include "node/server/node_view.h"
 #include "node/server/options.h"
 #include "node/server/ports.h"
-#include "node/server/requests.h"
 #include "node/server/snapshot_taker.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

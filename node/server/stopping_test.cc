@@ -6,8 +6,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 namespace {

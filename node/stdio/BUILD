@@ -3,14 +3,14 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = [
-    "//harness/mutants:__pkg__",
     "//node:__pkg__",
+    "//verification/mutants:__pkg__",
 ])
 
 # What a mutant is made of.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(
@@ -26,8 +26,9 @@ bundled_library(
     ],
     deps = [
         ":seen_ids",
-        "//node/base",
-        "//node/base:line_splitter",
+        "//common/base",
+        "//common/json",
+        "//common/text:line_splitter",
         "//node/disk",
         "//node/events",
         "//node/host:local_node",
@@ -40,9 +41,9 @@ bundled_library(
         "//node/storage",
         "//node/storage/files",
         "//node/wire:gateway",
-        "//node/wire/client",
-        "//node/wire/json",
         "//node/wire/peer",
+        "//protocol",
+        "//protocol:codec",
         "//third_party:absl",
     ],
 )
@@ -52,7 +53,7 @@ cc_library(
     srcs = ["auto_directory.cc"],
     hdrs = ["auto_directory.h"],
     deps = [
-        "//node/base:whole_file",
+        "//common/text:whole_file",
         "//node/storage/files",
         "//third_party:absl",
     ],
@@ -63,7 +64,7 @@ cc_library(
     srcs = ["seen_ids.cc"],
     hdrs = ["seen_ids.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//third_party:absl",
     ],
 )
@@ -71,12 +72,12 @@ cc_library(
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":auto_directory",
         ":seen_ids",
         ":stdio",
-        "//node/base",
+        "//common/base",
         "//node/storage/files",
         "//third_party:absl",
         "//third_party:gtest_main",

@@ -17,7 +17,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "node/base/whole_file.h"
+#include "common/text/whole_file.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::stdio {

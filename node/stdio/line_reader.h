@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/base/line_splitter.h"
+#include "common/text/line_splitter.h"
 
 namespace tidemark::stdio {
 

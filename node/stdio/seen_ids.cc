@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::stdio {
 

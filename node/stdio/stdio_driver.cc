@@ -12,16 +12,16 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/assert.h"
-#include "node/base/limits.h"
-#include "node/base/overloaded.h"
-#include "node/base/short_text.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "common/base/short_text.h"
 #include "node/disk/workers.h"
 #include "node/events/words.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/log/identity.h"
-#include "node/wire/client/reply_codec.h"
 #include "node/wire/peer/peer_codec.h"
+#include "protocol/limits.h"
+#include "protocol/reply_codec.h"
 
 namespace tidemark::stdio {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node/base/time.h"
+#include "common/base/time.h"
 #include "node/host/exit_status.h"
 #include "node/host/local_node.h"
 #include "node/host/node_start.h"
@@ -22,8 +22,8 @@
 #include "node/server/server.h"
 #include "node/stdio/line_reader.h"
 #include "node/stdio/seen_ids.h"
-#include "node/wire/client/request_codec.h"
 #include "node/wire/gateway.h"
+#include "protocol/request_codec.h"
 
 namespace tidemark::stdio {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/stdio/stdio_driver.h"
 
 namespace tidemark::stdio {

@@ -11,9 +11,9 @@
 #include <thread>
 #include <vector>
 
+#include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 
 namespace tidemark::stdio {
 namespace {

@@ -7,13 +7,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
 #include "node/raft/types.h"
 #include "node/storage/force_new_cluster.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

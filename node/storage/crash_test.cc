@@ -11,12 +11,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
 #include "node/kv/state_part.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

@@ -16,7 +16,7 @@
 #include "node/storage/log/read_log.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 #include "xxhash.h"
 
 namespace tidemark::storage {

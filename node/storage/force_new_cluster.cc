@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/raft/terms.h"
 #include "node/storage/largest_entry.h"
 #include "node/storage/log/record_replay.h"

@@ -4,7 +4,7 @@
 #define TIDEMARK_NODE_STORAGE_FORCE_NEW_CLUSTER_H_
 
 #include "absl/status/status.h"
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
 #include "node/storage/node_storage.h"

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
 #include "node/raft/terms.h"
-#include "node/storage/storage_testing.h"
 #include "node/storage/testing/simulated_file_system.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

@@ -1,6 +1,6 @@
 #include "node/storage/largest_entry.h"
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::storage {
 

@@ -5,10 +5,10 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "node/base/limits.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
 #include "node/storage/node_storage.h"
+#include "protocol/limits.h"
 
 namespace tidemark::storage {
 

@@ -1,7 +1,7 @@
 #include <memory>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/storage/files/memory_file_system.h"
 #include "node/storage/log/log_store.h"
 #include "node/storage/node_storage.h"

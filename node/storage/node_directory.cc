@@ -6,14 +6,14 @@
 #include <optional>
 #include <string_view>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/kv/history.h"
-#include "node/kv/session.h"
 #include "node/kv/state_machine.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/log/read_log.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_names.h"
+#include "protocol/session.h"
 
 namespace tidemark::storage {
 namespace {

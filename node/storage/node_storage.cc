@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/cord.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/log/read_log.h"

@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "gtest/gtest.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

@@ -10,14 +10,14 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
-#include "node/kv/command.h"
 #include "node/kv/state_machine.h"
 #include "node/kv/state_part.h"
 #include "node/raft/snapshot.h"
 #include "node/storage/testing/simulated_file_system.h"
 #include "node/wire/disk/state_codec.h"
+#include "protocol/command.h"
 #include "xxhash.h"
 
 namespace tidemark::storage {

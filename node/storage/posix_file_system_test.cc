@@ -20,7 +20,7 @@
 #include "node/storage/files/system_error.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

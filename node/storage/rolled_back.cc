@@ -2,8 +2,8 @@
 
 #include <cstdint>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/log/identity.h"
 
 namespace tidemark::storage {

@@ -9,9 +9,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
 #include "node/raft/snapshot.h"
 #include "node/storage/log/format.h"
 #include "node/storage/snapshot/snapshot_names.h"

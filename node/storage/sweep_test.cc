@@ -15,7 +15,7 @@
 #include "node/raft/types.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

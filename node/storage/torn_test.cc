@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "node/storage/log/frame.h"
 #include "node/storage/node_storage.h"
-#include "node/storage/storage_testing.h"
+#include "node/storage/testing/storage_testing.h"
 
 namespace tidemark::storage {
 namespace {

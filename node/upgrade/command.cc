@@ -3,12 +3,12 @@
 #include <cstdio>
 
 #include "absl/status/status.h"
-#include "node/base/limits.h"
-#include "node/base/one_line.h"
-#include "node/base/random.h"
+#include "common/base/random.h"
+#include "common/text/one_line.h"
 #include "node/host/node_start.h"
 #include "node/inspect/commands.h"
 #include "node/upgrade/upgrade.h"
+#include "protocol/limits.h"
 
 namespace tidemark::upgrade {
 

@@ -6,15 +6,15 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/membership.h"
-#include "node/kv/command.h"
+#include "common/base/assert.h"
 #include "node/storage/largest_entry.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/log/read_log.h"
 #include "node/storage/log/segmented_log.h"
 #include "node/storage/snapshot/open_snapshots.h"
 #include "node/wire/disk/state_codec.h"
+#include "protocol/command.h"
+#include "protocol/membership.h"
 
 namespace tidemark::upgrade {
 

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node/base/limits.h"
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/storage/files/file_system.h"
 #include "node/upgrade/old_state.h"
+#include "protocol/limits.h"
 
 namespace tidemark::upgrade {
 

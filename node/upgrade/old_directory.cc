@@ -8,9 +8,9 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/byte_reader.h"
-#include "node/base/concat.h"
-#include "node/base/overloaded.h"
+#include "common/base/byte_reader.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "node/raft/snapshot.h"
 #include "node/storage/files/bytes.h"
 #include "node/storage/log/format.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/base/byte_reader.h"
+#include "common/base/byte_reader.h"
 #include "node/raft/types.h"
 
 namespace tidemark::upgrade::old {

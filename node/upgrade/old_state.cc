@@ -4,8 +4,8 @@
 #include <optional>
 #include <variant>
 
-#include "node/base/hash.h"
-#include "node/base/overloaded.h"
+#include "common/base/hash.h"
+#include "common/base/overloaded.h"
 #include "node/kv/hash.h"
 
 namespace tidemark::upgrade::old {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node/base/byte_reader.h"
+#include "common/base/byte_reader.h"
 #include "node/upgrade/old_records.h"
 #include "node/upgrade/old_writers.h"
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <tuple>
 
-#include "node/base/concat.h"
-#include "node/base/one_line.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
 #include "node/storage/largest_entry.h"
 
 namespace tidemark::upgrade {

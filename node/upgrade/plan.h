@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/base/limits.h"
 #include "node/upgrade/old_directory.h"
+#include "protocol/limits.h"
 
 namespace tidemark::upgrade {
 

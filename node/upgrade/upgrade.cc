@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/node_directory.h"

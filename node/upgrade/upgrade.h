@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/storage/files/file_system.h"
 #include "node/upgrade/plan.h"
 

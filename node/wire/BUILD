@@ -1,28 +1,14 @@
 # Bytes and messages: the gateway stands on the rooms below, each of which knows one kind of them.
 
 load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/moved.bzl", "moved")
 
-package(default_visibility = [
-    "//client_cli:__subpackages__",
-    "//cluster:__subpackages__",
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 # What a mutant is made of.
 exports_files(
     ["gateway.cc"],
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 cc_library(
@@ -30,27 +16,13 @@ cc_library(
     srcs = ["gateway.cc"],
     hdrs = ["gateway.h"],
     deps = [
-        "//node/base",
+        "//common/base",
+        "//common/json",
         "//node/server:interface",
-        "//node/wire/client",
-        "//node/wire/json",
         "//node/wire/peer",
+        "//protocol",
+        "//protocol:codec",
         "//third_party:absl",
-    ],
-)
-
-# Measured with: bazel run --config=opt //node/wire:codec_benchmark
-cc_binary(
-    name = "codec_benchmark",
-    testonly = True,
-    srcs = ["codec_benchmark.cc"],
-    deps = [
-        ":gateway",
-        "//node/base",
-        "//node/wire/client",
-        "//node/wire/json",
-        "//node/wire/peer",
-        "//third_party:benchmark_main",
     ],
 )
 
@@ -61,20 +33,27 @@ cc_test(
     srcs = ["refusal_cost_test.cc"],
     deps = [
         ":gateway",
-        "//node/base",
+        "//common/base",
         "//third_party:gtest_main",
     ],
 )
 
+moved({
+    "codec_benchmark": "//bench/node:codec_benchmark",
+    "codec_bench": "//bench/node:codec_benchmark",
+    "state_bench": "//bench/node:state_benchmark",
+})
+
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":gateway",
-        "//node/base",
+        "//common/base",
+        "//common/json",
         "//node/server:interface",
-        "//node/wire/json",
+        "//protocol",
         "//third_party:gtest_main",
     ],
 )

@@ -10,20 +10,20 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/in_place.h"
-#include "node/base/overloaded.h"
-#include "node/server/requests.h"
-#include "node/wire/client/request_codec.h"
-#include "node/wire/json/checked.h"
-#include "node/wire/json/excerpt.h"
-#include "node/wire/json/from_node.h"
-#include "node/wire/json/json.h"
-#include "node/wire/json/parse.h"
-#include "node/wire/json/scan.h"
-#include "node/wire/json/view.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/in_place.h"
+#include "common/base/overloaded.h"
+#include "common/json/checked.h"
+#include "common/json/excerpt.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/json/parse.h"
+#include "common/json/scan.h"
+#include "common/json/view.h"
 #include "node/wire/peer/peer_codec.h"
+#include "protocol/request_codec.h"
+#include "protocol/requests.h"
 
 namespace tidemark::wire {
 namespace {

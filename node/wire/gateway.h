@@ -11,8 +11,8 @@
 #include <variant>
 
 #include "node/server/peer_messages.h"
-#include "node/server/requests.h"
-#include "node/wire/client/request_codec.h"
+#include "protocol/request_codec.h"
+#include "protocol/requests.h"
 
 namespace tidemark::wire {
 

@@ -8,9 +8,9 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/server/requests.h"
+#include "protocol/requests.h"
 
 namespace tidemark::wire {
 namespace {

@@ -6,10 +6,10 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 #include "node/wire/gateway.h"
-#include "node/wire/json/excerpt.h"
 
 namespace tidemark::wire {
 namespace {

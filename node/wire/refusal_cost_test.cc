@@ -7,8 +7,8 @@
 #include <string_view>
 #include <variant>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 #include "node/wire/gateway.h"
 
 namespace {

@@ -6,5 +6,8 @@ filegroup(
         "*.edn",
         "*.history",
     ]),
-    visibility = ["//harness:__subpackages__"],
+    visibility = [
+        "//harness:__subpackages__",
+        "//verification/programs:__pkg__",
+    ],
 )

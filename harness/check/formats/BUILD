@@ -2,17 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = ["//harness:__subpackages__"])
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:harness_users"])
 
 bundled_library(
     name = "jsonl",
@@ -24,11 +14,11 @@ bundled_library(
     ],
     hdrs = ["jsonl.h"],
     deps = [
-        "//harness/base:status_text",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/json",
         "//harness/check:common",
         "//harness/check:history",
-        "//node/base",
-        "//node/wire/json",
         "//third_party:absl",
     ],
 )
@@ -46,11 +36,11 @@ bundled_library(
         "edn_reader.h",
     ],
     deps = [
-        "//harness/base:status_text",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/json",
         "//harness/check:common",
         "//harness/check:history",
-        "//node/base",
-        "//node/wire/json",
         "//third_party:absl",
     ],
 )
@@ -62,10 +52,10 @@ cc_library(
     deps = [
         ":edn",
         ":jsonl",
-        "//harness/base:status_text",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/text:whole_file",
         "//harness/check:history",
-        "//node/base",
-        "//node/base:whole_file",
         "//third_party:absl",
     ],
 )
@@ -76,11 +66,11 @@ bundled_tests(
     deps = [
         ":edn",
         ":jsonl",
+        "//common/base",
         "//harness/check:checkers",
         "//harness/check:common",
         "//harness/check:history",
         "//harness/check:testing",
-        "//node/base",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

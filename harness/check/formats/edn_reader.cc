@@ -4,8 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "node/base/concat.h"
-#include "node/wire/json/json.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
 
 namespace tidemark::check {
 namespace {

@@ -3,11 +3,11 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/text/whole_file.h"
 #include "harness/check/formats/edn.h"
 #include "harness/check/formats/jsonl.h"
-#include "node/base/concat.h"
-#include "node/base/whole_file.h"
 
 namespace tidemark::check {
 

@@ -4,8 +4,8 @@
 
 #include <cstddef>
 
+#include "common/json/json.h"
 #include "harness/check/formats/edn_reader.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::check {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "node/base/concat.h"
-#include "node/wire/json/excerpt.h"
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
 
 namespace tidemark::check {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/json/json.h"
 #include "harness/check/history.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::check {
 

@@ -6,13 +6,13 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
-#include "harness/base/status_text.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/json.h"
 #include "harness/check/describe.h"
 #include "harness/check/formats/json_fields.h"
 #include "harness/check/formats/sort.h"
 #include "harness/check/operation.h"
-#include "node/base/concat.h"
-#include "node/wire/json/json.h"
 
 namespace tidemark::check {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/concat.h"
-#include "node/base/random.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 
 namespace tidemark::check {
 namespace {

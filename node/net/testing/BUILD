@@ -1,32 +1,4 @@
-package(default_visibility = [
-    "//client_cli:__pkg__",
-    "//harness:__subpackages__",
-    "//node/net:__pkg__",
-])
-
-cc_library(
-    name = "await",
-    testonly = True,
-    hdrs = ["await.h"],
-    deps = [
-        "//node/base",
-        "//node/net:connection",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "client",
-    testonly = True,
-    srcs = ["client.cc"],
-    hdrs = ["client.h"],
-    deps = [
-        ":await",
-        "//node/base",
-        "//node/net:sockets",
-        "//node/net:tls",
-    ],
-)
+package(default_visibility = ["//:node_users"])
 
 cc_library(
     name = "next_release",
@@ -34,7 +6,7 @@ cc_library(
     srcs = ["next_release.cc"],
     hdrs = ["next_release.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/net:hello",
         "//node/net:peers",
         "//node/server:interface",
@@ -50,16 +22,8 @@ cc_library(
     srcs = ["peer_node.cc"],
     hdrs = ["peer_node.h"],
     deps = [
-        ":await",
+        "//common/net:sockets",
+        "//common/testing:await",
         "//node/net:peers",
-        "//node/net:sockets",
-    ],
-)
-
-exports_files(
-    ["certificates.sh"],
-    visibility = [
-        "//harness/network:__pkg__",
-        "//node/net:__pkg__",
     ],
 )

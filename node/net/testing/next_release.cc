@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/wire/peer/frame.h"
 #include "node/wire/testing/sealed_frame.h"
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "node/net/peer_context.h"
+#include "node/net/peers/peer_context.h"
 #include "node/wire/peer/frame.h"
 
 namespace tidemark::net {

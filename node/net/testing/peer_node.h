@@ -13,9 +13,9 @@
 #include <variant>
 #include <vector>
 
-#include "node/net/endpoint.h"
-#include "node/net/peer_port.h"
-#include "node/net/testing/await.h"
+#include "common/net/endpoint.h"
+#include "common/testing/await.h"
+#include "node/net/peers/peer_port.h"
 
 namespace tidemark::net {
 

@@ -1,9 +1,9 @@
 package(
     default_testonly = True,
     default_visibility = [
-        "//harness/explore:__pkg__",
-        "//harness/mutants:__subpackages__",
         "//node/raft:__pkg__",
+        "//verification/explore:__pkg__",
+        "//verification/mutants:__subpackages__",
     ],
 )
 
@@ -11,7 +11,7 @@ cc_library(
     name = "played",
     hdrs = ["played.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/raft",
         "//node/raft:types",
     ],
@@ -32,8 +32,9 @@ cc_library(
     hdrs = ["members.h"],
     deps = [
         ":played",
-        "//node/base",
+        "//common/base",
         "//node/raft",
         "//node/raft:types",
+        "//protocol",
     ],
 )

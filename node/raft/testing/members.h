@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/membership.h"
+#include "common/base/assert.h"
 #include "node/raft/testing/played.h"
+#include "protocol/membership.h"
 
 namespace tidemark::raft {
 

@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/random.h"
+#include "common/base/assert.h"
+#include "common/base/random.h"
 #include "node/raft/raft.h"
 
 namespace tidemark::raft {

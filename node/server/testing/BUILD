@@ -2,13 +2,7 @@ load("//:tools/bundle.bzl", "bundled_library")
 
 package(
     default_testonly = True,
-    default_visibility = [
-        "//harness/explore:__subpackages__",
-        "//harness/fuzz_peers:__subpackages__",
-        "//harness/mutants:__subpackages__",
-        "//harness/simulation:__subpackages__",
-        "//node:__subpackages__",
-    ],
+    default_visibility = ["//:node_users"],
 )
 
 bundled_library(
@@ -22,7 +16,7 @@ bundled_library(
         "memory_disk.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/host",
         "//node/kv",
         "//node/kv:command_bytes",
@@ -42,6 +36,7 @@ cc_library(
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/server:interface",
+        "//protocol",
         "//third_party:gtest_main",
     ],
 )

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "absl/types/span.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::server::testing {
 

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/random.h"
-#include "node/base/time.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
 #include "node/host/node_host.h"
 #include "node/kv/writers.h"
 #include "node/server/io.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/kv/command_bytes.h"
 #include "node/kv/state_builder.h"
 #include "node/wire/disk/state_codec.h"

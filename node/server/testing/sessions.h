@@ -9,10 +9,10 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "node/kv/command.h"
 #include "node/kv/command_bytes.h"
-#include "node/server/requests.h"
 #include "node/server/testing/cluster.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server::testing {
 

@@ -1,25 +1,12 @@
 # The file systems that storage works on: the machine's own, and one in memory.
 load("//:tools/bundle.bzl", "bundled_library")
 
-package(default_visibility = [
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # The files that mutants are made from.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
-)
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(

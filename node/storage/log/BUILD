@@ -1,25 +1,12 @@
 # The log on disk: segments, their records, and how a log is read at start.
 load("//:tools/bundle.bzl", "bundled_library")
 
-package(default_visibility = [
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # The files that mutants are made from.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
-)
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(
@@ -37,7 +24,7 @@ bundled_library(
         "zeros.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/raft:types",
         "//node/storage/files",
         "//third_party:absl",
@@ -65,7 +52,7 @@ bundled_library(
     ],
     deps = [
         ":format",
-        "//node/base",
+        "//common/base",
         "//node/raft:types",
         "//node/server:interface",
         "//node/storage/files",

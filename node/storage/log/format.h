@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/raft/types.h"
 
 namespace tidemark::storage {

@@ -1,6 +1,6 @@
 #include "node/storage/log/frame.h"
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/storage/files/bytes.h"
 #include "xxhash.h"
 

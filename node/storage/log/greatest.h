@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
 

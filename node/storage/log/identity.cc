@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/storage/files/bytes.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/segment.h"

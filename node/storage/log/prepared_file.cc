@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/storage/log/segment.h"
 
 namespace tidemark::storage {

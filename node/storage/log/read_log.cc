@@ -13,8 +13,8 @@
 #include <variant>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/log/greatest.h"
 #include "node/storage/log/segment_reader.h"
 #include "node/storage/log/zeros.h"

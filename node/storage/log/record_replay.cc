@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/log/format.h"
 
 namespace tidemark::storage {

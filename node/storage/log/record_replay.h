@@ -26,7 +26,7 @@ raft::LogPosition LastOf(const server::Recovered& recovered);
 class RecordReplay {
  public:
   // An entry, and the stamp of its term as far as the log says. Together they identify the whole
-  // log up to the entry, as a session does (node/kv/session.h).
+  // log up to the entry, as a session does (protocol/session.h).
   struct Stamped {
     raft::LogPosition at;
     raft::Stamp stamp;

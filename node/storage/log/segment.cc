@@ -2,8 +2,8 @@
 
 #include <charconv>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/files/bytes.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/zeros.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/storage/log/frame.h"
 #include "node/storage/log/zeros.h"
 

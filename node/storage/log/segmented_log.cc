@@ -8,8 +8,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/log/frame.h"
 #include "node/storage/log/greatest.h"
 #include "node/storage/log/prepared_file.h"

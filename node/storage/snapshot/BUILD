@@ -1,25 +1,12 @@
 # Snapshots on disk: their format, the files that hold them, and the work that is done on them.
 load("//:tools/bundle.bzl", "bundled_library")
 
-package(default_visibility = [
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
+package(default_visibility = ["//:node_users"])
 
 # The files that mutants are made from.
 exports_files(
     glob(["*.cc"]),
-    visibility = ["//harness/mutants:__pkg__"],
-)
-
-# docs/new_case_test.py adds new cases to these files.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
 )
 
 bundled_library(
@@ -40,7 +27,7 @@ bundled_library(
         "snapshot_writer.h",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/raft:types",
         "//node/server:interface",
         "//node/storage/files",
@@ -67,13 +54,14 @@ bundled_library(
     ],
     deps = [
         ":format",
-        "//node/base",
+        "//common/base",
         "//node/kv",
         "//node/kv:command",
         "//node/raft:types",
         "//node/storage/files",
         "//node/storage/log:format",
         "//node/wire/disk:state_codec",
+        "//protocol",
         "//third_party:absl",
     ],
 )

@@ -2,14 +2,14 @@
 
 #include <utility>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/kv/history.h"
-#include "node/kv/session.h"
 #include "node/kv/state_part.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_directory.h"
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_names.h"
+#include "protocol/session.h"
 
 namespace tidemark::storage {
 namespace {

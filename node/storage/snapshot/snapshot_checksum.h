@@ -6,7 +6,7 @@
 #include <memory>
 #include <string_view>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "xxhash.h"
 
 namespace tidemark::storage {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_names.h"
 

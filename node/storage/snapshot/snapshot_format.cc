@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/server/records.h"
 #include "node/storage/files/bytes.h"
 #include "node/storage/log/format.h"

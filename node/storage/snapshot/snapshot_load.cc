@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 #include "node/kv/state_builder.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_reader.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <system_error>
 
-#include "node/base/concat.h"
+#include "common/base/concat.h"
 
 namespace tidemark::storage {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 
 namespace tidemark::storage {
 namespace {

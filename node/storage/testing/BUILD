@@ -3,20 +3,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
 
-package(default_visibility = [
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 bundled_library(
     name = "simulated_file_system",
@@ -27,7 +14,7 @@ bundled_library(
     ],
     hdrs = ["simulated_file_system.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/storage/files",
         "//third_party:absl",
     ],
@@ -39,8 +26,28 @@ cc_test(
     srcs = ["simulated_file_system_test.cc"],
     deps = [
         ":simulated_file_system",
-        "//node/base",
+        "//common/base",
         "//node/storage/files",
+        "//third_party:absl",
+        "//third_party:gtest_main",
+    ],
+)
+
+cc_library(
+    name = "storage_testing",
+    testonly = True,
+    hdrs = ["storage_testing.h"],
+    deps = [
+        ":simulated_file_system",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/kv:command_bytes",
+        "//node/raft:types",
+        "//node/server:interface",
+        "//node/storage",
+        "//node/wire/disk:binary",
+        "//node/wire/disk:state_codec",
+        "//protocol",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "node/storage/files/system_error.h"
 #include "node/storage/testing/crashable_disk.h"
 

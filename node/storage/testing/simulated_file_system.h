@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::storage {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/random.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::storage {

@@ -1,23 +1,9 @@
 # What a node keeps on its disk: records, and the state in snapshots.
 
 load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/moved.bzl", "moved")
 
-package(default_visibility = [
-    "//client_cli:__subpackages__",
-    "//cluster:__subpackages__",
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 cc_library(
     name = "state_codec",
@@ -27,10 +13,11 @@ cc_library(
         "state_fields.h",
     ],
     deps = [
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
         "//node/kv:command",
         "//node/kv:command_bytes",
+        "//protocol:fields",
         "//third_party:absl",
     ],
 )
@@ -43,8 +30,8 @@ cc_library(
         "record_fields.h",
     ],
     deps = [
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer:messages",
@@ -59,42 +46,34 @@ cc_library(
     hdrs = ["record_text.h"],
     deps = [
         ":binary",
-        "//node/base",
+        "//common/base",
+        "//common/json",
         "//node/raft:types",
         "//node/server:interface",
-        "//node/wire/json",
         "//node/wire/peer",
         "//node/wire/peer:messages",
     ],
 )
 
-# Measured with: bazel run --config=opt //node/wire/disk:state_benchmark
-cc_binary(
-    name = "state_benchmark",
-    testonly = True,
-    srcs = ["state_benchmark.cc"],
-    deps = [
-        ":state_codec",
-        "//node/base",
-        "//node/kv",
-        "//node/kv:command",
-    ],
-)
+moved({
+    "state_benchmark": "//bench/node:state_benchmark",
+})
 
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":binary",
         ":state_codec",
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
+        "//common/json",
         "//node/kv",
         "//node/kv:command",
         "//node/kv:command_bytes",
-        "//node/wire/json",
         "//node/wire/testing:random_messages",
+        "//protocol",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

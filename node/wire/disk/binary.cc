@@ -5,9 +5,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/base/byte_reader.h"
-#include "node/base/byte_writer.h"
-#include "node/base/described.h"
+#include "common/base/byte_reader.h"
+#include "common/base/byte_writer.h"
+#include "common/base/described.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
 #include "node/wire/disk/record_fields.h"

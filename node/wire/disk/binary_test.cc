@@ -7,12 +7,12 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/base/random.h"
+#include "common/json/excerpt.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
 #include "node/kv/command_bytes.h"
 #include "node/wire/disk/record_fields.h"
-#include "node/wire/json/excerpt.h"
 #include "node/wire/testing/message_maker.h"
 
 namespace tidemark::wire {

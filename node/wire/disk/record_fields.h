@@ -1,4 +1,4 @@
-// The descriptions (node/base/described.h) of the records in a node's log. They define the number
+// The descriptions (common/base/described.h) of the records in a node's log. They define the number
 // of each record and the order of its fields.
 #ifndef TIDEMARK_NODE_WIRE_DISK_RECORD_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_DISK_RECORD_FIELDS_H_
@@ -6,8 +6,8 @@
 #include <memory>
 #include <utility>
 
-#include "node/base/assert.h"
-#include "node/base/described.h"
+#include "common/base/assert.h"
+#include "common/base/described.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"

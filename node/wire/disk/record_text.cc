@@ -3,13 +3,13 @@
 #include <string_view>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/overloaded.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "common/json/fields.h"
+#include "common/json/object_writer.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
 #include "node/wire/disk/record_fields.h"
-#include "node/wire/json/fields.h"
-#include "node/wire/json/object_writer.h"
 #include "node/wire/peer/consensus_fields.h"
 #include "node/wire/peer/peer_codec.h"
 

@@ -2,9 +2,9 @@
 #ifndef TIDEMARK_NODE_WIRE_DISK_RECORD_TEXT_H_
 #define TIDEMARK_NODE_WIRE_DISK_RECORD_TEXT_H_
 
+#include "common/json/object_writer.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
-#include "node/wire/json/object_writer.h"
 
 namespace tidemark::wire {
 

@@ -8,12 +8,12 @@
 #include <string_view>
 #include <variant>
 
-#include "node/base/assert.h"
-#include "node/base/byte_fields.h"
-#include "node/base/byte_reader.h"
-#include "node/base/byte_writer.h"
-#include "node/base/concat.h"
-#include "node/base/described.h"
+#include "common/base/assert.h"
+#include "common/base/byte_fields.h"
+#include "common/base/byte_reader.h"
+#include "common/base/byte_writer.h"
+#include "common/base/concat.h"
+#include "common/base/described.h"
 #include "node/wire/disk/state_fields.h"
 
 namespace tidemark::wire {

@@ -1,4 +1,4 @@
-// The descriptions (node/base/described.h) of the parts of a state in a snapshot. They define the
+// The descriptions (common/base/described.h) of the parts of a state in a snapshot. They define the
 // number of each part and the order of its fields.
 #ifndef TIDEMARK_NODE_WIRE_DISK_STATE_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_DISK_STATE_FIELDS_H_
@@ -6,11 +6,11 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "node/base/described.h"
-#include "node/base/limits_fields.h"
-#include "node/base/membership_fields.h"
-#include "node/kv/fields.h"
+#include "common/base/described.h"
 #include "node/kv/state_part.h"
+#include "protocol/command_fields.h"
+#include "protocol/limits_fields.h"
+#include "protocol/membership_fields.h"
 
 namespace tidemark::kv {
 

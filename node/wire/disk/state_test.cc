@@ -11,15 +11,15 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/base/described.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/described.h"
-#include "node/base/random.h"
-#include "node/kv/command.h"
 #include "node/kv/state_builder.h"
 #include "node/kv/state_machine.h"
 #include "node/kv/state_part.h"
 #include "node/wire/disk/state_codec.h"
+#include "protocol/command.h"
 
 namespace tidemark::wire {
 namespace {

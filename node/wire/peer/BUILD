@@ -2,22 +2,7 @@
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = [
-    "//client_cli:__subpackages__",
-    "//cluster:__subpackages__",
-    "//harness:__subpackages__",
-    "//node:__subpackages__",
-])
-
-# What docs/new_case_test.py adds cases to.
-filegroup(
-    name = "sources",
-    srcs = glob([
-        "*.cc",
-        "*.h",
-    ]),
-    visibility = ["//docs:__pkg__"],
-)
+package(default_visibility = ["//:node_users"])
 
 # What each message says, described once for all of its forms.
 bundled_library(
@@ -33,12 +18,14 @@ bundled_library(
         "question_fields.h",
     ],
     deps = [
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/raft:types",
         "//node/server:interface",
+        "//protocol",
+        "//protocol:fields",
     ],
 )
 
@@ -53,15 +40,17 @@ bundled_library(
     hdrs = ["peer_codec.h"],
     deps = [
         ":messages",
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
+        "//common/json",
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/raft:types",
         "//node/server:interface",
-        "//node/wire/client",
-        "//node/wire/client:session",
-        "//node/wire/json",
+        "//protocol",
+        "//protocol:codec",
+        "//protocol:fields",
+        "//protocol:session",
     ],
 )
 
@@ -72,8 +61,8 @@ cc_library(
     hdrs = ["frame.h"],
     deps = [
         ":messages",
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
         "//node/server:interface",
         "//third_party:absl",
         "//third_party:xxhash",
@@ -89,7 +78,7 @@ cc_test(
         ":frame",
         ":messages",
         ":peer",
-        "//node/base",
+        "//common/base",
         "//node/server:interface",
         "//node/wire/testing:random_messages",
         "//third_party:absl",
@@ -100,20 +89,22 @@ cc_test(
 bundled_tests(
     name = "tests",
     size = "small",
-    visibility = ["//harness/mutants:__pkg__"],
+    visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":frame",
         ":messages",
         ":peer",
-        "//node/base",
+        "//common/base",
+        "//common/json",
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire:gateway",
-        "//node/wire/json",
         "//node/wire/testing:random_messages",
         "//node/wire/testing:sealed_frame",
+        "//protocol",
+        "//protocol:fields",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

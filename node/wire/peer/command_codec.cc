@@ -5,17 +5,17 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/described.h"
+#include "common/base/assert.h"
+#include "common/base/described.h"
+#include "common/json/checked.h"
+#include "common/json/fields.h"
+#include "common/json/object_writer.h"
 #include "node/kv/claims.h"
-#include "node/kv/command.h"
 #include "node/kv/command_bytes.h"
-#include "node/kv/fields.h"
-#include "node/wire/client/session_codec.h"
-#include "node/wire/client/txn_codec.h"
-#include "node/wire/json/checked.h"
-#include "node/wire/json/fields.h"
-#include "node/wire/json/object_writer.h"
+#include "protocol/command.h"
+#include "protocol/command_fields.h"
+#include "protocol/session_codec.h"
+#include "protocol/txn_codec.h"
 
 namespace tidemark::wire {
 namespace {

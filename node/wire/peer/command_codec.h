@@ -5,8 +5,8 @@
 
 #include <string>
 
+#include "common/json/checked.h"
 #include "node/raft/types.h"
-#include "node/wire/json/checked.h"
 
 namespace tidemark::wire {
 

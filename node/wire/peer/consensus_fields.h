@@ -1,4 +1,4 @@
-// The descriptions (node/base/described.h) of Raft's messages. They define names in JSON, numbers
+// The descriptions (common/base/described.h) of Raft's messages. They define names in JSON, numbers
 // in bytes, and the order of fields in both.
 #ifndef TIDEMARK_NODE_WIRE_PEER_CONSENSUS_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_PEER_CONSENSUS_FIELDS_H_
@@ -10,15 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/concat.h"
-#include "node/base/described.h"
-#include "node/base/limits_fields.h"
-#include "node/base/membership_fields.h"
-#include "node/base/shared_value.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/described.h"
+#include "common/base/shared_value.h"
 #include "node/raft/messages.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
+#include "protocol/limits_fields.h"
+#include "protocol/membership_fields.h"
 
 namespace tidemark::raft {
 

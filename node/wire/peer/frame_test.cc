@@ -12,10 +12,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
-#include "node/kv/fields.h"
 #include "node/raft/messages.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"
@@ -24,6 +23,7 @@
 #include "node/wire/peer/question_fields.h"
 #include "node/wire/testing/random_messages.h"
 #include "node/wire/testing/sealed_frame.h"
+#include "protocol/command_fields.h"
 
 namespace tidemark::wire {
 namespace {

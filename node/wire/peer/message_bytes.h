@@ -10,13 +10,13 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/byte_fields.h"
-#include "node/base/overloaded.h"
-#include "node/kv/fields.h"
-#include "node/kv/session.h"
+#include "common/base/assert.h"
+#include "common/base/byte_fields.h"
+#include "common/base/overloaded.h"
 #include "node/raft/types.h"
 #include "node/wire/peer/consensus_fields.h"
+#include "protocol/command_fields.h"
+#include "protocol/session.h"
 
 namespace tidemark::wire {
 

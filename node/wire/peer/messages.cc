@@ -8,8 +8,8 @@
 #include <utility>
 #include <variant>
 
-#include "node/base/described.h"
-#include "node/base/overloaded.h"
+#include "common/base/described.h"
+#include "common/base/overloaded.h"
 
 namespace tidemark::wire {
 namespace {

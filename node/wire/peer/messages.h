@@ -7,8 +7,8 @@
 #include <string_view>
 #include <variant>
 
-#include "node/base/described.h"
-#include "node/base/overloaded.h"
+#include "common/base/described.h"
+#include "common/base/overloaded.h"
 #include "node/raft/messages.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/consensus_fields.h"

@@ -10,18 +10,18 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/assert.h"
-#include "node/base/described.h"
-#include "node/kv/command.h"
+#include "common/base/assert.h"
+#include "common/base/described.h"
+#include "common/json/checked.h"
+#include "common/json/fields.h"
+#include "common/json/object_writer.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"
-#include "node/wire/client/session_codec.h"
-#include "node/wire/client/txn_codec.h"
-#include "node/wire/json/checked.h"
-#include "node/wire/json/fields.h"
-#include "node/wire/json/object_writer.h"
 #include "node/wire/peer/command_codec.h"
 #include "node/wire/peer/messages.h"
+#include "protocol/command.h"
+#include "protocol/session_codec.h"
+#include "protocol/txn_codec.h"
 
 namespace tidemark::wire {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
+#include "common/json/checked.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"
-#include "node/wire/json/checked.h"
 
 namespace tidemark::wire {
 

@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
 #include "node/wire/gateway.h"
 
 namespace tidemark::wire {

@@ -9,19 +9,19 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/concat.h"
+#include "common/base/random.h"
+#include "common/json/json.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/limits.h"
-#include "node/base/random.h"
-#include "node/kv/command.h"
 #include "node/kv/command_bytes.h"
 #include "node/raft/messages.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/gateway.h"
-#include "node/wire/json/json.h"
 #include "node/wire/peer/peer_codec.h"
 #include "node/wire/testing/random_messages.h"
+#include "protocol/command.h"
+#include "protocol/limits.h"
 
 namespace tidemark::wire {
 namespace {

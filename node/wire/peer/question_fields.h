@@ -1,4 +1,4 @@
-// The descriptions (node/base/described.h) of forwarded requests and their answers. They define
+// The descriptions (common/base/described.h) of forwarded requests and their answers. They define
 // names in JSON, numbers in bytes, and the order of fields in both.
 #ifndef TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
 #define TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <variant>
 
-#include "node/base/described.h"
-#include "node/kv/fields.h"
+#include "common/base/described.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/consensus_fields.h"
+#include "protocol/command_fields.h"
 
 namespace tidemark::server {
 

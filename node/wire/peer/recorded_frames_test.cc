@@ -10,9 +10,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "common/base/concat.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/base/concat.h"
-#include "node/base/random.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/frame.h"
 #include "node/wire/peer/messages.h"

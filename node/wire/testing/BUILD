@@ -4,10 +4,7 @@ load("//:tools/bundle.bzl", "bundled_library")
 
 package(
     default_testonly = True,
-    default_visibility = [
-        "//harness:__subpackages__",
-        "//node:__subpackages__",
-    ],
+    default_visibility = ["//:node_users"],
 )
 
 bundled_library(
@@ -21,13 +18,15 @@ bundled_library(
         "random_messages.h",
     ],
     deps = [
-        "//node/base",
-        "//node/base:bytes",
+        "//common/base",
+        "//common/base:bytes",
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer:messages",
+        "//protocol",
+        "//protocol:fields",
     ],
 )
 
@@ -36,7 +35,7 @@ cc_library(
     srcs = ["sealed_frame.cc"],
     hdrs = ["sealed_frame.h"],
     deps = [
-        "//node/base",
+        "//common/base",
         "//third_party:xxhash",
     ],
 )
@@ -54,12 +53,14 @@ cc_library(
         "//testdata:__pkg__",
     ],
     deps = [
-        "//node/base",
+        "//common/base",
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/server:interface",
         "//node/wire:gateway",
-        "//node/wire/client",
         "//node/wire/peer:messages",
+        "//protocol",
+        "//protocol:codec",
+        "//protocol:fields",
     ],
 )

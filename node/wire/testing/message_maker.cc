@@ -9,10 +9,10 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/overloaded.h"
+#include "common/base/overloaded.h"
 #include "node/kv/claims.h"
-#include "node/kv/command.h"
 #include "node/kv/command_bytes.h"
+#include "protocol/command.h"
 
 namespace tidemark::wire {
 

@@ -1,4 +1,4 @@
-// Makes random messages and other described structs (node/base/described.h).
+// Makes random messages and other described structs (common/base/described.h).
 #ifndef TIDEMARK_NODE_WIRE_TESTING_MESSAGE_MAKER_H_
 #define TIDEMARK_NODE_WIRE_TESTING_MESSAGE_MAKER_H_
 
@@ -13,11 +13,11 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/described.h"
-#include "node/base/random.h"
-#include "node/kv/fields.h"
+#include "common/base/described.h"
+#include "common/base/random.h"
 #include "node/raft/types.h"
 #include "node/wire/peer/consensus_fields.h"
+#include "protocol/command_fields.h"
 
 namespace tidemark::wire {
 

@@ -4,7 +4,7 @@
 #include <type_traits>
 #include <variant>
 
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/raft/messages.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"

@@ -2,7 +2,7 @@
 #ifndef TIDEMARK_NODE_WIRE_TESTING_RANDOM_MESSAGES_H_
 #define TIDEMARK_NODE_WIRE_TESTING_RANDOM_MESSAGES_H_
 
-#include "node/base/random.h"
+#include "common/base/random.h"
 #include "node/server/peer_messages.h"
 
 namespace tidemark::wire {

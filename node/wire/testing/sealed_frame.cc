@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "node/base/assert.h"
+#include "common/base/assert.h"
 #include "xxhash.h"
 
 namespace tidemark::wire {

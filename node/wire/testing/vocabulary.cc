@@ -8,15 +8,15 @@
 #include <variant>
 #include <vector>
 
-#include "node/base/concat.h"
-#include "node/base/limits.h"
-#include "node/kv/command.h"
-#include "node/kv/fields.h"
-#include "node/server/requests.h"
-#include "node/wire/client/reply_codec.h"
+#include "common/base/concat.h"
 #include "node/wire/gateway.h"
 #include "node/wire/peer/messages.h"
 #include "node/wire/testing/enumerators.h"
+#include "protocol/command.h"
+#include "protocol/command_fields.h"
+#include "protocol/limits.h"
+#include "protocol/reply_codec.h"
+#include "protocol/requests.h"
 
 namespace tidemark::wire {
 namespace {

@@ -1,0 +1,101 @@
+# Measurements of nodes that talk over TCP. docs/performance.md has the results.
+
+package(
+    default_testonly = True,
+    default_visibility = ["//visibility:private"],
+)
+
+cc_binary(
+    name = "load",
+    srcs = ["load.cc"],
+    deps = [
+        "//common/base",
+        "//common/net:connection",
+        "//third_party:cli11",
+    ],
+)
+
+cc_binary(
+    name = "failover",
+    srcs = ["failover.cc"],
+    data = ["//node"],
+    visibility = ["//harness/network/benchmark:__pkg__"],
+    deps = [
+        "//client",
+        "//cluster/testing:served_cluster",
+        "//common/base",
+        "//common/net:connection",
+        "//common/process:flags",
+        "//verification/network:times",
+    ],
+)
+
+sh_binary(
+    name = "limits",
+    srcs = ["limits.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//:tools/certs",
+        "//node",
+    ],
+    visibility = ["//harness/network/benchmark:__pkg__"],
+)
+
+sh_binary(
+    name = "beside_etcd",
+    srcs = ["beside_etcd.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//node",
+    ],
+    visibility = ["//harness/network/benchmark:__pkg__"],
+)
+
+sh_binary(
+    name = "typical_work",
+    srcs = ["typical_work.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//bench/node:throughput",
+        "//node",
+    ],
+)
+
+cc_binary(
+    name = "slow_sync.so",
+    srcs = ["slow_sync.cc"],
+    linkshared = True,
+)
+
+sh_binary(
+    name = "slow",
+    srcs = ["slow.py"],
+    data = [
+        "nodes.py",
+        "slow_links.py",
+        ":slow_sync.so",
+        "//node",
+    ],
+    visibility = ["//harness/network/benchmark:__pkg__"],
+)
+
+cc_binary(
+    name = "snapshot_benchmark",
+    testonly = True,
+    srcs = ["snapshot_benchmark.cc"],
+    data = ["//node"],
+    visibility = ["//harness/network:__pkg__"],
+    deps = [
+        "//cluster/testing:served_cluster",
+        "//common/base",
+        "//common/net:connection",
+        "//common/process:flags",
+        "//common/testing:await",
+        "//third_party:absl",
+        "//verification/network:fill",
+        "//verification/network:times",
+    ],
+)

@@ -1,0 +1,125 @@
+cc_binary(
+    name = "throughput",
+    srcs = ["throughput.cc"],
+    args = ["$(location //node)"],
+    data = ["//node"],
+    visibility = [
+        "//bench/cluster:__pkg__",
+        "//node/bench:__pkg__",
+        "//node/benchmark:__pkg__",
+    ],
+    deps = [
+        "//common/base",
+        "//third_party:absl",
+    ],
+)
+
+# Measured with: bazel run --config=opt //bench/node:write_cost
+cc_binary(
+    name = "write_cost",
+    srcs = ["write_cost.cc"],
+    deps = [
+        "//common/base",
+        "//node/server",
+        "//node/wire/disk:binary",
+        "//third_party:absl",
+    ],
+)
+
+# bazel run --config=opt //bench/node:state_machine_benchmark
+cc_binary(
+    name = "state_machine_benchmark",
+    testonly = True,
+    srcs = ["state_machine_benchmark.cc"],
+    visibility = ["//node/kv:__pkg__"],
+    deps = [
+        "//common/base",
+        "//node/kv",
+        "//node/kv:command",
+        "//protocol",
+        "//third_party:benchmark_main",
+    ],
+)
+
+# What one request costs: the top of the file says how to run it.
+cc_binary(
+    name = "server_benchmark",
+    testonly = True,
+    srcs = ["server_benchmark.cc"],
+    visibility = ["//node/server:__pkg__"],
+    deps = [
+        "//common/base",
+        "//node/server",
+        "//node/server:interface",
+        "//node/wire:gateway",
+        "//protocol:codec",
+        "//third_party:absl",
+    ],
+)
+
+# Measured with: bazel run --config=opt //bench/node:append_benchmark
+cc_binary(
+    name = "append_benchmark",
+    testonly = True,
+    srcs = ["append_benchmark.cc"],
+    visibility = ["//node/storage:__pkg__"],
+    deps = [
+        "//common/base",
+        "//node/storage",
+        "//node/storage/testing:storage_testing",
+        "//third_party:absl",
+    ],
+)
+
+# bazel run --config=opt //bench/node:snapshot_benchmark -- DIR
+cc_binary(
+    name = "snapshot_benchmark",
+    testonly = True,
+    srcs = ["snapshot_benchmark.cc"],
+    visibility = ["//node/storage:__pkg__"],
+    deps = [
+        "//common/base",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/storage/files",
+        "//node/storage/snapshot:files",
+        "//node/wire/disk:state_codec",
+        "//protocol",
+        "//third_party:absl",
+    ],
+)
+
+# Measured with: bazel run --config=opt //bench/node:codec_benchmark
+cc_binary(
+    name = "codec_benchmark",
+    testonly = True,
+    srcs = ["codec_benchmark.cc"],
+    visibility = ["//node/wire:__pkg__"],
+    deps = [
+        "//common/base",
+        "//common/json",
+        "//node/wire:gateway",
+        "//node/wire/peer",
+        "//protocol",
+        "//protocol:codec",
+        "//third_party:benchmark_main",
+    ],
+)
+
+# Measured with: bazel run --config=opt //bench/node:state_benchmark
+cc_binary(
+    name = "state_benchmark",
+    testonly = True,
+    srcs = ["state_benchmark.cc"],
+    visibility = [
+        "//node/wire:__pkg__",
+        "//node/wire/disk:__pkg__",
+    ],
+    deps = [
+        "//common/base",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/wire/disk:state_codec",
+        "//protocol",
+    ],
+)

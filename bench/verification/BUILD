@@ -1,0 +1,54 @@
+# How fast the checkers, the simulator and the explorer are.
+
+package(default_visibility = ["//visibility:private"])
+
+# Run it with: bazel run --config=opt //bench/verification:check_benchmark
+cc_binary(
+    name = "check_benchmark",
+    testonly = True,
+    srcs = ["check_benchmark.cc"],
+    visibility = ["//harness/check:__pkg__"],
+    deps = [
+        "//harness/check:checkers",
+        "//harness/check:history",
+        "//harness/check:testing",
+        "//third_party:benchmark_main",
+    ],
+)
+
+# Measures the figures in the docs: bazel test --config=opt --config=full --test_output=all
+cc_test(
+    name = "explore_benchmark",
+    size = "large",
+    srcs = ["explore_benchmark.cc"],
+    tags = [
+        "exclusive",
+        "full",
+    ],
+    visibility = ["//harness/explore:__pkg__"],
+    deps = [
+        "//common/process:processors",
+        "//verification/explore:explorer",
+        "//verification/explore:world",
+    ],
+)
+
+# Run it with: bazel run --config=opt //bench/verification:speed
+cc_binary(
+    name = "speed",
+    srcs = ["speed.cc"],
+    visibility = ["//harness/simulation:__pkg__"],
+    deps = [
+        "//verification/simulation",
+        "//verification/simulation:campaign",
+    ],
+)
+
+# Run it with: bazel run --config=opt //bench/verification:waited
+cc_binary(
+    name = "waited",
+    testonly = True,
+    srcs = ["waited.cc"],
+    visibility = ["//harness/simulation:__pkg__"],
+    deps = ["//verification/simulation:waits"],
+)

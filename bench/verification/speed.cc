@@ -1,0 +1,68 @@
+// Measures how many simulated seconds one core runs in a second: five nodes, 100 client operations
+// in a simulated second, half of them reads, with all checks.
+//
+//   speed [SEEDS [basic | all]]
+//
+// `basic` has the faults of messages, processes, clocks and disks that any replicated system meets.
+// `all` adds those that know our protocol, changes of the members, large values and the rest.
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <string_view>
+
+#include "verification/simulation/campaign/result_line.h"
+#include "verification/simulation/simulation.h"
+
+namespace tidemark::simulation {
+namespace {
+
+constexpr uint32_t kBasicFaults = kLoss | kDuplication | kLateness | kClogging | kPartition |
+                                  kCrash | kWipe | kPause | kClock | kDisk | kLimits;
+
+// Returns false if a seed has failed.
+bool Measure(const char* name, uint32_t faults, uint64_t seeds) {
+  using Clock = std::chrono::steady_clock;
+  Settings settings;
+  settings.nodes = 5;
+  settings.faults = faults;
+  settings.operations_per_second = 160;  // some sessions wait, and none ask after the faults
+  Result sums;
+  double simulated = 0;
+  const auto began = Clock::now();
+  for (settings.seed = 1; settings.seed <= seeds; ++settings.seed) {
+    const Result result = Simulate(settings);
+    if (result.violation) {
+      std::printf("seed %llu: %s: %s\n", static_cast<unsigned long long>(settings.seed),
+                  result.violation->check.c_str(), result.violation->text.c_str());
+      return false;
+    }
+    AddCounts(result, &sums);
+    simulated += static_cast<double>(result.ended_us) / 1e6;
+  }
+  const double seconds = std::chrono::duration<double>(Clock::now() - began).count();
+  std::printf("%s faults: %.0f simulated seconds in %.2f s: %.0f times real time on one core\n",
+              name, simulated, seconds, simulated / seconds);
+  std::printf(
+      "  %.0f events a simulated second, %.0f ns each; %.1f operations a simulated second\n",
+      static_cast<double>(sums.events) / simulated,
+      seconds * 1e9 / static_cast<double>(sums.events),
+      static_cast<double>(sums.clients.invoked) / simulated);
+  return true;
+}
+
+}  // namespace
+}  // namespace tidemark::simulation
+
+int main(int argc, char** argv) {
+  namespace simulation = tidemark::simulation;
+  const uint64_t seeds = argc > 1 ? std::strtoull(argv[1], nullptr, 10) : 200;
+  const std::string_view only = argc > 2 ? argv[2] : "";
+  if (seeds == 0 || argc > 3 || (argc == 3 && only != "basic" && only != "all")) {
+    std::fprintf(stderr, "usage: speed [SEEDS [basic | all]]\n");
+    return 2;
+  }
+  if (only != "all" && !simulation::Measure("basic", simulation::kBasicFaults, seeds)) return 1;
+  if (only != "basic" && !simulation::Measure("all", simulation::kAllFaults, seeds)) return 1;
+  return 0;
+}

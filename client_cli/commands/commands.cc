@@ -1,0 +1,409 @@
+#include "client_cli/commands/commands.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <set>
+#include <system_error>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "client/writer.h"
+#include "client_cli/commands/help.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/net/address.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr uint64_t kMaxWaitMs = 86'400'000;  // a day, the most that nodes accept
+// Messages on a link keep their order, so it stays slow for this long after `heal`.
+constexpr uint64_t kMaxLagMs = 5'000;
+
+// The arguments of a command, taken one by one. The first error is remembered and returned by
+// Finish, so a parser needs no checks in between.
+class Arguments {
+ public:
+  Arguments(const CommandHelp& help, std::vector<Word> words)
+      : help_(help), words_(std::move(words)) {}
+
+  bool empty() const { return words_.empty(); }
+  const Word* Peek() const { return words_.empty() ? nullptr : &words_.front(); }
+
+  // Takes the option `name` from any position. A quoted word is a value, not an option.
+  bool TakeFlag(std::string_view name) {
+    auto flag = std::find(words_.begin(), words_.end(), Word{std::string(name)});
+    if (flag == words_.end()) return false;
+    words_.erase(flag);
+    return true;
+  }
+
+  // Takes `name` and the word after it, which must be a number up to `max`.
+  std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view what,
+                                           uint64_t max) {
+    auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
+    if (option == words_.end()) return std::nullopt;
+    if (option + 1 == words_.end()) {
+      Complain(Concat("there must be a number after ", name));
+      return std::nullopt;
+    }
+    const uint64_t number = ToNumber((option + 1)->text, what, max);
+    words_.erase(option, option + 2);
+    return number;
+  }
+
+  // An argument that begins with -- and was not taken is a typing error, not a value.
+  void RefuseOtherOptions() {
+    for (const Word& word : words_) {
+      if (!word.single && word.text.substr(0, 2) == "--") {
+        Complain(
+            Concat("unknown option ", word.text, " (flags of client_cli come before the command)"));
+      }
+    }
+  }
+
+  // Takes a name or another text that cannot be empty. It may be in quotes.
+  std::string Text(std::string_view what) {
+    if (words_.empty()) {
+      Complain(Concat(what, " is missing"));
+      return "";
+    }
+    const bool quoted = !words_.front().single && words_.front().text.starts_with('"');
+    std::string text = quoted ? TakeJson(what).string_value() : TakeWord().text;
+    if (text.empty()) Complain(Concat(what, " must not be empty"));
+    return text;
+  }
+
+  client::Json Value(std::string_view what) {
+    return client::Json::FromText(TakeJson(what).Canonical());
+  }
+
+  uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex) {
+    return ToNumber(Text(what), kind, max);
+  }
+
+  void Complain(std::string what) {
+    if (wrong_.empty()) wrong_ = std::move(what);
+  }
+
+  absl::StatusOr<Command> Finish(Command command) {
+    if (!words_.empty()) {
+      Complain(Concat("unexpected argument ", words_.front().text,
+                      " (a value with blanks needs quotes)"));
+    }
+    if (wrong_.empty()) return command;
+    return absl::InvalidArgumentError(Concat(wrong_, "; usage: ", help_.usage));
+  }
+
+ private:
+  Word TakeWord() {
+    Word word = std::move(words_.front());
+    words_.erase(words_.begin());
+    return word;
+  }
+
+  // Returns an empty string after an error.
+  wire::Json TakeJson(std::string_view what) {
+    if (words_.empty()) {
+      Complain(Concat(what, " is missing"));
+      return wire::Json::String("");
+    }
+    absl::StatusOr<wire::Json> json = ToJson(TakeWord());
+    if (json.ok()) return *std::move(json);
+    Complain(MessageOf(json.status()));
+    return wire::Json::String("");
+  }
+
+  uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max) {
+    uint64_t number = 0;
+    const char* end = text.data() + text.size();
+    auto [read, error] = std::from_chars(text.data(), end, number);
+    if (error != std::errc() || read != end || number > max) {
+      const std::string most = max == client::kMaxIndex ? "2^53-1" : Concat(max);
+      Complain(Concat(what, " must be a whole number from 0 to ", most, ", not ", text));
+    }
+    return number;
+  }
+
+  const CommandHelp& help_;
+  std::vector<Word> words_;
+  std::string wrong_;
+};
+
+using Parser = absl::StatusOr<Command> (*)(Arguments& arguments);
+
+absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
+  Write write;
+  write.key = arguments.Value("the key");
+  write.value = arguments.Value("the value");
+  return arguments.Finish(client::WriteRequest(std::move(write)));
+}
+
+absl::StatusOr<Command> ParseRead(Arguments& arguments) {
+  return arguments.Finish(client::ReadRequest(Read{arguments.Value("the key")}));
+}
+
+absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
+  RywRead read;
+  read.prefer_follower = !arguments.TakeFlag("--leader");
+  read.explain = arguments.TakeFlag("--explain");
+  read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
+  const auto max_wait = arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs);
+  if (max_wait) read.max_wait = std::chrono::milliseconds(*max_wait);
+  arguments.RefuseOtherOptions();
+  read.key = arguments.Value("the key");
+  return arguments.Finish(client::ReadRequest(std::move(read)));
+}
+
+absl::StatusOr<Command> ParseCas(Arguments& arguments) {
+  Cas cas;
+  cas.create_if_not_exists = arguments.TakeFlag("--create");
+  arguments.RefuseOtherOptions();
+  cas.key = arguments.Value("the key");
+  cas.from = arguments.Value("FROM");
+  cas.to = arguments.Value("TO");
+  return arguments.Finish(client::WriteRequest(std::move(cas)));
+}
+
+absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
+  return arguments.Finish(client::WriteRequest(Delete{arguments.Value("the key")}));
+}
+
+client::Operation TakeOperation(Arguments* arguments) {
+  client::Operation operation;
+  operation.f = arguments->Text("r, w or append");
+  if (operation.f != "r" && operation.f != "w" && operation.f != "append") {
+    arguments->Complain(Concat("an operation must be r, w or append, not ", operation.f));
+  }
+  operation.key = arguments->Value("the key");
+  if (operation.f != "r") operation.value = arguments->Value("the value");
+  return operation;
+}
+
+// Reads operations from a list such as [["r", "x", null], ["w", "y", 1]].
+std::vector<client::Operation> TakeOperations(Arguments* arguments) {
+  std::vector<client::Operation> operations;
+  const absl::StatusOr<wire::Json> list = wire::ParseJson(arguments->Value("the list").text());
+  for (const wire::Json& one : list->is_array() ? list->items() : std::vector<wire::Json>()) {
+    if (!one.is_array() || one.items().size() != 3 || !one.items()[0].is_string()) {
+      arguments->Complain(
+          Concat("an operation must be [\"r\", KEY, null], [\"w\", KEY, VALUE] or [\"append\", "
+                 "KEY, VALUE], not ",
+                 one.Spaced()));
+      break;
+    }
+    const std::vector<wire::Json>& parts = one.items();
+    operations.push_back({parts[0].string_value(), client::Json::FromText(parts[1].Canonical()),
+                          client::Json::FromText(parts[2].Canonical())});
+  }
+  return operations;
+}
+
+absl::StatusOr<Command> ParseTxn(Arguments& arguments) {
+  Txn txn;
+  const Word* first = arguments.Peek();
+  if (first != nullptr && first->text.starts_with('[')) {
+    txn.operations = TakeOperations(&arguments);
+  } else {
+    do {
+      txn.operations.push_back(TakeOperation(&arguments));
+    } while (!arguments.empty());
+  }
+  return arguments.Finish(client::WriteRequest(std::move(txn)));
+}
+
+absl::StatusOr<Command> ParseUse(Arguments& arguments) {
+  return arguments.Finish(Use{arguments.Text("the node")});
+}
+
+absl::StatusOr<Command> ParseStatus(Arguments& arguments) {
+  ShowStatus status;
+  if (!arguments.empty()) status.node = arguments.Text("the node");
+  return arguments.Finish(std::move(status));
+}
+
+// Takes HOST:PORT if there is another argument. A port that is left out is `default_port`.
+std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
+  if (arguments->empty()) return "";
+  const absl::StatusOr<net::Address> address =
+      net::ParseAddress(arguments->Text("the address"), default_port);
+  if (!address.ok()) arguments->Complain(MessageOf(address.status()));
+  return address.ok() ? net::ToString(*address) : "";
+}
+
+absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
+  using Kind = client::ChangeMember::Kind;
+  static const auto& kinds = *new std::map<std::string, Kind>{{"add", Kind::kAdd},
+                                                              {"remove", Kind::kRemove},
+                                                              {"replace", Kind::kReplace},
+                                                              {"promote", Kind::kPromote},
+                                                              {"demote", Kind::kDemote}};
+  const bool wait = arguments.TakeFlag("--wait");
+  if (arguments.empty()) return arguments.Finish(ShowMembers{wait});
+  client::ChangeMember change;
+  change.force = arguments.TakeFlag("--force");
+  if (arguments.TakeFlag("--learner")) change.role = client::Role::kLearner;
+  arguments.RefuseOtherOptions();
+  const std::string what = arguments.Text("add, remove, replace, promote or demote");
+  const auto kind = kinds.find(what);
+  if (kind == kinds.end()) {
+    arguments.Complain(
+        Concat("members can be added, removed, replaced, promoted and demoted, not ", what));
+    return arguments.Finish(Nothing{});
+  }
+  change.kind = kind->second;
+  change.node = arguments.Text("the node");
+  if (change.kind == Kind::kReplace) change.by = arguments.Text("the new node");
+  if (change.kind == Kind::kReplace || change.kind == Kind::kAdd) {
+    change.peer_address = TakeAddress(&arguments, net::kPeerPort);
+    change.client_address = TakeAddress(&arguments, net::kClientPort);
+  }
+  if (change.role == client::Role::kLearner && change.kind != Kind::kAdd) {
+    arguments.Complain(Concat("--learner is for new members; to make ", change.node,
+                              " a learner, use members demote"));
+  }
+  if (wait) return arguments.Finish(CompleteChange{std::move(change)});
+  return arguments.Finish(client::WriteRequest(std::move(change)));
+}
+
+absl::StatusOr<Command> ParseTransfer(Arguments& arguments) {
+  Transfer transfer;
+  if (!arguments.empty()) transfer.to = arguments.Text("the node");
+  return arguments.Finish(std::move(transfer));
+}
+
+absl::StatusOr<Command> ParseFate(Arguments& arguments) {
+  Fate fate;
+  fate.writer = arguments.Number("the writer", "a writer");
+  fate.seq = arguments.Number("the seq", "a seq");
+  if (!arguments.empty()) {
+    const std::string tag = arguments.Text("the tag");
+    fate.tag = client::ParseHex16(tag);
+    if (!fate.tag) arguments.Complain(Concat("a tag must have 16 hexadecimal digits, not ", tag));
+  }
+  return arguments.Finish(fate);
+}
+
+absl::StatusOr<Command> ParseSession(Arguments& arguments) {
+  if (arguments.empty()) return arguments.Finish(ShowSession{});
+  if (arguments.TakeFlag("reset")) return arguments.Finish(ResetSession{});
+  if (arguments.Peek()->text.find(':') == std::string::npos) {
+    return arguments.Finish(SetSession{arguments.Number("the index", "an index")});
+  }
+  const absl::StatusOr<client::Seen> seen = client::ParseToken(arguments.Text("the token"));
+  if (!seen.ok()) arguments.Complain(MessageOf(seen.status()));
+  return arguments.Finish(SetSession{seen.ok() ? *seen : client::Token()});
+}
+
+absl::StatusOr<Command> ParseKill(Arguments& arguments) {
+  return arguments.Finish(Kill{arguments.Text("the node")});
+}
+
+absl::StatusOr<Command> ParseRestart(Arguments& arguments) {
+  Restart restart;
+  restart.wipe = arguments.TakeFlag("--wipe");
+  arguments.RefuseOtherOptions();
+  restart.node = arguments.Text("the node");
+  return arguments.Finish(std::move(restart));
+}
+
+// Accepts `n1|n2 n3` as well as `n1 | n2 n3`.
+void AddToGroups(std::string_view text, std::vector<std::vector<std::string>>* groups) {
+  while (true) {
+    const size_t bar = text.find('|');
+    if (bar != 0 && !text.empty()) groups->back().emplace_back(text.substr(0, bar));
+    if (bar == std::string_view::npos) return;
+    groups->emplace_back();
+    text.remove_prefix(bar + 1);
+  }
+}
+
+absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
+  Partition partition;
+  partition.groups.emplace_back();
+  do {
+    AddToGroups(arguments.Text("a node"), &partition.groups);
+  } while (!arguments.empty());
+  std::set<std::string> named;
+  for (const auto& group : partition.groups) {
+    if (group.empty()) arguments.Complain("a group has no node");
+    for (const std::string& node : group) {
+      if (!named.insert(node).second) arguments.Complain(Concat(node, " is named twice"));
+    }
+  }
+  return arguments.Finish(std::move(partition));
+}
+
+absl::StatusOr<Command> ParseLag(Arguments& arguments) {
+  Lag lag;
+  arguments.RefuseOtherOptions();
+  lag.node = arguments.Text("the node");
+  lag.ms = arguments.Number("the time in ms", "a lag in ms", kMaxLagMs);
+  return arguments.Finish(std::move(lag));
+}
+
+absl::StatusOr<Command> ParseHold(Arguments& arguments) {
+  Hold hold;
+  hold.until_read = arguments.TakeFlag("--until-read");
+  arguments.RefuseOtherOptions();
+  hold.node = arguments.Text("the node");
+  return arguments.Finish(std::move(hold));
+}
+
+absl::StatusOr<Command> ParseHeal(Arguments& arguments) { return arguments.Finish(Heal{}); }
+
+absl::StatusOr<Command> ParseRecord(Arguments& arguments) {
+  return arguments.Finish(Record{arguments.Text("the file")});
+}
+
+absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
+  return arguments.Finish(Diagram{arguments.empty() ? "session.html" : arguments.Text("the file")});
+}
+
+absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
+  Help help;
+  if (!arguments.empty()) help.topic = arguments.Text("the command");
+  if (!help.topic.empty() && FindCommand(help.topic) == nullptr) {
+    arguments.Complain(Concat("there is no command ", help.topic));
+  }
+  return arguments.Finish(std::move(help));
+}
+
+absl::StatusOr<Command> ParseExit(Arguments& arguments) { return arguments.Finish(Exit{}); }
+
+Parser ParserOf(std::string_view name) {
+  static const auto& parsers = *new std::map<std::string_view, Parser>{
+      {"write", ParseWrite},     {"read", ParseRead},       {"get", ParseRywRead},
+      {"cas", ParseCas},         {"delete", ParseDelete},   {"txn", ParseTxn},
+      {"fate", ParseFate},       {"use", ParseUse},         {"status", ParseStatus},
+      {"kill", ParseKill},       {"restart", ParseRestart}, {"partition", ParsePartition},
+      {"heal", ParseHeal},       {"help", ParseHelp},       {"exit", ParseExit},
+      {"session", ParseSession}, {"members", ParseMembers}, {"transfer", ParseTransfer},
+      {"record", ParseRecord},   {"diagram", ParseDiagram}, {"lag", ParseLag},
+      {"hold", ParseHold},
+  };
+  return parsers.at(name);
+}
+
+}  // namespace
+
+absl::StatusOr<Command> ParseCommand(std::string_view line) {
+  absl::StatusOr<std::vector<Word>> words = SplitWords(line);
+  if (!words.ok()) return words.status();
+  return ParseCommand(*std::move(words));
+}
+
+absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
+  if (words.empty()) return Nothing{};
+  const CommandHelp* help = FindCommand(words.front().text);
+  if (help == nullptr) {
+    return absl::InvalidArgumentError(
+        Concat("there is no command ", words.front().text, "; `help` lists all commands"));
+  }
+  words.erase(words.begin());
+  Arguments arguments(*help, std::move(words));
+  return ParserOf(help->name)(arguments);
+}
+
+}  // namespace tidemark::cli

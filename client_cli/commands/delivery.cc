@@ -1,0 +1,161 @@
+#include "client_cli/commands/delivery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "client_cli/output/render.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr size_t kMaxLines = 100;
+
+// The endpoint that was asked last may be the one that cannot answer, so the next one is asked
+// first.
+void BeginAfterLastAsked(const client::AttemptsResult& attempts, std::vector<size_t>* endpoints) {
+  const size_t last =
+      attempts.problems.empty() ? attempts.reply->endpoint : attempts.problems.back().endpoint;
+  const auto at = std::find(endpoints->begin(), endpoints->end(), last);
+  if (at != endpoints->end()) std::rotate(endpoints->begin(), at + 1, endpoints->end());
+}
+
+bool Reads(const client::WriteRequest& write) {
+  const auto* txn = std::get_if<client::Txn>(&write);
+  return txn != nullptr && std::any_of(txn->operations.begin(), txn->operations.end(),
+                                       [](const client::Operation& one) { return one.f == "r"; });
+}
+
+// Contains the tag, because this client may end now, and another one does not know it.
+std::string FateCommand(const client::WriteId& write) {
+  std::string command = Concat("`fate ", write.writer, " ", write.seq, " ");
+  AppendHex(write.tag, 16, &command);
+  return command + "`";
+}
+
+}  // namespace
+
+std::string_view ReasonOf(const client::AttemptsResult& attempts) {
+  using Kind = client::Problem::Kind;
+  if (attempts.cancelled) return "interrupted";
+  const auto has = [&attempts](Kind kind) {
+    return std::any_of(attempts.problems.begin(), attempts.problems.end(),
+                       [kind](const client::Problem& one) { return one.kind == kind; });
+  };
+  if (has(Kind::kSilent)) return "no_answer";
+  if (has(Kind::kDenied)) return "denied";
+  return has(Kind::kDisconnected) ? "disconnected" : "unreachable";
+}
+
+Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
+                   const client::EndpointWords* words, Duration patience)
+    : caller_(caller),
+      session_(session),
+      reporter_(reporter),
+      words_(*words),
+      patience_(patience) {}
+
+ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
+                             std::vector<size_t> endpoints) {
+  since_ = caller_->Now();
+  reads_ = Reads(write);
+  client::Call call = client::CallOf(write, session_);
+  call.plan = {endpoints, since_ + patience_, patience_};
+  return Conclude(line, caller_->Run(std::move(call)), std::move(endpoints));
+}
+
+ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult& result,
+                              std::vector<size_t> endpoints) {
+  const client::AttemptsResult& attempts = result.attempts;
+  if (!result.write || (!attempts.reply && !attempts.uncertain)) return ReportNotSent(result);
+  if (attempts.decided || !attempts.uncertain) {
+    const wire::Json& reply = attempts.reply->body;
+    ReportAnswer(attempts);
+    if (client::IsForgotten(reply)) return kUnknown;
+    return client::IsError(reply) ? kFailed : kOk;
+  }
+  lines_[result.call] = line;
+  if (lines_.size() > kMaxLines) lines_.erase(lines_.begin());
+  ReportUnsettled(*result.write, attempts);
+  if (attempts.cancelled) return kUnknown;
+  BeginAfterLastAsked(attempts, &endpoints);
+  return AskFate(*result.write, std::move(endpoints));
+}
+
+ExitStatus Delivery::ReportNotSent(const client::CallResult& result) {
+  const client::AttemptsResult& attempts = result.attempts;
+  if (attempts.reply) {
+    ReportAnswer(attempts, result.judging ? Request::kWrite : Request::kOpen);
+    return kFailed;
+  }
+  const std::string problems = client::DescribeProblems(attempts, words_);
+  reporter_->ReportFailure(ReasonOf(attempts), Concat(problems, "; nothing was written"),
+                           std::nullopt);
+  return ReasonOf(attempts) == "unreachable" ? kUnreachable : kFailed;
+}
+
+void Delivery::ReportUnsettled(const client::WriteId& write,
+                               const client::AttemptsResult& attempts) {
+  if (attempts.reply && !attempts.cancelled) return ReportAnswer(attempts);
+  const std::string next =
+      attempts.cancelled
+          ? Concat("; it may or may not have happened: ", FateCommand(write), " shows which")
+          : "; asking for its outcome";
+  reporter_->ReportFailure(ReasonOf(attempts), client::DescribeProblems(attempts, words_) + next,
+                           write);
+}
+
+ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> endpoints) {
+  client::Call call = client::CallOf(client::Fate{write}, session_);
+  call.plan = {std::move(endpoints), caller_->Now() + patience_, patience_};
+  const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  if (!attempts.decided) {
+    ReportFateNotKnown(write, attempts);
+    return kUnknown;
+  }
+  ReportAnswer(attempts, Request::kFate);
+  const std::string outcome = client::StringOf(attempts.reply->body, "outcome");
+  if (outcome == "committed" && reads_) {
+    reporter_->ReportFailure(
+        "values_not_known",
+        "what the transaction has read is not known; `read` shows the current values",
+        std::nullopt);
+    return kUnknown;
+  }
+  if (outcome == "committed") return kOk;
+  return outcome == "refused" || outcome == "cancelled" ? kFailed : kUnknown;
+}
+
+void Delivery::ReportFateNotKnown(const client::WriteId& write,
+                                  const client::AttemptsResult& attempts) {
+  const std::string why = attempts.reply && !attempts.cancelled
+                              ? client::StringOf(attempts.reply->body, "text")
+                              : client::DescribeProblems(attempts, words_);
+  reporter_->ReportFailure(
+      attempts.cancelled ? ReasonOf(attempts) : "fate_not_known",
+      Concat("its outcome is not known yet: ", why, "; ", FateCommand(write), " asks again"),
+      write);
+}
+
+void Delivery::ReportAnswer(const client::AttemptsResult& attempts, Request request) {
+  const int64_t took_ms = (caller_->Now() - since_).ToMillis();
+  Asked asked{words_.names.at(attempts.reply->endpoint), 0, took_ms,
+              client::SummarizeProblems(attempts, words_)};
+  asked.opening = request == Request::kOpen;
+  asked.of_write = request == Request::kFate;
+  asked.lacks_result = asked.of_write &&
+                       (reads_ || client::StringOf(attempts.reply->body, "outcome") != "committed");
+  reporter_->ReportReply(asked, attempts.reply->body);
+}
+
+std::string Delivery::Describe(const client::LateReply& late) {
+  const auto line = lines_.extract(late.call);
+  const std::string what =
+      line.empty() ? Concat("write ", late.write.writer, " ", late.write.seq) : line.mapped();
+  const Asked asked{words_.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
+  return Concat("late answer to ", what, ": ", RenderReply(asked, late.reply.body));
+}
+
+}  // namespace tidemark::cli

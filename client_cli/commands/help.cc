@@ -1,0 +1,218 @@
+#include "client_cli/commands/help.h"
+
+#include <algorithm>
+
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr std::string_view kWords =
+    "\n"
+    "A key or value that is JSON (1, true, null, \"a b\", {\"a\": 1}, [1, 2]) is taken as\n"
+    "such, anything else (x, hello, 007) as a string. Blanks separate words, but not inside\n"
+    "\"…\", {…} and […]. Single quotes keep anything together as one word. To write the\n"
+    "string 1: \"1\".\n"
+    "# begins a comment. The prompt shows the node in use and the index that this session\n"
+    "has seen.\n"
+    "help COMMAND explains one command.\n";
+
+// Returns the number of columns that the text takes on the screen.
+size_t WidthOf(std::string_view utf8) {
+  return static_cast<size_t>(
+      std::count_if(utf8.begin(), utf8.end(), [](char c) { return (c & 0xc0) != 0x80; }));
+}
+
+std::string Padded(std::string_view text, size_t width) {
+  return std::string(text).append(std::max(width, WidthOf(text) + 1) - WidthOf(text), ' ');
+}
+
+std::string Overview() {
+  constexpr size_t kUsageWidth = 36;
+  std::string text;
+  for (const CommandHelp& command : AllCommands()) {
+    ConcatTo(&text, "  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
+  }
+  return text.append(kWords);
+}
+
+std::string One(const CommandHelp& command) {
+  std::string text = Concat(command.usage, "\n  ", command.summary, "\n");
+  if (!command.details.empty()) ConcatTo(&text, command.details);
+  std::string_view separator = "  Also: ";
+  for (std::string_view alias : command.aliases) {
+    ConcatTo(&text, separator, alias);
+    separator = ", ";
+  }
+  if (!command.aliases.empty()) text += '\n';
+  return text;
+}
+
+}  // namespace
+
+const std::vector<CommandHelp>& AllCommands() {
+  static const auto& commands = *new std::vector<CommandHelp>{
+      {"write",
+       {"set", "put"},
+       "write KEY VALUE",
+       "Write, and remember the index at which it is committed",
+       "  The answer comes once a majority has stored the write and the leader has applied\n"
+       "  it. Any node accepts it: a follower forwards it to the leader. If a node dies or\n"
+       "  does not answer, the client sends the same write to the next one; it still takes\n"
+       "  effect only once. If no node reports the outcome, the client asks for it, as fate\n"
+       "  does. cas, delete and txn work in the same way. Examples:\n"
+       "    write x new    write x \"a b\"    write 1 2    write x {\"a\": [1, null]}\n"},
+      {"read",
+       {},
+       "read KEY",
+       "Read the newest value (linearizable)",
+       "  The leader first asks a majority whether it still leads, so a read takes a round of\n"
+       "  messages and fails without a majority. get needs neither.\n"},
+      {"get",
+       {"ryw"},
+       "get KEY [--leader] [--explain] …",
+       "Read what this session has seen, or something newer",
+       "  The node in use answers if it has applied what this session has seen (the index in\n"
+       "  the prompt), or if the session's token proves that the entries in its log are\n"
+       "  committed. Otherwise it waits briefly, or forwards the read to the leader.\n"
+       "    --leader       let the leader answer and not a follower (prefer_follower false)\n"
+       "    --explain      show how the node has decided that\n"
+       "    --index N      use this index, without the session's token\n"
+       "    --max-wait MS  how long the node may wait for missing entries before it forwards\n"
+       "                   the read (100)\n"},
+      {"cas",
+       {},
+       "cas KEY FROM TO [--create]",
+       "Write TO if the value is FROM",
+       "    --create     write TO also if the key does not exist\n"},
+      {"delete", {"del"}, "delete KEY", "Delete a key; error 20 if it does not exist", ""},
+      {"txn",
+       {},
+       "txn r KEY | w KEY VALUE | append …",
+       "Execute several operations at once: r, w and append",
+       "  They succeed or fail together, at one place in the log. Write them as words or as JSON:\n"
+       "    txn r x w y 1 append z 2\n"
+       "    txn [[\"r\", \"x\", null], [\"w\", \"y\", 1], [\"append\", \"z\", 2]]\n"},
+      {"fate",
+       {},
+       "fate WRITER SEQ [TAG]",
+       "Ask for the outcome of a write",
+       "  If it is unknown whether a write happened (error 13), the error contains its\n"
+       "  write_id. You can leave out the tag for writes of this session. The answer is final:\n"
+       "  the write was committed or refused; or it had not arrived and is now cancelled, so\n"
+       "  that you can safely repeat it; or the outcome is no longer known.\n"},
+      {"use", {}, "use NODE", "Send requests to this node from now on", ""},
+      {"status",
+       {},
+       "status [NODE]",
+       "Show role, term and indexes of all nodes, or of one",
+       "  last: the last index in the log; commit: the last one known to be committed;\n"
+       "  applied: the last one that reads at this node see. The leader's row shows how far\n"
+       "  each follower's log is known to reach.\n"},
+      {"members",
+       {},
+       "members [CHANGE NODE …]",
+       "Show the members of the cluster, or change them",
+       "    members add n4 HOST:PORT [CLIENTS:PORT] [--learner]\n"
+       "    members replace n3 n4 HOST:PORT [CLIENTS:PORT]\n"
+       "    members remove n3    members promote n3    members demote n3\n"
+       "  The first address is where the other nodes reach the new one, the second where clients\n"
+       "  do; a node that runs says both itself. In a cluster that the client has started, add\n"
+       "  and replace also start the node, and there are no addresses.\n"
+       "  The answer says that the change will be made: a new node first gets all data. `members`\n"
+       "  shows what is still to be done. A node that was removed can join again only without\n"
+       "  its data.\n"
+       "    --wait       wait until the change is made, or alone: until all changes are\n"
+       "    --learner    the node gets all data, but has no vote\n"
+       "    --force      also if most of the voters that are left do not answer\n"},
+      {"transfer",
+       {},
+       "transfer [NODE]",
+       "Let another voter lead, for example before a restart",
+       ""},
+      {"session",
+       {},
+       "session [TOKEN|INDEX|reset]",
+       "Show this session, or continue another one",
+       "  A session is a token, CLUSTER:INDEX:TERM:STAMP. A read with this token returns\n"
+       "  nothing older, and is refused if the cluster has lost what the session has seen.\n"
+       "  Each answer contains a token. Several are kept until a node has compared them.\n"
+       "    session TOKEN  add what another session has seen, or turn to its cluster\n"
+       "    session INDEX  begin a new session with an index only: reads see everything up to\n"
+       "                   it, but do not notice if the cluster has lost it\n"
+       "    session reset  begin a new session with the data that the cluster has now\n"},
+      {"kill",
+       {},
+       "kill NODE",
+       "Kill a node's process (SIGKILL)",
+       "  If this is the node in use, the client goes on with the next one that runs.\n"},
+      {"restart",
+       {},
+       "restart NODE [--wipe]",
+       "Start a node again, with the data it had on disk",
+       "  A node that runs is killed first.\n"
+       "    --wipe       delete its data first: it gets all data from the others, and counts\n"
+       "                 toward no majority until then. If a majority is wiped at once, the\n"
+       "                 cluster cannot recover: exit and start another one\n"},
+      {"partition",
+       {},
+       "partition NODE … | NODE …",
+       "Drop all messages between these groups until heal",
+       "  Nodes that you do not name form another group. This replaces an earlier partition.\n"
+       "  The client still reaches all nodes. Example: partition n1 | n2 n3\n"},
+      {"lag",
+       {},
+       "lag NODE MS",
+       "Make a node's messages late until heal",
+       "  Messages between this node and the others take MS ms longer, in each direction: at\n"
+       "  most 5000, and 0 ends it. Those between the client and the node are not late.\n"},
+      {"hold",
+       {},
+       "hold NODE [--until-read]",
+       "Keep new entries from a node until heal",
+       "  The node still hears the leader, but falls behind. It forwards a get that needs what it\n"
+       "  lacks; a read must wait. If no majority gets the entries, writes must wait too. A hold\n"
+       "  has no effect on a leader. A transcript cannot say it, so --replayable refuses it.\n"
+       "    --until-read  the entries arrive 50 ms after the next get or read at this node, so\n"
+       "                  it waits for them and then answers itself\n"},
+      {"heal", {}, "heal", "End the partition, all lags and all holds", ""},
+      {"record",
+       {},
+       "record FILE",
+       "Write this session to a new file, as a test to replay",
+       "  The file is a transcript of the whole session, from its first command to its last, with\n"
+       "  the nodes' answers and with all faults. The client must have been started with\n"
+       "  --replayable. Replay the file with:\n"
+       "    bazel run //harness -- replay FILE\n"
+       "  It passes as long as the nodes answer in the same way. docs/transcripts.md explains "
+       "it.\n"},
+      {"diagram",
+       {},
+       "diagram [FILE]",
+       "Draw this session so far, as a page for a browser",
+       "  The page shows all messages, terms and faults. It replaces FILE (session.html). The\n"
+       "  session is played again for it, which takes a while if it is long. The client must have\n"
+       "  been started with --replayable.\n"},
+      {"help", {"?"}, "help [COMMAND]", "Show this list, or explain one command", ""},
+      {"exit", {"quit"}, "exit", "Exit and stop the nodes that the client started (Ctrl-D)", ""},
+  };
+  return commands;
+}
+
+const CommandHelp* FindCommand(std::string_view name) {
+  for (const CommandHelp& command : AllCommands()) {
+    const auto& aliases = command.aliases;
+    if (command.name == name || std::find(aliases.begin(), aliases.end(), name) != aliases.end()) {
+      return &command;
+    }
+  }
+  return nullptr;
+}
+
+std::string HelpText(std::string_view topic) {
+  if (topic.empty()) return Overview();
+  const CommandHelp* command = FindCommand(topic);
+  return command == nullptr ? "" : One(*command);
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,139 @@
+#include "client_cli/commands/members_wait.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "client_cli/commands/delivery.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+// What takes less is not worth a word, and nobody reads faster.
+constexpr Duration kBetweenWords = Duration::Millis(1'000);
+
+// The longer it takes, the less it matters to learn of the end at once.
+Duration PauseAfter(Duration waited) {
+  return std::clamp(Duration{waited.us / 8}, Duration::Millis(50), Duration::Millis(1'000));
+}
+
+bool Removes(const AwaitedMembers& awaited) {
+  using Kind = client::ChangeMember::Kind;
+  return awaited.change &&
+         (awaited.change->kind == Kind::kRemove || awaited.change->kind == Kind::kReplace);
+}
+
+}  // namespace
+
+MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
+                                       std::vector<size_t> endpoints) {
+  endpoints_ = std::move(endpoints);
+  accepted_at_ = awaited.accepted_at;
+  answered_ = accepted_at_.has_value();
+  changing_ = false;
+  begun_at_ = told_at_ = caller_->Now();
+  while (true) {
+    if (std::optional<Result> result = Ask(awaited)) return *std::move(result);
+    TellNews();
+    const Time now = caller_->Now();
+    const Time next = now + PauseAfter(now - begun_at_);
+    const bool goes_on = caller_->PauseUntil(std::min(next, awaited.deadline));
+    if (!goes_on) return Unfinished(End::kInterrupted);
+    if (next >= awaited.deadline) return Unfinished(End::kTooLate);
+  }
+}
+
+std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {
+  if (!accepted_at_) return FindLastChange(awaited);
+  const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), endpoints_);
+  if (!attempts.reply || client::IsError(attempts.reply->body)) return Fail(awaited, attempts);
+  return Judge(awaited, *attempts.reply);
+}
+
+// A node that was cut off or has only been started knows nothing of the last changes, and does not
+// know that. When it has answered a linearizable read, it knows of all that were accepted before.
+std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMembers& awaited) {
+  const client::AttemptsResult read =
+      Run(R"({"type": "read", "key": ""})", endpoints_, awaited.longest_read);
+  if (!read.reply || !client::HasSeenTheState(read.reply->body)) return Fail(awaited, read);
+  const client::AttemptsResult attempts =
+      Run(client::TextOf(client::ListMembers{}), {read.reply->endpoint});
+  if (!attempts.reply || client::IsError(attempts.reply->body)) {
+    return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;  // begin again
+  }
+  accepted_at_ = client::UintOf(attempts.reply->body, "changed_at").value_or(0);
+  return Judge(awaited, *attempts.reply);
+}
+
+client::AttemptsResult MembersWait::Run(std::string body, std::vector<size_t> endpoints,
+                                        Duration longest) {
+  constexpr Duration kPatience = Duration::Millis(500);
+  client::Call call;
+  call.body = std::move(body);
+  call.plan = {std::move(endpoints), caller_->Now() + longest, kPatience};
+  client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  answered_ |= attempts.reply.has_value();
+  return attempts;
+}
+
+std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& awaited,
+                                                     const client::AttemptsResult& attempts) {
+  if (attempts.cancelled) return Unfinished(End::kInterrupted);
+  if (!attempts.reply) {
+    to_do_ = client::DescribeProblems(attempts, words_);
+    if (answered_) return std::nullopt;
+    // The addresses or the token may be wrong, and no wait corrects them.
+    const std::string_view reason = ReasonOf(attempts);
+    if (reason == "unreachable") return Unfinished(End::kUnreachable);
+    if (reason == "denied") return Unfinished(End::kFailed);
+    return std::nullopt;
+  }
+  const wire::Json& body = attempts.reply->body;
+  to_do_ = client::StringOf(body, "text");
+  const bool all_left = client::StringOf(body, "reason") == "removed" && attempts.problems.empty();
+  if (all_left && Removes(awaited)) return Result{End::kComplete, "", {}};
+  if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
+  return std::nullopt;
+}
+
+std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awaited,
+                                                      const client::Reply& reply) {
+  const bool knows = client::UintOf(reply.body, "changed_at").value_or(0) >= *accepted_at_;
+  // A node that is cut off learns nothing new.
+  ChooseNext(reply.endpoint, knows && !client::StringOf(reply.body, "leader").empty());
+  if (!knows) return std::nullopt;
+  MemberProgress progress = ProgressOf(awaited.change, reply.body);
+  to_do_ = std::move(progress.text);
+  switch (progress.state) {
+    case MemberProgress::State::kGoesOn:
+      changing_ = true;
+      return std::nullopt;
+    case MemberProgress::State::kComplete:
+      return Result{End::kComplete, "", reply};
+    case MemberProgress::State::kUndone:
+      return Result{.end = End::kFailed,
+                    .text = Concat("another change has undone this one: ", to_do_),
+                    .members = {},
+                    .undone = true};
+  }
+  return std::nullopt;
+}
+
+void MembersWait::ChooseNext(size_t answered, bool same) {
+  const auto at = std::find(endpoints_.begin(), endpoints_.end(), answered);
+  std::rotate(endpoints_.begin(), same ? at : at + 1, endpoints_.end());
+}
+
+// The same is told again when the wait has doubled, so that a user sees that it goes on.
+void MembersWait::TellNews() {
+  const Time now = caller_->Now();
+  if (to_do_.empty() || now < told_at_ + kBetweenWords) return;
+  if (to_do_ == told_ && now - begun_at_ < (told_at_ - begun_at_) * 2) return;
+  told_ = to_do_;
+  told_at_ = now;
+  tell_(now - begun_at_, to_do_);
+}
+
+}  // namespace tidemark::cli

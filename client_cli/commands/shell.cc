@@ -1,0 +1,180 @@
+#include "client_cli/commands/shell.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_join.h"
+#include "client_cli/commands/help.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+
+namespace tidemark::cli {
+namespace {
+
+using wire::Json;
+
+}  // namespace
+
+Shell::Shell(ShellOptions options, client::SessionState* session, ClusterControl* cluster,
+             WaitingCaller* caller)
+    : options_(std::move(options)),
+      out_(options_.format, options_.terminal),
+      session_(session),
+      cluster_(cluster),
+      caller_(caller),
+      delivery_(caller, session, this, &cluster->words(), options_.patience) {
+  caller_->set_on_slow([this](const std::vector<size_t>& endpoints) { ReportSlow(endpoints); });
+}
+
+bool Shell::Execute(std::string_view line) {
+  PrintNews();
+  line_ = line;
+  out_.NextLine();
+  cluster_->Type(line_);
+  return Execute(ParseCommand(line));
+}
+
+bool Shell::Execute(std::vector<Word> words) {
+  line_ = absl::StrJoin(words, " ", [](std::string* out, const Word& word) { *out += word.text; });
+  return Execute(ParseCommand(std::move(words)));
+}
+
+bool Shell::Execute(const absl::StatusOr<Command>& command) {
+  if (command.ok()) {
+    std::visit([this](const auto& one) { Do(one); }, *command);
+    PrintNews();
+  } else {
+    out_.Fail("syntax", command.status());
+    if (options_.one_command) out_.Worsen(kUsage);
+  }
+  return !exit_;
+}
+
+std::string Shell::Prompt() const { return Concat(in_use(), " @", session_->index(), "> "); }
+
+void Shell::Do(const Help& help) {
+  std::string text = HelpText(help.topic);
+  text.pop_back();
+  out_.Print(text, {TypeMember("help_ok"), TextMember("text", text)});
+}
+
+void Shell::Do(const Exit&) { exit_ = true; }
+
+// --- The session ---
+
+void Shell::Do(const ShowSession&) { PrintSession(); }
+
+void Shell::Do(const SetSession& session) {
+  std::visit(Overloaded{[this](const client::Seen& other) { TakeOver(other); },
+                        [this](uint64_t index) {
+                          session_->SetIndex(index);
+                          PrintSession();
+                        }},
+             session.to);
+}
+
+void Shell::Do(const ResetSession&) {
+  session_->Reset();
+  PrintSession();
+}
+
+void Shell::TakeOver(const client::Seen& other) {
+  const bool taken = session_->TakeOver(other);
+  PrintSession(taken ? ""
+                     : "this session has already seen as much or more; use `session reset` first "
+                       "to replace it\n",
+               {{"taken", Json::Bool(taken)}});
+}
+
+void Shell::PrintSession(std::string_view first, Printer::Members more) {
+  const std::optional<client::Seen> seen = session_->seen();
+  const uint64_t index = session_->last_write_index();
+  const std::string token = seen ? client::ToText(*seen) : "";
+  if (options_.format == OutputFormat::kBare) return out_.PrintLine(token);
+  std::string text =
+      Concat(first, RenderSession(seen, index), "\nlast_write_index ", index, ", using ", in_use());
+  const std::string partition = cluster_->partition();
+  if (!partition.empty()) ConcatTo(&text, ", partition ", partition);
+  Printer::Members own = {TypeMember("session_ok"),
+                          {"token", seen ? Json::String(token) : Json()},
+                          {"last_write_index", Json::Number(index)},
+                          TextMember("node", in_use())};
+  own.insert(own.end(), more.begin(), more.end());
+  out_.Print(text, std::move(own));
+}
+
+// --- Nodes ---
+
+void Shell::Do(const Use& use) {
+  const std::optional<size_t> endpoint = Find(use.node);
+  if (!endpoint) return;
+  if (!cluster_->Runs(use.node)) {
+    return out_.Fail("not_running",
+                     Concat(use.node, " is not running: `restart ", use.node, "` brings it back"));
+  }
+  in_use_ = *endpoint;
+  out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
+}
+
+std::optional<size_t> Shell::Find(const std::string& node) {
+  const auto found = std::find(nodes().begin(), nodes().end(), node);
+  if (found != nodes().end()) return static_cast<size_t>(found - nodes().begin());
+  out_.Fail("unknown_node",
+            Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(nodes(), ", ")));
+  return std::nullopt;
+}
+
+std::vector<size_t> Shell::EndpointsFrom(size_t endpoint) const {
+  std::vector<size_t> endpoints(nodes().size());
+  std::iota(endpoints.begin(), endpoints.end(), size_t{0});
+  std::rotate(endpoints.begin(), endpoints.begin() + static_cast<ptrdiff_t>(endpoint),
+              endpoints.end());
+  return endpoints;
+}
+
+std::optional<size_t> Shell::AnotherThatRuns(size_t endpoint) const {
+  for (const size_t other : EndpointsFrom(endpoint)) {
+    if (other != endpoint && cluster_->Runs(nodes()[other])) return other;
+  }
+  return std::nullopt;
+}
+
+std::string Shell::WhatToDo() const {
+  std::string text;
+  if (!cluster_->Runs(in_use())) ConcatTo(&text, "; `restart ", in_use(), "` brings it back");
+  const std::optional<size_t> other = AnotherThatRuns(in_use_);
+  if (other && !options_.one_command) {
+    ConcatTo(&text, text.empty() ? "; " : ", ", "`use ", nodes()[*other],
+             "` continues with another node");
+  }
+  return text;
+}
+
+std::string Shell::MoveOn() {
+  if (cluster_->Runs(in_use())) return "";
+  const std::optional<size_t> other = AnotherThatRuns(in_use_);
+  if (!other) return Concat("; no node is running: `restart ", in_use(), "`");
+  in_use_ = *other;
+  return Concat("; using ", in_use(), " now");
+}
+
+// --- News ---
+
+std::vector<std::string> Shell::TakeNews() {
+  std::vector<std::string> news;
+  for (const client::LateReply& late : caller_->TakeLateReplies()) {
+    session_->Observe(late.reply.body, std::nullopt);
+    options_.on_late_answer();
+    news.push_back(delivery_.Describe(late));
+  }
+  for (const std::string& text : cluster_->TakeNews()) news.push_back(text + MoveOn());
+  return news;
+}
+
+void Shell::PrintNews() {
+  for (const std::string& line : TakeNews()) out_.Remark(line);
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,153 @@
+// Carries out the commands of a session and prints their results. Requests are in
+// shell_requests.cc, questions for the status in shell_status.cc, faults in shell_cluster.cc.
+#ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
+#define TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/session_state.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/commands/commands.h"
+#include "client_cli/commands/delivery.h"
+#include "client_cli/commands/members_wait.h"
+#include "client_cli/exit_status.h"
+#include "client_cli/output/printer.h"
+#include "client_cli/output/render.h"
+#include "client_cli/terminal/input.h"
+#include "client_cli/waiting_caller.h"
+#include "common/base/time.h"
+
+namespace tidemark::cli {
+
+struct ShellOptions {
+  OutputFormat format = OutputFormat::kText;
+  bool terminal = false;     // a user can read news at once
+  bool one_command = false;  // no further command follows that would use the session
+  bool watched = false;      // a user sees stderr
+  Duration patience;         // how long to wait for an answer, and after a write for its fate
+  std::optional<Duration> change_timeout;   // for the end of a change of the members
+  std::optional<Duration> request_timeout;  // within which nodes answer every request, if known
+  // Called when the session has taken in an answer that came after its command had ended.
+  std::function<void()> on_late_answer = [] {};
+  // Called when the session has taken in the answer to a command, before that is printed.
+  std::function<void()> on_answer = [] {};
+};
+
+class Shell final : public Host, private Reporter {
+ public:
+  // The session begins by using the first node.
+  Shell(ShellOptions options, client::SessionState* session, ClusterControl* cluster,
+        WaitingCaller* caller);
+
+  // Carries out a line of the prompt and prints its result. Returns false after `exit`.
+  bool Execute(std::string_view line);
+  // The same for a command that is split into words already.
+  bool Execute(std::vector<Word> words);
+  // Reads a key, which makes the cluster elect a leader if it has none. If none is elected in time,
+  // that is printed, and the session starts anyway.
+  void AwaitLeader();
+
+  // The exit status after the commands so far.
+  ExitStatus status() const { return out_.status(); }
+  // Whether a command has changed something in the cluster.
+  bool has_changed() const { return has_changed_; }
+
+  std::string Prompt() const override;
+  std::vector<std::string> TakeNews() override;
+  const std::vector<std::string>& nodes() const override { return cluster_->nodes(); }
+
+ private:
+  bool Execute(const absl::StatusOr<Command>& command);
+  void Do(const Nothing&) {}
+  void Do(const client::WriteRequest& request);
+  void Do(const client::ReadRequest& request);
+  void Do(const Fate& fate);
+  void Do(const Use& use);
+  void Do(const ShowStatus& status);
+  void Do(const ShowMembers& members);
+  void Do(const CompleteChange& command);
+  void Do(const Transfer& transfer);
+  void Do(const ShowSession& session);
+  void Do(const SetSession& session);
+  void Do(const ResetSession& reset);
+  void Do(const Kill& kill);
+  void Do(const Restart& restart);
+  void Do(const Partition& partition);
+  void Do(const Lag& lag);
+  void Do(const Hold& hold);
+  void Do(const Heal& heal);
+  void Do(const Record& record);
+  void Do(const Diagram& diagram);
+  void Do(const Help& help);
+  void Do(const Exit& exit);
+
+  // Returns whether the write has taken effect.
+  bool Deliver(const client::WriteRequest& request);
+  void AwaitMembers(AwaitedMembers awaited);
+  void ReportUnfinished(std::string_view reason, const MembersWait::Result& result);
+  // Starts the node that `request` adds, if it is the client's to start. Returns false if that is
+  // not possible, which is reported.
+  bool StartNewNode(const client::WriteRequest& request);
+  // Finds out which of the wiped nodes have become members again.
+  void UpdateWiped();
+  client::Call CallFor(std::string body, std::vector<size_t> endpoints, Duration timeout) const;
+  client::Call Planned(client::Call call, std::vector<size_t> endpoints, Duration timeout) const;
+  void Ask(client::Call call, uint64_t need);
+  // For a request that changes something, but is no write. `doubt` says what may still happen if
+  // its outcome is not known.
+  void AskForChange(client::Call call, const std::string& doubt);
+  void Report(const client::AttemptsResult& attempts, uint64_t need);
+  // In a session, requests that change nothing go to the node in use only, so that a user sees what
+  // this node knows.
+  std::vector<size_t> EndpointsToRead() const;
+  void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
+  void ReportReply(const Asked& asked, const wire::Json& body) override;
+  void ReportFailure(std::string_view reason, const std::string& text,
+                     const std::optional<client::WriteId>& unsettled) override;
+
+  void TakeOver(const client::Seen& other);
+  void PrintSession(std::string_view first = "", Printer::Members more = {});
+
+  void ReportSlow(const std::vector<size_t>& endpoints);
+  std::string WhatItWaitsFor(size_t endpoint);
+
+  NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts);
+  void PrintStatusBody(const NodeStatus& status);
+
+  const std::string& in_use() const { return nodes()[in_use_]; }
+  std::optional<size_t> Find(const std::string& node);
+  // Returns all nodes in their order, rotated so that `endpoint` is the first.
+  std::vector<size_t> EndpointsFrom(size_t endpoint) const;
+  std::optional<size_t> AnotherThatRuns(size_t endpoint) const;
+  // Returns advice for when the node in use cannot be reached.
+  std::string WhatToDo() const;
+  // Switches to another node that runs if the node in use is dead. Returns what to tell the user
+  // about that; may be empty.
+  std::string MoveOn();
+
+  void PrintNews();
+
+  const ShellOptions options_;
+  Printer out_;
+  client::SessionState* const session_;
+  ClusterControl* const cluster_;
+  WaitingCaller* const caller_;
+  Delivery delivery_;
+  size_t in_use_ = 0;
+  uint64_t committed_at_ = 0;  // the last write
+  bool completes_change_ = false;
+  bool has_changed_ = false;
+  bool exit_ = false;
+  std::string line_;  // the command that is being carried out
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_

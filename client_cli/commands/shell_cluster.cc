@@ -1,0 +1,95 @@
+// The shell: commands for a cluster that the client has started itself.
+#include <string>
+
+#include "client_cli/commands/shell.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+
+namespace tidemark::cli {
+namespace {
+
+using wire::Json;
+
+}  // namespace
+
+void Shell::Do(const Kill& kill) {
+  if (!Find(kill.node)) return;
+  UpdateWiped();
+  const absl::StatusOr<std::string> killed = cluster_->Kill(kill.node);
+  if (!killed.ok()) return out_.Fail("not_running", killed.status());
+  const std::string text = Concat("killed ", kill.node, MoveOn(), *killed);
+  out_.Print(text,
+             {TypeMember("kill_ok"), TextMember("node", kill.node), TextMember("using", in_use())});
+}
+
+void Shell::Do(const Restart& restart) {
+  if (!Find(restart.node)) return;
+  UpdateWiped();
+  const absl::StatusOr<std::string> restarted = cluster_->Restart(restart.node, restart.wipe);
+  if (!restarted.ok()) {
+    const std::string text = Concat(MessageOf(restarted.status()), MoveOn());
+    return out_.Fail("cannot_start", absl::Status(restarted.status().code(), text));
+  }
+  const std::string text = Concat("restarted ", restart.node, *restarted, MoveOn());
+  out_.Print(text, {TypeMember("restart_ok"),
+                    TextMember("node", restart.node),
+                    {"wiped", Json::Bool(restart.wipe)},
+                    TextMember("using", in_use())});
+}
+
+void Shell::Do(const Partition& partition) {
+  for (const auto& group : partition.groups) {
+    for (const std::string& node : group) {
+      if (!Find(node)) return;
+    }
+  }
+  if (const absl::Status done = cluster_->Partition(partition.groups); !done.ok()) {
+    return out_.Fail("not_possible", done);
+  }
+  out_.Print(Concat("partition: ", cluster_->partition()),
+             {TypeMember("partition_ok"), {"groups", ToJson(partition.groups)}});
+}
+
+void Shell::Do(const Lag& lag) {
+  if (!Find(lag.node)) return;
+  const absl::Status done = cluster_->Lag(lag.node, Duration::Millis(static_cast<int64_t>(lag.ms)));
+  if (!done.ok()) return out_.Fail("not_possible", done);
+  out_.Print(Concat("messages to and from ", lag.node, " are ",
+                    lag.ms == 0 ? "on time" : Concat(lag.ms, " ms late until `heal`")),
+             {TypeMember("lag_ok"), TextMember("node", lag.node), {"ms", Json::Number(lag.ms)}});
+}
+
+void Shell::Do(const Hold& hold) {
+  if (!Find(hold.node)) return;
+  const absl::Status done = cluster_->Hold(hold.node, hold.until_read);
+  if (!done.ok()) return out_.Fail("not_possible", done);
+  out_.Print(Concat(hold.node, " gets no entries until ",
+                    hold.until_read ? "shortly after it is asked for a read" : "`heal`"),
+             {TypeMember("hold_ok"),
+              TextMember("node", hold.node),
+              {"until_read", Json::Bool(hold.until_read)}});
+}
+
+void Shell::Do(const Heal&) {
+  if (const absl::Status done = cluster_->Heal(); !done.ok())
+    return out_.Fail("not_possible", done);
+  out_.Print("healed", {TypeMember("heal_ok")});
+}
+
+void Shell::Do(const Record& record) {
+  if (const absl::Status done = cluster_->Record(record.file); !done.ok()) {
+    return out_.Fail("cannot_record", done);
+  }
+  out_.Print(Concat("this session is recorded from its beginning to its end in ", record.file),
+             {TypeMember("record_ok"), TextMember("file", record.file)});
+}
+
+void Shell::Do(const Diagram& diagram) {
+  if (const absl::Status done = cluster_->Draw(diagram.file); !done.ok()) {
+    return out_.Fail("cannot_draw", done);
+  }
+  out_.Print(Concat("a picture of this session, for a browser: ", diagram.file),
+             {TypeMember("diagram_ok"), TextMember("file", diagram.file)});
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,259 @@
+// The shell: sends requests to the nodes and reports their answers.
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+#include <variant>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "client_cli/commands/shell.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+
+namespace tidemark::cli {
+namespace {
+
+using wire::Json;
+
+constexpr uint64_t kNoSuchKey = 20;
+
+Json ToJson(const client::WriteId& id) {
+  std::string tag;
+  AppendHex(id.tag, 16, &tag);
+  return Json::Object(
+      {{"writer", Json::Number(id.writer)}, {"seq", Json::Number(id.seq)}, TextMember("tag", tag)});
+}
+
+// Returns how long the node may wait before it even starts to ask the leader.
+Duration LongestWait(const client::ReadRequest& request) {
+  return std::visit(Overloaded{[](const Read&) { return Duration{0}; },
+                               [](const RywRead& read) {
+                                 const std::chrono::milliseconds none(0);
+                                 return Duration::Millis(read.max_wait.value_or(none).count());
+                               }},
+                    request);
+}
+
+}  // namespace
+
+void Shell::AwaitLeader() {
+  const client::AttemptsResult attempts =
+      caller_->Run(CallFor(R"({"type": "read", "key": ""})", {in_use_}, options_.patience))
+          .attempts;
+  if (attempts.decided) return;
+  const std::string why = attempts.reply ? client::StringOf(attempts.reply->body, "text")
+                                         : client::DescribeProblems(attempts, cluster_->words());
+  out_.Remark(Concat("the cluster has no leader yet: ", why));
+}
+
+client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
+                            Duration timeout) const {
+  client::Call call;
+  call.body = std::move(body);
+  return Planned(std::move(call), std::move(endpoints), timeout);
+}
+
+client::Call Shell::Planned(client::Call call, std::vector<size_t> endpoints,
+                            Duration timeout) const {
+  call.plan = {std::move(endpoints), caller_->Now() + timeout, timeout};
+  return call;
+}
+
+void Shell::Do(const client::WriteRequest& request) { Deliver(request); }
+
+bool Shell::Deliver(const client::WriteRequest& request) {
+  if (!StartNewNode(request)) return false;
+  const ExitStatus status = delivery_.Deliver(line_, request, EndpointsFrom(in_use_));
+  out_.Worsen(status);
+  has_changed_ |= status == kOk;
+  const auto* change = std::get_if<client::ChangeMember>(&request);
+  if (change != nullptr && status == kOk) cluster_->MembersChange(*change);
+  return status == kOk;
+}
+
+bool Shell::StartNewNode(const client::WriteRequest& request) {
+  using Kind = client::ChangeMember::Kind;
+  const auto* change = std::get_if<client::ChangeMember>(&request);
+  if (change == nullptr || (change->kind != Kind::kAdd && change->kind != Kind::kReplace)) {
+    return true;
+  }
+  const size_t known = nodes().size();
+  const absl::Status started =
+      cluster_->StartNew(change->kind == Kind::kAdd ? change->node : change->by);
+  for (size_t i = known; i < nodes().size(); ++i) caller_->AddNode();
+  if (!started.ok()) out_.Fail("cannot_start", started);
+  return started.ok();
+}
+
+void Shell::Do(const ShowMembers& members) {
+  if (members.wait) return AwaitMembers({});
+  Ask(CallFor(client::TextOf(client::ListMembers{}), EndpointsFrom(in_use_), options_.patience), 0);
+}
+
+void Shell::Do(const CompleteChange& command) {
+  completes_change_ = true;
+  const bool accepted = Deliver(command.change);
+  completes_change_ = false;
+  if (accepted) AwaitMembers({command.change, committed_at_});
+}
+
+void Shell::AwaitMembers(AwaitedMembers awaited) {
+  awaited.longest_read = std::max(awaited.longest_read, options_.patience);
+  if (options_.change_timeout) awaited.deadline = caller_->Now() + *options_.change_timeout;
+  MembersWait wait(caller_, &cluster_->words(), [this](Duration waited, const std::string& to_do) {
+    if (!options_.terminal && !options_.watched) return;
+    out_.Remark(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", to_do));
+  });
+  const MembersWait::Result result = wait.Await(awaited, EndpointsFrom(in_use_));
+  // After a write, other programs get its token alone.
+  const bool told = awaited.change && options_.format == OutputFormat::kBare;
+  switch (result.end) {
+    case MembersWait::End::kComplete:
+      if (!result.members || told) return;
+      return ReportReply({nodes()[result.members->endpoint]}, result.members->body);
+    case MembersWait::End::kFailed:
+      // A change that was accepted goes on, although nobody tells this client how far it is.
+      if (awaited.change && !result.undone) return ReportUnfinished("change_failed", result);
+      return out_.Fail("change_failed", result.text);
+    case MembersWait::End::kUnreachable:
+      out_.Worsen(kUnreachable);
+      return ReportFailure("unreachable", result.text, std::nullopt);
+    case MembersWait::End::kTooLate:
+      return ReportUnfinished("still_changing", result);
+    case MembersWait::End::kInterrupted:
+      return ReportUnfinished("interrupted", result);
+  }
+}
+
+void Shell::ReportUnfinished(std::string_view reason, const MembersWait::Result& result) {
+  out_.Worsen(kUnknown);
+  ReportFailure(reason,
+                Concat(result.text, result.text.empty() ? "" : "; ",
+                       result.changing ? "the members still change"
+                                       : "it is not known whether the members still change",
+                       ", and `members --wait` waits for the end"),
+                std::nullopt);
+}
+
+void Shell::Do(const Transfer& transfer) {
+  AskForChange(CallFor(client::TextOf(client::TransferLeader{transfer.to}), EndpointsFrom(in_use_),
+                       options_.patience),
+               "the leadership may still be handed over");
+}
+
+void Shell::Do(const client::ReadRequest& request) {
+  const Duration wait = LongestWait(request);
+  // A node answers every request within its own timeout, and would cut a longer wait short.
+  if (wait > options_.request_timeout.value_or(wait)) {
+    return out_.Fail("syntax",
+                     Concat("these nodes answer within ", options_.request_timeout->ToMillis(),
+                            " ms (--request-timeout-ms), so --max-wait can be at most that, "
+                            "not ",
+                            wait.ToMillis()));
+  }
+  Ask(Planned(client::CallOf(request, session_), EndpointsToRead(),
+              {options_.patience.us + wait.us}),
+      client::NeedOf(request, *session_));
+}
+
+// Nodes reveal a fate only to a client that knows the write's tag, so without it the request would
+// be useless.
+void Shell::Do(const Fate& fate) {
+  std::optional<client::WriteId> write = caller_->FindWrite(fate.writer, fate.seq);
+  if (fate.tag) write = client::WriteId{fate.writer, fate.seq, *fate.tag};
+  if (!write) {
+    return out_.Fail(
+        "no_tag",
+        Concat(
+            "writer ", fate.writer,
+            " is not this session's: use `fate WRITER SEQ TAG`, with the tag from the write_id"));
+  }
+  AskForChange(
+      Planned(client::CallOf(client::Fate{*write}, session_), EndpointsToRead(), options_.patience),
+      "the question may still cancel the write: ask again");
+}
+
+void Shell::Ask(client::Call call, uint64_t need) {
+  Report(caller_->Run(std::move(call)).attempts, need);
+}
+
+void Shell::AskForChange(client::Call call, const std::string& doubt) {
+  const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->body);
+  has_changed_ |= succeeded;
+  if (succeeded || !attempts.uncertain) return Report(attempts, 0);
+  out_.Worsen(kUnknown);
+  if (!attempts.reply) return ReportNoReply(attempts, doubt);
+  Report(attempts, 0);
+  // The refusal of one node says nothing about an earlier attempt at another one.
+  if (client::CertaintyOf(attempts.reply->body) != client::Certainty::kUnknown) {
+    out_.Complain("outcome_not_known", doubt, {});
+  }
+}
+
+void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
+  if (!attempts.reply) return ReportNoReply(attempts);
+  const Json& body = attempts.reply->body;
+  // A read that finds no key has succeeded.
+  if (client::IsError(body) && client::CodeOf(body) != kNoSuchKey) out_.Worsen(kFailed);
+  ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
+               client::SummarizeProblems(attempts, cluster_->words())},
+              body);
+}
+
+std::vector<size_t> Shell::EndpointsToRead() const {
+  return options_.one_command ? EndpointsFrom(in_use_) : std::vector<size_t>{in_use_};
+}
+
+void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {
+  std::string text = client::DescribeProblems(attempts, cluster_->words());
+  if (!doubt.empty()) ConcatTo(&text, "; ", doubt);
+  const std::string_view reason = ReasonOf(attempts);
+  out_.Worsen(reason == "unreachable" ? kUnreachable : kFailed);
+  if (reason == "no_answer" && !cluster_->IsLost()) {
+    const std::string remedy = cluster_->Remedy();
+    ConcatTo(&text, "; ",
+             remedy.empty() ? "`status` shows which nodes run and which one leads" : remedy);
+  }
+  if (reason == "disconnected") text += WhatToDo();
+  ReportFailure(reason, text, std::nullopt);
+}
+
+void Shell::ReportReply(const Asked& asked, const Json& body) {
+  options_.on_answer();
+  const bool error = client::IsError(body);
+  committed_at_ = client::UintOf(body, "commit_index").value_or(committed_at_);
+  const bool failed = error || asked.lacks_result;
+  if (options_.format == OutputFormat::kBare && !failed) {
+    const std::optional<client::Seen> seen = session_->seen();
+    return out_.PrintLine(RenderBare(asked, body, seen ? client::ToText(*seen) : ""));
+  }
+  Asked told = asked;
+  told.completes = completes_change_;
+  told.remedy = cluster_->Remedy();
+  const std::string text = Concat(error ? out_.Where() : "", RenderReply(told, body));
+  if (options_.format == OutputFormat::kText) {
+    out_.PrintLine(text);
+    // Another client can go on from there.
+    const std::optional<client::Seen> seen = session_->seen();
+    const bool wrote = client::UintOf(body, "commit_index").has_value();
+    if (options_.one_command && wrote && seen) out_.PrintLine("session " + client::ToText(*seen));
+    return;
+  }
+  if (options_.format == OutputFormat::kJson) out_.PrintLine(body.Spaced());
+  if (failed && !options_.terminal) std::fprintf(stderr, "client_cli: %s\n", text.c_str());
+}
+
+void Shell::ReportFailure(std::string_view reason, const std::string& text,
+                          const std::optional<client::WriteId>& unsettled) {
+  if (options_.terminal && reason == "interrupted") {
+    out_.PrintLine("");  // the cursor stands after the echoed ^C
+  }
+  Printer::Members more;
+  if (unsettled) more.emplace_back("write_id", ToJson(*unsettled));
+  if (reason == "unreachable") return out_.Complain(reason, text + WhatToDo(), std::move(more));
+  out_.Complain(reason, cluster_->IsLost() ? Concat(text, "; ", cluster_->Remedy()) : text,
+                std::move(more));
+}
+
+}  // namespace tidemark::cli

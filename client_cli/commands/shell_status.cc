@@ -1,0 +1,111 @@
+// The shell: asks the nodes for their status, to show it or to explain a long wait.
+#include <string>
+#include <vector>
+
+#include "client/reply.h"
+#include "client_cli/commands/shell.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+using wire::Json;
+
+constexpr char kStatusBody[] = R"({"type": "status"})";
+
+}  // namespace
+
+void Shell::Do(const ShowStatus& status) {
+  std::vector<size_t> endpoints = EndpointsFrom(0);
+  if (!status.node.empty()) {
+    const std::optional<size_t> endpoint = Find(status.node);
+    if (!endpoint) return;
+    endpoints = {*endpoint};
+  }
+  std::vector<uint64_t> calls;  // ask all nodes before waiting for one
+  for (const size_t endpoint : endpoints) {
+    calls.push_back(caller_->Start(CallFor(kStatusBody, {endpoint}, options_.patience)));
+  }
+  std::vector<NodeStatus> rows;
+  for (size_t i = 0; i < calls.size(); ++i) {
+    rows.push_back(ToNodeStatus(endpoints[i], caller_->Await(calls[i]).attempts));
+    if (options_.format == OutputFormat::kJson) PrintStatusBody(rows.back());
+  }
+  if (options_.format == OutputFormat::kJson) return;
+  out_.PrintLine(RenderStatus(rows));
+  const std::string partition = cluster_->partition();
+  if (!partition.empty()) out_.PrintLine(Concat("partition: ", partition));
+  const std::string faults = cluster_->HoldsAndLags();
+  if (!faults.empty()) out_.PrintLine(Concat("faults: ", faults));
+}
+
+NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts) {
+  const std::string node = nodes()[endpoint];
+  if (attempts.reply) {
+    // For example, this program has no access.
+    if (client::IsError(attempts.reply->body)) out_.Worsen(kFailed);
+    const std::string name = client::StringOf(attempts.reply->body, "node_id");
+    if (!name.empty()) cluster_->SetName(endpoint, name);
+    return {name.empty() ? node : name, attempts.reply->body, ""};
+  }
+  if (!cluster_->Runs(node)) return {node, std::nullopt, "not running"};
+  out_.Worsen(kFailed);
+  return {node, std::nullopt, client::DescribeProblems(attempts, cluster_->words())};
+}
+
+void Shell::PrintStatusBody(const NodeStatus& status) {
+  if (status.reply) return out_.PrintLine(status.reply->Spaced());
+  out_.PrintLine(RenderOwn({TypeMember("no_status"), TextMember("node", status.node),
+                            TextMember("text", status.instead)}));
+}
+
+void Shell::UpdateWiped() {
+  constexpr Duration kLongest = Duration::Millis(500);
+  for (const std::string& node : cluster_->wiped()) {
+    if (!cluster_->Runs(node)) continue;
+    const client::AttemptsResult attempts =
+        caller_->Run(CallFor(kStatusBody, {*Find(node)}, kLongest)).attempts;
+    const Json* unlisted = attempts.reply ? attempts.reply->body.Find("unlisted") : nullptr;
+    const bool counts = unlisted != nullptr && unlisted->is_bool() && !unlisted->bool_value();
+    // Before it has any entry it does not know.
+    const uint64_t last =
+        attempts.reply ? client::UintOf(attempts.reply->body, "last_index").value_or(0) : 0;
+    if (counts && last > 0) cluster_->CountsAgain(node);
+  }
+}
+
+// --- Long waits ---
+
+void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
+  for (const size_t endpoint : endpoints) {
+    const std::string text =
+        Concat(out_.Where(), nodes()[endpoint],
+               " has not answered for a second: ", WhatItWaitsFor(endpoint),
+               options_.terminal ? "; still waiting (Ctrl-C gives up)" : "; still waiting");
+    out_.Remark(text);
+  }
+}
+
+std::string Shell::WhatItWaitsFor(size_t endpoint) {
+  constexpr Duration kPatience = Duration::Millis(200);
+  const client::AttemptsResult attempts =
+      caller_->Run(CallFor(kStatusBody, {endpoint}, kPatience)).attempts;
+  if (!attempts.reply) {
+    return ReasonOf(attempts) == "no_answer"
+               ? "it answers no other request either, so it hangs or is very busy"
+               : client::DescribeProblems(attempts, cluster_->words());
+  }
+  const Json& status = attempts.reply->body;
+  const std::string leader = client::StringOf(status, "leader");
+  std::string text = Concat("it is waiting for the leader, ", leader);
+  if (leader.empty()) text = "it knows no leader";
+  if (leader == client::StringOf(status, "node_id")) {
+    const bool commits =
+        client::UintOf(status, "commit_index") == client::UintOf(status, "last_index");
+    text = commits ? "it leads" : "it leads and is waiting for a majority";
+  }
+  UpdateWiped();
+  return text + cluster_->WhatIsWrong();
+}
+
+}  // namespace tidemark::cli

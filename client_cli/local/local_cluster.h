@@ -1,0 +1,66 @@
+// A cluster that the client has started on this machine.
+#ifndef TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_CLUSTER_H_
+#define TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_CLUSTER_H_
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client_cli/cluster_control.h"
+#include "client_cli/local/local_nodes.h"
+#include "client_cli/local/session_transcript.h"
+#include "cluster/world.h"
+
+namespace tidemark::cli {
+
+class LocalCluster final : public ClusterControl {
+ public:
+  // `program`: that of the nodes. `log_dir`: where their stderr goes.
+  LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
+               std::vector<std::string> names, std::string program, std::string log_dir);
+
+  bool Runs(const std::string& node) const override { return world_->Running(node); }
+  absl::StatusOr<std::string> Kill(const std::string& node) override;
+  absl::StatusOr<std::string> Restart(const std::string& node, bool wipe) override;
+  absl::Status Partition(const std::vector<std::vector<std::string>>& groups) override;
+  absl::Status Lag(const std::string& node, Duration lag) override;
+  absl::Status Hold(const std::string& node, bool until_read) override;
+  absl::Status Heal() override;
+  absl::Status StartNew(const std::string& node) override;
+  void Type(std::string_view command) override { transcript_->Type(command); }
+  absl::Status Record(const std::string& path) override { return transcript_->RecordTo(path); }
+  absl::Status Draw(const std::string& path) override;
+  void MembersChange(const client::ChangeMember& change) override;
+  std::vector<std::string> wiped() const override { return {wiped_.begin(), wiped_.end()}; }
+  void CountsAgain(const std::string& node) override { wiped_.erase(node); }
+
+  std::string partition() const override { return partition_; }
+  std::string HoldsAndLags() const override;
+  std::string WhatIsWrong() const override;
+  std::string Remedy() const override;
+  bool IsLost() const override;
+  std::vector<std::string> TakeNews() override;
+
+ private:
+  absl::Status WhyItFailed(const std::string& node, const absl::Status& status) const;
+  std::string WhatWipingDid() const;
+  // The number of voters that were not wiped.
+  size_t Counted() const;
+  // Returns "; no majority runs any more …"; empty if a majority runs, or no node at all.
+  std::string WithoutMajority() const;
+
+  cluster::World* const world_;
+  LocalNodes* const local_nodes_;
+  SessionTranscript* const transcript_;
+  const std::string program_;
+  const std::string log_dir_;
+  std::string partition_;
+  std::set<std::string> voters_;  // as they will be when all changes are made
+  std::set<std::string> wiped_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_CLUSTER_H_

@@ -1,0 +1,174 @@
+#include "client_cli/local/local_nodes.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+
+#include "client_cli/output/render.h"
+#include "cluster/envelope.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
+
+namespace tidemark::cli {
+namespace {
+
+using wire::Json;
+
+bool IsRead(const std::string& request) {
+  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(request);
+  return envelope && (envelope->type() == "ryw_read" || envelope->type() == "read");
+}
+
+}  // namespace
+
+void LocalNodes::Hear() {
+  for (const cluster::Seen& seen : world_->TakeSeen()) {
+    transcript_->Hear(seen);
+    std::visit(Overloaded{[this](const cluster::Line& line) { OnLine(line); },
+                          [this](const cluster::Exit& exit) { OnExit(exit); }},
+               seen);
+  }
+}
+
+void LocalNodes::Direct(const Json& directive) {
+  Hear();
+  transcript_->Direct(world_->Now(), directive.Spaced());
+}
+
+size_t LocalNodes::EndpointOf(const std::string& name) const {
+  const auto found = std::find(names_.begin(), names_.end(), name);
+  TM_ASSERT(found != names_.end());
+  return static_cast<size_t>(found - names_.begin());
+}
+
+absl::Status LocalNodes::Kill(const std::string& name) {
+  Disconnect(EndpointOf(name));
+  if (world_->Running(name)) Direct(Json::Object({{"kill", Json::String(name)}}));
+  return world_->Kill(name);
+}
+
+absl::Status LocalNodes::Restart(const std::string& name, cluster::World::Data data) {
+  Disconnect(EndpointOf(name));
+  std::vector<Json::Member> directive = {{"restart", Json::String(name)}};
+  if (data == cluster::World::Data::kWipe) directive.emplace_back("wipe", Json::Bool(true));
+  Direct(Json::Object(std::move(directive)));
+  if (absl::Status status = world_->Restart(name, data); !status.ok()) return status;
+  return world_->Init(name);
+}
+
+absl::Status LocalNodes::StartNew(const std::string& name) {
+  names_.push_back(name);
+  connected_.push_back(false);
+  Hear();
+  transcript_->Start(world_->Now(), name);
+  world_->AddName(name);
+  if (absl::Status status = world_->Start(name); !status.ok()) return status;
+  if (absl::Status status = world_->Init(name); !status.ok()) return status;
+  for (const auto& [other, lag] : lags_) {
+    SetDelay(name, other);
+    SetDelay(other, name);
+  }
+  return absl::OkStatus();
+}
+
+void LocalNodes::Partition(const std::vector<std::vector<std::string>>& groups) {
+  Direct(Json::Object({{"partition", ToJson(groups)}}));
+  world_->network().Partition(groups);
+}
+
+void LocalNodes::Lag(const std::string& name, Duration lag) {
+  lags_[name] = lag;
+  for (const std::string& other : names_) {
+    if (other == name) continue;
+    SetDelay(name, other);
+    SetDelay(other, name);
+  }
+}
+
+Duration LocalNodes::LagOf(const std::string& name) const {
+  const auto lag = lags_.find(name);
+  return lag == lags_.end() ? Duration{0} : lag->second;
+}
+
+void LocalNodes::SetDelay(const std::string& from, const std::string& to) {
+  const Duration delay{delay_.us + LagOf(from).us + LagOf(to).us};
+  Direct(Json::Object({{"delay_ms", Json::Number(delay.ToMillis())},
+                       {"link", Json::Array({Json::String(from), Json::String(to)})}}));
+  world_->network().SetDelay(from, to, delay);
+}
+
+bool LocalNodes::Hold(const std::string& name, bool until_read) {
+  if (pace_->holds() == nullptr) return false;
+  pace_->holds()->Begin(name, until_read);
+  return true;
+}
+
+bool LocalNodes::IsHeld(const std::string& name) const {
+  return pace_->holds() != nullptr && pace_->holds()->Has(name);
+}
+
+void LocalNodes::Heal() {
+  Direct(Json::Object({{"heal", Json::Bool(true)}}));
+  world_->network().Heal();
+  if (!lags_.empty()) {
+    lags_.clear();
+    Direct(Json::Object({{"delay_ms", Json::Number(delay_.ToMillis())}}));
+    world_->network().SetDelay(delay_);
+  }
+  if (pace_->holds() == nullptr) return;
+  pace_->holds()->EndAll(Now());
+  pace_->GoOn();
+}
+
+Time LocalNodes::NextDue() const { return events_.empty() ? pace_->NextDue() : Now(); }
+
+std::vector<client::Event> LocalNodes::TakeEvents() {
+  Hear();
+  pace_->GoOn();
+  Hear();
+  return std::exchange(events_, {});
+}
+
+void LocalNodes::OnLine(const cluster::Line& line) {
+  const size_t endpoint = EndpointOf(line.node);
+  if (line.to != kClientName || !connected_[endpoint]) return;
+  if (IsHeld(line.node)) pace_->holds()->Answered(line.node, Now());
+  events_.emplace_back(client::LineReceived{endpoint, line.text});
+}
+
+void LocalNodes::OnExit(const cluster::Exit& exit) {
+  exits_.push_back(exit);
+  Disconnect(EndpointOf(exit.node));
+}
+
+void LocalNodes::Connect(size_t endpoint) {
+  TM_ASSERT(!connected_[endpoint]);
+  if (world_->Running(names_[endpoint])) {
+    connected_[endpoint] = true;
+    events_.emplace_back(client::Connected{endpoint});
+  } else {
+    events_.emplace_back(client::Disconnected{endpoint, ""});
+  }
+}
+
+void LocalNodes::Disconnect(size_t endpoint) {
+  if (!connected_[endpoint]) return;
+  connected_[endpoint] = false;
+  events_.emplace_back(client::Disconnected{endpoint, ""});
+}
+
+void LocalNodes::Send(size_t endpoint, const std::string& body) {
+  if (!connected_[endpoint]) return;
+  std::string line;
+  wire::AppendEnvelope(kClientName, names_[endpoint], &line);
+  line.append(body).push_back('}');
+  Hear();
+  transcript_->Send(world_->Now(), names_[endpoint], line);
+  if (IsHeld(names_[endpoint]) && IsRead(line)) pace_->holds()->AskedToRead(names_[endpoint]);
+  // If the node ends now, its exit is reported soon.
+  static_cast<void>(world_->Send(names_[endpoint], line));
+}
+
+}  // namespace tidemark::cli

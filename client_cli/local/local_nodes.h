@@ -1,0 +1,84 @@
+// The nodes of a cluster that the client has started on this machine. They are reached through
+// their stdin and stdout.
+#ifndef TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_NODES_H_
+#define TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_NODES_H_
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client_cli/local/pace.h"
+#include "client_cli/local/session_transcript.h"
+#include "client_cli/node_links.h"
+#include "cluster/world.h"
+#include "common/json/json.h"
+
+namespace tidemark::cli {
+
+// The client's own name, which no node can have.
+inline constexpr char kClientName[] = "c1";
+
+class LocalNodes final : public NodeLinks {
+ public:
+  // Endpoint i is the node names[i]. `delay` is that of the network.
+  LocalNodes(cluster::World* world, Pace* pace, std::vector<std::string> names, Duration delay,
+             SessionTranscript* transcript)
+      : world_(world),
+        pace_(pace),
+        transcript_(transcript),
+        delay_(delay),
+        names_(std::move(names)),
+        connected_(names_.size()) {}
+
+  // See cluster::World.
+  absl::Status Kill(const std::string& name);
+  absl::Status Restart(const std::string& name, cluster::World::Data data);
+  // Starts a node that is to join the cluster. It is the next endpoint, even if it does not start.
+  absl::Status StartNew(const std::string& name);
+  // See cluster::Network.
+  void Partition(const std::vector<std::vector<std::string>>& groups);
+  // Messages between this node and the others take so much longer.
+  void Lag(const std::string& name, Duration lag);
+  Duration LagOf(const std::string& name) const;
+  // See Holds. Returns false if this session cannot do it.
+  bool Hold(const std::string& name, bool until_read);
+  bool IsHeld(const std::string& name) const;
+  // Ends the partition, all lags and all holds.
+  void Heal();
+  // Takes what the nodes have said and done. TakeEvents returns it later.
+  void Hear();
+  // Returns the nodes that have ended without being killed, since the last call.
+  std::vector<cluster::Exit> TakeExits() { return std::exchange(exits_, {}); }
+
+  Time Now() const override { return pace_->Now(); }
+  void AddTo(std::vector<pollfd>* fds) const override { pace_->AddTo(fds); }
+  Time NextDue() const override;
+  std::vector<client::Event> TakeEvents() override;
+  void Connect(size_t endpoint) override;
+  void Disconnect(size_t endpoint) override;
+  void Send(size_t endpoint, const std::string& body) override;
+
+ private:
+  size_t EndpointOf(const std::string& name) const;
+  void Direct(const wire::Json& directive);
+  void SetDelay(const std::string& from, const std::string& to);
+  void OnLine(const cluster::Line& line);
+  void OnExit(const cluster::Exit& exit);
+
+  cluster::World* const world_;
+  Pace* const pace_;
+  SessionTranscript* const transcript_;
+  const Duration delay_;
+  std::map<std::string, Duration> lags_;
+  std::vector<std::string> names_;
+  std::vector<bool> connected_;  // by endpoint
+  std::vector<client::Event> events_;
+  std::vector<cluster::Exit> exits_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_NODES_H_

@@ -1,0 +1,131 @@
+#include "client_cli/local/local_session.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <random>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "client_cli/conversation.h"
+#include "client_cli/local/local_cluster.h"
+#include "client_cli/local/local_nodes.h"
+#include "client_cli/local/node_log.h"
+#include "client_cli/local/pace.h"
+#include "client_cli/local/session_transcript.h"
+#include "client_cli/local/timing.h"
+#include "client_cli/terminal/signals.h"
+#include "cluster/node_program.h"
+#include "cluster/real_world.h"
+#include "cluster/temp_dir.h"
+#include "cluster/virtual_world.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+
+namespace tidemark::cli {
+namespace {
+
+std::vector<std::string> NodeNames(int count) {
+  std::vector<std::string> names;
+  names.reserve(static_cast<size_t>(count));
+  for (int i = 1; i <= count; ++i) names.push_back(Concat("n", i));
+  return names;
+}
+
+// Includes the last log lines of the nodes, which say why they stopped.
+std::string DescribeFailure(const absl::Status& status, const cluster::WorldOptions& options) {
+  std::string text = Concat("the cluster could not start: ", MessageOf(status));
+  for (const std::string& node : options.names) {
+    const std::string words = LastWords(options.stderr_dir, node);
+    if (!words.empty()) ConcatTo(&text, "\n  ", node, ": ", words);
+  }
+  return text;
+}
+
+void Greet(const cluster::WorldOptions& options, bool keeps_log) {
+  const size_t count = options.names.size();
+  std::printf("Tidemark: %s, running on this machine until you exit.\n",
+              count == 1 ? "a cluster of one node, n1"
+                         : Concat("a cluster of ", count, " nodes, n1 to n", count).c_str());
+  if (keeps_log) std::printf("Their logs are in %s.\n", options.stderr_dir.c_str());
+  std::printf("Try: write x new, use n%d, get x. `help` lists all commands.\n", count > 1 ? 2 : 1);
+  std::fflush(stdout);
+}
+
+// The session with a cluster that runs, from its first command to its last.
+int Converse(const Flags& flags, const cluster::WorldOptions& options, const Timing& timing,
+             LocalNodes* nodes, LocalCluster* cluster, Signals* signals) {
+  Conversation conversation(flags, nodes, options.names.size(), signals);
+  if (conversation.is_interactive() && !flags.json) Greet(options, !flags.log.empty());
+  const Duration patience =
+      flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : timing.patience;
+  return conversation.Run(cluster, patience, timing.request_timeout, /*awaits_leader=*/true);
+}
+
+int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, const Timing& timing) {
+  Signals signals;
+  cluster::RealWorld world(options);
+  if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
+    return CannotStart(DescribeFailure(status, options));
+  }
+  SessionTranscript transcript({});
+  transcript.Forget(
+      "the nodes of this session have real clocks, so it cannot be replayed: start the client with "
+      "--replayable");
+  RealPace pace(&world);
+  LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
+  LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
+                       options.stderr_dir);
+  return Converse(flags, options, timing, &nodes, &cluster, &signals);
+}
+
+int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timing& timing) {
+  Signals signals;
+  options.seed = std::random_device()();
+  // A transcript can set a delay only when the nodes have been started.
+  const Duration delay = std::exchange(options.delay, Duration::Millis(1));
+  cluster::VirtualWorld world(options);
+  if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
+    return CannotStart(DescribeFailure(status, options));
+  }
+  world.network().SetDelay(delay);
+  SessionTranscript transcript(timing.flags);
+  transcript.Begin(options.names, options.seed, delay);
+  VirtualPace pace(&world, &transcript);
+  LocalNodes nodes(&world, &pace, options.names, delay, &transcript);
+  LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
+                       options.stderr_dir);
+  const int status = Converse(flags, options, timing, &nodes, &cluster, &signals);
+  nodes.Hear();
+  transcript.Finish();
+  if (const std::string why = transcript.TakeFailure(); !why.empty()) CannotStart(why);
+  return transcript.failed() ? std::max<int>(status, kFailed) : status;
+}
+
+}  // namespace
+
+int RunLocalSession(const Flags& flags) {
+  absl::StatusOr<std::string> program = FindNodeProgram(flags.node);
+  if (!program.ok()) return CannotStart(MessageOf(program.status()));
+  absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
+  if (!dir.ok()) return CannotStart(MessageOf(dir.status()));
+  cluster::WorldOptions options;
+  options.names = NodeNames(flags.nodes);
+  const Timing timing = TimingFor(Duration::Millis(flags.delay_ms));
+  options.command = {*program};
+  options.command.insert(options.command.end(), timing.flags.begin(), timing.flags.end());
+  options.delay = Duration::Millis(flags.delay_ms);
+  options.data_dir = Concat(dir->path(), "/data");
+  options.stderr_dir = flags.log.empty() ? dir->path() : flags.log;
+  std::error_code error;
+  for (const std::string& folder : {options.data_dir, options.stderr_dir}) {
+    std::filesystem::create_directories(folder, error);
+    if (error) return CannotStart(Concat("cannot make ", folder, ": ", error.message()));
+  }
+  return flags.replayable ? RunReplayable(flags, options, timing)
+                          : RunInRealTime(flags, options, timing);
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,191 @@
+#include "client_cli/local/session_transcript.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <optional>
+#include <variant>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
+#include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::cli {
+namespace {
+
+using wire::Json;
+
+constexpr Duration kTick = Duration::Millis(1);  // also the delay of messages at first
+// A replay waits for a message for 60 s.
+constexpr Duration kLongWait = Duration::Millis(50'000);
+
+// Returns the line as an expected line that stands for itself.
+std::string AsExpected(const std::string& line) {
+  const bool may_be_pattern =
+      line.find("\"<") != std::string::npos || transcript::MayHaveCaptures(line);
+  if (!may_be_pattern) return line;
+  const absl::StatusOr<Json> json = wire::ParseJson(line, wire::kFromNode);
+  return json.ok() ? transcript::Literally(*json).Spaced() : line;
+}
+
+std::string ExitLine(const cluster::Exit& exit) {
+  const bool crashed = exit.status.signal != 0;
+  return Concat(R"({"exit": {"node": ")", exit.node, R"(", ")", crashed ? "signal" : "status",
+                "\": ", crashed ? exit.status.signal : exit.status.code, "}}");
+}
+
+}  // namespace
+
+void SessionTranscript::Begin(const std::vector<std::string>& nodes, uint64_t seed,
+                              Duration delay) {
+  Add(R"({"note": "A session of client_cli"})");
+  std::string start;
+  wire::ObjectWriter writer(&start);
+  writer.Strings("start", nodes);
+  if (!args_.empty()) writer.Strings("args", args_);
+  writer.Integer("seed", seed);
+  writer.Close();
+  Add(start);
+  if (delay != kTick) Add(Concat(R"({"delay_ms": )", delay.ToMillis(), "}"));
+}
+
+void SessionTranscript::Start(Time now, const std::string& node) {
+  std::string start;
+  wire::ObjectWriter writer(&start);
+  writer.Strings("start", {node});
+  if (!args_.empty()) writer.Strings("args", args_);
+  writer.Close();
+  Direct(now, start);
+}
+
+void SessionTranscript::Direct(Time now, std::string_view directive) {
+  Settle(now);
+  Add(directive);
+}
+
+void SessionTranscript::Send(Time now, const std::string& node, std::string_view line) {
+  Settle(now);
+  Add(transcript::MayHaveCaptures(line) ? transcript::KeepFromFilling(line) : line);
+  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line);
+  const std::optional<int64_t> id = envelope ? envelope->Integer("msg_id") : std::nullopt;
+  if (id) open_[node].push_back(*id);
+}
+
+void SessionTranscript::Hear(const cluster::Seen& seen) {
+  std::visit([this](const auto& one) { Hear(one); }, seen);
+}
+
+void SessionTranscript::Hear(const cluster::Line& line) {
+  if (line.at - written_ > kLongWait) {
+    passed_ = true;
+    Settle(line.at - kTick);
+  }
+  Add(AsExpected(line.text));
+  written_ = line.at;
+  passed_ = false;
+  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
+  const std::optional<int64_t> id = envelope ? envelope->Integer("in_reply_to") : std::nullopt;
+  if (id) std::erase(open_[line.node], *id);
+}
+
+// Nobody knows when exactly somebody else has killed a node. It was after its last word, and before
+// it would have spoken again.
+void SessionTranscript::Hear(const cluster::Exit& exit) {
+  if (exit.status.signal == SIGKILL) {
+    const Time before = std::max(written_, exit.at - kTick);
+    passed_ = before > written_;
+    Direct(before, Concat(R"({"kill": ")", exit.node, "\"}"));
+    return Pass();
+  }
+  Add(ExitLine(exit));
+  written_ = exit.at;
+  passed_ = false;
+}
+
+void SessionTranscript::Settle(Time now) {
+  if (passed_) Add(Concat(R"({"advance_ms": )", (now - written_).ToMillis(), "}"));
+  written_ = now;
+  passed_ = false;
+  if (typed_.empty()) return;
+  std::string note = "\n{\"note\": ";
+  wire::AppendQuoted(typed_, &note);
+  Add(note.append("}"));
+  typed_.clear();
+}
+
+absl::Status SessionTranscript::RecordTo(const std::string& path) {
+  if (file_ != nullptr) {
+    return absl::FailedPreconditionError(
+        Concat("this session is being recorded already, from its beginning, in ", path_));
+  }
+  const absl::StatusOr<std::string> text = Text();
+  if (!text.ok()) return text.status();
+  file_.reset(std::fopen(path.c_str(), "wxe"));
+  if (file_ == nullptr && errno == EEXIST) {
+    return absl::AlreadyExistsError(Concat(path, " exists already: choose another name"));
+  }
+  if (file_ == nullptr) {
+    return absl::UnavailableError(Concat("cannot write ", path, ": ", std::strerror(errno)));
+  }
+  path_ = path;
+  Write(text_);
+  return failure_.empty() ? absl::OkStatus() : absl::UnavailableError(TakeFailure());
+}
+
+void SessionTranscript::Finish() {
+  Write(Unanswered());
+  file_.reset();
+}
+
+absl::StatusOr<std::string> SessionTranscript::Text() const {
+  if (!forgotten_.empty()) return absl::FailedPreconditionError(forgotten_);
+  return text_ + Unanswered();
+}
+
+void SessionTranscript::Forget(std::string why) {
+  forgotten_ = std::move(why);
+  text_ = std::string();
+}
+
+std::string SessionTranscript::Unanswered() const {
+  std::string lines;
+  for (const auto& [node, ids] : open_) {
+    if (ids.empty()) continue;
+    ConcatTo(&lines, R"({"unanswered": {"src": "c1", "dest": ")", node, R"(", "msg_ids": [)");
+    std::string_view separator;
+    for (const int64_t id : ids) {
+      ConcatTo(&lines, separator, id);
+      separator = ", ";
+    }
+    lines.append("]}}\n");
+  }
+  return lines;
+}
+
+void SessionTranscript::Add(std::string_view line) {
+  const std::string text = Concat(line, "\n");
+  Write(text);
+  if (!forgotten_.empty()) return;
+  text_.append(text);
+  if (text_.size() <= most_bytes_) return;
+  Forget(Concat("this session is longer than the ", most_bytes_ >> 20,
+                " MiB that the client remembers; start another one"));
+}
+
+void SessionTranscript::Write(std::string_view text) {
+  if (file_ == nullptr) return;
+  const bool written = std::fwrite(text.data(), 1, text.size(), file_.get()) == text.size() &&
+                       std::fflush(file_.get()) == 0;
+  if (written) return;
+  failure_ = Concat("the recording of this session in ", path_,
+                    " is incomplete and has ended: ", std::strerror(errno));
+  failed_ = true;
+  file_.reset();
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,132 @@
+#include "client_cli/local/session_transcript.h"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <fstream>
+#include <sstream>
+
+#include "common/base/concat.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr char kAsked[] = R"({"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 7}})";
+constexpr char kAnswered[] =
+    R"({"src": "n1", "dest": "c1", "body": {"type": "read_ok", "in_reply_to": 7}})";
+
+Time Ms(int64_t ms) { return Time() + Duration::Millis(ms); }
+
+cluster::Seen Said(int64_t ms, std::string text) {
+  return cluster::Line{Ms(ms), "n1", "c1", std::move(text)};
+}
+
+cluster::Seen Ended(int64_t ms, cluster::ExitStatus status) {
+  return cluster::Exit{Ms(ms), "n1", status};
+}
+
+std::string FileText(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  return text.str();
+}
+
+class SessionTranscriptTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    unlink(path_.c_str());
+    transcript_.Begin({"n1"}, 5, Duration::Millis(1));
+  }
+
+  const std::string path_ = Concat(::testing::TempDir(), "/session.jsonl");
+  SessionTranscript transcript_{{}};
+  const std::string begin_ =
+      "{\"note\": \"A session of client_cli\"}\n{\"start\": [\"n1\"], \"seed\": 5}\n";
+};
+
+TEST_F(SessionTranscriptTest, HasTheTimesThatAReplayNeeds) {
+  transcript_.Type("read x");
+  transcript_.Pass();
+  transcript_.Send(Ms(20), "n1", kAsked);
+  transcript_.Hear(Said(25, kAnswered));
+  transcript_.Direct(Ms(25), R"({"heal": true})");
+  transcript_.Pass();  // the rest of what was due at this moment
+  transcript_.Direct(Ms(25), R"({"heal": true})");
+  EXPECT_EQ(*transcript_.Text(), Concat(begin_, R"({"advance_ms": 20}
+
+{"note": "read x"}
+)",
+                                        kAsked, "\n", kAnswered, "\n", R"({"heal": true}
+{"advance_ms": 0}
+{"heal": true}
+)"));
+}
+
+TEST_F(SessionTranscriptTest, WhatLooksLikeAPatternStandsForItself) {
+  transcript_.Send(Ms(0), "n1", R"({"src": "c1", "dest": "n1", "body": {"key": "$x"}})");
+  transcript_.Hear(Said(0, R"({"src": "n1", "dest": "c1", "body": {"value": "<any>"}})"));
+  EXPECT_EQ(*transcript_.Text(),
+            Concat(begin_, R"({"src": "c1", "dest": "n1", "body": {"key": "$$x"}}
+{"src": "n1", "dest": "c1", "body": {"value": "<<any>"}}
+)"));
+}
+
+TEST_F(SessionTranscriptTest, NamesTheRequestsWithoutAnAnswer) {
+  const std::string lines = Concat(begin_, kAsked, "\n");
+  ASSERT_TRUE(transcript_.RecordTo(path_).ok());
+  transcript_.Send(Ms(0), "n1", kAsked);
+  EXPECT_EQ(FileText(path_), lines);
+  transcript_.Finish();
+  EXPECT_EQ(FileText(path_),
+            lines + "{\"unanswered\": {\"src\": \"c1\", \"dest\": \"n1\", \"msg_ids\": [7]}}\n");
+}
+
+TEST_F(SessionTranscriptTest, ANodeThatSomebodyKillsIsKilledBeforeItWouldSpeakAgain) {
+  transcript_.Hear(Ended(50, {0, SIGKILL}));
+  EXPECT_EQ(*transcript_.Text(), begin_ + "{\"advance_ms\": 49}\n{\"kill\": \"n1\"}\n");
+  transcript_.Hear(Ended(60, {3, 0}));
+  EXPECT_TRUE(transcript_.Text()->ends_with("{\"exit\": {\"node\": \"n1\", \"status\": 3}}\n"));
+}
+
+TEST_F(SessionTranscriptTest, IsWrittenToANewFileOnly) {
+  std::ofstream(path_) << "mine";
+  EXPECT_EQ(transcript_.RecordTo(path_).message(), path_ + " exists already: choose another name");
+  EXPECT_EQ(FileText(path_), "mine");
+  EXPECT_EQ(transcript_.RecordTo("/no/such/folder").message(),
+            "cannot write /no/such/folder: No such file or directory");
+  unlink(path_.c_str());
+  EXPECT_TRUE(transcript_.RecordTo(path_).ok());
+  EXPECT_EQ(transcript_.RecordTo(path_ + "2").message(),
+            "this session is being recorded already, from its beginning, in " + path_);
+}
+
+TEST_F(SessionTranscriptTest, SaysOnceThatTheDiskIsFull) {
+  signal(SIGXFSZ, SIG_IGN);
+  rlimit before;
+  ASSERT_EQ(getrlimit(RLIMIT_FSIZE, &before), 0);
+  ASSERT_TRUE(transcript_.RecordTo(path_).ok());
+  const rlimit small = {begin_.size() + 10, before.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_FSIZE, &small), 0);
+  transcript_.Send(Ms(0), "n1", kAsked);
+  transcript_.Hear(Said(0, kAnswered));
+  ASSERT_EQ(setrlimit(RLIMIT_FSIZE, &before), 0);
+  EXPECT_EQ(transcript_.TakeFailure(), Concat("the recording of this session in ", path_,
+                                              " is incomplete and has ended: File too large"));
+  EXPECT_EQ(transcript_.TakeFailure(), "");
+  EXPECT_TRUE(transcript_.failed());
+  EXPECT_TRUE(transcript_.Text()->ends_with(Concat(kAnswered, "\n")));
+}
+
+TEST(SessionTranscript, ALongSessionIsNotRemembered) {
+  SessionTranscript transcript({}, /*most_bytes=*/200);
+  transcript.Begin({"n1"}, 5, Duration::Millis(1));
+  EXPECT_TRUE(transcript.Text().ok());
+  for (int i = 0; i < 3; ++i) transcript.Send(Ms(0), "n1", kAsked);
+  EXPECT_TRUE(absl::IsFailedPrecondition(transcript.Text().status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(transcript.RecordTo("unused")));
+}
+
+}  // namespace
+}  // namespace tidemark::cli

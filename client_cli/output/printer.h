@@ -1,0 +1,61 @@
+// Prints the results and failures of a session's commands, and keeps its exit status.
+#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
+#define TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client_cli/exit_status.h"
+#include "common/json/json.h"
+
+namespace tidemark::cli {
+
+enum class OutputFormat {
+  kText,
+  kJson,  // JSON lines
+  kBare,  // the value of a read and the token of a write alone, for other programs
+};
+
+// Members of the client's own JSON results.
+wire::Json::Member TypeMember(std::string_view type);
+wire::Json::Member TextMember(std::string name, std::string text);
+
+class Printer {
+ public:
+  using Members = std::vector<wire::Json::Member>;
+
+  // `terminal`: a user types the commands and reads stdout.
+  Printer(OutputFormat format, bool terminal) : format_(format), terminal_(terminal) {}
+
+  // The next line of the script begins.
+  void NextLine() { ++line_number_; }
+  // Returns the position in the script, for errors: "line 3: "; empty at a terminal.
+  std::string Where() const;
+
+  // Prints a result, as text or as JSON.
+  void Print(std::string_view text, Members own) const;
+  void PrintLine(std::string_view line) const;
+  // Prints what is no result, so that a program which reads stdout does not get it.
+  void Remark(std::string_view line) const;
+  // The command has failed.
+  void Fail(std::string_view reason, const std::string& text);
+  void Fail(std::string_view reason, const absl::Status& status);
+  // Prints a failure, which need not be that of the command.
+  void Complain(std::string_view reason, const std::string& text, Members more) const;
+
+  void Worsen(ExitStatus status) { status_ = std::max(status_, status); }
+  ExitStatus status() const { return status_; }
+
+ private:
+  const OutputFormat format_;
+  const bool terminal_;
+  ExitStatus status_ = kOk;
+  int line_number_ = 0;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_

@@ -1,0 +1,48 @@
+// Renders the replies of nodes for the user: one line each (more with an explanation), without a
+// newline at the end.
+#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_RENDER_H_
+#define TIDEMARK_CLIENT_CLI_OUTPUT_RENDER_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/token.h"
+#include "client_cli/output/asked.h"
+#include "common/json/json.h"
+
+namespace tidemark::cli {
+
+// Renders the answer to any request, including errors.
+std::string RenderReply(const Asked& asked, const wire::Json& body);
+
+// One node's row of `status`: its reply, or the reason why there is none.
+struct NodeStatus {
+  std::string node;
+  std::optional<wire::Json> reply;
+  std::string instead;  // "not running"
+};
+// Returns a line for each row, aligned in columns.
+std::string RenderStatus(const std::vector<NodeStatus>& rows);
+
+// Renders a successful reply for a program: only what was asked for. After a write that is `token`,
+// the session's.
+std::string RenderBare(const Asked& asked, const wire::Json& body, const std::string& token);
+
+// Renders a session's token and its meaning, or says that there is none. `index` is the session's
+// last_write_index.
+std::string RenderSession(const std::optional<client::Seen>& seen, uint64_t index);
+
+// Returns the groups of a partition as lists.
+wire::Json ToJson(const std::vector<std::vector<std::string>>& groups);
+// Renders the groups of a partition: "n1 | n2 n3".
+std::string RenderGroups(const std::vector<std::vector<std::string>>& groups);
+
+// Renders a result of the client itself as JSON: {"type": "use_ok", "node": "n2"}.
+std::string RenderOwn(std::vector<wire::Json::Member> members);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_RENDER_H_

@@ -1,0 +1,72 @@
+#include "client_cli/remote/remote_nodes.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "common/net/clock.h"
+
+namespace tidemark::cli {
+namespace {
+
+int NewEventFd() {
+  const int fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+  if (fd < 0) {
+    throw std::system_error(errno, std::generic_category(),
+                            "cannot create a file descriptor for events");
+  }
+  return fd;
+}
+
+}  // namespace
+
+RemoteNodes::RemoteNodes() : wake_fd_(NewEventFd()) {}
+
+RemoteNodes::~RemoteNodes() {
+  thread_.Stop();
+  close(wake_fd_);
+}
+
+absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::Options& options) {
+  std::unique_ptr<RemoteNodes> nodes(new RemoteNodes);
+  absl::StatusOr<std::unique_ptr<client::Network>> network = client::Network::Create(
+      nodes->thread_.io(), options,
+      [self = nodes.get()](client::Event event) { self->OnEvent(std::move(event)); });
+  if (!network.ok()) return network.status();
+  nodes->network_ = *std::move(network);
+  return nodes;
+}
+
+void RemoteNodes::OnEvent(client::Event event) {
+  const std::lock_guard lock(mutex_);
+  events_.push_back(std::move(event));
+  eventfd_write(wake_fd_, 1);
+}
+
+Time RemoteNodes::Now() const { return net::Now(); }
+
+void RemoteNodes::AddTo(std::vector<pollfd>* fds) const { fds->push_back({wake_fd_, POLLIN, 0}); }
+
+std::vector<client::Event> RemoteNodes::TakeEvents() {
+  const std::lock_guard lock(mutex_);
+  eventfd_t count = 0;
+  eventfd_read(wake_fd_, &count);
+  return std::exchange(events_, {});
+}
+
+void RemoteNodes::Connect(size_t endpoint) {
+  thread_.loop()->Post([this, endpoint] { network_->Connect(endpoint); });
+}
+
+void RemoteNodes::Disconnect(size_t endpoint) {
+  thread_.loop()->Post([this, endpoint] { network_->Disconnect(endpoint); });
+}
+
+void RemoteNodes::Send(size_t endpoint, const std::string& body) {
+  thread_.loop()->Post([this, endpoint, body] { network_->Send(endpoint, body); });
+}
+
+}  // namespace tidemark::cli

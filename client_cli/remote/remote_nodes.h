@@ -1,0 +1,48 @@
+// The nodes of a cluster that others run. They are reached over TCP.
+#ifndef TIDEMARK_CLIENT_CLI_REMOTE_REMOTE_NODES_H_
+#define TIDEMARK_CLIENT_CLI_REMOTE_REMOTE_NODES_H_
+
+#include <cstddef>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/network.h"
+#include "client_cli/node_links.h"
+#include "common/net/io_thread.h"
+
+namespace tidemark::cli {
+
+class RemoteNodes final : public NodeLinks {
+ public:
+  // Errors: as client::Network::Create.
+  static absl::StatusOr<std::unique_ptr<RemoteNodes>> Create(const client::Options& options);
+  ~RemoteNodes() override;
+  RemoteNodes(const RemoteNodes&) = delete;
+  RemoteNodes& operator=(const RemoteNodes&) = delete;
+
+  Time Now() const override;
+  void AddTo(std::vector<pollfd>* fds) const override;
+  Time NextDue() const override { return Time::Never(); }
+  std::vector<client::Event> TakeEvents() override;
+  void Connect(size_t endpoint) override;
+  void Disconnect(size_t endpoint) override;
+  void Send(size_t endpoint, const std::string& body) override;
+
+ private:
+  RemoteNodes();
+  void OnEvent(client::Event event);
+
+  const int wake_fd_;  // readable when there are events
+  std::mutex mutex_;
+  std::vector<client::Event> events_;
+  net::IoThread thread_;
+  std::unique_ptr<client::Network> network_;  // for that thread only
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_REMOTE_REMOTE_NODES_H_

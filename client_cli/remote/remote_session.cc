@@ -1,0 +1,109 @@
+#include "client_cli/remote/remote_session.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <fstream>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "client/client.h"
+#include "client/reply.h"
+#include "client_cli/cluster_control.h"
+#include "client_cli/conversation.h"
+#include "client_cli/remote/remote_nodes.h"
+#include "client_cli/terminal/signals.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "protocol/limits.h"
+
+namespace tidemark::cli {
+namespace {
+
+// A node answers within 10 s by default.
+constexpr Duration kPatience = Duration::Millis(12'000);
+
+absl::StatusOr<std::string> ReadToken(const std::string& path) {
+  if (path.empty()) return "";
+  struct stat status = {};
+  if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH)) {
+    return absl::InvalidArgumentError(
+        Concat("every user of this machine can read the token in ", path, ": chmod o-r ", path));
+  }
+  std::ifstream file(path);
+  std::string token;
+  if (!std::getline(file, token)) {
+    return absl::InvalidArgumentError(Concat("there is no token in ", path));
+  }
+  return token;
+}
+
+// Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called
+// by its address, and so is one that is a second way to the same node.
+std::vector<std::string> FindNames(const std::vector<std::string>& endpoints, Caller* caller) {
+  constexpr Duration kLongest = Duration::Millis(1'000);
+  std::vector<uint64_t> calls;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    client::Call call;
+    call.body = R"({"type": "status"})";
+    call.plan = {{i}, caller->Now() + kLongest, kLongest};
+    calls.push_back(caller->Start(std::move(call)));
+  }
+  std::vector<std::string> names;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
+    const std::string name =
+        attempts.reply ? client::StringOf(attempts.reply->body, "node_id") : "";
+    const bool taken = std::find(names.begin(), names.end(), name) != names.end();
+    names.push_back(name.empty() || taken ? endpoints[i] : name);
+  }
+  return names;
+}
+
+// Only the nodes themselves know their names.
+bool NeedsNames(const std::vector<std::string>& command) {
+  if (command.empty()) return true;
+  constexpr std::string_view kAboutNodes[] = {"status", "kill", "restart", "partition"};
+  return command.size() > 1 &&
+         std::ranges::find(kAboutNodes, command.front()) != std::end(kAboutNodes);
+}
+
+void Greet(const std::vector<std::string>& names) {
+  std::printf(
+      "Tidemark: connected to a cluster through %s.\n"
+      "Try: write x new, get x, status. `help` lists all commands.\n",
+      absl::StrJoin(names, ", ").c_str());
+  std::fflush(stdout);
+}
+
+}  // namespace
+
+int RunRemoteSession(const Flags& flags) {
+  client::Options options;
+  options.endpoints = flags.connect;
+  if (!flags.ca.empty()) options.tls = client::Tls{flags.ca, flags.cert, flags.key};
+  absl::StatusOr<std::string> token = ReadToken(flags.token_file);
+  if (!token.ok()) return CannotStart(MessageOf(token.status()), kUsage);
+  options.token = *std::move(token);
+  options.max_reply_bytes = LongestPeerLine(kMostLimits);  // whatever a cluster can have
+  Signals signals;
+  const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes = RemoteNodes::Create(options);
+  if (!nodes.ok()) return CannotStart(MessageOf(nodes.status()), kUsage);
+  Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
+  std::vector<std::string> names = options.endpoints;
+  if (NeedsNames(flags.command)) names = FindNames(options.endpoints, conversation.caller());
+  if (conversation.is_interactive() && !flags.json) Greet(names);
+  ClusterControl cluster({std::move(names)});
+  const Duration patience = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : kPatience;
+  return conversation.Run(&cluster, patience, /*request_timeout=*/std::nullopt,
+                          /*awaits_leader=*/false);
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,61 @@
+#include "client_cli/terminal/pump.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+namespace tidemark::cli {
+namespace {
+
+// ppoll has a resolution of a microsecond or better. With poll, a message that is due in a
+// millisecond could take two.
+void PollUntil(std::vector<pollfd>* fds, Duration span) {
+  constexpr int64_t kLongestUs = 60'000'000;
+  const int64_t us = std::clamp<int64_t>(span.us, 0, kLongestUs);
+  const timespec timeout = {us / 1'000'000, us % 1'000'000 * 1000};
+  if (ppoll(fds->data(), fds->size(), &timeout, nullptr) > 0) return;
+  for (pollfd& fd : *fds) fd.revents = 0;
+}
+
+// In the background, reading from the terminal would stop this process.
+bool IsInForeground() { return tcgetpgrp(STDIN_FILENO) == getpgrp(); }
+
+}  // namespace
+
+Pump::Woken Pump::Wait(int fd, Time deadline) {
+  while (true) {
+    if (ending_signal_) return Woken::kEnding;
+    if (background_->Work()) return Woken::kBackground;
+    const bool reads_ahead = fd < 0 && type_ahead_ != nullptr && IsInForeground();
+    std::vector<pollfd> fds = {{signals_->fd(), POLLIN, 0},
+                               {reads_ahead ? STDIN_FILENO : fd, POLLIN, 0}};
+    background_->AddTo(&fds);
+    const Time until = std::min(deadline, background_->NextDue());
+    PollUntil(&fds, until == Time::Never() ? Duration::Millis(60'000) : until - background_->Now());
+    // What is readable may have been typed after a Ctrl-C.
+    if (fds[0].revents != 0 || fds[1].revents != 0) {
+      if (const std::optional<Woken> woken = TakeSignal()) return *woken;
+    }
+    if (reads_ahead && fds[1].revents != 0) type_ahead_->Take();
+    if (background_->Work()) return Woken::kBackground;
+    if (!reads_ahead && fds[1].revents != 0) return Woken::kReadable;
+    if (background_->Now() >= deadline) return Woken::kDeadline;
+  }
+}
+
+std::optional<Pump::Woken> Pump::TakeSignal() {
+  std::optional<int> signal = signals_->Take();
+  if (!signal) return std::nullopt;
+  if (*signal == SIGCONT) return Woken::kResumed;
+  if (*signal == SIGINT && !interrupt_ends_) {
+    if (type_ahead_ != nullptr) type_ahead_->Drop();
+    return Woken::kInterrupted;
+  }
+  ending_signal_ = *signal;
+  return Woken::kEnding;
+}
+
+}  // namespace tidemark::cli

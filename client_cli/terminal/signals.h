@@ -1,0 +1,29 @@
+// Receives SIGINT, SIGTERM, SIGHUP and SIGCONT through a file descriptor.
+#ifndef TIDEMARK_CLIENT_CLI_TERMINAL_SIGNALS_H_
+#define TIDEMARK_CLIENT_CLI_TERMINAL_SIGNALS_H_
+
+#include <optional>
+
+namespace tidemark::cli {
+
+// While an object lives, these signals do not interrupt the process; they are fetched one at a time
+// with Take. A signal that the process ignores, for example because of `nohup`, stays ignored.
+// There may be only one object in a process. Child processes get the signals as usual.
+class Signals {
+ public:
+  Signals();
+  ~Signals();
+  Signals(const Signals&) = delete;
+  Signals& operator=(const Signals&) = delete;
+
+  int fd() const { return fd_; }  // readable when a signal has come
+  // Returns the next signal that has come, or nullopt.
+  std::optional<int> Take();
+
+ private:
+  int fd_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_TERMINAL_SIGNALS_H_

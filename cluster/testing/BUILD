@@ -1,0 +1,40 @@
+# Nodes for tests: real ones on the loopback interface, and a fake one.
+
+package(default_visibility = ["//visibility:public"])
+
+cc_library(
+    name = "served_cluster",
+    testonly = True,
+    srcs = ["served_cluster.cc"],
+    hdrs = ["served_cluster.h"],
+    deps = [
+        "//cluster:node_program",
+        "//cluster:process",
+        "//cluster:temp_dir",
+        "//common/base",
+        "//common/json",
+        "//common/net:connection",
+        "//common/testing:await",
+        "//common/testing:client",
+        "//common/tls",
+        "//third_party:absl",
+    ],
+)
+
+cc_binary(
+    name = "fake_node",
+    srcs = ["fake_node.cc"],
+    deps = [
+        "//cluster:envelope",
+        "//cluster:line_buffer",
+        "//common/json",
+        "//third_party:absl",
+    ],
+)
+
+cc_library(
+    name = "fake_node_path",
+    testonly = True,
+    hdrs = ["fake_node_path.h"],
+    data = [":fake_node"],
+)

@@ -1,0 +1,224 @@
+#include "cluster/testing/served_cluster.h"
+
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "cluster/node_program.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "common/testing/await.h"
+
+namespace tidemark::network {
+namespace {
+
+bool IsTrue(const wire::Json& object, const std::string& member) {
+  const wire::Json* const found = object.Find(member);
+  return found != nullptr && found->bool_value();
+}
+
+std::string NewDirectoryIn(const std::string& disk) {
+  std::string directory = disk + "/tidemark-data.XXXXXX";
+  TM_ASSERT(mkdtemp(directory.data()) != nullptr);
+  return directory;
+}
+
+}  // namespace
+
+ReservedPort::ReservedPort() : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  const int yes = 1;
+  TM_ASSERT(setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0);
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof address;
+  TM_ASSERT(bind(fd_, reinterpret_cast<const sockaddr*>(&address), size) == 0);
+  TM_ASSERT(getsockname(fd_, reinterpret_cast<sockaddr*>(&address), &size) == 0);
+  number_ = ntohs(address.sin_port);
+}
+
+ReservedPort::~ReservedPort() { close(fd_); }
+
+ServedCluster::ServedCluster(const std::vector<std::string>& names, const std::string& disk)
+    : dir_(*cluster::TempDir::Create()),
+      data_dir_(disk.empty() ? dir_.path() + "/data" : NewDirectoryIn(disk)),
+      program_(*FindNodeProgram("")) {
+  for (const std::string& name : names) {
+    nodes_[name] = {name, data_dir_, std::make_unique<ReservedPort>(),
+                    std::make_unique<ReservedPort>(), nullptr};
+  }
+}
+
+ServedCluster::~ServedCluster() {
+  nodes_.clear();
+  std::error_code ignored;
+  std::filesystem::remove_all(data_dir_, ignored);
+}
+
+std::string ServedCluster::ClusterOf(const std::vector<std::string>& names) const {
+  std::string cluster;
+  for (const std::string& name : names) {
+    const uint16_t port = nodes_.at(name).peers->number();
+    ConcatTo(&cluster, cluster.empty() ? "" : ",", nodes_.at(name).id, "=127.0.0.1:", port);
+  }
+  return cluster;
+}
+
+std::vector<std::string> ServedCluster::EndpointsOf(const std::vector<std::string>& names) const {
+  std::vector<std::string> endpoints;
+  for (const std::string& name : names) {
+    endpoints.push_back(Concat("127.0.0.1:", client_port(name)));
+  }
+  return endpoints;
+}
+
+void ServedCluster::Start(const std::string& name, const std::vector<std::string>& args) {
+  Node& node = nodes_.at(name);
+  std::vector<std::string> command = {program_,
+                                      "serve",
+                                      "--id",
+                                      node.id,
+                                      "--client-listen",
+                                      Concat("127.0.0.1:", node.clients->number()),
+                                      "--peer-listen",
+                                      Concat("127.0.0.1:", node.peers->number())};
+  command.insert(command.end(), args.begin(), args.end());
+  const auto lacks = [&args](const char* flag) {
+    return std::find(args.begin(), args.end(), flag) == args.end();
+  };
+  if (lacks("--data-dir")) command.insert(command.end(), {"--data-dir", node.data_dir});
+  if (lacks("--cluster")) {
+    std::vector<std::string> all;
+    for (const auto& [machine, other] : nodes_) {
+      if (other.id == node.id ? machine == name : machine == other.id) all.push_back(machine);
+    }
+    command.insert(command.end(), {"--cluster", ClusterOf(all)});
+  }
+  auto process = cluster::Process::Spawn({command, Concat(dir_.path(), "/", name, ".stderr")});
+  TM_ASSERT(process.ok());
+  node.process = *std::move(process);
+}
+
+void ServedCluster::StartAll(const std::vector<std::string>& args) {
+  for (const auto& [name, node] : nodes_) Start(name, args);
+}
+
+void ServedCluster::AddMachine(const std::string& machine, const std::string& name) {
+  TM_ASSERT(!nodes_.contains(machine));
+  nodes_[machine] = {name, Concat(data_dir_, "/", machine), std::make_unique<ReservedPort>(),
+                     std::make_unique<ReservedPort>(), nullptr};
+}
+
+void ServedCluster::Wipe(const std::string& name) {
+  std::error_code error;
+  std::filesystem::remove_all(Concat(nodes_.at(name).data_dir, "/", nodes_.at(name).id), error);
+  TM_ASSERT(!error);
+}
+
+void ServedCluster::Move(const std::string& name) {
+  nodes_.at(name).peers = std::make_unique<ReservedPort>();
+}
+
+std::string ServedCluster::LogOf(const std::string& name) const {
+  std::ifstream file(Concat(dir_.path(), "/", name, ".stderr"));
+  return std::string(std::istreambuf_iterator<char>(file), {});
+}
+
+absl::StatusOr<std::string> ServedCluster::AwaitInLog(const std::string& name,
+                                                      const std::string& text,
+                                                      Duration patience) const {
+  std::string log;
+  size_t begin = 0;
+  size_t end = 0;
+  const bool is_there = net::Await(
+      [&] {
+        log = LogOf(name);
+        begin = log.find(text);
+        end = begin == log.npos ? log.npos : log.find('\n', begin);
+        return end != log.npos;
+      },
+      patience);
+  if (is_there) return log.substr(begin, end - begin);
+  return absl::UnavailableError(Concat("no \"", text, "\" in the log of ", name, ":\n", log));
+}
+
+absl::StatusOr<wire::Json> ServedCluster::Ask(const std::string& name, const std::string& body) {
+  net::Client client(client_port(name), tls_);
+  const std::optional<std::string> line =
+      client.Ask(Concat(R"({"body": {"msg_id": 1, )", body, "}}"));
+  if (!line) {
+    return absl::UnavailableError(Concat(name, " does not answer ", body, ": ", client.problem()));
+  }
+  absl::StatusOr<wire::Json> message = wire::ParseJson(*line);
+  if (!message.ok()) return message;
+  const wire::Json* reply = message->Find("body");
+  if (reply == nullptr) return absl::UnavailableError(*line);
+  return *reply;
+}
+
+absl::Status ServedCluster::AwaitReply(const std::string& name, const std::string& body,
+                                       absl::FunctionRef<bool(const wire::Json& reply)> condition) {
+  absl::StatusOr<wire::Json> reply;
+  const auto holds = [&] {
+    reply = Ask(name, body);
+    return reply.ok() && condition(*reply);
+  };
+  if (net::Await(holds, kPatience)) return absl::OkStatus();
+  return absl::UnavailableError(Concat(name, " still answers ",
+                                       reply.ok() ? reply->Canonical() : reply.status().ToString(),
+                                       " to ", body, ". Its log:\n", LogOf(name)));
+}
+
+absl::Status ServedCluster::AwaitMembers(const std::vector<std::string>& names) {
+  return AwaitReply(names.front(), R"("type": "members")", [&names](const wire::Json& reply) {
+    const wire::Json* const members = reply.Find("members");
+    if (members == nullptr || IsTrue(reply, "changing")) return false;
+    return std::equal(members->items().begin(), members->items().end(), names.begin(), names.end(),
+                      [](const wire::Json& member, const std::string& name) {
+                        return StringIn(member, "node") == name &&
+                               StringIn(member, "role") == "voter";
+                      });
+  });
+}
+
+absl::Status ServedCluster::AwaitReadmission(const std::string& name) {
+  absl::Status listed = AwaitReply(name, R"("type": "status")", [](const wire::Json& status) {
+    const wire::Json* const last = status.Find("last_index");
+    return last != nullptr && last->AsUint64().value_or(0) > 0 && !IsTrue(status, "unlisted");
+  });
+  if (!listed.ok()) return listed;
+  return AwaitReply(name, R"("type": "members")", [](const wire::Json& members) {
+    return members.Find("changing") != nullptr && !IsTrue(members, "changing");
+  });
+}
+
+absl::StatusOr<std::string> ServedCluster::AwaitLeader(const std::vector<std::string>& names) {
+  const Time deadline = net::Now() + kPatience;
+  while (net::Now() < deadline) {
+    for (const std::string& name : names) {
+      const absl::StatusOr<wire::Json> status = Ask(name, R"("type": "status")");
+      if (!status.ok()) return status.status();
+      if (StringIn(*status, "role") == "leader") return name;
+    }
+  }
+  return absl::UnavailableError(
+      Concat("no leader was elected in time. The log of ", names[0], ":\n", LogOf(names[0])));
+}
+
+std::string StringIn(const wire::Json& object, const std::string& member) {
+  const wire::Json* found = object.Find(member);
+  return found != nullptr && found->is_string() ? found->string_value() : "";
+}
+
+}  // namespace tidemark::network

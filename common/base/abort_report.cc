@@ -1,0 +1,27 @@
+#include "common/base/abort_report.h"
+
+#include <csignal>
+#include <utility>
+
+namespace tidemark {
+namespace {
+
+thread_local std::function<void()> the_report;
+
+void OnAbort(int) {
+  // Cleared first, so that an abort within the report does not start it again.
+  const std::function<void()> report = std::exchange(the_report, nullptr);
+  if (report) report();
+}
+
+}  // namespace
+
+AbortReport::AbortReport(std::function<void()> report) {
+  the_report = std::move(report);
+  // The program still ends: abort() goes on when the handler returns.
+  std::signal(SIGABRT, OnAbort);
+}
+
+AbortReport::~AbortReport() { the_report = nullptr; }
+
+}  // namespace tidemark

@@ -1,0 +1,153 @@
+// Descriptions of structs. All forms of a struct follow from its description: JSON, bytes, random
+// values for tests.
+//
+// A function Describe passes each field of a struct to a visitor, with its name and the values that
+// it may have. Each form is a visitor. So a field is in all forms or in none, and a struct without
+// a description does not compile in any:
+//
+//   template <typename Visitor>
+//   void Describe(Visitor& visit, Given<Visitor, Vote> vote) {
+//     auto& [term, granted] = vote;  // does not compile if a field is missing
+//     visit.Count("term", term);
+//     visit.Bool("granted", granted);
+//     if (term > kLast) visit.Refuse("term", Concat("at most ", kLast.value()), term.value());
+//   }
+//
+// JsonFieldWriter (common/json/fields.h) documents the calls. A visitor that reads sets the
+// fields in this order, so the values that one may have can depend on the fields before it.
+// Describe is in the namespace of the struct, where visitors find it.
+#ifndef TIDEMARK_COMMON_BASE_DESCRIBED_H_
+#define TIDEMARK_COMMON_BASE_DESCRIBED_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <type_traits>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/strong.h"
+
+namespace tidemark {
+
+// A reference to a struct or field. Visitors that read (kFills) may change it.
+template <typename Visitor, typename Part>
+using Given = std::conditional_t<Visitor::kFills, Part, const Part>&;
+
+// The highest term, index or round that is accepted from outside. Adding to it does not overflow.
+inline constexpr uint64_t kMaxCount = (uint64_t{1} << 63) - 1;
+// For numbers that are only compared.
+inline constexpr uint64_t kAnyNumber = std::numeric_limits<uint64_t>::max();
+
+constexpr uint64_t PlainNumber(uint64_t number) { return number; }
+template <typename Tag, typename Rep>
+constexpr uint64_t PlainNumber(Strong<Tag, Rep> number) {
+  return number.value();
+}
+
+inline void SetNumber(uint64_t value, uint64_t* number) { *number = value; }
+inline void SetNumber(uint64_t value, uint32_t* number) { *number = static_cast<uint32_t>(value); }
+template <typename Tag, typename Rep>
+void SetNumber(uint64_t value, Strong<Tag, Rep>* number) {
+  *number = Strong<Tag, Rep>(static_cast<Rep>(value));
+}
+
+// The name of a case in JSON, and its number in bytes. Numbers are permanent: the number of a case
+// that is removed must not be reused.
+struct Word {
+  uint8_t number = 0;
+  std::string_view name;  // empty: the case is never sent
+};
+
+// The cases that a field may have.
+struct Words {
+  std::span<const std::string_view> names;
+  std::span<const uint8_t> numbers;
+};
+
+// The cases of an enumeration that may be sent, in the order of the enumeration.
+template <typename Enum>
+class Cases {
+ public:
+  // `word_of` must be a switch over all cases without default.
+  explicit constexpr Cases(Word (*word_of)(Enum), std::optional<Enum> left_out = {}) {
+    for (size_t i = 0; i < kMost; ++i) {
+      const auto value = static_cast<Enum>(i);
+      const Word word = word_of(value);
+      if (word.name.empty() || value == left_out) continue;
+      values_[size_] = value;
+      names_[size_] = word.name;
+      numbers_[size_++] = word.number;
+    }
+  }
+
+  constexpr Words words() const { return {{names_.data(), size_}, {numbers_.data(), size_}}; }
+  constexpr Enum operator[](size_t at) const { return values_[at]; }
+  // REQUIRES: `value` is one of these cases.
+  constexpr size_t Find(Enum value) const {
+    size_t at = 0;
+    while (at < size_ && values_[at] != value) ++at;
+    TM_ASSERT(at < size_);
+    return at;
+  }
+
+ private:
+  static constexpr size_t kMost = 16;
+
+  std::array<Enum, kMost> values_{};
+  std::array<std::string_view, kMost> names_{};
+  std::array<uint8_t, kMost> numbers_{};
+  size_t size_ = 0;
+};
+
+// The alternatives of a variant.
+template <typename Variant>
+class Alternatives;
+template <typename... Parts>
+class Alternatives<std::variant<Parts...>> {
+ public:
+  // `word_of` takes a pointer to each alternative.
+  template <typename WordOf>
+  explicit constexpr Alternatives(const WordOf& word_of)
+      : names_{word_of(static_cast<const Parts*>(nullptr)).name...},
+        numbers_{word_of(static_cast<const Parts*>(nullptr)).number...} {}
+
+  constexpr Words words() const { return {names_, numbers_}; }
+  // Sets `variant` to a default value of alternative `at`.
+  static void Emplace(size_t at, std::variant<Parts...>* variant) {
+    TM_ASSERT(at < sizeof...(Parts));
+    size_t next = 0;
+    (void)((next++ == at && (variant->template emplace<Parts>(), true)) || ...);
+  }
+
+ private:
+  std::array<std::string_view, sizeof...(Parts)> names_;
+  std::array<uint8_t, sizeof...(Parts)> numbers_;
+};
+
+// Describes a field that is an enumeration.
+template <typename Visitor, typename Enum>
+void DescribeCase(Visitor& visit, std::string_view name, Enum& value,
+                  const Cases<std::remove_const_t<Enum>>& cases) {
+  size_t at = Visitor::kFills ? 0 : cases.Find(value);
+  visit.Choice(name, at, cases.words());
+  if constexpr (Visitor::kFills) value = cases[at];
+}
+
+// Describes a field that is a variant: its alternative, then the fields of that.
+template <typename Visitor, typename Variant>
+void DescribeAlternative(Visitor& visit, std::string_view name, Variant& variant,
+                         const Alternatives<std::remove_const_t<Variant>>& alternatives) {
+  size_t at = variant.index();
+  visit.Choice(name, at, alternatives.words());
+  if constexpr (Visitor::kFills) alternatives.Emplace(at, &variant);
+  std::visit([&visit](auto& part) { Describe(visit, part); }, variant);
+}
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_BASE_DESCRIBED_H_

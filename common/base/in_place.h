@@ -1,0 +1,31 @@
+// Lets a container or a variant create an aggregate where it stays, so that it is not moved there.
+// To move a struct costs some thirty instructions for each short string in it.
+#ifndef TIDEMARK_COMMON_BASE_IN_PLACE_H_
+#define TIDEMARK_COMMON_BASE_IN_PLACE_H_
+
+#include <type_traits>
+#include <utility>
+
+namespace tidemark {
+
+// For example: replies.emplace_back(InPlace([&] { return Reply{…}; })).
+template <typename Make>
+class InPlace {
+ public:
+  explicit InPlace(Make make) : make_(make) {}
+
+  operator std::invoke_result_t<Make>() const { return make_(); }
+
+ private:
+  Make make_;
+};
+
+// Returns a variant that holds what `make` returns.
+template <typename Variant, typename Make>
+Variant MakeVariant(const Make& make) {
+  return Variant(std::in_place_type<std::invoke_result_t<Make>>, InPlace(make));
+}
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_BASE_IN_PLACE_H_

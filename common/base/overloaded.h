@@ -1,0 +1,17 @@
+// Combines one function per alternative of a variant, for std::visit. Do not include a generic
+// function: without one, the compiler reports each alternative that is missing.
+#ifndef TIDEMARK_COMMON_BASE_OVERLOADED_H_
+#define TIDEMARK_COMMON_BASE_OVERLOADED_H_
+
+namespace tidemark {
+
+template <typename... Functions>
+struct Overloaded : Functions... {
+  using Functions::operator()...;
+};
+template <typename... Functions>
+Overloaded(Functions...) -> Overloaded<Functions...>;
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_BASE_OVERLOADED_H_

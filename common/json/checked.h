@@ -1,0 +1,100 @@
+// Reads received JSON field by field. Each reader states what it expects. The first field that
+// differs is kept with its path, and from then on all readers return empty values. So a decoder can
+// read all fields and check only once, at its end, whether there was an error.
+#ifndef TIDEMARK_COMMON_JSON_CHECKED_H_
+#define TIDEMARK_COMMON_JSON_CHECKED_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/json/view.h"
+
+namespace tidemark::wire {
+
+// The first error, for the sender: "body.key: expected a value, got nothing". Empty if there is
+// none.
+struct Problem {
+  std::string text;
+  bool found() const { return !text.empty(); }
+};
+
+// A value, or the place of a missing one. It must outlive the values that are made from it, because
+// they use its path.
+class Checked {
+ public:
+  Checked(const JsonView& json, Problem* problem) : json_(&json), problem_(problem) {}
+
+  bool present() const { return json_ != nullptr; }
+  bool ok() const { return !problem_->found(); }
+  const JsonView* json() const { return json_; }
+
+  [[gnu::always_inline]] Checked Field(std::string_view name) const {
+    TM_ASSERT(!name.empty());  // items have no name
+    return Checked(json_ == nullptr ? nullptr : json_->Find(name), this, name, 0);
+  }
+  Checked Item(size_t index) const;
+
+  // Reads an array of `min` to `max` items. Returns the number of items, or zero if this is no
+  // array.
+  size_t Items(size_t min, size_t max) const;
+  // Expects an object. Not needed before reading fields.
+  void Object() const {
+    if (!present() || !json_->is_object()) Refuse("an object");
+  }
+  // Reads a string that is not empty.
+  std::string Name() const { return std::string(Text()); }
+  // The same. The result refers to the text that was read.
+  std::string_view Text() const {
+    if (present() && json_->is_string() && !json_->string_value().empty()) {
+      return json_->string_value();
+    }
+    Refuse("a string that is not empty");
+    return "";
+  }
+  // Reads any value. Returns its canonical text.
+  std::string Canonical() const;
+  bool Bool() const;
+  bool BoolOr(bool otherwise) const { return present() ? Bool() : otherwise; }
+  // Reads an integer in [low, high] that is written as one.
+  int64_t Int(int64_t low, int64_t high) const;
+  uint64_t Uint(uint64_t high) const { return Uint(0, high); }
+  uint64_t Uint(uint64_t low, uint64_t high) const;
+  // Reads a string of exactly `digits` lower-case hexadecimal digits.
+  uint64_t Hex(int digits) const;
+  // Reads an identity in the same form. Zero is refused.
+  uint64_t Identity(int digits) const;
+  // Reads a string that must be one of `names`. Returns its index.
+  size_t OneOf(std::span<const std::string_view> names) const;
+  size_t OneOf(std::initializer_list<std::string_view> names) const {
+    return OneOf(std::span(names.begin(), names.size()));
+  }
+  // Reads 1 to 100 distinct names. Returns them sorted.
+  std::vector<std::string> NodeIds() const;
+
+  // Reports that something else was expected here.
+  [[gnu::cold]] void Refuse(std::string_view expected) const;
+  // Reports an error about this value in the caller's words.
+  [[gnu::cold]] void Complain(std::string_view what) const;
+
+ private:
+  Checked(const JsonView* json, const Checked* parent, std::string_view name, size_t index)
+      : json_(json), parent_(parent), name_(name), index_(index), problem_(parent->problem_) {}
+
+  void AppendPath(std::string* path) const;
+
+  const JsonView* json_;
+  const Checked* parent_ = nullptr;
+  std::string_view name_;  // the key in the parent object; empty for an item of an array
+  size_t index_ = 0;
+  Problem* problem_;
+};
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_COMMON_JSON_CHECKED_H_

@@ -1,0 +1,44 @@
+// Looks at eight bytes of a string at a time.
+#ifndef TIDEMARK_COMMON_JSON_EIGHT_BYTES_H_
+#define TIDEMARK_COMMON_JSON_EIGHT_BYTES_H_
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+
+namespace tidemark::wire {
+
+static_assert(std::endian::native == std::endian::little, "the first byte is the lowest");
+
+inline uint64_t EightBytesAt(const char* at) {
+  uint64_t word = 0;
+  std::memcpy(&word, at, sizeof word);
+  return word;
+}
+
+// Marks the bytes that are not plain (0xFF instead of 0): control characters, quotes, backslashes,
+// and parts of characters of several bytes. All others may stand in a string as they are, whatever
+// their neighbours are.
+inline uint64_t NotPlain(uint64_t word) {
+  using Bytes [[gnu::vector_size(8)]] = signed char;  // those from 0x80 on are negative
+  Bytes bytes;
+  std::memcpy(&bytes, &word, sizeof word);
+  const Bytes found = (bytes < ' ') | (bytes == '"') | (bytes == '\\');
+  std::memcpy(&word, &found, sizeof word);
+  return word;
+}
+
+// Marks the bytes that are no digits.
+inline uint64_t NoDigit(uint64_t word) {
+  using Bytes [[gnu::vector_size(8)]] = signed char;
+  Bytes bytes;
+  std::memcpy(&bytes, &word, sizeof word);
+  const Bytes found = (bytes < '0') | (bytes > '9');
+  std::memcpy(&word, &found, sizeof word);
+  return word;
+}
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_COMMON_JSON_EIGHT_BYTES_H_

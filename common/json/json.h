@@ -1,0 +1,111 @@
+// JSON values and their strict parser. Numbers keep all digits of their text. Duplicate keys,
+// invalid UTF-8, a byte-order mark, too deep nesting and anything after the value are errors.
+#ifndef TIDEMARK_COMMON_JSON_JSON_H_
+#define TIDEMARK_COMMON_JSON_JSON_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace tidemark::wire {
+
+// The largest integer that all JSON parsers read exactly (RFC 8259, section 6).
+inline constexpr int64_t kMaxSafeInteger = (int64_t{1} << 53) - 1;
+
+class Json {
+ public:
+  enum class Type { kNull, kBool, kNumber, kString, kArray, kObject };
+  using Member = std::pair<std::string, Json>;
+
+  Json() = default;  // null
+  static Json Bool(bool value);
+  static Json Number(int64_t value);
+  static Json Number(uint64_t value);
+  static Json NumberText(std::string spelled);  // must be a JSON number
+  static Json String(std::string value);
+  static Json Array(std::vector<Json> items = {});
+  static Json Object(std::vector<Member> members = {});  // keys must differ
+
+  Type type() const { return static_cast<Type>(value_.index()); }
+  bool is_null() const { return type() == Type::kNull; }
+  bool is_bool() const { return type() == Type::kBool; }
+  bool is_number() const { return type() == Type::kNumber; }
+  bool is_string() const { return type() == Type::kString; }
+  bool is_array() const { return type() == Type::kArray; }
+  bool is_object() const { return type() == Type::kObject; }
+
+  // Each of these asserts the type.
+  bool bool_value() const;
+  const std::string& number_text() const;
+  const std::string& string_value() const;
+  const std::vector<Json>& items() const;
+  const std::vector<Member>& members() const;  // in the order of the text
+  std::vector<Json>& mutable_items();
+  std::vector<Member>& mutable_members();
+
+  // Returns the member with this key, or nullptr. Also returns nullptr if this is not an object.
+  const Json* Find(std::string_view key) const;
+
+  // Returns the value of a number that is written as a plain integer (without '.' or exponent) and
+  // fits into 64 bits; otherwise nullopt.
+  std::optional<int64_t> AsInt64() const;
+  std::optional<uint64_t> AsUint64() const;
+
+  // Returns the canonical text: without white space, with object keys sorted by their bytes,
+  // numbers as they were written, and strings in UTF-8 with the shortest escapes.
+  std::string Canonical() const;
+  // Returns the text as messages have it: members in their original order, with ": " and ", ".
+  std::string Spaced() const;
+  void AppendCanonical(std::string* out) const;
+  void AppendSpaced(std::string* out) const;
+
+  // The order of object keys does not matter. Numbers are equal only if their texts are.
+  bool operator==(const Json& other) const;
+
+ private:
+  // The text of a number. A type of its own, because `1` and `"1"` differ.
+  struct Spelling {
+    std::string text;
+  };
+  // In the order of Type. A variant keeps this small, because messages are trees of these.
+  using Value = std::variant<std::monostate, bool, Spelling, std::string, std::vector<Json>,
+                             std::vector<Member>>;
+
+  Value value_;
+};
+
+struct ParseLimits {
+  int max_depth = 128;  // arrays and objects inside each other
+};
+
+// What is wrong with a text, and where.
+struct ParseError {
+  std::string what;   // for a person: "expected a value, got '}'", "duplicate key \"x\""
+  std::string path;   // the place in the value: "body.value[3]"; empty at the top level
+  size_t offset = 0;  // in bytes from 0; at most the text's length
+  // What was read before the error, with incomplete objects and arrays, so that the sender can be
+  // answered.
+  Json partial;
+};
+
+// Parses `text`, which must be exactly one JSON value. Returns InvalidArgument otherwise, with the
+// ParseError's what, path and offset in the message. The overload with `error`, which may be null,
+// also fills that in.
+absl::StatusOr<Json> ParseJson(std::string_view text, const ParseLimits& limits = {},
+                               ParseError* error = nullptr);
+
+// Returns `canonical`, a valid JSON text without white space, with ": " and ", " as separators.
+void AppendSpacedText(std::string_view canonical, std::string* out);
+// Returns `text` (UTF-8) as a JSON string with its quotes.
+void AppendQuoted(std::string_view text, std::string* out);
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_COMMON_JSON_JSON_H_

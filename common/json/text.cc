@@ -1,0 +1,142 @@
+// Makes JSON texts from other texts, without building a tree.
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/eight_bytes.h"
+#include "common/json/integer.h"
+#include "common/json/json.h"
+#include "common/json/text_end.h"
+
+namespace tidemark::wire {
+namespace {
+
+bool NeedsEscape(char c) { return static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\'; }
+
+// Copies eight bytes, or returns false if one of them may need an escape.
+bool CopyEight(uint64_t word, char* to) {
+  std::memcpy(to, &word, sizeof word);
+  return NotPlain(word) == 0;
+}
+
+// Does the same for a text of at least eight bytes.
+bool CopyLong(std::string_view text, char* to) {
+  TM_ASSERT(text.size() >= 8);
+  const size_t last = text.size() - 8;
+  for (size_t i = 0; i < last; i += 8) {
+    if (!CopyEight(EightBytesAt(text.data() + i), to + i)) return false;
+  }
+  return CopyEight(EightBytesAt(text.data() + last), to + last);
+}
+
+void AppendEscape(char c, std::string* out) {
+  TM_ASSERT(NeedsEscape(c));
+  switch (c) {
+    case '"':
+      out->append("\\\"");
+      return;
+    case '\\':
+      out->append("\\\\");
+      return;
+    case '\b':
+      out->append("\\b");
+      return;
+    case '\f':
+      out->append("\\f");
+      return;
+    case '\n':
+      out->append("\\n");
+      return;
+    case '\r':
+      out->append("\\r");
+      return;
+    case '\t':
+      out->append("\\t");
+      return;
+    default:
+      out->append("\\u");
+      AppendHex(static_cast<unsigned char>(c), 4, out);
+  }
+}
+
+// Returns the position behind the string whose opening quote is at `begin`.
+size_t EndOfString(std::string_view text, size_t begin) {
+  TM_ASSERT(text[begin] == '"');
+  size_t i = begin + 1;
+  while (i < text.size() && text[i] != '"') i += text[i] == '\\' ? 2 : 1;
+  return i < text.size() ? i + 1 : text.size();
+}
+
+}  // namespace
+
+// Splits the number into halves, quarters and digits, each time all parts with one multiplication.
+// This takes a third of the time of to_chars, and each reply has several numbers.
+char* WriteSmallInteger(uint32_t number, char* at) {
+  TM_ASSERT(number < 100'000'000);
+  const uint64_t halves = number / 10'000 | uint64_t{number % 10'000} << 32;
+  const uint64_t hundreds = halves * 10'486 >> 20 & 0x0000007F0000007F;  // each half / 100
+  const uint64_t quarters = hundreds | (halves - 100 * hundreds) << 16;
+  const uint64_t tens = quarters * 103 >> 10 & 0x000F000F000F000F;  // each quarter / 10
+  const uint64_t digits = tens | (quarters - 10 * tens) << 8;
+  // The last digit stays even if it is zero.
+  const int leading_zeros = std::countr_zero(digits | uint64_t{1} << 56) / 8;
+  const uint64_t text = (digits | 0x3030303030303030) >> 8 * leading_zeros;
+  std::memcpy(at, &text, sizeof text);
+  return at + 8 - leading_zeros;
+}
+
+void AppendQuoted(std::string_view text, std::string* out) {
+  out->push_back('"');
+  size_t copied = 0;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (!NeedsEscape(text[i])) continue;
+    out->append(text, copied, i - copied);
+    AppendEscape(text[i], out);
+    copied = i + 1;
+  }
+  out->append(text, copied);
+  out->push_back('"');
+}
+
+void AppendSpacedText(std::string_view canonical, std::string* out) {
+  size_t copied = 0;
+  for (size_t i = 0; i < canonical.size();) {
+    char c = canonical[i];
+    i = c == '"' ? EndOfString(canonical, i) : i + 1;
+    if (c != ':' && c != ',') continue;
+    out->append(canonical, copied, i - copied);
+    out->push_back(' ');
+    copied = i;
+  }
+  out->append(canonical, copied);
+}
+
+void TextEnd::PutLongQuoted(std::string_view text) {
+  const size_t size = text.size();
+  if (room() < size + 2 || !CopyLong(text, at_ + 1)) return PutEscaped(text);
+  at_[0] = at_[size + 1] = '"';
+  at_ += size + 2;
+}
+
+std::string* TextEnd::Settle() {
+  text_->append(waiting_, static_cast<size_t>(at_ - waiting_));
+  at_ = waiting_;
+  return text_;
+}
+
+[[gnu::noinline]] void TextEnd::PutLong(std::string_view piece) { Settle()->append(piece); }
+
+[[gnu::noinline]] void TextEnd::PutEscaped(std::string_view text) { AppendQuoted(text, Settle()); }
+
+void TextEnd::PutSpaced(std::string_view canonical) {
+  // Only arrays and objects contain separators.
+  const bool nested = canonical.starts_with('[') || canonical.starts_with('{');
+  nested ? AppendSpacedText(canonical, Settle()) : Put(canonical);
+}
+
+}  // namespace tidemark::wire

@@ -1,0 +1,81 @@
+# Sockets, connections and the threads that serve them.
+
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//visibility:public"])
+
+cc_library(
+    name = "address",
+    srcs = ["address.cc"],
+    hdrs = ["address.h"],
+    deps = [
+        "//common/base",
+        "//common/text",
+        "//third_party:absl",
+    ],
+)
+
+bundled_library(
+    name = "sockets",
+    srcs = [
+        "endpoint.cc",
+        "transport.cc",
+    ],
+    hdrs = [
+        "endpoint.h",
+        "transport.h",
+    ],
+    deps = [
+        ":address",
+        "//common/base",
+        "//third_party:absl",
+    ],
+)
+
+# Asio's headers cost two seconds wherever they are included: here alone.
+cc_library(
+    name = "event_loop",
+    srcs = ["event_loop.cc"],
+    hdrs = ["event_loop.h"],
+    deps = [
+        ":address",
+        ":sockets",
+        "//common/base",
+        "//third_party:absl",
+        "//third_party:asio",
+    ],
+)
+
+bundled_library(
+    name = "connection",
+    srcs = [
+        "connection.cc",
+        "io_thread.cc",
+        "lingering_socket.cc",
+        "listener.cc",
+    ],
+    hdrs = [
+        "clock.h",
+        "connection.h",
+        "io_thread.h",
+        "lingering_socket.h",
+        "listener.h",
+        "outgoing.h",
+    ],
+    deps = [
+        ":event_loop",
+        ":sockets",
+        "//common/base",
+        "//third_party:absl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    deps = [
+        ":address",
+        ":sockets",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,148 @@
+#include "common/net/connection.h"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/net/endpoint.h"
+
+namespace tidemark::net {
+
+Connection::Connection(const IoContext& io, int fd, std::unique_ptr<Transport> transport,
+                       std::string remote_address)
+    : io_(io),
+      remote_address_(std::move(remote_address)),
+      socket_(io.loop, fd),
+      transport_(std::move(transport)) {
+  TM_ASSERT(transport_ != nullptr && !io_.buffer.empty());
+}
+
+// If the process ends, unread input must not make the system drop what it has yet to send.
+Connection::~Connection() {
+  if (open()) DiscardInput(fd());
+}
+
+void Connection::Start() { ContinueHandshake(); }
+
+void Connection::ContinueHandshake() {
+  TM_ASSERT(!handshake_done_);
+  switch (transport_->Handshake().state) {
+    case IoResult::State::kDone:
+      handshake_done_ = true;
+      OnOpen();
+      Flush();
+      return ResumeReading();
+    case IoResult::State::kAwaitsReadable:
+      return AwaitReadable();
+    case IoResult::State::kAwaitsWritable:
+      return AwaitWritable();
+    case IoResult::State::kEndOfInput:
+    case IoResult::State::kFailed:
+      return Close(transport_->problem());
+  }
+}
+
+void Connection::AwaitReadable() {
+  if (std::exchange(awaits_readable_, true)) return;
+  socket_.AwaitReadable(shared_from_this());
+}
+
+void Connection::AwaitWritable() {
+  if (std::exchange(awaits_writable_, true)) return;
+  socket_.AwaitWritable(shared_from_this());
+}
+
+void Connection::ResumeReading() {
+  if (!open() || !handshake_done_ || input_ended_ || awaits_readable_ || !MayRead()) return;
+  if (!transport_->HasBufferedInput()) return AwaitReadable();
+  awaits_readable_ = true;
+  io_.loop->Post([self = shared_from_this()] { self->OnReadable(); });
+}
+
+void Connection::OnReadable() {
+  awaits_readable_ = false;
+  if (!open()) return;
+  if (!handshake_done_) return ContinueHandshake();
+  if (!MayRead()) return;
+  const IoResult got = transport_->Read(io_.buffer);
+  switch (got.state) {
+    case IoResult::State::kDone:
+      OnBytes(std::string_view(io_.buffer.data(), got.bytes));
+      break;
+    case IoResult::State::kAwaitsReadable:
+      break;
+    case IoResult::State::kAwaitsWritable:
+      read_awaits_writable_ = true;
+      return AwaitWritable();
+    case IoResult::State::kEndOfInput:
+      input_ended_ = true;
+      OnEndOfInput();
+      break;
+    case IoResult::State::kFailed:
+      return Close(transport_->problem());
+  }
+  Flush();
+  ResumeReading();
+}
+
+void Connection::OnWritable() {
+  awaits_writable_ = false;
+  if (!open()) return;
+  if (!handshake_done_) return ContinueHandshake();
+  Flush();
+  if (std::exchange(read_awaits_writable_, false)) OnReadable();
+  if (open()) OnSent();
+}
+
+void Connection::Flush() {
+  while (open() && handshake_done_ && !awaits_writable_) {
+    if (out_.empty()) OnDrained();
+    if (out_.empty()) break;
+    const IoResult sent = transport_->Write(out_.unsent());
+    switch (sent.state) {
+      case IoResult::State::kDone:
+        out_.Remove(sent.bytes);
+        break;
+      case IoResult::State::kAwaitsReadable:
+        return AwaitReadable();  // what is read then is followed by another Flush
+      case IoResult::State::kAwaitsWritable:
+        return AwaitWritable();
+      case IoResult::State::kEndOfInput:
+      case IoResult::State::kFailed:
+        return Close(transport_->problem());
+    }
+  }
+  CloseIfSent();
+}
+
+void Connection::CloseWhenSent() {
+  closes_when_sent_ = true;
+  CloseIfSent();
+}
+
+// TLS ends with a record, for which the socket must have room.
+void Connection::CloseIfSent() {
+  if (!open() || !closes_when_sent_ || !out_.empty()) return;
+  if (handshake_done_ && !IsWritable(fd())) return AwaitWritable();
+  Close("");
+}
+
+void Connection::Close(const std::string& reason) {
+  if (!open()) return;
+  if (reason.empty()) transport_->CloseOutput();
+  CloseSocket(socket_.Release());
+  OnClosed(reason);
+}
+
+void Connection::CloseSocket(int fd) {
+  DiscardInput(fd);
+  close(fd);
+}
+
+Connection::Released Connection::Release() {
+  TM_ASSERT(open() && out_.empty());
+  return {socket_.Release(), std::move(transport_)};
+}
+
+}  // namespace tidemark::net

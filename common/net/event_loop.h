@@ -1,0 +1,78 @@
+// The event loop of an I/O thread. Only event_loop.cc includes Asio, whose headers take two seconds
+// to compile.
+#ifndef TIDEMARK_COMMON_NET_EVENT_LOOP_H_
+#define TIDEMARK_COMMON_NET_EVENT_LOOP_H_
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/base/time.h"
+#include "common/net/address.h"
+#include "common/net/endpoint.h"
+
+namespace tidemark::net {
+
+// Is called when a descriptor is ready. The loop shares ownership until then.
+class ReadyHandler {
+ public:
+  virtual ~ReadyHandler() = default;
+  // Each is called once per AwaitReadable or AwaitWritable, in the loop's thread. The call may
+  // still come after Close if the descriptor was ready before.
+  virtual void OnReadable() = 0;
+  virtual void OnWritable() = 0;
+};
+
+class EventLoop {
+ public:
+  EventLoop();
+  // Discards the tasks that have not run.
+  ~EventLoop();
+  EventLoop(const EventLoop&) = delete;
+  EventLoop& operator=(const EventLoop&) = delete;
+
+  // Runs tasks and handlers in the calling thread until Stop.
+  void Run();
+
+  // These two may be called by any thread. Post runs `task` in the loop's thread, after the tasks
+  // that were posted before.
+  void Stop();
+  void Post(std::function<void()> task);
+
+  // These two may only be called by the loop's thread.
+  void RunAfter(Duration delay, std::function<void()> task);
+  // Resolves `address` without blocking the loop, and without a cache of ours. `done` gets at least
+  // one endpoint, or Unavailable with the resolver's message.
+  using ResolveCallback = std::function<void(absl::StatusOr<std::vector<Endpoint>>)>;
+  void Resolve(const Address& address, ResolveCallback done);
+
+ private:
+  friend class Descriptor;
+  struct Asio;
+  std::unique_ptr<Asio> asio_;
+};
+
+// Owns a file descriptor and reports when it is ready. For the loop's thread only.
+class Descriptor {
+ public:
+  Descriptor(EventLoop* loop, int fd);
+  ~Descriptor();
+  Descriptor(const Descriptor&) = delete;
+  Descriptor& operator=(const Descriptor&) = delete;
+
+  int fd() const;  // -1 after Close
+  void AwaitReadable(std::shared_ptr<ReadyHandler> handler);
+  void AwaitWritable(std::shared_ptr<ReadyHandler> handler);
+  void Close();
+  // The same, but the descriptor stays open and is the caller's.
+  int Release();
+
+ private:
+  struct Asio;
+  std::unique_ptr<Asio> asio_;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_COMMON_NET_EVENT_LOOP_H_

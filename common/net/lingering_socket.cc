@@ -1,0 +1,63 @@
+#include "common/net/lingering_socket.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/net/clock.h"
+#include "common/net/endpoint.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr Duration kLongestLinger = Duration::Millis(30'000);
+// The system does not say when everything is acknowledged, so it is asked.
+constexpr Duration kFirstLook = Duration::Millis(2);
+constexpr Duration kRarestLook = Duration::Millis(50);
+
+class LingeringSocket final : public ReadyHandler,
+                              public std::enable_shared_from_this<LingeringSocket> {
+ public:
+  LingeringSocket(EventLoop* loop, int fd, std::function<void()> closed)
+      : loop_(loop), socket_(loop, fd), closed_(std::move(closed)) {}
+  // If the process ends first, the system goes on sending unless more input comes.
+  ~LingeringSocket() override {
+    if (socket_.fd() >= 0) DiscardInput(socket_.fd());
+  }
+
+  void Look(Duration next) {
+    constexpr size_t kFin = 1;  // the end of the output counts as a byte
+    if (UndeliveredBytes(socket_.fd()) > kFin && Now() < ends_at_) {
+      return loop_->RunAfter(
+          next, [self = shared_from_this(), next] { self->Look(std::min(next * 2, kRarestLook)); });
+    }
+    DiscardInput(socket_.fd());
+    socket_.Close();
+    closed_();
+  }
+
+  // A client may write all its requests before it reads an answer.
+  void OnReadable() override {
+    if (socket_.fd() >= 0 && DiscardInput(socket_.fd())) socket_.AwaitReadable(shared_from_this());
+  }
+  void OnWritable() override {}
+
+ private:
+  EventLoop* const loop_;
+  Descriptor socket_;
+  const std::function<void()> closed_;
+  const Time ends_at_ = Now() + kLongestLinger;
+};
+
+}  // namespace
+
+void CloseWhenDelivered(EventLoop* loop, int fd, std::function<void()> closed) {
+  (void)shutdown(fd, SHUT_WR);
+  const auto socket = std::make_shared<LingeringSocket>(loop, fd, std::move(closed));
+  socket->Look(kFirstLook);
+  socket->OnReadable();
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,59 @@
+// Reads from and writes to a non-blocking socket, directly or through TLS (tls.h).
+#ifndef TIDEMARK_COMMON_NET_TRANSPORT_H_
+#define TIDEMARK_COMMON_NET_TRANSPORT_H_
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/types/span.h"
+
+namespace tidemark::net {
+
+struct IoResult {
+  enum class State {
+    kDone,
+    kAwaitsReadable,  // nothing was done; try again when the socket is readable
+    kAwaitsWritable,  // nothing was done; try again when the socket is writable, even for a Read
+    kEndOfInput,      // the other side has closed its output
+    kFailed,          // the connection cannot be used any more; problem() says why
+  };
+  State state = State::kDone;
+  size_t bytes = 0;  // that a Read or Write has moved; at least 1 if the state is kDone
+};
+
+class Transport {
+ public:
+  virtual ~Transport() = default;
+
+  // Must be repeated until it returns kDone, before any other function is called.
+  virtual IoResult Handshake() = 0;
+  virtual IoResult Read(absl::Span<char> into) = 0;
+  virtual IoResult Write(std::string_view bytes) = 0;
+  // Whether a Read may return bytes although the socket is not readable.
+  virtual bool HasBufferedInput() const = 0;
+  // Tells the other side that nothing more will be written.
+  virtual void CloseOutput() = 0;
+  // Describes the last kFailed for a person.
+  virtual std::string problem() const = 0;
+
+  // Returns the URIs in the other side's certificate, which has been verified. Returns nothing if
+  // the other side has shown no certificate.
+  virtual std::vector<std::string> CertificateUris() const = 0;
+  // Whether the other side's certificate would be accepted now, after its CA and its revocation
+  // list may have been reloaded.
+  virtual bool CertificateStillValid() const = 0;
+};
+
+// The transport does not own `fd`, which must stay open as long as the transport is used.
+std::unique_ptr<Transport> NewPlainTransport(int fd);
+
+// For a socket of StartConnecting. The handshake waits for the connection and goes on with that of
+// `then`.
+std::unique_ptr<Transport> NewConnectingTransport(int fd, std::unique_ptr<Transport> then);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_COMMON_NET_TRANSPORT_H_

@@ -1,0 +1,45 @@
+package(default_visibility = ["//visibility:public"])
+
+cc_library(
+    name = "standard_streams",
+    srcs = ["standard_streams.cc"],
+    hdrs = ["standard_streams.h"],
+    deps = ["//common/base"],
+)
+
+cc_library(
+    name = "program",
+    srcs = ["program.cc"],
+    hdrs = ["program.h"],
+    deps = [
+        ":standard_streams",
+        "//common/base",
+        "//common/text",
+    ],
+)
+
+cc_library(
+    name = "workspace_path",
+    srcs = ["workspace_path.cc"],
+    hdrs = ["workspace_path.h"],
+    deps = ["//common/base"],
+)
+
+cc_library(
+    name = "counts",
+    hdrs = ["counts.h"],
+    deps = ["//third_party:cli11"],
+)
+
+cc_library(
+    name = "processors",
+    srcs = ["processors.cc"],
+    hdrs = ["processors.h"],
+)
+
+cc_library(
+    name = "flags",
+    srcs = ["flags.cc"],
+    hdrs = ["flags.h"],
+    deps = ["//third_party:cli11"],
+)

@@ -1,0 +1,18 @@
+// The range of a count on the command line. CLI11's own PositiveNumber prints the largest double,
+// with its 309 digits, when it refuses a value.
+#ifndef TIDEMARK_COMMON_PROCESS_COUNTS_H_
+#define TIDEMARK_COMMON_PROCESS_COUNTS_H_
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+
+namespace tidemark {
+
+inline CLI::Range AtLeast(int64_t least) {
+  constexpr int64_t kMost = 1'000'000'000;
+  return CLI::Range(least, kMost);
+}
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_PROCESS_COUNTS_H_

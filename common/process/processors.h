@@ -1,0 +1,19 @@
+// Finds the processors that this process may use, and pins it to one.
+#ifndef TIDEMARK_COMMON_PROCESS_PROCESSORS_H_
+#define TIDEMARK_COMMON_PROCESS_PROCESSORS_H_
+
+#include <cstddef>
+
+namespace tidemark {
+
+// Returns how many processors this process may use; at least 1.
+size_t UsableProcessors();
+
+// Pins this process, and the processes that it starts from now on, to one processor: the `which`th,
+// modulo their number. In virtual time only one process runs at any moment, and switching to the
+// next one costs 15 µs on one processor, but 45 µs across processors.
+void StayOnOneProcessor(size_t which);
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_PROCESS_PROCESSORS_H_

@@ -1,0 +1,96 @@
+#include "common/process/program.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <new>
+#include <string_view>
+#include <system_error>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/last_words.h"
+#include "common/process/standard_streams.h"
+#include "common/text/one_line.h"
+
+namespace tidemark {
+namespace {
+
+const char* name = "tidemark";
+
+// Allocates no memory.
+void Say(const char* what, const char* detail, const char* advice) {
+  char text[1024];
+  const int length =
+      std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", name, what, detail, advice);
+  TM_ASSERT(length > 0);
+  SayLast({text, std::min(static_cast<size_t>(length), sizeof text - 1)});
+}
+
+[[noreturn]] void NoMemory() {
+  Say("the system refuses more memory", "",
+      ". Nothing that was under way has been acknowledged; give it more (ulimit -v, a container's "
+      "limit), then start it again");
+  _exit(kNoResources);
+}
+
+// `code` is an errno.
+const char* Advice(int code) {
+  const bool limit = code == EAGAIN || code == EMFILE || code == ENFILE || code == ENOMEM;
+  return limit ? " (threads and descriptors have limits: ulimit -u, ulimit -n, a container's)" : "";
+}
+
+[[noreturn]] void EndUncaught() {
+  const std::exception_ptr thrown = std::current_exception();
+  if (!thrown) std::abort();
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const std::bad_alloc&) {
+    NoMemory();
+  } catch (const std::system_error& refused) {
+    Say("the system refuses what it needs: ", refused.what(), Advice(refused.code().value()));
+    _exit(kNoResources);
+  } catch (const std::exception& other) {
+    Say("something happened that should not: ", other.what(),
+        ". Please report this line together with what it was doing");
+  } catch (...) {
+    Say("something happened that should not", "", ". Please report what it was doing");
+  }
+  std::abort();
+}
+
+// Runs before the constructors of static objects, some of which allocate memory.
+[[gnu::constructor(101)]] void InstallNewHandler() { std::set_new_handler(NoMemory); }
+
+}  // namespace
+
+void BeginProgram(const char* program) {
+  name = program;
+  OccupyStandardDescriptors();
+  std::signal(SIGXFSZ, SIG_IGN);
+  std::set_terminate(EndUncaught);
+}
+
+void RequireAddressSpace(size_t bytes) {
+  void* const room = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (room == MAP_FAILED) NoMemory();
+  munmap(room, bytes);
+}
+
+std::string MissingValue(int argc, const char* const* argv) {
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view argument = argv[i];
+    if (argument == "--") break;
+    if (!argument.starts_with("--") || argument.find('=') != argument.size() - 1) continue;
+    return Concat(OneLine(argument, 100), " has no value: give it one, or leave the flag out");
+  }
+  return "";
+}
+
+}  // namespace tidemark

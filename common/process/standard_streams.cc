@@ -1,0 +1,49 @@
+#include "common/process/standard_streams.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <iostream>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/last_words.h"
+
+namespace tidemark {
+namespace {
+
+constexpr int kFailure = 1;
+
+bool IsOpen(int descriptor) { return fcntl(descriptor, F_GETFD) >= 0 || errno != EBADF; }
+
+}  // namespace
+
+void OccupyStandardDescriptors() {
+  for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (IsOpen(descriptor)) continue;
+    // open returns the lowest free number. That is this one, because the lower ones are open by
+    // now. The file is opened in the wrong direction, so each use fails as it does with a closed
+    // descriptor.
+    const int direction = descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY;
+    const int opened = open("/dev/null", direction);
+    if (opened < 0) _exit(kFailure);
+    TM_ASSERT(opened == descriptor);
+  }
+}
+
+int FinishStdout(std::string_view program, int status) {
+  TM_ASSERT(status >= 0);
+  errno = 0;
+  std::cout.flush();
+  const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0 && std::cout.good();
+  if (written) return status;
+  const char* why = errno != 0 ? std::strerror(errno) : "a write failed";
+  SayLast(Concat(program, ": stdout could not be written (", why,
+                 "): what it shows is not complete\n"));
+  return status != 0 ? status : kFailure;
+}
+
+}  // namespace tidemark

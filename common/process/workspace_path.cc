@@ -1,0 +1,52 @@
+#include "common/process/workspace_path.h"
+
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
+
+#include "common/base/concat.h"
+
+namespace tidemark {
+
+namespace fs = std::filesystem;
+
+void ReturnToTypingFolder() {
+  std::error_code ignored;
+  if (const char* folder = std::getenv("BUILD_WORKING_DIRECTORY")) {
+    fs::current_path(folder, ignored);
+  }
+}
+
+std::string WorkspacePath(const std::string& path) {
+  std::error_code error;
+  const char* workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
+  if (workspace == nullptr || fs::exists(path, error)) return path;
+  return fs::path(workspace) / path;
+}
+
+std::string TranscriptPath(const std::string& path) {
+  std::error_code error;
+  const char* workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
+  if (workspace == nullptr || std::getenv("GOLDEN_TEST") == nullptr) return WorkspacePath(path);
+  const fs::path in_workspace = fs::path(workspace) / path;
+  // The short path is easier to read.
+  const bool from_here =
+      !fs::exists(in_workspace, error) || fs::equivalent(path, in_workspace, error);
+  return from_here ? path : in_workspace.string();
+}
+
+std::string HarnessCommand() {
+  if (const char* command = std::getenv("HARNESS_COMMAND")) return command;
+  const bool under_bazel =
+      std::getenv("BUILD_WORKSPACE_DIRECTORY") != nullptr || std::getenv("TEST_SRCDIR") != nullptr;
+  return under_bazel ? "bazel run //harness --" : "harness";
+}
+
+std::string UpdateCommand(const std::string& options, const std::string& transcript) {
+  if (const char* test = std::getenv("GOLDEN_TEST")) {
+    return Concat("bazel run ", test, " -- --update");
+  }
+  return Concat(HarnessCommand(), " replay --update", options, " ", transcript);
+}
+
+}  // namespace tidemark

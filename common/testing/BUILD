@@ -1,0 +1,41 @@
+# What the tests of several programs share.
+
+package(default_visibility = ["//visibility:public"])
+
+cc_library(
+    name = "certificates_fixture",
+    testonly = True,
+    hdrs = ["certificates_fixture.h"],
+    deps = [
+        "//common/base",
+        "//common/tls",
+        "//third_party:absl",
+        "//third_party:gtest_main",
+    ],
+)
+
+cc_library(
+    name = "await",
+    testonly = True,
+    hdrs = ["await.h"],
+    deps = [
+        "//common/base",
+        "//common/net:connection",
+        "//third_party:absl",
+    ],
+)
+
+cc_library(
+    name = "client",
+    testonly = True,
+    srcs = ["client.cc"],
+    hdrs = ["client.h"],
+    deps = [
+        ":await",
+        "//common/base",
+        "//common/net:sockets",
+        "//common/tls",
+    ],
+)
+
+exports_files(["certificates.sh"])

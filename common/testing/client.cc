@@ -1,0 +1,115 @@
+#include "common/testing/client.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <csignal>
+
+#include "common/base/assert.h"
+#include "common/testing/await.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr int kPatienceMs = 30'000;
+
+// Returns -1 if nobody listens there.
+int Connect(uint16_t port) {
+  const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  TM_ASSERT(fd >= 0);
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  if (connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0) {
+    TM_ASSERT(fcntl(fd, F_SETFL, O_NONBLOCK) == 0);
+    return fd;
+  }
+  close(fd);
+  return -1;
+}
+
+}  // namespace
+
+Client::Client(uint16_t port, const Tls* tls) {
+  const bool connected = Await([&] {
+    fd_ = Connect(port);
+    return fd_ >= 0;
+  });
+  TM_ASSERT(connected);
+  std::signal(SIGPIPE, SIG_IGN);
+  transport_ = tls == nullptr ? NewPlainTransport(fd_) : tls->Connect(fd_);
+  Repeat([this] { return transport_->Handshake(); });
+}
+
+Client::~Client() {
+  transport_.reset();
+  close(fd_);
+}
+
+size_t Client::Repeat(const std::function<IoResult()>& io) {
+  while (true) {
+    const IoResult result = io();
+    short event = POLLIN;
+    switch (result.state) {
+      case IoResult::State::kDone:
+        return result.bytes;
+      case IoResult::State::kFailed:
+        problem_ = transport_->problem();
+        return 0;
+      case IoResult::State::kEndOfInput:
+        return 0;
+      case IoResult::State::kAwaitsWritable:
+        event = POLLOUT;
+        break;
+      case IoResult::State::kAwaitsReadable:
+        break;
+    }
+    pollfd fd{fd_, event, 0};
+    if (poll(&fd, 1, kPatienceMs) != 1) return 0;
+  }
+}
+
+bool Client::Send(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const size_t sent = Repeat([&] { return transport_->Write(bytes); });
+    if (sent == 0) return false;
+    bytes.remove_prefix(sent);
+  }
+  return true;
+}
+
+std::optional<std::string> Client::Line() {
+  while (true) {
+    if (const size_t end = received_.find('\n'); end != std::string::npos) {
+      std::string line = received_.substr(0, end);
+      received_.erase(0, end + 1);
+      return line;
+    }
+    if (!ReadSome()) return std::nullopt;
+  }
+}
+
+std::string Client::Rest(const std::function<bool(std::string_view)>& complete) {
+  while (!complete(received_) && ReadSome()) continue;
+  return received_;
+}
+
+bool Client::ReadSome() {
+  char bytes[16'384];
+  const size_t got = Repeat([&] { return transport_->Read(absl::MakeSpan(bytes)); });
+  received_.append(bytes, got);
+  return got > 0;
+}
+
+std::optional<std::string> Client::Ask(std::string_view line) {
+  // In one write: a node that refuses the beginning closes the connection before a second one.
+  if (!Send(std::string(line) + "\n")) return std::nullopt;
+  return Line();
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,55 @@
+// Splits a stream of bytes into lines. However long a line is, only a limited part of it is kept.
+#ifndef TIDEMARK_COMMON_TEXT_LINE_SPLITTER_H_
+#define TIDEMARK_COMMON_TEXT_LINE_SPLITTER_H_
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace tidemark {
+
+class LineSplitter {
+ public:
+  struct Line {
+    std::string_view text;   // without the newline; valid until the next call of Next or Last
+    bool truncated = false;  // the line was longer than allowed, and `text` is its beginning
+  };
+  // Returns how many bytes the line with this beginning may have if it has outgrown `max_bytes`. A
+  // lower value than `max_bytes` has no effect.
+  using Exemption = std::function<size_t(std::string_view beginning)>;
+
+  explicit LineSplitter(size_t max_bytes, Exemption exemption = nullptr)
+      : max_bytes_(max_bytes), exemption_(std::move(exemption)), limit_(max_bytes) {}
+
+  // Applies to the next line, and to the current one if it is not longer yet.
+  void set_max_bytes(size_t bytes);
+
+  // Removes bytes from the front of `*bytes`: up to the end of the current line, which is returned,
+  // or all if the line does not end there. Then returns nullopt.
+  std::optional<Line> Next(std::string_view* bytes);
+  // To be called after the last byte. Returns the last line if it has no newline.
+  std::optional<Line> Last();
+
+  // The number of bytes that are kept of the unfinished line.
+  size_t buffered_bytes() const { return finished_ ? 0 : rest_.size(); }
+  bool within_line() const { return !finished_ && (!rest_.empty() || too_long_); }
+
+ private:
+  void Keep(std::string_view part);
+  Line Finish();
+  void Forget();
+
+  size_t max_bytes_;
+  Exemption exemption_;    // may be null
+  size_t limit_;           // for the current line
+  std::string rest_;       // the beginning of the current line, if it has come in parts
+  bool too_long_ = false;  // the current line has exceeded `limit_`
+  bool finished_ = false;  // `rest_` is a line that was returned
+};
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_TEXT_LINE_SPLITTER_H_

@@ -1,0 +1,104 @@
+// OpenSSL, loaded when its first function is called: that takes longer than everything else that a
+// program does before main, and most processes use no TLS.
+//
+// Each function has an object of the same name here. In namespace tidemark::net it hides OpenSSL's
+// declaration, also from OpenSSL's macros, so calls look as usual. A function that is not in the
+// list does not link.
+#ifndef TIDEMARK_COMMON_TLS_OPENSSL_H_
+#define TIDEMARK_COMMON_TLS_OPENSSL_H_
+
+#include <openssl/err.h>
+#include <openssl/sha.h>
+#include <openssl/ssl.h>
+#include <openssl/x509.h>
+#include <openssl/x509v3.h>
+
+#include <atomic>
+
+namespace tidemark::net {
+
+// Returns the address of a function of OpenSSL. Throws std::system_error, which says why, if the
+// library cannot be loaded.
+void* FindInOpenSsl(const char* name);
+
+template <typename Function>
+class OpenSslFunction {
+ public:
+  explicit constexpr OpenSslFunction(const char* name) : name_(name) {}
+
+  operator Function*() {
+    Function* found = found_;
+    if (found == nullptr) found_ = found = reinterpret_cast<Function*>(FindInOpenSsl(name_));
+    return found;
+  }
+
+ private:
+  const char* const name_;
+  std::atomic<Function*> found_ = nullptr;
+};
+
+#define TIDEMARK_OPENSSL(name) inline constinit OpenSslFunction<decltype(::name)> name(#name)
+
+TIDEMARK_OPENSSL(ASN1_STRING_get0_data);
+TIDEMARK_OPENSSL(ASN1_STRING_length);
+TIDEMARK_OPENSSL(ERR_clear_error);
+TIDEMARK_OPENSSL(ERR_peek_error);
+TIDEMARK_OPENSSL(ERR_reason_error_string);
+TIDEMARK_OPENSSL(GENERAL_NAMES_free);
+TIDEMARK_OPENSSL(OPENSSL_sk_num);
+TIDEMARK_OPENSSL(OPENSSL_sk_value);
+TIDEMARK_OPENSSL(SHA256);
+TIDEMARK_OPENSSL(SSL_CTX_check_private_key);
+TIDEMARK_OPENSSL(SSL_CTX_ctrl);
+TIDEMARK_OPENSSL(SSL_CTX_free);
+TIDEMARK_OPENSSL(SSL_CTX_get0_certificate);
+TIDEMARK_OPENSSL(SSL_CTX_get_cert_store);
+TIDEMARK_OPENSSL(SSL_CTX_new);
+TIDEMARK_OPENSSL(SSL_CTX_set_default_passwd_cb);
+TIDEMARK_OPENSSL(SSL_CTX_set_num_tickets);
+TIDEMARK_OPENSSL(SSL_CTX_set_options);
+TIDEMARK_OPENSSL(SSL_CTX_set_verify);
+TIDEMARK_OPENSSL(SSL_CTX_use_PrivateKey_file);
+TIDEMARK_OPENSSL(SSL_CTX_use_certificate_chain_file);
+TIDEMARK_OPENSSL(SSL_ctrl);
+TIDEMARK_OPENSSL(SSL_do_handshake);
+TIDEMARK_OPENSSL(SSL_free);
+TIDEMARK_OPENSSL(SSL_get0_param);
+TIDEMARK_OPENSSL(SSL_get1_peer_certificate);
+TIDEMARK_OPENSSL(SSL_get_SSL_CTX);
+TIDEMARK_OPENSSL(SSL_get_error);
+TIDEMARK_OPENSSL(SSL_get_peer_cert_chain);
+TIDEMARK_OPENSSL(SSL_get_verify_result);
+TIDEMARK_OPENSSL(SSL_has_pending);
+TIDEMARK_OPENSSL(SSL_is_server);
+TIDEMARK_OPENSSL(SSL_new);
+TIDEMARK_OPENSSL(SSL_read_ex);
+TIDEMARK_OPENSSL(SSL_set1_host);
+TIDEMARK_OPENSSL(SSL_set_accept_state);
+TIDEMARK_OPENSSL(SSL_set_connect_state);
+TIDEMARK_OPENSSL(SSL_set_fd);
+TIDEMARK_OPENSSL(SSL_shutdown);
+TIDEMARK_OPENSSL(SSL_write_ex);
+TIDEMARK_OPENSSL(TLS_method);
+TIDEMARK_OPENSSL(X509_LOOKUP_file);
+TIDEMARK_OPENSSL(X509_OBJECT_get_type);
+TIDEMARK_OPENSSL(X509_STORE_CTX_free);
+TIDEMARK_OPENSSL(X509_STORE_CTX_init);
+TIDEMARK_OPENSSL(X509_STORE_CTX_new);
+TIDEMARK_OPENSSL(X509_STORE_add_lookup);
+TIDEMARK_OPENSSL(X509_STORE_get0_objects);
+TIDEMARK_OPENSSL(X509_STORE_set_flags);
+TIDEMARK_OPENSSL(X509_VERIFY_PARAM_set1_ip_asc);
+TIDEMARK_OPENSSL(X509_cmp_current_time);
+TIDEMARK_OPENSSL(X509_free);
+TIDEMARK_OPENSSL(X509_get0_notAfter);
+TIDEMARK_OPENSSL(X509_get_ext_d2i);
+TIDEMARK_OPENSSL(X509_load_cert_crl_file);
+TIDEMARK_OPENSSL(X509_verify_cert);
+TIDEMARK_OPENSSL(X509_verify_cert_error_string);
+
+#undef TIDEMARK_OPENSSL
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_COMMON_TLS_OPENSSL_H_

@@ -1,0 +1,70 @@
+#include "harness/transcript/match/comparer.h"
+
+#include <optional>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "harness/transcript/match/assign.h"
+
+namespace tidemark::transcript {
+
+using wire::Json;
+
+const Json& Comparer::JsonOf(size_t line) const {
+  return std::get<Expected>(script_.lines[line].step).json;
+}
+
+bool Comparer::Compare(size_t line, const std::string& came, Captures* captures) const {
+  return Matches(ExpectedText(script_.lines[line]), JsonOf(line), came, mode_, captures);
+}
+
+bool Comparer::Same(size_t line, const std::string& came) {
+  if (!captures_.empty()) known_[line] = captures_;
+  Captures captures = captures_;
+  if (!Compare(line, came, &captures)) return false;
+  captures_ = std::move(captures);
+  return true;
+}
+
+bool Comparer::IsForbidden(size_t line, const std::string& came) const {
+  const absl::StatusOr<Json> json = wire::ParseJson(came, wire::kFromNode);
+  Captures captures = captures_;
+  return json.ok() && SameJson(std::get<Never>(script_.lines[line].step).json, *json, &captures);
+}
+
+std::vector<size_t> Comparer::PairUp(const std::vector<size_t>& lines,
+                                     const std::vector<std::string>& came) const {
+  // Each message is compared with many lines.
+  std::vector<absl::StatusOr<Json>> jsons;
+  for (const std::string& text : came) jsons.push_back(wire::ParseJson(text, wire::kFromNode));
+  const auto matches = [&](size_t line, size_t message) {
+    Captures captures = captures_;
+    if (mode_ == MatchMode::kBytes) return Compare(lines[line], came[message], &captures);
+    return jsons[message].ok() && SameJson(JsonOf(lines[line]), *jsons[message], &captures);
+  };
+  const auto may_replace = [&](size_t line, size_t message) {
+    return jsons[message].ok() && SameOccasion(JsonOf(lines[line]), *jsons[message]);
+  };
+  std::vector<size_t> partners = Assign(lines.size(), came.size(), matches);
+  AssignRest(came.size(), may_replace, &partners);
+  AssignRest(
+      came.size(), [](size_t, size_t) { return true; }, &partners);
+  return partners;
+}
+
+void Comparer::Learn(size_t line, const std::string& came) {
+  const absl::StatusOr<Json> json = wire::ParseJson(came, wire::kFromNode);
+  if (json.ok() && SameOccasion(JsonOf(line), *json)) WithPatterns(JsonOf(line), *json, &captures_);
+}
+
+absl::StatusOr<std::string> Comparer::NodeNamed(const std::string& name) const {
+  if (CaptureName(name).empty()) return name;
+  const std::optional<Json> value = ValueOf(name, captures_);
+  if (value && value->is_string()) return value->string_value();
+  return absl::NotFoundError(
+      Concat(name, " is not the name of a node, but ", value ? value->Spaced() : "has no value"));
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,54 @@
+// Compares expected lines with what came while a transcript is played, and remembers its captures.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_COMPARER_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_COMPARER_H_
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/script/script.h"
+
+namespace tidemark::transcript {
+
+// For each expected line (index in the script) the captures that had values before it, if any had.
+using KnownCaptures = std::map<size_t, Captures>;
+
+class Comparer {
+ public:
+  Comparer(const Script& script, MatchMode mode) : script_(script), mode_(mode) {}
+
+  // Compares a message with the expected line. If they match, captures take their values.
+  bool Same(size_t line, const std::string& came);
+  // Returns true if the message matches the `never` at this line.
+  bool IsForbidden(size_t line, const std::string& came) const;
+  // Returns the message for each of these lines (assign.h): one that matches, or else, if possible,
+  // another answer to the same request.
+  std::vector<size_t> PairUp(const std::vector<size_t>& lines,
+                             const std::vector<std::string>& came) const;
+
+  // Takes the values of the line's captures from a message that may replace it (SameOccasion).
+  void Learn(size_t line, const std::string& came);
+  // Returns the node that `name` names, directly or as a capture. Errors: NotFound if that has no
+  // value or no string.
+  absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
+
+  const Captures& captures() const { return captures_; }
+  KnownCaptures TakeKnown() { return std::move(known_); }
+
+ private:
+  const wire::Json& JsonOf(size_t line) const;
+  bool Compare(size_t line, const std::string& came, Captures* captures) const;
+
+  const Script& script_;
+  const MatchMode mode_;
+  Captures captures_;
+  KnownCaptures known_;
+};
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_MATCH_COMPARER_H_

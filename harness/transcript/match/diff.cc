@@ -1,0 +1,191 @@
+#include "harness/transcript/match/diff.h"
+
+#include <algorithm>
+
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+constexpr size_t kLongestValue = 60;
+
+std::string Described(const Json* value) {
+  return value == nullptr ? "nothing" : wire::Shortened(value->Spaced(), kLongestValue);
+}
+
+// How two values are compared.
+class Comparison {
+ public:
+  explicit Comparison(bool with_patterns) : with_patterns_(with_patterns) {}
+
+  bool Same(const Json& expected, const Json& came) const {
+    return with_patterns_ ? SameJson(expected, came, nullptr) : expected == came;
+  }
+  // Returns whether the member of `expected` says only that there may be further ones.
+  bool IsFurther(const Json& expected, std::string_view key) const {
+    return key == "..." && with_patterns_ && IsOpen(expected);
+  }
+  // Returns whether both are lists whose items belong together one by one.
+  bool ByItem(const Json& expected, const Json& came) const {
+    return expected.is_array() && came.is_array() && !(with_patterns_ && IsInAnyOrder(expected));
+  }
+  // Returns whether `came` may have members that `expected` does not have.
+  bool MayHaveMore(const Json& expected) const { return with_patterns_ && IsOpen(expected); }
+
+ private:
+  const bool with_patterns_;
+};
+
+// Writes one of two texts, spelled as by Spaced(), and marks the parts in which the other differs.
+class Marker {
+ public:
+  Marker(const Comparison& comparison, bool mine_is_expected)
+      : comparison_(comparison), mine_is_expected_(mine_is_expected) {}
+
+  Marked Mark(const Json& mine, const Json& other) {
+    Value(mine, &other);
+    return std::move(out_);
+  }
+
+ private:
+  bool Same(const Json& mine, const Json& other) const {
+    return mine_is_expected_ ? comparison_.Same(mine, other) : comparison_.Same(other, mine);
+  }
+
+  bool ByItem(const Json& mine, const Json& other) const {
+    return mine_is_expected_ ? comparison_.ByItem(mine, other) : comparison_.ByItem(other, mine);
+  }
+
+  // Returns whether the other may lack this member.
+  bool MayBeMissing(const Json& mine, const Json& other, std::string_view key) const {
+    return mine_is_expected_ ? comparison_.IsFurther(mine, key) : comparison_.MayHaveMore(other);
+  }
+
+  void Value(const Json& mine, const Json* other) {
+    const bool both_objects = other != nullptr && mine.is_object() && other->is_object();
+    if (both_objects) {
+      Members(mine, *other);
+    } else if (other != nullptr && ByItem(mine, *other)) {
+      Items(mine, *other);
+    } else {
+      const size_t begin = out_.text.size();
+      mine.AppendSpaced(&out_.text);
+      if (other == nullptr || !Same(mine, *other)) AddMark(begin);
+    }
+  }
+
+  void Members(const Json& mine, const Json& other) {
+    out_.text += '{';
+    const char* separator = "";
+    for (const auto& [key, value] : mine.members()) {
+      out_.text += separator;
+      separator = ", ";
+      const Json* counterpart = other.Find(key);
+      const size_t begin = out_.text.size();
+      wire::AppendQuoted(key, &out_.text);
+      out_.text += ": ";
+      if (counterpart != nullptr) {
+        Value(value, counterpart);
+      } else {
+        value.AppendSpaced(&out_.text);
+        if (!MayBeMissing(mine, other, key)) AddMark(begin);
+      }
+    }
+    out_.text += '}';
+  }
+
+  void Items(const Json& mine, const Json& other) {
+    out_.text += '[';
+    for (size_t i = 0; i < mine.items().size(); ++i) {
+      if (i > 0) out_.text += ", ";
+      Value(mine.items()[i], i < other.items().size() ? &other.items()[i] : nullptr);
+    }
+    out_.text += ']';
+  }
+
+  void AddMark(size_t begin) { out_.marks.emplace_back(begin, out_.text.size()); }
+
+  const Comparison& comparison_;
+  const bool mine_is_expected_;
+  Marked out_;
+};
+
+// Describes each field that differs.
+class Lister {
+ public:
+  explicit Lister(const Comparison& comparison) : comparison_(comparison) {}
+
+  std::vector<std::string> List(const Json& expected, const Json& came) {
+    Value("", &expected, &came);
+    return std::move(fields_);
+  }
+
+ private:
+  void Value(const std::string& path, const Json* expected, const Json* came) {
+    if (expected != nullptr && came != nullptr) {
+      if (comparison_.Same(*expected, *came)) return;
+      if (expected->is_object() && came->is_object()) return Members(path, *expected, *came);
+      if (comparison_.ByItem(*expected, *came)) return Items(path, *expected, *came);
+    }
+    fields_.push_back(Concat(path, ": expected ", Described(expected), ", got ", Described(came)));
+  }
+
+  void Members(const std::string& path, const Json& expected, const Json& came) {
+    auto inner = [&path](const std::string& key) { return path.empty() ? key : path + "." + key; };
+    for (const auto& [key, value] : expected.members()) {
+      if (!comparison_.IsFurther(expected, key)) Value(inner(key), &value, came.Find(key));
+    }
+    if (comparison_.MayHaveMore(expected)) return;
+    for (const auto& [key, value] : came.members()) {
+      if (expected.Find(key) == nullptr) Value(inner(key), nullptr, &value);
+    }
+  }
+
+  void Items(const std::string& path, const Json& expected, const Json& came) {
+    const auto& left = expected.items();
+    const auto& right = came.items();
+    for (size_t i = 0; i < std::max(left.size(), right.size()); ++i) {
+      Value(Concat(path, "[", i, "]"), i < left.size() ? &left[i] : nullptr,
+            i < right.size() ? &right[i] : nullptr);
+    }
+  }
+
+  const Comparison& comparison_;
+  std::vector<std::string> fields_;
+};
+
+Difference Diff(const Comparison& comparison, const Json& expected, const Json& came) {
+  return {Marker(comparison, true).Mark(expected, came),
+          Marker(comparison, false).Mark(came, expected), Lister(comparison).List(expected, came)};
+}
+
+Marked MarkedFrom(std::string_view text, size_t begin) {
+  Marked marked{std::string(text), {}};
+  if (begin < text.size()) marked.marks.emplace_back(begin, text.size());
+  return marked;
+}
+
+}  // namespace
+
+Difference DiffJson(const Json& expected, const Json& came) {
+  return Diff(Comparison(true), expected, came);
+}
+
+Difference DiffPlain(const Json& before, const Json& after) {
+  return Diff(Comparison(false), before, after);
+}
+
+Difference DiffBytes(std::string_view expected, std::string_view came) {
+  const auto first = std::mismatch(expected.begin(), expected.end(), came.begin(), came.end());
+  const size_t begin = static_cast<size_t>(first.first - expected.begin());
+  return {MarkedFrom(expected, begin),
+          MarkedFrom(came, begin),
+          {Concat("the texts differ from byte ", begin + 1, " on")}};
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,26 @@
+// Writes the difference between an expected and an actual line for the user.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_DIFFERENCE_TEXT_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_DIFFERENCE_TEXT_H_
+
+#include <string>
+#include <string_view>
+
+#include "harness/transcript/match/diff.h"
+
+namespace tidemark::transcript {
+
+// Returns `text` in a colour of the terminal ("31" is red, "32" green) if `on` is true.
+std::string Coloured(bool on, std::string_view colour, std::string_view text);
+// Returns a report as it is without colours.
+std::string WithoutColours(std::string_view report);
+
+// Returns `text` for one line of a report: safe to print, and cut if it is very long.
+std::string Shortened(std::string_view text);
+
+// Returns the lines "expected …" and "actual …", with the differing parts marked by colour or by a
+// line of "^" below, and then "differs …" for each field. Each line has its newline.
+std::string DifferenceText(const Difference& difference, bool colour);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_MATCH_DIFFERENCE_TEXT_H_

@@ -1,0 +1,44 @@
+// Compares actual lines with expected ones.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MATCH_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MATCH_H_
+
+#include <string_view>
+
+#include "common/json/json.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::transcript {
+
+// kJson compares as JSON: the order of keys and white space do not matter, the spelling of numbers
+// does. kBytes compares bytes.
+//
+// In both modes an expected string may be a pattern (pattern.h), and an expected object with the
+// member "...": "<any>" may have further members. (In kBytes, what is compared with such a line
+// must be spelled as nodes spell, with ": " and ", ".)
+enum class MatchMode { kJson, kBytes };
+
+// Returns whether the expected object has the member "...": "<any>", which stands for any further
+// members.
+bool IsOpen(const wire::Json& expected);
+
+// Compares two values as JSON. Captures get their values as in Fits, also if the values differ.
+bool SameJson(const wire::Json& expected, const wire::Json& came, Captures* captures);
+
+// `json` is `expected`, parsed. A line that came and is no JSON never matches.
+bool Matches(std::string_view expected, const wire::Json& json, std::string_view came,
+             MatchMode mode, Captures* captures);
+
+// Returns true if `came` may replace `expected` in a transcript. It must be the answer of the same
+// node to the same request of the same client, or, if it is no answer, a message of the same type
+// between the same two, or the end of the same node.
+bool SameOccasion(const wire::Json& expected, const wire::Json& came);
+
+// Returns `came` as a transcript expects it, with the patterns of `expected` wherever they fit.
+wire::Json WithPatterns(const wire::Json& expected, wire::Json came, Captures* captures);
+
+// Returns `expected` with the values of the captures that have one, for a report.
+wire::Json WithValues(wire::Json expected, const Captures& captures);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_MATCH_MATCH_H_

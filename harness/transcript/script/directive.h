@@ -1,0 +1,23 @@
+// Parses directives, the lines without `src`. They control the nodes and the network.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_DIRECTIVE_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_DIRECTIVE_H_
+
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "common/json/json.h"
+#include "harness/transcript/script/script.h"
+
+namespace tidemark::transcript {
+
+// Returns the key that says which directive this is, as in {"restart": "n1", "wipe": true}; empty
+// if it is none.
+std::string_view DirectiveIn(const wire::Json& object);
+
+// Returns the step that the directive stands for. Errors: InvalidArgument, which says what is
+// wrong.
+absl::StatusOr<Step> ParseDirective(const wire::Json& object);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_DIRECTIVE_H_

@@ -1,0 +1,49 @@
+// Reads the members of a JSON object one by one and remembers the first error. Members that were
+// never asked for are errors too.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FIELDS_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FIELDS_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "common/json/json.h"
+
+namespace tidemark::transcript {
+
+class Fields {
+ public:
+  explicit Fields(const wire::Json& object) : object_(object) {}
+
+  bool Has(std::string_view key) const { return object_.Find(key) != nullptr; }
+
+  // Each of these returns the member's value. If it is missing or malformed, that is remembered as
+  // an error, and an empty value is returned.
+  std::string String(std::string_view key);
+  int64_t Natural(std::string_view key);  // must be at least 0
+  bool Bool(std::string_view key);
+  std::vector<std::string> Strings(std::string_view key);
+  std::vector<int64_t> Integers(std::string_view key);
+  std::vector<std::vector<std::string>> Groups(std::string_view key);
+  const wire::Json& Object(std::string_view key);
+  void Anything(std::string_view key) { Take(key, "a value"); }
+
+  // Returns the first error, which may be an unknown member.
+  absl::Status Finish();
+
+ private:
+  const wire::Json* Take(std::string_view key, std::string_view expected);
+  void Wrong(std::string_view key, std::string_view expected, const wire::Json* came);
+  bool TakeStrings(const wire::Json& array, std::vector<std::string>* out);
+
+  const wire::Json& object_;
+  std::set<std::string, std::less<>> taken_;
+  absl::Status status_;
+};
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FIELDS_H_

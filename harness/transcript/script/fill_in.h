@@ -1,0 +1,26 @@
+// Puts the values of captures into a line that is sent to a node.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FILL_IN_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FILL_IN_H_
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::transcript {
+
+// Returns whether `text` has a value that FillIn may replace.
+bool MayHaveCaptures(std::string_view text);
+
+// Replaces each "$name" that is a value in the JSON text `text` by the value of that capture, and
+// "$$name" by "$name". All other bytes stay as they are. Errors: NotFound if a capture has no
+// value.
+absl::StatusOr<std::string> FillIn(std::string_view text, const Captures& captures);
+
+// The inverse: returns a text that FillIn turns into `text`, whatever the captures are.
+std::string KeepFromFilling(std::string_view text);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FILL_IN_H_

@@ -1,0 +1,362 @@
+#include "harness/transcript/script/script.h"
+
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/from_node.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/script/directive.h"
+#include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+bool IsBlank(std::string_view text) {
+  return text.find_first_not_of(" \t") == std::string_view::npos;
+}
+
+const std::string* StringMember(const Json& object, std::string_view key) {
+  const Json* value = object.Find(key);
+  return value != nullptr && value->is_string() ? &value->string_value() : nullptr;
+}
+
+std::string Joined(const std::set<std::string>& names) {
+  std::string joined;
+  for (const std::string& name : names) ConcatTo(&joined, joined.empty() ? "" : ", ", name);
+  return joined;
+}
+
+// Returns the name of the message if it is a request: it has a msg_id and is not an answer itself.
+std::optional<RequestName> RequestOf(const std::string& src, const std::string& dest,
+                                     const Json& message) {
+  const Json* body = message.Find("body");
+  const Json* msg_id = body == nullptr ? nullptr : body->Find("msg_id");
+  if (msg_id == nullptr || !msg_id->is_number() || body->Find("in_reply_to") != nullptr) {
+    return std::nullopt;
+  }
+  const std::optional<int64_t> number = msg_id->AsInt64();
+  return number ? std::optional(RequestName{src, dest, *number}) : std::nullopt;
+}
+
+absl::StatusOr<Step> ParseMessage(std::string_view text, Json json,
+                                  const std::set<std::string>& run) {
+  const std::string* src = StringMember(json, "src");
+  const std::string* dest = StringMember(json, "dest");
+  if (src == nullptr || dest == nullptr) {
+    return absl::InvalidArgumentError(R"("src" and "dest" of a message must be strings)");
+  }
+  if (run.contains(*src) || IsPattern(*src)) return Expected{std::move(json)};
+  if (run.contains(*dest) || !CaptureName(*dest).empty()) {
+    return Input{*dest, std::string(text), RequestOf(*src, *dest, json), MayHaveCaptures(text)};
+  }
+  return absl::InvalidArgumentError(
+      Concat("neither \"", *src, "\" nor \"", *dest, "\" is a node of this run: ", Joined(run)));
+}
+
+// Recognises common mistakes and explains how transcripts spell these things. A carriage return is
+// not harmless white space here: inputs reach their node byte for byte, and no answer ends in one.
+absl::Status CheckSpelling(std::string_view text) {
+  if (text.substr(0, 3) == "\xef\xbb\xbf") {
+    return absl::InvalidArgumentError(
+        "the file begins with a byte order mark; `sed -i '1s/^\\xEF\\xBB\\xBF//' FILE` removes it");
+  }
+  if (!text.empty() && text.back() == '\r') {
+    return absl::InvalidArgumentError(
+        "the line ends in CR LF, but must end in LF alone, because nodes get their input byte for "
+        "byte: `sed -i 's/\\r$//' FILE` corrects the file");
+  }
+  const size_t begin = text.find_first_not_of(" \t");
+  if (begin != std::string_view::npos && (text[begin] == '#' || text.substr(begin, 2) == "//")) {
+    return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Json> ParseObject(std::string_view text) {
+  if (absl::Status status = CheckSpelling(text); !status.ok()) return status;
+  absl::StatusOr<Json> json = wire::ParseJson(text, wire::kFromNode);
+  if (!json.ok()) {
+    return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status())));
+  }
+  if (!json->is_object()) return absl::InvalidArgumentError("a line must be a JSON object");
+  return json;
+}
+
+absl::StatusOr<Step> StepOf(std::string_view text, Json object, const std::set<std::string>& run) {
+  if (object.Find("src") == nullptr) return ParseDirective(object);
+  return ParseMessage(text, std::move(object), run);
+}
+
+absl::Status At(const ScriptLine& line, std::string_view what) {
+  return absl::InvalidArgumentError(Concat(line.number, ": ", what));
+}
+
+// Parses the lines in order. The first `start` or message determines which nodes the run has.
+class Parser {
+ public:
+  explicit Parser(Script* script) : script_(*script) {}
+
+  absl::Status Parse(ScriptLine* line) {
+    line_ = line;
+    if (IsBlank(line->text)) return absl::OkStatus();
+    absl::StatusOr<Json> json = ParseObject(line->text);
+    if (!json.ok()) return At(*line, MessageOf(json.status()));
+    NameTheRun(*json);
+    absl::StatusOr<Step> step = StepOf(line->text, *std::move(json), script_.run);
+    if (!step.ok()) return At(*line, MessageOf(step.status()));
+    line->step = *std::move(step);
+    script_.expects |= std::holds_alternative<Expected>(line->step) ||
+                       std::holds_alternative<Unanswered>(line->step) ||
+                       std::holds_alternative<Never>(line->step);
+    const absl::Status status =
+        std::visit([this](const auto& one) { return Check(one); }, line->step);
+    if (!status.ok()) return At(*line, MessageOf(status));
+    return absl::OkStatus();
+  }
+
+  // To be called after the last line. A fault may concern nodes that a later line starts.
+  absl::Status CheckMentioned() const {
+    for (const auto& [line, name] : mentioned_) {
+      if (services_.contains(name)) continue;
+      if (absl::Status status = CheckNode(name); !status.ok()) return At(*line, MessageOf(status));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  // Without a `start`, the run has one node, the receiver of the first message.
+  void NameTheRun(const Json& json) {
+    if (!script_.run.empty()) return;
+    const std::string* dest = json.Find("src") != nullptr ? StringMember(json, "dest") : nullptr;
+    if (dest == nullptr) dest = StringMember(json, "to");
+    if (dest != nullptr) script_.run.insert(*dest);
+  }
+
+  // Checks whether the nodes that a step is about are nodes of this run. With another name, a fault
+  // would never happen, and a claim would always hold.
+  absl::Status Check(const Input& input) {
+    if (absl::Status status = CheckNode(input.node); !status.ok() || !input.has_captures) {
+      return status;
+    }
+    const absl::StatusOr<std::string> filled = FillIn(input.bytes, captures_);
+    return filled.ok() ? absl::OkStatus() : NoValue(filled.status());
+  }
+  absl::Status Check(const Kill& kill) { return CheckNode(kill.node); }
+  absl::Status Check(const CloseStdin& close) { return CheckNode(close.node); }
+  absl::Status Check(const Unanswered& unanswered) {
+    return CheckNode(unanswered.requests.front().dest);
+  }
+  absl::Status Check(const Restart& restart) {
+    script_.restarts_with_data |= !restart.wipe;
+    return CheckNode(restart.node);
+  }
+  absl::Status Check(const Silent&) { return absl::OkStatus(); }
+  absl::Status Check(const Expected& expected) {
+    const Json* exit = expected.json.Find("exit");
+    const absl::Status status = exit == nullptr ? absl::OkStatus() : CheckSpeaker(*exit, "node");
+    return status.ok() ? CheckPatterns(expected.json, &captures_) : status;
+  }
+  absl::Status Check(const Never& never) {
+    const std::string* src = StringMember(never.json, "src");
+    if (src != nullptr && !IsPattern(*src)) {
+      if (absl::Status status = Mention({*src}); !status.ok()) return status;
+    }
+    Captures ignored;
+    return CheckPatterns(never.json, &ignored);
+  }
+  absl::Status Check(const AnyOrder&) { return absl::OkStatus(); }
+  absl::Status Check(const Redact& redact) {
+    script_.redactions.insert(script_.redactions.end(), redact.redactions.begin(),
+                              redact.redactions.end());
+    return absl::OkStatus();
+  }
+  absl::Status Check(const AdvanceMs&) { return absl::OkStatus(); }
+  absl::Status Check(const RetryMs&) { return absl::OkStatus(); }
+  absl::Status Check(const DelayMs& delay) { return Mention(delay.link); }
+  absl::Status Check(const Partition& partition) {
+    absl::Status status;
+    for (const std::vector<std::string>& group : partition.groups) status.Update(Mention(group));
+    return status;
+  }
+  absl::Status Check(const Drop& drop) { return Mention({drop.from, drop.to}); }
+  absl::Status Check(const Heal&) { return absl::OkStatus(); }
+  absl::Status Check(const Show&) { return absl::OkStatus(); }
+  absl::Status Check(const Start& start) {
+    if (!script_.starts_itself && !script_.run.empty()) {
+      return absl::InvalidArgumentError("the first \"start\" must come before all messages");
+    }
+    if (start.start.empty()) return absl::InvalidArgumentError("\"start\" names no node");
+    script_.starts_itself = true;
+    services_.insert(start.services.begin(), start.services.end());
+    for (const std::string& name : start.start) {
+      if (name.find('/') != std::string::npos || name.empty() || name[0] == '.') {
+        return absl::InvalidArgumentError(Concat("\"", name, "\" is not a valid name for a node"));
+      }
+      if (!script_.run.insert(name).second) {
+        return absl::InvalidArgumentError(Concat(name, " is started twice (use \"restart\")"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // Checks the patterns in an expected value and notes its captures.
+  static absl::Status CheckPatterns(const Json& expected, Captures* captures) {
+    absl::Status status;
+    if (expected.is_string()) {
+      const std::string& text = expected.string_value();
+      const std::string_view name = CaptureName(text);
+      if (name.empty()) return CheckPattern(text);
+      const bool is_sum = name.size() + 1 < text.size();
+      if (is_sum && !captures->contains(name)) {
+        return NoValue(absl::NotFoundError(Concat("$", name, " has no value")));
+      }
+      captures->emplace(name, Json::Number(int64_t{0}));
+      return absl::OkStatus();
+    }
+    if (expected.is_array()) {
+      const std::span items(expected.items());
+      for (const Json& item : items.subspan(IsInAnyOrder(expected) ? 1 : 0)) {
+        status.Update(CheckPatterns(item, captures));
+      }
+    } else if (expected.is_object()) {
+      for (const auto& [key, value] : expected.members()) {
+        status.Update(CheckPatterns(value, captures));
+      }
+    }
+    return status;
+  }
+
+  static absl::Status NoValue(const absl::Status& status) {
+    return absl::InvalidArgumentError(
+        Concat(MessageOf(status), ", because no expected line above has it. Write it there as the ",
+               "value of a field; if the text itself is meant, write its $ twice"));
+  }
+
+  absl::Status CheckNode(const std::string& name) const {
+    if (script_.run.contains(name)) return absl::OkStatus();
+    if (const std::string_view capture = CaptureName(name); !capture.empty()) {
+      if (captures_.contains(capture)) return absl::OkStatus();
+      return NoValue(absl::NotFoundError(Concat(name, " has no value")));
+    }
+    return absl::InvalidArgumentError(
+        Concat("\"", name, "\" is not a node of this run: ", Joined(script_.run)));
+  }
+
+  // Notes names for CheckMentioned. Captures must have a value by now.
+  absl::Status Mention(const std::vector<std::string>& names) {
+    absl::Status status;
+    for (const std::string& name : names) {
+      if (CaptureName(name).empty()) {
+        mentioned_.emplace_back(line_, name);
+      } else {
+        status.Update(CheckNode(name));
+      }
+    }
+    return status;
+  }
+
+  // Checks the node that an expected line comes from, if it is named and not left open.
+  absl::Status CheckSpeaker(const Json& line, std::string_view member) const {
+    const std::string* name = StringMember(line, member);
+    return name == nullptr || IsPattern(*name) ? absl::OkStatus() : CheckNode(*name);
+  }
+
+  Script& script_;
+  const ScriptLine* line_ = nullptr;  // the one that is being parsed
+  std::set<std::string> services_;
+  std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;  // nodes and services
+  Captures captures_;  // those of the lines so far; the values do not matter
+};
+
+// Joins the expected lines that may come in any order.
+absl::Status FindGroups(std::vector<ScriptLine>* lines) {
+  const ScriptLine* begin = nullptr;  // the line that began the group
+  Expected* last = nullptr;           // the last line of the group so far
+  for (ScriptLine& line : *lines) {
+    if (std::holds_alternative<Silent>(line.step)) continue;
+    auto* expected = std::get_if<Expected>(&line.step);
+    if (expected != nullptr && begin != nullptr) {
+      if (last != nullptr) last->continues = true;
+      last = expected;
+    }
+    if (expected != nullptr) continue;
+    if (begin != nullptr && last == nullptr) break;
+    const auto* any_order = std::get_if<AnyOrder>(&line.step);
+    begin = any_order != nullptr && any_order->on ? &line : nullptr;
+    last = nullptr;
+  }
+  if (begin == nullptr || last != nullptr) return absl::OkStatus();
+  return At(*begin,
+            "no expected line follows; write this directly above the lines that may come in any "
+            "order");
+}
+
+// Checks that each `retry_ms` is above a request with one expected answer.
+absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
+  std::vector<const ScriptLine*> steps;
+  for (const ScriptLine& line : lines) {
+    if (!std::holds_alternative<Silent>(line.step)) steps.push_back(&line);
+  }
+  for (size_t i = 0; i < steps.size(); ++i) {
+    if (!std::holds_alternative<RetryMs>(steps[i]->step)) continue;
+    const auto* input = i + 2 < steps.size() ? std::get_if<Input>(&steps[i + 1]->step) : nullptr;
+    const bool answered = input != nullptr && input->request.has_value() &&
+                          std::holds_alternative<Expected>(steps[i + 2]->step);
+    if (answered) continue;
+    return At(*steps[i],
+              "write \"retry_ms\" directly above a request, and the expected answer below that");
+  }
+  return absl::OkStatus();
+}
+
+void ApplyRedactions(Script* script) {
+  if (script->redactions.empty()) return;
+  for (ScriptLine& line : script->lines) {
+    auto* expected = std::get_if<Expected>(&line.step);
+    if (expected == nullptr) continue;
+    Json redacted = Redacted(expected->json, script->redactions);
+    if (redacted == expected->json) continue;
+    // A line that is not spelled as nodes spell still must not match byte for byte.
+    expected->redacted = expected->json.Spaced() == line.text ? redacted.Spaced() : line.text;
+    expected->json = std::move(redacted);
+  }
+}
+
+}  // namespace
+
+const std::string& ExpectedText(const ScriptLine& line) {
+  const std::string& redacted = std::get<Expected>(line.step).redacted;
+  return redacted.empty() ? line.text : redacted;
+}
+
+absl::StatusOr<Script> ParseScript(std::string_view text) {
+  Script script;
+  for (const std::string_view line : SplitLines(text)) {
+    script.lines.push_back(
+        {static_cast<int>(script.lines.size()) + 1, std::string(line), Silent{}});
+  }
+  script.ends_with_newline = text.empty() || text.back() == '\n';
+  Parser parser(&script);
+  for (ScriptLine& line : script.lines) {
+    if (absl::Status status = parser.Parse(&line); !status.ok()) return status;
+  }
+  if (absl::Status status = parser.CheckMentioned(); !status.ok()) return status;
+  if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;
+  if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
+  ApplyRedactions(&script);
+  return script;
+}
+
+absl::StatusOr<Step> ParseStep(std::string_view text, const std::set<std::string>& run) {
+  absl::StatusOr<Json> json = ParseObject(text);
+  if (!json.ok()) return json.status();
+  return StepOf(text, *std::move(json), run);
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,134 @@
+// Parses transcripts, which are conversations with nodes. docs/transcripts.md describes their
+// format.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_SCRIPT_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_SCRIPT_H_
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/json/json.h"
+#include "harness/transcript/script/redaction.h"
+
+namespace tidemark::transcript {
+
+// A blank line or a note. Nothing happens.
+struct Silent {};
+// A line that must come from a node: a message, or an `exit`.
+struct Expected {
+  wire::Json json;  // with the file's redactions
+  // The line with the file's redactions; empty if they do not concern it.
+  std::string redacted = {};
+  // The next expected line belongs to the same group, whose lines may come in any order.
+  bool continues = false;
+};
+// Begins or ends a group of expected lines that may come in any order.
+struct AnyOrder {
+  bool on = false;
+};
+inline constexpr std::string_view kAnyOrder = R"({"any_order": true})";
+// Claims that no message that matches comes from here on.
+struct Never {
+  wire::Json json;
+};
+// Holds for the whole file; see Script::redactions.
+struct Redact {
+  std::vector<Redaction> redactions;
+};
+// Identifies a request: its sender, its receiver and its number.
+struct RequestName {
+  std::string src;
+  std::string dest;
+  int64_t msg_id = 0;
+  auto operator<=>(const RequestName&) const = default;
+};
+// Passes `bytes` to `node` as they are: a message to it, or the text of a `raw`.
+struct Input {
+  std::string node;
+  std::string bytes;
+  std::optional<RequestName> request = std::nullopt;  // if it has a msg_id; not for `raw`
+  bool has_captures = false;                          // "$name" in `bytes` stands for a value
+};
+// Claims that these requests have no answer at the end of the transcript.
+struct Unanswered {
+  std::vector<RequestName> requests;
+};
+struct Start {
+  std::vector<std::string> start;
+  std::vector<std::string> nodes;
+  std::vector<std::string> args;
+  std::vector<std::string> services;  // of Maelstrom, such as lin-kv
+  int64_t seed = 1;
+  bool init = true;
+};
+struct AdvanceMs {
+  int64_t ms = 0;
+};
+// The request below is sent again after each answer that is not the expected one, for at most so
+// long.
+struct RetryMs {
+  int64_t ms = 0;
+};
+struct DelayMs {
+  int64_t ms = 0;
+  std::vector<std::string> link;  // {from, to}; empty for all links
+};
+struct Partition {
+  std::vector<std::vector<std::string>> groups;
+};
+struct Drop {
+  std::string from;
+  std::string to;
+};
+struct Heal {};
+struct Kill {
+  std::string node;
+};
+struct Restart {
+  std::string node;
+  bool wipe = false;
+};
+struct Show {
+  bool raft = false;
+};
+struct CloseStdin {
+  std::string node;
+};
+
+using Step =
+    std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal, Kill,
+                 Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs>;
+
+struct ScriptLine {
+  int number = 0;    // counted from 1
+  std::string text;  // as in the file, without its newline
+  Step step;
+};
+
+struct Script {
+  std::vector<ScriptLine> lines;
+  bool ends_with_newline = true;
+  std::set<std::string> run;   // the nodes that are really started
+  bool starts_itself = false;  // has a `start`
+  bool restarts_with_data = false;
+  bool expects = false;  // has a line that can fail to match
+  std::vector<Redaction> redactions;
+};
+
+// Returns what an expected line is compared as: its own text, or that with the file's redactions.
+const std::string& ExpectedText(const ScriptLine& line);
+
+// Errors: InvalidArgument with the text "LINE: what is wrong".
+absl::StatusOr<Script> ParseScript(std::string_view text);
+
+// Parses a single line as ParseScript would, for a run with the nodes `run`.
+absl::StatusOr<Step> ParseStep(std::string_view text, const std::set<std::string>& run);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_SCRIPT_H_

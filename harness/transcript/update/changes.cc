@@ -1,0 +1,100 @@
+#include "harness/transcript/update/changes.h"
+
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/match.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
+  std::vector<Json> jsons;
+  for (size_t i = begin; i < end; ++i) {
+    absl::StatusOr<Json> json = wire::ParseJson(lines[i], wire::kFromNode);
+    jsons.push_back(json.ok() ? *std::move(json) : Json());
+  }
+  return jsons;
+}
+
+class Finder {
+ public:
+  Finder(std::string_view before, std::string_view after)
+      : before_(SplitLines(before)), after_(SplitLines(after)) {}
+
+  std::vector<Change> Find() {
+    size_t i = 0, j = 0;
+    for (const auto& [same_before, same_after] : CommonLines(before_, after_)) {
+      Gap(i, same_before, j, same_after);
+      i = same_before + 1;
+      j = same_after + 1;
+    }
+    Gap(i, before_.size(), j, after_.size());
+    return std::move(changes_);
+  }
+
+ private:
+  // Finds the changes between two lines that stay.
+  void Gap(size_t i, size_t i_end, size_t j, size_t j_end) {
+    if (i == i_end && j == j_end) return;
+    const std::vector<Json> olds = Parsed(before_, i, i_end), news = Parsed(after_, j, j_end);
+    const Pairs replaced = LongestCommon(olds.size(), news.size(), [&](size_t one, size_t other) {
+      return olds[one].Find("src") != nullptr && SameOccasion(olds[one], news[other]);
+    });
+    size_t from = i, from_after = j;
+    for (const auto& [one, other] : replaced) {
+      RemoveAndInsert(from, i + one, from_after, j + other);
+      from = i + one + 1;
+      from_after = j + other + 1;
+      changes_.push_back(
+          {from, std::string(before_[from - 1]), std::string(after_[from_after - 1])});
+    }
+    RemoveAndInsert(from, i_end, from_after, j_end);
+  }
+
+  void RemoveAndInsert(size_t i, size_t i_end, size_t j, size_t j_end) {
+    for (; i < i_end; ++i) changes_.push_back({i + 1, std::string(before_[i]), std::nullopt});
+    for (; j < j_end; ++j) changes_.push_back({i_end, std::nullopt, std::string(after_[j])});
+  }
+
+  const Lines before_;
+  const Lines after_;
+  std::vector<Change> changes_;
+};
+
+}  // namespace
+
+std::vector<Change> FindChanges(std::string_view before, std::string_view after) {
+  return Finder(before, after).Find();
+}
+
+std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes) {
+  const Lines lines = SplitLines(before);
+  std::string text;
+  auto change = changes.begin();
+  const auto insert_at = [&](size_t line) {
+    for (; change != changes.end() && change->line == line && !change->before; ++change) {
+      text += *change->after + "\n";
+    }
+  };
+  insert_at(0);
+  for (size_t line = 1; line <= lines.size(); ++line) {
+    if (change != changes.end() && change->line == line && change->before) {
+      if (change->after) text += *change->after + "\n";
+      ++change;
+    } else {
+      text.append(lines[line - 1]) += "\n";
+    }
+    insert_at(line);
+  }
+  const bool ends_with_newline = before.empty() || before.back() == '\n';
+  if (!ends_with_newline && !text.empty()) text.pop_back();
+  return text;
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,31 @@
+// The single changes between two versions of a transcript, each of which can be accepted or
+// refused.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_CHANGES_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_CHANGES_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tidemark::transcript {
+
+struct Change {
+  // The line of the old version, counted from 1, that is replaced or removed. If there is none, the
+  // line after which the new one is inserted; 0: at the beginning.
+  size_t line = 0;
+  std::optional<std::string> before;  // nullopt if a line is inserted
+  std::optional<std::string> after;   // nullopt if a line is removed
+};
+
+// Returns the changes in the order of the lines. A line counts as replaced by the answer to the
+// same request (SameOccasion), and otherwise as removed.
+std::vector<Change> FindChanges(std::string_view before, std::string_view after);
+
+// Returns `before` with these changes, which must be in the order of FindChanges.
+std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_CHANGES_H_

@@ -1,0 +1,63 @@
+#include "harness/transcript/update/changes.h"
+
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+
+namespace tidemark::transcript {
+namespace {
+
+std::string AnswerTo(int request, int value) {
+  return R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": )" + std::to_string(request) +
+         R"(, "value": )" + std::to_string(value) + "}}\n";
+}
+
+// Returns the changes as "LINE before after", without the newlines.
+std::vector<std::string> Listed(const std::vector<Change>& changes) {
+  std::vector<std::string> listed;
+  for (const Change& change : changes) {
+    listed.push_back(std::to_string(change.line) + " " + change.before.value_or("") + "|" +
+                     change.after.value_or(""));
+  }
+  return listed;
+}
+
+std::string Line(const std::string& text) { return text.substr(0, text.size() - 1); }
+
+TEST(Changes, AnAnswerReplacesTheAnswerToTheSameRequest) {
+  const std::string note = "{\"note\": 1}\n";
+  const std::string before = note + AnswerTo(1, 1) + AnswerTo(2, 2) + note + AnswerTo(3, 3);
+  const std::string after = note + AnswerTo(7, 7) + AnswerTo(2, 9) + note + AnswerTo(3, 3);
+  EXPECT_EQ(
+      Listed(FindChanges(before, after)),
+      (std::vector<std::string>{"2 " + Line(AnswerTo(1, 1)) + "|", "2 |" + Line(AnswerTo(7, 7)),
+                                "3 " + Line(AnswerTo(2, 2)) + "|" + Line(AnswerTo(2, 9))}));
+  EXPECT_TRUE(FindChanges(before, before).empty());
+}
+
+TEST(Changes, AllOfThemMakeTheNewVersion) {
+  const std::vector<std::string> texts = {
+      "", AnswerTo(1, 1), AnswerTo(1, 2),
+      AnswerTo(2, 1) + AnswerTo(1, 1) + "\n" + AnswerTo(3, 1) + "\n",
+      AnswerTo(1, 1) + AnswerTo(3, 2) + AnswerTo(4, 1) + AnswerTo(5, 1)};
+  for (const std::string& before : texts) {
+    for (const std::string& after : texts) {
+      EXPECT_EQ(ApplyChanges(before, FindChanges(before, after)), after) << before << "->" << after;
+      EXPECT_EQ(ApplyChanges(before, {}), before);
+    }
+  }
+}
+
+TEST(Changes, EachCanBeMadeAlone) {
+  const std::string before = AnswerTo(1, 1) + AnswerTo(2, 2),
+                    after = AnswerTo(1, 5) + AnswerTo(2, 6);
+  const std::vector<Change> changes = FindChanges(before, after);
+  ASSERT_EQ(changes.size(), 2u);
+  EXPECT_EQ(ApplyChanges(before, {changes[0]}), AnswerTo(1, 5) + AnswerTo(2, 2));
+  EXPECT_EQ(ApplyChanges(before, {changes[1]}), AnswerTo(1, 1) + AnswerTo(2, 6));
+  EXPECT_EQ(ApplyChanges(Line(before), changes), Line(after)) << "without the last newline";
+}
+
+}  // namespace
+}  // namespace tidemark::transcript

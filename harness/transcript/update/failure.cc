@@ -1,0 +1,71 @@
+#include "harness/transcript/update/failure.h"
+
+#include <algorithm>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "harness/transcript/match/diff.h"
+#include "harness/transcript/script/redaction.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+constexpr std::string_view kOwnNumber = "body.msg_id";
+
+// Returns a message without the number that its node gave it.
+std::string WithoutNumber(const std::string& message) {
+  const absl::StatusOr<Json> json = wire::ParseJson(message, wire::kFromNode);
+  if (!json.ok()) return message;
+  return Redacted(*json, {*ParseRedaction(kOwnNumber, "<any>")}).Canonical();
+}
+
+std::string FieldsThatDiffer(const Script& script, const Mismatch& mismatch) {
+  const Json& line = std::get<Expected>(script.lines[mismatch.line].step).json;
+  const Json expected = WithValues(line, mismatch.captures);
+  const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kFromNode);
+  if (!came.ok()) return mismatch.came;
+  std::string fields;
+  for (const std::string& field : DiffJson(expected, *came).fields) {
+    if (field.substr(0, kOwnNumber.size()) != kOwnNumber) ConcatTo(&fields, field, "\n");
+  }
+  return fields;
+}
+
+std::string WhatIsWrong(const Script& script, const Mismatch& mismatch) {
+  switch (mismatch.kind) {
+    case Mismatch::Kind::kDiffers:
+      return FieldsThatDiffer(script, mismatch);
+    case Mismatch::Kind::kNothing:
+      return WithoutNumber(script.lines[mismatch.line].text);
+    case Mismatch::Kind::kUnexpected:
+    case Mismatch::Kind::kForbidden:
+      return WithoutNumber(mismatch.came);
+    case Mismatch::Kind::kCannot:
+      return mismatch.came;
+    case Mismatch::Kind::kUnanswered:
+      return script.lines[mismatch.line].text;
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string FailureOf(const Script& script, const Played& played) {
+  if (!played.run.ok()) {
+    const std::string error = MessageOf(played.run);  // "LINE: what went wrong"
+    return Concat("run: ", error.substr(std::min(error.find(": "), error.size())));
+  }
+  if (!played.mismatch) return "";
+  return Concat(static_cast<int>(played.mismatch->kind), ": ",
+                WhatIsWrong(script, *played.mismatch));
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,51 @@
+// Pending changes: what a transcript would have to expect to pass, until somebody accepts or
+// refuses it. They are kept in a file beside the transcript, or, if that folder cannot be written
+// (as in Bazel's sandbox), in PendingFolder().
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_PENDING_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_PENDING_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "harness/transcript/update/changes.h"
+
+namespace tidemark::transcript {
+
+struct Pending {
+  std::string file;        // where the changes are kept
+  std::string transcript;  // the path of the transcript
+  std::string before;      // its text when it was replayed
+  std::string after;       // the text with all changes
+};
+
+// Returns $HARNESS_PENDING_DIR, or a folder of this user in /tmp.
+std::string PendingFolder();
+
+// Keeps changes for later, and returns the path of their file. Errors: what the system reports.
+absl::StatusOr<std::string> KeepPending(const std::string& transcript, std::string_view before,
+                                        std::string_view after);
+// Removes the changes of a transcript, if there are any.
+void ForgetPending(const std::string& transcript);
+
+// Returns all pending changes of transcripts below these folders, in the order of their paths. Also
+// finds those that are kept in PendingFolder(). If a transcript has some in both places, the newer
+// ones count. Symbolic links are not followed. Files that are no pending changes are left out.
+std::vector<Pending> FindPending(const std::vector<std::string>& folders);
+
+// Returns the pending changes of this transcript; nullopt if it has none.
+std::optional<Pending> PendingOf(const std::string& transcript);
+
+enum class Decision { kAccept, kRefuse, kSkip };
+
+// Writes the accepted changes into the transcript and keeps those that were skipped. There is one
+// decision for each of FindChanges(pending.before, pending.after). Errors: FailedPrecondition if
+// the transcript has been changed since; what the system reports.
+absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions);
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_UPDATE_PENDING_H_

@@ -1,0 +1,109 @@
+#include "harness/transcript/update/review.h"
+
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "cluster/temp_dir.h"
+#include "common/text/whole_file.h"
+#include "gtest/gtest.h"
+#include "harness/transcript/files.h"
+
+namespace tidemark::transcript {
+namespace {
+
+std::string ReplyTo(int request, int value) {
+  return R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": )" + std::to_string(request) +
+         R"(, "value": )" + std::to_string(value) + "}}\n";
+}
+const std::string kFirstRequest = R"({"src": "c1", "dest": "n1", "body": {"msg_id": 1}})"
+                                  "\n";
+
+class ReviewTest : public ::testing::Test {
+ protected:
+  ReviewTest() {
+    setenv("HARNESS_PENDING_DIR", (dir_.path() + "/outside").c_str(), 1);
+    for (const std::string& path : {one_, two_}) {
+      const std::string before = kFirstRequest + ReplyTo(1, 1) + ReplyTo(2, 2);
+      EXPECT_EQ(WriteFileAtomically(path, before), absl::OkStatus());
+      EXPECT_TRUE(KeepPending(path, before, kFirstRequest + ReplyTo(1, 3) + ReplyTo(2, 4)).ok());
+    }
+  }
+  ~ReviewTest() override { unsetenv("HARNESS_PENDING_DIR"); }
+
+  std::vector<Pending> All() const { return FindPending({dir_.path()}); }
+  Reviewed Press(const std::string& keys) {
+    size_t pressed = 0;
+    return Review(
+        All(), {false, 80}, [&] { return pressed < keys.size() ? keys[pressed++] : 'q'; },
+        [this](const std::string& text) { printed_ += text; });
+  }
+  // Returns the values in the answers of a transcript.
+  static std::string Values(const std::string& path) {
+    std::string values;
+    const std::string text = *ReadWholeFile(path);
+    for (size_t at = 0; (at = text.find("value\": ", at)) != std::string::npos; at += 8) {
+      values += text[at + 8];
+    }
+    return values;
+  }
+
+  cluster::TempDir dir_ = *cluster::TempDir::Create();
+  const std::string one_ = dir_.path() + "/one.jsonl";
+  const std::string two_ = dir_.path() + "/two.jsonl";
+  std::string printed_;
+};
+
+TEST_F(ReviewTest, AcceptsAndRefusesOneByOne) {
+  const Reviewed reviewed = Press("arra");
+  EXPECT_EQ(reviewed.accepted, 2u);
+  EXPECT_EQ(reviewed.refused, 2u);
+  EXPECT_EQ(Values(one_), "32");
+  EXPECT_EQ(Values(two_), "14");
+  EXPECT_TRUE(All().empty());
+}
+
+TEST_F(ReviewTest, WhatIsSkippedStaysPending) {
+  EXPECT_EQ(Press("saq").left, 3u);
+  EXPECT_EQ(Values(one_), "14");
+  EXPECT_EQ(Values(two_), "12");
+  EXPECT_EQ(All().size(), 2u);
+  Press("A");
+  EXPECT_EQ(Values(one_), "34");
+}
+
+TEST_F(ReviewTest, OneCanGoBack) {
+  Press("?rbaaR");
+  EXPECT_EQ(Values(one_), "34");
+  EXPECT_EQ(Values(two_), "12");
+}
+
+TEST_F(ReviewTest, ShowsTheRequestAndFitsIntoEightyColumns) {
+  Press("");
+  EXPECT_NE(printed_.find("one.jsonl:2: a different message came"), std::string::npos) << printed_;
+  EXPECT_NE(printed_.find("differs   body.value: expected 1, got 3"), std::string::npos)
+      << printed_;
+  EXPECT_NE(printed_.find("request   {\"src\": \"c1\""), std::string::npos) << printed_;
+  for (size_t begin = 0; begin < printed_.size();) {
+    const size_t end = printed_.find('\n', begin);
+    EXPECT_LE(end - begin, 80u) << printed_.substr(begin, end - begin);
+    begin = end + 1;
+  }
+}
+
+TEST_F(ReviewTest, AllOfOneNameAreDecidedAtOnce) {
+  const std::vector<Pending> named = Named(All(), "two");
+  ASSERT_EQ(named.size(), 1u);
+  EXPECT_EQ(DecideAll(named, Decision::kAccept, [](const std::string&) {}).accepted, 2u);
+  EXPECT_EQ(Values(one_) + Values(two_), "1234");
+}
+
+TEST_F(ReviewTest, AnEditedTranscriptIsLeftAlone) {
+  ASSERT_EQ(WriteFileAtomically(one_, "{}\n"), absl::OkStatus());
+  EXPECT_TRUE(Press("AA").failed);
+  EXPECT_NE(printed_.find("replay it again"), std::string::npos) << printed_;
+  EXPECT_EQ(Values(two_), "34");
+}
+
+}  // namespace
+}  // namespace tidemark::transcript

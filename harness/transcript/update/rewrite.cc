@@ -1,0 +1,187 @@
+#include "harness/transcript/update/rewrite.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <variant>
+
+#include "absl/status/statusor.h"
+#include "common/json/from_node.h"
+#include "harness/transcript/match/common.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+// Collects the replacement of each expected line, and the texts that are inserted after lines.
+class Editor {
+ public:
+  Editor(const Script& script, MatchMode mode, const KnownCaptures& captures)
+      : script_(script), mode_(mode), captures_(captures) {}
+
+  void Edit(const Block& block) {
+    at_ = last_;  // what came first may have come before the block's anchor
+    anchor_ = AnchorOf(block);
+    size_t expected = 0, came = 0;
+    for (const auto& [same_expected, same_came] : CommonLines(block)) {
+      EditGap(block, expected, same_expected, came, same_came);
+      at_ = block.expected[same_expected];
+      expected = same_expected + 1;
+      came = same_came + 1;
+    }
+    EditGap(block, expected, block.expected.size(), came, block.came.size());
+    last_ = std::max(at_, block.expected.empty() ? block.anchor : block.expected.back());
+  }
+
+  Rewritten Finish() {
+    for (size_t i = 0; i < script_.lines.size(); ++i) EmitLine(i);
+    if (!script_.ends_with_newline && !out_.text.empty()) out_.text.pop_back();
+    return std::move(out_);
+  }
+
+ private:
+  const Json& JsonOf(size_t line) const {
+    return std::get<Expected>(script_.lines[line].step).json;
+  }
+
+  Captures CapturesAt(size_t line) const {
+    const auto known = captures_.find(line);
+    return known == captures_.end() ? Captures() : known->second;
+  }
+
+  // Returns the expected lines that match what came.
+  Pairs CommonLines(const Block& block) const {
+    return LongestCommon(block.expected.size(), block.came.size(), [&](size_t i, size_t j) {
+      const size_t line = block.expected[i];
+      Captures captures = CapturesAt(line);
+      return Matches(ExpectedText(script_.lines[line]), JsonOf(line), block.came[j].text, mode_,
+                     &captures);
+    });
+  }
+
+  // Edits the range between two lines that stay: puts what came in the place of what was expected.
+  // A line is replaced, and passes on its patterns, only if another answer to the same request
+  // came.
+  void EditGap(const Block& block, size_t expected, size_t expected_end, size_t came,
+               size_t came_end) {
+    std::vector<std::optional<Json>> jsons;
+    for (size_t i = came; i < came_end; ++i) {
+      absl::StatusOr<Json> json = wire::ParseJson(block.came[i].text, wire::kFromNode);
+      jsons.push_back(json.ok() ? std::optional(*std::move(json)) : std::nullopt);
+    }
+    const Pairs pairs =
+        LongestCommon(expected_end - expected, jsons.size(), [&](size_t i, size_t j) {
+          return jsons[j] && SameOccasion(JsonOf(block.expected[expected + i]), *jsons[j]);
+        });
+    size_t from_expected = expected, from_came = came;
+    for (const auto& [same_expected, same_came] : pairs) {
+      RemoveAndInsert(block, from_expected, expected + same_expected, from_came, came + same_came);
+      const size_t line = block.expected[expected + same_expected];
+      replaced_[line] = Replacement(line, block.came[came + same_came].text);
+      at_ = line;
+      from_expected = expected + same_expected + 1;
+      from_came = came + same_came + 1;
+    }
+    RemoveAndInsert(block, from_expected, expected_end, from_came, came_end);
+  }
+
+  void RemoveAndInsert(const Block& block, size_t expected, size_t expected_end, size_t came,
+                       size_t came_end) {
+    for (; expected < expected_end; ++expected) removed_.insert(block.expected[expected]);
+    for (; came < came_end; ++came) {
+      at_ = std::max(at_, CauseOf(block, block.came[came].arrived));
+      inserted_[at_].push_back(Insertion(block.came[came].text));
+    }
+  }
+
+  // Returns the line that caused something that arrived at `line`. That is `line` itself, or the
+  // block's anchor if time passed because of an expected line or the end of the file.
+  size_t CauseOf(const Block& block, size_t line) const {
+    return line < block.anchor ? line : anchor_;
+  }
+
+  // Returns the line below which the block's lines begin: its anchor, or an `any_order` below that.
+  size_t AnchorOf(const Block& block) const {
+    size_t anchor = block.anchor;
+    if (block.expected.empty()) return anchor;
+    for (size_t i = anchor + 1; i < block.expected.front(); ++i) {
+      if (std::holds_alternative<AnyOrder>(script_.lines[i].step)) anchor = i;
+    }
+    return anchor;
+  }
+
+  // Returns whether this is an `any_order` of whose lines none is left.
+  bool IsEmptied(size_t line) const {
+    const auto* const any_order = std::get_if<AnyOrder>(&script_.lines[line].step);
+    if (any_order == nullptr || !any_order->on || inserted_.contains(line)) return false;
+    for (size_t i = line + 1; i < script_.lines.size(); ++i) {
+      if (std::holds_alternative<Silent>(script_.lines[i].step)) continue;
+      if (!std::holds_alternative<Expected>(script_.lines[i].step)) break;
+      if (!removed_.contains(i) || inserted_.contains(i)) return false;
+    }
+    return true;
+  }
+
+  std::string Replacement(size_t line, const std::string& came) const {
+    absl::StatusOr<Json> json = wire::ParseJson(came, wire::kFromNode);
+    if (!json.ok()) return came;
+    Captures captures = CapturesAt(line);
+    return Written(came, WithPatterns(JsonOf(line), *json, &captures), *json);
+  }
+
+  std::string Insertion(const std::string& came) const {
+    absl::StatusOr<Json> json = wire::ParseJson(came, wire::kFromNode);
+    return json.ok() ? Written(came, Literally(*json), *json) : came;
+  }
+
+  // Returns the line that expects `came`: byte for byte the same if it has no patterns.
+  std::string Written(const std::string& came, Json expected, const Json& json) const {
+    expected = Redacted(std::move(expected), script_.redactions);
+    return expected == json ? came : expected.Spaced();
+  }
+
+  void EmitLine(size_t i) {
+    auto replacement = replaced_.find(i);
+    if (replacement != replaced_.end()) {
+      ++out_.removed;
+      Add(replacement->second);
+    } else if (removed_.contains(i) || IsEmptied(i)) {
+      ++out_.removed;
+    } else {
+      out_.text += script_.lines[i].text + "\n";
+    }
+    auto inserted = inserted_.find(i);
+    if (inserted == inserted_.end()) return;
+    for (const std::string& text : inserted->second) Add(text);
+  }
+
+  void Add(const std::string& text) {
+    ++out_.added;
+    out_.text += text + "\n";
+  }
+
+  const Script& script_;
+  const MatchMode mode_;
+  const KnownCaptures& captures_;
+  size_t anchor_ = 0;  // of the block that is edited
+  size_t at_ = 0;      // the line after which the next text would be inserted
+  size_t last_ = 0;    // the last line that the blocks so far concern
+  std::map<size_t, std::string> replaced_;
+  std::set<size_t> removed_;
+  std::map<size_t, std::vector<std::string>> inserted_;
+  Rewritten out_;
+};
+
+}  // namespace
+
+Rewritten Rewrite(const Script& script, const std::vector<Block>& blocks, MatchMode mode,
+                  const KnownCaptures& captures) {
+  Editor editor(script, mode, captures);
+  for (const Block& block : blocks) editor.Edit(block);
+  return editor.Finish();
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,119 @@
+#include "harness/transcript/update/settle.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/update/rewrite.h"
+#include "harness/transcript/update/varying.h"
+
+namespace tidemark::transcript {
+namespace {
+
+// Returns true if rewriting the transcript resolves the mismatch, or if it is only reported at the
+// end.
+bool CanGoOn(const Played& played) {
+  return played.run.ok() &&
+         (!played.mismatch || played.mismatch->kind == Mismatch::Kind::kNothing ||
+          played.mismatch->kind == Mismatch::Kind::kUnanswered);
+}
+
+// Returns true if a transcript can expect everything that came.
+bool CanBeWritten(const Played& played) {
+  return CanGoOn(played) || !played.mismatch || played.mismatch->kind == Mismatch::Kind::kCannot;
+}
+
+// In real time, it takes seconds to play a transcript, and a line that waits in vain does not end
+// the round.
+constexpr int kRoundsInRealTime = 6;
+
+// So many messages at one place, beside one for each line, are no answers. To compare them all with
+// one another would take minutes.
+constexpr size_t kFlood = 1000;
+
+// Every round but one removes a line.
+int MostRounds(const std::string& text, const PlayOptions& options) {
+  const int lines = static_cast<int>(std::count(text.begin(), text.end(), '\n'));
+  return options.real_clock ? std::min(lines + 3, kRoundsInRealTime) : lines + 3;
+}
+
+// In real time, leaves open what may be different in the next run. `seen`: what `played` expects
+// came in a run, too.
+std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
+  absl::StatusOr<Script> script = ParseScript(rewritten);
+  if (!script.ok()) return rewritten;  // the next round reports it
+  if (seen) script = ParseScript(InCommon(played, *script));
+  return script.ok() ? LeaveOrderOpen(played, *script) : rewritten;
+}
+
+// Returns a line that is only in `after`.
+std::string NewLine(std::string_view before, std::string_view after) {
+  const Lines old = SplitLines(before);
+  for (const std::string_view line : SplitLines(after)) {
+    if (std::find(old.begin(), old.end(), line) == old.end()) return std::string(line);
+  }
+  return "one answer less";
+}
+
+absl::Status Unsettled(std::string_view before, std::string_view after, bool real_clock) {
+  constexpr std::string_view kPatterns =
+      "write \"<any>\" or a capture for a value that varies, and {\"any_order\": true} above "
+      "messages whose order does";
+  constexpr std::string_view kTime =
+      "no transcript fits all runs. Write each answer below its request, so that they do not race. "
+      "{\"retry_ms\": 10000} above a request repeats it until the nodes are ready";
+  return absl::UnavailableError(
+      Concat("the nodes gave different answers in each run, the last time ", NewLine(before, after),
+             "; ", real_clock ? kTime : kPatterns));
+}
+
+// Returns the line at which a flood of messages came that no line expects; nullopt if there was
+// none.
+std::optional<size_t> Flooded(const Script& script, const std::vector<Block>& blocks) {
+  for (const Block& block : blocks) {
+    if (block.came.size() <= script.lines.size() + kFlood) continue;
+    return script.lines[std::min(block.anchor, script.lines.size() - 1)].number;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confirmations) {
+  options.tolerant = true;
+  bool seen = false;
+  std::string last;
+  for (int rounds = MostRounds(text, options), passed = 0; rounds >= 0;) {
+    absl::StatusOr<Script> script = ParseScript(text);
+    if (!script.ok()) return script.status();
+    Played played = Play(*script, options);
+    if (const std::optional<size_t> line = Flooded(*script, played.blocks)) {
+      return absl::UnavailableError(
+          Concat("more than ", kFlood, " messages that no line expects came after line ", *line,
+                 ". They are too many for a transcript: let the nodes send fewer"));
+    }
+    const bool finished = CanGoOn(played);
+    const bool compared = seen;
+    bool changed = false, adds = false;
+    if (CanBeWritten(played)) {
+      Rewritten rewritten = Rewrite(*script, played.blocks, options.match, played.captures);
+      changed = rewritten.added + rewritten.removed > 0;
+      adds = rewritten.added > 0;
+      last = std::exchange(text, std::move(rewritten.text));
+      if (changed && options.real_clock) text = Tolerant(*script, std::move(text), seen);
+      // Without a line that waited in vain, everything else happens earlier.
+      seen = rewritten.removed <= rewritten.added;
+    }
+    passed = changed ? 0 : passed + 1;
+    rounds -= changed ? 1 : 0;
+    const bool enough = confirmations > 0 ? passed >= confirmations : !adds || compared;
+    if (enough || !finished) {
+      return Settled{std::move(text), *std::move(script), std::move(played), finished};
+    }
+  }
+  return Unsettled(last, text, options.real_clock);
+}
+
+}  // namespace tidemark::transcript

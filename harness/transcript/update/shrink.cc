@@ -1,0 +1,216 @@
+#include "harness/transcript/update/shrink.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/update/failure.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+// Lines that are removed together: a request, its answers, and what says that it has none.
+struct Unit {
+  std::vector<size_t> lines;
+};
+
+std::string StringIn(const Json& message, std::string_view key) {
+  const Json* value = message.Find(key);
+  return value != nullptr && value->is_string() ? value->string_value() : "";
+}
+
+// Returns the request that a line sends or answers.
+std::optional<RequestName> RequestAt(const ScriptLine& line) {
+  if (const auto* input = std::get_if<Input>(&line.step)) return input->request;
+  if (const auto* unanswered = std::get_if<Unanswered>(&line.step)) {
+    return unanswered->requests.front();
+  }
+  const auto* expected = std::get_if<Expected>(&line.step);
+  const Json* body = expected == nullptr ? nullptr : expected->json.Find("body");
+  const Json* number = body == nullptr ? nullptr : body->Find("in_reply_to");
+  if (number == nullptr || !number->is_number() || !number->AsInt64()) return std::nullopt;
+  return RequestName{StringIn(expected->json, "dest"), StringIn(expected->json, "src"),
+                     *number->AsInt64()};
+}
+
+std::vector<Unit> UnitsOf(const Script& script) {
+  std::vector<Unit> units;
+  std::map<RequestName, size_t> unit_of;
+  for (size_t i = 0; i < script.lines.size(); ++i) {
+    if (std::holds_alternative<Silent>(script.lines[i].step)) continue;
+    const std::optional<RequestName> request = RequestAt(script.lines[i]);
+    const auto known = request ? unit_of.find(*request) : unit_of.end();
+    if (known != unit_of.end()) {
+      units[known->second].lines.push_back(i);
+      continue;
+    }
+    if (request) unit_of[*request] = units.size();
+    units.push_back({{i}});
+  }
+  return units;
+}
+
+// Returns an expected message with only those members of its body for which `keep` is true, and the
+// permission to have others.
+template <typename Keep>
+Json Weakened(const Json& expected, const Keep& keep) {
+  const Json* body = expected.Find("body");
+  if (body == nullptr || !body->is_object() || IsOpen(*body)) return expected;
+  std::vector<Json::Member> members;
+  for (const Json::Member& member : body->members()) {
+    if (member.first == "in_reply_to" || keep(member)) members.push_back(member);
+  }
+  members.emplace_back("...", Json::String("<any>"));
+  Json weakened = expected;
+  for (auto& [key, value] : weakened.mutable_members()) {
+    if (key == "body") value = Json::Object(members);
+  }
+  return weakened;
+}
+
+class Shrinker {
+ public:
+  Shrinker(const Script& script, const PlayOptions& options) : script_(script), options_(options) {
+    for (const ScriptLine& line : script.lines) texts_.push_back(line.text);
+  }
+
+  absl::StatusOr<Shrunk> Run() {
+    const Played played = Play(script_, options_);
+    failure_ = FailureOf(script_, played);
+    if (failure_.empty()) {
+      return absl::FailedPreconditionError("the transcript passes, so there is nothing to shrink");
+    }
+    std::vector<Unit> units = UnitsOf(script_);
+    Weaken(units, played);
+    RemoveUnits(&units);
+    RemoveNodes(units);
+    return Shrunk{TextOf(units), script_.lines.size(), CountLines(units), replays_};
+  }
+
+ private:
+  // Lets each answer be compared only as far as the failure needs it. Otherwise no request could be
+  // removed, because nodes number their answers.
+  void Weaken(const std::vector<Unit>& units, const Played& played) {
+    const size_t failing = played.mismatch ? played.mismatch->line : script_.lines.size();
+    const std::vector<std::string> as_written = texts_;
+    for (size_t i = 0; i < script_.lines.size(); ++i) {
+      const auto* expected = std::get_if<Expected>(&script_.lines[i].step);
+      if (expected == nullptr || i == failing) continue;
+      const bool is_answer = RequestAt(script_.lines[i]).has_value();
+      texts_[i] = Weakened(expected->json, [&](const Json::Member& member) {
+                    return HasCapture(member.second) || (!is_answer && member.first == "type");
+                  }).Spaced();
+    }
+    if (!FailsAlike(units)) texts_ = as_written;
+    if (played.mismatch && played.mismatch->kind == Mismatch::Kind::kDiffers) {
+      WeakenFailing(units, *played.mismatch);
+    }
+  }
+
+  // Keeps only those fields of the failing line that differ.
+  void WeakenFailing(const std::vector<Unit>& units, const Mismatch& mismatch) {
+    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kFromNode);
+    const Json* body = came.ok() ? came->Find("body") : nullptr;
+    if (body == nullptr) return;
+    std::string text =
+        Weakened(std::get<Expected>(script_.lines[mismatch.line].step).json,
+                 [body](const Json::Member& member) {
+                   const Json* other = body->Find(member.first);
+                   return other == nullptr || !SameJson(member.second, *other, nullptr);
+                 })
+            .Spaced();
+    std::swap(texts_[mismatch.line], text);
+    if (!FailsAlike(units)) texts_[mismatch.line] = std::move(text);
+  }
+
+  static bool HasCapture(const Json& value) {
+    return value.Spaced().find("\"$") != std::string::npos;
+  }
+
+  // Removes ever smaller runs of units, until no single one can be removed.
+  void RemoveUnits(std::vector<Unit>* units) {
+    for (size_t size = std::max<size_t>(1, units->size() / 2); size > 0;) {
+      bool removed = false;
+      for (size_t begin = 0; begin < units->size();) {
+        std::vector<Unit> fewer = *units;
+        const auto from = fewer.begin() + static_cast<ptrdiff_t>(begin);
+        fewer.erase(from, from + static_cast<ptrdiff_t>(std::min(size, fewer.size() - begin)));
+        if (FailsAlike(fewer)) {
+          *units = std::move(fewer);
+          removed = true;
+        } else {
+          begin += size;
+        }
+      }
+      if (!removed || size > 1) size /= 2;
+    }
+  }
+
+  // Starts fewer nodes.
+  void RemoveNodes(const std::vector<Unit>& units) {
+    for (size_t line = 0; line < texts_.size(); ++line) {
+      const auto* start = std::get_if<Start>(&script_.lines[line].step);
+      if (start == nullptr) continue;
+      for (const std::string& node : start->start) {
+        std::string text = WithoutNode(texts_[line], node);
+        std::swap(texts_[line], text);
+        if (!FailsAlike(units)) texts_[line] = std::move(text);
+      }
+    }
+  }
+
+  static std::string WithoutNode(const std::string& start, const std::string& node) {
+    absl::StatusOr<Json> json = wire::ParseJson(start);
+    for (auto& [key, value] : json->mutable_members()) {
+      if (key == "start") std::erase(value.mutable_items(), Json::String(node));
+    }
+    return json->Spaced();
+  }
+
+  bool FailsAlike(const std::vector<Unit>& units) {
+    const absl::StatusOr<Script> script = ParseScript(TextOf(units));
+    if (!script.ok()) return false;
+    ++replays_;
+    return FailureOf(*script, Play(*script, options_)) == failure_;
+  }
+
+  std::string TextOf(const std::vector<Unit>& units) const {
+    std::vector<size_t> lines;
+    for (const Unit& unit : units) lines.insert(lines.end(), unit.lines.begin(), unit.lines.end());
+    std::sort(lines.begin(), lines.end());
+    std::string text;
+    for (const size_t line : lines) ConcatTo(&text, texts_[line], "\n");
+    return text;
+  }
+
+  static size_t CountLines(const std::vector<Unit>& units) {
+    size_t count = 0;
+    for (const Unit& unit : units) count += unit.lines.size();
+    return count;
+  }
+
+  const Script& script_;
+  const PlayOptions& options_;
+  std::vector<std::string> texts_;  // of each line of the script
+  std::string failure_;
+  int replays_ = 1;
+};
+
+}  // namespace
+
+absl::StatusOr<Shrunk> Shrink(const std::string& text, const PlayOptions& options) {
+  const absl::StatusOr<Script> script = ParseScript(text);
+  if (!script.ok()) return script.status();
+  return Shrinker(*script, options).Run();
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,210 @@
+// Updates of whole transcripts: what is written, what is left as it is, and what is said about it.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
+#include "gtest/gtest.h"
+#include "harness/transcript/replay.h"
+#include "harness/transcript/testing/replay_fixture.h"
+#include "harness/transcript/update/pending.h"
+
+namespace tidemark::transcript {
+namespace {
+
+TEST_F(ReplayTest, ATranscriptThatExpectsNothingFails) {
+  const std::string start = R"({"note": "to be written"})";
+  for (const Lines& lines : {Lines{}, Lines{start}, Lines{kThree}, Lines{kThree, kAdvance50}}) {
+    EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines.size();
+    EXPECT_TRUE(Told("the transcript expects no message")) << replayed_.text;
+    options_.update = true;
+    EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines.size();
+    options_.update = false;
+  }
+}
+
+// The versions of a node that uses the time of day, and the order in which nodes answer, are
+// different in each run.
+TEST_F(ReplayTest, AnUpdateInRealTimeExpectsOnlyWhatEachRunHas) {
+  options_.play.real_clock = true;
+  options_.play.match = MatchMode::kJson;
+  const char kNode[] =
+      R"(read -r l; echo '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'; )"
+      R"(read -r l; read -r l; )"
+      R"(echo '{"src":"n1","dest":"c1","body":{"type":"id","in_reply_to":1,"id":'$$'}}'; )"
+      R"(echo '{"src":"n1","dest":"c1","body":{"type":"id","in_reply_to":2}}'; read -r l)";
+  options_.play.command = {"sh", "-c", kNode};
+  const char kFirst[] = R"({"src": "c1", "dest": "n1", "body": {"type": "new", "msg_id": 1}})";
+  const char kSecond[] = R"({"src": "c1", "dest": "n1", "body": {"type": "new", "msg_id": 2}})";
+  const Lines lines = {R"({"start": ["n1"]})", kFirst, kSecond};
+  const Lines updated = Updated(lines);
+  ASSERT_EQ(updated.size(), 6);
+  EXPECT_EQ(updated[3], R"({"any_order": true})");
+  EXPECT_EQ(
+      updated[4],
+      R"({"src": "n1", "dest": "c1", "body": {"type": "id", "in_reply_to": 1, "id": "<any>"}})");
+  EXPECT_EQ(updated[5], R"({"src":"n1","dest":"c1","body":{"type":"id","in_reply_to":2}})");
+}
+
+// What a failing replay keeps for a review must pass in the next run as well.
+TEST_F(ReplayTest, PendingChangesInRealTimeExpectOnlyWhatEachRunHas) {
+  options_.play.real_clock = true;
+  options_.play.match = MatchMode::kJson;
+  options_.keep_pending = true;
+  options_.play.command = {
+      "sh", "-c",
+      R"(read -r l; echo '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'; )"
+      R"(read -r l; echo '{"src":"n1","dest":"c1","body":{"in_reply_to":1,"id":'$$'}}'; read -r l)"};
+  EXPECT_EQ(Play({R"({"start": ["n1"]})", kEcho}), Verdict::kMismatch);
+  EXPECT_EQ(replayed_.text.find("\"id\":"), replayed_.text.rfind("\"id\":")) << replayed_.text;
+  const std::optional<Pending> pending = PendingOf(path_);
+  ASSERT_TRUE(pending);
+  ASSERT_EQ(Decide(*pending, {Decision::kAccept}), absl::OkStatus());
+  EXPECT_EQ(ReplayFile(path_, options_).verdict, Verdict::kPassed) << *ReadWholeFile(path_);
+}
+
+TEST_F(ReplayTest, AFloodIsNotWrittenDown) {
+  options_.update = true;
+  const std::string flood =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "flood", "msg_id": 1, "lines": 5000, "bytes": 1}})";
+  for (const bool real : {false, true}) {
+    options_.play.real_clock = real;
+    EXPECT_EQ(Play({kThree, flood}), Verdict::kMismatch);
+    EXPECT_TRUE(Told("messages that no line expects came after line 2")) << replayed_.text;
+    EXPECT_EQ(Split(*ReadWholeFile(path_)).size(), 2u);
+  }
+}
+
+// This node answers in another way from its third start on.
+TEST_F(ReplayTest, AnUpdateGoesOnUntilSoManyRunsAgree) {
+  options_.play.real_clock = true;
+  options_.play.match = MatchMode::kJson;
+  options_.confirmations = 3;
+  const std::string starts = dir_.path() + "/starts";
+  options_.play.command = {
+      "sh", "-c",
+      Concat(
+          R"(echo >>)", starts, R"(; n=$(wc -l <)", starts, R"(); read -r l; )",
+          R"(echo '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'; )",
+          R"(read -r l; echo '{"src":"n1","dest":"c1","body":{"in_reply_to":1,"n":'$((n / 3))'}}')",
+          "; read -r l")};
+  const Lines updated = Updated({R"({"start": ["n1"]})", kEcho});
+  ASSERT_EQ(updated.size(), 3);
+  EXPECT_EQ(updated[2], R"({"src": "n1", "dest": "c1", "body": {"in_reply_to": 1, "n": "<any>"}})");
+}
+
+TEST_F(ReplayTest, ARequestIsSentAgainUntilItsAnswerIsTheExpectedOne) {
+  const char kGossip[] =
+      R"({"src": "c1", "dest": "n2", "body": {"type": "gossip", "msg_id": 1, "every_ms": 100}})";
+  const char kGossipOk[] = R"({"src": "n2", "dest": "c1", "body": "<any>"})";
+  const char kHeard[] = R"({"src": "c1", "dest": "n1", "body": {"type": "heard", "msg_id": 2}})";
+  const char kHeardTwo[] =
+      R"({"src": "n1", "dest": "c1", "body": {"type": "heard_ok", "in_reply_to": 2, "msg_id": "<2..>", "gossip": 2}})";
+  const Lines lines = {kThree, kGossip, kGossipOk, R"({"retry_ms": 500})", kHeard, "", kHeardTwo};
+  EXPECT_EQ(Play(lines), Verdict::kPassed) << replayed_.text;
+  EXPECT_EQ(Updated(lines), lines);
+  Lines impatient = lines;
+  impatient[3] = R"({"retry_ms": 100})";
+  EXPECT_EQ(Play(impatient), Verdict::kMismatch);
+  EXPECT_TRUE(Told(":7: a different message came (at 1") && Told("body.gossip: expected 2, got 0"))
+      << replayed_.text;
+}
+
+TEST_F(ReplayTest, AnUpdateWritesWhatCame) {
+  EXPECT_EQ(
+      Updated({kThree, "", kEcho, R"({"note": "n"})", kRemind, kAdvance50, "", kEcho}),
+      (Lines{
+          kThree, "", kEcho, kEchoOk, R"({"note": "n"})", kRemind, kAdvance50,
+          R"({"src": "n1", "dest": "c1", "body": {"type": "remind_ok", "in_reply_to": 3, "msg_id": 2, "echo": 1, "at_ms": 50}})",
+          "", kEcho,
+          R"({"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 1, "msg_id": 3, "echo": 5}})"}));
+}
+
+TEST_F(ReplayTest, AnUpdateReplacesAndRemoves) {
+  EXPECT_EQ(
+      Updated({kThree, kRemindOk, kEcho, kAskOk, "", kRemindOk, kAsk}),
+      (Lines{
+          kThree, kEcho, kEchoOk, "", kAsk,
+          R"({"src": "n1", "dest": "c1", "body": {"type": "ask_ok", "in_reply_to": 2, "msg_id": 2, "echo": "q", "answered_by": "n2", "at_ms": 2}})"}));
+}
+
+// Follows the recipe, with inputs only. Every request gets its answer.
+TEST_F(ReplayTest, AnUpdateLetsTimeRunOnUntilAllIsAnswered) {
+  EXPECT_EQ(
+      Updated({kThree, kRemind, kAsk}),
+      (Lines{
+          kThree, kRemind, kAsk, kAskOk,
+          R"({"src": "n1", "dest": "c1", "body": {"type": "remind_ok", "in_reply_to": 3, "msg_id": 2, "echo": 1, "at_ms": 50}})"}));
+}
+
+TEST_F(ReplayTest, AnUpdateSaysWhatIsNotAnsweredAndWritesTheRest) {
+  options_.update = true;
+  const std::string nobody =
+      R"({"src": "c1", "dest": "n1", "body": {"type": "ask", "msg_id": 2, "peer": "n9", "echo": "q"}})";
+  EXPECT_EQ(Play({kThree, nobody, kEcho}), Verdict::kMismatch);
+  EXPECT_TRUE(Told(":2: this request is not answered") && Told("updated ")) << replayed_.text;
+  EXPECT_FALSE(Told("To let time pass")) << "an update has done that: " << replayed_.text;
+  options_.update = false;
+  EXPECT_EQ(
+      Play(
+          {kThree, nobody, kEcho,
+           R"({"src": "n1", "dest": "n9", "body": {"type": "question", "echo": "q", "client": "c1", "client_msg_id": 2}})",
+           kEchoOk, kAskUnanswered}),
+      Verdict::kPassed)
+      << replayed_.text;
+}
+
+// Otherwise the update would wait for a minute and write down everything that nodes say to each
+// other in that time.
+TEST_F(ReplayTest, WhatTheDeadWereAskedIsNotWaitedFor) {
+  options_.update = true;
+  EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kRemind, R"({"kill": "n1"})"}), Verdict::kMismatch);
+  EXPECT_TRUE(Told(":4: this request is not answered by the end of the transcript (at 0 ms)"))
+      << replayed_.text;
+}
+
+// Only the author knows what that peer would answer.
+TEST_F(ReplayTest, TimeDoesNotRunOnWhereAPeerThatIsPlayedWasSpokenTo) {
+  options_.update = true;
+  const std::string one = R"({"start": ["n1"], "nodes": ["n1", "n2"]})";
+  EXPECT_EQ(Play({one, kAsk, kRemind}), Verdict::kMismatch);
+  EXPECT_TRUE(Told("This transcript plays n2.")) << replayed_.text;
+  EXPECT_EQ(
+      Split(*ReadWholeFile(path_)),
+      (Lines{
+          one, kAsk,
+          R"({"src": "n1", "dest": "n2", "body": {"type": "question", "echo": "q", "client": "c1", "client_msg_id": 2}})",
+          kRemind}));
+}
+
+TEST_F(ReplayTest, WhatIsMeantToBeUnansweredIsNotWaitedFor) {
+  const Lines lines = {kThree, kRemind, kEcho, kEchoOk, kRemindUnanswered};
+  EXPECT_EQ(Updated(lines), lines);
+}
+
+TEST_F(ReplayTest, AnUpdatePrintsItsDiff) {
+  options_.update = true;
+  EXPECT_EQ(Play({kThree, kEcho, kRemindOk}), Verdict::kPassed) << replayed_.text;
+  EXPECT_EQ(replayed_.text, "updated " + path_ +
+                                ". Check each changed line, because the test now expects it:\n"
+                                "  -3  " +
+                                kRemindOk + "\n  +3  " + kEchoOk + "\n");
+}
+
+TEST_F(ReplayTest, AnUpdateOfWhatPassesChangesNothing) {
+  const Lines lines = {kThree, kEcho, kEchoOk};
+  EXPECT_EQ(Updated(lines), lines);
+}
+
+TEST_F(ReplayTest, WhatNoTranscriptCanExpectIsNotWritten) {
+  const Lines lines = {kThree,
+                       R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": "oops"}})"};
+  options_.update = true;
+  EXPECT_EQ(Play(lines), Verdict::kMismatch);
+  EXPECT_TRUE(Told("oops")) << replayed_.text;
+  EXPECT_EQ(Split(*ReadWholeFile(path_)), lines);
+}
+
+}  // namespace
+}  // namespace tidemark::transcript

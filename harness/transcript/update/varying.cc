@@ -1,0 +1,173 @@
+#include "harness/transcript/update/varying.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "harness/transcript/match/assign.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using wire::Json;
+
+// Consecutive expected lines. Notes and blank lines may stand between them.
+struct Group {
+  std::vector<const ScriptLine*> lines;
+  bool any_order = false;
+};
+
+std::vector<Group> GroupsOf(const Script& script) {
+  std::vector<Group> groups(1);
+  for (const ScriptLine& line : script.lines) {
+    if (std::holds_alternative<Silent>(line.step)) continue;
+    if (std::holds_alternative<Expected>(line.step)) {
+      groups.back().lines.push_back(&line);
+    } else {
+      const auto* any_order = std::get_if<AnyOrder>(&line.step);
+      groups.push_back({{}, any_order != nullptr && any_order->on});
+    }
+  }
+  return groups;
+}
+
+// Changes to the text of a script.
+class Edits {
+ public:
+  explicit Edits(const Script& script) : script_(script) {}
+
+  void Replace(const ScriptLine* line, std::string text) { replaced_[line] = std::move(text); }
+  void LetComeInAnyOrder(const Group& group) {
+    if (!group.any_order) unordered_.insert(group.lines.front());
+  }
+
+  std::string Text() const {
+    std::string text;
+    for (const ScriptLine& line : script_.lines) {
+      if (unordered_.contains(&line)) ConcatTo(&text, kAnyOrder, "\n");
+      const auto replaced = replaced_.find(&line);
+      text.append(replaced == replaced_.end() ? line.text : replaced->second).push_back('\n');
+    }
+    if (!script_.ends_with_newline && !text.empty()) text.pop_back();
+    return text;
+  }
+
+ private:
+  const Script& script_;
+  std::map<const ScriptLine*, std::string> replaced_;
+  std::set<const ScriptLine*> unordered_;
+};
+
+const Json& JsonOf(const ScriptLine* line) { return std::get<Expected>(line->step).json; }
+
+bool SameMember(const Json& one, const Json& other, std::string_view name) {
+  const Json* const left = one.Find(name);
+  const Json* const right = other.Find(name);
+  return left == nullptr || right == nullptr ? left == right : *left == *right;
+}
+
+// Returns whether both are the same answer to the same request. Any node may have given it.
+bool SameAnswer(const Json& one, const Json& other) {
+  const Json* const left = one.Find("body");
+  const Json* const right = other.Find("body");
+  if (left == nullptr || right == nullptr) return one == other;
+  return SameMember(one, other, "dest") && SameMember(*left, *right, "in_reply_to") &&
+         SameMember(*left, *right, "type");
+}
+
+// Returns the line of `after` that belongs to each of `before`; empty if some have none.
+std::vector<size_t> Counterparts(const Group& before, const Group& after) {
+  const size_t count = before.lines.size();
+  if (after.lines.size() != count) return {};
+  const MayPair same = [&](size_t i, size_t j) {
+    return SameAnswer(JsonOf(before.lines[i]), JsonOf(after.lines[j]));
+  };
+  std::vector<size_t> in_order(count);
+  for (size_t i = 0; i < count; ++i) in_order[i] = i;
+  if (std::all_of(in_order.begin(), in_order.end(), [&](size_t i) { return same(i, i); })) {
+    return in_order;
+  }
+  std::vector<size_t> partners = Assign(count, count, same);
+  const bool all = std::find(partners.begin(), partners.end(), kNoPartner) == partners.end();
+  return all ? partners : std::vector<size_t>();
+}
+
+Json Any() { return Json::String("<any>"); }
+
+Json CommonValue(const Json& before, const Json& after);
+
+Json CommonMembers(const Json& before, const Json& after) {
+  std::vector<Json::Member> members;
+  for (const auto& [key, value] : after.members()) {
+    const Json* const other = before.Find(key);
+    if (other != nullptr) members.emplace_back(key, CommonValue(*other, value));
+  }
+  const bool has_all = members.size() == std::max(before.members().size(), after.members().size());
+  if (!has_all && !IsOpen(before)) members.emplace_back("...", Any());
+  return Json::Object(std::move(members));
+}
+
+bool IsPermutation(const Json& one, const Json& other) {
+  const std::vector<Json>&left = one.items(), &right = other.items();
+  return std::is_permutation(left.begin(), left.end(), right.begin(), right.end());
+}
+
+Json CommonItems(const Json& before, const Json& after) {
+  std::vector<Json> items;
+  if (IsPermutation(before, after)) {
+    items = after.items();
+    items.insert(items.begin(), Json::String("<any_order>"));
+    return Json::Array(std::move(items));
+  }
+  if (before.items().size() != after.items().size()) return Any();
+  for (size_t i = 0; i < after.items().size(); ++i) {
+    items.push_back(CommonValue(before.items()[i], after.items()[i]));
+  }
+  return Json::Array(std::move(items));
+}
+
+// Returns a value with patterns that matches both.
+Json CommonValue(const Json& before, const Json& after) {
+  if (before == after) return after;
+  if (before.is_object() && after.is_object()) return CommonMembers(before, after);
+  const bool lists = before.is_array() && after.is_array() && !IsInAnyOrder(before);
+  return lists ? CommonItems(before, after) : Any();
+}
+
+void Join(const Group& before, const Group& after, Edits* edits) {
+  const std::vector<size_t> counterparts = Counterparts(before, after);
+  for (size_t i = 0; i < counterparts.size(); ++i) {
+    const ScriptLine* const line = after.lines[counterparts[i]];
+    const Json common = CommonValue(JsonOf(before.lines[i]), JsonOf(line));
+    if (common != JsonOf(line)) edits->Replace(line, common.Spaced());
+  }
+  if (!std::is_sorted(counterparts.begin(), counterparts.end())) edits->LetComeInAnyOrder(after);
+}
+
+}  // namespace
+
+std::string LeaveOrderOpen(const Script& before, const Script& after) {
+  const std::vector<Group> olds = GroupsOf(before), news = GroupsOf(after);
+  Edits edits(after);
+  for (size_t i = 0; i < std::min(olds.size(), news.size()); ++i) {
+    if (olds[i].lines.empty() && news[i].lines.size() > 1) edits.LetComeInAnyOrder(news[i]);
+  }
+  return edits.Text();
+}
+
+std::string InCommon(const Script& before, const Script& after) {
+  const std::vector<Group> olds = GroupsOf(before), news = GroupsOf(after);
+  Edits edits(after);
+  for (size_t i = 0; i < std::min(olds.size(), news.size()); ++i) Join(olds[i], news[i], &edits);
+  return edits.Text();
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,5 @@
+load("//:tools/moved.bzl", "moved")
+
+moved({
+    "throughput": "//bench/node:throughput",
+})

@@ -1,0 +1,22 @@
+// Short functions that create the operations of a txn, for tests.
+#ifndef TIDEMARK_NODE_KV_TESTING_TXN_OPS_H_
+#define TIDEMARK_NODE_KV_TESTING_TXN_OPS_H_
+
+#include <string>
+#include <utility>
+
+#include "protocol/command.h"
+
+namespace tidemark::kv {
+
+inline TxnOp R(std::string key) { return {TxnOp::Kind::kRead, std::move(key), ""}; }
+inline TxnOp W(std::string key, std::string v) {
+  return {TxnOp::Kind::kWrite, std::move(key), std::move(v)};
+}
+inline TxnOp A(std::string key, std::string v) {
+  return {TxnOp::Kind::kAppend, std::move(key), std::move(v)};
+}
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_NODE_KV_TESTING_TXN_OPS_H_

@@ -1,0 +1,63 @@
+#include "node/net/clients/access.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "common/base/overloaded.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr std::string_view kUriPrefix = "tidemark:access/";
+constexpr Access kAll[] = {Access::kNone, Access::kRead, Access::kWrite, Access::kAdmin};
+
+}  // namespace
+
+std::string_view NameOf(Access access) {
+  switch (access) {
+    case Access::kNone:
+      return "none";
+    case Access::kRead:
+      return "read";
+    case Access::kWrite:
+      return "write";
+    case Access::kAdmin:
+      return "admin";
+  }
+  return "";
+}
+
+std::optional<Access> AccessNamed(std::string_view name) {
+  for (const Access access : kAll) {
+    if (NameOf(access) == name) return access;
+  }
+  return std::nullopt;
+}
+
+Access RequiredFor(const server::RequestBody& request) {
+  return std::visit(Overloaded{[](const server::ReadRequest&) { return Access::kRead; },
+                               [](const server::WriteRequest& write) {
+                                 return std::holds_alternative<kv::ChangeMember>(write.operation)
+                                            ? Access::kAdmin
+                                            : Access::kWrite;
+                               },
+                               [](const server::RywReadRequest&) { return Access::kRead; },
+                               [](const server::StatusRequest&) { return Access::kRead; },
+                               [](const server::EchoRequest&) { return Access::kRead; },
+                               [](const server::TransferRequest&) { return Access::kAdmin; },
+                               [](const server::MembersRequest&) { return Access::kRead; }},
+                    request);
+}
+
+Access AccessOfCertificate(const std::vector<std::string>& uris) {
+  Access highest = Access::kNone;
+  for (const std::string& uri : uris) {
+    if (!uri.starts_with(kUriPrefix)) continue;
+    const std::optional<Access> access =
+        AccessNamed(std::string_view(uri).substr(kUriPrefix.size()));
+    highest = std::max(highest, access.value_or(Access::kNone));
+  }
+  return highest;
+}
+
+}  // namespace tidemark::net

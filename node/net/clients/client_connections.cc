@@ -1,0 +1,166 @@
+#include "node/net/clients/client_connections.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "common/net/lingering_socket.h"
+
+namespace tidemark::net {
+namespace {
+
+// The node knows a client by the number of its connection.
+server::ClientRef RefOf(uint64_t connection, size_t request, bool in_session) {
+  std::string client(sizeof connection, '\0');
+  std::memcpy(client.data(), &connection, sizeof connection);
+  return {std::move(client), static_cast<int64_t>(request), in_session};
+}
+
+uint64_t ConnectionOf(const server::ClientRef& ref) {
+  uint64_t connection = 0;
+  TM_ASSERT(ref.client.size() == sizeof connection);
+  std::memcpy(&connection, ref.client.data(), sizeof connection);
+  return connection;
+}
+
+}  // namespace
+
+ClientConnections::ClientConnections(const IoContext& io, ThreadNumber thread,
+                                     const ClientOptions& options, const SharedLimits* limits,
+                                     Mailbox* core, ClientCounts* counts)
+    : io_(io),
+      thread_(thread),
+      options_(options),
+      limits_(limits),
+      core_(core),
+      counts_(counts),
+      gateway_options_{.of_one_client = true},
+      next_number_(thread.index) {
+  TM_ASSERT(thread.index < thread.count);
+}
+
+size_t ClientConnections::ThreadOf(const server::ClientRef& client, size_t threads) {
+  return ConnectionOf(client) % threads;
+}
+
+void ClientConnections::Add(int fd, std::unique_ptr<Transport> transport) {
+  const uint64_t number = std::exchange(next_number_, next_number_ + thread_.count);
+  auto connection = std::make_shared<ClientConnection>(this, number, fd, std::move(transport));
+  connections_.emplace(number, connection);
+  connection->Start();
+}
+
+void ClientConnections::SendReplies(std::vector<server::Reply> replies) {
+  std::vector<std::shared_ptr<ClientConnection>> answered;
+  for (server::Reply& reply : replies) {
+    const auto found = connections_.find(ConnectionOf(reply.to));
+    if (found == connections_.end()) continue;
+    found->second->AddReply(std::move(reply));
+    if (answered.empty() || answered.back() != found->second) answered.push_back(found->second);
+  }
+  std::sort(answered.begin(), answered.end());
+  answered.erase(std::unique(answered.begin(), answered.end()), answered.end());
+  for (const auto& connection : answered) connection->Continue();
+}
+
+std::vector<std::shared_ptr<ClientConnection>> ClientConnections::AllConnections() const {
+  std::vector<std::shared_ptr<ClientConnection>> all;
+  all.reserve(connections_.size());
+  for (const auto& [number, connection] : connections_) all.push_back(connection);
+  return all;
+}
+
+void ClientConnections::ResumeReading() {
+  for (const auto& connection : AllConnections()) connection->ResumeReading();
+}
+
+void ClientConnections::CheckTimeouts() {
+  const Time now = Now();
+  for (const auto& connection : AllConnections()) connection->CheckTimeouts(now);
+}
+
+void ClientConnections::RecheckAccess() {
+  for (const auto& connection : AllConnections()) connection->RecheckAccess();
+}
+
+void ClientConnections::Finish() {
+  finishing_ = true;
+  for (const auto& connection : AllConnections()) connection->Continue();
+}
+
+void ClientConnections::Abandon() {
+  finishing_ = true;
+  for (const auto& connection : AllConnections()) connection->Abandon();
+}
+
+const wire::GatewayOptions& ClientConnections::gateway_options() {
+  gateway_options_.max_line_bytes = limits_->max_line_bytes();
+  return gateway_options_;
+}
+
+void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t bytes,
+                                   server::ClientRequest request) {
+  request.from = RefOf(connection, number, request.from.in_session);
+  requests_.emplace_back(std::move(request));
+  request_bytes_ += bytes;
+}
+
+void ClientConnections::SubmitRequests() {
+  core_->Put(&requests_, std::exchange(request_bytes_, 0));
+}
+
+void ClientConnections::Log(log::Level level, std::string text, std::string kind) {
+  core_->Put(LogMessage{{level, std::move(text)}, std::move(kind)});
+}
+
+void ClientConnections::UpdateBufferedBytes(ClientConnection* connection) {
+  if (!connection->open()) return;
+  CountBufferedBytes(connection, connection->buffered_bytes());
+  // Some thread has more than its share then. If it is another one, that thread sees it within a
+  // second.
+  const bool too_much = counts_->buffered_bytes > options_.max_buffered_bytes;
+  if (too_much && buffered_bytes_ > options_.max_buffered_bytes / thread_.count) {
+    DisconnectTheLargest();
+  }
+}
+
+void ClientConnections::CountBufferedBytes(ClientConnection* connection, size_t now) {
+  const size_t before = std::exchange(*connection->counted_bytes(), now);
+  if (now == before) return;
+  buffered_bytes_ = buffered_bytes_ - before + now;
+  counts_->buffered_bytes += now - before;  // which may wrap around
+}
+
+void ClientConnections::DisconnectTheLargest() {
+  const auto largest =
+      std::max_element(connections_.begin(), connections_.end(), [](const auto& a, const auto& b) {
+        return a.second->buffered_bytes() < b.second->buffered_bytes();
+      });
+  TM_ASSERT(largest != connections_.end());
+  const std::shared_ptr<ClientConnection> connection = largest->second;
+  server::Error error;
+  error.code = server::ErrorCode::kUnavailable;
+  error.text = Concat("the clients of ", options_.node, " leave too many answers unread and too ",
+                      "many lines unfinished, and of those that share a thread this one the most: ",
+                      connection->buffered_bytes(), " bytes");
+  error.reason = server::Reason::kOverloaded;
+  error.retry_after_ms = 1'000;
+  connection->Drop(error);
+}
+
+void ClientConnections::Linger(int fd) {
+  ++counts_->lingering;
+  CloseWhenDelivered(io_.loop, fd, [counts = counts_] { --counts->lingering; });
+}
+
+void ClientConnections::Remove(ClientConnection* connection) {
+  CountBufferedBytes(connection, 0);
+  --counts_->connections;
+  const size_t removed = connections_.erase(connection->number());
+  TM_ASSERT(removed == 1);
+}
+
+}  // namespace tidemark::net

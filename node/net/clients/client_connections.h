@@ -1,0 +1,114 @@
+// The clients' connections of one I/O thread, and the limits on what they cost together.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTIONS_H_
+#define TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTIONS_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "common/net/connection.h"
+#include "node/net/clients/client_connection.h"
+#include "node/net/clients/client_options.h"
+#include "node/net/mailbox.h"
+#include "node/server/io.h"
+#include "protocol/requests.h"
+
+namespace tidemark::net {
+
+// Counts for all I/O threads.
+struct ClientCounts {
+  // In this order, because a connection lingers before it stops being open.
+  size_t sockets() const {
+    const size_t open = connections;
+    return open + lingering;
+  }
+
+  std::atomic<size_t> connections = 0;      // open now
+  std::atomic<size_t> lingering = 0;        // closed, but their last answers are on their way
+  std::atomic<size_t> buffered_bytes = 0;   // see ClientConnection::buffered_bytes
+  std::atomic<uint64_t> refused_lines = 0;  // malformed, misdirected
+  std::atomic<uint64_t> disconnected = 0;   // clients that were too slow
+};
+
+struct ThreadNumber {
+  size_t index = 0;
+  size_t count = 1;  // of I/O threads
+};
+
+// For its thread only.
+class ClientConnections {
+ public:
+  // All pointers must outlive this object.
+  ClientConnections(const IoContext& io, ThreadNumber thread, const ClientOptions& options,
+                    const SharedLimits* limits, Mailbox* core, ClientCounts* counts);
+
+  // Takes ownership of `fd`, a new connection.
+  void Add(int fd, std::unique_ptr<Transport> transport);
+  // Sends each reply to the connection that the request came from. If that is closed, the reply is
+  // dropped.
+  void SendReplies(std::vector<server::Reply> replies);
+  // To be called when the mailbox was full and has been emptied.
+  void ResumeReading();
+  // To be called once a second.
+  void CheckTimeouts();
+  // To be called when tokens or certificates were reloaded.
+  void RecheckAccess();
+  // From now on refuses new requests and closes each connection whose requests have been answered.
+  void Finish();
+  // The same, without waiting for requests that have no answer yet.
+  void Abandon();
+
+  // Returns the index of the thread, of `threads`, that has the connection of `client`.
+  static size_t ThreadOf(const server::ClientRef& client, size_t threads);
+
+  // The rest is for the connections.
+
+  const IoContext& io() const { return io_; }
+  const ClientOptions& options() const { return options_; }
+  const SharedLimits& limits() const { return *limits_; }
+  const wire::GatewayOptions& gateway_options();
+  bool core_is_busy() const { return core_->full(); }
+  bool finishing() const { return finishing_; }
+  // AddRequest collects requests, and SubmitRequests gives them to the core thread. `number` is the
+  // request's in the connection's RequestTable, and `bytes` the length of its line.
+  void AddRequest(uint64_t connection, size_t number, size_t bytes, server::ClientRequest request);
+  void SubmitRequests();
+  void CountRefusedLine() { ++counts_->refused_lines; }
+  void CountDisconnected() { ++counts_->disconnected; }
+  void Log(log::Level level, std::string text, std::string kind);
+  // To be called when connection->buffered_bytes() may have changed. If the connections of all
+  // threads buffer too much together, and those of this thread more than its share, closes one of
+  // the latter, maybe this one.
+  void UpdateBufferedBytes(ClientConnection* connection);
+  // Takes ownership of `fd`, and closes it when the client has got what was written to it.
+  void Linger(int fd);
+  void Remove(ClientConnection* connection);
+
+ private:
+  // Returns a copy, because a call to a connection may remove it.
+  std::vector<std::shared_ptr<ClientConnection>> AllConnections() const;
+  void CountBufferedBytes(ClientConnection* connection, size_t now);
+  void DisconnectTheLargest();
+
+  const IoContext io_;
+  const ThreadNumber thread_;
+  const ClientOptions options_;
+  const SharedLimits* const limits_;
+  Mailbox* const core_;
+  ClientCounts* const counts_;
+  wire::GatewayOptions gateway_options_;
+  absl::flat_hash_map<uint64_t, std::shared_ptr<ClientConnection>> connections_;  // by number
+  uint64_t next_number_;
+  size_t buffered_bytes_ = 0;  // of this thread's connections
+  bool finishing_ = false;
+  std::vector<server::Input> requests_;  // not submitted yet
+  size_t request_bytes_ = 0;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_CLIENT_CONNECTIONS_H_

@@ -1,0 +1,113 @@
+// Tests what clients may take their time for. The test decides when the time is checked.
+#include "node/net/clients/client_connections.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/endpoint.h"
+#include "common/net/io_thread.h"
+#include "common/testing/await.h"
+#include "common/testing/client.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Optional;
+
+constexpr char kBegin[] = R"({"body": {"type": "echo", "msg_id": 1, "echo": ")";
+constexpr char kEnd[] = "\"}}\n";
+
+// One client, and the thread that serves it.
+class PatienceTest : public ::testing::Test {
+ protected:
+  ~PatienceTest() override { thread_.Stop(); }
+
+  void Connect() {
+    connections_.emplace(thread_.io(), ThreadNumber{}, options_, &limits_, &core_, &counts_);
+    const ListeningSocket listening = *Listen({"127.0.0.1", 0});
+    client_ = std::make_unique<Client>(listening.endpoint.port());
+    pollfd arrived{listening.fd, POLLIN, 0};
+    TM_ASSERT(poll(&arrived, 1, 30'000) == 1);
+    const int fd = accept4(listening.fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    close(listening.fd);
+    ++counts_.connections;
+    Run([&] { connections_->Add(fd, NewPlainTransport(fd)); });
+  }
+  // Runs `task` in the thread, and waits for its end.
+  void Run(const std::function<void()>& task) {
+    std::promise<void> done;
+    thread_.loop()->Post([&] {
+      task();
+      done.set_value();
+    });
+    done.get_future().wait();
+  }
+  void CheckTimeouts() {
+    Run([this] { connections_->CheckTimeouts(); });
+  }
+  void AnswerWith(const std::string& text) {
+    std::vector<server::Input> asked;
+    TM_ASSERT(Await([&] {
+      asked = core_.TakeAll().inputs;
+      return !asked.empty();
+    }));
+    const server::ClientRef from = std::get<server::ClientRequest>(asked.at(0)).from;
+    Run([&] { connections_->SendReplies({{from, server::EchoOk{Concat("\"", text, "\"")}}}); });
+  }
+
+  ClientOptions options_;
+  SharedLimits limits_{Limits()};
+  Mailbox core_{size_t{32} << 20};
+  ClientCounts counts_;
+  IoThread thread_;
+  std::optional<ClientConnections> connections_;
+  std::unique_ptr<Client> client_;
+};
+
+// This one gets 13 s more.
+TEST_F(PatienceTest, ALongLineMayTakeLonger) {
+  options_.line_timeout = Duration();
+  Connect();
+  client_->Send(Concat(kBegin, std::string(900'000, 'x')));
+  ASSERT_TRUE(Await([this] { return counts_.buffered_bytes >= 900'000; }));
+  CheckTimeouts();
+  client_->Send(kEnd);
+  AnswerWith("read");
+  EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+}
+
+TEST_F(PatienceTest, ALongAnswerMayStillBeOnItsWayOnce) {
+  Connect();
+  client_->Send(Concat(kBegin, kEnd));
+  AnswerWith(std::string(30'000'000, 'x'));
+  CheckTimeouts();
+  EXPECT_THAT(client_->Line(), Optional(HasSubstr("echo_ok")));
+}
+
+TEST_F(PatienceTest, AClientWithMuchToReadStaysAsLongAsItReads) {
+  Connect();
+  client_->Send(Concat(kBegin, kEnd));
+  AnswerWith(std::string(30'000'000, 'x'));
+  for (size_t bytes = 1'000'000; bytes < 4'000'000; bytes += 1'000'000) {
+    client_->Rest([bytes](std::string_view received) { return received.size() >= bytes; });
+    CheckTimeouts();
+  }
+  EXPECT_EQ(counts_.disconnected, 0u);
+}
+
+}  // namespace
+}  // namespace tidemark::net

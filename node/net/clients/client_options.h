@@ -1,0 +1,69 @@
+// How much the clients' connections may cost a node.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_OPTIONS_H_
+#define TIDEMARK_NODE_NET_CLIENTS_CLIENT_OPTIONS_H_
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "common/base/time.h"
+#include "node/net/clients/tokens.h"
+#include "node/raft/types.h"
+#include "protocol/limits.h"
+
+namespace tidemark::net {
+
+struct ClientOptions {
+  raft::NodeId node;  // this node's name
+  // How clients authenticate. If there are neither tokens nor certificates, every client may do
+  // everything.
+  const Tokens* tokens = nullptr;  // may be null
+  bool certificates = false;       // clients may show certificates
+  bool authenticates() const { return tokens != nullptr || certificates; }
+  size_t max_connections = 10'000;
+  // Limits for one connection. While it has so many unanswered requests, or requests of so many
+  // bytes, nothing more is read from it.
+  size_t first_requests = 16;  // before the first answer
+  size_t max_requests = 1'024;
+  size_t max_request_bytes = size_t{4} << 20;
+  // How many of its lines are handled before the thread serves others. The connections between
+  // nodes have the same threads.
+  size_t max_lines_per_turn = 1'024;
+  // Limit for all connections together: unfinished lines, and answers that the clients have not
+  // read. Beyond it, the client that holds the most is disconnected.
+  size_t max_buffered_bytes = size_t{256} << 20;
+  Duration handshake_timeout = Duration::Millis(10'000);
+  // How long a line may take from its first byte to its newline. Long lines get one second more per
+  // 64 KiB.
+  Duration line_timeout = Duration::Millis(30'000);
+};
+
+// The limits of the cluster that the I/O threads need. The core thread sets them.
+class SharedLimits {
+ public:
+  explicit SharedLimits(const Limits& limits) { Set(limits); }
+
+  void Set(const Limits& limits) {
+    max_line_bytes_ = limits.line;
+    max_answer_bytes_ = limits.answer;
+    max_frame_bytes_ = LongestPeerLine(limits);
+  }
+  uint64_t max_line_bytes() const { return max_line_bytes_.load(std::memory_order_relaxed); }
+  // The longest message of a peer.
+  uint64_t max_frame_bytes() const { return max_frame_bytes_.load(std::memory_order_relaxed); }
+  // The most bytes of answers that a client may leave unread: two of the longest answers, and at
+  // least 8 MiB.
+  uint64_t max_unread_bytes() const {
+    return std::max(2 * max_answer_bytes_.load(std::memory_order_relaxed), uint64_t{8} << 20);
+  }
+
+ private:
+  std::atomic<uint64_t> max_line_bytes_;
+  std::atomic<uint64_t> max_answer_bytes_;
+  std::atomic<uint64_t> max_frame_bytes_;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_CLIENT_OPTIONS_H_

@@ -1,0 +1,132 @@
+#include "node/net/clients/client_port.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <string>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/endpoint.h"
+#include "node/server/sizes.h"
+#include "node/wire/gateway.h"
+#include "protocol/reply_codec.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr Liveness kClientLiveness{.idle = Duration::Millis(30'000),
+                                   .unacknowledged = Duration::Millis(30'000)};
+constexpr size_t kMaxUnencodedBytes = size_t{4} << 20;
+
+}  // namespace
+
+ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
+                       const ClientOptions& options, const SharedLimits* limits,
+                       TransportFactory new_transport, Mailbox* core)
+    : threads_(std::move(threads)),
+      options_(options),
+      new_transport_(std::move(new_transport)),
+      core_(core),
+      outboxes_(threads_.size()) {
+  TM_ASSERT(!threads_.empty() && new_transport_ != nullptr);
+  for (size_t i = 0; i < threads_.size(); ++i) {
+    connections_.push_back(std::make_unique<ClientConnections>(
+        threads_[i]->io(), ThreadNumber{i, threads_.size()}, options_, limits, core_, &counts_));
+    threads_[i]->RunEverySecond(
+        [connections = connections_[i].get()] { connections->CheckTimeouts(); });
+  }
+  const auto failed = [this](const std::string& reason) {
+    core_->Put(LogMessage{
+        {log::Level::kError, Concat("no client's connection can be accepted: ", reason,
+                                    ". Raise the limit of open files (ulimit -n) or lower "
+                                    "--max-connections")},
+        "accept"});
+  };
+  listener_ = std::make_shared<Listener>(
+      threads_[0]->loop(), listening_fd,
+      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed});
+  threads_[0]->loop()->Post([listener = listener_] { listener->Start(); });
+}
+
+void ClientPort::Accept(int fd) {
+  if (counts_.sockets() >= options_.max_connections) return RefuseConnection(fd);
+  ++counts_.connections;
+  ConfigureSocket(fd, kClientLiveness);
+  const size_t index = next_thread_++ % threads_.size();
+  threads_[index]->loop()->Post(
+      [this, index, fd] { connections_[index]->Add(fd, new_transport_(fd)); });
+}
+
+// Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
+void ClientPort::RefuseConnection(int fd) {
+  server::Error error;
+  error.code = server::ErrorCode::kUnavailable;
+  error.text = Concat(options_.node, " has as many connections as it accepts (",
+                      options_.max_connections, "): ask another node, or try later");
+  error.reason = server::Reason::kOverloaded;
+  error.retry_after_ms = 1'000;
+  core_->Put(LogMessage{
+      {log::Level::kWarning,
+       Concat("refused a connection of ", RemoteEndpoint(fd).ToString(), ": ", error.text)},
+      "too many connections"});
+  std::string line;
+  wire::AppendRefusal(/*msg_id=*/0, error, &line);
+  line.push_back('\n');
+  (void)send(fd, line.data(), line.size(), MSG_NOSIGNAL);
+  DiscardInput(fd);
+  close(fd);
+}
+
+void ClientPort::Send(server::Reply reply) {
+  Outbox& outbox = outboxes_[ClientConnections::ThreadOf(reply.to, threads_.size())];
+  outbox.bytes += server::AnswerBytes(reply.body);
+  outbox.replies.push_back(std::move(reply));
+}
+
+void ClientPort::Flush() {
+  for (size_t i = 0; i < outboxes_.size(); ++i) {
+    if (outboxes_[i].replies.empty()) continue;
+    Outbox outbox = std::exchange(outboxes_[i], {});
+    unencoded_bytes_ += outbox.bytes;
+    threads_[i]->loop()->Post([this, i, outbox = std::move(outbox)]() mutable {
+      connections_[i]->SendReplies(std::move(outbox.replies));
+      unencoded_bytes_ -= outbox.bytes;
+      unencoded_bytes_.notify_one();
+    });
+  }
+  size_t bytes = unencoded_bytes_;
+  while (bytes > kMaxUnencodedBytes) {
+    unencoded_bytes_.wait(bytes);
+    bytes = unencoded_bytes_;
+  }
+}
+
+void ClientPort::RunInEachThread(const std::function<void(ClientConnections*)>& task) {
+  for (size_t i = 0; i < threads_.size(); ++i) {
+    threads_[i]->loop()->Post([task, connections = connections_[i].get()] { task(connections); });
+  }
+}
+
+void ClientPort::ResumeReading() {
+  RunInEachThread([](ClientConnections* connections) { connections->ResumeReading(); });
+}
+
+void ClientPort::RecheckAccess() {
+  RunInEachThread([](ClientConnections* connections) { connections->RecheckAccess(); });
+}
+
+void ClientPort::StopListening() {
+  threads_[0]->loop()->Post([listener = listener_] { listener->Close(); });
+}
+
+void ClientPort::Finish() {
+  RunInEachThread([](ClientConnections* connections) { connections->Finish(); });
+}
+
+void ClientPort::Abandon() {
+  RunInEachThread([](ClientConnections* connections) { connections->Abandon(); });
+}
+
+}  // namespace tidemark::net

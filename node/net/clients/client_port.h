@@ -1,0 +1,73 @@
+// The port for clients, for the core thread: requests arrive through the mailbox, and replies are
+// sent here.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_
+#define TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "common/net/io_thread.h"
+#include "common/net/listener.h"
+#include "common/net/transport.h"
+#include "node/net/clients/client_connections.h"
+#include "node/net/clients/client_options.h"
+#include "node/net/mailbox.h"
+#include "protocol/requests.h"
+
+namespace tidemark::net {
+
+// Creates the transport for a connection. Is called by several threads.
+using TransportFactory = std::function<std::unique_ptr<Transport>(int fd)>;
+
+class ClientPort {
+ public:
+  // Takes ownership of `listening_fd` and accepts connections from now on. All pointers must
+  // outlive this object, and the threads must be stopped before it is destroyed.
+  ClientPort(std::vector<IoThread*> threads, int listening_fd, const ClientOptions& options,
+             const SharedLimits* limits, TransportFactory new_transport, Mailbox* core);
+
+  // Send collects replies, and Flush gives them to the I/O threads. Flush waits if these have not
+  // encoded the earlier replies yet. It does not wait for clients.
+  void Send(server::Reply reply);
+  void Flush();
+
+  // To be called when the mailbox was full and has been emptied.
+  void ResumeReading();
+  // To be called when tokens or certificates were reloaded.
+  void RecheckAccess();
+  void StopListening();
+  // See ClientConnections.
+  void Finish();
+  void Abandon();
+  const ClientCounts& counts() const { return counts_; }
+
+ private:
+  struct Outbox {
+    std::vector<server::Reply> replies;
+    size_t bytes = 0;
+  };
+
+  void Accept(int fd);
+  void RefuseConnection(int fd);
+  // Runs `task` in each thread with its connections.
+  void RunInEachThread(const std::function<void(ClientConnections*)>& task);
+
+  const std::vector<IoThread*> threads_;
+  const ClientOptions options_;
+  const TransportFactory new_transport_;
+  Mailbox* const core_;
+  ClientCounts counts_;
+  std::vector<std::unique_ptr<ClientConnections>> connections_;  // by thread
+  std::vector<Outbox> outboxes_;                                 // by thread
+  std::atomic<size_t> unencoded_bytes_ = 0;                      // of replies that were flushed
+  // These two are for the first thread.
+  std::shared_ptr<Listener> listener_;
+  size_t next_thread_ = 0;  // for the next connection
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_

@@ -1,0 +1,585 @@
+// Tests the port for clients. The test plays the core thread.
+#include "node/net/clients/client_port.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/endpoint.h"
+#include "common/testing/await.h"
+#include "common/testing/client.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::Optional;
+using ::testing::StartsWith;
+
+std::string Echo(int msg_id, const std::string& what) {
+  return Concat(R"({"body": {"type": "echo", "msg_id": )", msg_id, R"(, "echo": )", what, "}}\n");
+}
+
+class ClientPortTest : public ::testing::Test {
+ protected:
+  ClientPortTest() : core_(size_t{32} << 20), limits_(Limits()) {
+    options_.node = "n1";
+    options_.first_requests = 64;
+  }
+  ~ClientPortTest() override {
+    for (const auto& thread : threads_) thread->Stop();
+  }
+
+  void Listen() {
+    const absl::StatusOr<ListeningSocket> listening = net::Listen({"127.0.0.1", 0});
+    ASSERT_TRUE(listening.ok()) << listening.status();
+    at_ = listening->endpoint.port();
+    std::vector<IoThread*> threads;
+    for (int i = 0; i < 2; ++i) {
+      threads_.push_back(std::make_unique<IoThread>());
+      threads.push_back(threads_.back().get());
+    }
+    port_ = std::make_unique<ClientPort>(threads, listening->fd, options_, &limits_,
+                                         NewPlainTransport, &core_);
+  }
+
+  // Returns the next `count` requests that arrive at the core thread. Aborts if none comes within
+  // thirty seconds.
+  std::vector<server::ClientRequest> Asked(size_t count) {
+    while (asked_.size() < count) {
+      pollfd fd{core_.wake_fd(), POLLIN, 0};
+      TM_ASSERT(poll(&fd, 1, 30'000) == 1);
+      MailboxContents mail = core_.TakeAll();
+      for (server::Input& input : mail.inputs) {
+        asked_.push_back(std::move(std::get<server::ClientRequest>(input)));
+      }
+      if (mail.was_full) port_->ResumeReading();
+    }
+    std::vector<server::ClientRequest> first(asked_.begin(), asked_.begin() + count);
+    asked_.erase(asked_.begin(), asked_.begin() + count);
+    return first;
+  }
+  // Whether no request has arrived that Asked has not returned.
+  bool NothingElseAsked() { return asked_.empty() && core_.TakeAll().inputs.empty(); }
+  void AnswerEcho(const server::ClientRequest& request) {
+    port_->Send({request.from, server::EchoOk{std::get<server::EchoRequest>(request.body).echo}});
+    port_->Flush();
+  }
+
+  ClientOptions options_;
+  uint16_t at_ = 0;
+  Mailbox core_;
+  SharedLimits limits_;
+  std::vector<std::unique_ptr<IoThread>> threads_;
+  std::unique_ptr<ClientPort> port_;
+  std::vector<server::ClientRequest> asked_;
+};
+
+TEST_F(ClientPortTest, RepliesGoToTheConnectionOfTheRequestInTheOrderOfCompletion) {
+  Listen();
+  Client one(at_);
+  Client other(at_);
+  one.Send(Echo(1, "\"a\"") + Echo(2, "\"b\""));
+  std::vector<server::ClientRequest> asked = Asked(2);
+  other.Send(Echo(1, "\"c\""));
+  asked.push_back(Asked(1)[0]);
+  for (const int i : {2, 1, 0}) AnswerEcho(asked[i]);
+  EXPECT_EQ(one.Line(),
+            R"({"body": {"type": "echo_ok", "in_reply_to": 2, "msg_id": 0, "echo": "b"}})");
+  EXPECT_EQ(one.Line(),
+            R"({"body": {"type": "echo_ok", "in_reply_to": 1, "msg_id": 1, "echo": "a"}})");
+  EXPECT_EQ(other.Line(),
+            R"({"body": {"type": "echo_ok", "in_reply_to": 1, "msg_id": 0, "echo": "c"}})");
+}
+
+TEST_F(ClientPortTest, AReplyToAClientThatIsGoneReachesNobodyElse) {
+  Listen();
+  const Client staying(at_);
+  std::vector<server::ClientRequest> asked;
+  {
+    Client leaving(at_);
+    for (int i = 0; i < 60; ++i) leaving.Send(Echo(i, "\"for nobody\""));
+    asked = Asked(60);
+  }
+  // Only writing to the connection shows that nobody reads the answers, and not the first time.
+  const auto is_gone = [this] { return port_->counts().connections == 1; };
+  for (size_t last = 59; !Await(is_gone, Duration::Millis(100)); --last) {
+    ASSERT_GT(last, 0u);
+    AnswerEcho(asked[last]);
+  }
+  // Each I/O thread gets one of these.
+  Client one(at_);
+  Client other(at_);
+  one.Send(Echo(1, "\"one\""));
+  const server::ClientRequest of_one = Asked(1)[0];
+  other.Send(Echo(1, "\"other\""));
+  const server::ClientRequest of_other = Asked(1)[0];
+  AnswerEcho(asked[0]);
+  AnswerEcho(of_one);
+  AnswerEcho(of_other);
+  EXPECT_THAT(one.Line(), Optional(HasSubstr("one")));
+  EXPECT_THAT(other.Line(), Optional(HasSubstr("other")));
+}
+
+TEST_F(ClientPortTest, TheErrorAboutAWrongReceiverIsShort) {
+  Listen();
+  Client client(at_);
+  client.Send(Concat(R"({"dest": ")", std::string(100'000, 'n'),
+                     R"(", "body": {"type": "echo", "msg_id": 1, "echo": 1}})", "\n"));
+  const std::optional<std::string> answer = client.Line();
+  ASSERT_THAT(answer, Optional(HasSubstr("dest: this is n1, and the message is for")));
+  EXPECT_LT(answer->size(), 300u);
+}
+
+TEST_F(ClientPortTest, AReplyNamesSenderAndReceiverIfTheRequestDoes) {
+  Listen();
+  Client client(at_);
+  client.Send(R"({"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 7, "echo": 1}})"
+              "\n");
+  AnswerEcho(Asked(1)[0]);
+  EXPECT_THAT(client.Line(), Optional(StartsWith(R"({"src": "n1", "dest": "c1", "body": {)")));
+}
+
+TEST_F(ClientPortTest, MessagesOfNodesAndInitAreRefused) {
+  Listen();
+  Client client(at_);
+  const auto refused = [&client](const std::string& line) {
+    client.Send(line + "\n");
+    return client.Line();
+  };
+  EXPECT_THAT(
+      refused(R"({"src": "n2", "dest": "n1", "body": {"type": "request_vote", "msg_id": 1}})"),
+      Optional(AllOf(HasSubstr(R"("in_reply_to": 1)"), HasSubstr(R"("code": 10)"),
+                     HasSubstr("unknown request type"))));
+  EXPECT_THAT(
+      refused(R"({"body": {"type": "init", "msg_id": 2, "node_id": "n1", "node_ids": ["n1"]}})"),
+      Optional(HasSubstr(R"("in_reply_to": 2, "msg_id": 1, "code": 10)")));
+  EXPECT_THAT(refused(R"({"body": {"type": "advance", "msg_id": 3, "ms": 5}})"),
+              Optional(HasSubstr(R"("code": 10)")));
+  EXPECT_THAT(refused(R"({"dest": "n2", "body": {"type": "status", "msg_id": 4}})"),
+              Optional(AllOf(HasSubstr(R"("in_reply_to": 4)"), HasSubstr("this is n1"))));
+  EXPECT_THAT(refused("hello"),
+              Optional(AllOf(StartsWith(R"({"body": {"type": "error", "msg_id": 4, "code": 12)"),
+                             HasSubstr("malformed JSON"))));
+  EXPECT_EQ(port_->counts().refused_lines, 5u);
+}
+
+// Their answers do not fit into what a client may leave unread, and no answer of the node follows
+// that would let it go on.
+TEST_F(ClientPortTest, ManyRefusedLinesAreAllAnswered) {
+  constexpr int kLines = 10'000;
+  Listen();
+  Client client(at_);
+  client.Send(std::string(kLines, '\n') + Echo(1, "1"));
+  for (int i = 0; i < kLines; ++i) {
+    ASSERT_THAT(client.Line(), Optional(HasSubstr("the line is empty"))) << i;
+  }
+  AnswerEcho(Asked(1)[0]);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+}
+
+// The connections between nodes have the same threads, so their heartbeats would come too late.
+TEST_F(ClientPortTest, BetweenTheLinesOfOneClientTheThreadServesOthers) {
+  constexpr int kLines = 1'000;
+  options_.max_lines_per_turn = 10;
+  Listen();
+  std::promise<uint64_t> first_seen;
+  std::function<void()> look = [&] {
+    const uint64_t refused = port_->counts().refused_lines;
+    if (refused == 0) return threads_[0]->loop()->Post(look);
+    first_seen.set_value(refused);
+  };
+  threads_[0]->loop()->Post(look);
+  Client client(at_);
+  client.Send(std::string(kLines, '\n'));
+  EXPECT_LE(first_seen.get_future().get(), 10u);
+  for (int i = 0; i < kLines; ++i) {
+    ASSERT_THAT(client.Line(), Optional(HasSubstr("the line is empty"))) << i;
+  }
+}
+
+TEST_F(ClientPortTest, NothingIsReadWhileTooManyRequestsAreOpen) {
+  options_.max_requests = 2;
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1") + Echo(2, "2") + Echo(3, "3") + Echo(4, "4"));
+  std::vector<server::ClientRequest> asked = Asked(2);
+  EXPECT_TRUE(NothingElseAsked());
+  AnswerEcho(asked[1]);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
+  asked.push_back(Asked(1)[0]);
+  AnswerEcho(asked[0]);
+  AnswerEcho(asked[2]);
+  AnswerEcho(Asked(1)[0]);
+  for (const char* id : {"1", "3", "4"}) {
+    EXPECT_THAT(client.Line(), Optional(HasSubstr(Concat(R"("in_reply_to": )", id))));
+  }
+}
+
+TEST_F(ClientPortTest, NothingIsReadWhileOpenRequestsAreTooLong) {
+  const std::string line = Echo(1, "1");
+  options_.max_request_bytes = line.size() + 1;
+  Listen();
+  Client client(at_);
+  client.Send(Concat(line, line, line));
+  const std::vector<server::ClientRequest> asked = Asked(2);
+  EXPECT_TRUE(NothingElseAsked());
+  AnswerEcho(asked[0]);
+  Asked(1);
+}
+
+// Its last line needs no newline, and the answer may take longer than a line.
+TEST_F(ClientPortTest, AClientThatHasClosedItsOutputStillGetsItsAnswers) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  const Client of_other_thread(at_);
+  Client of_same_thread(at_);
+  std::string last = Echo(1, "1");
+  last.pop_back();
+  client.Send(last);
+  client.CloseOutput();
+  const server::ClientRequest request = Asked(1)[0];
+  of_same_thread.Send("{");
+  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
+  AnswerEcho(request);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  EXPECT_EQ(client.Line(), std::nullopt);
+}
+
+TEST_F(ClientPortTest, AConnectionBeyondTheLimitGetsAnError) {
+  options_.max_connections = 1;
+  Listen();
+  Client first(at_);
+  first.Send(Echo(1, "1"));
+  AnswerEcho(Asked(1)[0]);
+  Client second(at_);
+  EXPECT_THAT(second.Line(),
+              Optional(AllOf(HasSubstr(R"("code": 11)"), HasSubstr(R"("retry_after_ms": 1000)"))));
+  EXPECT_EQ(second.Line(), std::nullopt);
+  EXPECT_THAT(first.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+}
+
+// Returns the node's end of a connection, which is in this process, too.
+int AcceptedAt(uint16_t port) {
+  for (int fd = 0; fd < 1'000; ++fd) {
+    sockaddr_in own = {};
+    socklen_t size = sizeof own;
+    const bool here = getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) == 0 &&
+                      own.sin_family == AF_INET && ntohs(own.sin_port) == port;
+    if (here && RemoteEndpoint(fd).size() > 0) return fd;
+  }
+  return -1;
+}
+
+// Otherwise the dead connections would in the end leave no room for others.
+TEST_F(ClientPortTest, AClientWhoseMachineIsGoneIsNoticedAfterHalfAMinute) {
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1"));
+  Asked(1);
+  const auto option = [fd = AcceptedAt(at_)](int name) {
+    int value = 0;
+    socklen_t size = sizeof value;
+    EXPECT_EQ(getsockopt(fd, IPPROTO_TCP, name, &value, &size), 0);
+    return value;
+  };
+  EXPECT_EQ(option(TCP_KEEPIDLE), 30);
+  EXPECT_EQ(option(TCP_USER_TIMEOUT), 30'000);
+}
+
+TEST_F(ClientPortTest, AClientThatDoesNotFinishALineIsDisconnected) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  client.Send(R"({"body": )");
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
+  EXPECT_EQ(client.Line(), std::nullopt);
+}
+
+// Neither does a line count that has ended, nor the time since a line before the present one.
+TEST_F(ClientPortTest, ALineMayTakeItsTimeAgainAfterTheOneBefore) {
+  options_.line_timeout = Duration::Millis(1'000);
+  Listen();
+  Client idle(at_);
+  const Client of_other_thread(at_);
+  Client busy(at_);
+  const Client also_of_other_thread(at_);
+  Client stuck(at_);
+  const std::string line = Echo(1, "1");
+  const auto ask = [&](Client* client, const std::string& bytes) {
+    client->Send(bytes);
+    AnswerEcho(Asked(1)[0]);
+    EXPECT_THAT(client->Line(), Optional(HasSubstr("echo_ok")));
+  };
+  const std::string begin = line.substr(0, 9);
+  const std::string rest = line.substr(9);
+  ask(&idle, line + begin);
+  ask(&idle, rest);
+  ask(&busy, line + begin);
+  stuck.Send(begin);
+  const auto is_disconnected = [this] { return port_->counts().disconnected > 0; };
+  while (!Await(is_disconnected, Duration::Millis(20))) ask(&busy, rest + begin);
+  EXPECT_THAT(stuck.Line(), Optional(HasSubstr("a line had no end after")));
+  ask(&busy, rest);
+  ask(&idle, line);
+}
+
+TEST_F(ClientPortTest, ALineMayBeAsLongAsTheClusterAllows) {
+  Limits limits;
+  limits.line = 1'000;
+  limits_.Set(limits);
+  Listen();
+  Client client(at_);
+  const std::string line = Echo(1, Concat("\"", std::string(2'000, 'x'), "\""));
+  client.Send(line);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("1000 bytes")));
+  limits.line = 10'000;
+  limits_.Set(limits);
+  client.Send(line);
+  AnswerEcho(Asked(1)[0]);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+}
+
+TEST_F(ClientPortTest, IfAllClientsCostTooMuchTheOneThatCostsMostIsDisconnected) {
+  options_.max_buffered_bytes = 90'000;  // of two threads
+  Listen();
+  Client small(at_);
+  const Client of_other_thread(at_);
+  const std::string line = Echo(1, Concat("\"", std::string(70'000, 'x'), "\""));
+  small.Send(line.substr(0, 40'000));
+  // What the former ones have cost is forgotten.
+  for (int i = 0; i < 3; ++i) {
+    Client large(at_);
+    const Client also_of_other_thread(at_);
+    large.Send(line.substr(0, 60'000));
+    EXPECT_THAT(large.Line(), Optional(HasSubstr("this one the most")));
+  }
+  small.Send(line.substr(40'000));
+  AnswerEcho(Asked(1)[0]);
+  EXPECT_THAT(small.Line(), Optional(HasSubstr("echo_ok")));
+}
+
+TEST_F(ClientPortTest, OneClientMayUseWhatTheOthersLeave) {
+  options_.max_buffered_bytes = 20'000'000;  // of two threads
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1"));
+  server::ClientRequest request = Asked(1)[0];
+  std::get<server::EchoRequest>(request.body).echo =
+      Concat("\"", std::string(18'000'000, 'x'), "\"");
+  AnswerEcho(request);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+}
+
+// Otherwise the answers of many steps could wait for a slow I/O thread, and take any memory.
+TEST_F(ClientPortTest, TheCoreThreadWaitsIfTooManyAnswersAreNotEncoded) {
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1"));
+  server::ClientRequest request = Asked(1)[0];
+  std::get<server::EchoRequest>(request.body).echo =
+      Concat("\"", std::string(5'000'000, 'x'), "\"");
+  std::promise<void> goes_on;
+  threads_[0]->loop()->Post([&goes_on] { goes_on.get_future().wait(); });
+  port_->Send({request.from, server::EchoOk{std::get<server::EchoRequest>(request.body).echo}});
+  std::future<void> flushed = std::async(std::launch::async, [this] { port_->Flush(); });
+  EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
+  goes_on.set_value();
+  flushed.get();
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+}
+
+// While the client has too much to read, nothing is read from it.
+TEST_F(ClientPortTest, ALineThatTheNodeDoesNotReadMayTakeLonger) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  const Client of_other_thread(at_);
+  Client of_same_thread(at_);
+  client.Send(Echo(1, "1") + R"({"body": )");
+  server::ClientRequest request = Asked(1)[0];
+  std::get<server::EchoRequest>(request.body).echo =
+      Concat("\"", std::string(8'000'000, 'x'), "\"");
+  AnswerEcho(request);
+  of_same_thread.Send(R"({"body": )");
+  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
+  client.Send("{\"type\": \"echo\", \"msg_id\": 2, \"echo\": 2}}\n");
+  ASSERT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  AnswerEcho(Asked(1)[0]);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
+}
+
+TEST_F(ClientPortTest, AClientThatReadsNoAnswersIsDisconnected) {
+  Listen();
+  Client client(at_);
+  Client other(at_);
+  const std::string long_text = Concat("\"", std::string(500'000, 'x'), "\"");
+  client.Send(Echo(1, "1"));
+  server::ClientRequest request = Asked(1)[0];
+  for (int i = 2; i <= 64; ++i) client.Send(Echo(i, Concat(i)));
+  std::vector<server::ClientRequest> asked = Asked(63);
+  asked.push_back(request);
+  for (server::ClientRequest& one : asked) {
+    std::get<server::EchoRequest>(one.body).echo = long_text;
+    AnswerEcho(one);
+  }
+  while (port_->counts().disconnected == 0) {
+    other.Send(Echo(1, "1"));
+    AnswerEcho(Asked(1)[0]);
+    ASSERT_THAT(other.Line(), Optional(HasSubstr("echo_ok")));
+  }
+  EXPECT_EQ(port_->counts().connections, 1u);
+}
+
+// The second request arrives while the client has too much to read.
+TEST_F(ClientPortTest, AClientThatHasReadALongAnswerIsHeardAgain) {
+  Listen();
+  Client client(at_);
+  Client of_other_thread(at_);
+  Client of_same_thread(at_);
+  client.Send(Echo(1, "1"));
+  server::ClientRequest request = Asked(1)[0];
+  std::get<server::EchoRequest>(request.body).echo =
+      Concat("\"", std::string(8'000'000, 'x'), "\"");
+  AnswerEcho(request);
+  client.Send(Echo(2, "2"));
+  of_same_thread.Send(Echo(3, "3"));
+  AnswerEcho(Asked(1)[0]);
+  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr(R"("in_reply_to": 3)")));
+  ASSERT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  AnswerEcho(Asked(1)[0]);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
+}
+
+TEST_F(ClientPortTest, FewRequestsAreOpenBeforeTheFirstAnswerAndIfAnswersAreLong) {
+  Listen();
+  Client client(at_);
+  std::string lines;
+  for (int i = 0; i < 200; ++i) lines += Echo(i, Concat(i));
+  client.Send(lines);
+  std::vector<server::ClientRequest> asked = Asked(64);
+  EXPECT_TRUE(NothingElseAsked());
+  for (const server::ClientRequest& one : asked) AnswerEcho(one);
+  asked = Asked(136);
+  std::get<server::EchoRequest>(asked.back().body).echo =
+      Concat("\"", std::string(200'000, 'x'), "\"");
+  for (const server::ClientRequest& one : asked) AnswerEcho(one);
+  for (int i = 0; i < 200; ++i) ASSERT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  client.Send(lines);
+  EXPECT_EQ(Asked(5).size(), 5u);
+  EXPECT_TRUE(NothingElseAsked());
+}
+
+TEST_F(ClientPortTest, AfterFinishNewRequestsAreRefusedAndOpenOnesAnswered) {
+  Listen();
+  Client client(at_);
+  Client idle(at_);
+  client.Send(Echo(1, "1"));
+  const server::ClientRequest asked = Asked(1)[0];
+  port_->StopListening();
+  port_->Finish();
+  EXPECT_EQ(idle.Line(), std::nullopt);
+  client.Send(Echo(2, "2"));
+  EXPECT_THAT(client.Line(),
+              Optional(AllOf(HasSubstr(R"("in_reply_to": 2)"), HasSubstr("is shutting down"))));
+  AnswerEcho(asked);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));
+  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_TRUE(Await([this] {
+    const absl::StatusOr<ListeningSocket> next = net::Listen({"127.0.0.1", at_});
+    if (next.ok()) close(next->fd);
+    return next.ok();
+  })) << "the port is free again";
+}
+
+// More than the client's system takes unless it reads, and less than the node's does.
+constexpr int kUnreadAnswers = 40;
+
+class UnreadAnswersTest : public ClientPortTest {
+ protected:
+  void AskAndAnswer(Client* client) {
+    for (int i = 0; i < kUnreadAnswers; ++i) client->Send(Echo(i, "1"));
+    for (server::ClientRequest& one : Asked(kUnreadAnswers)) {
+      std::get<server::EchoRequest>(one.body).echo = Concat("\"", std::string(20'000, 'x'), "\"");
+      AnswerEcho(one);
+    }
+  }
+  // The client has not noticed the end, and sends another request before it reads.
+  void ExpectAllAnswers(Client* client) {
+    ASSERT_TRUE(Await([this] { return port_->counts().connections == 0; }));
+    EXPECT_EQ(port_->counts().sockets(), 1u) << "the process has to wait";
+    client->Send(Echo(kUnreadAnswers, "1"));
+    for (int i = 0; i < kUnreadAnswers; ++i) {
+      ASSERT_THAT(client->Line(), Optional(EndsWith("x\"}}"))) << i;
+    }
+    EXPECT_TRUE(Await([this] { return port_->counts().sockets() == 0; }));
+  }
+};
+
+TEST_F(UnreadAnswersTest, ArriveWhenTheNodeIsToldToStop) {
+  Listen();
+  Client client(at_);
+  AskAndAnswer(&client);
+  port_->Finish();
+  ExpectAllAnswers(&client);
+  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_EQ(client.problem(), "");
+}
+
+TEST_F(UnreadAnswersTest, ArriveWhenTheNodeFails) {
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1"));
+  Asked(1);  // is never answered
+  AskAndAnswer(&client);
+  port_->Abandon();
+  ExpectAllAnswers(&client);
+}
+
+TEST_F(UnreadAnswersTest, ArriveWhenTheClientIsDisconnected) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  AskAndAnswer(&client);
+  client.Send("{");
+  ExpectAllAnswers(&client);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
+}
+
+TEST_F(ClientPortTest, OpenRequestsAreAnsweredBeforeAClientIsDisconnected) {
+  options_.line_timeout = Duration::Millis(50);
+  Listen();
+  Client client(at_);
+  client.Send(Echo(1, "1") + "{");
+  const server::ClientRequest request = Asked(1)[0];
+  ASSERT_TRUE(Await([this] { return port_->counts().disconnected == 1; }));
+  client.Send("\n" + Echo(2, "2"));
+  AnswerEcho(request);
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
+  EXPECT_THAT(client.Line(), Optional(HasSubstr("a line had no end after")));
+  EXPECT_EQ(client.Line(), std::nullopt);
+  EXPECT_TRUE(NothingElseAsked());
+}
+
+}  // namespace
+}  // namespace tidemark::net

@@ -1,0 +1,70 @@
+// Clients' requests that wait for their step.
+//
+// While the node makes a step, it sends no heartbeats. Otherwise: some clients ask for large values
+// a thousand times each. One step answers them all and takes seconds, and the others elect a new
+// leader. So the number of requests that share a step depends on how long the last steps have
+// taken.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_REQUEST_QUEUE_H_
+#define TIDEMARK_NODE_NET_CLIENTS_REQUEST_QUEUE_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/time.h"
+#include "node/server/io.h"
+#include "node/server/sizes.h"
+
+namespace tidemark::net {
+
+class RequestQueue {
+ public:
+  bool empty() const { return next_ == requests_.size(); }
+
+  // REQUIRES: empty().
+  void Fill(std::vector<server::Input> requests) {
+    TM_ASSERT(empty());
+    requests_ = std::move(requests);
+    next_ = 0;
+  }
+
+  // Appends the requests for the next step to `*inputs`.
+  void TakeNext(std::vector<server::Input>* inputs) {
+    size_t bytes = 0;
+    for (taken_ = 0; taken_ < limit_ && bytes < kMostBytes && !empty(); ++taken_) {
+      server::Input& input = requests_[next_++];
+      const auto* request = std::get_if<server::ClientRequest>(&input);
+      if (request != nullptr) bytes += server::HeldBytes(*request);
+      inputs->push_back(std::move(input));
+    }
+    if (empty()) Fill({});
+  }
+
+  // To be called after the step with these requests.
+  void StepTook(Duration time) {
+    constexpr Duration kLong = Duration::Millis(10);
+    if (time > kLong) {
+      limit_ = std::max(limit_ / 2, kFewest);
+    } else if (time * 2 < kLong && taken_ == limit_) {
+      limit_ = std::min(limit_ * 2, kMost);
+    }
+  }
+
+ private:
+  static constexpr size_t kFewest = 16;
+  static constexpr size_t kMost = 1'024;
+  // A step takes no further request once it has so many bytes, each of which it copies and hashes.
+  static constexpr size_t kMostBytes = size_t{512} << 10;
+
+  std::vector<server::Input> requests_;
+  size_t next_ = 0;  // the number of requests that were taken from `requests_`
+  size_t limit_ = kFewest;
+  size_t taken_ = 0;  // by the last TakeNext
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_REQUEST_QUEUE_H_

@@ -1,0 +1,78 @@
+#include "node/net/clients/tokens.h"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
+#include "common/tls/sha256.h"
+
+namespace tidemark::net {
+namespace {
+
+bool IsHash(std::string_view text) {
+  return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Tokens>> Tokens::Load(const std::string& path) {
+  std::unique_ptr<Tokens> tokens(new Tokens(path));
+  if (absl::Status status = tokens->Reload(); !status.ok()) return status;
+  return tokens;
+}
+
+absl::Status Tokens::Reload() {
+  const absl::StatusOr<std::string> text = ReadWholeFile(path_);
+  if (!text.ok()) return text.status();
+  absl::StatusOr<Table> table = Parse(*text, path_);
+  if (!table.ok()) return table.status();
+  auto shared = std::make_shared<const Table>(*std::move(table));
+  const std::lock_guard lock(mutex_);
+  table_.swap(shared);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::string& path) {
+  Table table;
+  std::istringstream lines(text);
+  int number = 0;
+  for (std::string line; std::getline(lines, line);) {
+    ++number;
+    std::istringstream words(line);
+    std::string id;
+    std::string access;
+    std::string hash;
+    words >> id >> access >> hash;
+    if (id.empty() || id.starts_with('#')) continue;
+    const std::optional<Access> named = AccessNamed(access);
+    if (!named || !IsHash(hash) || id.find('.') != std::string::npos) {
+      return absl::InvalidArgumentError(
+          Concat(path, ", line ", number,
+                 ": expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
+                 "lower-case hexadecimal digits"));
+    }
+    table[id] = {*named, hash};
+  }
+  return table;
+}
+
+std::optional<Tokens::Holder> Tokens::Check(std::string_view token) const {
+  const size_t dot = token.find('.');
+  if (dot == std::string_view::npos) return std::nullopt;
+  const std::string hash = Sha256(token.substr(dot + 1));
+  const std::lock_guard lock(mutex_);
+  const auto found = table_->find(token.substr(0, dot));
+  if (found == table_->end() || found->second.hash != hash) return std::nullopt;
+  return Holder{found->first, hash, found->second.access};
+}
+
+Access Tokens::AccessOf(const Holder& holder) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = table_->find(holder.id);
+  const bool valid = found != table_->end() && found->second.hash == holder.hash;
+  return valid ? found->second.access : Access::kNone;
+}
+
+}  // namespace tidemark::net

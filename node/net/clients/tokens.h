@@ -1,0 +1,64 @@
+// The bearer tokens that clients may authenticate with.
+//
+// A token is ID.SECRET, where SECRET has 256 random bits. The node's file has a line per token: its
+// id, what its holder may do, and the SHA-256 hash of the secret, so that the file gives nobody
+// access. The secrets are random, so the hash needs no salt.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_TOKENS_H_
+#define TIDEMARK_NODE_NET_CLIENTS_TOKENS_H_
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "node/net/clients/access.h"
+
+namespace tidemark::net {
+
+class Tokens {
+ public:
+  // Whoever has shown a valid token.
+  struct Holder {
+    std::string id;    // the token's
+    std::string hash;  // of its secret
+    Access access = Access::kNone;
+  };
+
+  struct Token {
+    Access access = Access::kNone;
+    std::string hash;  // hexadecimal
+  };
+  using Table = std::map<std::string, Token, std::less<>>;  // by id
+
+  // Parses the contents of the file at `path`. Returns the same errors as Load.
+  static absl::StatusOr<Table> Parse(const std::string& text, const std::string& path);
+
+  // Reads the file at `path`. Returns InvalidArgument, with the number of the line, if it is
+  // malformed, and the system's error if it cannot be read.
+  static absl::StatusOr<std::unique_ptr<Tokens>> Load(const std::string& path);
+
+  // The following functions may be called by any thread.
+
+  // Reads the file again. If that fails, the tokens stay as they are.
+  absl::Status Reload();
+  // Returns nullopt if `token` is not valid.
+  std::optional<Holder> Check(std::string_view token) const;
+  // Returns what the holder may do now: nothing if the token was removed, or if another one has its
+  // id.
+  Access AccessOf(const Holder& holder) const;
+
+ private:
+  explicit Tokens(std::string path) : path_(std::move(path)) {}
+
+  const std::string path_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<const Table> table_;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_TOKENS_H_

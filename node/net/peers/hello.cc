@@ -1,0 +1,244 @@
+#include "node/net/peers/hello.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "absl/status/status.h"
+#include "common/base/assert.h"
+#include "common/base/byte_reader.h"
+#include "common/base/byte_writer.h"
+#include "common/base/concat.h"
+#include "common/net/address.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr std::string_view kMagic = "tidemark";
+constexpr size_t kHeaderBytes = kMagic.size() + 4;  // the magic number and the length of the fields
+// Suffices for a cluster of 100 nodes with the longest names.
+constexpr size_t kMaxFieldBytes = size_t{128} << 10;
+// A refusal may quote what the other side has sent, which may be as long as a hello.
+constexpr size_t kMaxRefusalBytes = 4'096;
+constexpr size_t kMaxMemberBytes = size_t{16} << 10;
+// As names in a membership.
+constexpr size_t kMostNameBytes = 255;
+
+std::string NamesOf(const std::vector<raft::NodeId>& ids) {
+  std::string names;
+  for (const raft::NodeId& id : ids) ConcatTo(&names, names.empty() ? "" : ", ", id);
+  return names;
+}
+
+std::string TextOf(const Versions& versions) {
+  return versions.oldest == versions.newest
+             ? Concat("version ", versions.newest)
+             : Concat("versions ", versions.oldest, " to ", versions.newest);
+}
+
+std::string TextOf(raft::ClusterId cluster) {
+  std::string text;
+  AppendHex(cluster.value(), 8, &text);
+  return text;
+}
+
+bool HaveCommonVersion(const Versions& a, const Versions& b) {
+  return std::max(a.oldest, b.oldest) <= std::min(a.newest, b.newest);
+}
+
+// The configuration contains them, and so do answers to clients.
+std::string ProblemWithNameAndAddresses(const Hello& hello) {
+  const std::string problem = ProblemWithName(hello.node.id);
+  if (!problem.empty()) return Concat("the name of the other node ", problem);
+  for (const std::string* text : {&hello.peer_address, &hello.client_address}) {
+    const absl::StatusOr<Address> address = ParseAddress(*text, kPeerPort);
+    if (text->empty() || address.ok()) continue;
+    return Concat(hello.node.id,
+                  " was started with a wrong address: ", std::string(address.status().message()));
+  }
+  return "";
+}
+
+// Returns why `node` cannot take part in the cluster of `other`, or an empty string.
+std::string ProblemWithLevel(const Hello& node, const Hello& other) {
+  if (node.newest_level >= other.level) return "";
+  return Concat("the program of ", node.node.id, " knows levels up to ", node.newest_level.value(),
+                ", and the cluster of ", other.node.id, " has reached level ", other.level.value(),
+                ": update ", node.node.id);
+}
+
+// Returns why the two cannot bootstrap a cluster together, or an empty string. All its nodes must
+// have been told the same.
+std::string ProblemWithBootstrap(const Hello& own, const Hello& theirs) {
+  const raft::NodeId& self = own.node.id;
+  const raft::NodeId& peer = theirs.node.id;
+  if (own.node_ids != theirs.node_ids) {
+    return Concat(peer, " was started with the nodes ", NamesOf(theirs.node_ids), ", and ", self,
+                  " with ", NamesOf(own.node_ids), ": give all nodes the same --cluster");
+  }
+  if (std::find(own.node_ids.begin(), own.node_ids.end(), peer) == own.node_ids.end()) {
+    return Concat(peer, " is none of the nodes ", NamesOf(own.node_ids),
+                  ": start it with its own name and --cluster");
+  }
+  if (own.learners == theirs.learners) return "";
+  const auto told = [](const Hello& hello) {
+    return hello.learners.empty() ? std::string("none") : NamesOf(hello.learners);
+  };
+  return Concat(peer, " was started with the learners ", told(theirs), ", and ", self, " with ",
+                told(own), ": give all nodes the same --learners");
+}
+
+std::string_view DescribeStranger(std::string_view bytes) {
+  if (bytes.starts_with('{')) return "this is the port for nodes: clients use another one";
+  if (bytes.starts_with('\x16')) {
+    return "this is a TLS connection, and the node was started without --peer-cert";
+  }
+  return "this is not the hello of a Tidemark node";
+}
+
+std::vector<raft::NodeId> ReadNames(ByteReader* in) {
+  std::vector<raft::NodeId> names;
+  const size_t count = in->Count("names", 4);
+  for (size_t i = 0; i < count; ++i) names.push_back(in->String("name"));
+  return names;
+}
+
+void AppendNames(const std::vector<raft::NodeId>& names, ByteWriter* out) {
+  out->Size(names.size());
+  for (const raft::NodeId& name : names) out->String(name);
+}
+
+std::map<raft::NodeId, std::string> ReadMembers(ByteReader* in) {
+  std::map<raft::NodeId, std::string> members;
+  const size_t count = in->Count("members", 8);
+  for (size_t i = 0; i < count; ++i) {
+    const raft::NodeId node = in->String("member");
+    members[node] = in->String("address");
+  }
+  return members;
+}
+
+void AppendMembers(const std::map<raft::NodeId, std::string>& members, ByteWriter* out) {
+  size_t bytes = 0;
+  auto end = members.begin();
+  for (; end != members.end(); ++end) {
+    bytes += 8 + end->first.size() + end->second.size();
+    if (bytes > kMaxMemberBytes) break;
+  }
+  out->Size(static_cast<size_t>(std::distance(members.begin(), end)));
+  for (auto member = members.begin(); member != end; ++member) {
+    out->String(member->first);
+    out->String(member->second);
+  }
+}
+
+Hello ReadFields(ByteReader* in) {
+  Hello hello;
+  hello.versions.oldest = in->U32("oldest version");
+  hello.versions.newest = in->U32("newest version");
+  hello.purpose = in->Tag<Purpose>("purpose");
+  hello.node.id = in->String("node");
+  hello.node.incarnation = raft::Incarnation(in->U64("incarnation"));
+  hello.boot_id = raft::BootId(in->U64("boot id"));
+  hello.cluster = raft::ClusterId(in->U32("cluster"));
+  hello.to = in->String("to");
+  hello.node_ids = ReadNames(in);
+  hello.peer_address = in->String("peer address");
+  hello.client_address = in->String("client address");
+  hello.bootstraps = in->Bool("bootstraps");
+  hello.level = raft::Level(in->U32("level"));
+  hello.newest_level = raft::Level(in->U32("newest level"));
+  hello.refusal = in->String("refusal");
+  hello.learners = ReadNames(in);
+  hello.members = ReadMembers(in);
+  return hello;
+}
+
+}  // namespace
+
+std::string ProblemWithName(std::string_view name) {
+  if (name.empty()) return "is empty";
+  if (name.size() > kMostNameBytes) {
+    return Concat("has ", name.size(), " bytes, and may have ", kMostNameBytes, " at most");
+  }
+  return OneLine(name) == name ? "" : "contains control characters or invalid UTF-8";
+}
+
+void AppendHello(const Hello& hello, std::string* out) {
+  std::string fields;
+  ByteWriter writer(&fields);
+  writer.U32(hello.versions.oldest);
+  writer.U32(hello.versions.newest);
+  writer.Tag(hello.purpose);
+  writer.String(hello.node.id);
+  writer.U64(hello.node.incarnation.value());
+  writer.U64(hello.boot_id.value());
+  writer.U32(hello.cluster.value());
+  writer.String(hello.to);
+  AppendNames(hello.node_ids, &writer);
+  writer.String(hello.peer_address);
+  writer.String(hello.client_address);
+  writer.Bool(hello.bootstraps);
+  writer.U32(hello.level.value());
+  writer.U32(hello.newest_level.value());
+  writer.String(OneLine(hello.refusal, kMaxRefusalBytes));
+  AppendNames(hello.learners, &writer);
+  AppendMembers(hello.members, &writer);
+  TM_ASSERT(fields.size() <= kMaxFieldBytes);
+  out->append(kMagic);
+  ByteWriter(out).String(fields);
+}
+
+absl::StatusOr<std::optional<ParsedHello>> ParseHello(std::string_view bytes) {
+  if (!bytes.starts_with(kMagic.substr(0, bytes.size()))) {
+    return absl::InvalidArgumentError(std::string(DescribeStranger(bytes)));
+  }
+  if (bytes.size() < kHeaderBytes) return std::nullopt;
+  const size_t length = ByteReader(bytes.substr(kMagic.size())).U32("length");
+  if (length > kMaxFieldBytes) {
+    return absl::InvalidArgumentError(Concat("its hello claims to have ", length, " bytes"));
+  }
+  if (bytes.size() < kHeaderBytes + length) return std::nullopt;
+  ByteReader in(bytes.substr(kHeaderBytes, length));
+  ParsedHello parsed{ReadFields(&in), kHeaderBytes + length};
+  if (!in.ok()) return absl::InvalidArgumentError("its hello is malformed");
+  return parsed;
+}
+
+std::string ReasonToRefuse(const Hello& own, const Hello& theirs) {
+  const raft::NodeId& self = own.node.id;
+  const raft::NodeId& peer = theirs.node.id;
+  std::string problem = ProblemWithNameAndAddresses(theirs);
+  if (!problem.empty()) return problem;
+  if (!HaveCommonVersion(own.versions, theirs.versions)) {
+    return Concat(peer, " supports ", TextOf(theirs.versions),
+                  " of the protocol between nodes, and ", self, " ", TextOf(own.versions),
+                  ": update the older node, if necessary to a release in between first");
+  }
+  if (!theirs.to.empty() && theirs.to != self) {
+    return Concat(peer, " tried to reach ", theirs.to, " at the address of ", self,
+                  ": correct the address of ", theirs.to, " in --cluster, or start it");
+  }
+  if (peer == self) {
+    return Concat("two processes use the name ", self, ": give each its own --id");
+  }
+  // Once there is a cluster, it knows its members, and --cluster only says whom to ask first.
+  const bool bootstrap = own.bootstraps && theirs.bootstraps && !own.cluster && !theirs.cluster;
+  problem = bootstrap ? ProblemWithBootstrap(own, theirs) : "";
+  if (!problem.empty()) return problem;
+  if (own.cluster && theirs.cluster && own.cluster != theirs.cluster) {
+    return Concat(peer, " is in cluster ", TextOf(theirs.cluster), " or is to join it, and ", self,
+                  " in cluster ", TextOf(own.cluster),
+                  ": empty the data directory of the one that is in the wrong cluster, or start it "
+                  "with --join and the id of the right one");
+  }
+  problem = ProblemWithLevel(own, theirs);
+  return problem.empty() ? ProblemWithLevel(theirs, own) : problem;
+}
+
+uint32_t CommonVersion(const Versions& a, const Versions& b) {
+  TM_ASSERT(HaveCommonVersion(a, b));
+  return std::min(a.newest, b.newest);
+}
+
+}  // namespace tidemark::net

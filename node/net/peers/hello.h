@@ -1,0 +1,80 @@
+// The first message in each direction on a connection between nodes: who the sender is, and which
+// versions of the following frames it supports.
+//
+// The format of a hello itself never changes, except that fields may be added at its end. Older
+// versions ignore them.
+#ifndef TIDEMARK_NODE_NET_PEERS_HELLO_H_
+#define TIDEMARK_NODE_NET_PEERS_HELLO_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "node/raft/types.h"
+
+namespace tidemark::net {
+
+// The versions of frames (node/wire/peer/frame.h) that a node supports, from `oldest` to `newest`.
+struct Versions {
+  uint32_t oldest = 1;
+  uint32_t newest = 1;
+  bool operator==(const Versions&) const = default;
+};
+
+// Snapshots have connections of their own, so that no entry has to wait behind a piece of one. From
+// version 2 of the frames on, so have the urgent messages, which must not wait behind either.
+enum class Purpose : uint8_t { kMessages = 1, kSnapshots = 2, kUrgent = 3 };
+
+struct Hello {
+  Versions versions;
+  Purpose purpose = Purpose::kMessages;
+  raft::Member node;  // the sender
+  raft::BootId boot_id;
+  // The sender's cluster. If it belongs to none yet, the one that it is to join, or zero.
+  raft::ClusterId cluster;
+  raft::NodeId to;  // the node that the sender wants to reach; empty in an answer
+  std::vector<raft::NodeId> node_ids;  // the names in the sender's --cluster, sorted
+  std::string peer_address;            // where other nodes reach the sender
+  std::string client_address;          // where clients reach the sender
+  bool bootstraps = false;             // the sender was started with --bootstrap
+  // The level of the sender's cluster, zero if it belongs to none, and the highest level that the
+  // sender's program knows (docs/consensus.md, levels).
+  raft::Level level;
+  raft::Level newest_level = raft::kNewestLevel;
+  std::string refusal;  // in an answer: why the connection is refused; empty if it is accepted
+  std::vector<raft::NodeId> learners;  // the names in the sender's --learners, sorted
+  // Where the other members of the sender's cluster are reached, so that a node without data finds
+  // all of them if it knows one.
+  std::map<raft::NodeId, std::string> members;
+  bool operator==(const Hello&) const = default;
+};
+
+// Returns what is wrong with the name of a node, as in "is empty", or an empty string.
+std::string ProblemWithName(std::string_view name);
+
+// A long refusal is cut, and members beyond 16 KiB are left out.
+void AppendHello(const Hello& hello, std::string* out);
+
+struct ParsedHello {
+  Hello hello;
+  size_t bytes = 0;  // its length
+};
+// Parses the hello at the beginning of `bytes`. Returns nullopt if it is not complete yet. Returns
+// InvalidArgument if `bytes` do not begin with a hello; the message says what they look like.
+absl::StatusOr<std::optional<ParsedHello>> ParseHello(std::string_view bytes);
+
+// Returns why the node that sends `own` must refuse a connection of the node that sends `theirs`,
+// or an empty string. The text is for the logs of both nodes and says what to do.
+std::string ReasonToRefuse(const Hello& own, const Hello& theirs);
+
+// Returns the highest version that both support. REQUIRES: there is one.
+uint32_t CommonVersion(const Versions& a, const Versions& b);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_PEERS_HELLO_H_

@@ -1,0 +1,138 @@
+#include "node/net/peers/incoming_connection.h"
+
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "common/net/endpoint.h"
+#include "node/net/clients/refusal.h"
+#include "node/net/peers/incoming_connections.h"
+#include "node/net/peers/links/links.h"
+#include "node/wire/peer/frame.h"
+
+namespace tidemark::net {
+
+namespace {
+
+// The side that sends has to notice a broken connection soon, and makes another. This side only
+// has to get rid of it. It sends nothing, so it does not know how long round trips take by now.
+constexpr Duration kIncomingLiveness = Duration::Millis(6'000);
+
+}  // namespace
+
+IncomingConnection::IncomingConnection(const IoContext& io, const PeerContext* context,
+                                       IncomingConnections* owner, int fd,
+                                       std::unique_ptr<Transport> transport, std::string received)
+    : Connection(io, fd, std::move(transport), RemoteEndpoint(fd).ToString()),
+      context_(context),
+      owner_(owner),
+      mailbox_(owner->is_urgent() ? context->urgent : context->core),
+      opened_at_(Now()),
+      partial_(std::move(received)) {
+  ConfigureSocket(fd, {.idle = context->options.liveness, .unacknowledged = kIncomingLiveness});
+}
+
+void IncomingConnection::OnBytes(std::string_view bytes) {
+  const bool continues = !partial_.empty();
+  if (continues) {
+    partial_.append(bytes);
+    bytes = partial_;
+  }
+  const size_t received = bytes.size();
+  if (!peer_ && !bytes.empty()) ReadHello(&bytes);
+  while (id_ && !bytes.empty() && ReadFrame(&bytes)) continue;
+  const size_t decoded = received - bytes.size();
+  if (bytes.empty()) {
+    std::string().swap(partial_);
+  } else if (continues) {
+    partial_.erase(0, partial_.size() - bytes.size());
+  } else {
+    partial_.assign(bytes);
+  }
+  mailbox_->Put(&messages_, decoded);
+}
+
+void IncomingConnection::ReadHello(std::string_view* bytes) {
+  const absl::StatusOr<std::optional<ParsedHello>> parsed = ParseHello(*bytes);
+  if (!parsed.ok()) {
+    const std::string problem(parsed.status().message());
+    out()->append(RefusalLine(problem));
+    Flush();
+    return Close(problem);
+  }
+  if (!*parsed) return;
+  const Hello& theirs = (**parsed).hello;
+  if (theirs.purpose == Purpose::kUrgent && !owner_->is_urgent()) {
+    return owner_->HandOver(this, Release(), std::string(*bytes));
+  }
+  bytes->remove_prefix((**parsed).bytes);
+  peer_ = theirs.node;
+  context_->events->Greeted(
+      {io().loop, std::static_pointer_cast<IncomingConnection>(shared_from_this())}, theirs,
+      context_->CertificateProblem(transport(), theirs.node.id));
+}
+
+void IncomingConnection::Answer(const Greeting& greeting) {
+  TM_ASSERT(peer_ && !id_);
+  AppendHello(greeting.answer, out());
+  id_ = greeting.id;
+  if (!id_) {
+    context_->Log(log::Level::kWarning,
+                  Concat("refused a connection of ", peer_->id, " at ", remote_address(), ": ",
+                         greeting.answer.refusal),
+                  Concat("refused ", peer_->id));
+    CloseWhenSent();
+  }
+  Flush();
+  if (open()) OnBytes({});
+  ResumeReading();
+}
+
+bool IncomingConnection::ReadFrame(std::string_view* bytes) {
+  const absl::StatusOr<size_t> length =
+      wire::FrameLength(*bytes, context_->limits->max_frame_bytes());
+  if (!length.ok()) {
+    Close(std::string(length.status().message()));
+    return false;
+  }
+  if (*length == 0 || bytes->size() < *length) return false;
+  absl::StatusOr<server::PeerMessage> message = context_->frames.decode(bytes->substr(0, *length));
+  bytes->remove_prefix(*length);
+  if (!message.ok()) {
+    Close(std::string(message.status().message()));
+    return false;
+  }
+  const std::string reason = ReasonToClose(*peer_, message->header, context_->join);
+  if (!reason.empty()) {
+    Close(reason);
+    return false;
+  }
+  messages_.emplace_back(*std::move(message));
+  return true;
+}
+
+void IncomingConnection::RecheckCertificate() {
+  if (handshake_done() && !transport().CertificateStillValid()) {
+    Close("its certificate is not accepted any more");
+  }
+}
+
+void IncomingConnection::CheckTimeouts(Time now) {
+  if (!peer_ && now >= opened_at_ + context_->handshake_timeout) {
+    Close("it has not said hello in time");
+  }
+}
+
+void IncomingConnection::OnClosed(const std::string& reason) {
+  if (!reason.empty()) {
+    const std::string name = peer_ ? peer_->id : "an unknown peer";
+    context_->Log(log::Level::kWarning,
+                  Concat("closed the connection of ", name, " at ", remote_address(), ": ", reason),
+                  Concat("closed the connection of ", name));
+  }
+  if (id_) context_->events->Closed(id_, reason);
+  owner_->Remove(this);
+}
+
+}  // namespace tidemark::net

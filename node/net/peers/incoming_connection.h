@@ -1,0 +1,61 @@
+// A connection that a peer has made to send messages to this node. The messages count as those of
+// the node that has said hello on this connection.
+#ifndef TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTION_H_
+#define TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTION_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/time.h"
+#include "common/net/connection.h"
+#include "node/net/peers/peer_context.h"
+#include "node/server/io.h"
+
+namespace tidemark::net {
+
+class IncomingConnections;
+
+class IncomingConnection final : public Connection {
+ public:
+  // `context` must outlive this object, and `owner` the open connection. `received`: what another
+  // thread has read from it already.
+  IncomingConnection(const IoContext& io, const PeerContext* context, IncomingConnections* owner,
+                     int fd, std::unique_ptr<Transport> transport, std::string received);
+
+  Time opened_at() const { return opened_at_; }
+  bool said_hello() const { return peer_.has_value(); }
+  // Sends the answer to its hello, and reads on unless that is a refusal.
+  void Answer(const Greeting& greeting);
+  // To be called once a second.
+  void CheckTimeouts(Time now);
+  // To be called when certificates were reloaded.
+  void RecheckCertificate();
+
+ private:
+  void OnOpen() override { OnBytes({}); }
+  void OnBytes(std::string_view bytes) override;
+  void OnEndOfInput() override { Close(""); }
+  void OnClosed(const std::string& reason) override;
+  bool MayRead() const override { return !peer_ || (id_ && !mailbox_->full()); }
+
+  // These two remove what they read from the front of `*bytes`. The second returns false if it
+  // could read nothing, because the frame is not complete yet or the connection is closed.
+  void ReadHello(std::string_view* bytes);
+  bool ReadFrame(std::string_view* bytes);
+
+  const PeerContext* const context_;
+  IncomingConnections* const owner_;
+  Mailbox* const mailbox_;
+  const Time opened_at_;
+  std::optional<raft::Member> peer_;  // absent before its hello
+  ConnectionId id_;                   // zero until that is accepted
+  std::string partial_;               // the beginning of an incomplete hello or frame
+  std::vector<server::Input> messages_;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_PEERS_INCOMING_CONNECTION_H_

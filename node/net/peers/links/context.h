@@ -1,0 +1,85 @@
+// What the parts of Links share.
+#ifndef TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_
+#define TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "node/net/peers/links/link_types.h"
+#include "node/net/peers/links/missing_peers.h"
+
+namespace tidemark::net {
+
+// Where to call; see Call.
+struct Target {
+  Address address;
+  uint64_t endpoint = 0;
+};
+
+struct LinkContext {
+  bool IsMember(const raft::Member& node) const {
+    return configuration && configuration->Names(node);
+  }
+  bool IsRemoved(const raft::Member& node) const {
+    return configuration && configuration->HasRemoved(node);
+  }
+
+  ConnectionId NewConnection(const raft::NodeId& peer) {
+    last_id = last_id.Next();
+    owners.emplace(last_id, peer);
+    return last_id;
+  }
+  ConnectionId Dial(const raft::NodeId& peer, const Target& target, Purpose purpose) {
+    Call call{NewConnection(peer), target.address, target.endpoint, hello};
+    call.hello.to = peer;
+    call.hello.purpose = purpose;
+    return output.calls.emplace_back(std::move(call)).id;
+  }
+  // Does nothing if the connection has ended already.
+  void End(ConnectionId id) {
+    if (owners.erase(id) > 0) output.ends.push_back(id);
+  }
+  void Log(log::Level level, std::string text, std::string kind) {
+    output.notices.push_back({{level, std::move(text)}, std::move(kind)});
+  }
+
+  const LinkOptions options;
+  Hello hello;  // this node's
+  Random random;
+  MissingPeers missing;
+  std::optional<raft::Configuration> configuration;
+  ConnectionId last_id;
+  std::map<ConnectionId, raft::NodeId> owners;  // the peer of each open connection
+  LinkOutput output;
+};
+
+// The pause before a call is repeated. It doubles with each failure. Its random part keeps two
+// nodes that have lost each other from trying at the same moments.
+class Backoff {
+ public:
+  Duration Next(Random* random) {
+    const uint64_t doublings = std::min<uint64_t>(failures_++, 10);
+    const int64_t longest = std::min(kShortest.us << doublings, kLongest.us);
+    return Duration{random->Between(longest / 2, longest)};
+  }
+  // A connection that breaks at once is another failure, although the peer has said hello.
+  void Lasted(Duration open) {
+    if (open >= kLongest) failures_ = 0;
+  }
+
+ private:
+  static constexpr Duration kShortest = Duration::Millis(20);
+  static constexpr Duration kLongest = Duration::Millis(1'000);
+
+  uint64_t failures_ = 0;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_

@@ -1,0 +1,61 @@
+#include "node/net/peers/links/heard.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace tidemark::net {
+
+bool Heard::Calls(const Process& process) const {
+  return std::any_of(processes_.begin(), processes_.end(), [&](const HeardProcess& one) {
+    return one.calls() && one.process == process;
+  });
+}
+
+size_t Heard::callers() const {
+  return static_cast<size_t>(std::count_if(processes_.begin(), processes_.end(),
+                                           [](const HeardProcess& one) { return one.calls(); }));
+}
+
+bool Heard::Add(const Hello& hello, ConnectionId id) {
+  const Process process = ProcessOf(hello);
+  const auto known = std::find_if(processes_.begin(), processes_.end(),
+                                  [&](const HeardProcess& one) { return one.process == process; });
+  const bool is_new = known == processes_.end();
+  if (is_new) {
+    processes_.insert(processes_.begin(), HeardProcess{process});
+  } else {
+    std::rotate(processes_.begin(), known, known + 1);
+  }
+  HeardProcess& heard = processes_.front();
+  const absl::StatusOr<Address> address = ParseAddress(hello.peer_address, kPeerPort);
+  if (address.ok()) heard.address = *address;
+  heard.has_data = static_cast<bool>(hello.level);
+  if (id) heard.connections.push_back(id);
+  ForgetSilent();
+  return is_new;
+}
+
+bool Heard::Remove(ConnectionId id) {
+  size_t removed = 0;
+  for (HeardProcess& heard : processes_) removed += std::erase(heard.connections, id);
+  ForgetSilent();
+  return removed > 0;
+}
+
+// Of those without a connection, only the last address of a few incarnations is worth a call.
+void Heard::ForgetSilent() {
+  constexpr size_t kMostSilent = 3;
+  std::vector<raft::Incarnation> silent;
+  for (auto heard = processes_.begin(); heard != processes_.end();) {
+    const raft::Incarnation incarnation = heard->process.node.incarnation;
+    const bool outdated = std::find(silent.begin(), silent.end(), incarnation) != silent.end();
+    if (!heard->calls() && (outdated || silent.size() == kMostSilent)) {
+      heard = processes_.erase(heard);
+      continue;
+    }
+    if (!heard->calls()) silent.push_back(incarnation);
+    ++heard;
+  }
+}
+
+}  // namespace tidemark::net

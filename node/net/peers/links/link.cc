@@ -1,0 +1,96 @@
+#include "node/net/peers/links/link.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "node/wire/peer/frame.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr uint8_t kFirstVersionWithUrgent = 2;
+
+Purpose PurposeOf(const server::PeerBody& body) {
+  const auto* consensus = std::get_if<raft::Body>(&body);
+  if (consensus == nullptr) return Purpose::kMessages;
+  if (std::holds_alternative<raft::InstallSnapshot>(*consensus)) return Purpose::kSnapshots;
+  return raft::IsUrgent(*consensus) ? Purpose::kUrgent : Purpose::kMessages;
+}
+
+}  // namespace
+
+Link::Link(LinkContext* context, Time now, ConnectionId id, Target target, const Hello& theirs)
+    : context_(context),
+      process_(ProcessOf(theirs)),
+      info_{theirs.node, theirs.peer_address, theirs.client_address, theirs.newest_level},
+      bootstraps_(theirs.bootstraps),
+      target_(std::move(target)),
+      id_(id),
+      version_(static_cast<uint8_t>(CommonVersion(context->hello.versions, theirs.versions))),
+      begun_at_(now) {
+  if (version_ >= kFirstVersionWithUrgent) sides_.push_back({Purpose::kUrgent, now});
+  sides_.push_back({Purpose::kSnapshots, now});
+}
+
+std::optional<Route> Link::RouteOf(const server::PeerMessage& message) const {
+  if (wire::FirstVersionOf(message.body) > version_) return std::nullopt;
+  const Purpose purpose = PurposeOf(message.body);
+  for (const Side& side : sides_) {
+    if (side.purpose == purpose && side.answered_at) return Route{side.id, version_};
+  }
+  // The connection for messages is not paced, and entries would wait behind the piece.
+  if (purpose == Purpose::kSnapshots) return std::nullopt;
+  return Route{id_, version_};
+}
+
+bool Link::HasSide(ConnectionId id) const {
+  return std::any_of(sides_.begin(), sides_.end(), [id](const Side& one) { return one.id == id; });
+}
+
+Link::Side& Link::SideOf(ConnectionId id) {
+  const auto side =
+      std::find_if(sides_.begin(), sides_.end(), [id](const Side& one) { return one.id == id; });
+  TM_ASSERT(id && side != sides_.end());
+  return *side;
+}
+
+void Link::SideAnswered(Time now, ConnectionId id) {
+  Side& side = SideOf(id);
+  side.answered_at = now;
+  side.due = Time::Never();
+}
+
+void Link::SideFailed(Time now, ConnectionId id) {
+  Side& side = SideOf(id);
+  context_->End(std::exchange(side.id, {}));
+  if (side.answered_at) side.backoff.Lasted(now - *side.answered_at);
+  side.answered_at.reset();
+  side.due = now + side.backoff.Next(&context_->random);
+}
+
+Time Link::deadline() const {
+  Time first = Time::Never();
+  for (const Side& side : sides_) first = std::min(first, side.due);
+  return first;
+}
+
+void Link::Proceed(Time now) {
+  for (Side& side : sides_) {
+    if (side.due > now) continue;
+    if (side.id) {
+      SideFailed(now, side.id);
+    } else {
+      side.id = context_->Dial(process_.node.id, target_, side.purpose);
+      side.due = now + context_->options.handshake_timeout;
+    }
+  }
+}
+
+void Link::End() {
+  context_->End(id_);
+  for (const Side& side : sides_) context_->End(side.id);
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,227 @@
+#include "node/net/peers/links/links.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "node/net/peers/links/context.h"
+#include "node/net/peers/links/peer.h"
+
+namespace tidemark::net {
+namespace {
+
+std::vector<raft::NodeId> OthersIn(const LinkOptions& options, const raft::NodeId& self) {
+  std::vector<raft::NodeId> others;
+  for (const auto& [name, address] : options.cluster) others.push_back(name);
+  std::erase(others, self);
+  return others;
+}
+
+bool IsSameView(const View& a, const View& b) {
+  return a.node == b.node && a.boot_id == b.boot_id && a.cluster == b.cluster &&
+         a.removed == b.removed && a.had_data == b.had_data && a.configured_at == b.configured_at &&
+         a.membership_hash == b.membership_hash;
+}
+
+// `text` comes from another node or from an operator, and may be wrong or empty.
+void AddAddress(const std::string& text, std::vector<Address>* addresses) {
+  const absl::StatusOr<Address> address = ParseAddress(text, kPeerPort);
+  if (address.ok()) addresses->push_back(*address);
+}
+
+// Returns why the answer to a call of `peer` is refused, or an empty string.
+std::string ProblemWithAnswer(const Hello& own, const raft::NodeId& peer, const Hello& theirs,
+                              const std::string& objection) {
+  if (!theirs.refusal.empty()) return theirs.refusal;
+  if (theirs.node.id != peer) {
+    return Concat("the node there is ", theirs.node.id, ": correct the address of ", peer);
+  }
+  return objection.empty() ? ReasonToRefuse(own, theirs) : objection;
+}
+
+}  // namespace
+
+Links::Links(LinkOptions options, Time now, uint64_t seed)
+    : context_(std::make_unique<LinkContext>(
+          LinkContext{std::move(options), {}, Random(seed), MissingPeers(now, {})})) {
+  context_->hello = context_->options.hello;
+}
+
+Links::~Links() = default;
+
+LinkOutput* Links::output() { return &context_->output; }
+
+std::string Links::DescribeMissing(Time now) const { return context_->missing.Describe(now); }
+
+void Links::Update(Time now, const View& view) {
+  if (view_ && IsSameView(*view_, view)) return;
+  if (!view_) context_->missing = MissingPeers(now, OthersIn(context_->options, view.node.id));
+  view_ = view;
+  view_->configuration = nullptr;
+  view_->wanted = nullptr;
+  context_->configuration.reset();
+  if (view.configuration != nullptr) context_->configuration = *view.configuration;
+  wanted_ = view.wanted != nullptr ? *view.wanted : Membership();
+  if (!UpdateHello(view)) {
+    for (const auto& [name, peer] : peers_) {
+      peer->Leave();
+      peer->EndIncoming(/*only_of_newcomers=*/false);
+    }
+  }
+  ChoosePeers(now);
+}
+
+// A node that joins its first cluster keeps its connections, or a bootstrap would begin with broken
+// ones. So does one whose cluster reaches another level, since its peers know that level.
+bool Links::UpdateHello(const View& view) {
+  Hello& hello = context_->hello;
+  // A node without data already says which cluster it is to join, so that no other one takes it in.
+  // Otherwise its directory would belong to that one, and be moved aside at each start.
+  const raft::ClusterId cluster =
+      view.cluster ? view.cluster : context_->options.join.value_or(raft::ClusterId());
+  const bool holds = hello.node == view.node && hello.boot_id == view.boot_id &&
+                     (!hello.cluster || hello.cluster == cluster);
+  hello.node = view.node;
+  hello.boot_id = view.boot_id;
+  hello.cluster = cluster;
+  hello.level = view.configuration == nullptr ? raft::Level() : view.configuration->level;
+  hello.bootstraps = context_->options.hello.bootstraps && !view.had_data;
+  return holds;
+}
+
+Links::Addresses Links::KnownPeers() const {
+  Addresses known;
+  const auto add_all = [&known](const std::vector<raft::ConfiguredMember>& members) {
+    for (const auto& member : members) AddAddress(member.peer_address, &known[member.node.id]);
+  };
+  const std::optional<raft::Configuration>& configuration = context_->configuration;
+  if (configuration) add_all(configuration->members);
+  if (configuration && configuration->former) add_all(configuration->former->members);
+  for (const WantedMember& one : wanted_.members) AddAddress(one.peer_address, &known[one.node]);
+  for (const auto& [name, address] : context_->options.cluster) known[name].push_back(address);
+  if (!configuration) {
+    const size_t most = known.size() + kMostMembers;
+    for (const auto& [speaker, peer] : peers_) {
+      for (const auto& [name, text] : peer->named()) {
+        if (known.size() < most || known.contains(name)) AddAddress(text, &known[name]);
+      }
+    }
+  }
+  known.erase(context_->hello.node.id);
+  return known;
+}
+
+void Links::ChoosePeers(Time now) {
+  const Addresses known = KnownPeers();
+  for (const auto& [name, addresses] : known) Meet(name);
+  std::vector<uint64_t> strangers;
+  for (const auto& [name, peer] : peers_) {
+    if (!known.contains(name) && peer->calls()) strangers.push_back(peer->met());
+  }
+  std::sort(strangers.begin(), strangers.end());
+  strangers.resize(std::min(strangers.size(), kMostStrangers));
+  for (const auto& [name, peer] : peers_) {
+    const auto told = known.find(name);
+    const bool is_known = told != known.end();
+    const bool is_stranger = std::binary_search(strangers.begin(), strangers.end(), peer->met());
+    if ((is_known || is_stranger) && !view_->removed) {
+      peer->Seek(now, is_known ? told->second : std::vector<Address>());
+    } else {
+      peer->Leave();
+    }
+  }
+  // A node without data has nothing but hellos to find its leader with, so it has to call again.
+  if (NameMembers()) {
+    for (const auto& [name, peer] : peers_) peer->EndIncoming(/*only_of_newcomers=*/true);
+  }
+  for (auto peer = peers_.begin(); peer != peers_.end();) {
+    const bool gone = !known.contains(peer->first) && !peer->second->calls();
+    if (gone) peer->second->Leave();
+    peer->second->Proceed(now);
+    peer = gone ? peers_.erase(peer) : std::next(peer);
+  }
+  UpdateDeadline();
+}
+
+bool Links::NameMembers() {
+  std::map<raft::NodeId, std::string> members;
+  const std::optional<raft::Configuration>& configuration = context_->configuration;
+  for (const auto& [name, peer] : peers_) {
+    if (view_->removed || !configuration || configuration->Find(name) == nullptr) continue;
+    const std::vector<Address> addresses = peer->Addresses();
+    if (!addresses.empty()) members[name] = ToString(addresses.front());
+  }
+  if (members == context_->hello.members) return false;
+  context_->hello.members = std::move(members);
+  return true;
+}
+
+Peer& Links::Meet(const raft::NodeId& name) {
+  std::unique_ptr<Peer>& peer = peers_[name];
+  if (peer == nullptr) peer = std::make_unique<Peer>(context_.get(), name, ++met_);
+  return *peer;
+}
+
+Greeting Links::Greeted(Time now, const Hello& theirs, const std::string& objection) {
+  TM_ASSERT(view_);
+  Greeting greeting{context_->hello};
+  Hello& answer = greeting.answer;
+  answer.purpose = theirs.purpose;
+  answer.refusal = objection.empty() ? ReasonToRefuse(answer, theirs) : objection;
+  if (!answer.refusal.empty()) return greeting;
+  greeting.id = Meet(theirs.node.id).Accept(now, theirs);
+  ChoosePeers(now);
+  return greeting;
+}
+
+void Links::Answered(Time now, ConnectionId id, const Hello& theirs, const std::string& objection) {
+  const auto owner = context_->owners.find(id);
+  if (owner == context_->owners.end()) return;
+  const std::string problem = ProblemWithAnswer(context_->hello, owner->second, theirs, objection);
+  peers_.at(owner->second)->Answered(now, id, theirs, problem);
+  ChoosePeers(now);
+}
+
+void Links::Closed(Time now, ConnectionId id, const std::string& reason) {
+  const auto owner = context_->owners.find(id);
+  if (owner == context_->owners.end()) return;
+  Peer& peer = *peers_.at(owner->second);
+  context_->owners.erase(owner);
+  const bool called = peer.calls();
+  peer.Closed(now, id, reason);
+  if (called != peer.calls()) return ChoosePeers(now);
+  peer.Proceed(now);
+  UpdateDeadline();
+}
+
+void Links::PassDeadline(Time now) {
+  if (deadline_ > now) return;
+  for (const auto& [name, peer] : peers_) {
+    if (peer->deadline() <= now) peer->Proceed(now);
+  }
+  UpdateDeadline();
+}
+
+void Links::UpdateDeadline() {
+  deadline_ = Time::Never();
+  for (const auto& [name, peer] : peers_) deadline_ = std::min(deadline_, peer->deadline());
+}
+
+std::optional<Route> Links::RouteOf(const server::PeerMessage& message) const {
+  const auto peer = peers_.find(message.header.to.id);
+  return peer == peers_.end() ? std::nullopt : peer->second->RouteOf(message);
+}
+
+// A peer may have said hello before it had a cluster.
+std::string ReasonToClose(const raft::Member& caller, const raft::Header& header,
+                          std::optional<raft::ClusterId> join) {
+  if (header.from != caller) {
+    return Concat("it sends messages of another node than ", caller.id, ", which has said hello");
+  }
+  const bool foreign = join && header.cluster && header.cluster != *join;
+  return foreign ? "it belongs to another cluster than the one in --join" : "";
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,318 @@
+#include "node/net/peers/links/peer.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "node/raft/terms.h"
+
+namespace tidemark::net {
+namespace {
+
+// A call that has no answer after this time goes on, but the next one is made beside it. So a slow
+// link has the time that it needs, and a dead address does not hold up the others for as long.
+constexpr Duration kHeadStart = Duration::Millis(3'000);
+// A call that was under way when its process started may never be answered. So long it is given.
+constexpr Duration kCalledTooEarly = Duration::Millis(1'000);
+// So long a restart may look like two processes, until it is noticed that a machine has died.
+constexpr Duration kLongestRestart = Duration::Millis(10'000);
+// The member, its successor, and one more that has to be told that it was removed.
+constexpr size_t kMostLinks = 3;
+// As many as get their head start within the time for a handshake.
+constexpr size_t kMostAttempts = 4;
+
+// Whether the message is meant for whoever is the member, or is to become it. The core puts on it
+// the incarnation that it has heard last, which may be any.
+bool SeeksMember(const server::PeerBody& body) {
+  const auto* consensus = std::get_if<raft::Body>(&body);
+  return consensus != nullptr &&
+         (raft::IsLeaders(*consensus) || std::holds_alternative<raft::RequestVote>(*consensus));
+}
+
+}  // namespace
+
+Peer::Peer(LinkContext* context, raft::NodeId name, uint64_t met)
+    : context_(context), name_(std::move(name)), met_(met) {}
+
+Peer::~Peer() = default;
+
+// Only the member speaks for itself.
+std::vector<Address> Peer::Addresses() const {
+  std::vector<Address> all;
+  const auto add = [&all](const Address& address) {
+    if (std::find(all.begin(), all.end(), address) == all.end()) all.push_back(address);
+  };
+  for (const HeardProcess& heard : heard_.all()) {
+    if (heard.address && context_->IsMember(heard.process.node)) add(*heard.address);
+  }
+  for (const Address& address : told_) add(address);
+  for (const HeardProcess& heard : heard_.all()) {
+    const bool gone = !heard.calls() && context_->IsRemoved(heard.process.node);
+    if (heard.address && !gone) add(*heard.address);
+  }
+  return all;
+}
+
+void Peer::Seek(Time now, std::vector<Address> told) {
+  if (std::exchange(sought_, true) && told == told_) return;
+  told_ = std::move(told);
+  turn_ = 0;
+  if (attempts_.empty()) call_at_ = now;
+}
+
+void Peer::Leave() {
+  sought_ = false;
+  EndAttempts();
+  if (!links_.empty()) likely_ = links_.front().target();
+  for (Link& link : links_) link.End();
+  links_.clear();
+}
+
+void Peer::EndIncoming(bool only_of_newcomers) {
+  std::vector<ConnectionId> ending;
+  for (const HeardProcess& heard : heard_.all()) {
+    if (only_of_newcomers && (heard.has_data || context_->IsMember(heard.process.node))) continue;
+    ending.insert(ending.end(), heard.connections.begin(), heard.connections.end());
+  }
+  for (const ConnectionId id : ending) {
+    heard_.Remove(id);
+    context_->End(id);
+  }
+}
+
+// A process that has just started is called at once, whatever has failed before.
+ConnectionId Peer::Accept(Time now, const Hello& theirs) {
+  const ConnectionId id = context_->NewConnection(name_);
+  if (!heard_.Add(theirs, id)) return id;
+  context_->Log(
+      log::Level::kDebug,
+      Concat(name_, " has connected, and says that others reach it at ", theirs.peer_address),
+      Concat("met ", name_));
+  const std::optional<Address>& address = heard_.all().front().address;
+  if (!address) return id;
+  backoff_ = {};
+  const bool is_called = std::any_of(attempts_.begin(), attempts_.end(), [&](const Attempt& one) {
+    return one.target.address == *address;
+  });
+  likely_ = Target{*address};
+  if (attempts_.size() >= kMostAttempts) return id;
+  call_at_ = is_called ? std::min(call_at_, now + kCalledTooEarly) : now;
+  return id;
+}
+
+void Peer::Answered(Time now, ConnectionId id, const Hello& theirs, const std::string& problem) {
+  if (!problem.empty()) {
+    context_->End(id);
+    return Closed(now, id, problem);
+  }
+  if (const std::optional<Attempt> attempt = TakeAttempt(id)) return AddLink(now, *attempt, theirs);
+  for (auto link = links_.begin(); link != links_.end(); ++link) {
+    if (!link->HasSide(id)) continue;
+    if (link->process() == ProcessOf(theirs)) return link->SideAnswered(now, id);
+    return LoseLink(now, link, "another process answers there now");
+  }
+}
+
+void Peer::Closed(Time now, ConnectionId id, const std::string& reason) {
+  if (heard_.Remove(id)) return;
+  if (const std::optional<Attempt> attempt = TakeAttempt(id)) {
+    return Fail(now, attempt->target, reason);
+  }
+  for (auto link = links_.begin(); link != links_.end(); ++link) {
+    if (link->id() == id) return LoseLink(now, link, reason);
+    if (link->HasSide(id)) return link->SideFailed(now, id);
+  }
+}
+
+void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
+  heard_.Add(theirs, {});
+  if (likely_ && likely_->address == attempt.target.address) likely_.reset();
+  if (!theirs.members.empty() && theirs.members.size() <= kMostMembers) named_ = theirs.members;
+  if (HasLinkTo(ProcessOf(theirs))) {
+    context_->End(attempt.id);
+  } else {
+    links_.emplace_back(context_, now, attempt.id, attempt.target, theirs);
+    SortLinks();
+    call_at_ = now;  // in case this is not the process that was lacking
+    if (links_.size() <= kMostLinks) return;
+    links_.back().End();
+    links_.pop_back();
+  }
+  call_at_ = now + backoff_.Next(&context_->random);
+}
+
+void Peer::LoseLink(Time now, LinkAt link, const std::string& reason) {
+  const Target target = link->target();
+  if (!likely_) likely_ = target;
+  backoff_.Lasted(now - link->begun_at());
+  link->End();
+  links_.erase(link);
+  Fail(now, target, reason);
+}
+
+// While the name has a link, a failure at another address is nothing to worry about.
+void Peer::Fail(Time now, const Target& target, const std::string& reason) {
+  call_at_ = now + backoff_.Next(&context_->random);
+  std::string text =
+      Concat("no connection to ", name_, " at ", ToString(target.address), ": ", reason);
+  if (!links_.empty() && !context_->IsRemoved(links_.front().process().node)) {
+    return context_->Log(log::Level::kDebug, std::move(text), Concat("search for ", name_));
+  }
+  context_->Log(log::Level::kWarning, std::move(text), Concat("connection to ", name_));
+  context_->missing.Disconnected(now, name_, reason);
+}
+
+std::optional<Peer::Attempt> Peer::TakeAttempt(ConnectionId id) {
+  const auto found = std::find_if(attempts_.begin(), attempts_.end(),
+                                  [id](const Attempt& one) { return one.id == id; });
+  if (found == attempts_.end()) return std::nullopt;
+  Attempt attempt = std::move(*found);
+  attempts_.erase(found);
+  return attempt;
+}
+
+void Peer::EndAttempts() {
+  for (const Attempt& attempt : attempts_) context_->End(attempt.id);
+  attempts_.clear();
+}
+
+bool Peer::HasLinkTo(const Process& process) const {
+  return std::any_of(links_.begin(), links_.end(),
+                     [&](const Link& link) { return link.process() == process; });
+}
+
+// Whoever calls may wait for an answer: a leader or a candidate that this node does not know yet,
+// or a process that has not learned of its removal.
+bool Peer::LacksCaller() const {
+  return std::any_of(heard_.all().begin(), heard_.all().end(), [this](const HeardProcess& heard) {
+    return heard.calls() && !HasLinkTo(heard.process);
+  });
+}
+
+// A name that has no member yet needs any process that can become it.
+bool Peer::LacksMember() const {
+  const raft::ConfiguredMember* member =
+      context_->configuration ? context_->configuration->Find(name_) : nullptr;
+  return std::none_of(links_.begin(), links_.end(), [&](const Link& link) {
+    const raft::Member& node = link.process().node;
+    return member != nullptr ? node == member->node : !context_->IsRemoved(node);
+  });
+}
+
+// It is known who answers at the address of a link, unless somebody else may be there too: the name
+// of a host may have been given to another machine.
+std::optional<Target> Peer::NextTarget() {
+  if (likely_) return std::exchange(likely_, std::nullopt);
+  std::vector<Address> addresses = Addresses();
+  if (!LacksCaller()) {
+    for (const Link& link : links_) std::erase(addresses, link.target().address);
+  }
+  if (addresses.empty()) return std::nullopt;
+  const uint64_t turn = turn_++;
+  return Target{addresses[turn % addresses.size()], turn / addresses.size()};
+}
+
+void Peer::Search(Time now) {
+  while (!attempts_.empty() && attempts_.front().given_up_at <= now) {
+    const ConnectionId id = attempts_.front().id;
+    context_->End(id);
+    Closed(now, id, "it does not answer");
+  }
+  if (call_at_ <= now) {
+    const std::optional<Target> target = NextTarget();
+    if (target) {
+      attempts_.push_back({context_->Dial(name_, *target, Purpose::kMessages), *target,
+                           now + context_->options.handshake_timeout});
+      call_at_ = now + kHeadStart;
+    }
+  }
+  if (call_at_ > now) deadline_ = std::min(deadline_, call_at_);
+  if (!attempts_.empty()) deadline_ = std::min(deadline_, attempts_.front().given_up_at);
+}
+
+void Peer::Proceed(Time now) {
+  WatchTwins(now);
+  deadline_ = twins_report_at_;
+  SortLinks();
+  if (sought_ && (LacksMember() || LacksCaller())) {
+    Search(now);
+  } else {
+    EndAttempts();
+  }
+  for (Link& link : links_) {
+    link.Proceed(now);
+    deadline_ = std::min(deadline_, link.deadline());
+  }
+  TellCore();
+}
+
+// A process that does not call this node cannot answer it, even if it is the member.
+int Peer::RankOf(const Link& link) const {
+  const Process& process = link.process();
+  if (context_->IsRemoved(process.node)) return heard_.Calls(process) ? 1 : 0;
+  return 2 + (heard_.Calls(process) ? 2 : 0) + (context_->IsMember(process.node) ? 1 : 0);
+}
+
+// Among equals, the one that came first stays first.
+void Peer::SortLinks() {
+  if (links_.size() < 2) return;
+  std::stable_sort(links_.begin(), links_.end(),
+                   [this](const Link& a, const Link& b) { return RankOf(a) > RankOf(b); });
+}
+
+// The core knows one process of each name.
+void Peer::TellCore() {
+  const ConnectionId best = links_.empty() ? ConnectionId() : links_.front().id();
+  if (best == reported_) return;
+  std::vector<server::Input>& inputs = context_->output.inputs;
+  if (std::exchange(reported_, best)) inputs.emplace_back(server::PeerDisconnected{name_});
+  if (!best) return;
+  const Link& link = links_.front();
+  inputs.emplace_back(server::PeerConnected{link.info()});
+  context_->missing.Connected(name_, link.bootstraps());
+  const bool removed = context_->IsRemoved(link.process().node);
+  context_->Log(log::Level::kInfo,
+                Concat("connected to ", name_, " at ", ToString(link.target().address),
+                       removed ? ", which was removed from the cluster" : ""),
+                Concat("connection to ", name_));
+}
+
+// Both are heard, because nobody knows which one has the newer data.
+void Peer::WatchTwins(Time now) {
+  const bool due = twins_report_at_ <= now;
+  if (heard_.callers() < 2) {
+    twins_report_at_ = Time::Never();
+    return;
+  }
+  if (due || twins_report_at_ == Time::Never()) twins_report_at_ = now + kLongestRestart;
+  if (!due) return;
+  std::string places;
+  size_t listed = 0;
+  for (const HeardProcess& heard : heard_.all()) {
+    if (!heard.calls() || ++listed > 2) continue;
+    ConcatTo(&places, places.empty() ? "at " : " and at ",
+             heard.address ? ToString(*heard.address) : "an unknown address");
+  }
+  context_->Log(
+      log::Level::kError,
+      Concat("two processes run as ", name_, ", ", places,
+             ". If one has a copy of the other's directory, both vote under one name, and "
+             "acknowledged writes can be lost. Stop the one that was started by mistake"),
+      Concat("twins ", name_));
+}
+
+// A process that gets a message for another incarnation says so, and thereby who it is.
+std::optional<Route> Peer::RouteOf(const server::PeerMessage& message) const {
+  if (links_.empty()) return std::nullopt;
+  const Link& best = links_.front();
+  const raft::Member& to = message.header.to;
+  const auto addressed = std::find_if(links_.begin(), links_.end(), [&to](const Link& link) {
+    return link.process().node.incarnation == to.incarnation;
+  });
+  if (addressed == links_.end() || addressed == links_.begin()) return best.RouteOf(message);
+  const bool diverted = SeeksMember(message.body) && RankOf(*addressed) < RankOf(best);
+  return (diverted ? best : *addressed).RouteOf(message);
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,160 @@
+#include "node/net/peers/outgoing_connection.h"
+
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+#include "common/net/endpoint.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::net {
+namespace {
+
+// While a peer has so many bytes to read, questions and answers wait. Messages of consensus can
+// overtake these only until then.
+constexpr size_t kAhead = size_t{64} << 10;
+// What the system has accepted cannot be overtaken any more.
+constexpr size_t kAheadInSystem = size_t{256} << 10;
+
+// Returns which question or answer this is; nullopt for messages that never wait.
+std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
+  using Id = std::optional<ExchangeId>;
+  return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
+                               [](const server::Question& question) {
+                                 return Id({false, question.boot_id, question.number});
+                               },
+                               [](const server::Answer& answer) {
+                                 return Id({true, answer.boot_id, answer.number});
+                               },
+                               [](const server::StateHash&) { return Id(); }},
+                    body);
+}
+
+}  // namespace
+
+OutgoingConnection::OutgoingConnection(const IoContext& io, const PeerContext* context, Call call,
+                                       int fd, std::string remote_address)
+    : Connection(io, fd, NewConnectingTransport(fd, context->connect(fd)),
+                 std::move(remote_address)),
+      context_(context),
+      call_(std::move(call)),
+      waiting_(context->options.max_unsent_bytes / 2) {}
+
+void OutgoingConnection::OnOpen() {
+  AllowForRoundTrips(fd(), context_->options.liveness);
+  AppendHello(call_.hello, out());
+}
+
+void OutgoingConnection::FollowRoundTrips() {
+  if (!open()) return;
+  AllowForRoundTrips(fd(), context_->options.liveness);
+  io().loop->RunAfter(Duration::Millis(500), [weak = weak_from_this(), this] {
+    if (const auto self = weak.lock()) FollowRoundTrips();
+  });
+}
+
+void OutgoingConnection::OnBytes(std::string_view bytes) {
+  if (answered_) return Close("it has sent a message on a connection for messages to it");
+  received_.append(bytes);
+  const absl::StatusOr<std::optional<ParsedHello>> parsed = ParseHello(received_);
+  if (!parsed.ok())
+    return Close(Concat("it does not answer like a node, but ", OneLine(received_, 300)));
+  if (!*parsed) return;
+  answered_ = true;
+  std::string().swap(received_);
+  const Hello& theirs = (**parsed).hello;
+  context_->events->Answered(call_.id, theirs,
+                             context_->CertificateProblem(transport(), theirs.node.id));
+}
+
+void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, uint8_t version) {
+  TM_ASSERT(answered_);
+  bool all_taken = true;
+  for (const server::PeerMessage& message : messages) {
+    const std::optional<ExchangeId> id = ExchangeOf(message.body);
+    const bool waits = id && (!waiting_.empty() || unsent_bytes() >= kAhead);
+    all_taken = (waits ? SendLater(*id, message, version) : SendNow(message, version)) && all_taken;
+  }
+  if (!all_taken) {
+    context_->Log(log::Level::kWarning,
+                  Concat(call_.hello.to, " has ", unsent_bytes() + waiting_.bytes(),
+                         " bytes to read: further messages to it are dropped"),
+                  Concat("slow peer ", call_.hello.to));
+  }
+  SendWaiting();
+  Flush();
+}
+
+bool OutgoingConnection::SendNow(const server::PeerMessage& message, uint8_t version) {
+  if (unsent_bytes() > context_->options.max_unsent_bytes) return false;
+  context_->frames.append(message, version, out());
+  return true;
+}
+
+// A node repeats a question that is not answered in time. If its first copy still waits here, or
+// that of the answer, a second one would only delay the others.
+bool OutgoingConnection::SendLater(const ExchangeId& id, const server::PeerMessage& message,
+                                   uint8_t version) {
+  if (waiting_.Contains(id)) return true;
+  std::string frame;
+  context_->frames.append(message, version, &frame);
+  return waiting_.Add(id, std::move(frame));
+}
+
+void OutgoingConnection::SendWaiting() {
+  while (!waiting_.empty() && unsent_bytes() < kAhead) waiting_.MoveNext(out());
+}
+
+void OutgoingConnection::RecheckCertificate() {
+  if (handshake_done() && !transport().CertificateStillValid()) {
+    Close("its certificate is not accepted any more");
+  }
+}
+
+void OutgoingConnection::OnClosed(const std::string& reason) {
+  context_->events->Closed(call_.id, reason);
+}
+
+void Dialer::Start(Call call) {
+  const Address address = call.address;
+  io_.loop->Resolve(address, [self = shared_from_this(), call = std::move(call)](auto endpoints) {
+    self->Connect(call, endpoints);
+  });
+}
+
+void Dialer::Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& endpoints) {
+  if (ended_) return;
+  const auto fail = [&](const absl::Status& why) {
+    context_->events->Closed(call.id, std::string(why.message()));
+  };
+  if (!endpoints.ok()) return fail(endpoints.status());
+  const Endpoint& endpoint = (*endpoints)[call.endpoint % endpoints->size()];
+  const absl::StatusOr<int> fd = StartConnecting(endpoint);
+  if (!fd.ok()) return fail(fd.status());
+  const Duration liveness = context_->options.liveness;
+  ConfigureSocket(*fd, {.idle = liveness, .unacknowledged = liveness});
+  const Purpose purpose = call.hello.purpose;
+  if (purpose == Purpose::kMessages) LimitUnsentBytes(*fd, kAheadInSystem);
+  const uint64_t rate = context_->options.snapshot_bytes_per_s;
+  if (purpose == Purpose::kSnapshots && rate > 0) LimitSendRate(*fd, rate);
+  const auto connection = std::make_shared<OutgoingConnection>(io_, context_, std::move(call), *fd,
+                                                               endpoint.ToString());
+  connection_ = connection;
+  connection->Start();
+  connection->FollowRoundTrips();
+}
+
+void Dialer::End() {
+  ended_ = true;
+  if (const auto open = connection()) open->Close("");
+}
+
+std::shared_ptr<OutgoingConnection> Dialer::connection() const {
+  std::shared_ptr<OutgoingConnection> connection = connection_.lock();
+  return connection != nullptr && connection->open() ? connection : nullptr;
+}
+
+}  // namespace tidemark::net

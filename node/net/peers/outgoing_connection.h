@@ -1,0 +1,76 @@
+// A connection that this node makes to send messages to a peer. When and where is decided by Links.
+#ifndef TIDEMARK_NODE_NET_PEERS_OUTGOING_CONNECTION_H_
+#define TIDEMARK_NODE_NET_PEERS_OUTGOING_CONNECTION_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/net/connection.h"
+#include "node/net/peers/peer_context.h"
+#include "node/net/peers/waiting_frames.h"
+#include "node/server/peer_messages.h"
+
+namespace tidemark::net {
+
+class OutgoingConnection final : public Connection {
+ public:
+  // `context` must outlive the open connection.
+  OutgoingConnection(const IoContext& io, const PeerContext* context, Call call, int fd,
+                     std::string remote_address);
+
+  void RecheckCertificate();
+  // Keeps the time after which the connection is given up in step with its round trips.
+  void FollowRoundTrips();
+  // Messages of consensus are sent at once. Questions and answers wait while the peer has much to
+  // read. REQUIRES: the peer has said hello.
+  void Send(const std::vector<server::PeerMessage>& messages, uint8_t version);
+
+ private:
+  void OnOpen() override;
+  void OnBytes(std::string_view bytes) override;
+  void OnEndOfInput() override { Close("it has closed the connection"); }
+  void OnClosed(const std::string& reason) override;
+  void OnDrained() override { SendWaiting(); }
+  bool MayRead() const override { return true; }
+
+  // These return false if the peer has too much to read, so that the message is dropped.
+  bool SendNow(const server::PeerMessage& message, uint8_t version);
+  bool SendLater(const ExchangeId& id, const server::PeerMessage& message, uint8_t version);
+  // Sends what waits as long as the peer has little to read.
+  void SendWaiting();
+
+  const PeerContext* const context_;
+  const Call call_;
+  std::string received_;  // the beginning of the peer's hello
+  bool answered_ = false;
+  WaitingFrames waiting_;
+};
+
+// Resolves the address of a call, and makes its connection. For the thread of `io` only.
+class Dialer final : public std::enable_shared_from_this<Dialer> {
+ public:
+  // `context` must outlive this object.
+  Dialer(const IoContext& io, const PeerContext* context) : io_(io), context_(context) {}
+
+  void Start(Call call);
+  // Closes the connection, or keeps it from being made.
+  void End();
+  // Returns null if there is none that is open.
+  std::shared_ptr<OutgoingConnection> connection() const;
+
+ private:
+  void Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& endpoints);
+
+  const IoContext io_;
+  const PeerContext* const context_;
+  bool ended_ = false;
+  std::weak_ptr<OutgoingConnection> connection_;  // while it is open, the event loop has it
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_PEERS_OUTGOING_CONNECTION_H_

@@ -1,0 +1,172 @@
+#include "node/net/peers/peer_port.h"
+
+#include <unistd.h>
+
+#include <optional>
+#include <random>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "common/net/endpoint.h"
+
+namespace tidemark::net {
+
+PeerPort::PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links)
+    : threads_(std::move(threads)),
+      context_(std::move(context)),
+      links_(std::make_unique<Links>(links, Now(), std::random_device()())) {
+  TM_ASSERT(!threads_.shared.empty() && threads_.urgent != nullptr);
+  context_.events = this;
+  context_.join = links.join;
+  context_.handshake_timeout = links.handshake_timeout;
+  const auto serve = [this](IoThread* thread, IncomingConnections* urgent) {
+    auto all =
+        std::make_unique<IncomingConnections>(thread->io(), &context_, &open_incoming_, urgent);
+    thread->RunEverySecond([incoming = all.get()] { incoming->CheckTimeouts(); });
+    return all;
+  };
+  std::unique_ptr<IncomingConnections> urgent = serve(threads_.urgent, nullptr);
+  for (IoThread* thread : threads_.shared) incoming_.push_back(serve(thread, urgent.get()));
+  incoming_.push_back(std::move(urgent));
+  const auto failed = [this](const std::string& reason) {
+    context_.Log(log::Level::kError, Concat("no peer's connection can be accepted: ", reason),
+                 "accept peers");
+  };
+  EventLoop* const loop = threads_.shared.back()->loop();
+  listener_ = std::make_shared<Listener>(
+      loop, listening_fd,
+      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed});
+  loop->Post([listener = listener_] { listener->Start(); });
+}
+
+PeerPort::~PeerPort() = default;
+
+// If all places are taken, the connection may still get that of a silent one, once its thread comes
+// to it. Only a few may wait for that.
+void PeerPort::Accept(int fd) {
+  constexpr size_t kMostBeyond = 16;
+  if (open_incoming_ + new_incoming_ >= context_.options.max_incoming + kMostBeyond) {
+    close(fd);
+    return LogTooManyIncoming(context_);
+  }
+  ++new_incoming_;
+  IncomingConnections* const incoming = incoming_[next_thread_++ % threads_.shared.size()].get();
+  incoming->loop()->Post([this, incoming, fd] {
+    --new_incoming_;
+    incoming->Add(fd);
+  });
+}
+
+void PeerPort::Greeted(Greeter greeter, Hello theirs, std::string objection) {
+  context_.core->Put([this, greeter = std::move(greeter), theirs = std::move(theirs),
+                      objection = std::move(objection)] {
+    Greeting greeting = links_->Greeted(Now(), theirs, objection);
+    if (greeting.id) greeters_.emplace(greeting.id, greeter);
+    greeter.loop->Post([this, weak = greeter.connection, greeting = std::move(greeting)] {
+      const std::shared_ptr<IncomingConnection> connection = weak.lock();
+      if (connection != nullptr && connection->open()) return connection->Answer(greeting);
+      if (greeting.id) Closed(greeting.id, "");
+    });
+  });
+}
+
+void PeerPort::Answered(ConnectionId id, Hello theirs, std::string objection) {
+  context_.core->Put([this, id, theirs = std::move(theirs), objection = std::move(objection)] {
+    links_->Answered(Now(), id, theirs, objection);
+  });
+}
+
+void PeerPort::Closed(ConnectionId id, std::string reason) {
+  context_.core->Put([this, id, reason = std::move(reason)] {
+    outboxes_.erase(id);
+    greeters_.erase(id);
+    links_->Closed(Now(), id, reason);
+  });
+}
+
+void PeerPort::Update(const View& view) {
+  links_->Update(Now(), view);
+  CarryOut();
+}
+
+void PeerPort::Handle(MailboxContents* contents) {
+  for (const Errand& errand : std::exchange(contents->errands, {})) errand();
+  if (links_->deadline() != Time::Never()) links_->PassDeadline(Now());
+  CarryOut();
+  LinkOutput* const out = links_->output();
+  for (server::Input& input : out->inputs) contents->inputs.push_back(std::move(input));
+  for (LinkNotice& one : out->notices) {
+    contents->log_messages.push_back({std::move(one.notice), std::move(one.kind)});
+  }
+  out->inputs.clear();
+  out->notices.clear();
+}
+
+Time PeerPort::deadline() const { return links_->output()->empty() ? links_->deadline() : Now(); }
+
+void PeerPort::CarryOut() {
+  LinkOutput* const out = links_->output();
+  for (Call& call : out->calls) Dial(std::move(call));
+  for (const ConnectionId id : out->ends) End(id);
+  out->calls.clear();
+  out->ends.clear();
+}
+
+void PeerPort::Dial(Call call) {
+  IoThread* const thread = call.hello.purpose == Purpose::kUrgent
+                               ? threads_.urgent
+                               : threads_.shared[next_dialing_thread_++ % threads_.shared.size()];
+  auto dialer = std::make_shared<Dialer>(thread->io(), &context_);
+  outboxes_.emplace(call.id, Outbox{thread, dialer});
+  thread->loop()->Post([dialer, call = std::move(call)] { dialer->Start(call); });
+}
+
+void PeerPort::End(ConnectionId id) {
+  if (const auto outbox = outboxes_.extract(id)) {
+    outbox.mapped().thread->loop()->Post([dialer = outbox.mapped().dialer] { dialer->End(); });
+  }
+  if (const auto greeter = greeters_.extract(id)) {
+    greeter.mapped().loop->Post([weak = greeter.mapped().connection] {
+      if (const auto connection = weak.lock()) connection->Close("");
+    });
+  }
+}
+
+void PeerPort::Send(server::PeerMessage message) {
+  const std::optional<Route> route = links_->RouteOf(message);
+  if (!route) return;
+  Outbox& outbox = outboxes_.at(route->id);
+  outbox.version = route->version;
+  outbox.messages.push_back(std::move(message));
+}
+
+void PeerPort::Flush() {
+  for (auto& [id, outbox] : outboxes_) {
+    if (outbox.messages.empty()) continue;
+    outbox.thread->loop()->Post([dialer = outbox.dialer, version = outbox.version,
+                                 messages = std::exchange(outbox.messages, {})] {
+      if (const auto connection = dialer->connection()) connection->Send(messages, version);
+    });
+  }
+}
+
+void PeerPort::ResumeReading() {
+  for (const auto& all : incoming_) {
+    all->loop()->Post([incoming = all.get()] { incoming->ResumeReading(); });
+  }
+}
+
+void PeerPort::RecheckCertificates() {
+  for (const auto& all : incoming_) {
+    all->loop()->Post([incoming = all.get()] { incoming->RecheckCertificates(); });
+  }
+  for (const auto& [id, outbox] : outboxes_) {
+    outbox.thread->loop()->Post([dialer = outbox.dialer] {
+      if (const auto connection = dialer->connection()) connection->RecheckCertificate();
+    });
+  }
+}
+
+}  // namespace tidemark::net

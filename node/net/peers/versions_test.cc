@@ -1,0 +1,142 @@
+// Nodes of two releases in one cluster: this one, and the next one, which speaks one more version
+// of the frames (node/net/testing/next_release.h).
+#include <future>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/testing/await.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/net/testing/next_release.h"
+#include "node/net/testing/peer_node.h"
+#include "node/wire/peer/frame.h"
+#include "node/wire/testing/sealed_frame.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+
+struct Release {
+  Versions versions;
+  FrameCodec frames;
+  raft::Level newest_level;
+};
+const Release kOld{{wire::kOldestPeerVersion, wire::kNewestPeerVersion}, {}, raft::Level(1)};
+const Release kNew{kVersionsOfNextRelease, CodecOfNextRelease(), raft::Level(2)};
+
+class NodeOfRelease : public PeerNode {
+ public:
+  NodeOfRelease(const raft::NodeId& id, const Release& release) : PeerNode(id) {
+    context.frames = release.frames;
+    links.hello.versions = release.versions;
+    links.hello.newest_level = release.newest_level;
+  }
+
+  void ConnectTo(const NodeOfRelease& peer) {
+    links.cluster = {{peer.node().id, peer.address()}};
+    Start();
+  }
+  // Sends a message until the other node has received it, since it is dropped before there is a
+  // connection.
+  bool Reaches(NodeOfRelease* peer, const raft::Body& body) {
+    return Await([&] {
+      Send({{{node(), peer->node(), {}}, body}});
+      return !peer->Received<server::PeerMessage>().empty();
+    });
+  }
+  bool Says(const std::string& text) { return AwaitLog(text); }
+};
+
+const raft::Body kNotice = raft::CommitNotice{raft::Term(1), {raft::Term(1), raft::Index(1)}};
+
+struct Pair {
+  Pair(const Release& first, const Release& second) : n1("n1", first), n2("n2", second) {
+    n1.ConnectTo(n2);
+    n2.ConnectTo(n1);
+  }
+  NodeOfRelease n1;
+  NodeOfRelease n2;
+};
+
+TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
+  Pair pair(kNew, kOld);
+  const ReadOfNextVersion before = ReadSoFar();
+  ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
+  ASSERT_TRUE(pair.n2.Reaches(&pair.n1, kNotice));
+  EXPECT_EQ(ReadSoFar(), before);
+}
+
+TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {
+  Pair pair(kNew, kNew);
+  const ReadOfNextVersion before = ReadSoFar();
+  ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
+  EXPECT_GT(ReadSoFar().fields, before.fields);
+  EXPECT_GT(ReadSoFar().kinds, before.kinds);
+}
+
+TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
+  Pair pair(kOld, kOld);
+  const auto pinged = [&pair] {
+    const size_t before = pair.n2.Received<server::PeerMessage>().size();
+    pair.n1.Send({{{pair.n1.node(), pair.n2.node(), {}}, raft::Body(raft::Ping{})}});
+    return Await([&] { return pair.n2.Received<server::PeerMessage>().size() > before; },
+                 Duration::Millis(100));
+  };
+  // The other threads are needed until the connection is there.
+  EXPECT_TRUE(Await([&] {
+    std::promise<void> goes_on;
+    const std::shared_future<void> done = goes_on.get_future().share();
+    for (NodeOfRelease* node : {&pair.n1, &pair.n2}) {
+      const auto busy = std::make_shared<std::promise<void>>();
+      const std::future<void> is_busy = busy->get_future();
+      node->shared_thread()->loop()->Post([busy, done] {
+        busy->set_value();
+        done.wait();
+      });
+      is_busy.wait();
+    }
+    const bool arrived = pinged() && pinged();  // the first may be one of an earlier attempt
+    goes_on.set_value();
+    return arrived;
+  }));
+}
+
+TEST(Releases, WithoutACommonVersionNameEachOther) {
+  Release newest = kNew;
+  newest.versions = {kNextVersion, kNextVersion};
+  Pair pair(newest, kOld);
+  const std::string reason =
+      "n1 supports version 3 of the protocol between nodes, and n2 versions 1 to 2: update the";
+  EXPECT_TRUE(pair.n1.Says(reason)) << "n2 refuses, and n1 repeats why";
+  EXPECT_TRUE(pair.n2.Says(reason));
+}
+
+// The core decides with this which kinds of entries may be appended (docs/consensus.md, levels).
+TEST(Releases, SayWhichLevelTheyKnow) {
+  Pair pair(kNew, kOld);
+  ASSERT_TRUE(pair.n1.AwaitInput<server::PeerConnected>());
+  const raft::PeerInfo n2 = pair.n1.Received<server::PeerConnected>().front().peer;
+  EXPECT_EQ(n2.node, pair.n2.node());
+  EXPECT_EQ(n2.newest_level, raft::Level(1));
+  ASSERT_TRUE(pair.n2.AwaitInput<server::PeerConnected>());
+  EXPECT_EQ(pair.n2.Received<server::PeerConnected>().front().peer.newest_level, raft::Level(2));
+}
+
+// No node sends it. If one did, the older node would say what it does not know.
+TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
+  const server::PeerMessage message{{{"n1", raft::Incarnation(1)}, {"n2", {}}, {}}, kNotice};
+  std::string frame;
+  CodecOfNextRelease().append(message, kNextVersion, &frame);
+  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 2, got 3");
+  frame[5] = wire::kNewestPeerVersion;
+  EXPECT_EQ(wire::DecodeFrame(wire::Sealed(frame)).status().message(),
+            "kind: expected one of version 2, got 127");
+}
+
+}  // namespace
+}  // namespace tidemark::net

@@ -1,0 +1,366 @@
+// Tests that nodes compare their states, and that a node whose state differs serves nothing.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/cluster.h"
+#include "node/server/testing/sessions.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+namespace {
+
+using testing::AsError;
+using testing::Cluster;
+using testing::ValueOf;
+
+class Audits : public ::testing::Test {
+ protected:
+  Audits() : cluster_({}) {
+    cluster_.Write("n1", "x", "0");
+    for (int i = 0; i < 10; ++i) cluster_.Write("n1", "x", std::to_string(i));
+    cluster_.Advance(2'500);
+  }
+
+  // Restarts the node with another value in the last write of x in its log.
+  void Tamper(const char* node, const char* value) {
+    cluster_.Kill(node);
+    cluster_.disk(node).Forge(value);
+    cluster_.Restart(node);
+  }
+  // Writes something and lets the nodes compare their states.
+  void Compare() {
+    for (int i = 0; i < 3; ++i) {
+      cluster_.Send("n1", WriteRequest{kv::Write{"y", std::to_string(i)}, {}});
+      cluster_.Advance(1'500);
+    }
+  }
+  std::string ReadAt(const char* node) { return ValueOf(cluster_.RywRead(node, "x", 0)); }
+  bool Serves(const char* node) {
+    return AsError(cluster_.RywRead(node, "x", 0)).reason != Reason::kStateDiverged;
+  }
+
+  Cluster cluster_;
+};
+
+TEST_F(Audits, FindNothingWhereAllIsWell) {
+  Compare();
+  for (const char* node : {"n1", "n2", "n3"}) EXPECT_TRUE(cluster_.node(node).sound()) << node;
+}
+
+TEST_F(Audits, PutAFollowerThatDiffersUnderQuarantine) {
+  Tamper("n3", "666");
+  Compare();
+  EXPECT_FALSE(Serves("n3"));
+  EXPECT_TRUE(cluster_.node("n3").raft().quarantined());
+  EXPECT_TRUE(Serves("n1"));
+  EXPECT_TRUE(Serves("n2"));
+  EXPECT_EQ(AsError(cluster_.Read("n3", "x")).reason, Reason::kStateDiverged);
+  EXPECT_EQ(AsError(cluster_.Write("n3", "x", "1")).reason, Reason::kStateDiverged);
+  // The same is true after a restart.
+  cluster_.Restart("n3");
+  EXPECT_FALSE(Serves("n3"));
+  // It never leads, and the others continue without it.
+  cluster_.Kill(cluster_.leader());
+  cluster_.Advance(5'000);
+  EXPECT_FALSE(cluster_.node("n3").raft().leads());
+}
+
+TEST_F(Audits, MakeALeaderThatDiffersStepDown) {
+  const std::string leader = cluster_.leader();
+  // All nodes come back, and the one that differs leads again, because no other one can be heard.
+  Tamper(leader.c_str(), "666");
+  for (const char* node : {"n1", "n2", "n3"}) {
+    if (node != leader) cluster_.Restart(node);
+  }
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
+  Compare();
+  EXPECT_TRUE(cluster_.node(leader).raft().quarantined());
+  EXPECT_FALSE(cluster_.node(leader).raft().leads());
+  EXPECT_NE(cluster_.leader(), leader);
+  EXPECT_NE(ValueOf(cluster_.Read(cluster_.leader(), "x")), "666");
+}
+
+TEST_F(Audits, StopAllWhereNoMajorityAgrees) {
+  Tamper("n2", "666");
+  Tamper("n3", "777");
+  Compare();
+  for (const char* node : {"n1", "n2", "n3"}) EXPECT_FALSE(Serves(node)) << node;
+}
+
+// Two nodes differ while the third one is down, so either may be wrong.
+TEST_F(Audits, StopTwoThatDifferUntilAThirdDecides) {
+  cluster_.Kill("n2");
+  Tamper("n3", "666");
+  Compare();
+  EXPECT_FALSE(Serves("n1"));
+  EXPECT_FALSE(Serves("n3"));
+  cluster_.Restart("n2");
+  cluster_.Advance(10'000);
+  EXPECT_TRUE(Serves("n1"));
+  EXPECT_TRUE(Serves("n2"));
+  EXPECT_FALSE(Serves("n3"));
+}
+
+// Messages arrive late and twice. An answer for a finished round must not begin it again, or copies
+// are answered by more copies.
+TEST_F(Audits, SayNothingMoreOfWhatIsOver) {
+  std::optional<PeerMessage> early;
+  cluster_.on_send = [&](const PeerMessage& message) {
+    if (!early && std::holds_alternative<StateHash>(message.body)) early = message;
+  };
+  for (int i = 0; i < 7; ++i) Compare();
+  ASSERT_TRUE(early);
+  int64_t said = 0;
+  cluster_.on_send = [&](const PeerMessage& message) {
+    said += std::holds_alternative<StateHash>(message.body);
+  };
+  cluster_.Deliver(early->header.to.id, *early);
+  cluster_.Advance(10);
+  EXPECT_EQ(said, 0);
+}
+
+TEST_F(Audits, AnswerThoseWhoWaitWithNothingFromTheState) {
+  Tamper("n3", "666");
+  // Reads wait at n3 for an index that does not exist yet, when n3 finds out that its state is
+  // wrong.
+  const uint64_t ahead = cluster_.node("n1").applied().value() + 3;
+  const int64_t read =
+      cluster_.Send("n3", RywReadRequest{"x", raft::Index(ahead), true, Duration::Millis(60'000)});
+  Compare();
+  ASSERT_NE(cluster_.Answer(read), nullptr);
+  EXPECT_NE(ValueOf(*cluster_.Answer(read)), "666");
+}
+
+// n3 is under quarantine when n2 fails. n1 and n3 are a quorum for the log, and n1's state is
+// right.
+TEST_F(Audits, GoOnWithOneThatIsKnownToDifferWhereOneMoreIsDown) {
+  Tamper("n3", "666");
+  Compare();
+  ASSERT_TRUE(cluster_.node("n3").raft().quarantined());
+  cluster_.Kill("n2");
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write("n1", "z", "1"))) << i;
+    EXPECT_EQ(ValueOf(cluster_.Read("n1", "z")), "1") << i;
+    cluster_.Advance(10'000);
+  }
+  // n1 has forgotten that n3's state was wrong, and n3 does not say it.
+  cluster_.Restart("n1");
+  EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write("n1", "z", "2")));
+  cluster_.Advance(10'000);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "z")), "2");
+}
+
+TEST_F(Audits, AreDoneWithOneThatIsUnderQuarantine) {
+  Tamper("n3", "666");
+  Compare();
+  int64_t said = 0;
+  cluster_.on_send = [&](const PeerMessage& message) {
+    said += message.header.from.id == "n3" && std::holds_alternative<StateHash>(message.body);
+  };
+  Compare();
+  cluster_.Restart("n3");
+  Compare();
+  EXPECT_EQ(said, 0);
+}
+
+// n5's state differs. The leader does not hear that, and sees a majority. Another node hears it,
+// but not the majority. Then nothing is written any more.
+TEST(AuditsOfFive, EndADoubtThatTheLeaderDoesNotHave) {
+  Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
+  for (int i = 0; i < 10; ++i) cluster.Write("n1", "x", std::to_string(i));
+  cluster.Advance(2'500);
+  const std::string leader = cluster.leader();
+  ASSERT_NE(leader, "n5");
+  const std::string doubter = leader == "n1" ? "n2" : "n1";
+  cluster.Kill("n5");
+  cluster.disk("n5").Forge("666");
+  cluster.Restart("n5");
+  cluster.lose = [&](const PeerMessage& message) {
+    const std::string& from = message.header.from.id;
+    const std::string& to = message.header.to.id;
+    const bool lost = from == "n5" ? to == leader : to == doubter && from != leader;
+    return lost && std::holds_alternative<StateHash>(message.body);
+  };
+  cluster.Write(leader, "y", "1");
+  ASSERT_TRUE(cluster.AdvanceUntil([&] { return !cluster.node(doubter).sound(); }));
+  ASSERT_TRUE(cluster.node(leader).sound());
+  cluster.lose = nullptr;
+  EXPECT_TRUE(cluster.AdvanceUntil([&] { return cluster.node(doubter).sound(); }, 5'000));
+}
+
+// A leader whose peers' hashes come from the test.
+class TestifiedAudits : public Audits {
+ protected:
+  TestifiedAudits() {
+    leader_ = cluster_.leader();
+    for (const char* node : {"n1", "n2", "n3"}) {
+      if (node != leader_) (right_.empty() ? right_ : odd_) = node;
+    }
+    cluster_.lose = [](const PeerMessage& message) {
+      return std::holds_alternative<StateHash>(message.body);
+    };
+    cluster_.on_send = [this](const PeerMessage& message) {
+      const auto* told = std::get_if<StateHash>(&message.body);
+      if (told != nullptr && message.header.from.id == leader_) named_ = *told;
+    };
+    Name();
+  }
+
+  // Writes something, and waits until the leader compares states after it.
+  void Name() {
+    const raft::Index before = named_.index;
+    cluster_.Send(right_, WriteRequest{kv::Write{"y", "1"}, {}});
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return named_.index > before; }));
+  }
+  // Sends the leader a hash in the name of `node`, for the last index or another one.
+  void Say(const std::string& node, uint64_t hash, raft::Index index = {}) {
+    SayAs({node, cluster_.disk(node).incarnation()}, hash, index);
+  }
+  void SayAs(const raft::Member& member, uint64_t hash, raft::Index index = {}) {
+    const raft::Raft& raft = cluster_.node(leader_).raft();
+    const raft::Header header{member, raft.self(), raft.cluster()};
+    cluster_.Deliver(leader_, {header, StateHash{index ? index : named_.index, hash}});
+  }
+  bool Sound() const { return cluster_.node(leader_).sound(); }
+
+  std::string leader_;
+  std::string right_;
+  std::string odd_;
+  StateHash named_;
+};
+
+// In each round, the wrong hash arrives first.
+TEST_F(TestifiedAudits, DoNotHangOnTheOrderOfWords) {
+  for (int round = 0; round < 3; ++round) {
+    const int64_t read = cluster_.Send(leader_, ReadRequest{"x"});
+    Say(odd_, 0xbad);
+    EXPECT_TRUE(Sound()) << round;
+    Say(right_, named_.hash);
+    EXPECT_TRUE(Sound()) << round;
+    cluster_.Advance(10);
+    ASSERT_NE(cluster_.Answer(read), nullptr);
+    EXPECT_EQ(ValueOf(*cluster_.Answer(read)), "9");
+    Name();
+  }
+}
+
+TEST_F(TestifiedAudits, HearNoMoreOfWhomAMajorityHasJudged) {
+  Say(odd_, 0xbad);
+  Say(right_, named_.hash);
+  Name();
+  // The other peer is silent from now on.
+  for (int i = 0; i < 20; ++i) {
+    Say(odd_, 0xbad);
+    cluster_.Advance(500);
+    ASSERT_TRUE(Sound()) << i;
+  }
+}
+
+TEST_F(TestifiedAudits, DoubtOnceTheRestHasBeenSilentForLong) {
+  Say(odd_, 0xbad);
+  cluster_.Advance(1'900);
+  EXPECT_TRUE(Sound());
+  cluster_.Advance(200);
+  EXPECT_FALSE(Sound());
+  Say(right_, named_.hash);
+  EXPECT_TRUE(Sound());
+  cluster_.Advance(10'000);
+  EXPECT_TRUE(Sound());
+}
+
+TEST_F(TestifiedAudits, DoubtAtOnceWhereNobodyIsLeftToAgree) {
+  Say(odd_, 0xbad);
+  Say(right_, 0xbed);
+  EXPECT_FALSE(Sound());
+}
+
+// The node whose hash differs is right. One of the others came back empty, so the two equal hashes
+// are not a majority.
+TEST_F(TestifiedAudits, CountNobodyWhoIsNotNamed) {
+  Say(right_, 0xbad);
+  SayAs({odd_, raft::Incarnation(0x99)}, 0xbad);
+  EXPECT_FALSE(cluster_.node(leader_).raft().quarantined());
+  Say(odd_, 0xbad);
+  EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
+}
+
+// An older round does not let a node serve again.
+TEST_F(TestifiedAudits, DoubtWhatCameLast) {
+  const StateHash before = named_;
+  Name();
+  Say(odd_, 0xbad);
+  Say(right_, 0xbed);
+  Say(right_, before.hash, before.index);
+  EXPECT_FALSE(Sound());
+}
+
+// One peer sends hashes for many indexes that do not exist, and each peer is still heard.
+TEST_F(TestifiedAudits, SurviveWordsFromFarAway) {
+  for (uint64_t i = 0; i < 1'000; ++i) Say(odd_, 0xbad, raft::Index((uint64_t{1} << 53) - 1 - i));
+  Name();
+  Say(odd_, 0xbad);
+  Say(right_, 0xbad);
+  EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
+}
+
+TEST_F(TestifiedAudits, AreAnsweredAfterWordsFromFarAway) {
+  std::string follower = right_;
+  int64_t said = 0;
+  cluster_.lose = nullptr;
+  const raft::Raft& raft = cluster_.node(leader_).raft();
+  const raft::Header header{{odd_, cluster_.disk(odd_).incarnation()},
+                            {follower, cluster_.disk(follower).incarnation()},
+                            raft.cluster()};
+  cluster_.Deliver(follower, {header, StateHash{raft::Index((uint64_t{1} << 53) - 1), 0xbad}});
+  cluster_.on_send = [&](const PeerMessage& message) {
+    said += message.header.from.id == follower && std::holds_alternative<StateHash>(message.body);
+  };
+  cluster_.Send(leader_, WriteRequest{kv::Write{"y", "2"}, {}});
+  cluster_.Advance(1'500);
+  EXPECT_GT(said, 0);
+}
+
+TEST_F(TestifiedAudits, AreAnsweredThousandsOfEntriesLater) {
+  const StateHash asked = named_;
+  for (int i = 0; i < 8'000; ++i) cluster_.Send(leader_, WriteRequest{kv::Write{"y", "2"}, {}});
+  const raft::Index last(asked.index.value() + 8'000);
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node(right_).applied() >= last; }));
+  std::optional<uint64_t> said;
+  cluster_.on_send = [&](const PeerMessage& message) {
+    const auto* told = std::get_if<StateHash>(&message.body);
+    if (told != nullptr && told->index == asked.index) said = told->hash;
+  };
+  const raft::Raft& raft = cluster_.node(leader_).raft();
+  const raft::Member follower{right_, cluster_.disk(right_).incarnation()};
+  cluster_.Deliver(right_, {{raft.self(), follower, raft.cluster()}, asked});
+  EXPECT_EQ(said, asked.hash);
+}
+
+// The opening of the node's own writer is applied while it serves nothing.
+TEST_F(TestifiedAudits, OpenAWriterInDoubt) {
+  // Another node leads. It has not written anything yet, so it has no writer.
+  const std::string former = leader_;
+  cluster_.Kill(former);
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
+  cluster_.Restart(former);
+  leader_ = cluster_.leader();
+  (leader_ == right_ ? right_ : odd_) = former;
+  named_ = {};
+  Name();
+  const int64_t refused = cluster_.Send(leader_, WriteRequest{kv::Write{"x", "a"}, {}});
+  Say(odd_, 0xbad);
+  Say(right_, 0xbed);
+  ASSERT_NE(cluster_.Answer(refused), nullptr);
+  EXPECT_EQ(AsError(*cluster_.Answer(refused)).reason, Reason::kStateDiverged);
+  cluster_.Advance(100);
+  Say(right_, named_.hash);
+  ASSERT_TRUE(Sound());
+  EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write(leader_, "x", "b")));
+  EXPECT_EQ(ValueOf(cluster_.Read(leader_, "x")), "b");
+}
+
+}  // namespace
+}  // namespace tidemark::server

@@ -1,0 +1,59 @@
+// Predicts how long this follower needs until it has what a read needs, and how long the leader
+// would take to answer instead, from what was measured before.
+#ifndef TIDEMARK_NODE_SERVER_READS_CATCH_UP_FORECAST_H_
+#define TIDEMARK_NODE_SERVER_READS_CATCH_UP_FORECAST_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "common/base/time.h"
+#include "node/raft/types.h"
+
+namespace tidemark::server {
+
+// A prediction; each value is nullopt if nothing was measured for it yet.
+struct Prospect {
+  std::optional<Duration> wait;
+  std::optional<Duration> redirect;
+
+  // If something is unknown, the read waits: this spares the leader, and gives a measurement.
+  bool waiting_helps() const { return !wait || !redirect || *wait < *redirect; }
+};
+
+// All times are of the node's clock. Measurements are smoothed as TCP smooths its round trip times
+// (RFC 6298): each new sample has a weight of one eighth.
+class CatchUpForecast {
+ public:
+  // The leader took this long for a question that it answers at once.
+  void RoundTrip(Duration took);
+  // The leader has said that it has committed `committed`.
+  void Told(raft::Index committed);
+  // applied() has risen to `applied`. The rate is measured only between two moments at which this
+  // node knew of more committed entries, because an idle node is not a slow one.
+  void Advanced(Time now, raft::Index applied);
+  // Forgets the round trip time, which was that to the former leader.
+  void LeaderChanged() { round_trip_.reset(); }
+
+  // Returns the prediction for a read that needs `need`, which is higher than `applied`. The
+  // missing entries are on their way or will be requested, so the first of them is expected after
+  // half a round trip, and the others at the measured rate.
+  Prospect Predict(raft::Index applied, raft::Index need) const;
+
+  std::optional<Duration> round_trip() const { return round_trip_; }
+  std::optional<int64_t> entries_per_second() const { return entries_per_second_; }
+
+ private:
+  std::optional<Duration> round_trip_;
+  std::optional<int64_t> entries_per_second_;
+  raft::Index told_;
+  // The last moment at which this node was known to be behind.
+  struct Mark {
+    Time at;
+    raft::Index applied;
+  };
+  std::optional<Mark> behind_since_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_CATCH_UP_FORECAST_H_

@@ -1,0 +1,52 @@
+// Asks the leader for the entries that reads wait for at this follower, instead of waiting for the
+// next heartbeat. One request serves all reads, and there is at most one per round trip.
+#ifndef TIDEMARK_NODE_SERVER_READS_CATCH_UP_REQUESTS_H_
+#define TIDEMARK_NODE_SERVER_READS_CATCH_UP_REQUESTS_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "common/base/time.h"
+#include "node/raft/types.h"
+#include "node/server/node_view.h"
+#include "node/server/outstanding.h"
+#include "node/server/ports.h"
+
+namespace tidemark::server {
+
+class CatchUpRequests {
+ public:
+  CatchUpRequests(const NodeView* node, PeerPort* peers);
+
+  // A read waits for `need`. Sends a request now, or as soon as one is allowed.
+  void Want(raft::Index need, std::optional<Duration> round_trip);
+  // The leader has answered question `number`. Returns when that was asked, or nullopt if it was
+  // not asked here.
+  std::optional<Time> Answered(uint64_t number);
+  // Forgets the requests to the former leader.
+  void LeaderChanged();
+  void PassDeadlines();
+
+  Time deadline() const { return wanted_ ? may_ask_at_ : Time::Never(); }
+
+ private:
+  struct Asked : OutstandingRequest {
+    Time at;
+  };
+
+  void Ask();
+
+  const NodeView& node_;
+  PeerPort& peers_;
+
+  Outstanding<Asked> under_way_;  // requests without an answer, until they count as lost
+  bool wanted_ = false;
+  raft::Index need_;
+  // The shortest known time for an answer.
+  Duration interval_;
+  Time may_ask_at_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_CATCH_UP_REQUESTS_H_

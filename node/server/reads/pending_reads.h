@@ -1,0 +1,114 @@
+// The linearizable reads of this node's clients. Every node serves them (ReadIndex, dissertation
+// §6.4).
+#ifndef TIDEMARK_NODE_SERVER_READS_PENDING_READS_H_
+#define TIDEMARK_NODE_SERVER_READS_PENDING_READS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
+#include "common/base/time.h"
+#include "node/server/node_view.h"
+#include "node/server/outstanding.h"
+#include "node/server/ports.h"
+#include "node/server/reads/verdict.h"
+#include "node/server/writes/pending_writes.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+
+class PendingReads {
+ public:
+  PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* clients,
+               PeerPort* peers, ReadIndexPort* read_index);
+
+  // Call this before the first read of a step.
+  void BeginStep() { read_id_of_step_ = 0; }
+  void Add(ClientRef&& from, std::string&& key, const Token& token);
+
+  // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
+  // leadership was lost before that. Returns false if the read does not belong to this table.
+  bool Confirmed(uint64_t read_id, raft::Index read_index);
+  bool Lost(uint64_t read_id);
+  // The leader, which may be this node, has confirmed for question `number` that it leads, and that
+  // the read index is `read_index`, where its log has this `hash`.
+  void ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash);
+  void LeaderChanged();
+  // Answers what could not be answered before: applied() has risen, or a new step has begun.
+  void Advanced();
+  // Answers the reads that waited for earlier writes (Options::reads_in_order), if these have an
+  // outcome now. To be called before a later write is applied.
+  void WritesFinished() {
+    if (!after_writes_.empty()) ServeAfterWrites();
+  }
+  // Whether some read could be answered but has to wait for the next step.
+  bool HasPostponed() const;
+  void PassDeadlines();
+  // Answers the reads whose time ends up to `until`.
+  void Expire(Time until);
+  // Refuses all pending reads, because this node's state can no longer be trusted.
+  void Suspend();
+
+  Time deadline() const { return pending_.deadline(); }
+  size_t size() const { return pending_.size(); }
+  size_t bytes() const { return bytes_; }
+
+ private:
+  struct Pending : OutstandingRequest {
+    ClientRef from;
+    std::string key;
+    Token token;
+    std::optional<raft::Index> read_index;  // once confirmed; served when this is applied
+    raft::HistoryHash read_hash;            // of the entry there, at the leader
+    raft::ClusterId cluster;                // whose leader has confirmed it
+    uint64_t read_id = 0;                   // raft's id, if this node leads; otherwise zero
+
+    size_t SizeBytes() const;
+  };
+
+  // Reads for which consensus confirms together that this node leads.
+  struct Shared {
+    absl::InlinedVector<uint64_t, 1> reads;  // their numbers
+    size_t waiting = 0;                      // how many of them have not expired
+  };
+
+  void Ask(Pending* read);
+  void Confirm(Pending* read);
+  // `read` has expired.
+  void AbandonConfirmation(const Pending& read);
+  // Calls ServeOrRefuse as soon as the read's index is applied.
+  void ServeWhenApplied(Pending* read);
+  // Serves the read, whose index is applied, or refuses its session.
+  void ServeOrRefuse(Pending* read);
+  void Serve(Pending* pending);
+  // Removes the read and returns it.
+  std::unique_ptr<Pending> Remove(Pending* read);
+  // Returns whether all writes that came before `number` have an outcome.
+  bool IsNext(uint64_t number) const { return number < writes_.first_open(); }
+  void ServeAfterWrites();
+
+  const NodeView& node_;
+  const PendingWrites& writes_;
+  ReplyPort& clients_;
+  PeerPort& peers_;
+  ReadIndexPort& read_index_;
+
+  Outstanding<Pending> pending_;
+  size_t bytes_ = 0;  // of all pending reads
+  absl::flat_hash_map<uint64_t, Shared> by_read_id_;
+  uint64_t read_id_of_step_ = 0;  // what the reads of this step share; zero if there is none yet
+  // Confirmed reads whose index is not applied yet, or that are not answered yet.
+  std::multimap<raft::Index, uint64_t> by_read_index_;
+  // The numbers of confirmed reads that wait for earlier writes, sorted.
+  std::deque<uint64_t> after_writes_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_PENDING_READS_H_

@@ -1,0 +1,433 @@
+#include "node/server/reads/pending_ryw_reads.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/in_place.h"
+#include "node/server/refusals.h"
+#include "node/server/replies.h"
+
+namespace tidemark::server {
+
+PendingRywReads::PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
+                                 ReadIndexPort* read_index)
+    : node_(*node),
+      clients_(*clients),
+      peers_(*peers),
+      read_index_(*read_index),
+      catch_up_requests_(node, peers),
+      proved_(node) {}
+
+void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Token& token) {
+  const uint64_t number = peers_.NewNumber();
+  const Duration may_wait = request.max_wait.value_or(node_.options().follower_wait);
+  Read read{.from = from,
+            .request = request,
+            .token = token,
+            .need = NeedOf(request.last_write_index, token, from.in_session),
+            .arrived = node_.now(),
+            .wait_until = node_.now() + may_wait};
+  const RywDecision decision = Decide(read);
+  if (AnsweredAtOnce(decision) && !clients_.said_enough()) {
+    Explain(decision, &read);
+    return Answer(decision, &read);
+  }
+  if (Full() && !AnsweredAtOnce(decision)) {
+    return clients_.Reply(std::move(read.from),
+                          TooManyWaiting(node_, read.need, ProspectOf(read).wait));
+  }
+  DecideAgain(Enter(number, &read));
+}
+
+PendingRywReads::Pending::Pending(Read* read)
+    : Kept{std::move(read->from), std::move(read->request), read->token},
+      Read{kept_from,     kept_request,     kept_token,       read->need,
+           read->arrived, read->wait_until, read->explanation} {}
+
+PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming) {
+  Pending* const read =
+      pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(incoming));
+  if (read->need > node_.applied()) by_need_.emplace(read->need, number);
+  if (read->token && read->token->index > node_.applied().value()) {
+    by_token_.emplace(raft::Index(read->token->index), number);
+  }
+  by_wait_.emplace(read->wait_until, number);
+  bytes_ += read->SizeBytes();
+  if (read->from.in_session) ++in_session_;
+  return read;
+}
+
+std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read) {
+  const uint64_t number = read->number;
+  by_need_.erase({read->need, number});
+  if (read->token) by_token_.erase({raft::Index(read->token->index), number});
+  hopeful_.erase({read->need, number});
+  postponed_.erase(number);
+  by_wait_.erase({read->wait_until, number});
+  if (by_read_id_.erase(read->read_id) > 0) read_index_.Abandon(read->read_id);
+  TM_ASSERT(bytes_ >= read->SizeBytes());
+  bytes_ -= read->SizeBytes();
+  TM_ASSERT(!read->from.in_session || in_session_ > 0);
+  if (read->from.in_session) --in_session_;
+  return pending_.Remove(read);
+}
+
+size_t PendingRywReads::Pending::SizeBytes() const {
+  constexpr size_t kNodes = 256;  // of the maps that contain the read
+  return sizeof(Pending) + request.key.size() + from.client.size() + kNodes;
+}
+
+bool PendingRywReads::Full() const {
+  return pending_.size() >= node_.options().max_waiting_reads ||
+         bytes_ >= node_.options().max_waiting_bytes;
+}
+
+Prospect PendingRywReads::ProspectOf(const Read& read) const {
+  if (read.need <= node_.applied()) return Prospect();
+  return forecast_.Predict(node_.applied(), read.need);
+}
+
+RywSituation PendingRywReads::SituationOf(const Read& read) const {
+  RywSituation situation{.refused = VerdictOn(node_, read.token) != kv::Verdict::kHolds,
+                         .leads = node_.leads(),
+                         .applied = node_.applied(),
+                         .need = read.need,
+                         .prefer_follower = read.request.prefer_follower,
+                         .wait_over = node_.now() >= read.wait_until,
+                         .leader_known = !node_.leader().empty()};
+  // An index alone proves nothing, because the entry there may be uncommitted.
+  const bool token_says_all = read.token && read.token->index == read.need.value();
+  situation.proved = token_says_all && read.need > node_.applied() &&
+                     node_.options().proved_reads && Proves(node_, *read.token);
+  situation.waiting_helps = ProspectOf(read).waiting_helps();
+  return situation;
+}
+
+// For a proved read this also executes the proved entries ahead. If they are more than this step
+// may execute, the read is decided as if it had no proof. If the step has said enough, nothing is
+// executed, and the caller must postpone the read.
+RywDecision PendingRywReads::Decide(const Read& read) {
+  RywSituation situation = SituationOf(read);
+  const RywDecision decision = DecideRyw(situation);
+  if (decision != RywDecision::kServeProved || clients_.said_enough()) return decision;
+  situation.proved = proved_.Reach(*read.token);
+  return DecideRyw(situation);
+}
+
+void PendingRywReads::DecideAgain(Pending* read) {
+  TM_ASSERT(read != nullptr);
+  const RywDecision decision = Decide(*read);
+  Explain(decision, read);
+  if (decision != RywDecision::kWaitForEntries) hopeful_.erase({read->need, read->number});
+  postponed_.erase(read->number);
+  if (!AnsweredAtOnce(decision)) return AwaitWhatIsMissing(decision, read);
+  if (clients_.said_enough()) {
+    postponed_.insert(read->number);
+    return;
+  }
+  Answer(decision, Remove(read).get());
+}
+
+void PendingRywReads::AnswerPostponed() {
+  while (!postponed_.empty() && !clients_.said_enough()) {
+    DecideAgain(pending_.Find(*postponed_.begin()));
+  }
+}
+
+void PendingRywReads::Answer(RywDecision decision, Read* read) {
+  switch (decision) {
+    case RywDecision::kRefuse:
+      return Refuse(read, VerdictOn(node_, read->token), node_.leader(), node_.applied());
+    case RywDecision::kServeAsFollower:
+      return Serve(read, ServedHere(*read));
+    case RywDecision::kServeProved:
+      return ServeProved(read);
+    case RywDecision::kServeAsLeader:
+      return Serve(read, MakeVariant<server::Served>([this] {
+                     return ServedByLeader{node_.self(), Reason::kServedByLeader};
+                   }));
+    case RywDecision::kConfirm:
+    case RywDecision::kWaitForEntries:
+    case RywDecision::kForwardBehind:
+    case RywDecision::kForwardPreferred:
+    case RywDecision::kWaitForLeader:
+      break;
+  }
+  TM_ASSERT(false && "something is missing yet");
+}
+
+void PendingRywReads::AwaitWhatIsMissing(RywDecision decision, Pending* read) {
+  switch (decision) {
+    case RywDecision::kConfirm:
+      return Confirm(read);
+    case RywDecision::kWaitForEntries:
+      return AwaitEntries(read);
+    case RywDecision::kForwardBehind:
+      return Forward(read, Reason::kFollowerBehind);
+    case RywDecision::kForwardPreferred:
+      return Forward(read, Reason::kLeaderPreferred);
+    case RywDecision::kWaitForLeader:
+      return;
+    case RywDecision::kRefuse:
+    case RywDecision::kServeAsFollower:
+    case RywDecision::kServeProved:
+    case RywDecision::kServeAsLeader:
+      break;
+  }
+  TM_ASSERT(false && "nothing is missing");
+}
+
+void PendingRywReads::Explain(RywDecision decision, Read* read) const {
+  if (!read->request.explain || decision == RywDecision::kRefuse) return;
+  // If the read has waited, the reason for that is the explanation, not that it is served now.
+  const bool serves = AnsweredAtOnce(decision);
+  if (serves && read->explanation) return;
+  const Prospect prospect = ProspectOf(*read);
+  const raft::Index last = node_.log().last_index();
+  read->explanation = Explanation{.decision = Explained(decision),
+                                  .applied_index = node_.applied(),
+                                  .need = read->need,
+                                  .last_index = last,
+                                  .entry_in_log = last >= read->need,
+                                  .round_trip = forecast_.round_trip(),
+                                  .entries_per_second = forecast_.entries_per_second(),
+                                  .expected_wait = prospect.wait,
+                                  .expected_redirect = prospect.redirect};
+}
+
+ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
+  TM_ASSERT(read.arrived <= node_.now());
+  return {node_.self(), node_.applied(), (node_.now() - read.arrived).ToMillis(), {}};
+}
+
+// Value, check and reported index belong together, because nothing is applied in between.
+void PendingRywReads::Serve(Read* read, server::Served&& served) {
+  TM_ASSERT(node_.applied() >= read->need);
+  ReplyValue(read, node_.state().Get(read->request.key), std::move(served),
+             node_.SessionFor(read->from));
+}
+
+void PendingRywReads::ServeProved(Read* read) {
+  TM_ASSERT(read->token);
+  ServedByFollower served = ServedHere(*read);
+  served.proved_index = raft::Index(read->token->index);
+  ReplyValue(read, proved_.Get(*read->token, read->request.key), std::move(served), read->token);
+}
+
+void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader,
+                             raft::Index committed) {
+  Reply(read, RefusedRead(verdict, read->token, read->need, leader, committed));
+}
+
+void PendingRywReads::ReplyValue(Read* read, std::optional<std::string_view> value,
+                                 server::Served&& served,
+                                 const std::optional<kv::Session>& session) {
+  if (!value) {
+    Error error = KeyMissing(read->request.key);
+    error.served = std::move(served);
+    return Reply(read, std::move(error), session);
+  }
+  const auto ok = [&] { return RywReadOk{std::string(*value), std::move(served)}; };
+  const auto body = [&] { return MakeVariant<ReplyBody>(ok); };
+  clients_.ReplyWith(std::move(read->from), body, session, read->explanation);
+}
+
+void PendingRywReads::Reply(Read* read, ReplyBody&& body,
+                            const std::optional<kv::Session>& session) {
+  clients_.Reply(std::move(read->from), std::move(body), session, read->explanation);
+}
+
+void PendingRywReads::Confirm(Pending* read) {
+  TM_ASSERT(node_.leads());
+  if (by_read_id_.contains(read->read_id)) return;  // under way
+  read->read_id = read_index_.Start();
+  by_read_id_[read->read_id] = read->number;
+}
+
+// The same question is repeated only when it is due. Another question is asked at once.
+bool PendingRywReads::MayAsk(const Pending& read, Pending::Asked what) const {
+  if (node_.leader().empty()) return false;
+  return read.asked != what || read.retry_at == Time::Never();
+}
+
+void PendingRywReads::SetAsked(Pending* read, Pending::Asked what) {
+  read->asked = what;
+  pending_.ScheduleRetry(read, node_.NextRetry());
+}
+
+void PendingRywReads::AwaitEntries(Pending* read) {
+  TM_ASSERT(!node_.leads());
+  hopeful_.emplace(read->need, read->number);
+  LimitWait(read);
+  if (!MayAsk(*read, Pending::Asked::kCatchUpRequest)) return;
+  SetAsked(read, Pending::Asked::kCatchUpRequest);
+  catch_up_requests_.Want(read->need, forecast_.round_trip());
+}
+
+// The entries were expected within half a round trip. If they have not arrived after four, they are
+// no longer expected.
+void PendingRywReads::LimitWait(Pending* read) {
+  const std::optional<Duration> round_trip = forecast_.round_trip();
+  if (read->patience_set || !round_trip) return;
+  read->patience_set = true;
+  const Time limit = node_.now() + *round_trip * 4 + Duration::Millis(1);
+  if (limit >= read->wait_until) return;
+  by_wait_.erase({read->wait_until, read->number});
+  read->wait_until = limit;
+  by_wait_.emplace(limit, read->number);
+}
+
+void PendingRywReads::Forward(Pending* read, Reason reason) {
+  TM_ASSERT(!node_.leads());
+  if (!MayAsk(*read, Pending::Asked::kServe)) return;
+  SetAsked(read, Pending::Asked::kServe);
+  read->reason = reason;
+  peers_.Ask(node_.leader(), read->number, ForwardRead{read->request.key, read->need, read->token});
+}
+
+bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
+  auto known = by_read_id_.find(read_id);
+  if (known == by_read_id_.end()) return false;
+  Pending* const read = pending_.Find(known->second);
+  TM_ASSERT(read != nullptr && read->read_id == read_id);
+  by_read_id_.erase(known);
+  if (read->need > committed) {
+    const std::unique_ptr<Pending> refused = Remove(read);
+    const kv::Verdict verdict = VerdictBeyond(committed, node_.cluster(), refused->token);
+    Refuse(refused.get(), verdict, node_.self(), committed);
+  } else if (read->need <= node_.applied()) {
+    DecideAgain(read);
+  }
+  // Otherwise the entry is committed, and Advanced decides again when it is applied.
+  return true;
+}
+
+// The read is decided again when there is a leader.
+bool PendingRywReads::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
+
+void PendingRywReads::Served(uint64_t number, const raft::NodeId& leader,
+                             const ReadServed& served) {
+  Pending* const pending = pending_.Find(number);
+  if (pending == nullptr) return;
+  const std::unique_ptr<Pending> read = Remove(pending);
+  ReplyValue(read.get(), served.value, ServedByLeader{leader, read->reason}, served.session);
+}
+
+void PendingRywReads::Refused(uint64_t number, const raft::NodeId& leader,
+                              const ReadRefused& refused) {
+  Pending* const read = pending_.Find(number);
+  if (read != nullptr) Refuse(Remove(read).get(), refused.verdict, leader, refused.committed);
+}
+
+// A confirmed reply covers everything that was committed when the leader was asked. So it decides
+// only about reads that had arrived by then.
+void PendingRywReads::CatchUpAnswered(uint64_t number, const raft::NodeId& leader,
+                                      const CatchUpReply& reply) {
+  const std::optional<Time> asked_at = catch_up_requests_.Answered(number);
+  if (!asked_at) return;
+  const Duration took = node_.now() - *asked_at;
+  // The leader has used another round trip to confirm its leadership.
+  forecast_.RoundTrip(reply.confirmed ? Duration{took.us / 2} : took);
+  forecast_.Told(reply.committed);
+  std::vector<uint64_t> asked_for;
+  for (const auto& [need, read] : hopeful_) {
+    if (read < number) asked_for.push_back(read);
+  }
+  for (const uint64_t one : asked_for) {
+    Pending* const read = pending_.Find(one);
+    if (reply.confirmed && read->need > reply.committed) {
+      const kv::Verdict verdict = VerdictBeyond(reply.committed, reply.cluster, read->token);
+      Refuse(Remove(read).get(), verdict, leader, reply.committed);
+    } else {
+      DecideAgain(read);
+    }
+  }
+}
+
+void PendingRywReads::LeaderChanged() {
+  catch_up_requests_.LeaderChanged();
+  forecast_.LeaderChanged();
+  pending_.ForEach([this](Pending* read) {
+    read->asked = Pending::Asked::kNothing;
+    DecideAgain(read);
+  });
+}
+
+void PendingRywReads::LogChanged() {
+  const raft::Log& log = node_.log();
+  if (log.last() == log_seen_) return;
+  // Replaced entries may now be those that a session names.
+  const raft::Index from = log.Matches(log_seen_) ? log_seen_.index : raft::Index();
+  log_seen_ = log.last();
+  constexpr uint64_t kLastNumber = std::numeric_limits<uint64_t>::max();
+  auto at = by_token_.upper_bound({from, kLastNumber});
+  while (at != by_token_.end() && at->first <= log_seen_.index) {
+    const uint64_t number = at->second;
+    ++at;
+    DecideAgain(pending_.Find(number));
+  }
+}
+
+void PendingRywReads::Advanced() {
+  forecast_.Advanced(node_.now(), node_.applied());
+  DecideReached(&by_need_);
+  DecideReached(&by_token_);
+  DecideHopeful();
+}
+
+// Decides once about each read whose index is applied. If it is not served then, its client prefers
+// the leader, and the read waits for an answer of that, or for a leader (LeaderChanged).
+void PendingRywReads::DecideReached(ByIndex* reads) {
+  while (!reads->empty() && reads->begin()->first <= node_.applied()) {
+    const uint64_t number = reads->begin()->second;
+    reads->erase(reads->begin());
+    DecideAgain(pending_.Find(number));
+  }
+}
+
+// The higher its index, the longer a read has to wait here. So if the leader would answer some of
+// them sooner, it is those with the highest indexes: this begins there, and ends at the first one
+// that goes on waiting.
+void PendingRywReads::DecideHopeful() {
+  while (!hopeful_.empty()) {
+    const auto last = *hopeful_.rbegin();
+    DecideAgain(pending_.Find(last.second));
+    if (!hopeful_.empty() && *hopeful_.rbegin() == last) return;
+  }
+}
+
+void PendingRywReads::Suspend() {
+  pending_.ForEach([this](Pending* read) { Reply(Remove(read).get(), Untrusted(node_)); });
+}
+
+void PendingRywReads::Expire(Time until) {
+  while (Pending* const read = pending_.NextExpired(until)) {
+    const std::unique_ptr<Pending> expired = Remove(read);
+    Reply(expired.get(), NoLeader(node_, expired->need));
+  }
+}
+
+void PendingRywReads::PassDeadlines() {
+  Expire(node_.now());
+  while (!by_wait_.empty() && by_wait_.begin()->first <= node_.now()) {
+    const uint64_t number = by_wait_.begin()->second;
+    by_wait_.erase(by_wait_.begin());
+    DecideAgain(pending_.Find(number));
+  }
+  catch_up_requests_.PassDeadlines();
+  while (Pending* const read = pending_.TakeDue(node_.now())) DecideAgain(read);
+}
+
+Time PendingRywReads::deadline() const {
+  const Time first = std::min(pending_.deadline(), catch_up_requests_.deadline());
+  return by_wait_.empty() ? first : std::min(first, by_wait_.begin()->first);
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,102 @@
+#include "node/server/reads/proof.h"
+
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/server/apply.h"
+#include "node/server/sizes.h"
+
+namespace tidemark::server {
+namespace {
+
+// Executing this many short entries ahead takes some hundred microseconds.
+constexpr uint64_t kMaxEntriesAhead = 1000;
+
+// Returns the stamp of the term of the entry at `index`, or zero if it has none.
+raft::Stamp StampAt(const NodeView& node, raft::Index index) {
+  const raft::Log& log = node.log();
+  const raft::Index first = log.FirstOfTermAt(index);
+  if (first <= node.applied()) {
+    const kv::History& history = node.state().history();
+    return history.empty() ? raft::Stamp() : raft::Stamp(history.At(first.value()).stamp);
+  }
+  return std::visit(Overloaded{[](const raft::NoOp& start) { return start.stamp; },
+                               [](const raft::ConfigurationEntry& entry) { return entry.stamp; },
+                               [](const raft::Payload&) { return raft::Stamp(); }},
+                    log.At(first)->body);
+}
+
+// A copy of `state` copies a list before it adds the first element.
+uint64_t CopiedBytes(const AppliedCommand& done, const kv::StateMachine& state) {
+  const auto* const txn = std::get_if<kv::Txn>(&done.command.operation);
+  if (txn == nullptr) return 0;
+  uint64_t copied = 0;
+  for (const kv::TxnOp& op : txn->ops) {
+    if (op.kind == kv::TxnOp::Kind::kAppend) copied += state.Get(op.key).value_or("").size();
+  }
+  return copied;
+}
+
+}  // namespace
+
+bool Proves(const NodeView& node, const kv::Session& session) {
+  const raft::Log& log = node.log();
+  const raft::Index index(session.index);
+  if (index < node.applied() || index > log.last_index()) return false;
+  if (index.value() - node.applied().value() > kMaxEntriesAhead) return false;
+  if (!log.Matches({raft::Term(session.term), index})) return false;
+  if (StampAt(node, index).value() != session.stamp) return false;
+  const raft::Configuration* configuration = log.ConfigurationAt(index);
+  return configuration != nullptr && configuration->cluster.value() == session.cluster;
+}
+
+// What has been applied makes the copy useless, and it may be large.
+void ProvedState::BeginStep() {
+  executed_bytes_ = 0;
+  if (from_ != node_.applied()) machine_.reset();
+}
+
+// A short entry may read much, and many readers may come with different sessions.
+bool ProvedState::MayExecuteMore() const {
+  const uint64_t limit = node_.options().applied_bytes_per_step;
+  return limit == 0 || executed_bytes_ < limit;
+}
+
+bool ProvedState::Reach(const kv::Session& session) {
+  const raft::Log& log = node_.log();
+  const raft::Index end(session.index);
+  TM_ASSERT(node_.applied() <= end);
+  TM_ASSERT(log.Matches({raft::Term(session.term), end}));
+  // The entries that were executed ahead may have been replaced since, or may be beyond this
+  // session.
+  const bool goes_on =
+      machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Holds(at_, hash_);
+  if (!goes_on) Begin();
+  while (at_.index < end) {
+    if (!MayExecuteMore()) return false;
+    const raft::Index next = at_.index.Next();
+    const std::optional<AppliedCommand> done = ApplyAt(log, next, machine_.get());
+    at_ = log.At(next)->at;
+    hash_ = log.HashAt(next);
+    executed_bytes_ += log.At(next)->SizeBytes();
+    if (done) executed_bytes_ += AnswerBytes(done->applied) + CopiedBytes(*done, node_.state());
+  }
+  TM_ASSERT(at_.index == end);
+  return true;
+}
+
+std::optional<std::string_view> ProvedState::Get(const kv::Session& session,
+                                                 const std::string& key) const {
+  TM_ASSERT(at_.index == raft::Index(session.index));
+  return machine_->Get(key);
+}
+
+void ProvedState::Begin() {
+  machine_ = std::make_unique<kv::StateMachine>(&node_.state());
+  from_ = node_.applied();
+  at_ = {node_.log().TermAt(from_), from_};
+  hash_ = node_.log().HashAt(from_);
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,54 @@
+// A session proves that an entry is committed: a client only gets (index, term, stamp) of committed
+// entries. If a node's log has that entry, then by Log Matching (paper §5.3) its log up to there is
+// the committed history. So the node can serve a read from it before a leader tells it so.
+#ifndef TIDEMARK_NODE_SERVER_READS_PROOF_H_
+#define TIDEMARK_NODE_SERVER_READS_PROOF_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/kv/state_machine.h"
+#include "node/raft/types.h"
+#include "node/server/node_view.h"
+
+namespace tidemark::server {
+
+// Returns whether this node's log has the entry that `session` names, in the session's cluster.
+// Only looks from applied() on, and not too far ahead of it.
+bool Proves(const NodeView& node, const kv::Session& session);
+
+// The state up to an entry that a session proves to be committed: a copy-on-write fork of the
+// applied state, on which the proved entries are executed. Neither the applied state nor the commit
+// index changes, so a client that forges a session only deceives itself.
+class ProvedState {
+ public:
+  explicit ProvedState(const NodeView* node) : node_(*node) {}
+
+  // Call this at the beginning of each step.
+  void BeginStep();
+  // Executes the entries up to session.index. Returns false if this step has executed enough before
+  // it got there. REQUIRES: Proves(node, session).
+  bool Reach(const kv::Session& session);
+  // Returns the value of `key` after the entry at session.index, or nullopt if it has none. The
+  // result is valid until the next call or step. REQUIRES: Reach(session) has just returned true.
+  std::optional<std::string_view> Get(const kv::Session& session, const std::string& key) const;
+
+ private:
+  void Begin();
+  bool MayExecuteMore() const;
+
+  const NodeView& node_;
+  // Shared by reads, because many of them often follow one write.
+  std::unique_ptr<kv::StateMachine> machine_;
+  raft::Index from_;             // the value of applied() when the copy was made
+  raft::LogPosition at_;         // the last entry that the copy has
+  raft::HistoryHash hash_;       // of that entry
+  uint64_t executed_bytes_ = 0;  // in this step: of the entries, and what they have read and copied
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_PROOF_H_

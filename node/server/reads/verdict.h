@@ -1,0 +1,30 @@
+// Decides whether a read's session belongs to this cluster's history (docs/sessions.md). The
+// decision is final, so it only depends on committed entries, which are never replaced.
+#ifndef TIDEMARK_NODE_SERVER_READS_VERDICT_H_
+#define TIDEMARK_NODE_SERVER_READS_VERDICT_H_
+
+#include <optional>
+
+#include "node/raft/types.h"
+#include "node/server/node_view.h"
+#include "protocol/session.h"
+
+namespace tidemark::server {
+
+using Token = std::optional<kv::Session>;  // nullopt if the client has seen nothing yet
+
+// Judges `token` by the history applied at this node. Returns kHolds too if that does not reach far
+// enough to tell.
+kv::Verdict VerdictOn(const NodeView& node, const Token& token);
+
+// Judges a read that needs more than `committed`, the commit index of a leader that a quorum has
+// confirmed. `cluster` is that of its committed configuration. Never returns kHolds.
+kv::Verdict VerdictBeyond(raft::Index committed, raft::ClusterId cluster, const Token& token);
+
+// Returns the index that must be applied before a read with this last_write_index and `token` is
+// served. In a session this is at least 1, because the reply must name the cluster.
+raft::Index NeedOf(raft::Index last_write_index, const Token& token, bool in_session);
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_VERDICT_H_

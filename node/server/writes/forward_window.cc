@@ -1,0 +1,61 @@
+#include "node/server/writes/forward_window.h"
+
+#include <algorithm>
+
+#include "common/base/assert.h"
+
+namespace tidemark::server {
+
+bool ForwardWindow::IsShort(size_t bytes) {
+  constexpr size_t kShort = size_t{4} << 10;
+  return bytes <= kShort;
+}
+
+// The last write that is admitted may go beyond the limit, so that none is too long for it.
+bool ForwardWindow::HasRoom(const Lane& lane) const {
+  return lane.bytes < node_.options().raft.max_uncommitted_bytes;
+}
+
+bool ForwardWindow::Admit(uint64_t number, size_t bytes) {
+  TM_ASSERT(bytes > 0);  // Remove takes zero for a write that was not admitted
+  Lane& lane = LaneOf(bytes);
+  if (!HasRoom(lane)) {
+    lane.waiting.insert(number);
+    return false;
+  }
+  if (!lane.waiting.empty()) lane.waiting.erase(number);
+  lane.bytes += bytes;
+  return true;
+}
+
+void ForwardWindow::Remove(uint64_t number, size_t bytes) {
+  if (bytes == 0) {
+    for (Lane* lane : {&short_, &long_}) {
+      if (!lane->waiting.empty()) lane->waiting.erase(number);
+    }
+    return;
+  }
+  Lane& lane = LaneOf(bytes);
+  TM_ASSERT(lane.bytes >= bytes);
+  lane.bytes -= bytes;
+}
+
+std::optional<uint64_t> ForwardWindow::Next() const {
+  for (const Lane* lane : {&short_, &long_}) {
+    if (!lane->waiting.empty() && HasRoom(*lane)) return *lane->waiting.begin();
+  }
+  return std::nullopt;
+}
+
+Time ForwardWindow::NextRetry(size_t bytes) const {
+  // So many intervals pass before a full window is repeated.
+  constexpr uint64_t kMostIntervals = 8;
+  const uint64_t limit = node_.options().raft.max_uncommitted_bytes;
+  const Lane& lane = IsShort(bytes) ? short_ : long_;
+  const uint64_t more =
+      std::min(kMostIntervals, lane.bytes * kMostIntervals / std::max<uint64_t>(limit, 1));
+  // Only the first interval grows with the round trip, or a request could expire before its retry.
+  return node_.NextRetry() + node_.options().raft.election_timeout_min * static_cast<int64_t>(more);
+}
+
+}  // namespace tidemark::server

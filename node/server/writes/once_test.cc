@@ -1,0 +1,564 @@
+// Tests writes with ids from their clients, and fate requests for writes with an open outcome.
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/kv/command_bytes.h"
+#include "node/kv/operation_hash.h"
+#include "node/server/reads/verdict.h"
+#include "node/server/testing/sessions.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+class Once : public Sessions {};
+
+TEST_F(Once, AWriteWithAnIdHappensOnceWhereverItIsSent) {
+  const Client client = Open("n2");
+  const Reply first = cluster_.AskInSession("n2", PutOnce("1", client.Id(1, 1)));
+  cluster_.AskInSession("n1", Put("2"));
+  const Reply again = cluster_.AskInSession("n3", PutOnce("1", client.Id(1, 1)), first.session);
+  EXPECT_EQ(IndexOf(again.body), IndexOf(first.body));
+  EXPECT_GT(again.session->index, first.session->index) << "the place of the retry";
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
+}
+
+TEST_F(Once, OneIdForTwoCommandsIsRefused) {
+  const Client client = Open("n1");
+  uint64_t seq = 1;
+  for (const char* node : {"n1", "n2"}) {
+    SCOPED_TRACE(node);
+    // Both are sent at once, so the second arrives while the first is in progress.
+    const int64_t one = cluster_.Send(node, PutOnce("1", client.Id(seq, 1)));
+    const int64_t two = cluster_.Send(node, PutOnce("2", client.Id(seq, 1)));
+    cluster_.Advance(1000);
+    EXPECT_NE(IndexOf(*cluster_.Answer(one)), 0u);
+    EXPECT_EQ(AsError(*cluster_.Answer(two)).reason, Reason::kSeqReused);
+    EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
+    ++seq;
+  }
+}
+
+// Each entry is compared with all open commands under its id.
+TEST_F(Once, AThousandCommandsUnderOneIdAreMostlyRefusedAtOnce) {
+  for (const char* node : {"n1", "n2"}) {
+    SCOPED_TRACE(node);
+    const Client client = Open("n1");
+    std::vector<Input> together;
+    for (int64_t id = 1'000; id < 2'000; ++id) {
+      const std::string value = std::to_string(id);
+      together.emplace_back(ClientRequest{{node, id}, PutOnce(value.c_str(), client.Id(1, 1)), {}});
+    }
+    std::map<int64_t, ReplyBody> answers;
+    cluster_.on_reply = [&](int64_t msg_id, const ReplyBody& body) { answers[msg_id] = body; };
+    cluster_.DeliverTogether(node, std::move(together));
+    const size_t at_once = answers.size();
+    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return answers.size() == 1'000; }));
+    const auto refused = std::count_if(answers.begin(), answers.end(), [](const auto& answer) {
+      return AsError(answer.second).reason == Reason::kOverloaded;
+    });
+    EXPECT_EQ(refused, 1'000 - 64);
+    EXPECT_GE(at_once, 1'000u - 64);
+    const auto done = std::count_if(answers.begin(), answers.end(),
+                                    [](const auto& answer) { return IndexOf(answer.second) > 0; });
+    EXPECT_EQ(done, 1);
+    cluster_.on_reply = nullptr;
+    EXPECT_NE(IndexOf(cluster_.Ask(node, PutOnce("1", client.Id(2, 2)))), 0u);
+  }
+}
+
+// HashOperation has an inverse, with which a client can construct such a value.
+TEST_F(Once, TwoOperationsWithOneHashAreNotMixedUp) {
+  const char* const value = "\"12212129y:NkAhy1234567\"";
+  ASSERT_EQ(kv::HashOperation(kv::Write{"x", value}), kv::HashOperation(kv::Txn()));
+  const Client client = Open("n1");
+  EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce(value, client.Id(1, 1)))), 0u);
+  // n2 comes first, or it would find n1's entry.
+  for (const char* node : {"n2", "n1"}) {
+    cluster_.Advance(200);
+    const ReplyBody reply = cluster_.Ask(node, WriteRequest{kv::Txn(), client.Id(1, 1)});
+    EXPECT_EQ(AsError(reply).reason, Reason::kSeqReused);
+  }
+}
+
+TEST_F(Once, ANodesWriterIsNobodyElses) {
+  cluster_.Write("n1", "x", "1");
+  const kv::WriteId last = LastWriteOfN1();
+  // The bits are never revealed, and would be useless.
+  const ReplyBody reply = cluster_.Ask("n1", PutOnce("2", {last.writer, 77, 0, last.key}));
+  EXPECT_EQ(AsError(reply).reason, Reason::kOutcomeForgotten);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
+  EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "3")), 0u) << "its owner goes on";
+  EXPECT_EQ(LastWriteOfN1().writer, last.writer) << "with the same writer";
+}
+
+TEST_F(Once, WhoHasNotTheKeyIsToldNothingAndChangesNothing) {
+  const Client client = Open("n1");
+  const uint64_t index = IndexOf(cluster_.Ask("n2", PutOnce("1", client.Id(1))));
+  Client guesser = client;
+  guesser.key ^= 1;
+  for (const char* node : {"n1", "n2"}) {
+    // The same write, another one with that name, and one that was never sent.
+    for (const auto& [value, seq] :
+         std::vector<std::pair<const char*, uint64_t>>{{"1", 1}, {"2", 1}, {"2", 9}}) {
+      const Error refused = AsError(cluster_.Ask(node, PutOnce(value, guesser.Id(seq, seq))));
+      EXPECT_EQ(refused.code, ErrorCode::kIndefinite);
+      EXPECT_EQ(refused.reason, Reason::kOutcomeForgotten);
+      ASSERT_TRUE(refused.write_id);
+      EXPECT_NE(refused.write_id->tag, client.Name(seq).tag) << "nor is it told the name's tag";
+    }
+  }
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
+  EXPECT_EQ(IndexOf(cluster_.Ask("n3", PutOnce("1", client.Id(1)))), index);
+  EXPECT_NE(IndexOf(cluster_.Ask("n3", PutOnce("3", client.Id(9)))), 0u);
+}
+
+// A client knows the name of its own write, and asks for the neighbouring ones.
+TEST_F(Once, AGuessedNameCancelsNothing) {
+  CutOffLeader();
+  const int64_t asked = cluster_.Send("n1", Put("1"));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
+  const kv::ToldName told = AsError(*cluster_.Answer(asked)).write_id.value();
+  kv::ToldName guess = told;
+  for (int i = 0; i < 5; ++i) {
+    ++guess.seq;
+    EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(guess))).kind, kv::Fated::Kind::kUnknown);
+  }
+  cluster_.Heal();
+  cluster_.Advance(2000);
+  EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
+  cluster_.Advance(200);
+  EXPECT_EQ(LastWriteOfN1().name(), (kv::WriteName{told.writer, told.seq + 1}));
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(told))).kind, kv::Fated::Kind::kCancelled)
+      << "who was told the name settles it";
+}
+
+TEST_F(Once, WhatIsAnsweredIsForgottenAndNothingElse) {
+  const Client client = Open("n1");
+  const uint64_t first = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(1, 1))));
+  EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutOnce("1", client.Id(1, 1)))), first);
+  const uint64_t second = IndexOf(cluster_.Ask("n1", PutOnce("2", client.Id(2, 2))));
+  EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutOnce("2", client.Id(2, 2)))), second);
+  const Error late = AsError(cluster_.Ask("n3", PutOnce("1", client.Id(1, 1))));
+  EXPECT_EQ(late.code, ErrorCode::kIndefinite);
+  EXPECT_EQ(late.reason, Reason::kOutcomeForgotten);
+  EXPECT_EQ(late.write_id, client.Name(1));
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(1)))).kind, kv::Fated::Kind::kUnknown);
+}
+
+TEST_F(Once, WhatWasHandedToNobodyDidNotHappen) {
+  const Client client = Open("n1");
+  cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n2").raft().leader().empty(); }));
+  EXPECT_EQ(AsError(cluster_.Ask("n2", PutOnce("1", client.Id(1, 1)))).code,
+            ErrorCode::kUnavailable);
+}
+
+TEST_F(Once, ARetryIsAnsweredAsItHappenedBeforeItsSessionIsJudged) {
+  const Client client = Open("n1");
+  const Reply first = cluster_.AskInSession("n1", PutOnce("1", client.Id(1, 1)));
+  kv::Session lost = *first.session;
+  ++lost.stamp;
+  const Reply again = cluster_.AskInSession("n2", PutOnce("1", client.Id(1, 1)), lost);
+  EXPECT_EQ(IndexOf(again.body), IndexOf(first.body));
+  EXPECT_FALSE(again.session) << "its own session is none of this history";
+}
+
+TEST_F(Once, AVerdictOnAWriteIsItsOutcome) {
+  const Client client = Open("n1");
+  kv::Session lost = *cluster_.AskInSession("n1", Get()).session;
+  ++lost.stamp;
+  const RequestBody write = PutOnce("1", client.Id(1, 1));
+  ExpectRefused(cluster_.AskInSession("n1", write, lost), Reason::kTokenLostHistory);
+  ++lost.stamp;
+  ExpectRefused(cluster_.AskInSession("n2", write, lost), Reason::kTokenLostHistory);
+  const Token held = cluster_.AskInSession("n1", Get()).session;
+  ExpectRefused(cluster_.AskInSession("n3", write, held), Reason::kTokenLostHistory);
+  const kv::Fated fate = FateIn(cluster_.Ask("n3", FateOf(client.Name(1))));
+  EXPECT_EQ(fate.kind, kv::Fated::Kind::kRefused);
+  EXPECT_EQ(fate.refusal, kv::Fated::Refusal::kLostHistory);
+}
+
+TEST_F(Once, FateOfWhatHappened) {
+  const Client client = Open("n1");
+  const uint64_t index = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(4, 1))));
+  const kv::Fated fate = FateIn(cluster_.Ask("n2", FateOf(client.Name(4))));
+  EXPECT_EQ(fate.kind, kv::Fated::Kind::kCommitted);
+  EXPECT_EQ(fate.commit_index, index);
+}
+
+TEST_F(Once, WhatHadNotArrivedWhenItsFateWasAskedForNeverWill) {
+  const Client client = Open("n1");
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind, kv::Fated::Kind::kCancelled);
+  const ReplyBody late = cluster_.Ask("n3", PutOnce("4", client.Id(4, 1)));
+  EXPECT_EQ(AsError(late).code, ErrorCode::kAborted);
+  EXPECT_EQ(AsError(late).reason, Reason::kCancelled);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "0");
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind, kv::Fated::Kind::kCancelled);
+}
+
+TEST_F(Once, FateOfWhatNobodyKnows) {
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf({999, 4, 0}))).kind, kv::Fated::Kind::kUnknown);
+}
+
+// n1 restarts and opens another writer. What the earlier one has not done will never happen.
+TEST_F(Once, FateOfWhatItsWriterCannotDoAnyMore) {
+  kv::WriteId next = LastWriteOfN1();
+  ++next.seq;
+  cluster_.Restart("n1");
+  cluster_.Write("n1", "x", "1");
+  ASSERT_NE(LastWriteOfN1().writer, next.writer);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(next.Told()))).kind, kv::Fated::Kind::kCancelled);
+}
+
+TEST_F(Once, AFateThatAsksForItselfLearnsNothing) {
+  kv::WriteId own = LastWriteOfN1();
+  ++own.seq;
+  const kv::Fated fate = FateIn(cluster_.Ask("n1", FateOf(own.Told())));
+  ASSERT_EQ(LastWriteOfN1().name(), own.name());
+  EXPECT_EQ(fate.kind, kv::Fated::Kind::kUnknown);
+}
+
+TEST_F(Once, ACutOffLeaderTellsNoFate) {
+  CutOffLeader();
+  cluster_.Send("n1", Put("1"));
+  const int64_t asked = cluster_.Send("n1", FateOf(LastWriteOfN1().Told()));
+  cluster_.Advance(2000);
+  EXPECT_EQ(cluster_.Answer(asked), nullptr);
+}
+
+// The write is in the log of a leader that was cut off. Its client gets an open outcome, asks the
+// other nodes, and learns that the write will never happen. It does not, although its entry comes
+// back.
+TEST_F(Once, TheFateOfAnUncommittedWriteIsNotGuessed) {
+  CutOffLeader();
+  const int64_t asked = cluster_.Send("n1", Put("1"));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
+  const Error open = AsError(*cluster_.Answer(asked));
+  EXPECT_EQ(open.code, ErrorCode::kIndefinite);
+  ASSERT_TRUE(open.write_id);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(*open.write_id))).kind, kv::Fated::Kind::kCancelled);
+  cluster_.Heal();
+  cluster_.Advance(2000);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "0");
+}
+
+TEST_F(Once, AWriteSurvivesTheLeadersDeathAndHappensOnce) {
+  for (int delay = 0; delay < 8; ++delay) {
+    const int64_t asked = cluster_.Send(
+        cluster_.follower(),
+        WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kAppend, "\"l\"", std::to_string(delay)}}}, {}});
+    cluster_.Advance(delay);
+    const raft::NodeId leader = cluster_.leader();
+    cluster_.Kill(leader);
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
+    EXPECT_TRUE(std::holds_alternative<TxnOk>(*cluster_.Answer(asked))) << delay;
+    cluster_.Restart(leader);
+    cluster_.Advance(1000);
+  }
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "\"l\"")), "[0,1,2,3,4,5,6,7]");
+}
+
+// For a retry, "nothing was done" concerns only this attempt.
+TEST_F(Once, ARetryThatNobodyTookSaysNothingOfTheFirstTry) {
+  const Client client = Open("n1");
+  cluster_.Ask("n1", PutOnce("1", client.Id(1, 1)));
+  cluster_.Advance(200);  // now n2 knows that it is committed, so it is no longer in n2's tail
+  cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n2").raft().leader().empty(); }));
+  const Error retry = AsError(cluster_.Ask("n2", PutOnce("1", client.Id(1, 1))));
+  EXPECT_EQ(retry.code, ErrorCode::kUnavailable);
+  EXPECT_NE(retry.text.find("an earlier try"), std::string::npos) << retry.text;
+  const Error fresh = AsError(cluster_.Ask("n2", Put("2")));
+  EXPECT_EQ(fresh.text.find("earlier try"), std::string::npos) << fresh.text;
+}
+
+// n3 receives the log a second later than the other messages. The first answer to its question is
+// lost, and then the outcome is forgotten. That it was forgotten does not mean that the write has
+// not happened.
+TEST_F(Once, WhatTheLeaderHasForgottenTheLogStillTells) {
+  const Client client = Open("n1");
+  bool is_lost = false;
+  cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
+    if (message.header.to.id != "n3") return {Duration{}};
+    if (std::holds_alternative<Answer>(message.body) && !std::exchange(is_lost, true)) return {};
+    const auto* const consensus = std::get_if<raft::Body>(&message.body);
+    const bool of_log = consensus != nullptr && !raft::IsUrgent(*consensus);
+    return {Duration::Millis(of_log ? 1'000 : 0)};
+  };
+  cluster_.Advance(3'000);
+  const int64_t asked = cluster_.Send("n3", PutOnce("1", client.Id(1, 1)));
+  cluster_.Advance(100);
+  EXPECT_TRUE(is_lost);
+  EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce("2", client.Id(2, 2)))), 0u);
+  cluster_.Advance(5'000);
+  ASSERT_NE(cluster_.Answer(asked), nullptr);
+  EXPECT_NE(IndexOf(*cluster_.Answer(asked)), 0u) << AsError(*cluster_.Answer(asked)).text;
+}
+
+class OnceWithSnapshots : public Sessions {
+ protected:
+  OnceWithSnapshots() : OnceWithSnapshots(OftenTakingSnapshots()) {}
+  explicit OnceWithSnapshots(Cluster::Setup setup) : Sessions(std::move(setup)) {}
+  static Cluster::Setup OftenTakingSnapshots() {
+    Cluster::Setup setup;
+    setup.options.snapshot_log_bytes = 2'000;
+    setup.options.raft.keep_log_bytes = 0;
+    setup.options.raft.max_log_bytes = 1;
+    return setup;
+  }
+  // Makes n1 replace its log by a snapshot, while n3 hears nothing.
+  void Fill() {
+    for (int i = 0; i < 100; ++i) cluster_.Write("n1", "y", "\"" + std::string(100, 'v') + "\"");
+    EXPECT_GT(Log("n1").base().index, Log("n3").last_index());
+  }
+  // Sends a write to n3, which then receives a snapshot in place of its entry.
+  ReplyBody AnswerBehindASnapshot(const Client& client, uint64_t first_unanswered) {
+    cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+    const int64_t asked = cluster_.Send("n3", PutOnce("1", client.Id(1, 1)));
+    cluster_.Advance(100);
+    EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce("2", client.Id(2, first_unanswered)))), 0u);
+    Fill();
+    // Its questions reach nobody any more.
+    cluster_.lose = [](const PeerMessage& message) {
+      return message.header.from.id == "n3" && std::holds_alternative<Question>(message.body);
+    };
+    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }, 5'000));
+    return cluster_.Answer(asked) == nullptr ? ReplyBody() : *cluster_.Answer(asked);
+  }
+};
+
+TEST_F(OnceWithSnapshots, TheStateTellsWhatHappened) {
+  EXPECT_NE(IndexOf(AnswerBehindASnapshot(Open("n1"), 1)), 0u);
+}
+
+// A client would conclude from "forgotten" that its only attempt had no effect.
+TEST_F(OnceWithSnapshots, WhatTheStateHasForgottenIsOpen) {
+  const Error open = AsError(AnswerBehindASnapshot(Open("n1"), 2));
+  EXPECT_EQ(open.code, ErrorCode::kIndefinite) << open.text;
+  EXPECT_FALSE(open.reason);
+  EXPECT_NE(open.text.find("may have happened"), std::string::npos) << open.text;
+}
+
+// n3 is sent a snapshot that ends before the client was opened.
+TEST_F(OnceWithSnapshots, OfAClientThatIsOpenedLaterTheStateHasForgottenNothing) {
+  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  Fill();
+  const Client client = Open("n1");
+  const int64_t asked = cluster_.Send("n3", PutOnce("1", client.Id(1, 1)));
+  // Only the log tells it the outcome.
+  cluster_.lose = [](const PeerMessage& message) {
+    return message.header.to.id == "n3" && std::holds_alternative<Answer>(message.body);
+  };
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }, 5'000));
+  EXPECT_NE(IndexOf(*cluster_.Answer(asked)), 0u) << AsError(*cluster_.Answer(asked)).text;
+}
+
+// n3 may give one answer in a step, and the snapshot has the outcomes of three writes.
+class OnceWithFewAnswers : public OnceWithSnapshots {
+ protected:
+  OnceWithFewAnswers() : OnceWithSnapshots(GivingOneAtATime()) {}
+  static Cluster::Setup GivingOneAtATime() {
+    Cluster::Setup setup = OftenTakingSnapshots();
+    setup.options.answer_bytes_per_step = 1;
+    return setup;
+  }
+};
+
+TEST_F(OnceWithFewAnswers, WhatIsNotToldAtOnceIsToldLater) {
+  const Client client = Open("n1");
+  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  std::vector<int64_t> asked;
+  for (const uint64_t seq : {1, 2, 3}) {
+    asked.push_back(cluster_.Send("n3", PutOnce("1", client.Id(seq, 1))));
+  }
+  cluster_.Advance(100);
+  Fill();
+  cluster_.lose = nullptr;
+  cluster_.Advance(5'000);
+  for (const int64_t one : asked) {
+    ASSERT_NE(cluster_.Answer(one), nullptr);
+    EXPECT_NE(IndexOf(*cluster_.Answer(one)), 0u) << AsError(*cluster_.Answer(one)).text;
+  }
+}
+
+// The snapshot has the outcomes of three writes, and n3 tells one of them at once. The others are
+// forgotten before their next copies are in the log.
+TEST_F(OnceWithFewAnswers, WhatIsForgottenBeforeItIsToldIsOpen) {
+  const Client client = Open("n1");
+  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  std::vector<int64_t> asked;
+  for (const uint64_t seq : {1, 2, 3}) {
+    asked.push_back(cluster_.Send("n3", PutOnce("1", client.Id(seq, 1))));
+  }
+  cluster_.Advance(100);
+  Fill();
+  cluster_.lose = [](const PeerMessage& message) {
+    return message.header.from.id == "n3" && std::holds_alternative<Question>(message.body);
+  };
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked[0]) != nullptr; }, 5'000));
+  EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce("2", client.Id(4, 4)))), 0u);
+  cluster_.lose = nullptr;
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked[2]) != nullptr; }, 2'000));
+  const Error open = AsError(*cluster_.Answer(asked[2]));
+  EXPECT_EQ(open.code, ErrorCode::kIndefinite) << open.text;
+  EXPECT_FALSE(open.reason) << "the client would send it again under another id";
+}
+
+// Writes at n1 that were answered with an open outcome.
+class OpenOutcomes : public Sessions {
+ protected:
+  OpenOutcomes() = default;
+  explicit OpenOutcomes(Cluster::Setup setup) : Sessions(std::move(setup)) {}
+  // Sends a write that only n1 gets, so its outcome stays open. Returns its name.
+  kv::ToldName WriteThatStaysOpen() {
+    CutOffLeader();
+    const int64_t asked = cluster_.Send("n1", Put("1"));
+    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
+    const Error open = AsError(*cluster_.Answer(asked));
+    EXPECT_EQ(open.code, ErrorCode::kIndefinite);
+    cluster_.Heal();
+    cluster_.Advance(2'000);
+    return open.write_id.value_or(kv::ToldName());
+  }
+  // Returns first_unanswered in n1's next write.
+  uint64_t FirstUnanswered() {
+    EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
+    const raft::Log& log = Log("n1");
+    raft::Index at = log.last_index();
+    while (!std::holds_alternative<raft::Payload>(log.At(at)->body)) at = at.Prev();
+    return kv::IdOf(std::get<raft::Payload>(log.At(at)->body)).first_unanswered;
+  }
+};
+
+TEST_F(OpenOutcomes, AreKeptForAWhileAndThenLetGoOf) {
+  const kv::ToldName open = WriteThatStaysOpen();
+  cluster_.Advance(500'000);
+  EXPECT_EQ(FirstUnanswered(), open.seq);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, kv::Fated::Kind::kCancelled);
+  cluster_.Advance(100'000);
+  EXPECT_GT(FirstUnanswered(), open.seq + 1);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, kv::Fated::Kind::kUnknown);
+}
+
+// The outcome was released before the client asks. The answer must not be that it never happened.
+TEST_F(OpenOutcomes, AreNotGuessedOnceTheyAreLetGoOf) {
+  const kv::ToldName open = WriteThatStaysOpen();
+  cluster_.Advance(600'000);
+  FirstUnanswered();
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, kv::Fated::Kind::kUnknown);
+}
+
+// A write that was never forwarded keeps no outcomes.
+TEST_F(OpenOutcomes, AreNoneOfWhatWasHandedToNobody) {
+  cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().leader().empty(); }));
+  EXPECT_EQ(AsError(cluster_.Ask("n1", Put("1"))).code, ErrorCode::kUnavailable);
+  const kv::WriteId before = LastWriteOfN1();
+  cluster_.Heal();
+  cluster_.Advance(2'000);
+  EXPECT_EQ(FirstUnanswered(), before.seq + 2);
+}
+
+// The cluster remembers four writers of nodes, and little of what transactions have read.
+class OpenOutcomesOfReads : public OpenOutcomes {
+ protected:
+  OpenOutcomesOfReads() : OpenOutcomes(WithLittleMemory()) {}
+  static Cluster::Setup WithLittleMemory() {
+    Cluster::Setup setup;
+    setup.writers = {.max_writers = 4, .max_outcome_bytes = 20'000};
+    return setup;
+  }
+  size_t Writers() const { return cluster_.node("n2").machine().writers().nodes().size(); }
+  static RequestBody ReadingY() {
+    return WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kRead, "y", ""}}}, {}};
+  }
+};
+
+// The outcomes of all later writes at n1 are kept, since the first one is open. The others' writers
+// are older than n1's.
+TEST_F(OpenOutcomesOfReads, DoNotBreakTheWritesOfOtherNodes) {
+  for (const char* node : {"n2", "n3"}) cluster_.Write(node, "x", "1");
+  cluster_.Restart("n1");
+  cluster_.Write("n1", "y", std::string(3'000, '1'));
+  WriteThatStaysOpen();
+  const size_t writers = Writers();
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_TRUE(std::holds_alternative<TxnOk>(cluster_.Ask("n1", ReadingY()))) << i;
+  }
+  for (const char* node : {"n2", "n3"}) EXPECT_NE(IndexOf(cluster_.Write(node, "x", "3")), 0u);
+  EXPECT_EQ(Writers(), writers) << "none was forgotten";
+}
+
+// n3 opens a writer at each start, so that those of n1 and n2 are forgotten.
+TEST_F(OpenOutcomesOfReads, ANodeWhoseWriterIsForgottenOpensAnother) {
+  for (const char* node : {"n2", "n3"}) cluster_.Write(node, "x", "1");
+  for (int i = 0; i < 4; ++i) {
+    cluster_.Restart("n3");
+    EXPECT_NE(IndexOf(cluster_.Write("n3", "x", "2")), 0u);
+  }
+  for (const char* node : {"n1", "n2"}) {
+    const ReplyBody reply = cluster_.Write(node, "x", "3");
+    EXPECT_NE(IndexOf(reply), 0u) << AsError(reply).text;
+  }
+}
+
+// The transaction reads more than the cluster remembers. n3 receives the log a second later than
+// the other messages, and the first answer to its question is lost.
+TEST_F(OpenOutcomesOfReads, WhatTheLeaderHasForgottenTheLogStillTells) {
+  cluster_.Write("n1", "y", std::string(25'000, '1'));
+  bool is_lost = false;
+  cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
+    if (message.header.to.id != "n3") return {Duration{}};
+    if (std::holds_alternative<Answer>(message.body) && !std::exchange(is_lost, true)) return {};
+    const auto* const consensus = std::get_if<raft::Body>(&message.body);
+    const bool of_log = consensus != nullptr && !raft::IsUrgent(*consensus);
+    return {Duration::Millis(of_log ? 1'000 : 0)};
+  };
+  cluster_.Advance(3'000);
+  is_lost = false;
+  const ReplyBody reply = cluster_.Ask("n3", ReadingY());
+  EXPECT_TRUE(is_lost);
+  EXPECT_TRUE(std::holds_alternative<TxnOk>(reply)) << AsError(reply).text;
+}
+
+// The same, but n3 is sent a snapshot in place of the entry.
+class ReadsBehindASnapshot : public OnceWithSnapshots {
+ protected:
+  ReadsBehindASnapshot() : OnceWithSnapshots(WithLittleMemory()) {}
+  static Cluster::Setup WithLittleMemory() {
+    Cluster::Setup setup = OftenTakingSnapshots();
+    setup.writers = {.max_outcome_bytes = 20'000};
+    return setup;
+  }
+};
+
+TEST_F(ReadsBehindASnapshot, AreCalledForgottenAndNotTheTransaction) {
+  cluster_.Write("n3", "y", "1");  // so that it has a writer
+  cluster_.Write("n1", "z", std::string(25'000, '1'));
+  cluster_.Advance(1'000);
+  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
+  const kv::Txn txn{{{kv::TxnOp::Kind::kRead, "z", ""}, {kv::TxnOp::Kind::kWrite, "x", "7"}}};
+  const int64_t asked = cluster_.Send("n3", WriteRequest{txn, {}});
+  cluster_.Advance(100);
+  Fill();
+  cluster_.lose = nullptr;
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }, 5'000));
+  const Error error = AsError(*cluster_.Answer(asked));
+  EXPECT_EQ(error.code, ErrorCode::kIndefinite);
+  EXPECT_NE(error.text.find("was executed"), std::string::npos) << error.text;
+  ASSERT_TRUE(error.write_id);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(*error.write_id))).kind, kv::Fated::Kind::kCommitted);
+  EXPECT_EQ(ValueOf(cluster_.Read("n3", "x")), "7");
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing

@@ -1,0 +1,27 @@
+// The random bits of openings (docs/sessions.md).
+#ifndef TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
+#define TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
+
+#include <cstdint>
+
+#include "common/base/siphash.h"
+
+namespace tidemark::server {
+
+// No two openings get the same bits, and nobody can compute the bits of one opening from those of
+// others.
+class OpeningBits {
+ public:
+  // `secret` must be kept secret; `boot_id` must be new at each start.
+  OpeningBits(uint64_t secret, uint64_t boot_id) : key_{secret, boot_id} {}
+
+  uint64_t Draw() { return SipHash24(key_, next_++); }
+
+ private:
+  const SipKey key_;
+  uint64_t next_ = 1;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_

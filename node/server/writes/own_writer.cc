@@ -1,0 +1,166 @@
+#include "node/server/writes/own_writer.h"
+
+#include <algorithm>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "node/kv/command_bytes.h"
+
+namespace tidemark::server {
+namespace {
+
+// The state machine drops the oldest outcomes if a writer has more open ones than this.
+constexpr size_t kMaxOpenSeqs = 65'536;
+
+}  // namespace
+
+OwnWriter::OwnWriter(const NodeView* node, PeerPort* peers, LogPort* log, StoragePort* storage,
+                     EventPort* events, OpeningBits* bits, const WriterNumber& on_disk)
+    : node_(*node),
+      peers_(*peers),
+      log_(*log),
+      storage_(*storage),
+      events_(*events),
+      random_bits_(*bits),
+      number_(on_disk.number),
+      on_disk_(on_disk) {}
+
+bool OwnWriter::usable() const {
+  return writer_ != 0 && node_.state().writers().nodes().Find(writer_) != nullptr;
+}
+
+void OwnWriter::Open() {
+  TM_ASSERT(!usable() && !opening());
+  Abandon();
+  ++number_;
+  bits_ = random_bits_.Draw();
+  opening_ = true;
+  question_ = peers_.NewNumber();
+  number_durable_ = false;
+  retry_at_ = Time::Never();
+  appended_in_ = raft::Term();
+  number_sequence_ = storage_.Persist(WriterNumber{number_, bits_});
+}
+
+bool OwnWriter::Persisted(uint64_t sequence) {
+  if (!opening_ || number_durable_ || sequence < number_sequence_) return false;
+  number_durable_ = true;
+  on_disk_ = {number_, bits_};
+  return true;
+}
+
+std::optional<Obstacle> OwnWriter::Propose() {
+  TM_ASSERT(opening_);
+  if (!number_durable_) return std::nullopt;
+  // If the opening has arrived in a snapshot, it is in the state, and no entry will be applied for
+  // it.
+  FindOpeningInState();
+  if (!opening_) return std::nullopt;
+  retry_at_ = node_.NextRetry();
+  const raft::Member& self = node_.raft().self();
+  raft::Payload command =
+      kv::Encode({{}, kv::OpenWriter{self.id, self.incarnation.value(), number_, bits_}});
+  if (node_.leads()) {
+    if (appended_in_ == node_.raft().term()) return std::nullopt;
+    if (!log_.CanAppend(command)) return log_.ObstacleTo(command);
+    appended_in_ = node_.raft().term();
+    log_.Propose(std::move(command));
+    return std::nullopt;
+  }
+  const raft::NodeId leader = node_.leader();
+  if (!leader.empty()) peers_.Ask(leader, question_, ForwardWrite{std::move(command)});
+  return std::nullopt;
+}
+
+void OwnWriter::Applied(const kv::OpenWriter& opening, const kv::Outcome& outcome) {
+  if (!IsOwn(opening)) return;
+  if (!Remembers(opening)) return RolledBack(opening);
+  const bool awaited = opening_ && opening.number == number_;
+  if (!awaited) return;
+  if (std::holds_alternative<kv::Opened>(outcome.result)) return Use(outcome.index);
+  // The opening is void: a snapshot has brought the same opening, or a later one that the disk does
+  // not know.
+  FindOpeningInState();
+}
+
+// Looks for openings of this node in the state, because those from a snapshot were not applied
+// here. The disk may not know some of them.
+void OwnWriter::FindOpeningInState() {
+  std::vector<std::pair<kv::LogIndex, kv::OpenWriter>> own;
+  node_.state().writers().nodes().ForEach([&](kv::LogIndex at, const kv::Writer& writer) {
+    if (IsOwn(writer.opened_as)) own.emplace_back(at, writer.opened_as);
+  });
+  for (const auto& [at, opened] : own) {
+    if (!Remembers(opened)) return RolledBack(opened);
+    if (opening_ && opened.number == number_) Use(at);
+  }
+}
+
+bool OwnWriter::IsOwn(const kv::OpenWriter& opening) const {
+  const raft::Member& self = node_.raft().self();
+  return opening.node == self.id && opening.incarnation == self.incarnation.value();
+}
+
+// An opening is sent only when its number is on disk. So the disk knows all openings of this
+// incarnation, unless it was replaced by an older copy.
+bool OwnWriter::Remembers(const kv::OpenWriter& opening) const {
+  if (opening.number != on_disk_.number) return opening.number < on_disk_.number;
+  return opening.bits == on_disk_.bits;
+}
+
+void OwnWriter::RolledBack(const kv::OpenWriter& opening) {
+  TM_ASSERT(IsOwn(opening));
+  events_.Report(OpeningForgotten{opening.number, on_disk_.number});
+  const raft::Index at = node_.applied();
+  storage_.MarkRolledBack({node_.log().TermAt(at), at});
+}
+
+void OwnWriter::Use(kv::LogIndex writer) {
+  TM_ASSERT(opening_ && writer != 0);
+  opening_ = false;
+  writer_ = writer;
+}
+
+kv::WriteId OwnWriter::NewId() {
+  TM_ASSERT(usable());
+  ReleaseOld();
+  const uint64_t seq = next_seq_++;
+  TM_ASSERT(open_seqs_.empty() || open_seqs_.back() < seq);
+  open_seqs_.push_back(seq);
+  return {writer_, seq, open_seqs_.front(), bits_};
+}
+
+bool OwnWriter::Gave(const kv::Command& command) const {
+  return !command.has_clients_id && command.id.writer == writer_;
+}
+
+// Releasing the id is safe, because writes below first_unanswered are never executed any more. A
+// later fate request gets the answer "unknown".
+void OwnWriter::ReleaseLater(const kv::WriteId& id) {
+  TM_ASSERT(id.writer == writer_);
+  open_until_.emplace_back(node_.now() + node_.options().open_outcome_kept, id.seq);
+}
+
+void OwnWriter::ReleaseOld() {
+  while (!open_until_.empty() &&
+         (open_until_.front().first <= node_.now() || open_until_.size() > kMaxOpenSeqs)) {
+    Release(open_until_.front().second);
+    open_until_.pop_front();
+  }
+}
+
+// Writes are answered nearly in their order, so the seq is the first one or near it.
+void OwnWriter::Release(uint64_t seq) {
+  if (!open_seqs_.empty() && open_seqs_.front() == seq) return open_seqs_.pop_front();
+  const auto at = std::lower_bound(open_seqs_.begin(), open_seqs_.end(), seq);
+  if (at != open_seqs_.end() && *at == seq) open_seqs_.erase(at);
+}
+
+void OwnWriter::Abandon() {
+  writer_ = 0;
+  open_seqs_.clear();
+  open_until_.clear();
+}
+
+}  // namespace tidemark::server

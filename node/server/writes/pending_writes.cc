@@ -1,0 +1,440 @@
+#include "node/server/writes/pending_writes.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/kv/command_bytes.h"
+#include "node/kv/limit_check.h"
+#include "node/server/refusals.h"
+#include "node/server/replies.h"
+#include "node/server/sizes.h"
+
+namespace tidemark::server {
+namespace {
+
+// How many ids of clients' writes with an open outcome are remembered.
+constexpr size_t kMaxOpenIds = 65'536;
+
+// How many open requests may have the same id. Each entry with it is compared with all of them.
+constexpr size_t kMostWithOneId = 64;
+
+// Returns whether the answer quotes the command, or the command must be sent again. For all other
+// results the outline of the command is enough.
+bool NeedsWholeCommand(const kv::Result& result) {
+  return std::visit(
+      Overloaded{
+          [](const kv::Done&) { return false; }, [](const kv::TxnDone&) { return false; },
+          [](const kv::KeyMissing&) { return true; }, [](const kv::CasMismatch&) { return true; },
+          [](const kv::NotAList&) { return false; }, [](const kv::TooLarge&) { return false; },
+          [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return false; },
+          [](const kv::Fated&) { return false; }, [](const kv::OpeningVoid&) { return false; },
+          [](const kv::WriterClosed&) { return true; },
+          [](const kv::OutcomeForgotten&) { return false; },
+          [](const kv::ReadsForgotten&) { return false; },
+          [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },
+          [](const kv::SessionRefused&) { return false; }},
+      result);
+}
+
+// Before a configuration is applied here, the limits are not known, and the state machine decides.
+std::optional<kv::TooLarge> BeyondByItself(const NodeView& node, const kv::Operation& operation) {
+  if (node.state().history().empty()) return std::nullopt;
+  return kv::BeyondByItself(operation, node.state().limits());
+}
+
+// Whether the state no longer knows what became of the write with this id of a client. It knows
+// nothing yet of a client that was opened later.
+bool IsForgotten(const kv::StateMachine& state, const kv::WriteId& id) {
+  if (id.writer > state.last_applied()) return false;
+  const kv::Writer* const writer = state.writers().clients().Find(id.writer);
+  return writer == nullptr || writer->opened_as.bits != id.key || writer->outcomes.Dropped(id.seq);
+}
+
+// Returns the nodes for which the client waits, if it does.
+std::vector<raft::NodeId> AwaitedBy(const WriteRequest& request) {
+  const auto* const change = std::get_if<kv::ChangeMember>(&request.operation);
+  if (!request.wait || change == nullptr) return {};
+  if (change->by.empty()) return {change->node};
+  return {change->node, change->by};
+}
+
+}  // namespace
+
+PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers,
+                             LogPort* log, StoragePort* storage, EventPort* events,
+                             OpeningBits* bits, const WriterNumber& writer_number)
+    : node_(*node),
+      clients_(*clients),
+      peers_(*peers),
+      log_(*log),
+      events_(*events),
+      random_bits_(*bits),
+      changes_(node, clients),
+      window_(node),
+      writer_(node, peers, log, storage, events, bits, writer_number) {}
+
+void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token) {
+  const bool has_clients_id = request.once.has_value();
+  if (const auto beyond = BeyondByItself(node_, request.operation)) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(TooLarge(ErrorCode::kMalformed, *beyond), has_clients_id));
+  }
+  if (has_clients_id && HasManyOpen(*request.once)) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(TooManyWithOneId(node_, kMostWithOneId), has_clients_id));
+  }
+  const std::optional<Obstacle> obstacle = KnownObstacle();
+  if (obstacle && !(has_clients_id && MayBeInALog(*request.once))) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(NotAppended(node_, *obstacle), has_clients_id));
+  }
+  if (auto* opening = std::get_if<kv::OpenClient>(&request.operation)) {
+    opening->bits = random_bits_.Draw();
+  }
+  std::vector<raft::NodeId> awaited = AwaitedBy(request);
+  Enter(std::move(from),
+        {request.once.value_or(kv::WriteId()), std::move(request.operation), has_clients_id, token},
+        std::move(awaited));
+}
+
+void PendingWrites::Enter(ClientRef&& from, kv::Command&& draft,
+                          std::vector<raft::NodeId> awaited) {
+  constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
+  Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
+  write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
+  write->from = std::move(from);
+  write->awaited = std::move(awaited);
+  bytes_ += write->bytes;
+  if (draft.has_clients_id || writer_.usable()) return GiveIdAndPropose(write, &draft);
+  write->draft = std::make_unique<kv::Command>(std::move(draft));
+  without_id_.insert(write->number);
+  if (!writer_.opening()) writer_.Open();
+}
+
+std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
+  if (!without_id_.empty()) without_id_.erase(write->number);
+  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
+  if (write->has_id()) ForgetId(*write);
+  window_.Remove(write->number, write->bytes_in_window);
+  TM_ASSERT(bytes_ >= write->bytes);
+  bytes_ -= write->bytes;
+  return pending_.Remove(write);
+}
+
+bool PendingWrites::HasManyOpen(const kv::WriteId& id) const {
+  const auto same = by_id_.find(id.name());
+  return same != by_id_.end() && same->second.size() >= kMostWithOneId;
+}
+
+void PendingWrites::ForgetId(const Pending& write) {
+  const auto same = by_id_.find(write.name);
+  TM_ASSERT(same != by_id_.end());
+  auto& numbers = same->second;
+  numbers.erase(std::find(numbers.begin(), numbers.end(), write.number));
+  if (numbers.empty()) by_id_.erase(same);
+}
+
+void PendingWrites::GiveIdAndPropose(Pending* write, kv::Command* command) {
+  TM_ASSERT(!write->has_id());
+  if (!command->has_clients_id) command->id = writer_.NewId();
+  write->may_be_in_a_log = command->has_clients_id && MayBeInALog(command->id);
+  write->name = command->id.name();
+  write->payload = kv::Encode(*command);
+  by_id_[write->name].push_back(write->number);
+  ProposeOrForward(write);
+}
+
+void PendingWrites::GiveIdsToWaiting() {
+  if (!writer_.usable()) return;
+  for (const uint64_t number : std::exchange(without_id_, {})) {
+    Pending* const write = pending_.Find(number);
+    const std::unique_ptr<kv::Command> draft = std::move(write->draft);
+    GiveIdAndPropose(write, draft.get());
+  }
+}
+
+void PendingWrites::OpenAhead() {
+  if (!writer_.usable() && !writer_.opening() && !node_.leader().empty()) writer_.Open();
+}
+
+void PendingWrites::Persisted(uint64_t sequence) {
+  if (writer_.Persisted(sequence)) ProposeOpening();
+}
+
+void PendingWrites::ProposeOpening() {
+  if (!writer_.opening()) return;
+  if (const std::optional<Obstacle> obstacle = writer_.Propose()) RefuseWithoutId(*obstacle);
+  GiveIdsToWaiting();
+}
+
+// Without a leader the write waits until there is one.
+void PendingWrites::ProposeOrForward(Pending* write) {
+  TM_ASSERT(write->has_id());
+  pending_.ScheduleRetry(write, Time::Never());
+  if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
+  if (node_.leads()) return ProposeOwn(write);
+  const raft::NodeId leader = node_.leader();
+  if (leader.empty()) return;
+  const size_t size = write->payload.size();
+  if (write->bytes_in_window == 0 && !window_.Admit(write->number, size)) {
+    write->has_waited = true;
+    return;
+  }
+  write->bytes_in_window = size;
+  if (node_.now() < no_room_until_ && MayRefuse(*write, told_obstacle_)) {
+    return Refuse(write, told_obstacle_);
+  }
+  SetMayBeInALog(write);
+  pending_.ScheduleRetry(write, window_.NextRetry(size));
+  peers_.Ask(leader, write->number, ForwardWrite{write->payload});
+}
+
+// If this node has the entry in its log, it will learn the outcome by applying it. If the entry is
+// replaced there, this node asks again. A log that ends in an earlier term may not be the leader's,
+// and stays so while the disk is full.
+void PendingWrites::Retry(Pending* write) {
+  const bool has_leaders_log = node_.log().last().term == node_.raft().term();
+  const bool seen = !node_.leads() && has_leaders_log && write->has_id() &&
+                    tail_ids_.Has(node_, write->name, kv::HasClientsId(write->payload));
+  if (seen) return pending_.ScheduleRetry(write, node_.NextRetry());
+  ProposeOrForward(write);
+}
+
+void PendingWrites::ForwardNext() {
+  if (node_.leads() || node_.leader().empty()) return;
+  // The leader would refuse them.
+  if (node_.now() < no_room_until_ && told_obstacle_ == Obstacle::kTail) return;
+  while (const std::optional<uint64_t> next = window_.Next()) {
+    ProposeOrForward(pending_.Find(*next));
+  }
+}
+
+// While this node leads, it proposes each write only once.
+void PendingWrites::ProposeOwn(Pending* write) {
+  TM_ASSERT(node_.leads());
+  if (!log_.CanAppend(write->payload)) {
+    const std::optional<Obstacle> obstacle = log_.ObstacleTo(write->payload);
+    if (obstacle && MayRefuse(*write, *obstacle)) return Refuse(write, *obstacle);
+    waiting_for_room_.insert(write->number);
+    const bool polls = obstacle == Obstacle::kTail || log_.AwaitsRemoval(write->payload);
+    if (polls) pending_.ScheduleRetry(write, node_.NextRetry());
+    return;
+  }
+  SetMayBeInALog(write);
+  log_.Propose(write->payload);
+}
+
+void PendingWrites::SetMayBeInALog(Pending* write) {
+  write->may_be_in_a_log = true;
+  if (!kv::HasClientsId(write->payload)) return;
+  open_ids_.insert(write->name);
+  while (open_ids_.size() > kMaxOpenIds) open_ids_.erase(open_ids_.begin());
+}
+
+std::optional<Obstacle> PendingWrites::KnownObstacle() const {
+  if (node_.leads()) return log_.ObstacleToAny();
+  return node_.now() < no_room_until_ ? std::optional(told_obstacle_) : std::nullopt;
+}
+
+bool PendingWrites::MayBeInALog(const kv::WriteId& id) {
+  return open_ids_.contains(id.name()) || tail_ids_.Has(node_, id.name(), /*of_client=*/true);
+}
+
+// A write that may be in a log cannot be refused for good. One that has waited in window_ is not
+// refused for a long tail, which the writes before it have caused: it goes on waiting.
+bool PendingWrites::MayRefuse(const Pending& write, Obstacle obstacle) {
+  return !write.may_be_in_a_log && (!write.has_waited || obstacle != Obstacle::kTail);
+}
+
+void PendingWrites::Refuse(Pending* write, Obstacle obstacle) {
+  TM_ASSERT(!write->may_be_in_a_log);
+  GiveUp(write, NotAppended(node_, obstacle));
+}
+
+void PendingWrites::RefuseWithoutId(Obstacle obstacle) {
+  for (const uint64_t number : std::exchange(without_id_, {})) {
+    GiveUp(pending_.Find(number), NotAppended(node_, obstacle));
+  }
+}
+
+// Another copy of this request may still find room, so the write is not refused with a definite
+// error. Writes that arrive from now on are refused before they are forwarded.
+void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
+  if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
+  if (obstacle == Obstacle::kLevel) return;  // says nothing of other writes
+  no_room_until_ = node_.NextRetry();
+  told_obstacle_ = obstacle;
+  if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
+}
+
+// The operator has to decide, so the answer does not wait for voters that may never come back.
+void PendingWrites::RefusedByLeader(uint64_t number) {
+  Pending* const write = pending_.Find(number);
+  const bool is_change = write != nullptr && write->has_id() && kv::ChangesMembers(write->payload);
+  if (!is_change) return;
+  GiveUp(write, QuorumDoubted(node_, kv::OutlineOf(write->payload)));
+}
+
+void PendingWrites::RetryAppending() {
+  if (!node_.leads()) return;
+  ProposeOpening();
+  for (const uint64_t number : std::exchange(waiting_for_room_, {}))
+    ProposeOrForward(pending_.Find(number));
+}
+
+void PendingWrites::Suspend() {
+  pending_.ForEach([this](Pending* write) {
+    GiveUp(write, write->may_be_in_a_log ? UntrustedAbout(node_, kv::OutlineOf(write->payload))
+                                         : Untrusted(node_));
+  });
+  changes_.Suspend();
+  TM_ASSERT(by_id_.empty() && without_id_.empty());
+}
+
+void PendingWrites::Applied(const AppliedCommand& done) {
+  if (const auto* opening = std::get_if<kv::OpenWriter>(&done.command.operation)) {
+    writer_.Applied(*opening, done.applied.outcome);
+    return GiveIdsToWaiting();
+  }
+  const auto same = by_id_.find(done.command.id.name());
+  if (same == by_id_.end()) return;
+  const auto numbers = same->second;  // a copy, since Finish removes its write
+  bool answered = false;
+  for (const uint64_t number : numbers) {
+    // A client may have sent it very often. The others are proposed again, and the next copy in the
+    // log answers them.
+    if (answered && clients_.said_enough()) return;
+    Pending* const write = pending_.Find(number);
+    TM_ASSERT(write != nullptr);
+    // Another command with the same id has its own outcome.
+    if (write->payload != *done.payload) continue;
+    Finish(write, done.command, done.applied);
+    answered = true;
+  }
+}
+
+void PendingWrites::Replaced() {
+  writer_.FindOpeningInState();
+  GiveIdsToWaiting();
+  // The entries that the snapshot stands for are never applied here, so its state has to say what
+  // became of the writes with an id of their client. All others stay pending, and so do those
+  // whose answers are more than a step gives. Retry sends them to the leader again, which looks up
+  // their outcomes.
+  pending_.ForEach([this](Pending* write) {
+    const bool has_clients_id = write->has_id() && kv::HasClientsId(write->payload);
+    if (!has_clients_id || !write->may_be_in_a_log) return;
+    const kv::Command command = kv::CommandIn(write->payload);
+    if (IsForgotten(node_.state(), command.id)) {
+      return GiveUp(write, OutcomeMissed(node_, command));
+    }
+    if (node_.state().Keeps(command.id, /*of_client=*/true)) write->is_in_a_snapshot = true;
+    if (clients_.said_enough()) return;
+    if (const auto known = node_.state().Known(command)) Finish(write, command, *known);
+  });
+}
+
+void PendingWrites::Answered(uint64_t number, const kv::ApplyResult& applied) {
+  Pending* const write = pending_.Find(number);
+  if (write == nullptr || !write->has_id()) return;
+  // If an earlier answer was lost, the write may have been executed, and be forgotten since. The
+  // log has its first copy, which this node will apply.
+  const bool forgotten = std::holds_alternative<kv::OutcomeForgotten>(applied.outcome.result);
+  if (forgotten && kv::HasClientsId(write->payload)) return;
+  // The same holds for what a transaction has read.
+  if (std::holds_alternative<kv::ReadsForgotten>(applied.outcome.result)) return;
+  const bool whole = NeedsWholeCommand(applied.outcome.result);
+  const kv::Command command = whole ? kv::CommandIn(write->payload) : kv::OutlineOf(write->payload);
+  if (!CanComeOf(command.operation, applied.outcome.result)) {
+    return events_.Report(ImpossibleOutcome{});
+  }
+  Finish(write, command, applied);
+}
+
+void PendingWrites::Finish(Pending* pending, const kv::Command& command,
+                           const kv::ApplyResult& applied) {
+  TM_ASSERT(pending->has_id());
+  TM_ASSERT(!pending->is_in_a_snapshot || command.has_clients_id);
+  // A client can construct two operations with the same hash. If it uses one id for both, the
+  // second gets the outcome of the first.
+  if (!CanComeOf(command.operation, applied.outcome.result)) {
+    return Finish(pending, command, {{applied.outcome.index, kv::SeqReused{}}, std::nullopt});
+  }
+  const kv::Result& result = applied.outcome.result;
+  const bool forgotten = std::holds_alternative<kv::OutcomeForgotten>(result);
+  // This is a later copy. A client that was told "forgotten" would conclude that nothing was done.
+  if (forgotten && pending->is_in_a_snapshot) return GiveUp(pending, OutcomeMissed(node_, command));
+  const std::unique_ptr<Pending> write = Remove(pending);
+  if (command.has_clients_id) open_ids_.erase(command.id.name());
+  const bool closed = std::holds_alternative<kv::WriterClosed>(result);
+  const bool own = writer_.Gave(command);
+  if (own) Release(command.id, result);
+  if (own && (forgotten || closed)) writer_.Abandon();
+  // A closed writer executes nothing more, so the write can be sent again under another id.
+  if (closed) {
+    return Enter(std::move(write->from), {{}, command.operation, false, command.session},
+                 std::move(write->awaited));
+  }
+  const auto session = SawTheState(result) ? applied.session : std::nullopt;
+  ReplyBody reply = WriteReply(command, applied.outcome);
+  const auto* const changes = std::get_if<ChangeMemberOk>(&reply);
+  if (changes != nullptr && !write->awaited.empty()) {
+    return changes_.Add(peers_.NewNumber(), std::move(write->from), std::move(write->awaited),
+                        *changes, session);
+  }
+  clients_.Reply(std::move(write->from), std::move(reply), session);
+}
+
+// If the client is told that its write was executed, but not with which result, it may still ask
+// for the fate.
+void PendingWrites::Release(const kv::WriteId& id, const kv::Result& result) {
+  if (std::holds_alternative<kv::ReadsForgotten>(result)) return writer_.ReleaseLater(id);
+  writer_.Release(id);
+}
+
+void PendingWrites::LeaderChanged() {
+  if (node_.leader().empty()) return;
+  ProposeOpening();
+  pending_.ForEach([this](Pending* write) {
+    if (write->has_id()) ProposeOrForward(write);
+  });
+}
+
+void PendingWrites::Expire(Time until) {
+  while (Pending* const write = pending_.NextExpired(until)) {
+    GiveUp(write, NoLeader(node_, raft::Index()));
+  }
+  changes_.Expire(until);
+}
+
+void PendingWrites::PassDeadlines() {
+  Expire(node_.now());
+  // Opens the next writer even if no write waits for it, because one will probably come.
+  if (writer_.deadline() <= node_.now()) ProposeOpening();
+  while (Pending* const write = pending_.TakeDue(node_.now())) Retry(write);
+}
+
+// If the write was proposed, its outcome is kept for a while, because the client may ask for its
+// fate. If it was not, it never happens, and its id is released at once.
+void PendingWrites::GiveUp(Pending* pending, Error error) {
+  TM_ASSERT(pending != nullptr);
+  const std::unique_ptr<Pending> write = Remove(pending);
+  const kv::Command command = write->has_id() ? kv::OutlineOf(write->payload) : kv::Command();
+  const bool own = write->has_id() && writer_.Gave(command);
+  if (!write->may_be_in_a_log) {
+    if (own) writer_.Release(command.id);
+    return clients_.Reply(std::move(write->from),
+                          OfThisTry(std::move(error), command.has_clients_id));
+  }
+  if (own) writer_.ReleaseLater(command.id);
+  const bool is_open = error.code == ErrorCode::kIndefinite;
+  clients_.Reply(std::move(write->from),
+                 is_open ? std::move(error) : WriteTimedOut(node_, command));
+}
+
+}  // namespace tidemark::server

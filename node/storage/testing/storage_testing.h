@@ -1,0 +1,166 @@
+// Records, directories and comparisons for tests of storage.
+#ifndef TIDEMARK_NODE_STORAGE_TESTING_STORAGE_TESTING_H_
+#define TIDEMARK_NODE_STORAGE_TESTING_STORAGE_TESTING_H_
+
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/kv/command_bytes.h"
+#include "node/kv/state_machine.h"
+#include "node/kv/state_part.h"
+#include "node/raft/types.h"
+#include "node/server/peer_messages.h"
+#include "node/server/records.h"
+#include "node/storage/log/read_log.h"
+#include "node/storage/node_storage.h"
+#include "node/storage/testing/simulated_file_system.h"
+#include "node/wire/disk/binary.h"
+#include "node/wire/disk/state_codec.h"
+#include "protocol/command.h"
+
+namespace tidemark::storage {
+
+// The stamp of each term in these logs and snapshots.
+inline constexpr uint32_t kStamp = 0xabcd;
+
+// A term, and the vote in it if there was one.
+inline server::Record Promise(uint64_t term, const std::string& voted_for = "") {
+  const raft::Incarnation incarnation(voted_for.empty() ? 0 : 0x1122334455667788u);
+  return raft::HardState{raft::Term(term), raft::Member{voted_for, incarnation}};
+}
+
+inline server::Record Number(uint64_t number) { return server::WriterNumber{number}; }
+
+inline server::Record EntryOf(uint64_t index, uint64_t term, kv::Command command) {
+  auto entry = std::make_shared<raft::Entry>();
+  entry->at = {raft::Term(term), raft::Index(index)};
+  entry->body = kv::Encode(command);
+  return raft::EntryRef(std::move(entry));
+}
+
+inline server::Record EntryOf(uint64_t index, uint64_t term, const std::string& value = "1") {
+  return EntryOf(index, term, kv::Command{{1, index, index}, kv::Write{"\"k\"", value}});
+}
+
+// The no-op that begins a term.
+inline server::Record StartOf(uint64_t index, uint64_t term) {
+  auto entry = std::make_shared<raft::Entry>();
+  entry->at = {raft::Term(term), raft::Index(index)};
+  entry->body = raft::NoOp{raft::Stamp(kStamp)};
+  return raft::EntryRef(std::move(entry));
+}
+
+inline std::string Encoded(const server::Record& record) {
+  std::string bytes;
+  wire::AppendRecord(record, &bytes);
+  return bytes;
+}
+
+// What a node remembers, in a form that can be compared and printed.
+struct Remembered {
+  std::string hard_state;
+  std::string number;
+  std::vector<std::string> log;
+  bool operator==(const Remembered&) const = default;
+};
+
+inline Remembered Remember(const server::Recovered& recovered) {
+  Remembered remembered{Encoded(recovered.hard_state), Encoded(recovered.writer_number), {}};
+  for (const raft::EntryRef& entry : recovered.log) remembered.log.push_back(Encoded(entry));
+  return remembered;
+}
+
+// What a node should remember after these records, which must not contain a log base.
+inline Remembered SumOf(const std::vector<server::Record>& records) {
+  Remembered sum = Remember({});
+  for (const server::Record& record : records) {
+    if (std::holds_alternative<raft::HardState>(record)) sum.hard_state = Encoded(record);
+    if (std::holds_alternative<server::WriterNumber>(record)) sum.number = Encoded(record);
+    if (const auto* entry = std::get_if<raft::EntryRef>(&record)) {
+      sum.log.resize((*entry)->at.index.value() - 1);
+      sum.log.push_back(Encoded(record));
+    }
+  }
+  return sum;
+}
+
+// Creates an empty directory for the current test.
+inline std::string FreshDirectory() {
+  const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
+  std::string path =
+      std::string(testing::TempDir()) + "/" + test.test_suite_name() + "." + test.name();
+  std::filesystem::remove_all(path);
+  std::filesystem::create_directories(path);
+  return path;
+}
+
+inline std::string ReadFile(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  return std::string(std::istreambuf_iterator<char>(file), {});
+}
+
+inline void WriteFile(const std::string& path, const std::string& bytes) {
+  std::ofstream file(path, std::ios::binary | std::ios::trunc);
+  file << bytes;
+  ASSERT_TRUE(file.flush().good()) << path;
+}
+
+// Writes a snapshot of some state up to `at`. It is on disk when this returns. `terms`: those of
+// the log, as far as they begin before that. By default there is only one. `others`: the members
+// beside n1, whose names come behind that.
+inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& at,
+                                 std::vector<kv::TermRun> terms = {},
+                                 const std::vector<raft::ConfiguredMember>& others = {}) {
+  if (terms.empty()) terms = {{1, at.term.value(), kStamp}};
+  kv::StateMachine machine;
+  for (const kv::TermRun& run : terms) {
+    if (run.first > at.index.value()) break;
+    machine.BeginTerm(run.first, run.term, run.stamp);
+    if (run.first == 1) machine.Configure(1, 0xc1, Limits());
+  }
+  if (machine.last_applied() < at.index.value()) {
+    machine.Apply(at.index.value(), {{0, 0, 0}, kv::OpenWriter{"n1", 11, 1}});
+  }
+  raft::Snapshot snapshot;
+  snapshot.last_included = at;
+  snapshot.configuration = {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}};
+  std::vector<raft::ConfiguredMember>& members = snapshot.configuration.members;
+  members.insert(members.end(), others.begin(), others.end());
+  absl::Status status = store->Begin(snapshot);
+  std::vector<kv::StatePart> parts;
+  machine.BeginCopy();
+  for (bool more = true; more && status.ok();) {
+    more = machine.NextParts(1000, &parts);
+    std::string bytes;
+    for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
+    status = store->Add(bytes);
+  }
+  return status.ok() ? store->Finish().status() : status;
+}
+
+// A node's directory on a simulated disk.
+struct SimulatedNode {
+  static constexpr raft::Incarnation kIncarnation{7};
+
+  absl::StatusOr<NodeStorage> Open() {
+    return OpenNodeStorage(&files, "data", {"n1", {"n1"}}, kIncarnation,
+                           {.segment_bytes = segment_bytes});
+  }
+  static std::string PathOf(const std::string& name) { return "data/n1/" + name; }
+  static std::string SegmentPath(uint64_t number) { return PathOf(SegmentName(number)); }
+  std::vector<uint64_t> Segments() { return *ListSegments(&files, "data/n1"); }
+
+  SimulatedFileSystem files;
+  uint64_t segment_bytes = 0;  // the smallest possible size
+};
+
+}  // namespace tidemark::storage
+
+#endif  // TIDEMARK_NODE_STORAGE_TESTING_STORAGE_TESTING_H_

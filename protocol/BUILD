@@ -1,0 +1,90 @@
+# What clients ask and what they are told: the structs, and their JSON.
+
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//:protocol_users"])
+
+cc_library(
+    name = "protocol",
+    hdrs = [
+        "command.h",
+        "ids.h",
+        "limits.h",
+        "membership.h",
+        "requests.h",
+        "session.h",
+        "tag.h",
+    ],
+    deps = ["//common/base"],
+)
+
+cc_library(
+    name = "fields",
+    hdrs = [
+        "command_fields.h",
+        "limits_fields.h",
+        "membership_fields.h",
+    ],
+    deps = [
+        ":protocol",
+        "//common/base:bytes",
+    ],
+)
+
+# Sessions as users see them.
+bundled_library(
+    name = "session",
+    srcs = [
+        "session_codec.cc",
+        "session_text.cc",
+    ],
+    hdrs = [
+        "session_codec.h",
+        "session_text.h",
+    ],
+    deps = [
+        ":fields",
+        ":protocol",
+        "//common/base",
+        "//common/base:bytes",
+        "//common/json",
+        "//third_party:absl",
+    ],
+)
+
+bundled_library(
+    name = "codec",
+    srcs = [
+        "reply_codec.cc",
+        "request_codec.cc",
+        "txn_codec.cc",
+    ],
+    hdrs = [
+        "reply_codec.h",
+        "request_codec.h",
+        "txn_codec.h",
+        "version.h",
+    ],
+    deps = [
+        ":fields",
+        ":protocol",
+        ":session",
+        "//common/base",
+        "//common/base:bytes",
+        "//common/json",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    visibility = ["//verification/mutants:__pkg__"],
+    deps = [
+        ":codec",
+        ":protocol",
+        ":session",
+        "//common/base",
+        "//common/json",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,51 @@
+// Which nodes a cluster is to consist of. The state machine contains this, and operators change it
+// with commands. The leader then changes the configuration, step by step, until it agrees
+// (docs/consensus.md, membership).
+#ifndef TIDEMARK_PROTOCOL_MEMBERSHIP_H_
+#define TIDEMARK_PROTOCOL_MEMBERSHIP_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tidemark {
+
+// Only voters count in elections and for commitment. A learner receives the same entries
+// (dissertation §4.2.1).
+enum class MemberRole { kVoter, kLearner };
+
+struct WantedMember {
+  std::string node;
+  MemberRole role = MemberRole::kVoter;
+  // Where the other members and the clients reach it: HOST:PORT. Empty if that is not known, or if
+  // nodes have no addresses.
+  std::string peer_address;
+  std::string client_address;
+  // This member leaves as soon as the one with this name has taken its place. Empty: it stays.
+  std::string replaced_by;
+  bool operator==(const WantedMember&) const = default;
+};
+
+// The most members that a cluster may have, learners included.
+inline constexpr size_t kMostMembers = 100;
+
+struct Membership {
+  uint64_t changed_at = 0;            // the log index of the last change that was asked for
+  std::vector<WantedMember> members;  // sorted by name, each once
+
+  // Returns null if there is none with this name.
+  const WantedMember* Find(std::string_view node) const {
+    const auto found = std::lower_bound(
+        members.begin(), members.end(), node,
+        [](const WantedMember& one, std::string_view id) { return one.node < id; });
+    return found == members.end() || found->node != node ? nullptr : &*found;
+  }
+  bool operator==(const Membership&) const = default;
+};
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_PROTOCOL_MEMBERSHIP_H_

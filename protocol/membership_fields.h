@@ -1,0 +1,48 @@
+// The descriptions (described.h) of a membership.
+#ifndef TIDEMARK_PROTOCOL_MEMBERSHIP_FIELDS_H_
+#define TIDEMARK_PROTOCOL_MEMBERSHIP_FIELDS_H_
+
+#include <algorithm>
+
+#include "common/base/described.h"
+#include "protocol/membership.h"
+
+namespace tidemark {
+
+constexpr Word WordOf(MemberRole role) {
+  switch (role) {
+    case MemberRole::kVoter:
+      return {1, "voter"};
+    case MemberRole::kLearner:
+      return {2, "learner"};
+  }
+  return {};
+}
+inline constexpr Cases<MemberRole> kMemberRoles(WordOf);
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, WantedMember> member) {
+  auto& [node, role, peer_address, client_address, replaced_by] = member;
+  visit.Name("node", node);
+  DescribeCase(visit, "role", role, kMemberRoles);
+  visit.OptionalText("peer_address", peer_address);
+  visit.OptionalText("client_address", client_address);
+  visit.OptionalText("replaced_by", replaced_by);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Membership> membership) {
+  auto& [changed_at, members] = membership;
+  visit.Count("changed_at", changed_at);
+  visit.List("members", members, 0, kMostMembers);
+  constexpr auto kNotBefore = [](const WantedMember& a, const WantedMember& b) {
+    return a.node >= b.node;
+  };
+  if (std::adjacent_find(members.begin(), members.end(), kNotBefore) != members.end()) {
+    visit.Refuse("members", "members sorted by name, each once");
+  }
+}
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_PROTOCOL_MEMBERSHIP_FIELDS_H_

@@ -1,0 +1,40 @@
+// Writes replies to clients as JSON, without a newline.
+#ifndef TIDEMARK_PROTOCOL_REPLY_CODEC_H_
+#define TIDEMARK_PROTOCOL_REPLY_CODEC_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/command.h"
+#include "protocol/ids.h"
+#include "protocol/requests.h"
+
+namespace tidemark::wire {
+
+// With `stock`, omits the fields that Maelstrom's own schemas do not allow, unless the request had
+// a session, which only other clients send. `msg_id` is the number of this reply. If
+// `reply.to.client` is empty, the text has neither `src` nor `dest`.
+void AppendReply(const raft::NodeId& src, int64_t msg_id, const server::Reply& reply, bool stock,
+                 std::string* out);
+void AppendInitOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
+                  std::string* out);
+// `access` says what the client may do from now on.
+void AppendAuthOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
+                  std::string_view access, std::string* out);
+// Writes the error for a line whose msg_id could not be read, on the client's own connection.
+void AppendRefusal(int64_t msg_id, const server::Error& error, std::string* out);
+// `next_ms` is the time of the next deadline; omitted if there is none.
+void AppendAdvanceOk(std::string_view src, const server::ClientRef& to, int64_t now_ms,
+                     std::optional<int64_t> next_ms, std::string* out);
+
+// Returns the write id with which a client can ask for the fate of a write.
+void AppendToldName(const kv::ToldName& name, std::string* out);
+
+// Returns the text of a reason, for example "token_from_future".
+std::string_view Spelled(server::Reason reason);
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_PROTOCOL_REPLY_CODEC_H_

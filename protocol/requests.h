@@ -1,0 +1,303 @@
+// The requests of clients and the replies to them.
+//
+// Keys and values are canonical JSON texts: without white space, with sorted object keys, and with
+// numbers as they were written. The gateway (node/wire) produces them.
+#ifndef TIDEMARK_PROTOCOL_REQUESTS_H_
+#define TIDEMARK_PROTOCOL_REQUESTS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/time.h"
+#include "protocol/command.h"
+#include "protocol/ids.h"
+
+namespace tidemark::server {
+
+// Identifies a client and its request. The reply repeats it; the node does not interpret it.
+struct ClientRef {
+  std::string client;
+  int64_t request = 0;
+  // The request had a `session`, perhaps an empty one, so the reply gets one too if it may.
+  bool in_session = false;
+  auto operator<=>(const ClientRef&) const = default;
+};
+
+// --- Requests -----------------------------------------------------------------------------------
+
+struct ReadRequest {  // linearizable
+  std::string key;
+  bool operator==(const ReadRequest&) const = default;
+};
+
+// A write, cas, delete, txn, open (OpenClient; the node draws its bits), fate or change of the
+// members. Never an OpenWriter, which only nodes use.
+struct WriteRequest {
+  kv::Operation operation;
+  // The id that the client has chosen, with the secret of its writer. Never for OpenClient and
+  // Fate.
+  std::optional<kv::WriteId> once;
+  // Of a change of the members: the client waits until it is carried out.
+  bool wait = false;
+  bool operator==(const WriteRequest&) const = default;
+};
+
+struct RywReadRequest {
+  std::string key;
+  raft::Index last_write_index;
+  bool prefer_follower = false;
+  std::optional<Duration> max_wait;  // default: the node's --follower-wait-ms
+  bool explain = false;
+  bool operator==(const RywReadRequest&) const = default;
+};
+
+// The leadership is to go to `to`, or, if that is empty, to any other voter.
+struct TransferRequest {
+  raft::NodeId to;
+  bool operator==(const TransferRequest&) const = default;
+};
+
+struct MembersRequest {
+  bool operator==(const MembersRequest&) const = default;
+};
+
+struct StatusRequest {
+  bool operator==(const StatusRequest&) const = default;
+};
+
+struct EchoRequest {
+  std::string echo;
+  bool operator==(const EchoRequest&) const = default;
+};
+
+using RequestBody = std::variant<ReadRequest, WriteRequest, RywReadRequest, StatusRequest,
+                                 EchoRequest, TransferRequest, MembersRequest>;
+
+struct ClientRequest {
+  ClientRef from;
+  RequestBody body;
+  // What the client has seen; nullopt if it has seen nothing yet (`"session": {}`) or has no
+  // session.
+  std::optional<kv::Session> session;
+};
+
+// --- Replies ------------------------------------------------------------------------------------
+
+// Maelstrom's error codes. All except kIndefinite (13) and kTimeout (0) are definite: the request
+// was not executed and never will be.
+enum class ErrorCode : int {
+  kNotSupported = 10,
+  kUnavailable = 11,
+  kMalformed = 12,
+  kIndefinite = 13,
+  kAborted = 14,
+  kKeyMissing = 20,
+  kPreconditionFailed = 22,
+};
+
+// All values of `reason`, in replies and in errors. node/wire has their texts.
+enum class Reason {
+  // Of a ryw_read_ok:
+  kFollowerBehind,   // "follower_behind_redirected_to_leader"
+  kLeaderPreferred,  // "leader_preferred"
+  kServedByLeader,   // "served_by_leader"
+  kProvedByToken,    // "proved_by_token"
+  // Of an error:
+  kTokenOtherCluster,   // "token_other_cluster"
+  kTokenLostHistory,    // "token_lost_history"
+  kTokenFromFuture,     // "token_from_future"
+  kNoLeader,            // "no_leader": nobody led within the time the request had
+  kNotBootstrapped,     // "not_bootstrapped": there is no cluster yet
+  kTimedOut,            // "timed_out": a leader was asked and did not answer in time
+  kOverloaded,          // "overloaded": this node has too many open requests
+  kNotInitialized,      // "not_initialized"
+  kAlreadyInitialized,  // "already_initialized"
+  kOutcomeForgotten,    // "outcome_forgotten"
+  kSeqReused,           // "seq_reused"
+  kCancelled,           // "cancelled"
+  kNoRoom,              // "no_room": the leader's disk is full
+  kStateDiverged,       // "state_diverged": this node's state is not the others', or may not be
+  kNotAList,            // "not_a_list"
+  kTooLarge,            // "too_large": exceeds one of the cluster's limits, which `limit` names
+  kMembershipRefused,   // "membership_refused": the members cannot be changed like this
+  kNoQuorum,            // "no_quorum": too few voters would answer after this change
+  kRemoved,             // "removed": this node is no member of the cluster any more
+};
+
+// How a ryw_read was served. Its value and its error 20 both carry this.
+struct ServedByFollower {
+  raft::NodeId served_by;
+  raft::Index follower_applied_index;
+  int64_t waited_ms = 0;
+  // The value was read after this entry, which the session proves to be committed (kProvedByToken).
+  std::optional<raft::Index> proved_index;
+  bool operator==(const ServedByFollower&) const = default;
+};
+struct ServedByLeader {
+  raft::NodeId served_by;
+  Reason reason = Reason::kServedByLeader;
+  bool operator==(const ServedByLeader&) const = default;
+};
+using Served = std::variant<ServedByFollower, ServedByLeader>;
+
+struct EchoOk {
+  std::string echo;
+  bool operator==(const EchoOk&) const = default;
+};
+struct ReadOk {
+  std::string value;
+  bool operator==(const ReadOk&) const = default;
+};
+struct WriteOk {
+  raft::Index commit_index;
+  bool operator==(const WriteOk&) const = default;
+};
+struct CasOk {
+  raft::Index commit_index;
+  bool operator==(const CasOk&) const = default;
+};
+struct DeleteOk {
+  raft::Index commit_index;
+  bool operator==(const DeleteOk&) const = default;
+};
+struct ChangeMemberOk {
+  kv::ChangeMember::Kind change = kv::ChangeMember::Kind::kAdd;
+  raft::Index commit_index;
+  bool changing = false;  // the client has waited, and the change is not carried out yet
+  bool operator==(const ChangeMemberOk&) const = default;
+};
+struct TransferOk {
+  raft::NodeId leader;
+  bool operator==(const TransferOk&) const = default;
+};
+struct TxnOk {
+  std::vector<kv::TxnOp> ops;
+  raft::Index commit_index;
+  bool operator==(const TxnOk&) const = default;
+};
+struct OpenOk {
+  kv::LogIndex client = 0;
+  uint64_t key = 0;  // the secret without which nobody can use this client id
+  bool operator==(const OpenOk&) const = default;
+};
+struct FateOk {
+  kv::Fated fate;
+  bool operator==(const FateOk&) const = default;
+};
+struct RywReadOk {
+  std::string value;
+  Served served;
+  bool operator==(const RywReadOk&) const = default;
+};
+
+enum class Role {
+  kFollower,
+  kCandidate,
+  kLeader
+};  // a node in a pre-vote or a bootstrap is a candidate too
+
+struct PeerProgress {  // what a leader knows of a peer
+  raft::Member peer;
+  raft::Index match_index;
+  // Whether its acknowledgements count: not if it is unlisted, or if its disk was rolled back.
+  bool counts = false;
+  bool rolled_back = false;  // its disk was rolled back in this term
+  bool operator==(const PeerProgress&) const = default;
+};
+
+struct StatusOk {
+  raft::Member node;
+  raft::ClusterId cluster;
+  Role role = Role::kFollower;
+  bool unlisted = false;  // the cluster does not count this incarnation, or not yet
+  raft::Term term;
+  raft::NodeId leader;  // empty if not known
+  raft::Index last_index;
+  raft::Index commit_index;
+  raft::Index applied_index;
+  std::vector<PeerProgress> peers;  // sorted by id; only a leader has them
+  int64_t uptime_ms = 0;
+  // Messages of nodes that do not belong to the cluster. The front end adds those that it refused.
+  uint64_t rejected_messages = 0;
+  raft::Index snapshot_index;  // the last entry in this node's snapshot; zero if it has none
+  bool diverged = false;       // its state may differ from the others', so it serves nothing
+  // If the cluster is not bootstrapped yet: the nodes that have not agreed to the bootstrap.
+  std::vector<raft::NodeId> bootstrap_awaits;
+  bool learner = false;  // it has no vote
+  bool operator==(const StatusOk&) const = default;
+};
+
+// A node that is a member, or is to become one.
+struct MemberState {
+  raft::NodeId node;
+  std::optional<raft::MemberRole> role;    // in the configuration; nullopt: it is no member yet
+  std::optional<raft::MemberRole> wanted;  // nullopt: it is to leave
+  std::string peer_address;
+  std::string client_address;
+  bool operator==(const MemberState&) const = default;
+};
+struct MembersOk {
+  raft::Index changed_at;            // the last change that was asked for
+  bool changing = false;             // the configuration does not agree yet with what was asked for
+  raft::NodeId leader;               // empty if not known
+  std::vector<MemberState> members;  // sorted by name
+  bool operator==(const MembersOk&) const = default;
+};
+
+struct Error {
+  ErrorCode code = ErrorCode::kMalformed;
+  std::string text;  // for a person: what happened, to what, and what to do
+  std::optional<Served> served;
+  std::optional<Reason> reason;
+  std::optional<kv::TooLarge> limit;  // of kTooLarge
+  raft::NodeId leader;                // left out if empty
+  std::optional<raft::Index> applied_index;
+  std::optional<raft::Index> need;
+  std::optional<kv::ToldName>
+      write_id;  // of a write with an open outcome: its fate can be asked for
+  std::optional<int64_t> retry_after_ms;  // of kOverloaded
+  std::vector<raft::NodeId> awaits;       // of kNotBootstrapped: the nodes that have not agreed
+  bool operator==(const Error&) const = default;
+};
+
+using ReplyBody = std::variant<EchoOk, ReadOk, WriteOk, CasOk, DeleteOk, TxnOk, OpenOk, FateOk,
+                               RywReadOk, StatusOk, ChangeMemberOk, TransferOk, MembersOk, Error>;
+
+// Explains the decision about a ryw_read with the numbers that led to it.
+struct Explanation {
+  enum class Decision {
+    kServe,            // "serve": everything that the read needs is applied
+    kProve,            // "prove": the session proves that entries in the log are committed
+    kWait,             // "wait": the missing entries are expected before a leader's answer
+    kRedirect,         // "redirect": the leader's answer is expected first
+    kLeaderPreferred,  // "leader_preferred"
+    kLead,             // "lead": this node leads
+    kNoLeader,         // "no_leader": the read waits for a leader
+  };
+  Decision decision = Decision::kServe;
+  raft::Index applied_index;
+  raft::Index need;
+  raft::Index last_index;     // of the log, committed or not
+  bool entry_in_log = false;  // last_index ≥ need
+  // Measured values; nullopt if there is no measurement yet.
+  std::optional<Duration> round_trip;         // to the leader
+  std::optional<int64_t> entries_per_second;  // applied, while catching up
+  // Predicted values; nullopt if they cannot be predicted.
+  std::optional<Duration> expected_wait;
+  std::optional<Duration> expected_redirect;
+  bool operator==(const Explanation&) const = default;
+};
+
+struct Reply {
+  ClientRef to;
+  ReplyBody body;
+  std::optional<kv::Session> session;      // only if to.in_session
+  std::optional<Explanation> explanation;  // only if the request had `explain`
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_PROTOCOL_REQUESTS_H_

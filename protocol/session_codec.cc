@@ -1,0 +1,60 @@
+#include "protocol/session_codec.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/checked.h"
+#include "common/json/fields.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
+#include "common/json/view.h"
+#include "protocol/command_fields.h"
+#include "protocol/session.h"
+
+namespace tidemark::wire {
+namespace {
+
+void RefuseIncomplete(const Checked& session) {
+  std::string missing;
+  for (std::string_view key : {"cluster", "index", "term", "stamp"}) {
+    if (!session.Field(key).present()) ConcatTo(&missing, missing.empty() ? "" : ", ", key);
+  }
+  if (missing.empty()) return;
+  session.Complain(Concat("expected cluster, index, term and stamp; missing: ", missing));
+}
+
+}  // namespace
+
+kv::Session DecodeSession(const Checked& session, uint64_t max_count) {
+  TM_ASSERT(max_count <= kMaxCount);
+  session.Object();
+  RefuseIncomplete(session);
+  kv::Session decoded;
+  JsonFieldReader fields(session, max_count);
+  Describe(fields, decoded);
+  return decoded;
+}
+
+std::optional<kv::Session> DecodeOptionalSession(const Checked& session, uint64_t max_count) {
+  if (!session.present()) return std::nullopt;
+  return DecodeSession(session, max_count);
+}
+
+std::optional<kv::Session> DecodeClientSession(const Checked& session) {
+  if (!session.present()) return std::nullopt;
+  if (session.json()->is_object() && session.json()->member_count() == 0) return std::nullopt;
+  return DecodeSession(session, kMaxSafeInteger);
+}
+
+void AppendSession(const kv::Session& session, std::string* out) {
+  ObjectWriter object(out);
+  JsonFieldWriter fields(&object);
+  Describe(fields, session);
+  object.Close();
+}
+
+}  // namespace tidemark::wire

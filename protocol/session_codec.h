@@ -1,0 +1,26 @@
+// A session as JSON: {"cluster": "9f3a1c20", "index": 12, "term": 2, "stamp": "5be1c09a"}.
+#ifndef TIDEMARK_PROTOCOL_SESSION_CODEC_H_
+#define TIDEMARK_PROTOCOL_SESSION_CODEC_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "common/json/checked.h"
+#include "protocol/session.h"
+
+namespace tidemark::wire {
+
+// Reads a session, which must have all four keys. Index and term must be from 1 to `max_count`.
+kv::Session DecodeSession(const Checked& session, uint64_t max_count);
+// Does the same if there is a session.
+std::optional<kv::Session> DecodeOptionalSession(const Checked& session, uint64_t max_count);
+// Reads the session of a client's request. `{}` means, like no session, that the client has seen
+// nothing.
+std::optional<kv::Session> DecodeClientSession(const Checked& session);
+
+void AppendSession(const kv::Session& session, std::string* out);
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_PROTOCOL_SESSION_CODEC_H_

@@ -1,0 +1,27 @@
+// Converts sessions to a text that can be copied, and from and to JSON.
+#ifndef TIDEMARK_PROTOCOL_SESSION_TEXT_H_
+#define TIDEMARK_PROTOCOL_SESSION_TEXT_H_
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "common/json/json.h"
+#include "protocol/session.h"
+
+namespace tidemark::wire {
+
+// Returns CLUSTER:INDEX:TERM:STAMP, for example "9f3a1c20:12:2:5be1c09a".
+void AppendSessionText(const kv::Session& session, std::string* out);
+// Parses such a text. Returns InvalidArgument with a sentence that says what is wrong.
+absl::StatusOr<kv::Session> ParseSessionText(std::string_view text);
+
+// Returns the object for `session` in a request or a reply.
+Json SessionJson(const kv::Session& session);
+// Parses such an object. Returns InvalidArgument, with the reason, if it is not a session; `{}` is
+// not.
+absl::StatusOr<kv::Session> SessionOf(const Json& json);
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_PROTOCOL_SESSION_TEXT_H_

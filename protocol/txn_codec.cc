@@ -1,0 +1,57 @@
+#include "protocol/txn_codec.h"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/checked.h"
+#include "common/json/json.h"
+#include "protocol/command.h"
+#include "protocol/command_fields.h"
+
+namespace tidemark::wire {
+namespace {
+
+using Kind = kv::TxnOp::Kind;
+
+constexpr size_t kMaxOps = 10000;
+
+kv::TxnOp DecodeOp(const Checked& op, TxnValues values) {
+  op.Items(2, 3);
+  const Kind kind = kv::kTxnOpKinds[op.Item(0).OneOf(kv::kTxnOpKinds.words().names)];
+  kv::TxnOp decoded{kind, op.Item(1).Canonical(), ""};
+  if (kind != Kind::kRead || values == TxnValues::kOfAll) decoded.value = op.Item(2).Canonical();
+  return decoded;
+}
+
+}  // namespace
+
+std::vector<kv::TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
+  std::vector<kv::TxnOp> decoded;
+  size_t size = ops.Items(0, kMaxOps);
+  decoded.reserve(size);
+  for (size_t i = 0; i < size && ops.ok(); ++i) {
+    decoded.push_back(DecodeOp(ops.Item(i), values));
+  }
+  return decoded;
+}
+
+void AppendTxnOps(const std::vector<kv::TxnOp>& ops, std::string* out) {
+  std::string_view separator = "[";
+  for (const kv::TxnOp& op : ops) {
+    TM_ASSERT(!op.key.empty());
+    out->append(separator);
+    separator = ", ";
+    ConcatTo(out, "[\"", WordOf(op.kind).name, "\", ");
+    AppendSpacedText(op.key, out);
+    out->append(", ");
+    AppendSpacedText(op.value.empty() ? "null" : op.value, out);
+    out->push_back(']');
+  }
+  out->append(ops.empty() ? "[]" : "]");
+}
+
+}  // namespace tidemark::wire

@@ -1,0 +1,13 @@
+#ifndef TIDEMARK_PROTOCOL_VERSION_H_
+#define TIDEMARK_PROTOCOL_VERSION_H_
+
+#include <string_view>
+
+namespace tidemark::wire {
+
+// The version that `status` and --version report.
+inline constexpr std::string_view kVersion = "0.1.0";
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_PROTOCOL_VERSION_H_

@@ -1,0 +1,145 @@
+# Tests real nodes on real disks that crash, fail and fill up.
+
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//visibility:private"])
+
+bundled_library(
+    name = "crash",
+    srcs = [
+        "dialogue.cc",
+        "kill_run.cc",
+        "promised_terms.cc",
+        "session_client.cc",
+        "small_disk.cc",
+        "strace_log.cc",
+    ],
+    hdrs = [
+        "dialogue.h",
+        "kill_run.h",
+        "promised_terms.h",
+        "session_client.h",
+        "small_disk.h",
+        "strace_log.h",
+    ],
+    deps = [
+        "//cluster",
+        "//cluster:envelope",
+        "//cluster:process",
+        "//common/base",
+        "//common/json",
+        "//third_party:absl",
+    ],
+)
+
+# bazel run //verification/crash:kill_test -- --cycles=100000
+cc_library(
+    name = "kill",
+    testonly = True,
+    srcs = ["kill_test.cc"],
+    deps = [
+        ":crash",
+        "//cluster:node_program",
+        "//cluster:temp_dir",
+        "//common/process:flags",
+        "//third_party:absl",
+    ],
+    alwayslink = True,
+)
+
+cc_test(
+    name = "kill_test",
+    size = "medium",
+    args = ["--cycles=50"],
+    data = ["//node"],
+    visibility = ["//harness/crash:__pkg__"],
+    deps = [":kill"],
+)
+
+cc_test(
+    name = "kill_full_test",
+    size = "large",
+    args = ["--cycles=1000"],
+    data = ["//node"],
+    tags = ["full"],
+    deps = [":kill"],
+)
+
+cc_library(
+    name = "eio",
+    testonly = True,
+    srcs = ["eio_test.cc"],
+    deps = [
+        ":crash",
+        "//cluster",
+        "//cluster:node_program",
+        "//cluster:temp_dir",
+        "//common/process:flags",
+        "//third_party:absl",
+    ],
+    alwayslink = True,
+)
+
+cc_test(
+    name = "eio_test",
+    size = "medium",
+    args = ["--window=8"],
+    data = ["//node"],
+    deps = [":eio"],
+)
+
+cc_test(
+    name = "eio_one_by_one_test",
+    size = "medium",
+    args = [
+        "--window=1",
+        "--step=10",
+    ],
+    data = ["//node"],
+    tags = ["long"],
+    deps = [":eio"],
+)
+
+# Sends one request at a time, so that every operation has a sync of its own that can fail.
+cc_test(
+    name = "eio_full_test",
+    size = "large",
+    args = ["--window=1"],
+    data = ["//node"],
+    tags = ["full"],
+    deps = [":eio"],
+)
+
+cc_test(
+    name = "enospc_test",
+    size = "medium",
+    srcs = ["enospc_test.cc"],
+    data = ["//node"],
+    tags = ["long"],
+    deps = [
+        ":crash",
+        "//cluster",
+        "//cluster:node_program",
+        "//cluster:temp_dir",
+        "//common/process:flags",
+        "//third_party:absl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "medium",
+    data = ["//node"],
+    deps = [
+        ":crash",
+        "//cluster",
+        "//cluster:envelope",
+        "//cluster:node_program",
+        "//cluster:process",
+        "//cluster:temp_dir",
+        "//common/base",
+        "//common/json",
+        "//third_party:absl",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,74 @@
+// Puts real node processes under load, kills them without warning and restarts them, again and
+// again.
+#ifndef TIDEMARK_VERIFICATION_CRASH_KILL_RUN_H_
+#define TIDEMARK_VERIFICATION_CRASH_KILL_RUN_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cluster/real_world.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "verification/crash/promised_terms.h"
+#include "verification/crash/session_client.h"
+
+namespace tidemark::crash {
+
+struct KillOptions {
+  std::string node_program;
+  std::string dir;  // for the nodes' data (in dir/data) and their stderr
+  int nodes = 3;
+  int clients = 8;
+  int64_t cycles = 50;
+  uint64_t seed = 1;
+  // If no answer comes for this long, the cluster counts as stuck.
+  Duration patience = Duration::Millis(20'000);
+};
+
+struct KillReport {
+  int64_t cycles = 0;
+  int64_t kills = 0;
+  uint64_t acknowledged = 0;  // acknowledged writes
+  Duration took;
+};
+
+// In each cycle clients send requests until a random number of answers has come; then one, two or
+// all nodes are killed and restarted with what their disks have. At the end all lists are read. The
+// run looks for acknowledged writes that are missing, sessions that are refused or go back, terms
+// that go back, and nodes that do not start or that end by themselves.
+class KillRun {
+ public:
+  explicit KillRun(const KillOptions& options);
+
+  // Errors: DataLoss if a promise was broken, Unavailable if the cluster is stuck.
+  absl::Status Run();
+  const KillReport& report() const { return report_; }
+
+ private:
+  absl::Status Cycle();
+  absl::Status ServeUntil(int64_t answers);
+  absl::Status ReadAllLists();
+  // Runs `node check` on the nodes' directories after the run.
+  absl::Status CheckDisks();
+  void AskAll();
+  absl::Status TakeSeen();
+  absl::Status Take(const cluster::Line& line);
+  absl::Status KillSome();
+  const std::string& AnyNode();
+
+  const KillOptions options_;
+  Random random_;
+  std::vector<std::string> names_;
+  cluster::RealWorld world_;
+  std::vector<SessionClient> clients_;
+  PromisedTerms terms_;
+  int64_t answers_ = 0;
+  KillReport report_;
+};
+
+}  // namespace tidemark::crash
+
+#endif  // TIDEMARK_VERIFICATION_CRASH_KILL_RUN_H_

@@ -1,0 +1,168 @@
+load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
+
+package(default_visibility = ["//:verification_users"])
+
+bundled_library(
+    name = "world",
+    srcs = [
+        "commands.cc",
+        "digest.cc",
+        "durable_state.cc",
+        "election.cc",
+        "electors.cc",
+        "event.cc",
+        "fingerprint.cc",
+        "happening.cc",
+        "model.cc",
+        "node.cc",
+        "node_rules.cc",
+        "past.cc",
+        "searches.cc",
+        "starts.cc",
+        "successors.cc",
+        "world.cc",
+    ],
+    hdrs = [
+        "commands.h",
+        "digest.h",
+        "durable_state.h",
+        "electors.h",
+        "event.h",
+        "fingerprint.h",
+        "intern.h",
+        "model.h",
+        "node.h",
+        "node_rules.h",
+        "options.h",
+        "past.h",
+        "searches.h",
+        "starts.h",
+        "world.h",
+    ],
+    deps = [
+        "//common/base",
+        "//common/base:bytes",
+        "//harness/check:history",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/kv:command_bytes",
+        "//node/raft",
+        "//node/raft:types",
+        "//node/server",
+        "//node/wire/peer:messages",
+        "//protocol",
+        "//third_party:absl",
+        "//verification/log",
+    ],
+)
+
+bundled_library(
+    name = "explorer",
+    srcs = [
+        "explorer.cc",
+        "layer.cc",
+        "report.cc",
+    ],
+    hdrs = [
+        "explorer.h",
+        "layer.h",
+        "report.h",
+        "visited.h",
+    ],
+    linkopts = ["-pthread"],
+    deps = [
+        ":world",
+        "//common/base",
+        "//common/base:abort_report",
+        "//harness/check:history",
+        "//third_party:absl",
+    ],
+)
+
+cc_test(
+    name = "explore_test",
+    size = "medium",
+    srcs = ["explore_test.cc"],
+    deps = [
+        ":explorer",
+        ":world",
+        "//common/base",
+        "//common/base:abort_report",
+        "//third_party:gtest_main",
+    ],
+)
+
+cc_library(
+    name = "carried_out",
+    testonly = True,
+    srcs = ["carried_out_test.cc"],
+    visibility = ["//visibility:private"],
+    deps = [
+        ":world",
+        "//common/base",
+        "//node/host",
+        "//node/kv:command_bytes",
+        "//node/server/testing:cluster",
+        "//third_party:gtest_main",
+    ],
+    alwayslink = True,
+)
+
+cc_test(
+    name = "carried_out_test",
+    size = "medium",
+    tags = ["long"],
+    deps = [":carried_out"],
+)
+
+cc_test(
+    name = "carried_out_full_test",
+    size = "large",
+    env = {"TIDEMARK_RUNS": "100000"},
+    tags = ["full"],
+    deps = [":carried_out"],
+)
+
+cc_test(
+    name = "fingerprint_test",
+    size = "small",
+    srcs = ["fingerprint_test.cc"],
+    deps = [
+        ":world",
+        "//common/base",
+        "//node/raft",
+        "//node/raft:types",
+        "//node/raft/testing:played",
+        "//third_party:gtest_main",
+    ],
+)
+
+cc_library(
+    name = "searches",
+    testonly = True,
+    srcs = ["searches_test.cc"],
+    visibility = ["//visibility:private"],
+    deps = [
+        ":explorer",
+        ":world",
+        "//third_party:gtest_main",
+    ],
+    alwayslink = True,
+)
+
+cc_test(
+    name = "searches_test",
+    size = "medium",
+    tags = ["long"],
+    deps = [":searches"],
+)
+
+cc_test(
+    name = "searches_full_test",
+    size = "medium",
+    args = ["--gtest_also_run_disabled_tests"],
+    tags = ["full"],
+    deps = [":searches"],
+)
+
+no_other_tests()

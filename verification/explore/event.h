@@ -1,0 +1,43 @@
+// The events that can happen to one node in one step.
+#ifndef TIDEMARK_VERIFICATION_EXPLORE_EVENT_H_
+#define TIDEMARK_VERIFICATION_EXPLORE_EVENT_H_
+
+#include <cstdint>
+#include <string>
+
+#include "node/raft/messages.h"
+
+namespace tidemark::explore {
+
+enum class Action : uint8_t {
+  kDeliver,              // argument: the message's number
+  kDeliverAfterSilence,  // as above
+  kDeliverTooLate,       // as above, at a leader that must step down directly afterwards
+  kSync,                 // finishes the oldest step that waits for the disk
+  kSyncAll,              // finishes all of them
+  kTimeOut,
+  kHeartbeat,
+  kPropose,  // argument: the number of the write
+  kChange,   // argument: the number of the operators' request
+  kRead,
+  kCrash,  // argument: how many of the records that wait for the disk survive
+  kWipe,
+  kStand,  // stands for election, with every pre-vote granted at once
+  kElect,  // the same, with the whole election; argument: the nodes that vote for it, a bit for
+           // each
+  kBootstrap,
+  kTransfer,  // hands its leadership over; argument: the node that is to take over
+};
+
+struct Event {
+  Action action = Action::kDeliver;
+  uint32_t argument = 0;
+};
+
+// Describes a message: "AppendEntries n1→n2 term 2, after 3@1, entries 4@2, commit 3, round 7",
+// where 4@2 is index 4 of term 2.
+std::string TextOf(const raft::Message& message);
+
+}  // namespace tidemark::explore
+
+#endif  // TIDEMARK_VERIFICATION_EXPLORE_EVENT_H_

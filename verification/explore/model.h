@@ -1,0 +1,101 @@
+// Stores the nodes, messages and steps that worlds consist of, each once.
+//
+// A step depends only on the node and on the event. So each pair is run through the real core once,
+// and its outcome is used in every world in which the pair occurs again. There are at least a
+// hundred times fewer such pairs than worlds.
+#ifndef TIDEMARK_VERIFICATION_EXPLORE_MODEL_H_
+#define TIDEMARK_VERIFICATION_EXPLORE_MODEL_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "harness/check/violation.h"
+#include "verification/explore/electors.h"
+#include "verification/explore/event.h"
+#include "verification/explore/intern.h"
+#include "verification/explore/node.h"
+#include "verification/explore/options.h"
+
+namespace tidemark::explore {
+
+// One position of a log, in the form in which logs are compared: `chain` is a hash of everything up
+// to there.
+struct Mark {
+  raft::Term term;
+  uint64_t chain = 0;
+  bool operator==(const Mark&) const = default;
+};
+using Marks = absl::InlinedVector<Mark, 6>;
+
+// A node with everything that the rules ask about it, so that worlds need not search the node
+// itself.
+struct KnownNode {
+  std::unique_ptr<const Node> node;
+  uint64_t fingerprint = 0;
+  raft::Term term;
+  bool leads = false;
+  bool transfers = false;  // hands its leadership over
+  bool sticky_follower = false;
+  bool has_deadline = false;
+  size_t pending_steps = 0;
+  size_t pending_records = 0;
+  size_t commit = 0;
+  Marks log;                       // in memory
+  Marks disk;                      // what a crash would leave
+  std::vector<Electors> electors;  // of each configuration in `log`
+  raft::Incarnation incarnation;
+  // Leads, has a vote, and has no change of the members to make. Only if members change.
+  bool settled = false;
+};
+
+struct KnownMessage {
+  raft::Message message;
+  uint64_t fingerprint = 0;
+  size_t to = 0;
+  bool asks_for_vote = false;
+  bool answers_leader = false;  // answers what its leader sent to all
+};
+
+// The outcome of an event at a node.
+struct Step {
+  uint32_t node = 0;
+  absl::InlinedVector<uint32_t, 4> sent;
+  absl::InlinedVector<uint64_t, 1> confirmed_reads;
+  std::unique_ptr<const check::Violation> violation;  // of a node rule; null if there is none
+};
+
+class Model {
+ public:
+  explicit Model(WorldOptions options) : options_(std::move(options)) {}
+
+  const WorldOptions& options() const { return options_; }
+  const KnownNode& node(uint32_t id) const { return nodes_[id]; }
+  const KnownMessage& message(uint32_t id) const { return messages_[id]; }
+  size_t distinct_nodes() const { return nodes_.size(); }
+  size_t distinct_messages() const { return messages_.size(); }
+  size_t distinct_steps() const { return steps_.size(); }
+
+  // Store the node or the message, if it is new, and return its number.
+  uint32_t Add(const Node& node);
+  uint32_t Add(const raft::Message& message);
+
+  // Returns the outcome of `event` at a node for which it is possible. The reference stays valid.
+  const Step& StepOf(uint32_t node, Event event);
+
+ private:
+  Step Run(const Node& before, Event event);
+  const raft::Message* DeliveredBy(Event event) const;
+
+  const WorldOptions options_;
+  InternTable<KnownNode> nodes_;
+  InternTable<KnownMessage> messages_;
+  InternTable<Step> steps_;
+};
+
+}  // namespace tidemark::explore
+
+#endif  // TIDEMARK_VERIFICATION_EXPLORE_MODEL_H_

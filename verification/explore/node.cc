@@ -1,0 +1,273 @@
+#include "verification/explore/node.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "verification/explore/commands.h"
+#include "verification/explore/digest.h"
+#include "verification/explore/fingerprint.h"
+
+namespace tidemark::explore {
+namespace {
+
+raft::Options RaftOptions(size_t number, const WorldOptions& options) {
+  raft::Options out;
+  out.max_entries_per_message = options.entries_per_message;
+  out.may_bootstrap = number < options.Founders();
+  // Waiting longer would only need more steps.
+  out.heartbeats_to_catch_up = 1;
+  out.readmit_interval = Duration();
+  // A time-out may pass at any moment here, so its length makes no difference.
+  out.adapts = false;
+  return out;
+}
+
+uint64_t SeedOf(size_t number, Lives lives) {
+  return number + 1 + 16 * (lives.restarts + 16 * lives.wipes);
+}
+
+raft::Identity IdentityOf(size_t number, Lives lives, size_t founders,
+                          const raft::NewIncarnation& new_incarnation) {
+  raft::Identity identity{MemberOf(number, lives.wipes), {}, raft::BootId(SeedOf(number, lives))};
+  if (new_incarnation.incarnation) identity.self.incarnation = new_incarnation.incarnation;
+  if (number >= founders) identity.node_ids.push_back(NameOf(number));
+  for (size_t i = 0; number < founders && i < founders; ++i) {
+    identity.node_ids.push_back(NameOf(i));
+  }
+  return identity;
+}
+
+template <typename T>
+void MoveAppend(std::vector<T>* from, std::vector<T>* to) {
+  to->insert(to->end(), std::make_move_iterator(from->begin()),
+             std::make_move_iterator(from->end()));
+  from->clear();
+}
+
+}  // namespace
+
+raft::NodeId NameOf(size_t node) { return Concat("n", node + 1); }
+size_t NumberOf(const raft::NodeId& name) {
+  size_t node = 0;
+  while (node < kMostNodes && NameOf(node) != name) ++node;
+  TM_ASSERT(node < kMostNodes);
+  return node;
+}
+raft::Member MemberOf(size_t node) { return MemberOf(node, 0); }
+raft::Member MemberOf(size_t node, size_t wipes) {
+  return {NameOf(node), raft::Incarnation(11 * (node + 1) + 100 * wipes)};
+}
+
+Node::Node(size_t number, const WorldOptions& options, DurableState disk, Lives lives)
+    : number_(number),
+      lives_(lives),
+      disk_kind_(options.disk),
+      members_change_(options.members_change),
+      options_(RaftOptions(number, options)),
+      random_(SeedOf(number, lives)),
+      raft_(IdentityOf(number, lives, options.Founders(), disk.new_incarnation), options_,
+            raft::Restored{disk.hard_state, {}, {}, disk.log, {}, disk.removed_at}, &random_, now_),
+      disk_(std::move(disk)) {}
+
+Node::Node(const Node& other)
+    : number_(other.number_),
+      lives_(other.lives_),
+      disk_kind_(other.disk_kind_),
+      members_change_(other.members_change_),
+      options_(other.options_),
+      random_(other.random_),
+      now_(other.now_),
+      raft_(CopyOf(other.raft_, &random_)),
+      disk_(other.disk_),
+      pending_(other.pending_),
+      told_(other.told_),
+      told_in_(other.told_in_) {}
+
+void Node::Reseed() { random_ = Random(SeedOf(number_, lives_)); }
+
+void Node::Bootstrap(Departures* out) {
+  Reseed();
+  raft_.Bootstrap(now_);
+  Finish(out);
+}
+
+void Node::Deliver(const raft::Message& message, Departures* out) {
+  Reseed();
+  if (raft_.Admit(now_, message.header, &message.body) == raft::Admission::kAdmitted) {
+    raft_.Receive(now_, message.header, message.body);
+  }
+  Finish(out);
+}
+
+void Node::DeliverAfterSilence(const raft::Message& message, Departures* out) {
+  now_ = now_ + options_.election_timeout_min;
+  Deliver(message, out);
+}
+
+void Node::DeliverTooLate(const raft::Message& message, Departures* out) {
+  now_ = now_ + options_.election_timeout_max;
+  Deliver(message, out);
+  raft_.PassDeadlines(now_);
+  Finish(out);
+}
+
+void Node::TimeOut(Departures* out) {
+  Reseed();
+  now_ = raft_.leads() ? now_ + options_.election_timeout_max : std::max(now_, raft_.deadline());
+  raft_.PassDeadlines(now_);
+  Finish(out);
+}
+
+void Node::Stand(Departures* out) {
+  if (raft_.leads()) TimeOut(out);
+  Departures asked;
+  TimeOut(&asked);
+  for (const raft::Message& message : asked.messages) GrantPreVote(message);
+  Finish(out);
+}
+
+// Answers this node's request with a granted pre-vote, in the name of the node that was asked.
+void Node::GrantPreVote(const raft::Message& request) {
+  const auto* asked = std::get_if<raft::RequestVote>(&request.body);
+  const bool stands = raft_.role() == raft::Raft::Role::kCandidate;
+  if (!stands || asked == nullptr || asked->ballot != raft::Ballot::kPreVote) return;
+  const raft::Header header{request.header.to, request.header.from, request.header.cluster};
+  const raft::Body vote = raft::Vote{raft_.term(), asked->ballot, asked->term, true};
+  if (raft_.Admit(now_, header, &vote) != raft::Admission::kAdmitted) return;
+  raft_.Receive(now_, header, vote);
+}
+
+void Node::Heartbeat(Departures* out) {
+  Reseed();
+  now_ = std::max(now_, raft_.deadline());
+  raft_.PassDeadlines(now_);
+  Finish(out);
+}
+
+void Node::Propose(raft::Payload command, Departures* out) {
+  Reseed();
+  raft_.Propose(std::move(command));
+  Finish(out);
+}
+
+void Node::Read(Departures* out) {
+  Reseed();
+  raft_.StartRead(now_);
+  Finish(out);
+}
+
+void Node::Transfer(size_t to, Departures* out) {
+  Reseed();
+  raft_.TransferLeadership(now_, NameOf(to));
+  Finish(out);
+}
+
+void Node::Sync(Departures* out) {
+  TM_ASSERT(!pending_.empty());
+  Reseed();
+  Pending step = std::move(pending_.front());
+  pending_.erase(pending_.begin());
+  for (const Record& record : step.records) disk_.Write(record);
+  if (disk_kind_ == DiskKind::kAnswersTooSoon) return;
+  Depart(&step.promises, out);
+  raft_.Persisted(now_, raft_.persisted_sequence() + 1);
+  Finish(out);
+}
+
+DurableState Node::AfterCrash(size_t surviving) const {
+  DurableState disk = disk_;
+  for (const Pending& step : pending_) {
+    for (const Record& record : step.records) {
+      if (surviving-- == 0) {
+        disk.Crash(disk_kind_);
+        return disk;
+      }
+      disk.Write(record);
+    }
+  }
+  disk.Crash(disk_kind_);
+  return disk;
+}
+
+size_t Node::pending_records() const {
+  size_t count = 0;
+  for (const Pending& step : pending_) count += step.records.size();
+  return count;
+}
+
+uint64_t Node::Fingerprint() const {
+  Digest digest;
+  digest.Add(FingerprintOf(raft_, now_, members_change_));
+  digest.Add(disk_.new_incarnation).Add(disk_.hard_state);
+  digest.Add(disk_.log);
+  digest.Add(uint64_t{lives_.restarts}).Add(uint64_t{lives_.wipes});
+  digest.Add(uint64_t{pending_.size()});
+  for (const Pending& step : pending_) {
+    digest.Add(uint64_t{step.records.size()}).Add(step.promises);
+    for (const Record& record : step.records) {
+      digest.Add(uint64_t{record.index()});
+      std::visit([&digest](const auto& one) { digest.Add(one); }, record);
+    }
+  }
+  return digest.value();
+}
+
+void Node::Finish(Departures* out) {
+  for (bool more = true; more;) {
+    raft::Ready ready = std::exchange(
+        *raft_.CollectReady(raft_.persisted_sequence() + pending_.size() + 1), raft::Ready());
+    more = !ready.empty();
+    Hold(std::move(ready), out);
+    if (members_change_ && TellMembership()) more = true;
+  }
+  disk_.removed_at = raft_.removed_at();
+}
+
+const Membership* Node::wanted() const {
+  const bool told = raft_.leads() && told_in_ == raft_.term();
+  return told ? &told_ : nullptr;
+}
+
+// Does what a server does once it has applied everything that is committed. Returns whether there
+// was anything new to tell.
+bool Node::TellMembership() {
+  if (!raft_.leads() || !raft_.term_has_begun()) return false;
+  Membership membership = MembershipIn(raft_.log(), raft_.commit_index());
+  if (told_in_ == raft_.term() && membership == told_) return false;
+  told_ = std::move(membership);
+  told_in_ = raft_.term();
+  raft_.SetMembership(now_, told_);
+  return true;
+}
+
+void Node::Hold(raft::Ready ready, Departures* out) {
+  Depart(&ready.send_now, out);
+  for (const raft::ConfirmedRead& read : ready.confirmed_reads) {
+    out->confirmed_reads.push_back(read.read_index);
+  }
+  if (!ready.records.empty()) pending_.push_back({std::move(ready.records), {}});
+  const bool at_once = pending_.empty() || disk_kind_ == DiskKind::kAnswersTooSoon;
+  if (at_once) {
+    Depart(&ready.send_durable, out);
+  } else {
+    MoveAppend(&ready.send_durable, &pending_.back().promises);
+  }
+  if (disk_kind_ == DiskKind::kAnswersTooSoon && !pending_.empty()) {
+    raft_.Persisted(now_, raft_.persisted_sequence() + pending_.size());
+  }
+}
+
+void Node::Depart(std::vector<raft::Message>* messages, Departures* out) {
+  if (disk_kind_ == DiskKind::kHonest) {
+    for (const raft::Message& message : *messages) {
+      if (!out->broken_promise) out->broken_promise = BrokenPromise(message, disk_);
+    }
+  }
+  MoveAppend(messages, &out->messages);
+}
+
+}  // namespace tidemark::explore

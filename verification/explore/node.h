@@ -1,0 +1,129 @@
+// A node of an explored cluster: the core itself, its disk, and what waits for the disk. Nodes can
+// be copied, so a search can continue each copy in another way.
+#ifndef TIDEMARK_VERIFICATION_EXPLORE_NODE_H_
+#define TIDEMARK_VERIFICATION_EXPLORE_NODE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "node/raft/raft.h"
+#include "protocol/membership.h"
+#include "verification/explore/durable_state.h"
+#include "verification/explore/options.h"
+
+namespace tidemark::explore {
+
+// Returns, for example, "n1" for 0.
+raft::NodeId NameOf(size_t node);
+// Returns 0 for "n1".
+size_t NumberOf(const raft::NodeId& name);
+raft::Member MemberOf(size_t node);
+// Returns the member with the incarnation that it has after losing its disk `wipes` times.
+raft::Member MemberOf(size_t node, size_t wipes);
+
+// What a node sends in one step, and the reads that it confirms.
+struct Departures {
+  std::vector<raft::Message> messages;
+  std::vector<raft::Index> confirmed_reads;
+  std::optional<std::string> broken_promise;
+};
+
+// How often a node was restarted. Each start uses other random numbers than the one before it.
+struct Lives {
+  uint8_t restarts = 0;
+  uint8_t wipes = 0;
+
+  Lives Restarted() const { return {static_cast<uint8_t>(restarts + 1), wipes}; }
+  Lives Wiped() const { return {restarts, static_cast<uint8_t>(wipes + 1)}; }
+};
+
+class Node {
+ public:
+  // Creates a node with what `disk` has. Start must be called first.
+  Node(size_t number, const WorldOptions& options, DurableState disk, Lives lives = {});
+  Node(const Node& other);
+  Node& operator=(const Node&) = delete;
+
+  // --- Events. Each is one step of the node; what it sends is added to `out` ---------------------
+
+  void Start(Departures* out) { Finish(out); }
+  void Bootstrap(Departures* out);
+  void Deliver(const raft::Message& message, Departures* out);
+  // The same, after its leader has been silent for so long that the node would vote for another.
+  void DeliverAfterSilence(const raft::Message& message, Departures* out);
+  // Delivers an answer to a message that the leader sent an election time-out ago, just before the
+  // leader checks whether a majority has answered since then. REQUIRES: raft().leads().
+  void DeliverTooLate(const raft::Message& message, Departures* out);
+  // Lets the next deadline pass. A leader that hears nothing from a majority steps down. REQUIRES:
+  // has_deadline().
+  void TimeOut(Departures* out);
+  // Times out, twice if the node leads, and is granted every pre-vote at once. Pre-votes promise
+  // nothing, so no rule depends on who grants them.
+  void Stand(Departures* out);
+  // The next four require raft().leads(), and Propose that it does not hand its leadership over.
+  void Heartbeat(Departures* out);
+  void Propose(raft::Payload command, Departures* out);
+  void Read(Departures* out);
+  void Transfer(size_t to, Departures* out);
+  // The disk finishes the oldest step that it has not stored yet. REQUIRES: pending_steps() > 0.
+  void Sync(Departures* out);
+  // Returns the disk after a crash. Of the records that wait for the disk, the first `surviving`
+  // were stored.
+  DurableState AfterCrash(size_t surviving) const;
+
+  // --- State -------------------------------------------------------------------------------------
+
+  size_t number() const { return number_; }
+  Lives lives() const { return lives_; }
+  const raft::Raft& raft() const { return raft_; }
+  const DurableState& disk() const { return disk_; }
+  size_t pending_steps() const { return pending_.size(); }
+  size_t pending_records() const;
+  bool has_deadline() const { return raft_.deadline() != Time::Never(); }
+  bool Sticky() const { return raft_.Sticky(now_); }
+  // The members that this leader was told to aim at; null if there are none yet.
+  const Membership* wanted() const;
+  // Equal for nodes that behave alike from now on.
+  uint64_t Fingerprint() const;
+
+ private:
+  // A step that is not on disk yet, and the messages that may be sent once it is.
+  struct Pending {
+    std::vector<Record> records;
+    std::vector<raft::Message> promises;
+  };
+
+  // Restarts the random numbers. This is done in each step, so what a node draws depends only on
+  // its name and on how often it was restarted.
+  void Reseed();
+  // Does what the owner of a core must do after each call.
+  void Finish(Departures* out);
+  void GrantPreVote(const raft::Message& request);
+  bool TellMembership();
+  void Hold(raft::Ready ready, Departures* out);
+  void Depart(std::vector<raft::Message>* messages, Departures* out);
+
+  size_t number_;
+  Lives lives_;
+  DiskKind disk_kind_;
+  bool members_change_;
+  raft::Options options_;
+  Random random_;
+  Time now_;  // its own clock, which moves only when a step says so
+  raft::Raft raft_;
+  DurableState disk_;
+  std::vector<Pending> pending_;
+  // What the core was told last, and in which term. It has the same, so this makes no two nodes
+  // different.
+  Membership told_;
+  raft::Term told_in_;
+};
+
+}  // namespace tidemark::explore
+
+#endif  // TIDEMARK_VERIFICATION_EXPLORE_NODE_H_

@@ -1,0 +1,51 @@
+load("//:tools/bundle.bzl", "bundled_tests")
+
+package(
+    default_testonly = True,
+    default_visibility = ["//visibility:private"],
+)
+
+cc_library(
+    name = "parsers",
+    srcs = ["parsers.cc"],
+    hdrs = ["parsers.h"],
+    deps = [
+        "//common/base",
+        "//common/json",
+        "//harness/recording:input_text",
+        "//harness/recording:request_line",
+        "//node/net:access",
+        "//node/net:hello",
+        "//node/recording",
+        "//node/wire:gateway",
+        "//node/wire/peer:frame",
+        "//node/wire/testing:random_messages",
+        "//protocol:codec",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    deps = [
+        ":parsers",
+        "//common/base",
+        "//node/recording",
+        "//third_party:gtest_main",
+    ],
+)
+
+# Needs clang and --config=fuzz, see fuzzer.cc.
+cc_binary(
+    name = "fuzzer",
+    srcs = ["fuzzer.cc"],
+    linkopts = ["-fsanitize=fuzzer"],
+    tags = ["manual"],
+    visibility = ["//harness/fuzz_parsers:__pkg__"],
+    deps = [
+        ":parsers",
+        "//common/base",
+    ],
+)

@@ -1,0 +1,62 @@
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(
+    default_testonly = True,
+    default_visibility = ["//visibility:private"],
+)
+
+bundled_library(
+    name = "fuzzer",
+    srcs = [
+        "fuzzer.cc",
+        "peers.cc",
+        "peers_log.cc",
+        "reactions.cc",
+        "requests.cc",
+    ],
+    hdrs = [
+        "fuzzer.h",
+        "peers_log.h",
+        "requests.h",
+    ],
+    deps = [
+        "//common/base",
+        "//node/host",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/kv:command_bytes",
+        "//node/raft:types",
+        "//node/server",
+        "//node/server:interface",
+        "//node/server/testing:cluster",
+        "//node/wire:gateway",
+        "//node/wire/disk:state_codec",
+        "//node/wire/peer",
+        "//node/wire/testing:random_messages",
+        "//protocol",
+        "//third_party:absl",
+    ],
+)
+
+# By hand: bazel run --config=opt //verification/fuzz_peers -- --steps=1000000
+cc_binary(
+    name = "fuzz_peers",
+    srcs = ["main.cc"],
+    visibility = [
+        "//docs:__pkg__",
+        "//harness/fuzz_peers:__pkg__",
+    ],
+    deps = [
+        ":fuzzer",
+        "//third_party:absl",
+    ],
+)
+
+# The short form.
+sh_test(
+    name = "fuzz_peers_test",
+    size = "small",
+    srcs = ["run.sh"],
+    args = ["$(location :fuzz_peers)"],
+    data = [":fuzz_peers"],
+)

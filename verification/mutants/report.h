@@ -1,0 +1,27 @@
+// Prints what catches each mutant.
+#ifndef TIDEMARK_VERIFICATION_MUTANTS_REPORT_H_
+#define TIDEMARK_VERIFICATION_MUTANTS_REPORT_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "verification/mutants/found.h"
+#include "verification/mutants/mutant.h"
+
+namespace tidemark::mutants {
+
+struct Caught {
+  Mutant mutant;
+  Found found;
+  int64_t ms = 0;
+  bool expected = false;  // its row names the test or check that caught it
+};
+
+// Returns Markdown: a row for each mutant, sorted by name; a line that counts them; and the checks
+// and invariants that were not the first to fire for any mutant.
+std::string Report(std::vector<Caught> all);
+
+}  // namespace tidemark::mutants
+
+#endif  // TIDEMARK_VERIFICATION_MUTANTS_REPORT_H_

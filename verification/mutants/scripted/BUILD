@@ -1,0 +1,20 @@
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(
+    default_testonly = True,
+    default_visibility = ["//verification/mutants:__pkg__"],
+)
+
+bundled_library(
+    name = "scripted",
+    srcs = glob(["*_test.cc"]),
+    deps = [
+        "//node/kv:command_bytes",
+        "//node/raft:types",
+        "//node/raft/testing:members",
+        "//node/raft/testing:played",
+        "//node/server/testing:cluster",
+        "//third_party:gtest_main",
+    ],
+    alwayslink = True,
+)

@@ -1,0 +1,19 @@
+// Tries to catch a mutant by running seeds of the simulator.
+#ifndef TIDEMARK_VERIFICATION_MUTANTS_SEEDS_H_
+#define TIDEMARK_VERIFICATION_MUTANTS_SEEDS_H_
+
+#include <string>
+
+#include "verification/mutants/found.h"
+#include "verification/simulation/campaign/isolated.h"
+
+namespace tidemark::mutants {
+
+// Tries the seeds of `batch` one after the other until something is found. If the seeds cannot be
+// run, Found::by is "no hunt". If `transcript` is not empty, makes the run that found it smaller,
+// and writes what happened in it to this file (docs/transcripts.md).
+Found HuntThroughSeeds(const simulation::Batch& batch, const std::string& transcript);
+
+}  // namespace tidemark::mutants
+
+#endif  // TIDEMARK_VERIFICATION_MUTANTS_SEEDS_H_

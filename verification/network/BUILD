@@ -1,0 +1,148 @@
+# Real nodes that talk over TCP.
+
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//visibility:private"])
+
+sh_test(
+    name = "certs_test",
+    size = "small",
+    srcs = ["certs_test.sh"],
+    data = ["//:tools/certs"],
+)
+
+sh_test(
+    name = "misuse_test",
+    size = "medium",
+    srcs = ["misuse_test.sh"],
+    data = [
+        "//:tools/certs",
+        "//:tools/token",
+        "//client_cli",
+        "//common/testing:certificates.sh",
+        "//node",
+    ],
+)
+
+bundled_library(
+    name = "recorded_clients",
+    testonly = True,
+    srcs = [
+        "recorded_client.cc",
+        "recorded_clients.cc",
+    ],
+    hdrs = [
+        "recorded_client.h",
+        "recorded_clients.h",
+    ],
+    deps = [
+        "//client",
+        "//common/base",
+        "//common/net:connection",
+        "//harness/check:checkers",
+        "//harness/check:history",
+    ],
+)
+
+cc_binary(
+    name = "partition_run",
+    testonly = True,
+    srcs = ["partition_run.cc"],
+    deps = [
+        ":recorded_clients",
+        "//cluster:node_program",
+        "//cluster:process",
+        "//cluster:temp_dir",
+        "//common/base",
+        "//common/net:connection",
+        "//common/process:flags",
+        "//third_party:absl",
+    ],
+)
+
+# With namespaces and nftables where the system has them. Longer: see the file.
+sh_test(
+    name = "partition_test",
+    size = "medium",
+    srcs = ["partition_test.sh"],
+    data = [
+        ":partition_run",
+        "//node",
+    ],
+    tags = ["long"],
+    visibility = ["//harness/network:__pkg__"],
+)
+
+sh_test(
+    name = "slow_link_test",
+    size = "medium",
+    srcs = ["slow_link_test.py"],
+    data = [
+        "//:tools/certs",
+        "//node",
+    ],
+    tags = ["full"],
+)
+
+cc_library(
+    name = "fill",
+    testonly = True,
+    srcs = ["fill.cc"],
+    hdrs = ["fill.h"],
+    visibility = ["//bench/cluster:__pkg__"],
+    deps = [
+        "//common/base",
+        "//common/testing:client",
+    ],
+)
+
+cc_library(
+    name = "times",
+    testonly = True,
+    hdrs = ["times.h"],
+    visibility = ["//bench/cluster:__pkg__"],
+    deps = ["//common/base"],
+)
+
+cc_binary(
+    name = "members_run",
+    testonly = True,
+    srcs = ["members_run.cc"],
+    data = ["//node"],
+    visibility = ["//harness/network:__pkg__"],
+    deps = [
+        ":fill",
+        ":recorded_clients",
+        ":times",
+        "//cluster/testing:served_cluster",
+        "//common/base",
+        "//common/net:connection",
+        "//third_party:absl",
+        "//third_party:cli11",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "medium",
+    data = [
+        "//:tools/certs",
+        "//node",
+    ],
+    shard_count = 2,
+    deps = [
+        ":fill",
+        ":recorded_clients",
+        "//client",
+        "//cluster:node_program",
+        "//cluster:process",
+        "//cluster:temp_dir",
+        "//cluster/testing:served_cluster",
+        "//common/base",
+        "//common/net:connection",
+        "//common/testing:await",
+        "//node/storage/files",
+        "//node/storage/log",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,222 @@
+// Changes the members of a cluster of real processes while clients use it. Prints how long that
+// takes and how long writes take meanwhile, and checks what the clients saw:
+//
+//   bazel run --config=opt //verification/network:members_run -- grow  # 3 nodes become 5 and 3
+//   again bazel run --config=opt //verification/network:members_run -- wipe  # one after the other
+//   loses data
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <cstdio>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cluster/testing/served_cluster.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "verification/network/fill.h"
+#include "verification/network/recorded_clients.h"
+#include "verification/network/times.h"
+
+namespace tidemark::network {
+namespace {
+
+const std::vector<std::string> kAll = {"n1", "n2", "n3", "n4", "n5"};
+
+constexpr Duration kTimeToExit = Duration::Millis(10'000);
+
+struct Flags {
+  uint64_t keys = 0;
+  size_t value_bytes = 64;
+  uint32_t clients = 64;
+  int rounds = 0;
+  int64_t seconds = 20;
+  std::string disk = std::filesystem::temp_directory_path();
+  std::vector<std::string> node_flags;
+};
+
+double SecondsSince(Time begin) { return static_cast<double>((net::Now() - begin).us) / 1e6; }
+
+// A cluster of three nodes with data, and clients that use it.
+class Run {
+ public:
+  explicit Run(const Flags& flags);
+
+  // Three nodes become five. Then two leave, which join again in the next round.
+  void Grow();
+  // One node after the other is killed, loses its data, and is started again with the same flags.
+  void Wipe();
+  // Returns whether the clients have seen only what they may see.
+  bool Finish();
+
+ private:
+  // A part of the run whose writes are counted by themselves.
+  struct Phase {
+    std::string name;
+    Time begin;
+    Time end;
+  };
+
+  void Start(const std::string& name, std::vector<std::string> args);
+  void Change(const std::string& type, const std::string& name);
+  void Join(const std::string& name);
+  void Leave(const std::string& name);
+  // Does this and prints how long it took.
+  void Measure(const std::string& name, absl::FunctionRef<void()> action);
+
+  const Flags flags_;
+  ServedCluster cluster_;
+  std::vector<std::string> members_ = {"n1", "n2", "n3"};  // in ascending order
+  std::vector<std::string> others_ = {"n4", "n5"};
+  std::unique_ptr<RecordedClients> clients_;
+  std::vector<Phase> phases_;
+};
+
+// Ends the run if something is not as it has to be. `status` says what.
+void Expect(const absl::Status& status) {
+  if (status.ok()) return;
+  std::printf("%s\n", std::string(status.message()).c_str());
+  TM_ASSERT(status.ok());
+}
+
+Run::Run(const Flags& flags) : flags_(flags), cluster_(kAll, flags.disk) {
+  for (const std::string& name : members_) {
+    Start(name, {"--bootstrap", "--cluster", cluster_.ClusterOf(members_)});
+  }
+  Expect(cluster_.AwaitMembers(members_));
+  const absl::StatusOr<std::string> leader = cluster_.AwaitLeader(members_);
+  Expect(leader.status());
+  const Time begun_at = net::Now();
+  Fill(cluster_.client_port(*leader), flags_.keys, flags_.value_bytes);
+  std::printf("%llu keys were written in %.1f s\n", static_cast<unsigned long long>(flags_.keys),
+              SecondsSince(begun_at));
+  clients_ = std::make_unique<RecordedClients>(cluster_.EndpointsOf(kAll), flags_.clients);
+}
+
+void Run::Start(const std::string& name, std::vector<std::string> args) {
+  args.insert(args.end(), flags_.node_flags.begin(), flags_.node_flags.end());
+  cluster_.Start(name, args);
+}
+
+void Run::Measure(const std::string& name, absl::FunctionRef<void()> action) {
+  clients_->recorder().SetFault(name);
+  Phase phase{name, net::Now(), {}};
+  action();
+  phase.end = net::Now();
+  std::printf("%s: %.2f s\n", name.c_str(), SecondsSince(phase.begin));
+  phases_.push_back(std::move(phase));
+}
+
+void Run::Change(const std::string& type, const std::string& name) {
+  Expect(cluster_.AwaitReply(
+      members_.back(), Concat(R"("type": ")", type, R"(", "node": ")", name, "\""),
+      [&type](const wire::Json& reply) { return StringIn(reply, "type") == type + "_ok"; }));
+}
+
+void Run::Join(const std::string& name) {
+  Start(name, {"--cluster", cluster_.ClusterOf({name, members_.front()})});
+  Change("add_member", name);
+  members_.insert(std::lower_bound(members_.begin(), members_.end(), name), name);
+  Expect(cluster_.AwaitMembers(members_));
+}
+
+void Run::Leave(const std::string& name) {
+  std::erase(members_, name);
+  Change("remove_member", name);
+  Expect(cluster_.AwaitMembers(members_));
+  kill(cluster_.process(name).pid(), SIGTERM);  // it may still lead
+  cluster_.process(name).Reap(kTimeToExit);
+  cluster_.Wipe(name);
+}
+
+void Run::Grow() {
+  Measure("nothing changes", [this] { sleep(static_cast<unsigned>(flags_.seconds)); });
+  const std::vector<std::string> leaving(members_.begin(), members_.begin() + 2);
+  for (const std::string& name : others_) Measure("a node joins", [&] { Join(name); });
+  for (const std::string& name : leaving) Measure("a node leaves", [&] { Leave(name); });
+  others_ = leaving;
+}
+
+void Run::Wipe() {
+  const std::vector<std::string> args = {"--bootstrap", "--cluster", cluster_.ClusterOf(members_)};
+  const Time next = net::Now() + Duration::Millis(flags_.seconds * 1'000);
+  const std::string name = members_.front();
+  const bool led = cluster_.AwaitLeader(members_).value_or("") == name;
+  Measure(Concat("a node", led ? " that led" : "", " loses its data"), [&] {
+    cluster_.process(name).Kill();
+    cluster_.Wipe(name);
+    Start(name, args);
+    Expect(cluster_.AwaitReadmission(name));
+  });
+  std::rotate(members_.begin(), members_.begin() + 1, members_.end());
+  Measure("nothing changes", [&] {
+    const int64_t left_us = (next - net::Now()).us;
+    if (left_us > 0) usleep(static_cast<useconds_t>(left_us));
+  });
+}
+
+bool Run::Finish() {
+  const std::vector<std::string> problems = clients_->Finish();
+  std::map<std::string, std::vector<int64_t>> times;
+  for (const Phase& phase : phases_) {
+    const std::vector<int64_t> writes = clients_->WriteTimes(phase.begin, phase.end);
+    if (writes.empty()) continue;
+    std::printf("%s: writes: %s\n", phase.name.c_str(), Times(writes).ToString().c_str());
+    std::vector<int64_t>& all = times[phase.name];
+    all.insert(all.end(), writes.begin(), writes.end());
+  }
+  const double usual = Times(times.at("nothing changes")).Ms(99);
+  for (const auto& [name, writes] : times) {
+    const Times all(writes);
+    std::printf("Whenever %s: writes: %s, p99 %.2f times the usual\n", name.c_str(),
+                all.ToString().c_str(), all.Ms(99) / usual);
+  }
+  for (const std::string& problem : problems) std::printf("%s\n", problem.c_str());
+  return problems.empty();
+}
+
+int Main(int argc, char** argv) {
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);
+  Flags flags;
+  CLI::App app("Changes the members of a cluster while clients use it");
+  app.require_subcommand(1)->fallthrough();
+  const auto with_defaults = [&flags](uint64_t keys, int rounds) {
+    return [&flags, keys, rounds] {
+      if (flags.keys == 0) flags.keys = keys;
+      if (flags.rounds == 0) flags.rounds = rounds;
+    };
+  };
+  CLI::App* const grow =
+      app.add_subcommand("grow", "Adds two nodes to three and removes two, with a million keys")
+          ->callback(with_defaults(1'000'000, 5));
+  app.add_subcommand("wipe", "Removes a node's data every 20 s for 10 minutes, with 100,000 keys")
+      ->callback(with_defaults(100'000, 30));
+  app.add_option("--keys", flags.keys, "How many keys to write first");
+  app.add_option("--value-bytes", flags.value_bytes, "The size of their values")
+      ->capture_default_str();
+  app.add_option("--clients", flags.clients, "How many clients there are")->capture_default_str();
+  app.add_option("--rounds", flags.rounds, "How often to do it");
+  app.add_option("--seconds", flags.seconds, "The time between two changes")->capture_default_str();
+  app.add_option("--disk", flags.disk, "Where the nodes keep their data")->capture_default_str();
+  app.add_option("--node-flag", flags.node_flags, "A flag for `node serve`; may be repeated");
+  CLI11_PARSE(app, argc, argv);
+  Run run(flags);
+  for (int i = 0; i < flags.rounds; ++i) grow->parsed() ? run.Grow() : run.Wipe();
+  return run.Finish() ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace tidemark::network
+
+int main(int argc, char** argv) { return tidemark::network::Main(argc, argv); }

@@ -1,0 +1,46 @@
+// Runs simulations in processes of their own. A run may end in an assertion of the node, which ends
+// its process and counts as a violation.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_ISOLATED_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_ISOLATED_H_
+
+#include <cstdint>
+#include <functional>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "verification/simulation/settings.h"
+#include "verification/simulation/simulation.h"
+
+namespace tidemark::simulation {
+
+struct SeedRun {
+  uint64_t seed = 0;
+  // The run is one of the seed's futures; result.reseeds says which.
+  bool is_future = false;
+  // If the process died, the violation is named "assertion" and has the last words of the process.
+  Result result;
+};
+
+// Returns how much time was simulated. The time that a future shares with its seed counts only for
+// the seed.
+int64_t SimulatedUs(const SeedRun& run);
+
+struct Batch {
+  Settings settings;  // the seed is ignored
+  uint64_t first_seed = 1;
+  uint64_t seeds = 1;
+  int jobs = 1;     // processes that run at the same time
+  int futures = 0;  // for each landmark that is worth it (futures.h)
+};
+
+// Runs every seed of `batch`, and futures of some. Calls `take` for each run as it ends, in any
+// order, until `take` returns false. Errors: Internal if processes cannot be started;
+// ResourceExhausted if one got no memory.
+absl::Status RunBatch(const Batch& batch, const std::function<bool(const SeedRun&)>& take);
+
+// Runs a single simulation.
+absl::StatusOr<Result> RunIsolated(const Settings& settings);
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_ISOLATED_H_

@@ -1,0 +1,72 @@
+// One operation of a client, from its invocation to the end of the run, and the requests that are
+// made for it.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_CLIENTS_CALL_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_CLIENTS_CALL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "harness/check/history.h"
+#include "protocol/command.h"
+#include "protocol/requests.h"
+#include "protocol/session.h"
+
+namespace tidemark::simulation {
+
+// Keys from this number on hold lists; probes write to keys below it.
+inline constexpr int64_t kListKeys = 1'000'000;
+
+struct Call {
+  check::Function function = check::Function::kRead;
+  std::optional<kv::ToldName> guess;  // asks for its fate; is not in the history
+  bool opens = false;                 // asks for a client id; is not in the history
+  // An operator's request about the members. It is not in the history.
+  std::optional<server::RequestBody> order;
+  uint32_t ordinal = 0;  // identifies the call; also the value that it writes
+  int session = 0;
+  uint64_t need = 0;  // the index that the request carries
+  // What the session has seen, if it carries tokens; nullopt if nothing yet.
+  bool in_session = false;
+  std::optional<kv::Session> token;
+  // The index or the token is made up, so the answer does not become part of the session.
+  bool forged = false;
+  bool of_lost_history = false;  // the token is of a history that was replaced
+  uint64_t floor = 0;            // the highest index known to any client when it was invoked
+  std::string key;
+  std::string from;  // cas
+  size_t large = 0;  // how many bytes the written value has in addition to its number
+  int64_t invoked_us = 0;
+  size_t in_history = 0;
+
+  std::optional<kv::WriteId> once;
+  // The name of a write, as soon as its client knows it.
+  std::optional<kv::ToldName> name;
+  int attempts = 0;
+  int64_t asked_us = 0;     // the last attempt
+  int maybe_handed_in = 0;  // attempts of which no answer said that nothing was done
+  bool due = false;         // the next attempt need not wait
+  bool fate_asked = false;  // a request for its fate was sent
+  bool cancelled = false;   // a fate reply says that it was cancelled
+
+  bool finished = false;     // the client has its answer or has stopped waiting
+  bool former = false;       // it had finished when its history was replaced by another
+  bool failed = false;       // the client was told that it did not happen and never will
+  uint64_t executed_at = 0;  // the index at which it takes effect
+};
+
+// One request of a call. The call may be repeated at another node, or its fate may be asked for.
+struct Attempt {
+  Call* call = nullptr;
+  uint32_t ordinal = 0;  // its own number, which is the request's msg_id
+  int node = 0;
+  bool asks_fate = false;
+  int64_t asked_us = 0;
+  uint32_t boot_id = 0;   // the node's, when the request arrived there; 0 if it has not arrived
+  bool answered = false;  // the node has answered, whether or not the answer reaches the client
+};
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_CLIENTS_CALL_H_

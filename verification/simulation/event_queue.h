@@ -1,0 +1,88 @@
+// The events that are still to come, ordered by time; those of the same moment in the order in
+// which they were planned.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_EVENT_QUEUE_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_EVENT_QUEUE_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "common/base/assert.h"
+
+namespace tidemark::simulation {
+
+enum class EventKind : uint8_t {
+  kMessage,     // a message arrives at `node`; `what`: its place in the post
+  kWake,        // the deadline that `node` has set
+  kPersisted,   // the current sync of `node` is done; `what`: the boot it belongs to
+  kWorked,      // the disk of `node` has done work for a snapshot; `what`: the boot
+  kTakeInbox,   // `node` ends a pause or a batch
+  kRequest,     // the next client operation begins
+  kArrival,     // the request of operation `what` arrives at `node`
+  kReply,       // the reply of operation `what` arrives at its client
+  kAct,         // the next fault begins
+  kUndo,        // fault `what` ends
+  kDirect,      // the next step of the directed fault `what`
+  kLook,        // `node` checks whether its disk has room again
+  kHint,        // the disk of `node` writes how far its log is committed; `what`: the boot
+  kLaunch,      // `node` starts for the first time
+  kRestart,     // `node` starts again, unless it runs or the faults have ended
+  kProgram,     // something happens between a program and `node`; `what`: its note
+  kConnection,  // something happens to the connections of `node`; `what`: its note
+  kSlowDown,    // links or disks become slow for good
+  kPhase,       // faults end, healing is judged, …
+};
+
+struct Event {
+  int64_t at_us = 0;
+  uint64_t order = 0;
+  EventKind kind = EventKind::kMessage;
+  uint8_t node = 0;
+  uint32_t what = 0;
+};
+
+class EventQueue {
+ public:
+  void Push(int64_t at_us, EventKind kind, int node, uint32_t what) {
+    heap_.push_back({at_us, next_order_++, kind, static_cast<uint8_t>(node), what});
+    std::push_heap(heap_.begin(), heap_.end(), Later());
+  }
+  bool empty() const { return heap_.empty(); }
+  // The time of the next event.
+  int64_t next_us() const {
+    TM_ASSERT(!heap_.empty());
+    return heap_.front().at_us;
+  }
+  // Returns whether `holds(event)` for any event. Visits them in no particular order.
+  template <typename Holds>
+  bool Any(const Holds& holds) const {
+    return std::any_of(heap_.begin(), heap_.end(), holds);
+  }
+  // Removes the events for which `drops(event)`. Visits them in no particular order.
+  template <typename Drops>
+  void Drop(const Drops& drops) {
+    heap_.erase(std::remove_if(heap_.begin(), heap_.end(), drops), heap_.end());
+    std::make_heap(heap_.begin(), heap_.end(), Later());
+  }
+  Event Pop() {
+    TM_ASSERT(!heap_.empty());
+    std::pop_heap(heap_.begin(), heap_.end(), Later());
+    const Event event = heap_.back();
+    heap_.pop_back();
+    return event;
+  }
+
+ private:
+  struct Later {
+    bool operator()(const Event& a, const Event& b) const {
+      return a.at_us != b.at_us ? a.at_us > b.at_us : a.order > b.order;
+    }
+  };
+
+  std::vector<Event> heap_;
+  uint64_t next_order_ = 0;
+};
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_EVENT_QUEUE_H_

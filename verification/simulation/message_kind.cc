@@ -1,0 +1,162 @@
+#include "verification/simulation/message_kind.h"
+
+namespace tidemark::simulation {
+namespace {
+
+struct KindOfAsk {
+  MessageKind operator()(const server::ForwardWrite&) const { return MessageKind::kForwardWrite; }
+  MessageKind operator()(const server::ForwardRead&) const { return MessageKind::kForwardRead; }
+  MessageKind operator()(const server::ReadIndexRequest&) const {
+    return MessageKind::kReadIndexRequest;
+  }
+  MessageKind operator()(const server::CatchUpRequest&) const {
+    return MessageKind::kCatchUpRequest;
+  }
+  MessageKind operator()(const server::ForwardTransfer&) const {
+    return MessageKind::kForwardTransfer;
+  }
+};
+
+struct KindOfResult {
+  MessageKind operator()(const kv::ApplyResult&) const { return MessageKind::kApplied; }
+  MessageKind operator()(const server::ReadServed&) const { return MessageKind::kReadServed; }
+  MessageKind operator()(const server::ReadRefused&) const { return MessageKind::kReadRefused; }
+  MessageKind operator()(const server::ReadIndexReply&) const {
+    return MessageKind::kReadIndexReply;
+  }
+  MessageKind operator()(const server::CatchUpReply&) const { return MessageKind::kCatchUpReply; }
+  MessageKind operator()(const server::NotLeader&) const { return MessageKind::kNotLeader; }
+  MessageKind operator()(const server::CannotAppend&) const { return MessageKind::kNoRoom; }
+  MessageKind operator()(const server::TransferRefused&) const {
+    return MessageKind::kTransferRefused;
+  }
+};
+
+struct KindOfRaft {
+  MessageKind operator()(const raft::RequestVote& request) const {
+    return request.ballot == raft::Ballot::kPreVote ? MessageKind::kPreVote
+                                                    : MessageKind::kRequestVote;
+  }
+  MessageKind operator()(const raft::RequestBootstrap&) const {
+    return MessageKind::kRequestBootstrap;
+  }
+  MessageKind operator()(const raft::Vote& vote) const {
+    return vote.granted ? MessageKind::kVoteGranted : MessageKind::kVoteRefused;
+  }
+  MessageKind operator()(const raft::AppendEntries& append) const {
+    return append.entries.empty() ? MessageKind::kHeartbeat : MessageKind::kAppendEntries;
+  }
+  MessageKind operator()(const raft::AppendReply& reply) const {
+    return std::holds_alternative<raft::Appended>(reply.result) ? MessageKind::kAppended
+                                                                : MessageKind::kConflict;
+  }
+  MessageKind operator()(const raft::CommitNotice&) const { return MessageKind::kCommitNotice; }
+  MessageKind operator()(const raft::BootstrapWanted&) const {
+    return MessageKind::kBootstrapWanted;
+  }
+  MessageKind operator()(const raft::WrongIncarnation&) const {
+    return MessageKind::kWrongIncarnation;
+  }
+  MessageKind operator()(const raft::WrongCluster&) const { return MessageKind::kWrongCluster; }
+  MessageKind operator()(const raft::InstallSnapshot& install) const {
+    return install.piece.bytes.empty() ? MessageKind::kSnapshotProbe : MessageKind::kSnapshotPiece;
+  }
+  MessageKind operator()(const raft::InstallReply&) const { return MessageKind::kInstallReply; }
+  MessageKind operator()(const raft::NewerTerm&) const { return MessageKind::kNewerTerm; }
+  MessageKind operator()(const raft::Unlisted&) const { return MessageKind::kUnlisted; }
+  MessageKind operator()(const raft::Rollback&) const { return MessageKind::kRollback; }
+  MessageKind operator()(const raft::TimeoutNow&) const { return MessageKind::kTimeoutNow; }
+  MessageKind operator()(const raft::Removed&) const { return MessageKind::kRemoved; }
+  MessageKind operator()(const raft::Ping&) const { return MessageKind::kPing; }
+  MessageKind operator()(const raft::Pong&) const { return MessageKind::kPong; }
+};
+
+struct KindOfBody {
+  MessageKind operator()(const raft::Body& body) const { return std::visit(KindOfRaft(), body); }
+  MessageKind operator()(const server::Question& question) const {
+    return std::visit(KindOfAsk(), question.ask);
+  }
+  MessageKind operator()(const server::Answer& answer) const {
+    return std::visit(KindOfResult(), answer.result);
+  }
+  MessageKind operator()(const server::StateHash&) const { return MessageKind::kStateHash; }
+};
+
+struct TermOfRaft {
+  using Term = std::optional<raft::Term>;
+  Term operator()(const raft::RequestVote& body) const { return body.term; }
+  Term operator()(const raft::RequestBootstrap& body) const { return body.term; }
+  Term operator()(const raft::Vote& body) const { return body.term; }
+  Term operator()(const raft::AppendEntries& body) const { return body.term; }
+  Term operator()(const raft::AppendReply& body) const { return body.term; }
+  Term operator()(const raft::CommitNotice& body) const { return body.term; }
+  Term operator()(const raft::BootstrapWanted&) const { return std::nullopt; }
+  Term operator()(const raft::WrongIncarnation&) const { return std::nullopt; }
+  Term operator()(const raft::WrongCluster&) const { return std::nullopt; }
+  Term operator()(const raft::InstallSnapshot& body) const { return body.term; }
+  Term operator()(const raft::InstallReply& body) const { return body.term; }
+  Term operator()(const raft::NewerTerm& body) const { return body.term; }
+  Term operator()(const raft::Unlisted& body) const { return body.term; }
+  Term operator()(const raft::Rollback& body) const { return body.term; }
+  Term operator()(const raft::TimeoutNow& body) const { return body.term; }
+  Term operator()(const raft::Removed&) const { return std::nullopt; }
+  Term operator()(const raft::Ping& body) const { return body.term; }
+  Term operator()(const raft::Pong& body) const { return body.term; }
+};
+
+}  // namespace
+
+MessageKind KindOf(const server::PeerMessage& message) {
+  return std::visit(KindOfBody(), message.body);
+}
+
+std::optional<raft::Term> TermOf(const server::PeerMessage& message) {
+  const auto* body = std::get_if<raft::Body>(&message.body);
+  return body == nullptr ? std::nullopt : std::visit(TermOfRaft(), *body);
+}
+
+const char* NameOf(MessageKind kind) {
+  static constexpr const char* kNames[] = {
+      "pre-vote request",
+      "vote request",
+      "bootstrap request",
+      "vote granted",
+      "vote refused",
+      "heartbeat",
+      "append",
+      "appended",
+      "conflict",
+      "commit notice",
+      "bootstrap wanted",
+      "wrong incarnation",
+      "wrong cluster",
+      "snapshot probe",
+      "snapshot piece",
+      "snapshot answer",
+      "newer term",
+      "unlisted",
+      "rollback",
+      "timeout now",
+      "removed",
+      "ping",
+      "pong",
+      "forward write",
+      "forward read",
+      "read index",
+      "catch_up",
+      "forward transfer",
+      "applied",
+      "read served",
+      "read refused",
+      "read index reply",
+      "catch_up_reply",
+      "not leader",
+      "no room",
+      "transfer refused",
+      "state hash",
+  };
+  static_assert(std::size(kNames) == kMessageKinds);
+  return kNames[static_cast<size_t>(kind)];
+}
+
+}  // namespace tidemark::simulation

@@ -1,0 +1,136 @@
+// What a seed draws once, before the run starts: the cluster, its limits, and the rates of its
+// faults.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_PLAN_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_PLAN_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "node/kv/writers.h"
+#include "node/server/options.h"
+#include "verification/simulation/settings.h"
+
+namespace tidemark::simulation {
+
+struct NetworkPlan {
+  Duration delay_min, delay_max;
+  int loss_permille = 0;         // up to 300
+  int duplication_permille = 0;  // up to 500
+  int late_permille = 0;
+  Duration late_max;  // up to 5 s
+};
+
+struct DiskPlan {
+  Duration sync_min, sync_max;
+  int slow_permille = 0;
+  Duration slow_max;
+};
+
+// The programs that use the client library.
+struct ProgramPlan {
+  int percent = 0;  // of the operations are theirs
+  size_t count = 0;
+  size_t sessions = 0;      // of each
+  Duration patience;        // until the next node is asked as well
+  int late_permille = 0;    // of the replies hold their connection up
+  int change_permille = 0;  // of the calls promote or demote a member
+};
+
+// What becomes slow, and stays so.
+struct SlowPlan {
+  int64_t from_us = 0;
+  Duration round_trip;           // at most, in addition to the usual delays
+  Duration sync;                 // likewise
+  uint32_t disks = 0;            // a bit for each machine whose syncs take so long
+  int64_t bytes_per_second = 0;  // of each direction of each link; zero: no limit
+  Duration largest;              // how long the largest value takes on a link
+  bool healthy = false;          // there are no other faults
+
+  // The most that it takes to bring an entry to another disk and to learn of that.
+  int64_t hop_us() const { return round_trip.us + sync.us + largest.us; }
+  // By then the time-outs must have adapted.
+  int64_t adapted_us() const { return from_us + Duration::Millis(10'000).us + 10 * hop_us(); }
+};
+
+// The kinds of faults that begin at some moment and last for some time.
+enum class ActKind : uint8_t {
+  kPartition,
+  kClog,
+  kCrash,
+  kWipe,
+  kPause,
+  kClockRate,
+  kClockJump,
+  kSlowDisk,
+  kDirected,
+  kFullDisk,
+  kHungDisk,
+  kSlowSyncs,
+  kCatchUp,
+  kFullTail,
+  kOddState,
+  kRestored,
+  kForced,
+  kRollback,
+  kTransfer,
+  kMembers,
+  kSecondCluster,
+  kRewind,
+  kInterruption,
+  kMove,
+};
+
+struct Plan {
+  // The cluster is bootstrapped by the first `founders` machines. The others run only if operators
+  // add them.
+  int founders = 0;
+  int nodes = 0;
+  bool members_change = false;
+  int sessions = 0;
+  // The percentages of sessions that carry tokens, write under client ids, and ask for fates.
+  int tokens_percent = 0;
+  int once_percent = 0;
+  int fates_percent = 0;
+  server::Options options;
+  kv::WriterLimits writers;  // the same at all nodes
+  NetworkPlan network;
+  DiskPlan disk;
+  bool search = false;        // the search judges the history too
+  bool codec = false;         // messages are also converted to JSON and back
+  Duration batch;             // a node takes what arrives within it in one step; zero: none
+  Duration client_patience;   // how long a client waits before it gives up
+  int64_t keys = 1;           // how many are in use at a time
+  std::vector<ActKind> acts;  // the kinds that occur, with equal probabilities
+  Duration act_interval;      // on average
+  Duration act_span;          // the longest that a fault lasts
+  // Of the log on disk: a run fills many. The cluster's longest line is as short as that demands.
+  uint64_t segment_bytes = uint64_t{64} << 10;
+  int doubling_permille = 0;  // of clients' requests
+  int guessing_permille = 0;  // operations that ask for a fate under a guessed name
+  int large_permille = 0;     // of the written values
+  int64_t large_bytes = 0;    // at most
+  int together_percent = 0;   // of the sessions: share another's memory, not its calls
+  int lent_percent = 0;       // sessions that write under another one's writer
+  // When each node is launched, as by Maelstrom (node --maelstrom); empty if all start at once.
+  std::vector<int64_t> launch_us;
+  ProgramPlan programs;
+  bool rewinds = false;  // any disks go back
+  std::optional<SlowPlan> slow;
+  bool addresses = false;  // nodes find each other by the rules of node/net/peers/links
+  int spares = 0;          // machines after the `nodes`, for second processes of a name
+};
+
+// Draws the plan for the seed of `settings`.
+Plan DrawPlan(const Settings& settings);
+
+// Returns a separate source of random numbers for the `ordinal`-th thing of a kind, so that leaving
+// one out does not change the others.
+Random Chance(uint64_t seed, uint64_t kind, uint64_t ordinal);
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_PLAN_H_

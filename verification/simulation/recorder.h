@@ -1,0 +1,45 @@
+// Receives everything that happens in a run, to write it down for people.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_RECORDER_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_RECORDER_H_
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/server/events.h"
+#include "node/server/peer_messages.h"
+#include "protocol/requests.h"
+
+namespace tidemark::simulation {
+
+struct NodeState {
+  uint64_t term = 0;
+  bool leads = false;
+  uint64_t commit_index = 0;
+  uint64_t applied_index = 0;
+  bool operator==(const NodeState&) const = default;
+};
+
+class Recorder {
+ public:
+  virtual ~Recorder() = default;
+  virtual void Requested(int64_t now_us, int node, const server::ClientRequest& request) = 0;
+  virtual void Replied(int64_t now_us, int node, const server::Reply& reply) = 0;
+  // A message between nodes is on its way, under a number that no other message on its way has.
+  virtual void Sent(int64_t now_us, uint32_t number) = 0;
+  virtual void Delivered(int64_t now_us, uint32_t number, const server::PeerMessage& message) = 0;
+  virtual void Lost(int64_t now_us, const server::PeerMessage& message) = 0;
+  // A node has made a step. Its state may be the same as before.
+  virtual void Stepped(int64_t now_us, int node, const NodeState& state) = 0;
+  virtual void Noticed(int64_t now_us, int node, const server::Event& event) = 0;
+  // A fault begins or ends. `directive` describes it in the notation of transcripts; it may be
+  // empty.
+  virtual void Happened(int64_t now_us, const std::string& text, const std::string& directive) = 0;
+  // After each Happened: the links that are cut, from and to, in order.
+  virtual void LinksAreCut(const std::vector<std::pair<int, int>>& links) = 0;
+};
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_RECORDER_H_

@@ -1,0 +1,178 @@
+// Tests that a run can be repeated exactly, that it does real work, and that it notices violations.
+#include "verification/simulation/simulation.h"
+
+#include <algorithm>
+#include <set>
+
+#include "gtest/gtest.h"
+#include "verification/simulation/campaign/result_line.h"
+
+namespace tidemark::simulation {
+namespace {
+
+Result RunOnce(const Settings& settings) { return Simulation(settings).Run(); }
+
+// Runs the first `count` seeds whose plans are `wanted`, none of which may fail, and sums them up.
+template <typename Wanted>
+Result RunSome(Settings settings, int count, const Wanted& wanted) {
+  Result sums;
+  for (settings.seed = 1; count > 0 && settings.seed <= 2'000; ++settings.seed) {
+    if (!wanted(DrawPlan(settings))) continue;
+    --count;
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << "seed " << settings.seed << ": " << result.violation->text;
+    AddCounts(result, &sums);
+  }
+  EXPECT_EQ(count, 0) << "too few seeds have such a plan";
+  return sums;
+}
+
+TEST(Simulation, RepeatsToTheBit) {
+  std::set<uint64_t> hashes;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    Settings settings;
+    settings.seed = seed;
+    settings.sim_seconds = 5;
+    const Result once = RunOnce(settings);
+    const Result twice = RunOnce(settings);
+    EXPECT_EQ(once.trace_hash, twice.trace_hash) << "seed " << seed;
+    EXPECT_EQ(once.events, twice.events);
+    hashes.insert(once.trace_hash);
+  }
+  EXPECT_EQ(hashes.size(), 20u);
+}
+
+TEST(Simulation, DoesRealWork) {
+  Settings settings;
+  settings.nodes = 5;
+  settings.faults = kNoFaults;
+  settings.sim_seconds = 20;
+  const Result result = RunOnce(settings);
+  EXPECT_FALSE(result.violation) << result.violation->text;
+  EXPECT_EQ(result.elections, 1u);
+  EXPECT_EQ(result.faults, 0u);
+  EXPECT_GT(result.clients.invoked, 1'500u);
+  EXPECT_GT(result.clients.ok, result.clients.invoked * 8 / 10);
+  EXPECT_GT(result.clients.session_reads, 400u);
+  EXPECT_GT(result.clients.follower_reads, 100u);
+  EXPECT_GT(result.clients.linearizable_reads, 150u);
+  EXPECT_GT(result.committed, 500u);
+}
+
+TEST(Simulation, FaultsHappenAndElectionsFollow) {
+  Settings settings;
+  settings.nodes = 5;
+  uint64_t elections = 0;
+  uint64_t faults = 0;
+  for (settings.seed = 1; settings.seed <= 10; ++settings.seed) {
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << result.violation->text;
+    elections += result.elections;
+    faults += result.faults;
+  }
+  EXPECT_GT(elections, 30u);
+  EXPECT_GT(faults, 100u);
+}
+
+TEST(Simulation, EverySizeOfCluster) {
+  for (int nodes = 1; nodes <= kMaxNodes; ++nodes) {
+    Settings settings;
+    settings.nodes = nodes;
+    settings.sim_seconds = 10;
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << nodes << " nodes: " << result.violation->text;
+    EXPECT_GT(result.committed, 10u) << nodes << " nodes";
+  }
+}
+
+// At the end of each run the members are those that operators have asked for.
+TEST(Simulation, OperatorsChangeTheMembers) {
+  Settings settings;
+  settings.faults = kMembers | kCrash | kWipe;
+  settings.sim_seconds = 20;
+  uint64_t changes = 0;
+  for (settings.seed = 1; settings.seed <= 25; ++settings.seed) {
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << "seed " << settings.seed << ": " << result.violation->text;
+    EXPECT_EQ(result.lost, 0u) << "seed " << settings.seed;
+    changes += result.played[Place(kMembers)];
+  }
+  EXPECT_GT(changes, 20u);
+}
+
+TEST(Simulation, ProgramsHaveSeveralCallsUnderWayAndAskForTheStatus) {
+  Settings settings;
+  settings.faults = kSharing | kCrash;
+  settings.sim_seconds = 3;
+  ProgramCounters sums;
+  for (settings.seed = 1; settings.seed <= 20; ++settings.seed) {
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << "seed " << settings.seed << ": " << result.violation->text;
+    sums.served += result.programs.served;
+    sums.together += result.programs.together;
+    sums.statuses += result.programs.statuses;
+  }
+  EXPECT_GT(sums.served, 100u);
+  EXPECT_GT(sums.together, 10u);
+  EXPECT_GT(sums.statuses, 10u);
+}
+
+TEST(Simulation, SessionsAreServedOrRefusedWhereDisksGoBack) {
+  const Result sums =
+      RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) { return plan.rewinds; });
+  EXPECT_GT(sums.played[Place(kRewind)], 10u);
+  EXPECT_GT(sums.programs.served, 1'000u);
+  EXPECT_GT(sums.programs.refused, 10u);
+}
+
+TEST(Simulation, AMajorityGoesOnWithAChangeThatWasInterrupted) {
+  const Result sums = RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) {
+    return std::count(plan.acts.begin(), plan.acts.end(), ActKind::kInterruption) > 0;
+  });
+  EXPECT_GT(sums.played[Place(kMembers)], 10u);
+  EXPECT_GT(sums.elections, 20u);
+  EXPECT_EQ(sums.lost, 0u);
+}
+
+TEST(Simulation, ASlowClusterKeepsItsLeader) {
+  const Result sums = RunSome({.sim_seconds = 1, .nodes = 3}, 4, [](const Plan& plan) {
+    return plan.slow && plan.slow->healthy && plan.slow->hop_us() > 1'000'000;
+  });
+  EXPECT_EQ(sums.played[Place(kSlow)], 4u);
+  EXPECT_GT(sums.clients.ok, 100u);
+}
+
+TEST(Simulation, NodesFindEachOtherWhereProcessesMove) {
+  const Result sums =
+      RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) { return plan.spares > 0; });
+  EXPECT_GT(sums.played[Place(kMoves)], 30u);
+  EXPECT_GT(sums.committed, 500u);
+}
+
+TEST(Simulation, MessagesThatPassTheCodecMakeTheSameRun) {
+  Settings settings;
+  settings.seed = 250;  // every hundredth seed uses the codec
+  settings.sim_seconds = 5;
+  const Result result = RunOnce(settings);
+  EXPECT_FALSE(result.violation) << result.violation->text;
+  EXPECT_GT(result.messages, 100u);
+}
+
+TEST(Simulation, WhatIsLeftOutDoesNotHappen) {
+  Settings settings;
+  settings.nodes = 3;
+  settings.sim_seconds = 10;
+  settings.liveness = false;
+  settings.faults &= ~kMembers;  // whose operators are clients, too
+  settings.without_operations.assign(100'000, true);
+  const Result quiet = RunOnce(settings);
+  EXPECT_EQ(quiet.clients.invoked, 0u);
+  EXPECT_EQ(quiet.committed, 0u);
+  settings.without_operations.assign(501, true);
+  const Result late = RunOnce(settings);
+  EXPECT_GT(late.clients.invoked, 0u);
+  EXPECT_GT(late.operations, 501u);
+}
+
+}  // namespace
+}  // namespace tidemark::simulation

@@ -1,0 +1,166 @@
+#include "verification/simulation/transcript.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "harness/check/formats/jsonl.h"
+#include "harness/recording/request_line.h"
+#include "node/events/words.h"
+#include "node/wire/peer/peer_codec.h"
+#include "protocol/reply_codec.h"
+#include "verification/simulation/simulation.h"
+
+namespace tidemark::simulation {
+namespace {
+
+// The exit status of a process that could not write its transcript.
+constexpr int kNotWritten = 1;
+
+std::string Quoted(const std::string& text) {
+  std::string out;
+  wire::AppendQuoted(text, &out);
+  return out;
+}
+
+}  // namespace
+
+void TranscriptRecorder::Print(const std::string& line) {
+  std::fprintf(out_, "%s\n", line.c_str());
+}
+
+void TranscriptRecorder::PrintMessage(std::string line, const std::string& us) {
+  line.pop_back();  // the brace that closes the message
+  Print(Concat(line, R"(, "us": )", us, "}"));
+}
+
+void TranscriptRecorder::Advance(int64_t now_us) {
+  const int64_t ms = now_us / 1000;
+  if (ms == now_ms_) return;
+  Print(Concat(R"({"advance_ms": )", ms - now_ms_, "}"));
+  now_ms_ = ms;
+}
+
+void TranscriptRecorder::Started(int nodes) {
+  std::string names;
+  for (int i = 1; i <= nodes; ++i) ConcatTo(&names, i > 1 ? ", " : "", "\"n", i, "\"");
+  Print(Concat(R"({"start": [)", names, "]}"));
+}
+
+void TranscriptRecorder::Note(const std::string& text) {
+  Print(Concat(R"({"note": )", Quoted(text), "}"));
+}
+
+void TranscriptRecorder::Requested(int64_t now_us, int node, const server::ClientRequest& request) {
+  Advance(now_us);
+  PrintMessage(RequestLine(Concat("n", node + 1), request), Concat(now_us));
+}
+
+void TranscriptRecorder::Replied(int64_t now_us, int node, const server::Reply& reply) {
+  Advance(now_us);
+  std::string line;
+  wire::AppendReply(Concat("n", node + 1), replies_[node]++, reply, /*stock=*/false, &line);
+  PrintMessage(std::move(line), Concat(now_us));
+}
+
+void TranscriptRecorder::Sent(int64_t now_us, uint32_t number) { sent_us_[number] = now_us; }
+
+void TranscriptRecorder::Delivered(int64_t now_us, uint32_t number,
+                                   const server::PeerMessage& message) {
+  Advance(now_us);
+  std::string line;
+  wire::AppendPeerMessage(message, &line);
+  PrintMessage(std::move(line), Concat("[", sent_us_[number], ", ", now_us, "]"));
+}
+
+void TranscriptRecorder::Lost(int64_t now_us, const server::PeerMessage& message) {
+  Advance(now_us);
+  std::string line;
+  wire::AppendPeerMessage(message, &line);
+  PrintMessage(std::move(line), Concat("[", now_us, ", null]"));
+}
+
+void TranscriptRecorder::Stepped(int64_t now_us, int node, const NodeState& state) {
+  if (states_[node] == state) return;
+  states_[node] = state;
+  Advance(now_us);
+  Print(Concat(R"({"note": {"node": "n)", node + 1, R"(", "term": )", state.term, R"(, "leads": )",
+               state.leads ? "true" : "false", R"(, "commit_index": )", state.commit_index,
+               R"(, "applied_index": )", state.applied_index, "}}"));
+}
+
+void TranscriptRecorder::Noticed(int64_t now_us, int node, const server::Event& event) {
+  Advance(now_us);
+  const raft::NodeId id = Concat("n", node + 1);
+  Note(Concat(id, " logs: ", events::WordsFor(id, event).text));
+}
+
+void TranscriptRecorder::Happened(int64_t now_us, const std::string& text,
+                                  const std::string& directive) {
+  Advance(now_us);
+  // A node that crashes may come back in the state that it had, and then its state is printed
+  // again.
+  if (!directive.empty()) states_.clear();
+  Note(Concat("at ", now_us / 1000, " ms: ", text));
+  if (!directive.empty()) Print(directive);
+}
+
+void TranscriptRecorder::LinksAreCut(const std::vector<std::pair<int, int>>& links) {
+  if (cut_ == links) return;
+  cut_ = links;
+  std::string text;
+  for (const auto& [from, to] : links) {
+    ConcatTo(&text, text.empty() ? "" : ", ", R"(["n)", from + 1, R"(", "n)", to + 1, R"("])");
+  }
+  Print(Concat(R"({"note": {"cut": [)", text, "]}}"));
+}
+
+void TranscriptRecorder::Violated(const check::Violation& violation) {
+  Print(Concat(R"({"note": {"violation": )", Quoted(violation.check), R"(, "text": )",
+               Quoted(violation.text), "}}"));
+}
+
+absl::Status WriteTranscript(const Settings& settings, const std::string& title,
+                             const std::string& path) {
+  std::FILE* const out = std::fopen(path.c_str(), "w");
+  if (out == nullptr) {
+    return absl::InternalError(Concat("cannot write ", path, ": ", std::strerror(errno)));
+  }
+  std::setvbuf(out, nullptr, _IOLBF, 0);
+  const pid_t pid = fork();
+  if (pid == 0) {
+    TranscriptRecorder recorder(out);
+    recorder.Note(title);
+    recorder.Started(DrawPlan(settings).founders);
+    const Result result = Simulation(settings, &recorder).Run();
+    if (result.violation) recorder.Violated(*result.violation);
+    const bool written = std::ferror(out) == 0;
+    _exit(std::fclose(out) == 0 && written ? 0 : kNotWritten);
+  }
+  std::fclose(out);
+  if (pid < 0) return absl::InternalError("cannot start a process");
+  int status = 0;
+  waitpid(pid, &status, 0);
+  // A process that died of an assertion has written down what led to it.
+  if (!WIFEXITED(status) || WEXITSTATUS(status) == 0) return absl::OkStatus();
+  return absl::InternalError(Concat("cannot write all of ", path));
+}
+
+absl::Status WriteHistory(const Settings& settings, const std::string& path) {
+  Simulation simulation(settings);
+  simulation.Run();
+  std::string text;
+  check::AppendJsonl(simulation.history(), &text);
+  std::ofstream file(path);
+  file << text;
+  file.close();
+  if (file) return absl::OkStatus();
+  return absl::InternalError(Concat("cannot write ", path, ": ", std::strerror(errno)));
+}
+
+}  // namespace tidemark::simulation

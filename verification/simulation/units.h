@@ -1,0 +1,14 @@
+// Units of simulated time, in microseconds.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_UNITS_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_UNITS_H_
+
+#include <cstdint>
+
+namespace tidemark::simulation {
+
+inline constexpr int64_t kMs = 1'000;
+inline constexpr int64_t kSecondUs = 1'000 * kMs;
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_UNITS_H_
