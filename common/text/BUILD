@@ -1,6 +1,6 @@
 # Text from outside: files, lines, and what makes it safe to show.
 
-load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:public"])
 
@@ -8,6 +8,7 @@ cc_library(
     name = "xml_text",
     srcs = ["xml_text.cc"],
     hdrs = ["xml_text.h"],
+    deps = [":text"],
 )
 
 cc_library(
@@ -28,10 +29,28 @@ cc_library(
 )
 
 cc_library(
+    name = "text_file",
+    srcs = ["text_file.cc"],
+    hdrs = ["text_file.h"],
+    deps = [
+        ":line_splitter",
+        ":whole_file",
+        "//common/base",
+        "//third_party:absl",
+    ],
+)
+
+bundled_library(
     name = "text",
-    srcs = ["one_line.cc"],
+    srcs = [
+        "character.cc",
+        "one_line.cc",
+        "shell_word.cc",
+    ],
     hdrs = [
+        "character.h",
         "one_line.h",
+        "shell_word.h",
         "trimmed.h",
     ],
     deps = ["//common/base"],
@@ -43,7 +62,11 @@ bundled_tests(
     deps = [
         ":line_splitter",
         ":text",
+        ":text_file",
         ":whole_file",
+        ":xml_text",
+        "//common/base",
+        "//common/text/testing:saved_forms",
         "//third_party:gtest_main",
     ],
 )

@@ -49,5 +49,14 @@ TEST(OneLine, CutsBetweenCharacters) {
   EXPECT_EQ(OneLine("aé", 3), "aé");
 }
 
+TEST(ManyLines, KeepsLinesAndTabs) {
+  EXPECT_EQ(ManyLines("a\r\n\tb\x1b[2J\rc\n"), "a\n\tb\\x1b[2J\\x0dc\n");
+}
+
+TEST(OneLineOfJson, UsesTheEscapesOfJson) {
+  EXPECT_EQ(OneLineOfJson("[\"é\x7f\u009b\u061c\\n\xff\",\t1]"),
+            R"(["é\u007f\u009b\u061c\n\ufffd", 1])");
+}
+
 }  // namespace
 }  // namespace tidemark

@@ -7,8 +7,8 @@
 
 namespace tidemark {
 
-// Returns `text` (UTF-8) as it is written between tags or in an attribute. Control characters, for
-// which XML has no notation, become "?".
+// Returns any bytes as they are written between tags or between double quotes, also in HTML. What
+// XML has no notation for, or ManyLines would escape, becomes "?".
 std::string XmlText(std::string_view text);
 
 }  // namespace tidemark

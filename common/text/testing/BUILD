@@ -1,0 +1,14 @@
+package(
+    default_testonly = True,
+    default_visibility = ["//visibility:public"],
+)
+
+cc_library(
+    name = "saved_forms",
+    srcs = ["saved_forms.cc"],
+    hdrs = ["saved_forms.h"],
+    deps = [
+        "//common/base",
+        "//common/text",
+    ],
+)

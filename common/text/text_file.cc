@@ -1,0 +1,108 @@
+#include "common/text/text_file.h"
+
+#include <algorithm>
+
+#include "absl/status/status.h"
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
+
+namespace tidemark {
+namespace {
+
+using namespace std::string_view_literals;
+
+std::string_view WithoutMarks(std::string_view line) {
+  constexpr std::string_view kMark = "\xEF\xBB\xBF";
+  while (line.starts_with(kMark)) line.remove_prefix(kMark.size());
+  return line;
+}
+
+std::string_view WithoutLastBlanks(std::string_view line) {
+  return line.substr(0, line.find_last_not_of(" \t\r") + 1);
+}
+
+// Without a mark, wide encodings show in the zero bytes of their first characters. Each line is
+// looked at, because PowerShell's >> appends UTF-16 to any file.
+std::string_view ProblemOf(std::string_view line) {
+  if (line.size() < 2 || (line[0] > 0 && line[0] < 0x7F && line[1] != 0)) return "";
+  std::string zeros(line.substr(0, 4));
+  for (char& c : zeros) c = c == 0 ? '0' : 'x';
+  if (line.starts_with("\xFF\xFE\0\0"sv) || line.starts_with("\0\0\xFE\xFF"sv) || zeros == "x000" ||
+      zeros == "000x") {
+    return "the text is UTF-32; save it as UTF-8";
+  }
+  if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF") || zeros == "x0x0" ||
+      zeros == "0x0x") {
+    return "the text is UTF-16; save it as UTF-8";
+  }
+  return "";
+}
+
+// Hands on the lines of what stands between two LF, and counts them in `*number`.
+void Hand(const LineSplitter::Line& raw, size_t* number, const TextStream::Handler& handler) {
+  const std::string_view problem = ProblemOf(raw.text);
+  if (raw.truncated || !problem.empty()) {
+    return handler({WithoutMarks(raw.text), raw.text, ++*number, raw.truncated, problem});
+  }
+  std::string_view rest = WithoutLastBlanks(raw.text);
+  do {
+    const size_t end = std::min(rest.find('\r'), rest.size());
+    const std::string_view line = WithoutLastBlanks(rest.substr(0, end));
+    const std::string_view text = WithoutMarks(line);
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+    ++*number;
+    if (!text.empty()) handler({text, line, *number, false, ""});
+  } while (!rest.empty());
+}
+
+}  // namespace
+
+TextStream::TextStream(size_t max_line_bytes, const LineSplitter::Exemption& exemption)
+    : lines_(max_line_bytes, [exemption](std::string_view beginning) {
+        return exemption ? exemption(WithoutMarks(beginning)) : 0;
+      }) {}
+
+void TextStream::Take(std::string_view bytes, const Handler& handler) {
+  while (!bytes.empty()) {
+    if (const auto line = lines_.Next(&bytes)) Hand(*line, &number_, handler);
+  }
+}
+
+void TextStream::End(const Handler& handler) {
+  if (const auto line = lines_.Last()) Hand(*line, &number_, handler);
+}
+
+std::vector<TextLine> TextLines(std::string_view bytes) {
+  std::vector<TextLine> lines;
+  const TextStream::Handler keep = [&](const TextLine& line) { lines.push_back(line); };
+  for (size_t number = 0; !bytes.empty();) {
+    const std::string_view raw = bytes.substr(0, bytes.find('\n'));
+    bytes.remove_prefix(std::min(raw.size() + 1, bytes.size()));
+    Hand({raw}, &number, keep);
+  }
+  return lines;
+}
+
+absl::StatusOr<std::string> CleanText(std::string_view bytes) {
+  std::string text;
+  text.reserve(bytes.size() + 1);
+  size_t last = 0;
+  for (const TextLine& line : TextLines(bytes)) {
+    if (!line.problem.empty()) {
+      return absl::InvalidArgumentError(Concat(line.number, ": ", line.problem));
+    }
+    text.append(line.number - last - 1, '\n').append(line.text).push_back('\n');
+    last = line.number;
+  }
+  return text;
+}
+
+absl::StatusOr<std::string> ReadTextFile(const std::string& path) {
+  const absl::StatusOr<std::string> bytes = ReadWholeFile(path);
+  if (!bytes.ok()) return bytes.status();
+  absl::StatusOr<std::string> text = CleanText(*bytes);
+  if (text.ok()) return text;
+  return absl::InvalidArgumentError(Concat(path, ":", std::string(text.status().message())));
+}
+
+}  // namespace tidemark
