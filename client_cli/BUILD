@@ -243,6 +243,7 @@ sh_test(
     srcs = ["first_session_test.sh"],
     data = [
         "first_session_test.py",
+        "testing/patient_node.sh",
         ":client_cli",
         "//:README.md",
     ],
@@ -262,6 +263,7 @@ bundled_tests(
     name = "tests",
     size = "medium",
     data = [
+        "testing/patient_node.sh",
         ":client_cli",
         "//node",
     ],
@@ -271,6 +273,7 @@ bundled_tests(
         ":local_cluster",
         ":played_caller",
         ":session_file",
+        ":terminal_input",
         "//client:body",
         "//client:core",
         "//client/testing:fake_node",

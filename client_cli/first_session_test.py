@@ -26,7 +26,8 @@ class FirstSessionTest(unittest.TestCase):
         self.addCleanup(os.close, self.terminal)
         home = os.environ["TEST_TMPDIR"]
         client = subprocess.Popen(
-            ["client_cli/client_cli"], stdin=other_end, stdout=other_end, stderr=other_end,
+            ["client_cli/client_cli", "--node=client_cli/testing/patient_node.sh"],
+            stdin=other_end, stdout=other_end, stderr=other_end,
             env={"HOME": home, "TMPDIR": home, "TERM": "dumb"},
         )
         os.close(other_end)

@@ -1,5 +1,6 @@
 #include "client_cli/terminal/input.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -8,6 +9,17 @@
 #include <string_view>
 
 namespace tidemark::cli {
+
+ssize_t ReadStdinNow(char* bytes, size_t size) {
+  // The flag is set only for this read: it also holds for stdout, and for the user's shell.
+  const int flags = fcntl(STDIN_FILENO, F_GETFL);
+  fcntl(STDIN_FILENO, F_SETFL, flags | O_NONBLOCK);
+  const ssize_t got = read(STDIN_FILENO, bytes, size);
+  const int error = errno;
+  fcntl(STDIN_FILENO, F_SETFL, flags);
+  errno = error;
+  return got;
+}
 
 Input PlainInput::Next(Host* /*host*/) {
   while (true) {
@@ -23,7 +35,7 @@ Input PlainInput::Next(Host* /*host*/) {
 
 void PlainInput::Read() {
   constexpr size_t kBytes = size_t{1} << 16;
-  const ssize_t got = read(STDIN_FILENO, lines_.Room(kBytes), kBytes);
+  const ssize_t got = ReadStdinNow(lines_.Room(kBytes), kBytes);
   if (got > 0) {
     lines_.AddedBytes(static_cast<size_t>(got));
   } else if (got == 0) {

@@ -2,6 +2,9 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_INPUT_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_INPUT_H_
 
+#include <sys/types.h>
+
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -35,6 +38,11 @@ class LineSource {
   // The reason why reading stopped before the end of the input; empty if it did not.
   virtual std::string failure() const { return ""; }
 };
+
+// Like read() on stdin, but fails with EAGAIN instead of waiting. What poll() has seen in a
+// terminal may be gone, because Ctrl-C discards it, and a read that waited would not notice the
+// signal.
+ssize_t ReadStdinNow(char* bytes, size_t size);
 
 // Reads lines from a pipe or a file on stdin, without a prompt.
 class PlainInput final : public LineSource {

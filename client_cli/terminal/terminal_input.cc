@@ -186,7 +186,7 @@ bool TerminalInput::TakeKey(wchar_t* key) {
 
 bool TerminalInput::ReadKeys() {
   char bytes[4096];
-  const ssize_t got = read(STDIN_FILENO, bytes, sizeof bytes);
+  const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
   if (got > 0) keys_.append(bytes, static_cast<size_t>(got));
   return got > 0 || (got < 0 && (errno == EINTR || errno == EAGAIN));
 }

@@ -1,5 +1,6 @@
 // Tests the prompt as a user meets it: the client with the real node on a pseudo-terminal. Nothing
 // here sleeps: each step waits for the text that must appear.
+#include <fcntl.h>
 #include <poll.h>
 #include <pty.h>
 #include <signal.h>
@@ -7,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -34,7 +36,8 @@ class Terminal {
     unsetenv("XDG_STATE_HOME");
     unsetenv("LC_ALL");
     setenv("TIDEMARK_SESSION_FILE", session_file.c_str(), 1);
-    execl("client_cli/client_cli", "client_cli", nullptr);
+    execl("client_cli/client_cli", "client_cli", "--node=client_cli/testing/patient_node.sh",
+          nullptr);
     _exit(127);
   }
   ~Terminal() {
@@ -47,8 +50,17 @@ class Terminal {
 
   pid_t pid() const { return pid_; }
 
+  // Reads meanwhile, as a terminal does: a client that cannot print takes no more keys.
   void Type(std::string_view keys) {
-    ASSERT_EQ(write(fd_, keys.data(), keys.size()), static_cast<ssize_t>(keys.size()));
+    fcntl(fd_, F_SETFL, O_NONBLOCK);
+    while (!keys.empty()) {
+      pollfd ready = {fd_, POLLIN | POLLOUT, 0};
+      ASSERT_EQ(poll(&ready, 1, 20'000), 1) << screen_;
+      ASSERT_EQ(ready.revents & POLLHUP, 0) << screen_;
+      ReadNow();
+      const ssize_t wrote = write(fd_, keys.data(), keys.size());
+      if (wrote > 0) keys.remove_prefix(static_cast<size_t>(wrote));
+    }
   }
 
   // Waits until `text` appears after the text that was expected last.
@@ -95,10 +107,14 @@ class Terminal {
         std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
     pollfd readable = {fd_, POLLIN, 0};
     if (left.count() <= 0 || poll(&readable, 1, static_cast<int>(left.count())) <= 0) return false;
+    return ReadNow();
+  }
+  // Returns false if the client is gone. Ctrl-C discards output, also after poll() has seen it.
+  bool ReadNow() {
     char bytes[4096];
     const ssize_t got = read(fd_, bytes, sizeof bytes);
     if (got > 0) screen_.append(bytes, static_cast<size_t>(got));
-    return got > 0;
+    return got > 0 || (got < 0 && errno == EAGAIN);
   }
 
   pid_t pid_ = -1;
@@ -194,8 +210,9 @@ TEST_F(TerminalTest, AWaitIsNotBlamedOnAWipedNodeThatCountsAgain) {
   ASSERT_TRUE(terminal.HasShown("n2 leads now"));
   terminal.Type("partition n1 | n2 | n3\rread x\r");
   ASSERT_TRUE(terminal.Shows("n1 has not answered for a second: "));
-  ASSERT_TRUE(terminal.Shows("still waiting"));
-  EXPECT_FALSE(terminal.HasShown("n2 was wiped"));
+  // An earlier wait, for the transfer, may have been blamed on it rightly.
+  const std::string why = terminal.TextUntil("still waiting");
+  EXPECT_EQ(why.find("n2 was wiped"), std::string::npos) << why;
 }
 
 // What was pasted after a command belongs together with it.
