@@ -25,7 +25,7 @@ ClientImpl::Callbacks CallbacksFor(const EndpointWords& words,
 }
 
 // Creates the client with all signals blocked, also in its thread, which inherits this. Signals are
-// for the program's own threads, and SIGPIPE must not end it because a node has gone.
+// for the program's own threads.
 std::unique_ptr<ClientImpl> CreateClient(Options options) {
   sigset_t all;
   sigset_t before;

@@ -232,11 +232,12 @@ std::string ErrorText(const std::variant<Results...>& result) {
 
 // --- Connections ---
 
-// Files in PEM format.
+// Files in PEM format. Each new connection uses their latest usable contents.
 struct Tls {
-  std::string ca;           // of the certificates that the nodes must show
-  std::string certificate;  // this client's own; may be empty
-  std::string key;          // belongs to `certificate`
+  std::string ca;                      // of the certificates that the nodes must show
+  std::string certificate;             // this client's own; may be empty
+  std::string key;                     // belongs to `certificate`
+  std::string key_password_file = {};  // its first line decrypts `key`, if that is encrypted
 };
 
 struct Options {

@@ -13,8 +13,7 @@ absl::StatusOr<std::unique_ptr<net::Tls>> LoadTls(const std::optional<Tls>& file
     return absl::InvalidArgumentError(
         "a client's certificate and its key can be used only together: name both files, or none");
   }
-  return net::Tls::Load({files->certificate, files->key, files->ca}, net::Certificates::kRequired,
-                        /*refusal=*/"");
+  return net::Tls::Load({files->certificate, files->key, files->ca, files->key_password_file});
 }
 
 EndpointLink::Callbacks CallbacksFor(size_t endpoint, const std::function<void(Event)>& on_event) {

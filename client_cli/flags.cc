@@ -43,6 +43,11 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
       ->type_name("FILE")
       ->envname("TIDEMARK_KEY")
       ->group(group);
+  app->add_option("--key-password-file", flags->key_password_file,
+                  "Its first line is the password of --key, if that is encrypted")
+      ->type_name("FILE")
+      ->envname("TIDEMARK_KEY_PASSWORD_FILE")
+      ->group(group);
   app->add_option("--token-file", flags->token_file,
                   "A file with the token that gives access to the cluster")
       ->type_name("FILE")
@@ -131,7 +136,7 @@ void Finish(const CLI::App& app, Flags* flags) {
     Refuse(
         "a single command needs --connect, because a cluster that the client starts stops with it");
   }
-  for (const char* flag : {"--ca", "--cert", "--key", "--token-file"}) {
+  for (const char* flag : {"--ca", "--cert", "--key", "--key-password-file", "--token-file"}) {
     if (app.count(flag) > 0) Refuse(std::string(flag) + " needs --connect");
   }
 }

@@ -15,6 +15,7 @@ struct Flags {
   std::string ca;
   std::string cert;
   std::string key;
+  std::string key_password_file;
   std::string token_file;
 
   // A cluster on this machine.

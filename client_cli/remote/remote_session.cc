@@ -88,7 +88,9 @@ void Greet(const std::vector<std::string>& names) {
 int RunRemoteSession(const Flags& flags) {
   client::Options options;
   options.endpoints = flags.connect;
-  if (!flags.ca.empty()) options.tls = client::Tls{flags.ca, flags.cert, flags.key};
+  if (!flags.ca.empty()) {
+    options.tls = client::Tls{flags.ca, flags.cert, flags.key, flags.key_password_file};
+  }
   absl::StatusOr<std::string> token = ReadToken(flags.token_file);
   if (!token.ok()) return CannotStart(MessageOf(token.status()), kUsage);
   options.token = *std::move(token);

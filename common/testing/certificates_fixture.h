@@ -39,7 +39,7 @@ inline std::unique_ptr<Tls> ClientTls(const std::string& name,
                                       const std::string& ca = "client-ca") {
   TlsFiles files = FilesOf(name, ca);
   if (name.empty()) files.certificate = files.key = "";
-  absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(files, Certificates::kRequired, "");
+  absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(files);
   EXPECT_TRUE(tls.ok()) << tls.status();
   return *std::move(tls);
 }

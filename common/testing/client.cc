@@ -7,8 +7,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <csignal>
-
 #include "common/base/assert.h"
 #include "common/testing/await.h"
 
@@ -41,7 +39,6 @@ Client::Client(uint16_t port, const Tls* tls) {
     return fd_ >= 0;
   });
   TM_ASSERT(connected);
-  std::signal(SIGPIPE, SIG_IGN);
   transport_ = tls == nullptr ? NewPlainTransport(fd_) : tls->Connect(fd_);
   Repeat([this] { return transport_->Handshake(); });
 }

@@ -1,26 +1,44 @@
 # TLS with OpenSSL.
 
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:public"])
 
-# OpenSSL's, likewise.
 bundled_library(
     name = "tls",
     srcs = [
+        "certificates.cc",
+        "certificates.h",
         "openssl.cc",
         "openssl.h",
+        "problems.cc",
+        "problems.h",
         "sha256.cc",
         "tls.cc",
+        "watched_files.cc",
     ],
     hdrs = [
         "sha256.h",
         "tls.h",
+        "watched_files.h",
     ],
     deps = [
         "//common/base",
         "//common/net:sockets",
+        "//common/text:text_file",
         "//third_party:absl",
         "//third_party:openssl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    data = ["chains_for_test.sh"],
+    deps = [
+        ":tls",
+        "//common/base",
+        "//common/base:status_text",
+        "//third_party:gtest_main",
     ],
 )

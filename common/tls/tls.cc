@@ -6,123 +6,47 @@
 #include <cstring>
 #include <mutex>
 #include <new>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/tls/certificates.h"
 #include "common/tls/openssl.h"
+#include "common/tls/problems.h"
 
 namespace tidemark::net {
+
+// What connections are made with. It is replaced as a whole.
+struct Credentials {
+  std::shared_ptr<const Identity> own;  // null if there is no own certificate
+  std::shared_ptr<const Trust> trust;   // null if the other side is not asked for one
+  std::shared_ptr<SSL_CTX> context;
+};
+
 namespace {
 
-template <auto& Free>
-struct Freed {
-  void operator()(auto* object) const { Free(object); }
-};
-using Certificate = std::unique_ptr<X509, Freed<X509_free>>;
-using Verification = std::unique_ptr<X509_STORE_CTX, Freed<X509_STORE_CTX_free>>;
-using Names = std::unique_ptr<GENERAL_NAMES, Freed<GENERAL_NAMES_free>>;
-
-// Plain words for the reasons of OpenSSL that are caused by wrong settings.
-struct Meaning {
-  int reason;
-  std::string_view text;
-};
-constexpr Meaning kMeanings[] = {
-    {SSL_R_WRONG_VERSION_NUMBER, "it does not speak TLS"},
-    {SSL_R_PACKET_LENGTH_TOO_LONG, "it does not speak TLS"},
-    {SSL_R_DATA_LENGTH_TOO_LONG, "it does not speak TLS"},  // what OpenSSL 3.5 says instead
-    {SSL_R_UNSUPPORTED_PROTOCOL, "it does not speak TLS 1.3"},
-    {SSL_R_NO_SHARED_CIPHER, "it speaks no cipher of TLS 1.3"},
-    {SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE, "it has shown no certificate"},
-    {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side does not speak TLS 1.3"},
-    {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, "the other side asks for a certificate"},
-    {SSL_R_TLSV1_ALERT_UNKNOWN_CA, "the other side does not know who signed this certificate"},
-    {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, "the other side finds this certificate expired"},
-    {SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED, "the other side has this certificate revoked"},
-    {SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
-     "the other side refuses this certificate, which is for another purpose"},
-    {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE,
-     "the other side refuses this certificate; its log says why"},
-    {SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN,
-     "the other side refuses this certificate; its log says why"},
-};
-
-// Says what is wrong with the other side's certificate. `host` is the one that it must name.
-std::string DescribeCertificateError(long error, const std::string& ca, const std::string& host) {
-  switch (error) {
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-      return Concat("its certificate was not signed by the CA in ", ca);
-    case X509_V_ERR_CERT_HAS_EXPIRED:
-      return "its certificate has expired";
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-      return "its certificate is not valid yet: compare the clocks of the two machines";
-    case X509_V_ERR_CERT_REVOKED:
-      return "its certificate is revoked";
-    case X509_V_ERR_INVALID_PURPOSE:
-      return "its certificate is for another purpose";
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return Concat("its certificate does not name the host ", host);
-    default:
-      return Concat("its certificate is not good: ", X509_verify_cert_error_string(error));
-  }
-}
-
-// Describes the first error in this thread's queue, and clears the queue.
-std::string TakeProblem() {
-  const unsigned long error = ERR_peek_error();
-  const char* const reason = ERR_reason_error_string(error);
-  std::string text = reason != nullptr ? reason : "the connection broke";
-  if (ERR_SYSTEM_ERROR(error)) text = std::strerror(ERR_GET_REASON(error));
-  for (const Meaning& meaning : kMeanings) {
-    if (ERR_GET_LIB(error) == ERR_LIB_SSL && ERR_GET_REASON(error) == meaning.reason) {
-      text = meaning.text;
-    }
-  }
-  ERR_clear_error();
-  return text;
-}
-
-std::vector<std::string> UrisOf(const X509* certificate) {
-  std::vector<std::string> uris;
-  const Names names(static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-  for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
-    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type != GEN_URI) continue;
-    const ASN1_IA5STRING* const uri = name->d.uniformResourceIdentifier;
-    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
-                      static_cast<size_t>(ASN1_STRING_length(uri)));
-  }
-  return uris;
-}
-
-absl::Status Wrong(std::string_view what, std::string_view file, std::string_view todo) {
-  return absl::InvalidArgumentError(
-      Concat("cannot use the ", what, " in ", file, ": ", TakeProblem(), ". ", todo));
-}
-
-// Loads the CA's certificate, and its revocation lists if they are in the same file.
-absl::Status TrustIn(const std::string& file, SSL_CTX* context) {
-  X509_STORE* const store = SSL_CTX_get_cert_store(context);
-  X509_LOOKUP* const lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
-  const int loaded =
-      lookup == nullptr ? 0 : X509_load_cert_crl_file(lookup, file.c_str(), X509_FILETYPE_PEM);
-  if (loaded <= 0) return Wrong("CA", file, "It has to have the CA's certificate, in PEM");
-  ERR_clear_error();
-  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(store);
-  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
-    if (X509_OBJECT_get_type(sk_X509_OBJECT_value(objects, i)) != X509_LU_CRL) continue;
-    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
-  }
-  return absl::OkStatus();
+// Writes to the socket in the BIO's data. OpenSSL's own BIO would raise SIGPIPE if the other side
+// has closed.
+const BIO_METHOD* SocketWriter() {
+  static const BIO_METHOD* const writer = [] {
+    BIO_METHOD* const method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "send");
+    if (method == nullptr) throw std::bad_alloc();
+    BIO_meth_set_write(method, [](BIO* bio, const char* bytes, int size) {
+      const int fd = *static_cast<const int*>(BIO_get_data(bio));
+      const ssize_t sent = send(fd, bytes, static_cast<size_t>(size), MSG_NOSIGNAL);
+      const bool again = sent < 0 && (errno == EAGAIN || errno == EINTR);
+      BIO_clear_retry_flags(bio);
+      if (again) BIO_set_retry_write(bio);
+      return static_cast<int>(sent);
+    });
+    BIO_meth_set_ctrl(method, [](BIO*, int command, long, void*) -> long {
+      return command == BIO_CTRL_FLUSH ? 1 : 0;
+    });
+    return method;
+  }();
+  return writer;
 }
 
 // Idle connections need no buffers, and sessions are never resumed. Only the certificates in the
@@ -135,78 +59,132 @@ void SaveMemory(SSL_CTX* context) {
   SSL_CTX_set_read_ahead(context, 1);
 }
 
-absl::Status LoadOwn(const TlsFiles& files, SSL_CTX* context) {
-  // OpenSSL would ask for the password of an encrypted key on the terminal.
-  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });
-  if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
-    return Wrong("certificate", files.certificate, "It has to be in PEM, and readable");
-  }
-  if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context) != 1) {
-    return Wrong(
-        "key", files.key,
-        Concat("It has to be that of ", files.certificate, ", in PEM, without a password"));
-  }
-  const X509* const own = SSL_CTX_get0_certificate(context);
-  if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0) {
-    return absl::InvalidArgumentError(
-        Concat("the certificate in ", files.certificate, " has expired: renew it"));
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<std::shared_ptr<SSL_CTX>> NewContext(const TlsFiles& files, Certificates asks) {
+std::shared_ptr<const Credentials> NewCredentials(std::shared_ptr<const Identity> own,
+                                                  std::shared_ptr<const Trust> trust,
+                                                  Certificates asks) {
   std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_method()), Freed<SSL_CTX_free>());
   if (context == nullptr) throw std::bad_alloc();
   SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
   SSL_CTX_set_options(context.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
   SaveMemory(context.get());
-  if (!files.certificate.empty()) {
-    if (absl::Status loaded = LoadOwn(files, context.get()); !loaded.ok()) return loaded;
+  // Another context has accepted all three.
+  if (own != nullptr && SSL_CTX_use_cert_and_key(context.get(), own->certificate(), own->key(),
+                                                 own->chain(), /*override=*/1) != 1) {
+    throw std::bad_alloc();
   }
-  if (asks == Certificates::kNone) return context;
-  if (absl::Status trusted = TrustIn(files.ca, context.get()); !trusted.ok()) return trusted;
-  const int mode = asks == Certificates::kRequired
-                       ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
-                       : SSL_VERIFY_PEER;
-  SSL_CTX_set_verify(context.get(), mode, nullptr);
-  return context;
+  if (trust != nullptr) {
+    SSL_CTX_set1_cert_store(context.get(), trust->store());
+    SSL_CTX_set_cert_verify_callback(
+        context.get(),
+        [](X509_STORE_CTX* verification, void* by) {
+          return static_cast<const Trust*>(by)->Verify(verification) ? 1 : 0;
+        },
+        const_cast<Trust*>(trust.get()));
+    const int required = asks == Certificates::kRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
+    SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | required, nullptr);
+  }
+  return std::make_shared<const Credentials>(
+      Credentials{std::move(own), std::move(trust), std::move(context)});
+}
+
+// Returns why the own CA file does not accept `own`; empty if it does.
+std::string Distrust(const Identity& own, const Trust* trust, const TlsFiles& files) {
+  if (trust == nullptr || trust->Accepts(own.certificate(), own.chain(), Trust::Dates::kChecked))
+    return "";
+  return Concat("the certificate in ", files.certificate, " was not signed by the CA in ", files.ca,
+                ", or is revoked, or lacks the certificates of the CAs between them");
 }
 
 }  // namespace
 
 struct Tls::Shared {
-  using Context = std::shared_ptr<SSL_CTX>;
+  Shared(const TlsFiles& the_files, TlsUse the_use)
+      : files(the_files),
+        use(std::move(the_use)),
+        ca_files_({files.ca}),
+        own_files_({files.certificate, files.key, files.key_password}) {}
 
-  TlsFiles files;
-  Certificates asks = Certificates::kNone;
-  std::string refusal;
-  CheckUris check;  // may be null
+  const TlsFiles files;
+  const TlsUse use;
 
-  Context Get() const {
-    const std::lock_guard lock(mutex);
-    return context;
+  std::shared_ptr<const Credentials> Get() const {
+    const std::lock_guard lock(mutex_);
+    return credentials_;
   }
-  void Set(Context now) {
-    const std::lock_guard lock(mutex);
-    context.swap(now);
+
+  Reloaded Reload(bool always) {
+    const std::lock_guard reloading(reload_mutex_);
+    Reloaded reloaded;
+    if (use.asks != Certificates::kNone) {
+      ca_files_.Reload(
+          always, [this] { return ReadTrust(); }, &reloaded);
+    }
+    if (!files.certificate.empty()) {
+      own_files_.Reload(
+          always, [this] { return ReadOwn(); }, &reloaded);
+    }
+    if (!reloaded.taken && Get() != nullptr) return reloaded;
+    std::shared_ptr<const Credentials> now = NewCredentials(own_, trust_, use.asks);
+    const std::lock_guard lock(mutex_);
+    credentials_.swap(now);
+    return reloaded;
   }
 
  private:
-  mutable std::mutex mutex;
-  Context context;
+  absl::Status ReadTrust() {
+    absl::StatusOr<std::shared_ptr<const Trust>> read = Trust::Read(files.ca);
+    if (read.ok()) trust_ = *std::move(read);
+    return read.status();
+  }
+
+  absl::Status ReadOwn() {
+    absl::StatusOr<std::shared_ptr<const Identity>> read = Identity::Read(files);
+    if (!read.ok()) return read.status();
+    const Identity& own = **read;
+    if (use.check != nullptr) {
+      if (absl::Status checked = use.check(UrisOf(own.certificate())); !checked.ok()) {
+        return checked;
+      }
+    }
+    // A certificate is refused only for what the former one does better: the other side may have
+    // another CA than this one, or check less.
+    std::string flaw;
+    if (own_ != nullptr && own_->Flaw(use.side).empty()) flaw = own.Flaw(use.side);
+    if (own_ != nullptr && flaw.empty() && Distrust(*own_, trust_.get(), files).empty()) {
+      flaw = Distrust(own, trust_.get(), files);
+    }
+    if (!flaw.empty()) return absl::InvalidArgumentError(flaw);
+    own_ = *std::move(read);
+    return absl::OkStatus();
+  }
+
+  std::mutex reload_mutex_;  // guards the following four
+  WatchedFiles ca_files_;
+  WatchedFiles own_files_;
+  std::shared_ptr<const Trust> trust_;
+  std::shared_ptr<const Identity> own_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<const Credentials> credentials_;
 };
 
 class Tls::Connection final : public Transport {
  public:
   Connection(std::shared_ptr<const Shared> tls, int fd, bool accepts)
-      : tls_(std::move(tls)), fd_(fd), ssl_(SSL_new(tls_->Get().get()), SSL_free) {
-    if (ssl_ == nullptr || SSL_set_fd(ssl_.get(), fd) != 1) throw std::bad_alloc();
+      : tls_(std::move(tls)),
+        made_with_(tls_->Get()),
+        fd_(fd),
+        ssl_(SSL_new(made_with_->context.get())) {
+    if (ssl_ == nullptr || SSL_set_rfd(ssl_.get(), fd) != 1) throw std::bad_alloc();
+    BIO* const writer = BIO_new(SocketWriter());
+    if (writer == nullptr) throw std::bad_alloc();
+    BIO_set_data(writer, &fd_);
+    SSL_set0_wbio(ssl_.get(), writer);
     accepts ? SSL_set_accept_state(ssl_.get()) : SSL_set_connect_state(ssl_.get());
   }
 
   // The handshake fails if the other side's certificate does not name this host or address.
-  void RequireHost(const std::string& host) {
+  void RequireHost(std::string host) {
+    if (host.size() > 1 && host.ends_with('.')) host.pop_back();  // certificates have none
     host_ = host;
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), host.c_str()) == 1) return;
     ERR_clear_error();
@@ -237,6 +215,7 @@ class Tls::Connection final : public Transport {
   // Reads several records at once, because they are short.
   IoResult Read(absl::Span<char> into) override {
     TM_ASSERT(!into.empty());
+    if (end_) return *end_;
     size_t bytes = 0;
     IoResult last;
     while (bytes < into.size()) {
@@ -247,6 +226,7 @@ class Tls::Connection final : public Transport {
       bytes += got;
     }
     needs_input_ = last.state == State::kAwaitsReadable;
+    if (last.state == State::kEndOfInput || last.state == State::kFailed) end_ = last;
     return bytes > 0 ? IoResult{State::kDone, bytes} : last;
   }
 
@@ -261,7 +241,7 @@ class Tls::Connection final : public Transport {
 
   // OpenSSL may hold a part of a record, which is not enough for a Read.
   bool HasBufferedInput() const override {
-    return !needs_input_ && SSL_has_pending(ssl_.get()) != 0;
+    return end_ || (!needs_input_ && SSL_has_pending(ssl_.get()) != 0);
   }
 
   void CloseOutput() override {
@@ -273,22 +253,16 @@ class Tls::Connection final : public Transport {
   std::string problem() const override { return problem_; }
 
   std::vector<std::string> CertificateUris() const override {
-    const Certificate certificate(SSL_get1_peer_certificate(ssl_.get()));
-    return certificate == nullptr ? std::vector<std::string>() : UrisOf(certificate.get());
+    const X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
+    return certificate == nullptr ? std::vector<std::string>() : UrisOf(certificate);
   }
 
+  // A connection outlives its certificate's time: a reload must not end all of a cluster's at once.
   bool CertificateStillValid() const override {
-    const Certificate certificate(SSL_get1_peer_certificate(ssl_.get()));
-    if (certificate == nullptr) return true;
-    const std::shared_ptr<SSL_CTX> now = tls_->Get();
-    const Verification verification(X509_STORE_CTX_new());
-    const bool trusted =
-        verification != nullptr &&
-        X509_STORE_CTX_init(verification.get(), SSL_CTX_get_cert_store(now.get()),
-                            certificate.get(), SSL_get_peer_cert_chain(ssl_.get())) == 1 &&
-        X509_verify_cert(verification.get()) == 1;
-    ERR_clear_error();
-    return trusted;
+    X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
+    const std::shared_ptr<const Trust> trust = tls_->Get()->trust;
+    return certificate == nullptr || trust == nullptr ||
+           trust->Accepts(certificate, SSL_get_peer_cert_chain(ssl_.get()), Trust::Dates::kIgnored);
   }
 
  private:
@@ -297,7 +271,7 @@ class Tls::Connection final : public Transport {
   // The handshake uses the files that were valid when the connection was made. What was revoked
   // since then must not be accepted.
   bool AcceptedByNewFiles() {
-    if (SSL_get_SSL_CTX(ssl_.get()) == tls_->Get().get() || CertificateStillValid()) return true;
+    if (made_with_ == tls_->Get() || CertificateStillValid()) return true;
     problem_ = "its certificate is not accepted any more";
     return false;
   }
@@ -322,9 +296,9 @@ class Tls::Connection final : public Transport {
       return {State::kAwaitsReadable};
     }
     first_byte_checked_ = true;
-    if (got == 0) return {State::kEndOfInput};  // somebody has only checked whether we listen
-    if (got != 1 || first == '\x16') return {State::kDone};  // OpenSSL reports errors
-    const std::string& refusal = tls_->refusal;
+    if (got <= 0) return {State::kEndOfInput};  // somebody has only checked whether we listen
+    if (first == '\x16') return {State::kDone};
+    const std::string& refusal = tls_->use.refusal;
     if (!refusal.empty()) (void)send(fd_, refusal.data(), refusal.size(), MSG_NOSIGNAL);
     problem_ = "it does not speak TLS";
     return {State::kFailed};
@@ -351,8 +325,10 @@ class Tls::Connection final : public Transport {
   }
 
   const std::shared_ptr<const Shared> tls_;
-  const int fd_;
-  const std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
+  const std::shared_ptr<const Credentials> made_with_;
+  int fd_;
+  const std::unique_ptr<SSL, Freed<SSL_free>> ssl_;
+  std::optional<IoResult> end_;  // of the input. It may come with data, and wakes nobody later
   bool first_byte_checked_ = false;
   bool needs_input_ = false;  // the last Read has returned everything that was complete
   std::string host_;          // that the other side's certificate must name; empty if any will do
@@ -362,28 +338,27 @@ class Tls::Connection final : public Transport {
 Tls::Tls(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
 Tls::~Tls() = default;
 
-absl::StatusOr<std::unique_ptr<Tls>> Tls::Load(const TlsFiles& files, Certificates asks,
-                                               std::string refusal, CheckUris check) {
-  TM_ASSERT(check == nullptr || !files.certificate.empty());
-  auto shared = std::make_shared<Shared>();
-  shared->files = files;
-  shared->asks = asks;
-  shared->refusal = std::move(refusal);
-  shared->check = std::move(check);
-  std::unique_ptr<Tls> tls(new Tls(std::move(shared)));
-  if (absl::Status loaded = tls->Reload(); !loaded.ok()) return loaded;
+absl::StatusOr<std::unique_ptr<Tls>> Tls::Load(const TlsFiles& files, TlsUse use) {
+  std::unique_ptr<Tls> tls(new Tls(std::make_shared<Shared>(files, std::move(use))));
+  const Reloaded loaded = tls->Reload(/*always=*/true);
+  if (!loaded.problems.empty()) return loaded.problems.back();
   return tls;
 }
 
-absl::Status Tls::Reload() {
-  absl::StatusOr<std::shared_ptr<SSL_CTX>> context = NewContext(shared_->files, shared_->asks);
-  if (!context.ok()) return context.status();
-  if (shared_->check != nullptr) {
-    absl::Status checked = shared_->check(UrisOf(SSL_CTX_get0_certificate(context->get())));
-    if (!checked.ok()) return checked;
+Reloaded Tls::Reload(bool always) { return shared_->Reload(always); }
+
+std::vector<std::string> Tls::Warnings(std::time_t now) const {
+  const std::shared_ptr<const Credentials> used = shared_->Get();
+  std::vector<std::string> warnings;
+  if (used->trust != nullptr) used->trust->Warn(now, &warnings);
+  if (used->own == nullptr) return warnings;
+  used->own->Warn(now, &warnings);
+  std::string flaw = used->own->Flaw(shared_->use.side);
+  if (flaw.empty() && warnings.empty() && shared_->use.side == Side::kBoth) {
+    flaw = Distrust(*used->own, used->trust.get(), shared_->files);
   }
-  shared_->Set(*std::move(context));
-  return absl::OkStatus();
+  if (!flaw.empty()) warnings.push_back(std::move(flaw));
+  return warnings;
 }
 
 std::unique_ptr<Transport> Tls::Accept(int fd) const {
@@ -391,6 +366,7 @@ std::unique_ptr<Transport> Tls::Accept(int fd) const {
 }
 
 std::unique_ptr<Transport> Tls::Connect(int fd, const std::string& host) const {
+  if (shared_->use.side == Side::kConnects) (void)shared_->Reload(/*always=*/false);
   auto connection = std::make_unique<Connection>(shared_, fd, /*accepts=*/false);
   if (!host.empty()) connection->RequireHost(host);
   return connection;

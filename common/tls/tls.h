@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_COMMON_TLS_TLS_H_
 #define TIDEMARK_COMMON_TLS_TLS_H_
 
+#include <ctime>
 #include <functional>
 #include <memory>
 #include <string>
@@ -10,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/net/transport.h"
+#include "common/tls/watched_files.h"
 
 namespace tidemark::net {
 
@@ -20,34 +22,45 @@ enum class Certificates {
   kRequired,
 };
 
-// Paths of PEM files.
+// Paths of files, in PEM but for the last.
 struct TlsFiles {
   // The own certificate, followed by those between it and its CA. Clients need none.
   std::string certificate;
   std::string key;
-  std::string
-      ca;  // the CA of the other side's certificates, and its revocation lists if it has any
+  // The CAs of the other side's certificates, and their revocation lists if they have any.
+  std::string ca;
+  std::string key_password;  // its first line decrypts the key; empty if that is not encrypted
 };
 
-// REQUIRES: the process ignores SIGPIPE, because OpenSSL writes to closed connections.
+// What one side of TLS does with connections. Those that do both are peers, and have the same CA.
+enum class Side { kConnects, kAccepts, kBoth };
+
+struct TlsUse {
+  Side side = Side::kConnects;
+  Certificates asks = Certificates::kRequired;  // `ca` is not needed with kNone
+  std::string refusal;                          // is sent to a client that does not use TLS
+  // Returns an error if a certificate with these URIs must not be this side's own. May be null.
+  std::function<absl::Status(const std::vector<std::string>& uris)> check;
+};
+
 class Tls {
  public:
-  // Returns an error if a certificate with these URIs must not be this side's own.
-  using CheckUris = std::function<absl::Status(const std::vector<std::string>& uris)>;
-
-  // Reads the files. `ca` is not needed with kNone. A client that does not use TLS is sent
-  // `refusal`. Returns InvalidArgument if a file is unusable, and the errors of `check`; the
-  // message says why and what to do. REQUIRES: there is an own certificate if there is a `check`.
-  static absl::StatusOr<std::unique_ptr<Tls>> Load(const TlsFiles& files, Certificates asks,
-                                                   std::string refusal, CheckUris check = nullptr);
+  // Reads the files. Returns InvalidArgument if one is unusable, and the errors of `use.check`; the
+  // message says why and what to do.
+  static absl::StatusOr<std::unique_ptr<Tls>> Load(const TlsFiles& files, TlsUse use = {});
   ~Tls();
   Tls(const Tls&) = delete;
   Tls& operator=(const Tls&) = delete;
 
   // The following functions may be called by any thread.
 
-  // Reads the files again. Returns the same errors as Load; then the old contents stay in use.
-  absl::Status Reload();
+  // Reads the files again that have changed, or all if `always`. The CA's file is taken even if the
+  // own certificate is not, because it may revoke something. Besides the errors of Load, a
+  // certificate is not taken if the other side would refuse it and accept the former one. A side
+  // that only connects does this by itself before each connection.
+  Reloaded Reload(bool always);
+  // Returns what the operator should mend at the time `now`, such as what expires within 30 days.
+  std::vector<std::string> Warnings(std::time_t now) const;
   // These are like NewPlainTransport. The transports may outlive this object.
   std::unique_ptr<Transport> Accept(int fd) const;
   // If `host` is not empty, the other side's certificate must name this host or address.

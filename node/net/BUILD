@@ -117,6 +117,7 @@ cc_library(
         ":clients",
         ":peers",
         "//common/base",
+        "//common/base:status_text",
         "//common/net:sockets",
         "//common/tls",
         "//node/raft:types",

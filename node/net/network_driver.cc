@@ -285,6 +285,9 @@ void NetworkDriver::ReloadSecurity(bool always) {
   for (const std::string& problem : reloaded.problems) {
     mailbox_.Put(LogMessage{{log::Level::kError, problem}, ""});
   }
+  for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
+    mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(warning)}, ""});
+  }
 }
 
 void NetworkDriver::ReportMissingPeers(Time now) {

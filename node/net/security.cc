@@ -1,11 +1,13 @@
 #include "node/net/security.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/tls/sha256.h"
 #include "node/net/clients/refusal.h"
 
 namespace tidemark::net {
@@ -18,65 +20,59 @@ absl::Status Unencrypted(const Endpoint& endpoint, std::string_view flags) {
 }
 
 // With another node's certificate all others would refuse this node.
-Tls::CheckUris BelongsTo(const raft::NodeId& node, const std::string& file) {
-  return [node, file](const std::vector<std::string>& uris) {
-    if (std::find(uris.begin(), uris.end(), NodeUri(node)) != uris.end()) return absl::OkStatus();
+auto BelongsTo(const raft::NodeId& node, const std::string& shared_uri, const std::string& file) {
+  return [node, shared_uri, file](const std::vector<std::string>& uris) {
+    if (MayBeOf(node, shared_uri, uris)) return absl::OkStatus();
     return absl::InvalidArgumentError(
         Concat(file, " is not the certificate of ", node,
-               ": that must contain the subject alternative name URI:", NodeUri(node)));
+               ": that must contain the subject alternative name URI:", NodeUri(node),
+               ", or the name in --peer-cert-name if all nodes share a certificate"));
   };
 }
 
-// Identifies the present versions of these files. The last part changes whatever happens to a file,
-// also if only its permissions do.
-std::string VersionsOf(const std::vector<std::string>& paths) {
-  std::string versions;
-  for (const std::string& path : paths) {
-    struct stat file = {};
-    if (path.empty() || stat(path.c_str(), &file) != 0) continue;
-    ConcatTo(&versions, file.st_ino, ",", file.st_size, ",", file.st_mtim.tv_sec, ",",
-             file.st_mtim.tv_nsec, ",", file.st_ctim.tv_sec, ",", file.st_ctim.tv_nsec, ";");
-  }
-  return versions;
-}
-
-std::vector<std::string> PathsOf(const TlsFiles& files) {
-  return {files.certificate, files.key, files.ca};
+// --peer-cert-name as Transport::CertificateUris has it.
+std::string SharedUri(const std::string& name) {
+  if (name.empty() || name.find(':') != std::string::npos) return name;
+  return Concat("dns:", absl::AsciiStrToLower(name));
 }
 
 }  // namespace
 
-// The versions are noted before the files are read. Otherwise a change in between would be missed.
 Security::Security(const SecurityOptions& options)
-    : options_(options),
-      client_files_{PathsOf(options.clients), VersionsOf(PathsOf(options.clients))},
-      peer_files_{PathsOf(options.peers), VersionsOf(PathsOf(options.peers))},
-      token_files_{{options.tokens}, VersionsOf({options.tokens})} {}
+    : options_(options), token_file_({options.tokens}) {}
 
 absl::StatusOr<std::unique_ptr<Security>> Security::Load(const raft::NodeId& node,
                                                          const SecurityOptions& options) {
   std::unique_ptr<Security> security(new Security(options));
   if (!options.clients.certificate.empty()) {
-    const Certificates asks =
-        options.clients.ca.empty() ? Certificates::kNone : Certificates::kOptional;
     absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(
-        options.clients, asks, RefusalLine(Concat(node, " accepts connections with TLS only")));
+        options.clients,
+        {.side = Side::kAccepts,
+         .asks = options.clients.ca.empty() ? Certificates::kNone : Certificates::kOptional,
+         .refusal = RefusalLine(Concat(node, " accepts connections with TLS only"))});
     if (!tls.ok()) return tls.status();
     security->clients_ = *std::move(tls);
   }
   if (!options.peers.certificate.empty()) {
-    absl::StatusOr<std::unique_ptr<Tls>> tls =
-        Tls::Load(options.peers, Certificates::kRequired,
-                  RefusalLine(Concat(node, " accepts other nodes with TLS only: start them with ",
-                                     "--peer-cert, --peer-key and --peer-ca")),
-                  BelongsTo(node, options.peers.certificate));
+    absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(
+        options.peers,
+        {.side = Side::kBoth,
+         .refusal = RefusalLine(Concat(node, " accepts other nodes with TLS only: start them with ",
+                                       "--peer-cert, --peer-key and --peer-ca")),
+         .check = BelongsTo(node, SharedUri(options.peer_name), options.peers.certificate)});
     if (!tls.ok()) return tls.status();
     security->peers_ = *std::move(tls);
   }
   if (!options.tokens.empty()) {
-    absl::StatusOr<std::unique_ptr<Tokens>> tokens = Tokens::Load(options.tokens);
-    if (!tokens.ok()) return tokens.status();
-    security->tokens_ = *std::move(tokens);
+    (void)Sha256("");  // if OpenSSL is missing, the start fails, and not the first `auth`
+    const auto read = [&] {
+      absl::StatusOr<std::unique_ptr<Tokens>> tokens = Tokens::Load(options.tokens);
+      if (tokens.ok()) security->tokens_ = *std::move(tokens);
+      return tokens.status();
+    };
+    net::Reloaded loaded;
+    security->token_file_.Reload(/*always=*/true, read, &loaded);
+    if (!loaded.taken) return loaded.problems.front();
   }
   return security;
 }
@@ -99,6 +95,7 @@ void Security::Configure(ClientOptions* options) const {
 
 void Security::Configure(PeerContext* context) const {
   context->certificates = peers_ != nullptr;
+  context->shared_uri = SharedUri(options_.peer_name);
   context->accept = context->connect = NewPlainTransport;
   if (peers_ == nullptr) return;
   context->accept = [tls = peers_.get()](int fd) { return tls->Accept(fd); };
@@ -110,31 +107,39 @@ TransportFactory Security::client_transport() const {
   return [tls = clients_.get()](int fd) { return tls->Accept(fd); };
 }
 
-template <typename Part>
-bool Security::ReloadPart(bool always, std::string_view former, Files* files, Part* part,
-                          std::vector<std::string>* problems) {
-  if (part == nullptr) return false;
-  std::string versions = VersionsOf(files->paths);
-  if (!always && versions == files->loaded_versions) return false;
-  const absl::Status status = part->Reload();
-  if (status.ok()) {
-    files->loaded_versions = std::move(versions);
-    return true;
+Security::Reloaded Security::Reload(bool always) {
+  Reloaded all;
+  const auto note = [&all](const net::Reloaded& part, std::string_view former, bool* taken) {
+    *taken |= part.taken;
+    for (const absl::Status& problem : part.problems) {
+      all.problems.push_back(Concat(MessageOf(problem), ". The former ", former, " in use"));
+    }
+  };
+  if (clients_ != nullptr) {
+    note(clients_->Reload(always), "certificate for clients stays", &all.for_clients);
   }
-  problems->push_back(Concat(std::string(status.message()), ". The former ", former, " in use"));
-  return false;
+  if (tokens_ != nullptr) {
+    net::Reloaded tokens;
+    token_file_.Reload(
+        always, [this] { return tokens_->Reload(); }, &tokens);
+    note(tokens, "tokens stay", &all.for_clients);
+  }
+  if (peers_ != nullptr) {
+    note(peers_->Reload(always), "certificate for other nodes stays", &all.for_peers);
+  }
+  return all;
 }
 
-Security::Reloaded Security::Reload(bool always) {
-  Reloaded reloaded;
-  const auto reload = [&](std::string_view former, Files* files, auto* part) {
-    return ReloadPart(always, former, files, part, &reloaded.problems);
-  };
-  const bool certificates = reload("certificate for clients stays", &client_files_, clients_.get());
-  const bool tokens = reload("tokens stay", &token_files_, tokens_.get());
-  reloaded.for_clients = certificates || tokens;
-  reloaded.for_peers = reload("certificate for other nodes stays", &peer_files_, peers_.get());
-  return reloaded;
+std::vector<std::string> Security::NewWarnings(std::time_t now) {
+  std::set<std::string> present;
+  for (const Tls* const tls : {clients_.get(), peers_.get()}) {
+    if (tls == nullptr) continue;
+    for (std::string& warning : tls->Warnings(now)) present.insert(std::move(warning));
+  }
+  std::vector<std::string> fresh;
+  std::ranges::set_difference(present, warned_, std::back_inserter(fresh));
+  warned_ = std::move(present);
+  return fresh;
 }
 
 }  // namespace tidemark::net

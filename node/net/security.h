@@ -2,7 +2,9 @@
 #ifndef TIDEMARK_NODE_NET_SECURITY_H_
 #define TIDEMARK_NODE_NET_SECURITY_H_
 
+#include <ctime>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,7 +24,8 @@ struct SecurityOptions {
   // authenticate with certificates.
   TlsFiles clients;
   TlsFiles peers;
-  std::string tokens;  // the file with the clients' tokens; may be empty
+  std::string peer_name;  // a certificate with this name may be that of any node; may be empty
+  std::string tokens;     // the file with the clients' tokens; may be empty
   bool insecure_network = false;
 };
 
@@ -51,28 +54,18 @@ class Security {
   // a problem, or all if `always`. What is usable is in use when this returns, even if there are
   // problems: a new file may revoke something.
   Reloaded Reload(bool always);
+  // For the same thread. Returns each warning about the certificates once while it holds.
+  std::vector<std::string> NewWarnings(std::time_t now);
 
  private:
-  // Files that are read together.
-  struct Files {
-    std::vector<std::string> paths;
-    std::string loaded_versions;
-  };
-
   explicit Security(const SecurityOptions& options);
-  // Reads `files` into `*part`, which may be null, if they have changed or if `always`. Returns
-  // whether they are in use now. `former` is what stays in use otherwise.
-  template <typename Part>
-  static bool ReloadPart(bool always, std::string_view former, Files* files, Part* part,
-                         std::vector<std::string>* problems);
 
   const SecurityOptions options_;
   std::unique_ptr<Tls> clients_;  // these three may be null
   std::unique_ptr<Tls> peers_;
   std::unique_ptr<Tokens> tokens_;
-  Files client_files_;
-  Files peer_files_;
-  Files token_files_;
+  WatchedFiles token_file_;
+  std::set<std::string> warned_;
 };
 
 }  // namespace tidemark::net

@@ -69,6 +69,27 @@ TEST(SecurityFilesTest, ErrorsNameTheFileAndSayWhatToDo) {
   }
 }
 
+TEST(SecurityFilesTest, NodesShareACertificateOnlyWhereTheOperatorSaysSo) {
+  SecurityOptions options{.peers = FilesOf("elsewhere", "client-ca")};
+  EXPECT_THAT(ErrorOf(options), HasSubstr("--peer-cert-name"));
+  options.peer_name = "db2.example";
+  EXPECT_THAT(ErrorOf(options), HasSubstr("is not the certificate of n1"));
+  options.peer_name = "DB1.example";
+  EXPECT_EQ(ErrorOf(options), "none");
+}
+
+TEST(SecurityFilesTest, EachWarningComesOnce) {
+  const auto security = Security::Load("n1", {.peers = FilesOf("n1", "peer-ca")});
+  ASSERT_TRUE(security.ok());
+  const auto after = [&](int days) {
+    return (*security)->NewWarnings(std::time(nullptr) + days * 86'400L + 3'600);
+  };
+  EXPECT_THAT(after(0), IsEmpty());
+  EXPECT_THAT(after(360), ElementsAre(HasSubstr("n1.pem expires within 5 days")));
+  EXPECT_THAT(after(360), IsEmpty());
+  EXPECT_THAT(after(361), ElementsAre(HasSubstr("within 4 days")));
+}
+
 TEST(SecurityFilesTest, AMalformedLineOfTokensIsNamed) {
   const std::string path = PathOf("bad-tokens");
   for (const char* line : {"c1", "c1 write", "c1 write abc", "c.1 write 0", "c1 boss 0"}) {
@@ -111,7 +132,7 @@ TEST(SecurityFilesTest, ACertificateThatIsRevokedDuringTheHandshakeIsRefused) {
   copy("client-ca.pem");
   TlsFiles files = FilesOf("n1-client", "");
   files.ca = ca;
-  const auto node_tls = Tls::Load(files, Certificates::kRequired, "");
+  const auto node_tls = Tls::Load(files, {.side = Side::kAccepts});
   ASSERT_TRUE(node_tls.ok()) << node_tls.status();
   const auto client_tls = ClientTls("write");
   int fds[2];
@@ -119,7 +140,7 @@ TEST(SecurityFilesTest, ACertificateThatIsRevokedDuringTheHandshakeIsRefused) {
   const std::unique_ptr<Transport> node = (*node_tls)->Accept(fds[0]);
   const std::unique_ptr<Transport> client = client_tls->Connect(fds[1]);
   copy("client-ca-with-revocation.pem");
-  ASSERT_EQ((*node_tls)->Reload(), absl::OkStatus());
+  ASSERT_THAT((*node_tls)->Reload(/*always=*/true).problems, IsEmpty());
   IoResult last{IoResult::State::kAwaitsReadable};
   while (last.state == IoResult::State::kAwaitsReadable) {
     (void)client->Handshake();

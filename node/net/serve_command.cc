@@ -96,6 +96,8 @@ void DescribeSecurity(CLI::App* app, ServeFlags* flags) {
        "this node's certificate for clients, which must then use TLS. All these files are in PEM "
        "format, and are read again when they change and on SIGHUP");
   file("--client-key", &security->clients.key, "the key of --client-cert");
+  file("--client-key-password-file", &security->clients.key_password,
+       "its first line is the password of --client-key, if that is encrypted");
   file("--client-ca", &security->clients.ca,
        "the CA of the clients' certificates. These contain what a client may do: "
        "URI:tidemark:access/read, write or admin");
@@ -104,7 +106,13 @@ void DescribeSecurity(CLI::App* app, ServeFlags* flags) {
   file("--peer-cert", &security->peers.certificate,
        "this node's certificate for the other nodes. It must contain URI:tidemark:node/<id>");
   file("--peer-key", &security->peers.key, "the key of --peer-cert");
+  file("--peer-key-password-file", &security->peers.key_password,
+       "its first line is the password of --peer-key, if that is encrypted");
   file("--peer-ca", &security->peers.ca, "the CA of the nodes' certificates");
+  app->add_option("--peer-cert-name", security->peer_name,
+                  "lets the nodes share a certificate: one of --peer-ca with this host name or URI "
+                  "may be that of any node")
+      ->type_name("NAME");
   app->add_flag("--insecure-network", security->insecure_network,
                 "allow connections from other machines without TLS");
 }
@@ -208,6 +216,13 @@ Problem SecurityContradiction(const SecurityOptions& security) {
                     !security.peers.ca.empty();
   if (peers != 0 && peers != 3) {
     return "--peer-cert, --peer-key and --peer-ca belong together: give all of them or none";
+  }
+  if (peers == 0 && !(security.peer_name.empty() && security.peers.key_password.empty())) {
+    return "--peer-cert-name and --peer-key-password-file need --peer-cert, --peer-key and "
+           "--peer-ca";
+  }
+  if (!uses_tls && !security.clients.key_password.empty()) {
+    return "--client-key-password-file needs --client-cert and --client-key";
   }
   return "";
 }

@@ -58,8 +58,7 @@ TEST(ServeTest, AClusterUsesTlsBetweenNodesAndWithClients) {
   const std::string certificates = dir->path() + "/certificates/";
   ASSERT_EQ(std::system(Concat("tools/certs ", certificates, " n1 n2 n3").c_str()), 0);
   const auto tls = net::Tls::Load(
-      {certificates + "write.pem", certificates + "write.key", certificates + "client-ca.pem"},
-      net::Certificates::kRequired, "");
+      {certificates + "write.pem", certificates + "write.key", certificates + "client-ca.pem"});
   ASSERT_TRUE(tls.ok()) << tls.status();
   ServedCluster cluster({"n1", "n2", "n3"});
   cluster.UseTls(tls->get());
@@ -154,8 +153,7 @@ TEST(ServeTest, ANodeThatIsToldToStopLosesNoAnswerThatIsOnItsWay) {
   const auto dir = cluster::TempDir::Create();
   const std::string certificates = dir->path() + "/certificates/";
   ASSERT_EQ(std::system(Concat("tools/certs ", certificates, " n1").c_str()), 0);
-  const auto tls =
-      net::Tls::Load({"", "", certificates + "client-ca.pem"}, net::Certificates::kRequired, "");
+  const auto tls = net::Tls::Load({"", "", certificates + "client-ca.pem"});
   ASSERT_TRUE(tls.ok()) << tls.status();
   for (const net::Tls* used : {static_cast<net::Tls*>(nullptr), tls->get()}) {
     ServedCluster cluster({"n1"});

@@ -65,6 +65,14 @@ class PeerEvents {
 // The name that a node's certificate for its peers must have.
 inline std::string NodeUri(const raft::NodeId& node) { return Concat("tidemark:node/", node); }
 
+// Whether a certificate with `uris` may be that of `node`. One with `shared_uri` may be anybody's.
+inline bool MayBeOf(const raft::NodeId& node, const std::string& shared_uri,
+                    const std::vector<std::string>& uris) {
+  return std::any_of(uris.begin(), uris.end(), [&](const std::string& uri) {
+    return uri == NodeUri(node) || (!shared_uri.empty() && uri == shared_uri);
+  });
+}
+
 struct PeerContext {
   PeerOptions options;
   FrameCodec frames;
@@ -74,6 +82,7 @@ struct PeerContext {
   TransportFactory accept;    // for incoming connections
   TransportFactory connect;   // for outgoing ones
   bool certificates = false;  // nodes show each other certificates
+  std::string shared_uri;     // see MayBeOf
 
   // PeerPort sets these, the last two from its LinkOptions.
   PeerEvents* events = nullptr;
@@ -82,10 +91,8 @@ struct PeerContext {
 
   // Returns why the hello of `node` does not fit its certificate, or an empty string.
   std::string CertificateProblem(const Transport& transport, const raft::NodeId& node) const {
-    const std::string uri = NodeUri(node);
-    const std::vector<std::string> uris = transport.CertificateUris();
-    if (!certificates || std::find(uris.begin(), uris.end(), uri) != uris.end()) return "";
-    return Concat("the certificate of ", node, " does not contain the name URI:", uri);
+    if (!certificates || MayBeOf(node, shared_uri, transport.CertificateUris())) return "";
+    return Concat("the certificate of ", node, " does not contain the name URI:", NodeUri(node));
   }
 
   void Log(log::Level level, std::string text, std::string kind) const {

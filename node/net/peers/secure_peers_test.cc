@@ -32,8 +32,10 @@ Hello SecureHelloOf(const raft::NodeId& node) {
 }
 
 struct SecureNode {
-  SecureNode(const raft::NodeId& id, const TlsFiles& files) : peers(id) {
-    absl::StatusOr<std::unique_ptr<Security>> loaded = Security::Load(id, {.peers = files});
+  SecureNode(const raft::NodeId& id, const TlsFiles& files, const std::string& shared_name = "")
+      : peers(id) {
+    absl::StatusOr<std::unique_ptr<Security>> loaded =
+        Security::Load(id, {.peers = files, .peer_name = shared_name});
     EXPECT_TRUE(loaded.ok()) << loaded.status();
     security = *std::move(loaded);
     security->Configure(&peers.context);
@@ -94,6 +96,13 @@ TEST_F(SecurePeersTest, AHelloMustFitTheCertificate) {
   EXPECT_EQ(Refusal(n2.get(), "n2"), "");
   EXPECT_THAT(Refusal(n2.get(), "n3"),
               HasSubstr("certificate of n3 does not contain the name URI:tidemark:node/n3"));
+}
+
+TEST_F(SecurePeersTest, ASharedCertificateFitsEveryHello) {
+  n1_ = std::make_unique<SecureNode>("n1", FilesOf("n2", "peer-ca"), "tidemark:node/n2");
+  n1_->peers.Start();
+  EXPECT_EQ(Refusal(ClientTls("n2", "peer-ca").get(), "n3"), "");
+  EXPECT_THAT(Refusal(ClientTls("n1", "peer-ca").get(), "n3"), HasSubstr("certificate of n3"));
 }
 
 TEST_F(SecurePeersTest, AConnectionForUrgentMessagesKeepsItsCertificateInItsNewThread) {

@@ -1,0 +1,260 @@
+#include "common/tls/certificates.h"
+
+#include <algorithm>
+#include <cstring>
+#include <new>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "common/base/concat.h"
+#include "common/text/text_file.h"
+#include "common/tls/problems.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr std::time_t kDay = 24 * 60 * 60;
+constexpr std::time_t kWarnsBefore = 30 * kDay;
+
+absl::Status Wrong(std::string_view what, std::string_view file, std::string_view todo) {
+  return absl::InvalidArgumentError(
+      Concat("cannot use the ", what, " in ", file, ": ", TakeProblem(), ". ", todo));
+}
+
+// Returns 0 for a time that is malformed.
+std::time_t SecondsOf(const ASN1_TIME* time) {
+  std::tm parts = {};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
+}
+
+std::string DateOf(std::time_t time) {
+  std::tm parts = {};
+  char text[32];
+  return {text, std::strftime(text, sizeof text, "%F %T UTC", gmtime_r(&time, &parts))};
+}
+
+std::time_t EndOf(const X509* certificate) { return SecondsOf(X509_get0_notAfter(certificate)); }
+
+// The text changes once a day, and at the end.
+void WarnOfEnd(std::string_view what, std::time_t end, std::time_t now,
+               std::vector<std::string>* warnings) {
+  if (end - now > kWarnsBefore) return;
+  const std::time_t days = (end - now + kDay - 1) / kDay;
+  const std::string when = end <= now  ? "has expired"
+                           : days == 1 ? "expires within a day"
+                                       : Concat("expires within ", days, " days");
+  warnings->push_back(Concat(what, " ", when, ", at ", DateOf(end),
+                             ": renew it. No new connection is accepted with an expired one"));
+}
+
+bool HasAlternativeNames(const X509* certificate) {
+  return X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) >= 0;
+}
+
+std::string TextOf(const ASN1_STRING* text) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+          static_cast<size_t>(ASN1_STRING_length(text))};
+}
+
+// Without this, OpenSSL would ask for the password on the terminal.
+int GivePassword(char* into, int room, int /*encrypts*/, void* data) {
+  const auto* password = static_cast<const std::string*>(data);
+  if (password == nullptr || password->size() > static_cast<size_t>(room)) return 0;
+  return static_cast<int>(password->copy(into, password->size()));
+}
+
+absl::Status ReadKey(const TlsFiles& files, SSL_CTX* context) {
+  std::string password;
+  if (!files.key_password.empty()) {
+    absl::StatusOr<std::string> text = ReadTextFile(files.key_password);
+    if (!text.ok()) return absl::InvalidArgumentError(text.status().message());
+    password = text->substr(0, text->find('\n'));
+  }
+  SSL_CTX_set_default_passwd_cb_userdata(context, &password);
+  const bool read = SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) == 1;
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
+  if (read && SSL_CTX_check_private_key(context) == 1) return absl::OkStatus();
+  return Wrong("key", files.key,
+               Concat("It has to be that of ", files.certificate, ", in PEM, ",
+                      files.key_password.empty()
+                          ? "without a password unless a file with that is named"
+                          : Concat("and its password the first line of ", files.key_password)));
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<const Trust>> Trust::Read(const std::string& file) {
+  auto trust = std::make_shared<Trust>();
+  trust->file_ = file;
+  trust->store_.reset(X509_STORE_new(), Freed<X509_STORE_free>());
+  if (trust->store_ == nullptr) throw std::bad_alloc();
+  // An intermediate CA in the file is trusted without its root.
+  X509_STORE_set_flags(trust->store(), X509_V_FLAG_PARTIAL_CHAIN);
+  X509_LOOKUP* const lookup = X509_STORE_add_lookup(trust->store(), X509_LOOKUP_file());
+  if (lookup == nullptr || X509_load_cert_crl_file(lookup, file.c_str(), X509_FILETYPE_PEM) <= 0) {
+    return Wrong("CA", file, "It has to have the CA's certificate, in PEM");
+  }
+  ERR_clear_error();
+  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(trust->store());
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    const X509_OBJECT* const object = sk_X509_OBJECT_value(objects, i);
+    if (X509* const ca = X509_OBJECT_get0_X509(object)) trust->cas_.push_back(ca);
+    if (X509_CRL* const list = X509_OBJECT_get0_X509_CRL(object)) trust->lists_.push_back(list);
+  }
+  if (trust->cas_.empty()) {
+    return absl::InvalidArgumentError(
+        Concat(file, " has only revocation lists: put the CA's certificate before them"));
+  }
+  return trust;
+}
+
+bool Trust::Verify(X509_STORE_CTX* verification) const {
+  // OpenSSL would also take the common name of a certificate that has only URIs or addresses.
+  if (HasAlternativeNames(X509_STORE_CTX_get0_cert(verification))) {
+    X509_VERIFY_PARAM_set_hostflags(X509_STORE_CTX_get0_param(verification),
+                                    X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  }
+  if (X509_verify_cert(verification) != 1) return false;
+  if (!IsRevoked(X509_STORE_CTX_get0_chain(verification))) return true;
+  X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REVOKED);
+  return false;
+}
+
+bool Trust::Accepts(X509* certificate, STACK_OF(X509) * chain, Dates dates) const {
+  const std::unique_ptr<X509_STORE_CTX, Freed<X509_STORE_CTX_free>> verification(
+      X509_STORE_CTX_new());
+  if (verification == nullptr ||
+      X509_STORE_CTX_init(verification.get(), store(), certificate, chain) != 1) {
+    throw std::bad_alloc();
+  }
+  if (dates == Dates::kIgnored) {
+    X509_STORE_CTX_set_flags(verification.get(), X509_V_FLAG_NO_CHECK_TIME);
+  }
+  const bool accepted = Verify(verification.get());
+  ERR_clear_error();
+  return accepted;
+}
+
+X509* Trust::IssuerOf(X509* certificate) const {
+  for (X509* const ca : cas_) {
+    if (X509_check_issued(ca, certificate) == X509_V_OK) return ca;
+  }
+  return nullptr;
+}
+
+// OpenSSL's own check refuses everybody whose CA has no list or an outdated one, and looks no
+// further than the first CA that is in the file.
+bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
+  if (lists_.empty()) return false;
+  std::vector<X509*> path;
+  for (int i = 0; i < sk_X509_num(chain); ++i) path.push_back(sk_X509_value(chain, i));
+  for (X509* above = IssuerOf(path.back());
+       above != nullptr && std::find(path.begin(), path.end(), above) == path.end();
+       above = IssuerOf(above)) {
+    path.push_back(above);
+  }
+  for (size_t i = 0; i < path.size(); ++i) {
+    for (X509_CRL* const list : lists_) {
+      X509_REVOKED* entry = nullptr;
+      if (X509_CRL_get0_by_cert(list, &entry, path[i]) != 1) continue;
+      // Two CAs may have the same name, and give the same numbers.
+      if (i + 1 == path.size() || X509_CRL_verify(list, X509_get0_pubkey(path[i + 1])) == 1) {
+        return true;
+      }
+      ERR_clear_error();
+    }
+  }
+  return false;
+}
+
+// While a CA or a list is replaced, the file has the old one too.
+void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
+  std::time_t end = 0;
+  for (const X509* const ca : cas_) end = std::max(end, EndOf(ca));
+  WarnOfEnd(Concat("the CA in ", file_), end, now, warnings);
+  const auto is_current = [now](const X509_CRL* list) {
+    const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(list);
+    return next == nullptr || SecondsOf(next) > now;
+  };
+  for (const X509_CRL* const list : lists_) {
+    if (std::any_of(lists_.begin(), lists_.end(), [&](const X509_CRL* other) {
+          return is_current(other) &&
+                 X509_NAME_cmp(X509_CRL_get_issuer(list), X509_CRL_get_issuer(other)) == 0;
+        })) {
+      continue;
+    }
+    warnings->push_back(Concat("a revocation list in ", file_, " is outdated since ",
+                               DateOf(SecondsOf(X509_CRL_get0_nextUpdate(list))),
+                               ": replace it. It stays in use, and lacks what was revoked later"));
+  }
+}
+
+absl::StatusOr<std::shared_ptr<const Identity>> Identity::Read(const TlsFiles& files) {
+  auto own = std::make_shared<Identity>();
+  own->file_ = files.certificate;
+  own->holder_.reset(SSL_CTX_new(TLS_method()), Freed<SSL_CTX_free>());
+  if (own->holder_ == nullptr) throw std::bad_alloc();
+  SSL_CTX_set_default_passwd_cb(own->holder_.get(), GivePassword);
+  if (SSL_CTX_use_certificate_chain_file(own->holder_.get(), files.certificate.c_str()) != 1) {
+    return Wrong("certificate", files.certificate, "It has to be in PEM, and readable");
+  }
+  if (absl::Status read = ReadKey(files, own->holder_.get()); !read.ok()) return read;
+  if (EndOf(own->certificate()) <= std::time(nullptr)) {
+    return absl::InvalidArgumentError(
+        Concat("the certificate in ", files.certificate, " has expired: renew it"));
+  }
+  return own;
+}
+
+STACK_OF(X509) * Identity::chain() const {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(holder_.get(), &chain);
+  return chain;
+}
+
+std::string Identity::Flaw(Side side) const {
+  const std::time_t begin = SecondsOf(X509_get0_notBefore(certificate()));
+  if (begin > std::time(nullptr)) {
+    return Concat("the certificate in ", file_, " is not valid before ", DateOf(begin),
+                  ": compare the clocks of this machine and the CA's");
+  }
+  const auto lacks = [this](int purpose) {
+    return X509_check_purpose(certificate(), purpose, /*ca=*/0) != 1;
+  };
+  const bool no_server = side != Side::kConnects && lacks(X509_PURPOSE_SSL_SERVER);
+  const bool no_client = side != Side::kAccepts && lacks(X509_PURPOSE_SSL_CLIENT);
+  if (!no_server && !no_client) return "";
+  return Concat("the certificate in ", file_, " is for another purpose: it needs the key usages ",
+                no_server ? "serverAuth" : "clientAuth", " and digitalSignature");
+}
+
+void Identity::Warn(std::time_t now, std::vector<std::string>* warnings) const {
+  WarnOfEnd(Concat("the certificate in ", file_), EndOf(certificate()), now, warnings);
+  STACK_OF(X509)* const cas = chain();
+  for (int i = 0; i < sk_X509_num(cas); ++i) {
+    WarnOfEnd(Concat("the certificate of a CA in ", file_), EndOf(sk_X509_value(cas, i)), now,
+              warnings);
+  }
+}
+
+std::vector<std::string> UrisOf(const X509* certificate) {
+  std::vector<std::string> uris;
+  const auto add_host = [&uris](const ASN1_STRING* host) {
+    uris.push_back(Concat("dns:", absl::AsciiStrToLower(TextOf(host))));
+  };
+  if (!HasAlternativeNames(certificate)) {
+    const X509_NAME* const subject = X509_get_subject_name(certificate);
+    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at >= 0) add_host(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  }
+  const std::unique_ptr<GENERAL_NAMES, Freed<GENERAL_NAMES_free>> names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type == GEN_URI) uris.push_back(TextOf(name->d.uniformResourceIdentifier));
+    if (name->type == GEN_DNS) add_host(name->d.dNSName);
+  }
+  return uris;
+}
+
+}  // namespace tidemark::net

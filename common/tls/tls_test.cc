@@ -1,0 +1,224 @@
+#include "common/tls/tls.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <initializer_list>
+
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using State = IoResult::State;
+using Parts = std::initializer_list<const char*>;
+
+std::string Made(const std::string& file) {
+  static const bool made = std::system(R"(common/tls/chains_for_test.sh "$TEST_TMPDIR/c")") == 0;
+  EXPECT_TRUE(made);
+  return Concat(std::getenv("TEST_TMPDIR"), "/c/", file);
+}
+
+// Writes the PEM files `parts` into one, and returns its path.
+std::string Joined(const std::string& file, Parts parts) {
+  std::ofstream out(Made(file));
+  for (const char* part : parts) out << std::ifstream(Made(Concat(part, ".pem"))).rdbuf();
+  return Made(file);
+}
+
+// One side, with the files NAME-own and NAME-ca.
+std::unique_ptr<Tls> Loaded(const std::string& name, Side side, Parts own, Parts ca) {
+  absl::StatusOr<std::unique_ptr<Tls>> tls = Tls::Load(
+      {Joined(name + "-own", own), Made("leaf.key"), Joined(name + "-ca", ca)}, {.side = side});
+  EXPECT_EQ(tls.status(), absl::OkStatus());
+  return *std::move(tls);
+}
+std::unique_ptr<Tls> Server(Parts own, Parts ca) {
+  return Loaded("server", Side::kAccepts, own, ca);
+}
+std::unique_ptr<Tls> Caller(Parts own, Parts ca) {
+  return Loaded("caller", Side::kConnects, own, ca);
+}
+
+struct Pair {
+  Pair(const Tls& accepts, const Tls& connects, const std::string& host = "") {
+    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    server = accepts.Accept(fds[0]);
+    caller = connects.Connect(fds[1], host);
+    for (State state = State::kAwaitsReadable; state == State::kAwaitsReadable;) {
+      if (caller->Handshake().state == State::kFailed) {
+        problem = "caller: " + caller->problem();
+        return;
+      }
+      state = server->Handshake().state;
+      if (state == State::kFailed) problem = "server: " + server->problem();
+    }
+  }
+  ~Pair() {
+    for (const int fd : fds) close(fd);
+  }
+
+  int fds[2] = {-1, -1};
+  std::unique_ptr<Transport> server;
+  std::unique_ptr<Transport> caller;
+  std::string problem;
+};
+
+// What a server with this CA file says about a caller that shows `own`.
+std::string Verdict(Parts ca, Parts own) {
+  return Pair(*Server({"by-root"}, ca), *Caller(own, {"root"})).problem;
+}
+
+TEST(Tls, AnIntermediateWorksAsTheCa) {
+  EXPECT_EQ(Verdict({"issuer"}, {"by-issuer"}), "");
+  EXPECT_THAT(Verdict({"issuer"}, {"by-root"}), HasSubstr("not signed by the CA"));
+}
+
+TEST(Tls, RevocationCoversTheWholeChain) {
+  EXPECT_EQ(Verdict({"root", "empty-list"}, {"by-issuer", "issuer"}), "");
+  for (const Parts& ca : {Parts{"root", "list"}, Parts{"root", "issuer", "list"},
+                          Parts{"issuer", "list"}, Parts{"root", "empty-list", "list"}}) {
+    EXPECT_THAT(Verdict(ca, {"by-issuer", "issuer"}), HasSubstr("revoked"));
+  }
+  EXPECT_EQ(Verdict({"root", "list"}, {"by-root"}), "");
+}
+
+TEST(Tls, AnOutdatedListRevokesWhatItNamesAndNothingElse) {
+  EXPECT_EQ(Verdict({"root", "outdated-list"}, {"by-root"}), "");
+  EXPECT_THAT(Verdict({"root", "outdated-list"}, {"by-issuer", "issuer"}), HasSubstr("revoked"));
+}
+
+TEST(Tls, AListConcernsOnlyItsOwnCa) {
+  EXPECT_EQ(Verdict({"root", "stranger", "list"}, {"by-stranger"}), "");
+  EXPECT_EQ(Verdict({"namesake", "list"}, {"by-namesake"}), "");
+}
+
+TEST(Tls, ACommonNameCountsOnlyWithoutAlternativeNames) {
+  const auto caller = Caller({"by-root"}, {"root"});
+  EXPECT_EQ(Pair(*Server({"only-common-name"}, {"root"}), *caller, "db.example").problem, "");
+  EXPECT_THAT(Pair(*Server({"only-uri"}, {"root"}), *caller, "db.example").problem,
+              HasSubstr("does not name the host db.example"));
+}
+
+TEST(Tls, ANameMayEndInADot) {
+  const auto server = Server({"by-root"}, {"root"});
+  EXPECT_EQ(Pair(*server, *Caller({"by-root"}, {"root"}), "db.example.").problem, "");
+  EXPECT_NE(Pair(*server, *Caller({"by-root"}, {"root"}), "other.example.").problem, "");
+}
+
+TEST(Tls, AReloadKeepsTheCertificateIfTheNewOneIsUseless) {
+  const auto peer = Loaded("peer", Side::kBoth, {"renewed"}, {"root", "list"});
+  const auto caller = Caller({"by-root"}, {"root"});
+  const std::pair<const char*, const char*> useless[] = {{"later", "not valid before 2100-01-01"},
+                                                         {"only-server", "clientAuth"},
+                                                         {"only-client", "serverAuth"},
+                                                         {"by-stranger", "not signed by the CA"},
+                                                         {"by-issuer", "lacks the certificates"},
+                                                         {"list", "cannot use the certificate"}};
+  for (const auto& [file, why] : useless) {
+    Joined("peer-own", {file});
+    const Reloaded reloaded = peer->Reload(/*always=*/true);
+    ASSERT_EQ(reloaded.problems.size(), 1u) << file;
+    EXPECT_THAT(MessageOf(reloaded.problems[0]), HasSubstr(why));
+    EXPECT_THAT(Pair(*peer, *caller).caller->CertificateUris(), Contains("test:renewed")) << file;
+  }
+}
+
+TEST(Tls, ACertificateIsTakenOnceItsCaIsThere) {
+  const auto peer = Loaded("peer", Side::kBoth, {"by-root"}, {"root"});
+  Joined("peer-own", {"by-stranger", "stranger"});
+  EXPECT_FALSE(peer->Reload(/*always=*/false).taken);
+  Joined("peer-ca", {"root", "stranger"});
+  EXPECT_THAT(peer->Reload(/*always=*/false).problems, IsEmpty());
+  EXPECT_EQ(Pair(*peer, *Caller({"by-root"}, {"stranger"})).problem, "");
+}
+
+TEST(Tls, TheOwnCertificateNeedNotBeOfTheCallersCa) {
+  const auto server = Server({"by-root"}, {"stranger"});
+  Joined("server-own", {"renewed"});
+  EXPECT_THAT(server->Reload(/*always=*/false).problems, IsEmpty());
+  EXPECT_THAT(server->Warnings(std::time(nullptr)), IsEmpty());
+}
+
+TEST(Tls, ARevocationIsTakenWhileTheOwnCertificateIsUseless) {
+  const auto server = Server({"by-root"}, {"root"});
+  const Pair pair(*server, *Caller({"by-issuer", "issuer"}, {"root"}));
+  EXPECT_TRUE(pair.server->CertificateStillValid());
+  Joined("server-own", {"later"});
+  Joined("server-ca", {"root", "list"});
+  EXPECT_TRUE(server->Reload(/*always=*/false).taken);
+  EXPECT_FALSE(pair.server->CertificateStillValid());
+}
+
+TEST(Tls, ACallerTakesItsRenewedCertificate) {
+  const auto server = Server({"by-root"}, {"root"});
+  const auto caller = Caller({"by-root"}, {"root"});
+  Joined("caller-own", {"renewed"});
+  EXPECT_THAT(Pair(*server, *caller).server->CertificateUris(), Contains("test:renewed"));
+  Joined("caller-own", {});
+  EXPECT_THAT(Pair(*server, *caller).server->CertificateUris(), Contains("test:renewed"));
+}
+
+TEST(Tls, WarnsFromThirtyDaysBeforeTheEnd) {
+  const auto server = Server({"by-root"}, {"root"});
+  const auto after = [&](int days) {
+    return server->Warnings(std::time(nullptr) + days * 86'400L);
+  };
+  EXPECT_THAT(after(334), IsEmpty());
+  EXPECT_THAT(after(335), ElementsAre(AllOf(HasSubstr("server-own"), HasSubstr("within 30 days"))));
+  EXPECT_THAT(after(365), ElementsAre(HasSubstr("has expired")));
+  EXPECT_THAT(after(3640), Contains(AllOf(HasSubstr("the CA in"), HasSubstr("within 10 days"))));
+}
+
+TEST(Tls, WarnsOfWhatItUsesAllTheSame) {
+  const auto warnings = [](Parts own, Parts ca) {
+    return Loaded("peer", Side::kBoth, own, ca)->Warnings(std::time(nullptr));
+  };
+  EXPECT_THAT(warnings({"by-root"}, {"root", "outdated-empty-list"}),
+              ElementsAre(HasSubstr("outdated since 2020-02-01")));
+  EXPECT_THAT(warnings({"by-root"}, {"root", "outdated-empty-list", "list"}), IsEmpty());
+  EXPECT_THAT(warnings({"only-server"}, {"root"}), ElementsAre(HasSubstr("clientAuth")));
+  EXPECT_THAT(warnings({"by-stranger"}, {"root"}), ElementsAre(HasSubstr("not signed by the CA")));
+}
+
+TEST(Tls, AnEncryptedKeyNeedsItsPassword) {
+  const auto load = [](const std::string& password) {
+    std::ofstream(Made("password")) << password;
+    const TlsFiles files{Made("by-root.pem"), Made("encrypted.key"), Made("root.pem"),
+                         Made("password")};
+    return MessageOf(Tls::Load(files).status());
+  };
+  for (const char* saved : {"se cret", "se cret\n", "\xEF\xBB\xBFse cret\r\n", "se cret \n\n"}) {
+    EXPECT_EQ(load(saved), "") << saved;
+  }
+  EXPECT_THAT(load("wrong\n"), AllOf(HasSubstr("first line of"), HasSubstr("/c/password")));
+}
+
+TEST(Tls, AnEndThatComesWithDataIsNotLost) {
+  const Pair pair(*Server({"by-root"}, {"root"}), *Caller({"by-root"}, {"root"}));
+  ASSERT_EQ(pair.caller->Write("last").state, State::kDone);
+  pair.caller->CloseOutput();
+  char buffer[100];
+  EXPECT_EQ(pair.server->Read(absl::MakeSpan(buffer)).bytes, 4u);
+  EXPECT_TRUE(pair.server->HasBufferedInput());
+  EXPECT_EQ(pair.server->Read(absl::MakeSpan(buffer)).state, State::kEndOfInput);
+}
+
+TEST(Tls, AWriteToAClosedConnectionRaisesNoSignal) {
+  const Pair pair(*Server({"by-root"}, {"root"}), *Caller({"by-root"}, {"root"}));
+  ASSERT_EQ(shutdown(pair.fds[0], SHUT_RDWR), 0);
+  EXPECT_EQ(pair.caller->Write("too late").state, State::kFailed);
+}
+
+}  // namespace
+}  // namespace tidemark::net
