@@ -2,7 +2,9 @@
 
 #include "CLI/CLI.hpp"
 #include "client_cli/exit_status.h"
+#include "common/process/command_line.h"
 #include "common/process/program.h"
+#include "common/process/variables.h"
 
 namespace tidemark::cli {
 namespace {
@@ -147,6 +149,8 @@ std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
   CLI::App app("A client for Tidemark clusters that reads its own writes", "client_cli");
   Flags flags;
   Describe(&app, &flags);
+  GuardValues(&app);
+  for (const std::string& warning : UnknownVariables(VariablesOf::kClient)) WarnOnStderr(warning);
   try {
     app.parse(argc, argv);
     CheckValues(argc, argv, app.remaining_size());

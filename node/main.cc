@@ -14,8 +14,10 @@
 #include "common/base/concat.h"
 #include "common/base/last_words.h"
 #include "common/base/time.h"
+#include "common/process/command_line.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
+#include "common/process/variables.h"
 #include "node/flags/node_flags.h"
 #include "node/host/exit_status.h"
 #include "node/inspect/commands.h"
@@ -171,6 +173,8 @@ int Main(int argc, char** argv) {
   const CLI::App* const serve = app.add_subcommand("serve",
                                                    "serve clients and other nodes over TCP instead "
                                                    "of stdin and stdout: see `node serve --help`");
+  std::vector<std::string> warnings = UnknownVariables(VariablesOf::kNode);
+  GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -191,6 +195,7 @@ int Main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   flags.node.log.virtual_time = flags.clock == "virtual";
   log::Log log(STDERR_FILENO, flags.node.log);
+  for (const std::string& warning : warnings) log.Tell(Time(), {log::Level::kWarning, warning});
   const bool auto_data_dir = flags.node.data_dir == "auto";
   if (!ResolveDataDir(&flags, &log)) return host::kExitStorage;
   stdio::StdioOptions options = ToOptions(flags, app.count("--seed") > 0);

@@ -9,10 +9,30 @@ cc_library(
 
 cc_library(
     name = "program",
-    srcs = ["program.cc"],
-    hdrs = ["program.h"],
+    srcs = [
+        "program.cc",
+        "variables.cc",
+    ],
+    hdrs = [
+        "command_line.h",
+        "program.h",
+        "variables.h",
+    ],
     deps = [
         ":standard_streams",
+        ":typed_values",
+        "//common/base",
+        "//common/text",
+        "//third_party:absl",
+        "//third_party:cli11",
+    ],
+)
+
+cc_library(
+    name = "typed_values",
+    srcs = ["typed_values.cc"],
+    hdrs = ["typed_values.h"],
+    deps = [
         "//common/base",
         "//common/text",
     ],

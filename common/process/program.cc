@@ -77,6 +77,10 @@ void BeginProgram(const char* program) {
   std::set_terminate(EndUncaught);
 }
 
+void WarnOnStderr(const std::string& text) {
+  std::fprintf(stderr, "%s: warning: %s\n", name, OneLine(text).c_str());
+}
+
 void RequireAddressSpace(size_t bytes) {
   void* const room = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (room == MAP_FAILED) NoMemory();

@@ -22,6 +22,9 @@ inline constexpr int kNoResources = 8;
 // process in this way even before main.
 void BeginProgram(const char* program);
 
+// The line begins with the name that BeginProgram was given.
+void WarnOnStderr(const std::string& text);
+
 // Ends the process as for a lack of memory if the system would not map so many more bytes.
 // Allocates nothing, so it may be called before main.
 void RequireAddressSpace(size_t bytes);

@@ -1,0 +1,64 @@
+// What holds for the values of flags in all our programs. It has no source of its own, because each
+// source that includes CLI11 takes the compiler several seconds.
+#ifndef TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_
+#define TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_
+
+#include <functional>
+#include <string>
+
+#include "CLI/CLI.hpp"
+#include "common/base/concat.h"
+#include "common/process/program.h"
+#include "common/process/typed_values.h"
+#include "common/text/one_line.h"
+
+namespace tidemark {
+
+using Warner = std::function<void(const std::string&)>;
+
+// CLI11 reads 010 as 8, and -1 as the largest size.
+inline void ReadNumbersAsDecimal(CLI::App* app) {
+  for (CLI::Option* option : app->get_options()) {
+    const std::string type = Concat(":", option->get_type_name());  // ":MIN MAX:INT in [1 - 9]"
+    const bool is_signed = type.find(":INT") != std::string::npos;
+    if (!is_signed && type.find(":UINT") == std::string::npos && type != ":BYTES") continue;
+    const bool may_wrap = option->check_lname("seed");  // any bits will do
+    const auto rewrite = [=](std::string& text) {
+      return MakeDecimal(&text, is_signed || (may_wrap && text.starts_with('-')));
+    };
+    option->transform(CLI::Validator(rewrite, ""));
+  }
+  for (CLI::App* command : app->get_subcommands({})) ReadNumbersAsDecimal(command);
+}
+
+// Throws CLI::ValidationError. This is no validator, because CLI11 2.4 ignores a variable whose
+// value a validator refuses.
+inline void CheckPaths(const CLI::App& app, const Warner& warn) {
+  for (const CLI::Option* option : app.get_options()) {
+    const std::string type = option->get_type_name();
+    const bool is_path = type.starts_with("FILE") || type.starts_with("DIR") || type == "PATH";
+    // The other arguments name what must exist anyway.
+    if (!is_path || !option->nonpositional()) continue;
+    for (const std::string& path : option->results()) {
+      const PathDoubt doubt = DoubtAbout(path);
+      if (doubt.refused) throw CLI::ValidationError(option->get_name(), doubt.text);
+      if (!doubt.text.empty()) warn(Concat(option->get_name(), ": ", doubt.text));
+    }
+  }
+  for (const CLI::App* command : app.get_subcommands()) CheckPaths(*command, warn);
+}
+
+// To be called when `app` has all its options and commands. Its parse then reads integers with
+// MakeDecimal, checks the flags whose type is FILE, DIR or PATH with DoubtAbout, and has errors
+// that are safe to print.
+inline void GuardValues(CLI::App* app, const Warner& warn = WarnOnStderr) {
+  ReadNumbersAsDecimal(app);
+  app->parse_complete_callback([app, warn] { CheckPaths(*app, warn); });
+  app->failure_message([](const CLI::App* failed, const CLI::Error& error) {
+    return CLI::FailureMessage::simple(failed, CLI::Error(error.get_name(), OneLine(error.what())));
+  });
+}
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_

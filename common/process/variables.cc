@@ -1,0 +1,84 @@
+#include "common/process/variables.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <string_view>
+
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark {
+namespace {
+
+constexpr std::string_view kPrefix = "TIDEMARK_";
+// One for each flag of `node serve`.
+constexpr char kOfNode[] =
+    "ADVERTISE_CLIENT ADVERTISE_PEER BOOTSTRAP CLIENT_CA CLIENT_CERT CLIENT_KEY "
+    "CLIENT_KEY_PASSWORD_FILE CLIENT_LISTEN CLUSTER CONFIG DATA_DIR ELECTION_TIMEOUT_MS "
+    "FOLLOWER_WAIT_MS FORCE_NEW_CLUSTER HEARTBEAT_MS ID INSECURE_NETWORK IN_MEMORY IO_THREADS "
+    "JOIN LEARNERS LOG_FORMAT LOG_LEVEL MAX_ANSWER_BYTES MAX_CONNECTIONS MAX_KEY_BYTES "
+    "MAX_LINE_BYTES MAX_OPEN_BYTES MAX_VALUE_BYTES MAX_WAITING_READS ON_ROLLBACK PEER_CA "
+    "PEER_CERT PEER_CERT_NAME PEER_KEY PEER_KEY_PASSWORD_FILE PEER_LISTEN PRINT_CONFIG READMIT "
+    "RECORD RECORD_BYTES REQUEST_TIMEOUT_MS SEGMENT_BYTES SNAPSHOT_LOG_BYTES "
+    "SNAPSHOT_SEND_BYTES_PER_S TOKENS";
+constexpr char kOfClient[] = "CA CERT CONNECT KEY KEY_PASSWORD_FILE SESSION_FILE TOKEN_FILE";
+
+std::vector<std::string> NamesIn(const char* list) { return absl::StrSplit(list, ' '); }
+
+bool IsIn(const char* list, std::string_view name) {
+  return Concat(" ", list, " ").find(Concat(" ", name, " ")) != std::string::npos;
+}
+
+// Kubernetes gives each container variables for all services, and these may be called "tidemark" or
+// "tidemark-peers": …_SERVICE_HOST, …_SERVICE_PORT_NAME, …_PORT, …_PORT_7411_TCP_ADDR.
+bool IsOfAService(std::string_view variable) {
+  if (variable.ends_with("_SERVICE_HOST") || variable.ends_with("_PORT")) return true;
+  if (variable.find("_SERVICE_PORT_") != std::string_view::npos) return true;
+  constexpr std::string_view kPort = "_PORT_";
+  const size_t port = variable.rfind(kPort);
+  if (port == std::string_view::npos) return false;
+  return variable.substr(port + kPort.size()).find_first_of("0123456789") == 0;
+}
+
+// The share of the letters that both have in the same order. By the number of edits, TOKEN would be
+// nearer to KEY than to TOKEN_FILE.
+double Likeness(std::string_view typed, std::string_view known) {
+  std::vector<int> common(known.size() + 1);  // with each beginning of `known`
+  for (const unsigned char letter : typed) {
+    const std::vector<int> before = common;
+    for (size_t i = 0; i < known.size(); ++i) {
+      common[i + 1] =
+          std::toupper(letter) == known[i] ? before[i] + 1 : std::max(before[i + 1], common[i]);
+    }
+  }
+  return common.back() / static_cast<double>(typed.size() + known.size());
+}
+
+}  // namespace
+
+std::vector<std::string> UnknownVariables(VariablesOf program) {
+  std::vector<std::string> warnings;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view setting = *entry;
+    const std::string_view variable = setting.substr(0, setting.find('='));
+    const bool is_set = setting.size() > variable.size() + 1;
+    if (!variable.starts_with(kPrefix) || !is_set || IsOfAService(variable)) continue;
+    const std::string_view name = variable.substr(kPrefix.size());
+    if (IsIn(kOfNode, name) || IsIn(kOfClient, name)) continue;
+    const std::vector<std::string> own =
+        NamesIn(program == VariablesOf::kNode ? kOfNode : kOfClient);
+    const auto nearest =
+        std::max_element(own.begin(), own.end(), [name](const auto& one, const auto& other) {
+          return Likeness(name, one) < Likeness(name, other);
+        });
+    warnings.push_back(Concat("the variable ", OneLine(variable, 100),
+                              " is unknown and has no effect; the nearest name is ", kPrefix,
+                              *nearest));
+  }
+  return warnings;
+}
+
+}  // namespace tidemark

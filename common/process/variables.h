@@ -1,0 +1,19 @@
+// The variables that our programs take from the environment. A node and a client often share one,
+// so each has to know those of the other.
+#ifndef TIDEMARK_COMMON_PROCESS_VARIABLES_H_
+#define TIDEMARK_COMMON_PROCESS_VARIABLES_H_
+
+#include <string>
+#include <vector>
+
+namespace tidemark {
+
+enum class VariablesOf { kNode, kClient };
+
+// Returns a warning for each TIDEMARK_* variable that is set and that no program reads. It names
+// the nearest one of `program`, and never a value, which may be a secret.
+std::vector<std::string> UnknownVariables(VariablesOf program);
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_PROCESS_VARIABLES_H_
