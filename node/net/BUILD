@@ -17,7 +17,7 @@ bundled_library(
     ],
     deps = [
         "//common/base",
-        "//common/text:whole_file",
+        "//common/text:text_file",
         "//common/tls",
         "//node/server:interface",
         "//protocol",

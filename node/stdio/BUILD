@@ -29,6 +29,7 @@ bundled_library(
         "//common/base",
         "//common/json",
         "//common/text:line_splitter",
+        "//common/text:text_file",
         "//node/disk",
         "//node/events",
         "//node/host:local_node",

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <memory>
+#include <string_view>
 
 namespace tidemark::stdio {
 namespace {
@@ -14,7 +15,7 @@ constexpr size_t kChunkBytes = size_t{128} << 10;
 
 }  // namespace
 
-LineReader::State LineReader::Read(const Handler& handler) {
+LineReader::State LineReader::Read(const TextStream::Handler& handler) {
   // Not zeroed, so that a node that reads little takes little memory.
   static thread_local const auto chunk = std::make_unique_for_overwrite<char[]>(kChunkBytes);
   ssize_t got = 0;
@@ -25,17 +26,11 @@ LineReader::State LineReader::Read(const Handler& handler) {
     return errno == EAGAIN || errno == EWOULDBLOCK ? State::kOpen : State::kFailed;
   }
   if (got > 0) {
-    Take(std::string_view(chunk.get(), static_cast<size_t>(got)), handler);
+    lines_.Take(std::string_view(chunk.get(), static_cast<size_t>(got)), handler);
     return State::kOpen;
   }
-  if (const auto last = lines_.Last()) handler(last->text, last->truncated);
+  lines_.End(handler);
   return State::kEnded;
-}
-
-void LineReader::Take(std::string_view bytes, const Handler& handler) {
-  while (!bytes.empty()) {
-    if (const auto line = lines_.Next(&bytes)) handler(line->text, line->truncated);
-  }
 }
 
 }  // namespace tidemark::stdio

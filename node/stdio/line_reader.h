@@ -1,27 +1,21 @@
-// Reads lines from a file descriptor. A sender cannot make it use more than a limited amount of
-// memory.
+// Reads the lines that are not empty from a file descriptor. A sender cannot make it use more than
+// a limited amount of memory.
 #ifndef TIDEMARK_NODE_STDIO_LINE_READER_H_
 #define TIDEMARK_NODE_STDIO_LINE_READER_H_
 
 #include <cstddef>
-#include <functional>
-#include <string_view>
-#include <utility>
 
 #include "common/text/line_splitter.h"
+#include "common/text/text_file.h"
 
 namespace tidemark::stdio {
 
 class LineReader {
  public:
-  // If `truncated`, the line was longer than allowed and `line` is its beginning. `line` is valid
-  // during the call only.
-  using Handler = std::function<void(std::string_view line, bool truncated)>;
-
   // Reads from `fd` and leaves it open. Lines may have up to `max_line_bytes` bytes, or more if
   // `exemption` allows it.
-  LineReader(int fd, size_t max_line_bytes, LineSplitter::Exemption exemption)
-      : fd_(fd), lines_(max_line_bytes, std::move(exemption)) {}
+  LineReader(int fd, size_t max_line_bytes, const LineSplitter::Exemption& exemption)
+      : fd_(fd), lines_(max_line_bytes, exemption) {}
 
   // See LineSplitter::set_max_bytes.
   void set_max_line_bytes(size_t bytes) { lines_.set_max_bytes(bytes); }
@@ -33,13 +27,11 @@ class LineReader {
   };
   // Reads once, and calls `handler` for each complete line. At the end of the input also calls it
   // for the last line if that has no newline. Blocks until there is something to read.
-  State Read(const Handler& handler);
+  State Read(const TextStream::Handler& handler);
 
  private:
-  void Take(std::string_view bytes, const Handler& handler);
-
   const int fd_;
-  LineSplitter lines_;
+  TextStream lines_;
 };
 
 }  // namespace tidemark::stdio

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/short_text.h"
 #include "node/disk/workers.h"
@@ -88,8 +89,7 @@ host::ExitStatus StdioDriver::Loop() {
   while (!stopped_) {
     WaitForInput();
     if (stopped_) break;
-    const auto state =
-        reader_.Read([this](std::string_view line, bool truncated) { TakeLine(line, truncated); });
+    const auto state = reader_.Read([this](const TextLine& line) { TakeLine(line); });
     if (state != LineReader::State::kOpen) return EndOfInput(state);
     StepPending();
     // Even if all lines were refused: otherwise a flood of such lines would stop time.
@@ -135,9 +135,17 @@ Time StdioDriver::Now() const {
   return Time{std::chrono::duration_cast<std::chrono::microseconds>(since).count()};
 }
 
-void StdioDriver::TakeLine(std::string_view line, bool truncated) {
+void StdioDriver::TakeLine(const TextLine& line) {
   if (stopped_) return;
-  wire::Incoming incoming = wire::Decode(line, truncated, gateway_);
+  // Empty lines are skipped without a word, but golden transcripts hold `status` to counting them.
+  rejected_ += line.number - std::exchange(last_line_, line.number) - 1;
+  if (!line.problem.empty()) {
+    ++rejected_;
+    return Log(log::Level::kWarning, Concat("refused a message: ", line.problem), kRefused);
+  }
+  // A mark may begin a file. Later it is a fault of the sender, who is told so.
+  const std::string_view text = line.number == 1 ? line.text : line.with_marks;
+  wire::Incoming incoming = wire::Decode(text, line.truncated, gateway_);
   incoming_id_ = incoming.id;
   if (seen_ids_ != nullptr && incoming.id) seen_ids_->Saw(*incoming.id);
   std::visit([&](auto& message) { Take(incoming.dest, message); }, incoming.message);

@@ -58,7 +58,7 @@ class StdioDriver : private host::FrontEnd {
   int WaitMs() const;
   Time Now() const;
 
-  void TakeLine(std::string_view line, bool truncated);
+  void TakeLine(const TextLine& line);
   void Take(const std::string& dest, wire::InitRequest& init);
   void Take(const std::string& dest, wire::AdvanceRequest& advance);
   void Take(const std::string& dest, server::ClientRequest& request);
@@ -121,6 +121,7 @@ class StdioDriver : private host::FrontEnd {
   log::Log* const log_;
   wire::GatewayOptions gateway_;
   LineReader reader_;
+  size_t last_line_ = 0;  // its number
 
   std::unique_ptr<host::LocalNode> node_;  // null until init
   std::vector<server::Input> pending_;

@@ -4,8 +4,9 @@
 #include <sstream>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
-#include "common/text/whole_file.h"
+#include "common/text/text_file.h"
 #include "common/tls/sha256.h"
 
 namespace tidemark::net {
@@ -24,7 +25,7 @@ absl::StatusOr<std::unique_ptr<Tokens>> Tokens::Load(const std::string& path) {
 }
 
 absl::Status Tokens::Reload() {
-  const absl::StatusOr<std::string> text = ReadWholeFile(path_);
+  const absl::StatusOr<std::string> text = ReadTextFile(path_);
   if (!text.ok()) return text.status();
   absl::StatusOr<Table> table = Parse(*text, path_);
   if (!table.ok()) return table.status();
@@ -36,11 +37,9 @@ absl::Status Tokens::Reload() {
 
 absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::string& path) {
   Table table;
-  std::istringstream lines(text);
-  int number = 0;
-  for (std::string line; std::getline(lines, line);) {
-    ++number;
-    std::istringstream words(line);
+  for (const TextLine& line : TextLines(text)) {
+    // Pasted from a page, a no-break space would become a part of the id.
+    std::istringstream words(absl::StrReplaceAll(std::string(line.text), {{"\u00A0", " "}}));
     std::string id;
     std::string access;
     std::string hash;
@@ -49,7 +48,7 @@ absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::
     const std::optional<Access> named = AccessNamed(access);
     if (!named || !IsHash(hash) || id.find('.') != std::string::npos) {
       return absl::InvalidArgumentError(
-          Concat(path, ", line ", number,
+          Concat(path, ", line ", line.number,
                  ": expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
                  "lower-case hexadecimal digits"));
     }
