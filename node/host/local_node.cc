@@ -1,5 +1,7 @@
 #include "node/host/local_node.h"
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -7,6 +9,7 @@
 #include "node/host/exit_status.h"
 #include "node/kv/state_machine.h"
 #include "node/storage/largest_entry.h"
+#include "node/storage/log/identity.h"
 
 namespace tidemark::host {
 namespace {
@@ -87,6 +90,12 @@ void LocalNode::Begin(Time now) {
         Concat(start_->node_id(),
                " keeps its data only in memory, because it was started without --data-dir: the "
                "data is lost when the process ends, and the next start is a new incarnation"));
+  } else if (!start_->is_replay()) {
+    std::error_code ignored;
+    const std::filesystem::path own = std::filesystem::path(start_->options().directory) /
+                                      storage::DirectoryName(start_->node_id());
+    front_end_->Log(log::Level::kInfo, Concat(start_->node_id(), " keeps its data in ",
+                                              std::filesystem::absolute(own, ignored).string()));
   }
   AdoptLimits();
   TakeFromDisk(now);

@@ -79,6 +79,8 @@ class NodeStart {
   // Whether the storage that was opened last is not the node's first: it has moved a directory
   // aside, or has become another incarnation. Then a cluster exists, and it must not bootstrap one.
   bool had_data() const { return had_data_; }
+  // Whether nothing that the node does or logs may depend on where and when it runs.
+  bool is_replay() const { return entropy_ == nullptr; }
   const StartOptions& options() const { return options_; }
   const raft::NodeId& node_id() const { return owner_.node_id; }
 
