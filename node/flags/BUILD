@@ -4,20 +4,35 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])
 
+# By itself, because toml++ takes the compiler several seconds.
+cc_library(
+    name = "config_file",
+    srcs = ["config_file.cc"],
+    hdrs = ["config_file.h"],
+    deps = [
+        "//common/base",
+        "//common/process:typed_values",
+        "//common/text",
+        "//common/text:text_file",
+        "//third_party:absl",
+        "//third_party:toml",
+    ],
+)
+
 bundled_library(
     name = "flags",
     srcs = [
-        "config_file.cc",
         "node_flags.cc",
         "settings.cc",
     ],
     hdrs = [
-        "config_file.h",
         "node_flags.h",
         "settings.h",
     ],
     deps = [
+        ":config_file",
         "//common/base",
+        "//common/process:program",
         "//common/text",
         "//node/host:start",
         "//node/log",
@@ -34,11 +49,27 @@ bundled_library(
     ],
 )
 
+sh_test(
+    name = "typed_test",
+    size = "medium",
+    srcs = ["typed_test.sh"],
+    data = [
+        "typed_test.py",
+        "//:tools/token",
+        "//client_cli",
+        "//node",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",
     deps = [
+        ":config_file",
         ":flags",
+        "//common/base",
+        "//common/text",
+        "//common/text/testing:saved_forms",
         "//node/log",
         "//node/log:notice",
         "//node/server",

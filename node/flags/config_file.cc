@@ -1,189 +1,176 @@
 #include "node/flags/config_file.h"
 
+// toml++ 3.3 asserts on some malformed names of tables, for which it also has an error.
+#define TOML_ASSERT(condition) static_cast<void>(0)
+#define TOML_ENABLE_FORMATTERS 0
+#include <toml++/toml.h>
+
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/process/typed_values.h"
+#include "common/text/character.h"
 #include "common/text/one_line.h"
+#include "common/text/text_file.h"
 #include "common/text/trimmed.h"
 
 namespace tidemark::flags {
 namespace {
 
-struct Escape {
-  char letter;
-  char meaning;
-};
-constexpr Escape kEscapes[] = {{'"', '"'}, {'\\', '\\'}, {'n', '\n'}, {'r', '\r'}, {'t', '\t'}};
+// TOML allows only UTF-8 without control characters. So a byte NN that is not plain ASCII passes
+// through toml++ as the private character U+10FFNN, whose UTF-8 begins with this.
+constexpr std::string_view kWrapped = "\xF4\x8F";
 
-// After a problem, the functions that read something return what they have.
-class ConfigParser {
- public:
-  explicit ConfigParser(std::string_view text) : rest_(text) {}
-
-  std::vector<ConfigEntry> TakeAll();
-  // The first problem, or an empty string.
-  const std::string& problem() const { return problem_; }
-
- private:
-  bool Begins(char c) const { return !rest_.empty() && rest_.front() == c; }
-  char Take() {
-    const char c = rest_.front();
-    if (c == '\n') ++line_;
-    rest_.remove_prefix(1);
-    return c;
+std::string WrapBytes(std::string_view text) {
+  std::string out;
+  for (const unsigned char c : text) {
+    const bool plain = c == '\t' || c == '\n' || (c >= ' ' && c < 0x7F);
+    if (!plain) out.append(kWrapped).push_back(static_cast<char>(0xBC | c >> 6));
+    out += static_cast<char>(plain ? c : 0x80 | (c & 0x3F));
   }
-  // Takes the text before the first of these characters.
-  std::string_view TakeUntil(std::string_view ends);
-  void SkipBlanks() { SkipAnyOf(" \t\r"); }
-  void SkipAnyOf(std::string_view blanks);
-  // Skips blanks, comments and the ends of lines.
-  void SkipLines();
-  void Complain(std::string_view what);
-
-  ConfigEntry TakeEntry();
-  void TakeList(std::vector<std::string>* values);
-  // `ends` are the characters that end a value without quotes.
-  std::string TakeValue(std::string_view ends);
-  std::string TakeQuoted();
-
-  std::string_view rest_;
-  int line_ = 1;
-  std::string problem_;
-  std::map<std::string, int> lines_;  // in which each name stands
-};
-
-void ConfigParser::Complain(std::string_view what) {
-  if (problem_.empty()) problem_ = Concat("line ", line_, ": ", what);
+  return out;
 }
 
-std::string_view ConfigParser::TakeUntil(std::string_view ends) {
-  const std::string_view text = rest_.substr(0, rest_.find_first_of(ends));
-  rest_.remove_prefix(text.size());
-  return text;
+std::string UnwrapBytes(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const Character one = TakeCharacter(&text);
+    out += one.code >= 0x10FF00 ? std::string(1, static_cast<char>(one.code)) : one.bytes;
+  }
+  return out;
 }
 
-void ConfigParser::SkipAnyOf(std::string_view blanks) {
-  while (!rest_.empty() && blanks.find(rest_.front()) != std::string_view::npos) Take();
+// Adds the likely cause if the line was pasted: nobody sees it.
+std::string AboutLine(std::string_view text, size_t number, std::string_view what) {
+  std::string said = Concat("line ", number, ": ", OneLine(what, 500));
+  for (const TextLine& line : TextLines(text)) {
+    const std::string_view pasted = line.number == number ? PastedCharacterIn(line.text) : "";
+    if (!pasted.empty()) ConcatTo(&said, " (the line has ", pasted, ")");
+  }
+  return said;
 }
 
-void ConfigParser::SkipLines() {
-  SkipAnyOf(" \t\r\n");
-  while (Begins('#')) {
-    TakeUntil("\n");
-    SkipAnyOf(" \t\r\n");
+// `text` begins with a quote. Returns 0 if the string has no end.
+size_t LengthOfString(std::string_view text) {
+  const char quote = text.front();
+  const std::string_view fence = text.substr(0, text.starts_with(std::string(3, quote)) ? 3 : 1);
+  for (size_t at = fence.size(); at < text.size(); ++at) {
+    if (text.substr(at).starts_with(fence)) {
+      return fence.size() == 1 ? at + 1 : text.find_first_not_of(quote, at);
+    }
+    if (text[at] == '\n' && fence.size() == 1) break;
+    if (text[at] == '\\' && quote == '"') ++at;
+  }
+  return 0;
+}
+
+bool NeedsQuotes(std::string_view value) {
+  try {
+    return toml::parse(WrapBytes(Concat("x = ", value)))["x"].is_table();
+  } catch (const toml::parse_error&) {
+    return true;
   }
 }
 
-std::vector<ConfigEntry> ConfigParser::TakeAll() {
-  std::vector<ConfigEntry> entries;
-  SkipLines();
-  while (!rest_.empty() && problem_.empty()) {
-    entries.push_back(TakeEntry());
-    SkipLines();
+// Returns the text with quotes around each value that has none, and the same lines.
+absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::string>* warnings) {
+  std::string out;
+  std::map<std::string_view, size_t> lines;  // in which each name stands
+  bool value_follows = false;
+  bool in_list = false;
+  size_t line = 1;
+  for (std::string_view rest = text; !rest.empty();) {
+    const char c = rest.front();
+    std::string_view piece = rest.substr(0, 1);
+    bool bare = false;
+    std::string wrong;
+    if (c == '#') {
+      piece = rest.substr(0, rest.find('\n'));
+    } else if (c == '"' || c == '\'') {
+      piece = rest.substr(0, LengthOfString(rest));
+      if (piece.empty()) wrong = "a quote is missing at the end of a value";
+      value_follows = false;
+    } else if (c == '\n' && !in_list && value_follows) {
+      wrong = "a value is missing";
+    } else if (in_list ? c == ',' || c == ']' : c == '[' && value_follows) {
+      in_list = value_follows = c != ']';
+    } else if (value_follows && c != ' ' && c != '\t' && c != '\n') {
+      piece = Trimmed(rest.substr(0, rest.find_first_of(in_list ? ",]#\n" : "#\n")));
+      bare = std::exchange(value_follows, false);
+    } else if (c == '=' && !in_list) {
+      const std::string_view before = text.substr(0, text.size() - rest.size());
+      const auto first = lines.emplace(Trimmed(before.substr(before.rfind('\n') + 1)), line).first;
+      if (first->second != line) {
+        wrong =
+            Concat(first->first, " is given again, after line ", first->second, ": leave one out");
+      }
+      value_follows = true;
+    }
+    if (!wrong.empty()) return absl::InvalidArgumentError(AboutLine(text, line, wrong));
+    if (bare && warnings != nullptr && NeedsQuotes(piece)) {
+      warnings->push_back(AboutLine(
+          text, line, Concat("this value needs quotes; it is read as ", QuotedForConfig(piece))));
+    }
+    out += bare ? QuotedForConfig(piece) : piece;
+    line += static_cast<size_t>(std::count(piece.begin(), piece.end(), '\n'));
+    rest.remove_prefix(piece.size());
   }
-  return entries;
+  return out;
 }
 
-ConfigEntry ConfigParser::TakeEntry() {
-  ConfigEntry entry;
-  entry.name = Trimmed(TakeUntil("=#\n"));
-  if (entry.name.empty() || !Begins('=')) {
-    Complain("expected NAME = VALUE");
-    return entry;
-  }
-  const auto [first, is_new] = lines_.emplace(entry.name, line_);
-  if (!is_new) {
-    Complain(Concat(OneLine(entry.name, 100), " is given again, after line ", first->second,
-                    ": leave one out"));
-  }
-  Take();
-  SkipBlanks();
-  if (Begins('[')) {
-    TakeList(&entry.values);
+// Throws toml::parse_error for a table.
+ConfigEntry EntryOf(const toml::key& name, const toml::node& node) {
+  ConfigEntry entry{.name = UnwrapBytes(name.str())};
+  const auto take = [&](const toml::node& value) {
+    if (!value.is_string()) {
+      throw toml::parse_error("expected NAME = VALUE; the file has no tables", name.source());
+    }
+    entry.values.push_back(UnwrapBytes(value.as_string()->get()));
+  };
+  if (const toml::array* list = node.as_array()) {
+    std::for_each(list->begin(), list->end(), take);
   } else {
-    entry.values.push_back(TakeValue("#\n"));
-  }
-  SkipBlanks();
-  if (!rest_.empty() && !Begins('#') && !Begins('\n')) {
-    Complain(Concat("expected nothing behind the value of ", OneLine(entry.name, 100)));
+    take(node);
   }
   return entry;
 }
 
-void ConfigParser::TakeList(std::vector<std::string>* values) {
-  do {
-    Take();  // the bracket or a comma
-    SkipLines();
-    if (Begins(']')) break;
-    values->push_back(TakeValue(",]#\n"));
-    SkipLines();
-  } while (Begins(',') && problem_.empty());
-  if (!Begins(']')) return Complain("expected ',' or ']' in a list");
-  Take();
-}
-
-std::string ConfigParser::TakeValue(std::string_view ends) {
-  if (Begins('"')) return TakeQuoted();
-  if (Begins('\'')) {
-    Take();
-    std::string value(TakeUntil("'\n"));
-    if (!Begins('\'')) {
-      Complain("a quote is missing at the end of a value");
-      return value;
-    }
-    Take();
-    return value;
-  }
-  std::string value(Trimmed(TakeUntil(ends)));
-  if (value.empty()) Complain("a value is missing");
-  return value;
-}
-
-std::string ConfigParser::TakeQuoted() {
-  std::string value;
-  Take();
-  for (;;) {
-    value += TakeUntil("\"\\\n");
-    if (rest_.empty() || Begins('\n')) {
-      Complain("a quote is missing at the end of a value");
-      return value;
-    }
-    if (Take() == '"') return value;
-    const auto* const escape =
-        std::find_if(std::begin(kEscapes), std::end(kEscapes),
-                     [this](const Escape& one) { return Begins(one.letter); });
-    if (escape == std::end(kEscapes)) {
-      Complain("a backslash must stand before one of \"\\nrt: write \\\\ for a backslash");
-      return value;
-    }
-    Take();
-    value += escape->meaning;
-  }
-}
-
 }  // namespace
 
-absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(std::string_view text) {
-  ConfigParser parser(text);
-  std::vector<ConfigEntry> entries = parser.TakeAll();
-  if (!parser.problem().empty()) return absl::InvalidArgumentError(parser.problem());
-  return entries;
+absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(std::string_view text,
+                                                     std::vector<std::string>* warnings) {
+  const absl::StatusOr<std::string> clean = CleanText(text);
+  if (!clean.ok()) {
+    return absl::InvalidArgumentError(Concat("line ", std::string(clean.status().message())));
+  }
+  const absl::StatusOr<std::string> quoted = WithQuotes(*clean, warnings);
+  if (!quoted.ok()) return quoted.status();
+  try {
+    const toml::table table = toml::parse(WrapBytes(*quoted));
+    std::vector<ConfigEntry> entries;
+    for (const auto& [name, node] : table) entries.push_back(EntryOf(name, node));
+    return entries;
+  } catch (const toml::parse_error& error) {
+    std::string_view what = error.description();
+    if (what.starts_with("Error while parsing")) what.remove_prefix(what.find(':') + 1);
+    return absl::InvalidArgumentError(
+        AboutLine(*clean, error.source().begin.line, UnwrapBytes(Trimmed(what))));
+  }
 }
 
 std::string QuotedForConfig(std::string_view text) {
   std::string quoted = "\"";
-  for (const char c : text) {
-    const auto* const escape = std::find_if(std::begin(kEscapes), std::end(kEscapes),
-                                            [c](const Escape& one) { return one.meaning == c; });
-    if (escape == std::end(kEscapes)) {
-      quoted += c;
+  while (!text.empty()) {
+    const Character one = TakeCharacter(&text);
+    if (one.plain && one.code < 0x10FF00) {
+      ConcatTo(&quoted, one.code == '"' || one.code == '\\' ? "\\" : "", one.bytes);
+    } else if (one.code < 0xFFFD) {
+      AppendHex(one.code, 4, &quoted.append("\\u"));
     } else {
-      quoted += '\\';
-      quoted += escape->letter;
+      for (const unsigned char byte : one.bytes) AppendHex(byte, 2, &quoted.append("\\U0010ff"));
     }
   }
   return quoted + "\"";

@@ -1,9 +1,10 @@
-// The file that --config names, a part of TOML:
+// The file that --config names. It is TOML without tables:
 //
-//   id = "n1"             # \" and \\ stand for a quote and a backslash, \n, \r and \t for a blank
-//   data-dir = '/srv/db'  # what stands between these quotes is taken as it is
+//   id = "n1"
 //   bootstrap = true
 //   election-timeout-ms = [150, 300]
+//
+// Beyond TOML, a value may lack its quotes, and the text may have any bytes, as a path may.
 #ifndef TIDEMARK_NODE_FLAGS_CONFIG_FILE_H_
 #define TIDEMARK_NODE_FLAGS_CONFIG_FILE_H_
 
@@ -17,13 +18,17 @@ namespace tidemark::flags {
 
 struct ConfigEntry {
   std::string name;
-  std::vector<std::string> values;  // several if it is a list
+  // Several if it is a list. A number stays as it was written: only its option knows whether 0x10
+  // is 16 or a name.
+  std::vector<std::string> values;
 };
 
-// Returns InvalidArgument if the text is malformed or has a name twice. The message names the line.
-absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(std::string_view text);
+// Returns the entries in the order of their names, or InvalidArgument. Appends a warning for each
+// value that needs quotes. Errors and warnings begin with their line.
+absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(std::string_view text,
+                                                     std::vector<std::string>* warnings = nullptr);
 
-// Returns a string as it stands in such a file.
+// Returns a string as it stands in such a file. It is safe for a terminal.
 std::string QuotedForConfig(std::string_view text);
 
 }  // namespace tidemark::flags

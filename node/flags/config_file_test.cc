@@ -4,6 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/random.h"
+#include "common/text/one_line.h"
+#include "common/text/testing/saved_forms.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -11,6 +14,7 @@ namespace tidemark::flags {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 // Returns the values of the only entry, or the error.
@@ -39,6 +43,56 @@ TEST(ConfigFileTest, EachStringCanBeWritten) {
   }
 }
 
+TEST(ConfigFileTest, AnyBytesAreWrittenHarmlesslyAndReadAgain) {
+  Random random(1);
+  for (int round = 0; round < 2'000; ++round) {
+    std::string text = round % 2 == 0 ? "" : "\U0010FF41\u2028\uFFFD";
+    for (int i = 0; i < round % 7; ++i) text += static_cast<char>(random.Next());
+    const std::string quoted = QuotedForConfig(text);
+    ASSERT_EQ(OneLine(quoted), quoted);
+    ASSERT_THAT(ConfigValues("x = " + quoted), ElementsAre(text));
+  }
+}
+
+TEST(ConfigFileTest, ItIsToml) {
+  EXPECT_THAT(ConfigValues("x = \"\"\"\na \"b\" # \\\n  c = 'd'\"\"\"\""),
+              ElementsAre("a \"b\" # c = 'd'\""));
+  EXPECT_THAT(ConfigValues("x = ['''\n\\''', 1]"), ElementsAre("\\", "1"));
+  EXPECT_THAT(ConfigValues("\"x\" = \"\\u00e9\""), ElementsAre("é"));
+}
+
+// A node's name or a cluster's id may look like a number.
+TEST(ConfigFileTest, NumbersAndDatesKeepTheirSpelling) {
+  for (const std::string value : {"0x10", "1_0", "+5", "1.10", "12e45678", "007", "2024-01-01"}) {
+    EXPECT_THAT(ConfigValues("x = " + value), ElementsAre(value));
+  }
+}
+
+TEST(ConfigFileTest, OtherEncodingsKeepTheirBytes) {
+  EXPECT_THAT(ConfigValues("# \xF6\x1B\nx = ['\xE9', \"\xE9\x7F\", \xE9]"),
+              ElementsAre("\xE9", "\xE9\x7F", "\xE9"));
+}
+
+TEST(ConfigFileTest, WarnsOfEachValueThatNeedsQuotes) {
+  std::vector<std::string> warnings;
+  ASSERT_TRUE(
+      ParseConfig("a = [1_0, true]\nb = /srv/db#1\nc = [\n'd', e=f]\ng = “h”", &warnings).ok());
+  EXPECT_THAT(warnings, ElementsAre("line 2: this value needs quotes; it is read as \"/srv/db\"",
+                                    "line 4: this value needs quotes; it is read as \"e=f\"",
+                                    "line 5: this value needs quotes; it is read as \"“h”\" (the "
+                                    "line has a curly quote)"));
+}
+
+TEST(ConfigFileTest, AllSavedFormsGiveTheSame) {
+  constexpr std::string_view kClean = "x = [  # a comment\n  'a',\n  b\n]\n";
+  for (const auto& [name, bytes] : SavedForms(kClean)) {
+    EXPECT_THAT(ConfigValues(bytes), ElementsAre("a", "b")) << name;
+  }
+  for (const auto& [name, bytes] : WideForms(kClean)) {
+    EXPECT_THAT(ConfigValues(bytes), ElementsAre(HasSubstr(name.substr(0, 6)))) << name;
+  }
+}
+
 TEST(ConfigFileTest, ErrorsNameTheLine) {
   struct Case {
     std::string_view text;
@@ -47,18 +101,20 @@ TEST(ConfigFileTest, ErrorsNameTheLine) {
   for (const auto& [text, error] : {
            Case{"a = 1\nb = 2\n\na = 3", "line 4: a is given again, after line 1: leave one out"},
            Case{"[section]", "line 1: expected NAME = VALUE"},
-           Case{"bootstrap", "line 1: expected NAME = VALUE"},
-           Case{"= 1", "line 1: expected NAME = VALUE"},
+           Case{"a = 1\nb.c = 2", "line 2: expected NAME = VALUE; the file has no tables"},
+           Case{"[[\n", "line 1: expected"},
+           Case{"bootstrap", "line 1: expected '='"},
+           Case{"= 1", "line 1: expected keys"},
+           Case{"a = 1\nb\u00A0= 2", "(the line has a no-break space)"},
            Case{"a = 1\nb = # 2", "line 2: a value is missing"},
            Case{"a = \"b\nc\"", "line 1: a quote is missing at the end of a value"},
            Case{"a = 'b", "line 1: a quote is missing at the end of a value"},
-           Case{"a = \"b\" c", "line 1: expected nothing behind the value of a"},
-           Case{"a = [1\n2]", "line 2: expected ',' or ']' in a list"},
-           Case{"a = [1,", "line 1: a value is missing"},
-           Case{"a = \"C:\\x\"",
-                "line 1: a backslash must stand before one of \"\\nrt: write \\\\ for a backslash"},
+           Case{"a = \"b\" c", "line 1: expected a comment or whitespace"},
+           Case{"a = [1\n2]", "line 2: expected comma or closing ']'"},
+           Case{"a = [1,", "line 1: encountered end-of-file"},
+           Case{"a = \"C:\\x\"", "line 1: escape sequence '\\x'"},
        }) {
-    EXPECT_THAT(ConfigValues(text), ElementsAre(error)) << text;
+    EXPECT_THAT(ConfigValues(text), ElementsAre(HasSubstr(std::string(error)))) << text;
   }
 }
 

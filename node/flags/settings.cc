@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <istream>
 #include <memory>
@@ -13,8 +15,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/process/command_line.h"
+#include "common/process/variables.h"
 #include "common/text/one_line.h"
 #include "node/flags/config_file.h"
+#include "node/log/line.h"
 
 namespace tidemark::flags {
 namespace {
@@ -79,6 +84,8 @@ CLI::ConfigError InOurWords(const CLI::ConfigError& error, const std::string& fi
 // lines with the same name, so the file is not left to it.
 class ConfigFile final : public CLI::ConfigTOML {
  public:
+  explicit ConfigFile(std::vector<std::string>* warnings) : warnings_(warnings) {}
+
   // Throws std::system_error if `input` cannot be read, and CLI::ConfigError if it is malformed.
   std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
     std::string text;
@@ -87,10 +94,12 @@ class ConfigFile final : public CLI::ConfigTOML {
       text.append(part, static_cast<size_t>(input.gcount()));
     }
     if (input.bad()) throw std::system_error(errno, std::generic_category());
-    absl::StatusOr<std::vector<ConfigEntry>> entries = ParseConfig(text);
+    constexpr std::string_view kPlace = "the configuration file, ";
+    std::vector<std::string> warnings;
+    absl::StatusOr<std::vector<ConfigEntry>> entries = ParseConfig(text, &warnings);
+    for (const std::string& warning : warnings) warnings_->push_back(Concat(kPlace, warning));
     if (!entries.ok()) {
-      throw CLI::ConfigError(
-          Concat("the configuration file, ", std::string(entries.status().message())));
+      throw CLI::ConfigError(Concat(kPlace, std::string(entries.status().message())));
     }
     std::vector<CLI::ConfigItem> read;
     for (ConfigEntry& entry : *entries) {
@@ -108,25 +117,30 @@ class ConfigFile final : public CLI::ConfigTOML {
     throw CLI::ConfigError(Concat("the configuration file gives ", item.name,
                                   " no value: give it one, or leave it out"));
   }
+
+ private:
+  std::vector<std::string>* const warnings_;
 };
 
 }  // namespace
 
-Settings::Settings(CLI::App* app) : app_(app) {
+Settings::Settings(CLI::App* app, const log::Options* log) : app_(app), log_(log) {
   TM_ASSERT(app_ != nullptr);
   app_->set_config("--config", "",
-                   "read options from FILE, one on each line: data-dir = \"/var/lib/tidemark\". "
+                   "read options from FILE, which is TOML: data-dir = \"/var/lib/tidemark\". "
                    "Each can also be set in the environment, as TIDEMARK_DATA_DIR. The command "
                    "line overrides the environment, which overrides the file")
       ->type_name("FILE");
-  app_->config_formatter(std::make_shared<ConfigFile>());
+  app_->config_formatter(std::make_shared<ConfigFile>(&warnings_));
   app_->allow_config_extras(CLI::config_extras_mode::error);
   app_->add_flag("--print-config", prints_,
                  "print all options, their values and where each was set, and exit")
       ->configurable(false);
+  GuardValues(app_, [this](const std::string& warning) { warnings_.push_back(warning); });
 }
 
 void Settings::Parse(std::vector<std::string> arguments) {
+  warnings_ = UnknownVariables(VariablesOf::kNode);
   for (CLI::Option* option : app_->get_options()) {
     const std::string name = NameOf(*option);
     if (name.empty() || name == "help") continue;
@@ -141,12 +155,37 @@ void Settings::Parse(std::vector<std::string> arguments) {
   }
   std::reverse(arguments.begin(), arguments.end());  // the order that CLI11 expects
   try {
+    ParseInOurWords(std::move(arguments));
+  } catch (const CLI::ParseError&) {
+    LogWarnings();  // they may be about the cause
+    throw;
+  }
+  LogWarnings();
+}
+
+void Settings::ParseInOurWords(std::vector<std::string> arguments) {
+  try {
     app_->parse(std::move(arguments));
+  } catch (const CLI::FileError&) {
+    CheckPaths(*app_, [](const std::string&) {});  // a ~ may be why the file is missing
+    throw;
   } catch (const CLI::ConfigError& error) {
     throw InOurWords(error, app_->get_config_ptr()->as<std::string>());
   } catch (const std::system_error& error) {
     throw CLI::ConfigError(Concat("cannot read ", app_->get_config_ptr()->as<std::string>(), ": ",
                                   error.code().message()));
+  }
+}
+
+// The node's log does not exist yet, and never will if the options are wrong.
+void Settings::LogWarnings() const {
+  const log::Options options = log_ != nullptr ? *log_ : log::Options();
+  if (options.least > log::Level::kWarning) return;
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  for (const std::string& warning : warnings_) {
+    const std::string line = log::Line(options.format, now / std::chrono::milliseconds(1), "",
+                                       {.notice = {log::Level::kWarning, warning}});
+    std::fputs(line.c_str(), stderr);
   }
 }
 
@@ -162,7 +201,7 @@ std::string Settings::Text() const {
     if (!option->get_configurable() || option == app_->get_config_ptr()) continue;
     const bool unset = option->count() == 0 && option->get_default_str().empty();
     ConcatTo(&text, unset ? "# " : "", NameOf(*option), " = ", ValueOf(*option), "  # ",
-             SourceOf(*option), "\n");
+             OneLine(SourceOf(*option)), "\n");
   }
   return text;
 }

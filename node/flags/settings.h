@@ -8,18 +8,19 @@
 #include <vector>
 
 #include "CLI/CLI.hpp"
+#include "node/log/log.h"
 
 namespace tidemark::flags {
 
 class Settings {
  public:
   // Adds --config and --print-config to `app`, which has all its other options by now and outlives
-  // this object.
-  explicit Settings(CLI::App* app);
+  // this object. So does `log`, which these options may set: warnings are logged in its way.
+  explicit Settings(CLI::App* app, const log::Options* log = nullptr);
 
   // As app->parse, with what the environment has beside `arguments`, in their order: for --data-dir
   // that is TIDEMARK_DATA_DIR. An empty variable counts as not set. Throws CLI::ParseError, as that
-  // does. To be called once.
+  // does. Prints warnings on stderr, also before it throws. To be called once.
   void Parse(std::vector<std::string> arguments);
 
   // --print-config was given.
@@ -28,10 +29,14 @@ class Settings {
   std::string Text() const;
 
  private:
+  void ParseInOurWords(std::vector<std::string> arguments);
+  void LogWarnings() const;
   std::string SourceOf(const CLI::Option& option) const;
 
   CLI::App* const app_;
+  const log::Options* const log_;  // null: the defaults
   bool prints_ = false;
+  std::vector<std::string> warnings_;
   std::map<const CLI::Option*, std::string> sources_;  // of those that the two first give
 };
 

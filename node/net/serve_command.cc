@@ -350,7 +350,7 @@ int RunServe(std::vector<std::string> arguments) {
   ServeFlags flags;
   ServeDefaults(&flags);
   Describe(&app, &flags);
-  flags::Settings settings(&app);
+  flags::Settings settings(&app, &flags.node.log);
   try {
     settings.Parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {

@@ -1,0 +1,207 @@
+"""Gives the programs flags, variables and files as people type, paste and save them."""
+import contextlib
+import json
+import os
+import re
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+NODE, CLIENT, TOKEN = map(os.path.abspath, ["node/node", "client_cli/client_cli", "tools/token"])
+SERVE = [NODE, "serve", "--id=n1", "--cluster=n1=127.0.0.1", "--client-listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0", "--bootstrap"]
+PRINT = [NODE, "serve", "--print-config"]
+REQUESTS = "".join(json.dumps({"src": "c1", "dest": "n1", "body": {"msg_id": 1, **body}}) + "\n" for body in [
+    {"type": "init", "node_id": "n1", "node_ids": ["n1"]}, {"type": "write", "key": "x", "value": "é"}, {"type": "read", "key": "x"}])
+
+
+def saved_forms(text):
+    return {
+        "mark": "\ufeff" + text,
+        "CR LF": text.replace("\n", "\r\n"),
+        "trailing blanks": text.replace("\n", " \t\n"),
+        "empty lines": "\n" + text.replace("\n", "\n\n \n"),
+        "no last newline": text.rstrip(),
+        "all": "\ufeff\r\n" + text.rstrip().replace("\n", " \r\n\r\n"),
+    }.items()
+
+
+def wide_forms(text):
+    return [text.encode("utf-16"), text.encode("utf-16-le"), ("\ufeff" + text).encode("utf-16-be")]
+
+
+def put(name, text):
+    Path(name).write_bytes(text if isinstance(text, bytes) else text.encode())
+    return name
+
+
+def run(*command, stdin=b"", **variables):
+    done = subprocess.run(command, input=stdin, capture_output=True, env={**os.environ, **variables}, timeout=120, check=False)
+    return done.returncode, done.stdout.decode(), done.stderr.decode()
+
+
+@contextlib.contextmanager
+def serving(*flags):
+    """Yields the command of a client of the node, and what the node has logged until it led."""
+    with subprocess.Popen([*SERVE, *flags], stderr=subprocess.PIPE, text=True) as node:
+        try:
+            log = ""
+            for line in node.stderr:
+                log += line
+                if "n1 leads" in log and "listens for" in log:
+                    break
+            address = re.search(r"for clients on (\S+)", log)
+            assert address, log
+            yield [CLIENT, "--connect", address[1]], log
+        finally:
+            node.kill()
+
+
+class InAFolder(unittest.TestCase):
+    def setUp(self):
+        os.chdir(tempfile.mkdtemp(dir=os.environ["TEST_TMPDIR"]))
+        os.environ["HOME"] = os.getcwd()
+        os.umask(0o077)
+
+    def assert_refused(self, ended, cause):
+        self.assertEqual(ended[0], 2, ended)
+        self.assertIn(cause, ended[2])
+
+
+class Numbers(InAFolder):
+    def test_only_a_prefix_with_a_letter_changes_the_base(self):
+        for typed in "100", "0100", "+0100", "0x64", "0X064", "1_00", "0o144", "0b1100100", "100 ":
+            config = put("config", f"election-timeout-ms = [{typed}, 0900]\n")
+            status, out, _ = run(*PRINT, "--config", config, "--heartbeat-ms", typed, TIDEMARK_SNAPSHOT_SEND_BYTES_PER_S=typed)
+            self.assertEqual(status, 0, typed)
+            for line in 'election-timeout-ms = ["100", "900"]', 'heartbeat-ms = "100"', 'snapshot-send-bytes-per-s = "100"':
+                self.assertIn(line, out)
+
+    def test_so_it_is_in_the_node_and_the_client(self):
+        self.assert_refused(run(NODE, "--heartbeat-ms", "0250"), "--heartbeat-ms must be smaller")
+        self.assert_refused(run(NODE, "upgrade", ".", "--max-line-bytes", "020000000"), "20000000 not in range")
+        self.assert_refused(run(CLIENT, "--delay-ms", "070000"), "70000 not in range")
+
+    def test_what_is_no_size_is_refused(self):
+        for typed, cause in [("-1", "negative"), ("9" * 20, "too many digits"), ("1e9", "whole number"), ("32M", "whole number"),
+                             ("0x", "whole number"), ("+-1", "whole number")]:
+            self.assert_refused(run(*PRINT, f"--snapshot-send-bytes-per-s={typed}"), cause)
+
+    def test_a_seed_may_be_any_bits(self):
+        for seed in "-1", str(2**64 - 1):
+            self.assertEqual(run(NODE, f"--seed={seed}"), (0, "", ""))
+
+
+class Paths(InAFolder):
+    ODD = (("~/db", "a ~"), ("~root", "a ~"), ("$HOME/db", "a variable"), ("db/${NAME}", "a variable"), ("$(pwd)", "a variable"),
+           ("\u00a0/db", "no-break space"), ("“/db”", "curly quote"), ("\u200bdb", "invisible"), ("db\r", "control character"),
+           ('"/db"', "beginning"), (" /db", "beginning"), ("db ", "end"))
+
+    def test_one_that_would_lead_elsewhere_is_refused_with_the_cause(self):
+        for path, cause in self.ODD:
+            with self.subTest(path):
+                self.assert_refused(run(*PRINT, "--data-dir", path), cause)
+                self.assert_refused(run(*PRINT, TIDEMARK_PEER_CA=path), cause)
+                self.assert_refused(run(*PRINT, "--config", put("config", f"record = {json.dumps(path)}")), cause)
+                self.assert_refused(run(*PRINT, "--config", path), cause)
+                self.assert_refused(run(NODE, "--data-dir", path), cause)
+                self.assert_refused(run(CLIENT, TIDEMARK_SESSION_FILE=path), cause)
+        self.assertEqual(os.listdir(), ["config"])
+
+    def test_a_name_that_exists_is_used_with_a_warning(self):
+        for path, cause in self.ODD:
+            os.makedirs(path)
+            _, _, log = run(NODE, "--data-dir", path, stdin=REQUESTS.encode())
+            self.assertRegex(log, f"warning: --data-dir: .*{cause}")
+            self.assertEqual(os.listdir(path)[:1], ["n1"])
+            os.rename(path, tempfile.mkdtemp(dir="."))
+
+    def test_pasted_lines_of_the_configuration_are_held_to_the_same(self):
+        for value, cause in ("“db”", "curly quote"), ('\u00a0"db"', "no-break space"):
+            config = put("config", f"data-dir ={value}\n")
+            self.assert_refused(run(*PRINT, "--config", config), cause)
+            os.mkdir(value)
+            with serving("--config", config) as (_, log):
+                self.assertRegex(log, f"warning: --data-dir: .*{cause}")
+                self.assertIn(f"n1 keeps its data in {os.getcwd()}/{value}/n1\n", log)
+
+    def test_ordinary_ones_pass_in_silence(self):
+        for path in "my data/é/db~", "a/~b", "c$/$1", "it's here":
+            self.assertEqual(run(*PRINT, "--data-dir", path)[::2], (0, ""))
+
+    def test_the_start_says_where_the_data_is_unless_it_is_a_replay(self):
+        said = f"n1 keeps its data in {os.getcwd()}/db/n1\n"
+        self.assertIn(said, run(NODE, "--data-dir=db", stdin=REQUESTS.encode())[2])
+        self.assertNotIn(said, run(NODE, "--data-dir=db", "--clock=virtual", stdin=REQUESTS.encode())[2])
+
+
+class Variables(InAFolder):
+    def test_an_unknown_one_is_named_with_the_nearest(self):
+        for command, typed, nearest in [(PRINT, "DATADIR", "DATA_DIR"), (SERVE, "data_dir", "DATA_DIR"), ([NODE], "TOKEN", "TOKENS"),
+                                        ([CLIENT, "--help"], "TOKEN", "TOKEN_FILE"), ([CLIENT, "--help"], "CONECT", "CONNECT")]:
+            _, _, said = run(*command, **{f"TIDEMARK_{typed}": "secret"})
+            self.assertRegex(said, f"warning: .*TIDEMARK_{typed} .* TIDEMARK_{nearest}\n")
+            self.assertNotIn("secret", said)
+
+    def test_neither_program_warns_of_those_of_the_other_or_of_kubernetes(self):
+        flags = set(re.findall(r"^ +--([a-z-]+)", run(NODE, "serve", "--help")[1], re.MULTILINE))
+        of_node = ["TIDEMARK_" + flag.upper().replace("-", "_") for flag in flags]
+        of_client = re.findall(r"TIDEMARK_\w+", run(CLIENT, "--help")[1])
+        self.assertIn("TIDEMARK_DATA_DIR", of_node)
+        self.assertIn("TIDEMARK_CONNECT", of_client)
+        of_services = [service + end for service in ("TIDEMARK_", "TIDEMARK_PEERS_") for end in (
+            "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENT", "PORT", "PORT_7411_TCP", "PORT_7411_TCP_ADDR", "PORT_53_UDP_PORT")]
+        for command, names in (PRINT, of_client), ([NODE], of_client + of_node), ([CLIENT, "--help"], of_node):
+            self.assertEqual(run(*command, TIDEMARK_EMPTY="", **dict.fromkeys(names + of_services, "x"))[::2], (0, ""))
+
+    def test_warnings_are_lines_of_the_log(self):
+        for command in PRINT, [NODE]:
+            self.assertEqual(json.loads(run(*command, "--log-format=json", TIDEMARK_X="1")[2])["level"], "warning")
+            self.assertEqual(run(*command, "--log-level=error", TIDEMARK_X="1")[2], "")
+
+    def test_no_name_or_value_reaches_the_terminal_as_it_is(self):
+        odd = "\x1b[2J"
+        for command in [*PRINT, "--id", odd], [*PRINT, "--join", odd], [NODE, odd], [CLIENT, "-" + odd]:
+            _, out, said = run(*command, **{"TIDEMARK_" + odd: "1"})
+            self.assertIn("[2J", out + said)
+            self.assertNotIn("\x1b", out + said)
+
+
+class SavedFiles(InAFolder):
+    def test_the_configuration(self):
+        text = 'id = "n1"\ndata-dir = db\nrequest-timeout-ms = 10_001\n'
+        status, clean, said = run(*PRINT, "--config", put("config", text))
+        self.assertEqual(status, 0)
+        self.assertIn('data-dir = "db"', clean)
+        self.assertRegex(said, r"\A.*warning: .*line 2: this value needs quotes.*\n\Z")
+        for name, form in saved_forms(text):
+            self.assertEqual(run(*PRINT, "--config", put("config", form))[:2], (0, clean), name)
+        for form in wide_forms(text):
+            self.assert_refused(run(*PRINT, "--config", put("config", form)), "UTF-16")
+
+    def test_the_stdin_of_the_node(self):
+        clean = run(NODE, "--clock=virtual", stdin=REQUESTS.encode())
+        self.assertIn("read_ok", clean[1])
+        for name, form in saved_forms(REQUESTS):
+            self.assertEqual(run(NODE, "--clock=virtual", stdin=form.encode()), clean, name)
+        for form in wide_forms(REQUESTS):
+            self.assertIn("UTF-16", run(NODE, stdin=form)[2])
+
+    GUARDED = ("--in-memory", "--insecure-network", "--tokens=tokens")
+
+    def test_the_access_tokens_of_the_node(self):
+        tokens = [put(name, run(TOKEN, "tokens", name, "write")[1]) for name in ("first", "last")]
+        text = Path("tokens").read_text()
+        for name, form in *saved_forms(text), ("no-break spaces", "\u00a0" + text.replace(" ", "\u00a0")):
+            put("tokens", form)
+            added = put("added", run(TOKEN, "tokens", "added", "write")[1])
+            with serving(*self.GUARDED) as (client, _):
+                for token in *tokens, added:
+                    self.assertEqual(run(*client, "--token-file", token, "write", "x", "1")[::2], (0, ""), (name, token))
+        for form in wide_forms(text):
+            put("tokens", form)
+            self.assert_refused(run(*SERVE, *self.GUARDED), "UTF-16")
+
+
+if __name__ == "__main__":
+    unittest.main()
