@@ -57,6 +57,16 @@ cc_library(
     hdrs = ["processors.h"],
 )
 
+cc_test(
+    name = "processors_test",
+    size = "small",
+    srcs = ["processors_test.cc"],
+    deps = [
+        ":processors",
+        "//third_party:gtest_main",
+    ],
+)
+
 cc_library(
     name = "flags",
     srcs = ["flags.cc"],

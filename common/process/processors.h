@@ -3,11 +3,18 @@
 #define TIDEMARK_COMMON_PROCESS_PROCESSORS_H_
 
 #include <cstddef>
+#include <optional>
+#include <string>
 
 namespace tidemark {
 
-// Returns how many processors this process may use; at least 1.
+// Returns how many processors this process can keep busy, by its affinity and its quota; at
+// least 1.
 size_t UsableProcessors();
+
+// Returns the lowest CPU quota of this process's control groups and their parents, in processors
+// and rounded up; nullopt if there is none. `root` is put before all paths, for tests.
+std::optional<size_t> ProcessorQuota(const std::string& root = "");
 
 // Pins this process, and the processes that it starts from now on, to one processor: the `which`th,
 // modulo their number. In virtual time only one process runs at any moment, and switching to the
