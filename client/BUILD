@@ -24,6 +24,7 @@ bundled_library(
 cc_binary(
     name = "example",
     srcs = ["example.cc"],
+    visibility = ["//verification/network:__pkg__"],
     deps = [":client"],
 )
 
@@ -32,11 +33,13 @@ bundled_library(
     name = "network",
     srcs = [
         "endpoint_connection.cc",
+        "endpoint_host.cc",
         "endpoint_link.cc",
         "network.cc",
     ],
     hdrs = [
         "endpoint_connection.h",
+        "endpoint_host.h",
         "endpoint_link.h",
         "network.h",
     ],

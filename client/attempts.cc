@@ -13,6 +13,8 @@ namespace {
 // The pause before an endpoint is asked again doubles with each failure.
 constexpr Duration kFirstPause = Duration::Millis(20);
 constexpr Duration kLongestPause = Duration::Millis(1'000);
+// The next endpoint does not wait longer for a look-up or a connection.
+constexpr Duration kPatienceToConnect = Duration::Millis(1'000);
 
 Duration PauseAfter(int failures) {
   constexpr int kDoublings = 6;
@@ -34,17 +36,32 @@ bool Attempts::IsOver(Time now) const {
   return result_.decided || now >= plan_.deadline || (asked_.empty() && candidates_.empty());
 }
 
+void Attempts::Add(size_t endpoint, Time now) {
+  plan_.endpoints.push_back(endpoint);
+  candidates_.push_back({endpoint, now});
+  next_turn_ = std::min(next_turn_, now + ShareOf(candidates_.size() + 1, now));
+}
+
+Duration Attempts::ShareOf(size_t sharers, Time now) const {
+  const Duration share{(plan_.deadline - now).us / static_cast<int64_t>(sharers)};
+  return std::min(plan_.patience, share);
+}
+
+Time Attempts::NextTurn() const {
+  const Asked& last = asked_.back();
+  return last.sent ? next_turn_ : std::min(next_turn_, last.at + kPatienceToConnect);
+}
+
 std::optional<size_t> Attempts::Next(Time now) {
   // No endpoint is asked again before its answer is here.
   TM_ASSERT(asked_.size() + candidates_.size() <= plan_.endpoints.size());
-  if (IsOver(now) || (!asked_.empty() && now < next_turn_)) return std::nullopt;
+  if (IsOver(now) || (!asked_.empty() && now < NextTurn())) return std::nullopt;
   const auto next = std::find_if(candidates_.begin(), candidates_.end(),
                                  [now](const Candidate& one) { return one.not_before <= now; });
   if (next == candidates_.end()) return std::nullopt;
-  const auto sharers = static_cast<int64_t>(candidates_.size());
-  next_turn_ = now + std::min(plan_.patience, Duration{(plan_.deadline - now).us / sharers});
+  next_turn_ = now + ShareOf(candidates_.size(), now);
   const size_t endpoint = next->endpoint;
-  asked_.push_back({*next});
+  asked_.push_back({*next, now});
   candidates_.erase(next);
   return endpoint;
 }
@@ -52,7 +69,7 @@ std::optional<size_t> Attempts::Next(Time now) {
 Time Attempts::NextTime() const {
   Time next = Time::Never();
   for (const Candidate& candidate : candidates_) next = std::min(next, candidate.not_before);
-  if (!candidates_.empty() && !asked_.empty()) next = std::max(next, next_turn_);
+  if (!candidates_.empty() && !asked_.empty()) next = std::max(next, NextTurn());
   return std::min(next, plan_.deadline);
 }
 

@@ -24,6 +24,8 @@ struct AttemptsPlan {
   // Whether an attempt without an answer may still have an effect. If there is one, a refusal by
   // another endpoint does not end the attempts.
   bool is_write = false;
+  // Whether all other endpoints are asked after `endpoints`, also those that are found meanwhile.
+  bool then_all = false;
 };
 
 struct Reply {
@@ -62,6 +64,8 @@ class Attempts {
   // REQUIRES: the plan names at least one endpoint, and none twice.
   Attempts(AttemptsPlan plan, Time now);
 
+  // One more endpoint is asked, after the others. REQUIRES: it is a new one.
+  void Add(size_t endpoint, Time now);
   // Returns an endpoint to which the request must be sent now, or nullopt if none is left. To be
   // called until it returns nullopt, after each of the following functions and at NextTime().
   std::optional<size_t> Next(Time now);
@@ -88,16 +92,21 @@ class Attempts {
   };
   struct Asked {
     Candidate candidate;
+    Time at;
     bool sent = false;
   };
 
+  // How long one of so many endpoints may be silent.
+  Duration ShareOf(size_t sharers, Time now) const;
+  // When the next endpoint is asked. REQUIRES: some have been asked, and have not answered.
+  Time NextTurn() const;
   std::vector<Asked>::iterator Find(size_t endpoint);
   Asked TakeAsked(size_t endpoint, Time now);
   bool MayHaveEffect() const;
   void Repeat(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
 
-  const AttemptsPlan plan_;
+  AttemptsPlan plan_;
   const Time begun_at_;
   std::vector<Candidate> candidates_;
   std::vector<Asked> asked_;  // have neither answered nor failed; the one asked last is the last

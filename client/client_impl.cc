@@ -122,13 +122,14 @@ void ClientImpl::StartNow(Call call, Duration timeout, Pending pending) {
   }
   const Time now = net::Now();
   call.plan = {EndpointsInOrder(), now + timeout, kPatience, /*repeat=*/true};
+  call.plan.then_all = true;
   pending_.emplace(core_.Start(std::move(call), now), std::move(pending));
   CarryOut();
 }
 
 std::vector<size_t> ClientImpl::EndpointsInOrder() const {
-  TM_ASSERT(last_answered_ < options_.endpoints.size());
-  std::vector<size_t> endpoints(options_.endpoints.size());
+  TM_ASSERT(last_answered_ < words_.names.size());
+  std::vector<size_t> endpoints(words_.names.size());
   std::iota(endpoints.begin(), endpoints.end(), size_t{0});
   std::rotate(endpoints.begin(), endpoints.begin() + static_cast<ptrdiff_t>(last_answered_),
               endpoints.end());
@@ -143,7 +144,13 @@ void ClientImpl::OnEvent(Event event) {
 
 void ClientImpl::HandleEvents() {
   const Time now = net::Now();
-  for (const Event& event : std::exchange(events_, {})) core_.Handle(event, now);
+  for (const Event& event : std::exchange(events_, {})) {
+    if (const auto* found = std::get_if<Found>(&event)) {
+      words_.names.resize(std::max(words_.names.size(), found->endpoint + 1));
+      words_.names[found->endpoint] = found->name;
+    }
+    core_.Handle(event, now);
+  }
   CarryOut();
 }
 

@@ -42,6 +42,7 @@ class ClientImpl {
   // the call has ended.
   void Start(Call call, std::chrono::milliseconds timeout, std::shared_ptr<SessionState> session,
              Callbacks callbacks);
+  // To be read in the client's thread only.
   const EndpointWords& words() const { return words_; }
   // Whether the calling thread is the client's own, which must not wait for calls.
   bool IsInCallback() const { return std::this_thread::get_id() == thread_id_; }
@@ -67,7 +68,6 @@ class ClientImpl {
   std::vector<size_t> EndpointsInOrder() const;
 
   const Options options_;
-  const EndpointWords words_;
   std::atomic<size_t> unfinished_ = 0;  // calls whose callbacks have not returned yet
   std::atomic<size_t> calls_ = 0;       // those of them that were not refused
   std::atomic<size_t> request_bytes_ = 0;
@@ -77,6 +77,7 @@ class ClientImpl {
   net::IoThread thread_;
 
   // For the client's thread only.
+  EndpointWords words_;
   ClientCore core_;
   Alarm alarm_;                       // rings when core_ has something to do
   std::unique_ptr<Network> network_;  // null if there is a problem

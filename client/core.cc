@@ -59,6 +59,9 @@ bool ClientCore::Output::empty() const {
 uint64_t ClientCore::Start(Call call, Time now) {
   // Send puts members before and after its own.
   TM_ASSERT(call.body.size() > 2 && call.body.front() == '{' && call.body.back() == '}');
+  for (size_t i = 0; call.plan.then_all && i < endpoints_.size(); ++i) {
+    if (std::ranges::count(call.plan.endpoints, i) == 0) call.plan.endpoints.push_back(i);
+  }
   std::optional<Seen> seen;
   if (call.session != nullptr && call.shows_token) seen = call.session->seen();
   const uint64_t number = ++last_call_;
@@ -357,6 +360,19 @@ void ClientCore::On(const LineReceived& event, Time now) {
   std::erase(call.requests, *number);
   call.attempts->OnReply(std::move(reply), now);
   Advance(&call, now);
+}
+
+void ClientCore::On(const Found& event, Time now) {
+  TM_ASSERT(event.endpoint <= endpoints_.size());
+  if (event.endpoint < endpoints_.size()) return;
+  AddEndpoint();
+  for (auto& [number, call] : calls_) {
+    if (!call.call.plan.then_all) continue;
+    call.call.plan.endpoints.push_back(event.endpoint);
+    if (call.stage == Stage::kAwaitsClientId) continue;
+    call.attempts->Add(event.endpoint, now);
+    Schedule(&call, now);
+  }
 }
 
 void ClientCore::DisconnectStranger(const LineReceived& event) {

@@ -40,7 +40,13 @@ struct LineReceived {
   size_t endpoint = 0;
   std::string line;  // without its newline
 };
-using Event = std::variant<Connected, Disconnected, LineReceived>;
+// A host has turned out to have several addresses, or other ones. `endpoint` stands for one of them
+// from now on. It is a known endpoint, or has the next number.
+struct Found {
+  size_t endpoint = 0;
+  std::string name;  // for EndpointWords
+};
+using Event = std::variant<Connected, Disconnected, LineReceived, Found>;
 
 // --- Calls ---
 
@@ -169,6 +175,7 @@ class ClientCore {
   void On(const Connected& event, Time now);
   void On(const Disconnected& event, Time now);
   void On(const LineReceived& event, Time now);
+  void On(const Found& event, Time now);
   void DisconnectStranger(const LineReceived& event);
   void TakeLateReply(const WriteId& id, Reply reply, Time now);
   void ForgetRequest(uint64_t number);

@@ -167,6 +167,32 @@ TEST_F(CoreTest, ManyCallsAreInProgressAtOnce) {
   EXPECT_EQ(played_.Await(first).attempts.took, Duration::Millis(20));
 }
 
+TEST_F(CoreTest, AnEndpointThatIsFoundGetsItsShareOfTheCallsThatMayAskAll) {
+  ClientCore core(1);
+  AttemptsPlan plan{{0}, Time{900}, Duration{900}};
+  core.Start({kRead, plan}, Time{0});
+  plan.then_all = true;
+  const uint64_t early = core.Start({kRead, plan}, Time{0});
+  core.Handle(Found{1, "second"}, Time{0});
+  core.Handle(Connected{0}, Time{0});
+  const uint64_t late = core.Start({kRead, plan}, Time{0});
+  core.OnTime(Time{0});
+  EXPECT_EQ(core.NextTime(), Time{450});
+  core.OnTime(Time{450});
+  EXPECT_THAT(core.AwaitedBy(early - 1), ElementsAre(0u));
+  EXPECT_THAT(core.AwaitedBy(early), ElementsAre(0u, 1u));
+  EXPECT_THAT(core.AwaitedBy(late), ElementsAre(0u, 1u));
+}
+
+TEST_F(CoreTest, AnEndpointWithoutAConnectionHoldsUpTheNextForASecond) {
+  ClientCore core(2);
+  const Duration minute = Duration::Millis(60'000);
+  core.Start({kRead, {{0, 1}, Time{} + minute, minute}}, Time{0});
+  ASSERT_EQ(core.NextTime(), Time{1'000'000});
+  core.OnTime(core.NextTime());
+  EXPECT_THAT(core.TakeOutput().to_connect, ElementsAre(0u, 1u));
+}
+
 TEST_F(CoreTest, AnEndpointThatSpeaksAnotherProtocolIsDisconnected) {
   ClientCore core(1);
   const uint64_t call = core.Start({kRead, {{0}, Time{900}, Duration{900}}}, Time{0});

@@ -19,6 +19,9 @@ struct ConnectionOptions {
   size_t max_reply_bytes = 0;
   // After this time the next address is tried. A node on another continent answers sooner.
   Duration connect_timeout = Duration::Millis(3'000);
+  // A connection ends if its node has more to read. Otherwise the requests of calls that have ended
+  // would pile up for a node that hangs.
+  size_t max_unsent_bytes = size_t{64} << 20;
 };
 
 class EndpointConnection final : public net::Connection {
@@ -41,6 +44,7 @@ class EndpointConnection final : public net::Connection {
   void OnOpen() override;
   void OnBytes(std::string_view bytes) override;
   void OnEndOfInput() override { Close(""); }
+  void OnLostEarly(const std::string& reason) override { Close(reason); }
   void OnClosed(const std::string& reason) override;
   bool MayRead() const override { return true; }
 

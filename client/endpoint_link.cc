@@ -24,24 +24,9 @@ EndpointLink::EndpointLink(const net::IoContext& io, net::Address address, const
       options_(std::move(options)),
       callbacks_(std::move(callbacks)) {}
 
-void EndpointLink::Connect() {
-  TM_ASSERT(!connecting_ && connection_ == nullptr);
-  connecting_ = true;
-  const uint64_t attempt = ++attempts_;
-  io_.loop->Resolve(address_, [this, attempt](absl::StatusOr<std::vector<net::Endpoint>> found) {
-    if (!connecting_ || attempt != attempts_) return;
-    if (!found.ok()) return End(std::string(found.status().message()));
-    TryInTurn(*std::move(found));
-  });
-}
-
 void EndpointLink::ConnectTo(std::vector<net::Endpoint> addresses) {
-  TM_ASSERT(!connecting_ && connection_ == nullptr);
+  TM_ASSERT(is_idle());
   connecting_ = true;
-  TryInTurn(std::move(addresses));
-}
-
-void EndpointLink::TryInTurn(std::vector<net::Endpoint> addresses) {
   untried_ = std::move(addresses);
   std::reverse(untried_.begin(), untried_.end());
   TryNextAddress("");
@@ -107,7 +92,9 @@ void EndpointLink::Send(const std::string& body) {
   if (std::exchange(flushes_soon_, true)) return;
   io_.loop->Post([this] {
     flushes_soon_ = false;
-    if (connection_ != nullptr && !connecting_) connection_->Flush();
+    if (connection_ == nullptr || connecting_) return;
+    if (connection_->unsent_bytes() <= options_.max_unsent_bytes) return connection_->Flush();
+    connection_->Close("it does not read its requests");
   });
 }
 

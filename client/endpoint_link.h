@@ -1,10 +1,8 @@
-// The connection of a client to one endpoint: finds its address, connects, authenticates, and
-// carries messages.
+// The connection of a client to one endpoint: connects, authenticates, and carries messages.
 #ifndef TIDEMARK_CLIENT_ENDPOINT_LINK_H_
 #define TIDEMARK_CLIENT_ENDPOINT_LINK_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -21,8 +19,8 @@ namespace tidemark::client {
 // For the loop's thread only, which must have been stopped when the link is destroyed.
 class EndpointLink {
  public:
-  // Called with the results of Connect, and with what comes after that. The functions must not call
-  // the link.
+  // Called with the results of ConnectTo, and with what comes after that. The functions must not
+  // call the link.
   struct Callbacks {
     std::function<void()> on_connected;
     // See Disconnected.
@@ -36,17 +34,14 @@ class EndpointLink {
   EndpointLink(const EndpointLink&) = delete;
   EndpointLink& operator=(const EndpointLink&) = delete;
 
-  // REQUIRES: on_disconnected was called since the last Connect.
-  void Connect();
-  // Connects to the first of these addresses that answers. Connect does this with all addresses
-  // that the name of the endpoint has.
+  // Connects to the first of these addresses that answers. REQUIRES: the link is idle.
   void ConnectTo(std::vector<net::Endpoint> addresses);
+  bool is_idle() const { return !connecting_ && connection_ == nullptr; }
   void Disconnect();
   // Sends the body of a request. It is lost if there is no connection.
   void Send(const std::string& body);
 
  private:
-  void TryInTurn(std::vector<net::Endpoint> addresses);
   void TryNextAddress(const std::string& last_problem);
   void OnClosed(const std::string& reason);
   void GiveUpLater();
@@ -57,7 +52,6 @@ class EndpointLink {
   const net::Tls* const tls_;
   const ConnectionOptions options_;
   const Callbacks callbacks_;
-  uint64_t attempts_ = 0;  // number of calls of Connect
   bool connecting_ = false;
   std::vector<net::Endpoint> untried_;  // resolved addresses, the next one last
   std::shared_ptr<EndpointConnection> connection_;

@@ -1,5 +1,8 @@
 #include "client/network.h"
 
+#include <algorithm>
+#include <cstdint>
+
 #include "absl/status/status.h"
 #include "common/net/address.h"
 #include "common/text/trimmed.h"
@@ -16,18 +19,6 @@ absl::StatusOr<std::unique_ptr<net::Tls>> LoadTls(const std::optional<Tls>& file
   return net::Tls::Load({files->certificate, files->key, files->ca, files->key_password_file});
 }
 
-EndpointLink::Callbacks CallbacksFor(size_t endpoint, const std::function<void(Event)>& on_event) {
-  return {.on_connected = [on_event, endpoint] { on_event(Connected{endpoint}); },
-          .on_disconnected =
-              [on_event, endpoint](const std::string& detail, bool denied) {
-                on_event(Disconnected{endpoint, detail, denied});
-              },
-          .on_line =
-              [on_event, endpoint](std::string_view line) {
-                on_event(LineReceived{endpoint, std::string(line)});
-              }};
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Network>> Network::Create(
@@ -36,14 +27,15 @@ absl::StatusOr<std::unique_ptr<Network>> Network::Create(
   absl::StatusOr<std::unique_ptr<net::Tls>> tls = LoadTls(options.tls);
   if (!tls.ok()) return tls.status();
   std::unique_ptr<Network> network(new Network(*std::move(tls)));
+  ConnectionOptions each{options.token, options.max_reply_bytes};
+  each.max_unsent_bytes += std::min(options.max_request_bytes, SIZE_MAX / 2);
+  network->context_ = {io, network->tls_.get(), std::move(each), on_event,
+                       std::bind_front(&net::EventLoop::Resolve, io.loop)};
   for (const std::string& endpoint : options.endpoints) {
     // People write a space behind the comma in a list of them.
     absl::StatusOr<net::Address> address = net::ParseAddress(Trimmed(endpoint), net::kClientPort);
     if (!address.ok()) return address.status();
-    network->links_.push_back(
-        std::make_unique<EndpointLink>(io, *std::move(address), network->tls_.get(),
-                                       ConnectionOptions{options.token, options.max_reply_bytes},
-                                       CallbacksFor(network->links_.size(), on_event)));
+    network->hosts_.push_back(std::make_unique<Host>(&network->context_, *std::move(address)));
   }
   return network;
 }

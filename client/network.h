@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/core.h"
-#include "client/endpoint_link.h"
+#include "client/endpoint_host.h"
 #include "common/net/connection.h"
 #include "common/tls/tls.h"
 
@@ -27,16 +27,20 @@ class Network {
   static absl::StatusOr<std::unique_ptr<Network>> Create(
       const net::IoContext& io, const Options& options, const std::function<void(Event)>& on_event);
 
+  // Leads to a Connected or a Disconnected event. REQUIRES: the last one has led to the latter.
+  void Connect(size_t endpoint) { context_.hosts.at(endpoint)->Connect(endpoint); }
   // Work as those of EndpointLink.
-  void Connect(size_t endpoint) { links_.at(endpoint)->Connect(); }
-  void Disconnect(size_t endpoint) { links_.at(endpoint)->Disconnect(); }
-  void Send(size_t endpoint, const std::string& body) { links_.at(endpoint)->Send(body); }
+  void Disconnect(size_t endpoint) { context_.hosts.at(endpoint)->Disconnect(endpoint); }
+  void Send(size_t endpoint, const std::string& body) {
+    context_.hosts.at(endpoint)->Send(endpoint, body);
+  }
 
  private:
   explicit Network(std::unique_ptr<net::Tls> tls) : tls_(std::move(tls)) {}
 
-  const std::unique_ptr<net::Tls> tls_;               // may be null
-  std::vector<std::unique_ptr<EndpointLink>> links_;  // by endpoint
+  const std::unique_ptr<net::Tls> tls_;  // may be null
+  HostContext context_;
+  std::vector<std::unique_ptr<Host>> hosts_;
 };
 
 }  // namespace tidemark::client

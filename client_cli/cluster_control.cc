@@ -17,6 +17,7 @@ absl::Status NotHere(std::string_view command) {
 
 void ClusterControl::SetName(size_t endpoint, const std::string& name) {
   std::vector<std::string>& names = words_.names;
+  if (endpoint == names.size()) return AddNode(name);
   if (std::find(names.begin(), names.end(), name) == names.end()) names.at(endpoint) = name;
 }
 

@@ -27,7 +27,11 @@ class ClusterControl {
   const std::vector<std::string>& nodes() const { return words_.names; }
   // The node at `endpoint` has told its name, which it may have been too late to do at the start of
   // the session. Does nothing if another endpoint has that name: both lead to the same node.
+  // The next number adds an endpoint, which may happen during any call.
   void SetName(size_t endpoint, const std::string& name);
+  // The endpoint with which the session begins.
+  size_t first() const { return first_; }
+  void set_first(size_t endpoint) { first_ = endpoint; }
   // Returns false if the node is known not to run.
   virtual bool Runs(const std::string& /*node*/) const { return true; }
 
@@ -78,6 +82,7 @@ class ClusterControl {
 
  private:
   client::EndpointWords words_;
+  size_t first_ = 0;
 };
 
 }  // namespace tidemark::cli

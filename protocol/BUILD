@@ -72,6 +72,7 @@ bundled_library(
         "//common/base",
         "//common/base:bytes",
         "//common/json",
+        "//common/net:address",
     ],
 )
 

@@ -17,6 +17,7 @@
 #include "common/json/checked.h"
 #include "common/json/excerpt.h"
 #include "common/json/json.h"
+#include "common/net/address.h"
 #include "protocol/command.h"
 #include "protocol/ids.h"
 #include "protocol/membership_fields.h"
@@ -130,13 +131,20 @@ std::string OptionalName(const Checked& field) {
   return field.present() ? ShortName(field) : std::string();
 }
 
+std::string OptionalAddress(const Checked& field) {
+  std::string text = OptionalName(field);
+  const std::string problem = net::ProblemWithMemberAddress(text);
+  if (!problem.empty()) field.Complain(problem);
+  return text;
+}
+
 // The fields that all changes of the members have, and the addresses of a new member.
 kv::ChangeMember DecodeChange(const Checked& body, kv::ChangeMember::Kind kind) {
   kv::ChangeMember change;
   change.kind = kind;
   change.node = ShortName(body.Field("node"));
-  change.peer_address = OptionalName(body.Field("peer"));
-  change.client_address = OptionalName(body.Field("client"));
+  change.peer_address = OptionalAddress(body.Field("peer"));
+  change.client_address = OptionalAddress(body.Field("client"));
   const Checked of = body.Field("changed_at");
   if (of.present()) change.of = of.Uint(1, kMaxSafeInteger);
   change.force = body.Field("force").BoolOr(false);

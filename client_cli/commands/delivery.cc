@@ -63,6 +63,7 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
   reads_ = Reads(write);
   client::Call call = client::CallOf(write, session_);
   call.plan = {endpoints, since_ + patience_, patience_};
+  call.plan.then_all = true;
   return Conclude(line, caller_->Run(std::move(call)), std::move(endpoints));
 }
 
@@ -110,6 +111,7 @@ void Delivery::ReportUnsettled(const client::WriteId& write,
 ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> endpoints) {
   client::Call call = client::CallOf(client::Fate{write}, session_);
   call.plan = {std::move(endpoints), caller_->Now() + patience_, patience_};
+  call.plan.then_all = true;
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   if (!attempts.decided) {
     ReportFateNotKnown(write, attempts);

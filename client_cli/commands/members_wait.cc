@@ -47,7 +47,7 @@ MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
 
 std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {
   if (!accepted_at_) return FindLastChange(awaited);
-  const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), endpoints_);
+  const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), std::nullopt);
   if (!attempts.reply || client::IsError(attempts.reply->body)) return Fail(awaited, attempts);
   return Judge(awaited, *attempts.reply);
 }
@@ -56,10 +56,10 @@ std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaite
 // know that. When it has answered a linearizable read, it knows of all that were accepted before.
 std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMembers& awaited) {
   const client::AttemptsResult read =
-      Run(R"({"type": "read", "key": ""})", endpoints_, awaited.longest_read);
+      Run(R"({"type": "read", "key": ""})", std::nullopt, awaited.longest_read);
   if (!read.reply || !client::HasSeenTheState(read.reply->body)) return Fail(awaited, read);
   const client::AttemptsResult attempts =
-      Run(client::TextOf(client::ListMembers{}), {read.reply->endpoint});
+      Run(client::TextOf(client::ListMembers{}), read.reply->endpoint);
   if (!attempts.reply || client::IsError(attempts.reply->body)) {
     return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;  // begin again
   }
@@ -67,12 +67,13 @@ std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMemb
   return Judge(awaited, *attempts.reply);
 }
 
-client::AttemptsResult MembersWait::Run(std::string body, std::vector<size_t> endpoints,
+client::AttemptsResult MembersWait::Run(std::string body, std::optional<size_t> only,
                                         Duration longest) {
   constexpr Duration kPatience = Duration::Millis(500);
   client::Call call;
   call.body = std::move(body);
-  call.plan = {std::move(endpoints), caller_->Now() + longest, kPatience};
+  call.plan = {only ? std::vector{*only} : endpoints_, caller_->Now() + longest, kPatience};
+  call.plan.then_all = !only;
   client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   answered_ |= attempts.reply.has_value();
   return attempts;

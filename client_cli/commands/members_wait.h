@@ -58,7 +58,7 @@ class MembersWait {
   std::optional<Result> FindLastChange(const AwaitedMembers& awaited);
   std::optional<Result> Fail(const AwaitedMembers& awaited, const client::AttemptsResult& attempts);
   std::optional<Result> Judge(const AwaitedMembers& awaited, const client::Reply& reply);
-  client::AttemptsResult Run(std::string body, std::vector<size_t> endpoints,
+  client::AttemptsResult Run(std::string body, std::optional<size_t> only,
                              Duration longest = kLongest);
   // The next question goes to the endpoint that has answered, or to the one after it.
   void ChooseNext(size_t answered, bool same);

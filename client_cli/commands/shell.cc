@@ -25,6 +25,7 @@ Shell::Shell(ShellOptions options, client::SessionState* session, ClusterControl
       cluster_(cluster),
       caller_(caller),
       delivery_(caller, session, this, &cluster->words(), options_.patience) {
+  in_use_ = cluster->first();
   caller_->set_on_slow([this](const std::vector<size_t>& endpoints) { ReportSlow(endpoints); });
 }
 

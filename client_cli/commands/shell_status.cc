@@ -11,7 +11,9 @@ namespace {
 
 using wire::Json;
 
-constexpr char kStatusBody[] = R"({"type": "status"})";
+client::Call StatusCall(size_t endpoint, Time now, Duration timeout) {
+  return {R"({"type": "status"})", {{endpoint}, now + timeout, timeout}};
+}
 
 }  // namespace
 
@@ -23,13 +25,15 @@ void Shell::Do(const ShowStatus& status) {
     endpoints = {*endpoint};
   }
   std::vector<uint64_t> calls;  // ask all nodes before waiting for one
-  for (const size_t endpoint : endpoints) {
-    calls.push_back(caller_->Start(CallFor(kStatusBody, {endpoint}, options_.patience)));
-  }
   std::vector<NodeStatus> rows;
-  for (size_t i = 0; i < calls.size(); ++i) {
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    while (calls.size() < endpoints.size()) {
+      calls.push_back(
+          caller_->Start(StatusCall(endpoints[calls.size()], caller_->Now(), options_.patience)));
+    }
     rows.push_back(ToNodeStatus(endpoints[i], caller_->Await(calls[i]).attempts));
     if (options_.format == OutputFormat::kJson) PrintStatusBody(rows.back());
+    if (status.node.empty()) endpoints = EndpointsFrom(0);  // more may have been found
   }
   if (options_.format == OutputFormat::kJson) return;
   out_.PrintLine(RenderStatus(rows));
@@ -64,7 +68,7 @@ void Shell::UpdateWiped() {
   for (const std::string& node : cluster_->wiped()) {
     if (!cluster_->Runs(node)) continue;
     const client::AttemptsResult attempts =
-        caller_->Run(CallFor(kStatusBody, {*Find(node)}, kLongest)).attempts;
+        caller_->Run(StatusCall(*Find(node), caller_->Now(), kLongest)).attempts;
     const Json* unlisted = attempts.reply ? attempts.reply->body.Find("unlisted") : nullptr;
     const bool counts = unlisted != nullptr && unlisted->is_bool() && !unlisted->bool_value();
     // Before it has any entry it does not know.
@@ -78,9 +82,9 @@ void Shell::UpdateWiped() {
 
 void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
   for (const size_t endpoint : endpoints) {
+    const std::string why = WhatItWaitsFor(endpoint);  // nodes() may grow meanwhile
     const std::string text =
-        Concat(out_.Where(), nodes()[endpoint],
-               " has not answered for a second: ", WhatItWaitsFor(endpoint),
+        Concat(out_.Where(), nodes()[endpoint], " has not answered for a second: ", why,
                options_.terminal ? "; still waiting (Ctrl-C gives up)" : "; still waiting");
     out_.Remark(text);
   }
@@ -89,7 +93,7 @@ void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
 std::string Shell::WhatItWaitsFor(size_t endpoint) {
   constexpr Duration kPatience = Duration::Millis(200);
   const client::AttemptsResult attempts =
-      caller_->Run(CallFor(kStatusBody, {endpoint}, kPatience)).attempts;
+      caller_->Run(StatusCall(endpoint, caller_->Now(), kPatience)).attempts;
   if (!attempts.reply) {
     return ReasonOf(attempts) == "no_answer"
                ? "it answers no other request either, so it hangs or is very busy"

@@ -23,15 +23,16 @@ int NewEventFd() {
 
 }  // namespace
 
-RemoteNodes::RemoteNodes() : wake_fd_(NewEventFd()) {}
+RemoteNodes::RemoteNodes(ClusterControl* cluster) : cluster_(cluster), wake_fd_(NewEventFd()) {}
 
 RemoteNodes::~RemoteNodes() {
   thread_.Stop();
   close(wake_fd_);
 }
 
-absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::Options& options) {
-  std::unique_ptr<RemoteNodes> nodes(new RemoteNodes);
+absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::Options& options,
+                                                                 ClusterControl* cluster) {
+  std::unique_ptr<RemoteNodes> nodes(new RemoteNodes(cluster));
   absl::StatusOr<std::unique_ptr<client::Network>> network = client::Network::Create(
       nodes->thread_.io(), options,
       [self = nodes.get()](client::Event event) { self->OnEvent(std::move(event)); });
@@ -54,6 +55,10 @@ std::vector<client::Event> RemoteNodes::TakeEvents() {
   const std::lock_guard lock(mutex_);
   eventfd_t count = 0;
   eventfd_read(wake_fd_, &count);
+  for (const client::Event& event : events_) {
+    const auto* found = std::get_if<client::Found>(&event);
+    if (found != nullptr) cluster_->SetName(found->endpoint, found->name);
+  }
   return std::exchange(events_, {});
 }
 

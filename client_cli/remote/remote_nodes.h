@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/network.h"
+#include "client_cli/cluster_control.h"
 #include "client_cli/node_links.h"
 #include "common/net/io_thread.h"
 
@@ -18,8 +19,10 @@ namespace tidemark::cli {
 
 class RemoteNodes final : public NodeLinks {
  public:
-  // Errors: as client::Network::Create.
-  static absl::StatusOr<std::unique_ptr<RemoteNodes>> Create(const client::Options& options);
+  // `cluster` is told of the endpoints that are found, and must outlive the result. Errors: as
+  // client::Network::Create.
+  static absl::StatusOr<std::unique_ptr<RemoteNodes>> Create(const client::Options& options,
+                                                             ClusterControl* cluster);
   ~RemoteNodes() override;
   RemoteNodes(const RemoteNodes&) = delete;
   RemoteNodes& operator=(const RemoteNodes&) = delete;
@@ -33,9 +36,10 @@ class RemoteNodes final : public NodeLinks {
   void Send(size_t endpoint, const std::string& body) override;
 
  private:
-  RemoteNodes();
+  explicit RemoteNodes(ClusterControl* cluster);
   void OnEvent(client::Event event);
 
+  ClusterControl* const cluster_;
   const int wake_fd_;  // readable when there are events
   std::mutex mutex_;
   std::vector<client::Event> events_;

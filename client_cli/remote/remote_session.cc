@@ -47,24 +47,26 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
 
 // Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called
 // by its address, and so is one that is a second way to the same node.
-std::vector<std::string> FindNames(const std::vector<std::string>& endpoints, Caller* caller) {
+void FindNames(ClusterControl* cluster, Caller* caller) {
   constexpr Duration kLongest = Duration::Millis(1'000);
+  const size_t given = cluster->nodes().size();
   std::vector<uint64_t> calls;
-  for (size_t i = 0; i < endpoints.size(); ++i) {
-    client::Call call;
-    call.body = R"({"type": "status"})";
-    call.plan = {{i}, caller->Now() + kLongest, kLongest};
-    calls.push_back(caller->Start(std::move(call)));
-  }
-  std::vector<std::string> names;
-  for (size_t i = 0; i < endpoints.size(); ++i) {
+  bool answered = false;
+  for (size_t i = 0; i < cluster->nodes().size(); ++i) {
+    while (calls.size() < cluster->nodes().size()) {
+      client::Call call;
+      call.body = R"({"type": "status"})";
+      call.plan = {{calls.size()}, caller->Now() + kLongest, kLongest};
+      calls.push_back(caller->Start(std::move(call)));
+    }
     const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
     const std::string name =
         attempts.reply ? client::StringOf(attempts.reply->body, "node_id") : "";
-    const bool taken = std::find(names.begin(), names.end(), name) != names.end();
-    names.push_back(name.empty() || taken ? endpoints[i] : name);
+    if (name.empty()) continue;
+    cluster->SetName(i, name);
+    // The order of a name's addresses is not the user's choice.
+    if (!std::exchange(answered, true) && i >= given) cluster->set_first(i);
   }
-  return names;
 }
 
 // Only the nodes themselves know their names.
@@ -96,13 +98,12 @@ int RunRemoteSession(const Flags& flags) {
   options.token = *std::move(token);
   options.max_reply_bytes = LongestPeerLine(kMostLimits);  // whatever a cluster can have
   Signals signals;
-  const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes = RemoteNodes::Create(options);
+  ClusterControl cluster({options.endpoints});
+  const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes = RemoteNodes::Create(options, &cluster);
   if (!nodes.ok()) return CannotStart(MessageOf(nodes.status()), kUsage);
   Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
-  std::vector<std::string> names = options.endpoints;
-  if (NeedsNames(flags.command)) names = FindNames(options.endpoints, conversation.caller());
-  if (conversation.is_interactive() && !flags.json) Greet(names);
-  ClusterControl cluster({std::move(names)});
+  if (NeedsNames(flags.command)) FindNames(&cluster, conversation.caller());
+  if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
   const Duration patience = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : kPatience;
   return conversation.Run(&cluster, patience, /*request_timeout=*/std::nullopt,
                           /*awaits_leader=*/false);

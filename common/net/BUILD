@@ -75,7 +75,9 @@ bundled_tests(
     size = "small",
     deps = [
         ":address",
+        ":connection",
         ":sockets",
+        "//common/testing:await",
         "//third_party:gtest_main",
     ],
 )

@@ -1,5 +1,7 @@
 #include "common/net/address.h"
 
+#include <arpa/inet.h>
+
 #include <charconv>
 #include <optional>
 #include <system_error>
@@ -28,6 +30,11 @@ absl::Status Expected(std::string_view text, std::string_view what) {
 }  // namespace
 
 absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_port) {
+  if (const size_t scheme = text.find("://"); scheme != std::string_view::npos) {
+    return Expected(text, Concat("write HOST:PORT without ", OneLine(text.substr(0, scheme), 20),
+                                 "://. Nodes speak a protocol of their own, with TLS if "
+                                 "certificates are named"));
+  }
   std::string_view host = text;
   std::string_view rest;
   if (text.starts_with('[')) {
@@ -60,9 +67,24 @@ std::string ToString(const Address& address) {
                      : Concat(address.host, ":", address.port);
 }
 
+bool IsWildcard(const std::string& host) {
+  in_addr four = {};
+  if (inet_aton(host.c_str(), &four) != 0) return four.s_addr == 0;
+  in6_addr six = {};
+  if (inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &six) != 1) return false;
+  return IN6_IS_ADDR_UNSPECIFIED(&six) || (IN6_IS_ADDR_V4MAPPED(&six) && six.s6_addr32[3] == 0);
+}
+
+std::string ProblemWithMemberAddress(const std::string& text) {
+  const absl::StatusOr<Address> address = ParseAddress(text, 0);
+  if (text.find("://") != std::string::npos) return std::string(address.status().message());
+  if (!IsWildcard(address.ok() ? address->host : text)) return "";
+  return Concat("\"", OneLine(text, 100),
+                "\" means every machine's own addresses: name one at which others reach the node");
+}
+
 Address ReachableAddress(const Address& listening, const std::string& host) {
-  const bool everywhere = listening.host == "0.0.0.0" || listening.host == "::";
-  return {everywhere ? host : listening.host, listening.port};
+  return {IsWildcard(listening.host) ? host : listening.host, listening.port};
 }
 
 }  // namespace tidemark::net

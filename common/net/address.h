@@ -28,6 +28,13 @@ absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_por
 // Returns the text that ParseAddress accepts.
 std::string ToString(const Address& address);
 
+// Whether `host` is 0.0.0.0 or ::, in any spelling. To a listener that means all addresses of its
+// machine. Whoever calls it reaches their own machine.
+bool IsWildcard(const std::string& host);
+
+// Returns why `text` must not be stored as the address of a member, or an empty string.
+std::string ProblemWithMemberAddress(const std::string& text);
+
 // Returns where others reach what listens at `listening`. If that means all addresses of this
 // machine, it is at `host`.
 Address ReachableAddress(const Address& listening, const std::string& host);

@@ -44,6 +44,24 @@ TEST(AddressTest, AnErrorSaysWhatWasExpected) {
   }
 }
 
+TEST(AddressTest, ASchemeIsNamedAsTheFault) {
+  for (const std::string scheme : {"http://", "HTTPS://", "tcp://"}) {
+    for (const char* rest : {"db1", "db1:7411/", "[::1]:7411"}) {
+      EXPECT_THAT(ProblemWithMemberAddress(scheme + rest), HasSubstr("without " + scheme));
+    }
+  }
+}
+
+TEST(AddressTest, NoSpellingOfAWildcardIsAMembersAddress) {
+  for (const char* text : {"0.0.0.0", "0.0.0.0:81", "0:81", "000.0.0.0", "[::]:81", "::", "[::0]",
+                           "[0:0:0:0:0:0:0:0]", "[::ffff:0.0.0.0]:81", "[::%1]"}) {
+    EXPECT_THAT(ProblemWithMemberAddress(text), HasSubstr("every machine's own")) << text;
+  }
+  for (const char* text : {"", "10.0.0.0", "[::1]:81", "0.example", "db1:0"}) {
+    EXPECT_EQ(ProblemWithMemberAddress(text), "") << text;
+  }
+}
+
 TEST(AddressTest, ToStringIsTheInverseOfParseAddress) {
   for (const char* text : {"n1.example:81", "[::1]:81"}) {
     EXPECT_EQ(ToString(ParseAddress(text, kDefaultPort).value()), text);

@@ -2,9 +2,12 @@
 
 #include <unistd.h>
 
+#include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/net/clock.h"
 #include "common/net/endpoint.h"
 
 namespace tidemark::net {
@@ -23,11 +26,18 @@ Connection::~Connection() {
   if (open()) DiscardInput(fd());
 }
 
-void Connection::Start() { ContinueHandshake(); }
+void Connection::Start() {
+  patience_ = UnacknowledgedLimit(fd());
+  ContinueHandshake();
+}
 
 void Connection::ContinueHandshake() {
   TM_ASSERT(!handshake_done_);
-  switch (transport_->Handshake().state) {
+  const IoResult::State state = transport_->Handshake().state;
+  if (state == IoResult::State::kAwaitsReadable && patience_.us > 0) {
+    AllowForRoundTrips(fd(), patience_);
+  }
+  switch (state) {
     case IoResult::State::kDone:
       handshake_done_ = true;
       OnOpen();
@@ -39,8 +49,52 @@ void Connection::ContinueHandshake() {
       return AwaitWritable();
     case IoResult::State::kEndOfInput:
     case IoResult::State::kFailed:
-      return Close(transport_->problem());
+      return Fail(state);
   }
+}
+
+void Connection::Fail(IoResult::State state) {
+  const std::string problem = transport_->problem();
+  bool broke = false;
+  for (const int error : {ECONNRESET, EPIPE, ETIMEDOUT}) broke |= problem == std::strerror(error);
+  was_lost_ = broke || state == IoResult::State::kEndOfInput;
+  broke && !has_read_ ? OnLostEarly(problem) : Close(problem);
+}
+
+// The system's limit would also end a connection whose receiver pauses, as ours do under load. So
+// it is in force only while there is nothing to deliver.
+void Connection::WatchDelivery() {
+  if (patience_.us == 0 || std::exchange(watches_delivery_, true)) return;
+  LimitUnacknowledged(fd(), Duration{0});
+  CheckDeliveryLater();
+}
+
+void Connection::CheckDeliveryLater() {
+  constexpr int64_t kChecksInPatience = 8;
+  io_.loop->RunAfter(Duration{patience_.us / kChecksInPatience}, [weak = weak_from_this()] {
+    if (const auto self = weak.lock(); self != nullptr && self->open()) self->CheckDelivery();
+  });
+}
+
+void Connection::CheckDelivery() {
+  if (out_.empty() && UndeliveredBytes(fd()) == 0) {
+    watches_delivery_ = false;
+    unanswered_since_ = Time::Never();
+    return AllowForRoundTrips(fd(), patience_);
+  }
+  const Time now = Now();
+  const Delivery delivery = DeliveryOf(fd());
+  if (!delivery.awaits_answer) {
+    unanswered_since_ = Time::Never();
+  } else if (unanswered_since_ == Time::Never() ||
+             delivery.since_answer < now - unanswered_since_) {
+    unanswered_since_ = now;
+  } else if (!delivery.asked_once && now >= unanswered_since_ + patience_ + delivery.allowance) {
+    Abort(fd());
+    was_lost_ = true;
+    return Close(std::strerror(ETIMEDOUT));
+  }
+  CheckDeliveryLater();
 }
 
 void Connection::AwaitReadable() {
@@ -68,6 +122,7 @@ void Connection::OnReadable() {
   const IoResult got = transport_->Read(io_.buffer);
   switch (got.state) {
     case IoResult::State::kDone:
+      has_read_ = true;
       OnBytes(std::string_view(io_.buffer.data(), got.bytes));
       break;
     case IoResult::State::kAwaitsReadable:
@@ -80,7 +135,7 @@ void Connection::OnReadable() {
       OnEndOfInput();
       break;
     case IoResult::State::kFailed:
-      return Close(transport_->problem());
+      return Fail(got.state);
   }
   Flush();
   ResumeReading();
@@ -99,6 +154,7 @@ void Connection::Flush() {
   while (open() && handshake_done_ && !awaits_writable_) {
     if (out_.empty()) OnDrained();
     if (out_.empty()) break;
+    WatchDelivery();
     const IoResult sent = transport_->Write(out_.unsent());
     switch (sent.state) {
       case IoResult::State::kDone:
@@ -110,7 +166,7 @@ void Connection::Flush() {
         return AwaitWritable();
       case IoResult::State::kEndOfInput:
       case IoResult::State::kFailed:
-        return Close(transport_->problem());
+        return Fail(sent.state);
     }
   }
   CloseIfSent();
@@ -131,6 +187,7 @@ void Connection::CloseIfSent() {
 void Connection::Close(const std::string& reason) {
   if (!open()) return;
   if (reason.empty()) transport_->CloseOutput();
+  if (watches_delivery_) AllowForRoundTrips(fd(), patience_);
   CloseSocket(socket_.Release());
   OnClosed(reason);
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/types/span.h"
+#include "common/base/time.h"
 #include "common/net/event_loop.h"
 #include "common/net/outgoing.h"
 #include "common/net/transport.h"
@@ -35,7 +36,8 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Starts the handshake. Reading begins when it has succeeded.
+  // Starts the handshake. Reading begins when it has succeeded. The connection ends if the other
+  // machine does not answer within the socket's Liveness, but not if it only has no room.
   void Start();
   bool open() const { return socket_.fd() >= 0; }
   bool handshake_done() const { return handshake_done_; }
@@ -61,6 +63,9 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   virtual void OnBytes(std::string_view bytes) = 0;
   // Called when the other side has closed its output. It may still read.
   virtual void OnEndOfInput() = 0;
+  // Called when the other side has reset the connection, or is gone, before anything was read. That
+  // is how health checks end, so the default closes without a reason for the log.
+  virtual void OnLostEarly(const std::string& /*reason*/) { Close(""); }
   // Called within Close to close the socket, which it takes ownership of.
   virtual void CloseSocket(int fd);
   // Called once, within Close, after that.
@@ -78,6 +83,8 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   const Transport& transport() const { return *transport_; }
   const IoContext& io() const { return io_; }
   int fd() const { return socket_.fd(); }
+  // Whether it has ended because the other side went away, and nobody was refused.
+  bool was_lost() const { return was_lost_; }
   // Closes the connection when everything has been sent.
   void CloseWhenSent();
   // Gives the socket to the caller. This object is not open any more, and OnClosed is not called.
@@ -85,6 +92,10 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
 
  private:
   void ContinueHandshake();
+  void Fail(IoResult::State state);
+  void WatchDelivery();
+  void CheckDeliveryLater();
+  void CheckDelivery();
   void CloseIfSent();
   void AwaitReadable();
   void AwaitWritable();
@@ -94,6 +105,11 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   Descriptor socket_;
   std::unique_ptr<Transport> transport_;  // null after Release
   Outgoing out_;
+  Duration patience_;              // Liveness::unacknowledged; zero if there is no limit
+  bool watches_delivery_ = false;  // in place of the system
+  Time unanswered_since_ = Time::Never();
+  bool has_read_ = false;
+  bool was_lost_ = false;
   bool handshake_done_ = false;
   bool input_ended_ = false;
   bool awaits_readable_ = false;

@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <memory>
 
 #include "absl/status/status.h"
 #include "common/base/assert.h"
@@ -34,22 +33,22 @@ tcp_info InfoOf(int fd) {
   return info;
 }
 
-struct FreeAddresses {
-  void operator()(addrinfo* found) const { freeaddrinfo(found); }
-};
-using Addresses = std::unique_ptr<addrinfo, FreeAddresses>;
-
-absl::StatusOr<Addresses> FindOwn(const Address& address) {
-  addrinfo hints = {};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE;
-  addrinfo* found = nullptr;
-  const int error = getaddrinfo(address.host.c_str(), Concat(address.port).c_str(), &hints, &found);
-  if (error == 0 && found != nullptr) return Addresses(found);
-  return absl::UnavailableError(Concat("cannot listen on ", ToString(address), ": \"", address.host,
-                                       "\" is not a known host (", gai_strerror(error),
-                                       "). Name an address of this machine"));
+// Returns the system's error, or 0.
+int ListenAt(const Endpoint& at, std::vector<ListeningSocket>* sockets) {
+  const int fd = socket(at.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) return errno;
+  // Connections of the process before this one may linger on the port.
+  Set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+  sockaddr_storage bound = {};
+  socklen_t size = sizeof bound;
+  if (bind(fd, at.address(), at.size()) != 0 || listen(fd, SOMAXCONN) != 0 ||
+      getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size) != 0) {
+    const int error = errno;
+    close(fd);
+    return error;
+  }
+  sockets->push_back({fd, Endpoint(reinterpret_cast<const sockaddr*>(&bound), size)});
+  return 0;
 }
 
 std::string WhatToDo(int error) {
@@ -91,6 +90,34 @@ std::string Endpoint::ToString() const {
   return net::ToString(Address{host, port()});
 }
 
+Endpoint Endpoint::WithPort(uint16_t port) const {
+  Endpoint other = *this;
+  (family() == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(&other.storage_)->sin6_port
+                        : reinterpret_cast<sockaddr_in*>(&other.storage_)->sin_port) = htons(port);
+  return other;
+}
+
+absl::StatusOr<std::vector<Endpoint>> LookUp(const Address& address, bool only_number) {
+  addrinfo hints = {};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = only_number ? AI_NUMERICHOST : 0;
+  addrinfo* found = nullptr;
+  const int error = getaddrinfo(address.host.c_str(), Concat(address.port).c_str(), &hints, &found);
+  if (error != 0) {
+    const bool is_sure = error == EAI_NONAME || error == EAI_NODATA;
+    return absl::Status(
+        is_sure ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
+        Concat("\"", address.host, "\" is not a known host: ", gai_strerror(error)));
+  }
+  std::vector<Endpoint> all;
+  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    const Endpoint endpoint(one->ai_addr, one->ai_addrlen);
+    if (std::find(all.begin(), all.end(), endpoint) == all.end()) all.push_back(endpoint);
+  }
+  freeaddrinfo(found);
+  return all;
+}
+
 Endpoint RemoteEndpoint(int fd) {
   sockaddr_storage storage = {};
   socklen_t size = sizeof storage;
@@ -98,23 +125,34 @@ Endpoint RemoteEndpoint(int fd) {
   return Endpoint(reinterpret_cast<const sockaddr*>(&storage), size);
 }
 
-absl::StatusOr<ListeningSocket> Listen(const Address& address) {
-  absl::StatusOr<Addresses> found = FindOwn(address);
-  if (!found.ok()) return found.status();
-  const addrinfo& first = **found;
-  const int fd = socket(first.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  // Connections of the process before this one may linger on the port.
-  if (fd >= 0) Set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-  sockaddr_storage bound = {};
-  socklen_t size = sizeof bound;
-  if (fd < 0 || bind(fd, first.ai_addr, first.ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0 ||
-      getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size) != 0) {
-    const int error = errno;
-    if (fd >= 0) close(fd);
-    return absl::UnavailableError(
-        Concat("cannot listen on ", ToString(address), ": ", WhatToDo(error)));
+absl::StatusOr<std::vector<ListeningSocket>> ListenAtAll(
+    const Address& address, const absl::StatusOr<std::vector<Endpoint>>& endpoints) {
+  const auto cannot = [&address](const auto&... why) {
+    return absl::UnavailableError(Concat("cannot listen on ", ToString(address), why...));
+  };
+  if (!endpoints.ok()) {
+    return cannot(": ", std::string(endpoints.status().message()),
+                  ". Name an address of this machine");
   }
-  return ListeningSocket{fd, Endpoint(reinterpret_cast<const sockaddr*>(&bound), size)};
+  std::vector<ListeningSocket> sockets;
+  for (const Endpoint& one : *endpoints) {
+    const Endpoint at = sockets.empty() ? one : one.WithPort(sockets.front().endpoint.port());
+    const int error = ListenAt(at, &sockets);
+    // The name may stand for other machines too, or for IPv6 where that is switched off. A number
+    // that is valid only on one link cannot be used without the name of that link.
+    if (error == 0 || error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EINVAL) continue;
+    for (const ListeningSocket& opened : sockets) close(opened.fd);
+    return cannot(endpoints->size() > 1 ? Concat(" at ", at.ToString()) : "", ": ",
+                  WhatToDo(error));
+  }
+  if (sockets.empty()) return cannot(": ", WhatToDo(EADDRNOTAVAIL));
+  return sockets;
+}
+
+absl::StatusOr<ListeningSocket> Listen(const Address& address) {
+  const auto sockets = ListenAtAll(address, LookUp(address, /*only_number=*/true));
+  if (!sockets.ok()) return sockets.status();
+  return sockets->front();
 }
 
 void ConfigureSocket(int fd, const Liveness& liveness) {
@@ -127,15 +165,40 @@ void ConfigureSocket(int fd, const Liveness& liveness) {
   Set(fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds(liveness.idle));
   Set(fd, IPPROTO_TCP, TCP_KEEPINTVL, std::max(1, seconds(liveness.idle) / kProbes));
   Set(fd, IPPROTO_TCP, TCP_KEEPCNT, kProbes);
-  Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(liveness.unacknowledged.ToMillis()));
+  LimitUnacknowledged(fd, liveness.unacknowledged);
+}
+
+Duration UnacknowledgedLimit(int fd) {
+  int ms = 0;
+  socklen_t size = sizeof ms;
+  (void)getsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, &size);
+  return Duration::Millis(ms);
+}
+
+void LimitUnacknowledged(int fd, Duration limit) {
+  Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit.ToMillis()));
 }
 
 void AllowForRoundTrips(int fd, Duration least) {
+  LimitUnacknowledged(fd, Duration{least.us + DeliveryOf(fd).allowance.us});
+}
+
+// A receiver without room may also answer data without taking it.
+Delivery DeliveryOf(int fd) {
   const tcp_info info = InfoOf(fd);
-  if (info.tcpi_rtt == 0) return;  // nothing was measured yet
+  const bool sent_last = info.tcpi_last_data_sent < info.tcpi_last_ack_recv;
+  const bool sent = info.tcpi_unacked > 0 && (sent_last || info.tcpi_retransmits > 0);
   const int64_t resends_after_us = int64_t{info.tcpi_rtt} + 4 * int64_t{info.tcpi_rttvar};
-  const Duration limit{least.us + 2 * resends_after_us};
-  Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit.ToMillis()));
+  return {.awaits_answer = sent || info.tcpi_probes > 0,
+          .asked_once = !sent && info.tcpi_probes == 1,
+          .since_answer = Duration::Millis(info.tcpi_last_ack_recv),
+          .allowance = Duration{info.tcpi_rtt == 0 ? 0 : 2 * resends_after_us}};
+}
+
+void Abort(int fd) {
+  sockaddr nowhere = {};
+  nowhere.sa_family = AF_UNSPEC;
+  (void)connect(fd, &nowhere, sizeof nowhere);
 }
 
 void LimitSendRate(int fd, uint64_t bytes_per_s) {
@@ -167,7 +230,7 @@ bool DiscardInput(int fd) {
 
 absl::StatusOr<int> StartConnecting(const Endpoint& to) {
   TM_ASSERT(to.size() > 0);
-  const int fd = socket(to.address()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int fd = socket(to.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return absl::ErrnoToStatus(errno, "no socket");
   if (connect(fd, to.address(), to.size()) == 0 || errno == EINPROGRESS) return fd;
   const int error = errno;

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/base/time.h"
@@ -26,12 +28,24 @@ class Endpoint {
   // Whether only this machine can reach it.
   bool IsLoopback() const;
   uint16_t port() const;
+  int family() const { return storage_.ss_family; }
   std::string ToString() const;  // "127.0.0.1:7411"
+  Endpoint WithPort(uint16_t port) const;
+  // The order means nothing, but it is the same after each look-up.
+  bool operator<(const Endpoint& other) const { return bytes() < other.bytes(); }
+  bool operator==(const Endpoint& other) const { return bytes() == other.bytes(); }
 
  private:
+  std::string_view bytes() const { return {reinterpret_cast<const char*>(&storage_), size_}; }
+
   sockaddr_storage storage_ = {};
   socklen_t size_ = 0;
 };
+
+// Returns the different addresses of a name, at least one, in the order that the system prefers.
+// Blocks for as long as the name server takes. Returns NotFound if there is no such name, and
+// Unavailable if that is not known. With `only_number`, nobody is asked.
+absl::StatusOr<std::vector<Endpoint>> LookUp(const Address& address, bool only_number = false);
 
 // Returns the address at the other end of a connected socket. The result has size 0 if the socket
 // is not connected.
@@ -42,8 +56,12 @@ struct ListeningSocket {
   int fd = -1;  // non-blocking, close-on-exec; the caller must close it
   Endpoint endpoint;
 };
-// Resolves `address` and listens there. Port 0 lets the system choose a port. Returns Unavailable
-// if this is impossible; the message says why and what to do.
+// Listens at all those `endpoints` of `address` that this machine has, at least one. Port 0 lets
+// the system choose one port for all. Returns Unavailable if this is impossible; the message says
+// why and what to do.
+absl::StatusOr<std::vector<ListeningSocket>> ListenAtAll(
+    const Address& address, const absl::StatusOr<std::vector<Endpoint>>& endpoints);
+// The same for one address. REQUIRES: its host is a number.
 absl::StatusOr<ListeningSocket> Listen(const Address& address);
 
 // How soon a dead connection is noticed.
@@ -53,10 +71,27 @@ struct Liveness {
 };
 // Sets the options of a connected socket. Small messages are sent without delay.
 void ConfigureSocket(int fd, const Liveness& liveness);
-// Sets Liveness::unacknowledged to `least` and twice the time after which the system sends a packet
-// again, as far as that follows from the round trips that it has measured. So one lost packet ends
-// no connection on a slow link, and on a fast one the limit is `least`.
+// Returns Liveness::unacknowledged; zero if there is no limit.
+Duration UnacknowledgedLimit(int fd);
+// Sets it. The system also applies it to a receiver that answers, but has no room.
+void LimitUnacknowledged(int fd, Duration limit);
+// Sets it to `least` and Delivery::allowance.
 void AllowForRoundTrips(int fd, Duration least);
+
+// What the system knows about the bytes that it is to deliver.
+struct Delivery {
+  // It has sent data, or asked a receiver without room for some, and heard nothing since.
+  bool awaits_answer = false;
+  // That was one question for room. Receivers ignore some, and the next may be due only much later.
+  bool asked_once = false;
+  Duration since_answer;
+  // Twice the time after which it sends a packet again, as far as that follows from the round trips
+  // that it has measured. With so much more patience, one lost packet ends no slow connection.
+  Duration allowance;
+};
+Delivery DeliveryOf(int fd);
+// Ends the connection, and drops what was not delivered. The descriptor stays open.
+void Abort(int fd);
 // Makes the system send no more than this. What it has accepted meanwhile waits in its buffer, and
 // when that is full, the socket is not writable.
 void LimitSendRate(int fd, uint64_t bytes_per_s);

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::net {
@@ -31,6 +32,23 @@ TEST(EndpointTest, OnlyThisMachineReachesALoopbackAddress) {
   for (const char* number : {"0.0.0.0", "10.0.0.1", "::", "2001:db8::1"}) {
     EXPECT_FALSE(WithNumber(number).IsLoopback()) << number;
   }
+}
+
+TEST(EndpointTest, AListenerTakesOnePortAtAllAddressesThatThisMachineHas) {
+  const auto sockets = ListenAtAll(
+      {"db1", 0},
+      std::vector{WithNumber("192.0.2.1"), WithNumber("127.0.2.1"), WithNumber("127.0.2.2")});
+  ASSERT_TRUE(sockets.ok()) << sockets.status();
+  ASSERT_EQ(sockets->size(), 2u);
+  const uint16_t port = sockets->front().endpoint.port();
+  EXPECT_EQ(sockets->back().endpoint, WithNumber("127.0.2.2").WithPort(port));
+  close(sockets->front().fd);
+  // Otherwise some clients of the name would reach another process.
+  const auto second =
+      ListenAtAll({"db1", port}, std::vector{sockets->front().endpoint, sockets->back().endpoint});
+  EXPECT_THAT(std::string(second.status().message()),
+              ::testing::ContainsRegex("at 127.0.2.2:.*another process"));
+  close(sockets->back().fd);
 }
 
 TEST(EndpointTest, AFastLinkIsGivenUpAfterLittleMoreThanTheLeastTime) {

@@ -11,7 +11,6 @@
 #include "absl/status/status.h"
 #include "asio/executor_work_guard.hpp"
 #include "asio/io_context.hpp"
-#include "asio/ip/tcp.hpp"
 #include "asio/posix/stream_descriptor.hpp"
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
@@ -26,20 +25,6 @@ using Endpoints = absl::StatusOr<std::vector<Endpoint>>;
 
 // Each costs a thread.
 constexpr size_t kMostLookups = 128;
-
-// Blocks for as long as the name server takes.
-Endpoints LookUp(const Address& address) {
-  asio::io_context context{1};
-  asio::ip::tcp::resolver resolver(context);
-  asio::error_code error;
-  std::vector<Endpoint> endpoints;
-  for (const auto& result : resolver.resolve(address.host, Concat(address.port), error)) {
-    endpoints.emplace_back(result.endpoint().data(), result.endpoint().size());
-  }
-  if (!endpoints.empty()) return endpoints;
-  return absl::UnavailableError(
-      Concat("\"", address.host, "\" is not a known host: ", error.message()));
-}
 
 // A lookup cannot be interrupted, so its thread may outlive the loop that waits for it.
 struct WayBack {
@@ -68,6 +53,9 @@ EventLoop::~EventLoop() {
 }
 
 void EventLoop::Run() { asio_->context.run(); }
+void EventLoop::RunOne(Duration time) {
+  asio_->context.run_one_for(std::chrono::microseconds(time.us));
+}
 void EventLoop::Stop() { asio_->context.stop(); }
 
 void EventLoop::Post(std::function<void()> task) {
@@ -86,13 +74,8 @@ void EventLoop::RunAfter(Duration delay, std::function<void()> task) {
 
 void EventLoop::Resolve(const Address& address, ResolveCallback done) {
   TM_ASSERT(done != nullptr);
-  asio::error_code is_name;
-  const asio::ip::address number = asio::ip::make_address(address.host, is_name);
-  if (!is_name) {
-    const asio::ip::tcp::endpoint at(number, address.port);
-    return Post([done = std::move(done), endpoint = Endpoint(at.data(), at.size())] {
-      done(std::vector<Endpoint>{endpoint});
-    });
+  if (Endpoints number = LookUp(address, /*only_number=*/true); number.ok()) {
+    return Post([done = std::move(done), number = std::move(number)] { done(number); });
   }
   // A name server may be silent for long. So no name waits for another, and none is asked for
   // twice.

@@ -34,6 +34,8 @@ class EventLoop {
 
   // Runs tasks and handlers in the calling thread until Stop.
   void Run();
+  // Runs one of them, if there is one within `time`. For tests that need no second thread.
+  void RunOne(Duration time);
 
   // These two may be called by any thread. Post runs `task` in the loop's thread, after the tasks
   // that were posted before.
@@ -42,8 +44,8 @@ class EventLoop {
 
   // These two may only be called by the loop's thread.
   void RunAfter(Duration delay, std::function<void()> task);
-  // Resolves `address` without blocking the loop, and without a cache of ours. `done` gets at least
-  // one endpoint, or Unavailable with the resolver's message.
+  // Resolves `address` without blocking the loop, and without a cache of ours. `done` gets what
+  // LookUp returns.
   using ResolveCallback = std::function<void(absl::StatusOr<std::vector<Endpoint>>)>;
   void Resolve(const Address& address, ResolveCallback done);
 

@@ -129,11 +129,13 @@ bundled_library(
     name = "serve",
     srcs = [
         "network_driver.cc",
+        "ports.cc",
         "serve_command.cc",
         "signals.cc",
     ],
     hdrs = [
         "network_driver.h",
+        "ports.h",
         "serve_command.h",
         "signals.h",
         "step_times.h",
@@ -148,6 +150,7 @@ bundled_library(
         "//common/net:address",
         "//common/net:connection",
         "//common/net:sockets",
+        "//common/process:processors",
         "//common/process:standard_streams",
         "//common/text",
         "//node/events",

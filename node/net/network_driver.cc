@@ -94,18 +94,23 @@ absl::Status NetworkDriver::Start() {
       Security::Load(options_.id, options_.security);
   if (!security.ok()) return host::EndsWith(host::kExitUsage, security.status());
   security_ = *std::move(security);
-  const absl::StatusOr<ListeningSocket> clients = Listen(options_.client_listen);
-  if (!clients.ok()) return host::EndsWith(host::kExitNetwork, clients.status());
-  const absl::StatusOr<ListeningSocket> peers = Listen(options_.peer_listen);
-  if (!peers.ok()) return host::EndsWith(host::kExitNetwork, peers.status());
-  const absl::Status exposure = security_->CheckExposure(clients->endpoint, peers->endpoint);
-  if (!exposure.ok()) return host::EndsWith(host::kExitUsage, exposure);
+  while (threads_.size() <= options_.io_threads) threads_.push_back(std::make_unique<IoThread>());
+  const absl::StatusOr<Ports> ports =
+      OpenPorts(options_, *security_, threads_[0]->loop(), signals_, [this](std::string text) {
+        mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(text)}, ""});
+      });
+  if (absl::IsCancelled(ports.status())) {
+    phase_ = Phase::kStopped;
+    return absl::OkStatus();
+  }
+  if (!ports.ok()) return ports.status();
   const storage::Owner owner{options_.id, NamesIn(options_.cluster), /*may_differ=*/true};
   auto start = std::make_unique<host::NodeStart>(storage::PosixFileSystem(), options_.start, owner,
                                                  host::SystemEntropy);
   absl::StatusOr<storage::NodeStorage> storage = start->Open();
   if (!storage.ok()) return storage.status();
   log_->set_node(options_.id);
+  Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
   const bool is_empty = storage->recovered.log.empty() && !storage->recovered.snapshot;
   const bool bootstraps = options_.server.raft.may_bootstrap && !start->had_data();
   if (is_empty && !bootstraps) {
@@ -118,20 +123,18 @@ absl::Status NetworkDriver::Start() {
                                             runs, Now(), front_end);
   started_at_ = Now();
   if (is_empty && bootstraps) missing_report_at_ = started_at_ + kMissingReportInterval;
-  StartThreads(*clients, *peers);
+  Serve(*ports);
   node_->Begin(Now());
   if (node_->status().ok()) UpdateLinks();
   Flush();
   return node_->status();
 }
 
-void NetworkDriver::StartThreads(const ListeningSocket& clients, const ListeningSocket& peers) {
+void NetworkDriver::Serve(const Ports& ports) {
+  const ListeningSocket& clients = ports.clients.front();
+  const ListeningSocket& peers = ports.peers.front();
   std::vector<IoThread*> threads;
-  for (size_t i = 0; i < options_.io_threads; ++i) {
-    threads_.push_back(std::make_unique<IoThread>());
-    threads.push_back(threads_.back().get());
-  }
-  threads_.push_back(std::make_unique<IoThread>());
+  for (size_t i = 0; i < options_.io_threads; ++i) threads.push_back(threads_[i].get());
   PeerContext context;
   context.options = options_.peers;
   context.limits = &limits_;
@@ -145,9 +148,18 @@ void NetworkDriver::StartThreads(const ListeningSocket& clients, const Listening
   clients_ = std::make_unique<ClientPort>(threads, clients.fd, clients_options, &limits_,
                                           security_->client_transport(), &client_mailbox_);
   threads_[0]->RunEverySecond([this] { ReloadSecurity(/*always=*/false); });
+  const auto add_others = [this](const std::vector<ListeningSocket>& all, auto& port, auto whom) {
+    for (size_t i = 1; i < all.size(); ++i) {
+      port.ListenOn(all[i].fd);
+      Log(log::Level::kInfo,
+          Concat(options_.id, " also accepts ", whom, " on ", all[i].endpoint.ToString()));
+    }
+  };
   Log(log::Level::kInfo,
       Concat(options_.id, " listens for clients on ", clients.endpoint.ToString(),
              " and for nodes on ", peers.endpoint.ToString()));
+  add_others(ports.clients, *clients_, "clients");
+  add_others(ports.peers, *peers_, "nodes");
 }
 
 Time NetworkDriver::NextDeadline() const {
@@ -180,7 +192,7 @@ void NetworkDriver::HandleSignals() {
     }
     if (phase_ != Phase::kRunning) continue;
     Log(log::Level::kInfo, Concat(options_.id, " is told to stop"));
-    // A disk that hangs, or a name server that does not answer, could keep a thread for longer.
+    // A disk that hangs could keep a thread for longer.
     Signals::ExitAfter(kExitTimeout);
     clients_->StopListening();
     const raft::Raft& raft = node_->server().raft();
@@ -204,7 +216,7 @@ std::vector<server::Input> NetworkDriver::TakeInputs() {
 }
 
 std::vector<server::Input> NetworkDriver::Unpack(MailboxContents contents) {
-  if (contents.was_full) {
+  if (contents.was_full && clients_ != nullptr) {
     clients_->ResumeReading();
     peers_->ResumeReading();
   }

@@ -16,7 +16,6 @@
 
 #include "absl/status/status.h"
 #include "common/base/time.h"
-#include "common/net/endpoint.h"
 #include "common/net/io_thread.h"
 #include "node/host/exit_status.h"
 #include "node/host/local_node.h"
@@ -28,6 +27,7 @@
 #include "node/net/mailbox.h"
 #include "node/net/peers/peer_context.h"
 #include "node/net/peers/peer_port.h"
+#include "node/net/ports.h"
 #include "node/net/security.h"
 #include "node/net/signals.h"
 #include "node/net/step_times.h"
@@ -73,7 +73,7 @@ class NetworkDriver final : private host::FrontEnd {
 
   // Opens the ports and the data directory and starts the threads.
   absl::Status Start();
-  void StartThreads(const ListeningSocket& clients, const ListeningSocket& peers);
+  void Serve(const Ports& ports);
   // Waits until there is something to do.
   void Wait();
   Time NextDeadline() const;

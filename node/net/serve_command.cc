@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
-#include <thread>
 #include <utility>
 
 #include "CLI/CLI.hpp"
@@ -14,6 +13,7 @@
 #include "common/base/last_words.h"
 #include "common/net/address.h"
 #include "common/net/clock.h"
+#include "common/process/processors.h"
 #include "common/process/standard_streams.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
@@ -46,7 +46,7 @@ struct ServeFlags {
   std::vector<std::string> cluster;
   bool in_memory = false;
   bool bootstrap = false;
-  size_t io_threads = std::clamp<size_t>(std::thread::hardware_concurrency(), 1, 16);
+  size_t io_threads = std::min<size_t>(UsableProcessors(), 16);
   size_t max_connections = ClientOptions().max_connections;
   uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
   SecurityOptions security;
@@ -136,7 +136,8 @@ void Describe(CLI::App* app, ServeFlags* flags) {
   flags::DescribeMembers(app, &flags->node);
   flags::DescribeTimes(app, &flags->node);
   app->add_option("--io-threads", flags->io_threads,
-                  "how many threads serve the connections; usually one for each processor")
+                  "how many threads serve the connections; usually one for each processor that "
+                  "the affinity and the CPU quota allow")
       ->check(CLI::Range(size_t{1}, size_t{256}))
       ->capture_default_str();
   app->add_option("--max-connections", flags->max_connections,
@@ -254,9 +255,34 @@ Problem CheckAdvertised(const char* flag, const std::string& text) {
   return text.empty() ? "" : ParseListen(flag, text, kPeerPort, &address);
 }
 
-// Where clients reach this node if nothing else is said.
-Address ClientAddress(const NetworkOptions& options) {
-  return ReachableAddress(options.client_listen, options.cluster.at(options.id).host);
+// Sets the addresses that the cluster stores for this node: the first of those that could be meant
+// which is no wildcard. Returns a warning, or an empty string.
+std::string Advertise(const ServeFlags& flags, NetworkOptions* options) {
+  std::string& peer = options->server.raft.peer_address;
+  std::string& client = options->server.raft.client_address;
+  std::string ignored;
+  const auto choose = [&ignored](std::string* chosen, const char* flag, const std::string& text) {
+    if (!chosen->empty()) return;
+    if (ProblemWithMemberAddress(text).empty()) {
+      *chosen = text;
+    } else if (flag != nullptr) {
+      ConcatTo(&ignored, ignored.empty() ? "" : " or ", text, " (", flag, ")");
+    }
+  };
+  const Address& own = options->cluster.at(flags.id);
+  choose(&peer, "--advertise-peer", flags.advertise_peer);
+  choose(&peer, "--cluster", ToString(own));
+  choose(&peer, nullptr, ToString(Address{options->peer_listen.host, own.port}));
+  choose(&client, "--advertise-client", flags.advertise_client);
+  choose(&client, nullptr, ToString(ReachableAddress(options->client_listen, own.host)));
+  if (const absl::StatusOr<Address> at = ParseAddress(peer, kPeerPort); at.ok()) {
+    choose(&client, nullptr, ToString(Address{at->host, options->client_listen.port}));
+  }
+  if (ignored.empty()) return "";
+  const auto named = [](const std::string& text) { return text.empty() ? "no address" : text; };
+  return Concat("other machines cannot reach ", flags.id, " at ", ignored,
+                ": name an address of this machine there. For now ", flags.id, " names ",
+                named(peer), " for nodes and ", named(client), " for clients");
 }
 
 Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
@@ -282,10 +308,6 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;
   // A new cluster would have another id than the one that the node is to join.
   options->server.raft.may_bootstrap = flags.bootstrap && flags.node.join.empty();
-  options->server.raft.peer_address =
-      flags.advertise_peer.empty() ? ToString(options->cluster.at(flags.id)) : flags.advertise_peer;
-  options->server.raft.client_address =
-      flags.advertise_client.empty() ? ToString(ClientAddress(*options)) : flags.advertise_client;
   if (options->server.raft.may_bootstrap) options->server.bootstrap_after = Duration();
   options->start = flags::StartOptionsOf(flags.node);
   return ProblemWithLearners(*options);
@@ -367,6 +389,9 @@ int RunServe(std::vector<std::string> arguments) {
   std::signal(SIGPIPE, SIG_IGN);
   Signals signals;
   log::Log log(STDERR_FILENO, flags.node.log);
+  if (std::string warning = Advertise(flags, &options); !warning.empty()) {
+    log.Tell(Now(), {log::Level::kWarning, std::move(warning)});
+  }
   ForbidSecondBootstrap(&options, &log);
   const ConnectionLimits room = LimitsFor(RaiseDescriptorLimit(), options.io_threads);
   options.peers.max_incoming = room.peers;

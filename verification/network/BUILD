@@ -74,6 +74,19 @@ sh_test(
 )
 
 sh_test(
+    name = "names_test",
+    size = "medium",
+    srcs = ["names_test.py"],
+    data = [
+        "//:tools/certs",
+        "//client:example",
+        "//client_cli",
+        "//node",
+    ],
+    tags = ["long"],
+)
+
+sh_test(
     name = "slow_link_test",
     size = "medium",
     srcs = ["slow_link_test.py"],

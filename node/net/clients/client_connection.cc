@@ -299,7 +299,7 @@ void ClientConnection::AppendLastWords(const server::Error& error, std::string_v
 void ClientConnection::LogDisconnected(const std::string& reason) {
   owner_->Log(log::Level::kWarning,
               Concat("disconnected the client at ", remote_address(), ": ", reason),
-              "disconnected");
+              was_lost() ? "lost" : "disconnected");
 }
 
 void ClientConnection::CloseSocket(int fd) { owner_->Linger(fd); }

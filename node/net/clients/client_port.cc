@@ -37,6 +37,10 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
     threads_[i]->RunEverySecond(
         [connections = connections_[i].get()] { connections->CheckTimeouts(); });
   }
+  ListenOn(listening_fd);
+}
+
+void ClientPort::ListenOn(int listening_fd) {
   const auto failed = [this](const std::string& reason) {
     core_->Put(LogMessage{
         {log::Level::kError, Concat("no client's connection can be accepted: ", reason,
@@ -44,10 +48,10 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
                                     "--max-connections")},
         "accept"});
   };
-  listener_ = std::make_shared<Listener>(
+  listeners_.push_back(std::make_shared<Listener>(
       threads_[0]->loop(), listening_fd,
-      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed});
-  threads_[0]->loop()->Post([listener = listener_] { listener->Start(); });
+      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed}));
+  threads_[0]->loop()->Post([listener = listeners_.back()] { listener->Start(); });
 }
 
 void ClientPort::Accept(int fd) {
@@ -118,7 +122,9 @@ void ClientPort::RecheckAccess() {
 }
 
 void ClientPort::StopListening() {
-  threads_[0]->loop()->Post([listener = listener_] { listener->Close(); });
+  for (const auto& listener : listeners_) {
+    threads_[0]->loop()->Post([listener] { listener->Close(); });
+  }
 }
 
 void ClientPort::Finish() {

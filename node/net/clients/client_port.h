@@ -29,6 +29,9 @@ class ClientPort {
   ClientPort(std::vector<IoThread*> threads, int listening_fd, const ClientOptions& options,
              const SharedLimits* limits, TransportFactory new_transport, Mailbox* core);
 
+  // The same for a further address.
+  void ListenOn(int listening_fd);
+
   // Send collects replies, and Flush gives them to the I/O threads. Flush waits if these have not
   // encoded the earlier replies yet. It does not wait for clients.
   void Send(server::Reply reply);
@@ -63,9 +66,8 @@ class ClientPort {
   std::vector<std::unique_ptr<ClientConnections>> connections_;  // by thread
   std::vector<Outbox> outboxes_;                                 // by thread
   std::atomic<size_t> unencoded_bytes_ = 0;                      // of replies that were flushed
-  // These two are for the first thread.
-  std::shared_ptr<Listener> listener_;
-  size_t next_thread_ = 0;  // for the next connection
+  std::vector<std::shared_ptr<Listener>> listeners_;             // they run in the first thread
+  size_t next_thread_ = 0;  // for the next connection; belongs to that thread
 };
 
 }  // namespace tidemark::net

@@ -129,7 +129,7 @@ void IncomingConnection::OnClosed(const std::string& reason) {
     const std::string name = peer_ ? peer_->id : "an unknown peer";
     context_->Log(log::Level::kWarning,
                   Concat("closed the connection of ", name, " at ", remote_address(), ": ", reason),
-                  Concat("closed the connection of ", name));
+                  Concat(was_lost() ? "lost" : "closed", " the connection of ", name));
   }
   if (id_) context_->events->Closed(id_, reason);
   owner_->Remove(this);

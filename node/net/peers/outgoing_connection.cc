@@ -1,5 +1,6 @@
 #include "node/net/peers/outgoing_connection.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -42,19 +43,6 @@ OutgoingConnection::OutgoingConnection(const IoContext& io, const PeerContext* c
       context_(context),
       call_(std::move(call)),
       waiting_(context->options.max_unsent_bytes / 2) {}
-
-void OutgoingConnection::OnOpen() {
-  AllowForRoundTrips(fd(), context_->options.liveness);
-  AppendHello(call_.hello, out());
-}
-
-void OutgoingConnection::FollowRoundTrips() {
-  if (!open()) return;
-  AllowForRoundTrips(fd(), context_->options.liveness);
-  io().loop->RunAfter(Duration::Millis(500), [weak = weak_from_this(), this] {
-    if (const auto self = weak.lock()) FollowRoundTrips();
-  });
-}
 
 void OutgoingConnection::OnBytes(std::string_view bytes) {
   if (answered_) return Close("it has sent a message on a connection for messages to it");
@@ -131,7 +119,13 @@ void Dialer::Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& end
     context_->events->Closed(call.id, std::string(why.message()));
   };
   if (!endpoints.ok()) return fail(endpoints.status());
-  const Endpoint& endpoint = (*endpoints)[call.endpoint % endpoints->size()];
+  // A name server may give them in another order each time. The preferred family stays first.
+  std::vector<Endpoint> all = *endpoints;
+  std::sort(all.begin(), all.end());
+  std::stable_partition(all.begin(), all.end(), [&](const Endpoint& one) {
+    return one.family() == endpoints->front().family();
+  });
+  const Endpoint& endpoint = all[call.endpoint % all.size()];
   const absl::StatusOr<int> fd = StartConnecting(endpoint);
   if (!fd.ok()) return fail(fd.status());
   const Duration liveness = context_->options.liveness;
@@ -144,7 +138,6 @@ void Dialer::Connect(Call call, const absl::StatusOr<std::vector<Endpoint>>& end
                                                                endpoint.ToString());
   connection_ = connection;
   connection->Start();
-  connection->FollowRoundTrips();
 }
 
 void Dialer::End() {

@@ -23,16 +23,15 @@ class OutgoingConnection final : public Connection {
                      std::string remote_address);
 
   void RecheckCertificate();
-  // Keeps the time after which the connection is given up in step with its round trips.
-  void FollowRoundTrips();
   // Messages of consensus are sent at once. Questions and answers wait while the peer has much to
   // read. REQUIRES: the peer has said hello.
   void Send(const std::vector<server::PeerMessage>& messages, uint8_t version);
 
  private:
-  void OnOpen() override;
+  void OnOpen() override { AppendHello(call_.hello, out()); }
   void OnBytes(std::string_view bytes) override;
   void OnEndOfInput() override { Close("it has closed the connection"); }
+  void OnLostEarly(const std::string& reason) override { Close(reason); }
   void OnClosed(const std::string& reason) override;
   void OnDrained() override { SendWaiting(); }
   bool MayRead() const override { return true; }

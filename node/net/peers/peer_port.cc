@@ -30,15 +30,19 @@ PeerPort::PeerPort(PeerThreads threads, int listening_fd, PeerContext context, L
   std::unique_ptr<IncomingConnections> urgent = serve(threads_.urgent, nullptr);
   for (IoThread* thread : threads_.shared) incoming_.push_back(serve(thread, urgent.get()));
   incoming_.push_back(std::move(urgent));
+  ListenOn(listening_fd);
+}
+
+void PeerPort::ListenOn(int listening_fd) {
   const auto failed = [this](const std::string& reason) {
     context_.Log(log::Level::kError, Concat("no peer's connection can be accepted: ", reason),
                  "accept peers");
   };
   EventLoop* const loop = threads_.shared.back()->loop();
-  listener_ = std::make_shared<Listener>(
+  listeners_.push_back(std::make_shared<Listener>(
       loop, listening_fd,
-      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed});
-  loop->Post([listener = listener_] { listener->Start(); });
+      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed}));
+  loop->Post([listener = listeners_.back()] { listener->Start(); });
 }
 
 PeerPort::~PeerPort() = default;

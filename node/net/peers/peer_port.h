@@ -35,6 +35,9 @@ class PeerPort final : private PeerEvents {
   PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links);
   ~PeerPort() override;
 
+  // The same for a further address.
+  void ListenOn(int listening_fd);
+
   // To be called after each step of the core.
   void Update(const View& view);
   // To be called with whatever was taken from context.core, and at deadline() in any case. Does the
@@ -83,9 +86,8 @@ class PeerPort final : private PeerEvents {
   std::map<ConnectionId, Outbox> outboxes_;
   std::map<ConnectionId, Greeter> greeters_;
   size_t next_dialing_thread_ = 0;
-  // These two are for the last shared thread.
-  std::shared_ptr<Listener> listener_;
-  size_t next_thread_ = 0;  // for the next incoming connection
+  std::vector<std::shared_ptr<Listener>> listeners_;  // they run in the last shared thread
+  size_t next_thread_ = 0;  // for the next incoming connection; belongs to that thread
 };
 
 }  // namespace tidemark::net

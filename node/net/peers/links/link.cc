@@ -19,12 +19,26 @@ Purpose PurposeOf(const server::PeerBody& body) {
   return raft::IsUrgent(*consensus) ? Purpose::kUrgent : Purpose::kMessages;
 }
 
+// The configuration takes its addresses from here. A process that does not know its own host is
+// where it has answered.
+raft::PeerInfo InfoOf(const Hello& theirs, const Address& reached) {
+  raft::PeerInfo info{theirs.node, theirs.peer_address, theirs.client_address, theirs.newest_level};
+  const bool knows_host = !IsWildcard(reached.host);
+  const absl::StatusOr<Address> peer = ParseAddress(theirs.peer_address, kPeerPort);
+  if (!peer.ok() || IsWildcard(peer->host)) info.peer_address = knows_host ? ToString(reached) : "";
+  const absl::StatusOr<Address> client = ParseAddress(theirs.client_address, kClientPort);
+  if (client.ok() && IsWildcard(client->host)) {
+    info.client_address = knows_host ? ToString(Address{reached.host, client->port}) : "";
+  }
+  return info;
+}
+
 }  // namespace
 
 Link::Link(LinkContext* context, Time now, ConnectionId id, Target target, const Hello& theirs)
     : context_(context),
       process_(ProcessOf(theirs)),
-      info_{theirs.node, theirs.peer_address, theirs.client_address, theirs.newest_level},
+      info_(InfoOf(theirs, target.address)),
       bootstraps_(theirs.bootstraps),
       target_(std::move(target)),
       id_(id),
@@ -66,6 +80,8 @@ void Link::SideFailed(Time now, ConnectionId id) {
   Side& side = SideOf(id);
   context_->End(std::exchange(side.id, {}));
   if (side.answered_at) side.backoff.Lasted(now - *side.answered_at);
+  // The name may have other addresses by now, and the process another place among them.
+  if (!side.answered_at) ++side.misses;
   side.answered_at.reset();
   side.due = now + side.backoff.Next(&context_->random);
 }
@@ -82,7 +98,8 @@ void Link::Proceed(Time now) {
     if (side.id) {
       SideFailed(now, side.id);
     } else {
-      side.id = context_->Dial(process_.node.id, target_, side.purpose);
+      side.id = context_->Dial(process_.node.id, {target_.address, target_.endpoint + side.misses},
+                               side.purpose);
       side.due = now + context_->options.handshake_timeout;
     }
   }

@@ -51,6 +51,7 @@ class Link {
     ConnectionId id;  // zero between two calls
     std::optional<Time> answered_at;
     Backoff backoff;
+    uint64_t misses = 0;  // calls that were not answered
   };
 
   Side& SideOf(ConnectionId id);

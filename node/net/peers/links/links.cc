@@ -101,12 +101,18 @@ Links::Addresses Links::KnownPeers() const {
   if (configuration && configuration->former) add_all(configuration->former->members);
   for (const WantedMember& one : wanted_.members) AddAddress(one.peer_address, &known[one.node]);
   for (const auto& [name, address] : context_->options.cluster) known[name].push_back(address);
-  if (!configuration) {
-    const size_t most = known.size() + kMostMembers;
-    for (const auto& [speaker, peer] : peers_) {
-      for (const auto& [name, text] : peer->named()) {
-        if (known.size() < most || known.contains(name)) AddAddress(text, &known[name]);
-      }
+  const size_t most = known.size() + kMostMembers;
+  // A node with data needs hearsay only for members whose addresses are missing or wildcards.
+  const auto is_wanted = [&](const raft::NodeId& name) {
+    const auto told = known.find(name);
+    if (!configuration) return told != known.end() || known.size() < most;
+    return told != known.end() &&
+           std::all_of(told->second.begin(), told->second.end(),
+                       [](const Address& one) { return IsWildcard(one.host); });
+  };
+  for (const auto& [speaker, peer] : peers_) {
+    for (const auto& [name, text] : peer->named()) {
+      if (is_wanted(name)) AddAddress(text, &known[name]);
     }
   }
   known.erase(context_->hello.node.id);

@@ -137,6 +137,7 @@ class LinksTest : public ::testing::Test {
   }
   void Tell(const server::Input& input) {
     if (const auto* connected = std::get_if<server::PeerConnected>(&input)) {
+      info_ = connected->peer;
       EXPECT_TRUE(core_.emplace(connected->peer.node.id, connected->peer.node).second);
     } else {
       EXPECT_EQ(core_.erase(std::get<server::PeerDisconnected>(input).peer), 1u);
@@ -167,8 +168,37 @@ class LinksTest : public ::testing::Test {
   std::vector<std::string> called_;
   Call last_call_;
   std::map<raft::NodeId, raft::Member> core_;  // whom the core takes to be connected
+  raft::PeerInfo info_;                        // what the core was told last
   std::string log_;
 };
+
+TEST_F(LinksTest, AProcessThatNamesAWildcardIsWhereItHasAnswered) {
+  Hello& hello = Launch(kOld3, "old");
+  hello.peer_address = "0.0.0.0:1";
+  hello.client_address = "[::]:2";
+  Start();
+  EXPECT_EQ(info_.peer_address, "old:7412");
+  EXPECT_EQ(info_.client_address, "old:2");
+}
+
+TEST_F(LinksTest, AStoredWildcardIsCalledButNotStoredAgain) {
+  Launch(kN2, "0.0.0.0");
+  Configure({MemberAt(kN2, "0.0.0.0")}, {});
+  Start();
+  EXPECT_EQ(Receiver(kN2, kHeartbeat), "0.0.0.0");
+  EXPECT_EQ(info_.node, kN2);
+  EXPECT_EQ(info_.peer_address, "");
+}
+
+TEST_F(LinksTest, AMemberWithAStoredWildcardIsFoundThroughAnother) {
+  Launch(kN2, "b").peer_address = "0.0.0.0";
+  Launch(kOld3, "old").members = {{"n2", "b"}};
+  Configure({MemberAt(kN2, "0.0.0.0"), MemberAt(kOld3, "0.0.0.0")}, {});
+  Start();
+  Pass(kSecond);
+  EXPECT_EQ(Receiver(kN2, kHeartbeat), "b");
+  EXPECT_THAT(CallFrom("old").answer.members, Contains(Pair("n2", "b:7412")));
+}
 
 TEST_F(LinksTest, CallsEverybodyThatIsKnownAtEveryAddressInTurn) {
   Configure({MemberAt(kNew3, "b")}, {});

@@ -51,6 +51,9 @@ std::vector<Address> Peer::Addresses() const {
     const bool gone = !heard.calls() && context_->IsRemoved(heard.process.node);
     if (heard.address && !gone) add(*heard.address);
   }
+  // A wildcard leads to this machine, which is right only if the whole cluster runs here.
+  std::stable_partition(all.begin(), all.end(),
+                        [](const Address& one) { return !IsWildcard(one.host); });
   return all;
 }
 
@@ -89,8 +92,12 @@ ConnectionId Peer::Accept(Time now, const Hello& theirs) {
       log::Level::kDebug,
       Concat(name_, " has connected, and says that others reach it at ", theirs.peer_address),
       Concat("met ", name_));
-  const std::optional<Address>& address = heard_.all().front().address;
-  if (!address) return id;
+  std::optional<Address> address = heard_.all().front().address;
+  if (!address || IsWildcard(address->host)) {
+    const std::vector<Address> known = Addresses();
+    if (known.empty()) return id;
+    address = known.front();
+  }
   backoff_ = {};
   const bool is_called = std::any_of(attempts_.begin(), attempts_.end(), [&](const Attempt& one) {
     return one.target.address == *address;

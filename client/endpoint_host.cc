@@ -1,0 +1,137 @@
+#include "client/endpoint_host.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "common/base/concat.h"
+
+namespace tidemark::client {
+namespace {
+
+// After this time, an endpoint uses its last address instead of waiting for the name server.
+constexpr Duration kPatienceWithNames = Duration::Millis(500);
+// If no endpoint has served a request for so long, the name may lead to other nodes by now.
+constexpr Duration kDoubtAfter = Duration::Millis(1'000);
+
+// Returns the addresses of each node: one of the family that has most, and perhaps one of the
+// other.
+std::vector<std::vector<net::Endpoint>> ByNode(const std::vector<net::Endpoint>& found) {
+  std::vector<net::Endpoint> most;
+  std::vector<net::Endpoint> others;
+  for (const net::Endpoint& one : found) {
+    (one.family() == found.front().family() ? most : others).push_back(one);
+  }
+  if (most.size() < others.size()) most.swap(others);
+  std::sort(others.begin(), others.end());
+  std::vector<std::vector<net::Endpoint>> nodes;
+  for (const net::Endpoint& one : most) {
+    nodes.push_back({one});
+    const auto rank = static_cast<size_t>(
+        std::ranges::count_if(most, [&one](const net::Endpoint& other) { return other < one; }));
+    if (rank < others.size()) nodes.back().push_back(others[rank]);
+  }
+  return nodes;
+}
+
+// Error 11 is all that a removed node answers. Nodes write the code near the beginning.
+bool Serves(std::string_view line) {
+  return line.substr(0, 200).find("\"code\": 11,") == std::string_view::npos;
+}
+
+}  // namespace
+
+Host::Host(HostContext* context, net::Address address)
+    : context_(context), address_(std::move(address)) {
+  AddEndpoint();
+}
+
+Host::~Host() = default;
+
+size_t Host::AddEndpoint() {
+  const size_t endpoint = context_->hosts.size();
+  context_->hosts.push_back(this);
+  ways_[endpoint].link = std::make_unique<EndpointLink>(
+      context_->io, address_, context_->tls, context_->options,
+      EndpointLink::Callbacks{
+          .on_connected = [this, endpoint] { context_->on_event(Connected{endpoint}); },
+          .on_disconnected =
+              [this, endpoint](const std::string& detail, bool denied) {
+                context_->on_event(Disconnected{endpoint, detail, denied});
+              },
+          .on_line =
+              [this, endpoint](std::string_view line) {
+                has_served_ = has_served_ || Serves(line);
+                context_->on_event(LineReceived{endpoint, std::string(line)});
+              }});
+  return endpoint;
+}
+
+void Host::Connect(size_t endpoint) {
+  const uint64_t connect = ways_.at(endpoint).waits = ++connects_;
+  context_->io.loop->RunAfter(kPatienceWithNames, [this, endpoint, connect] {
+    const Way& way = ways_.at(endpoint);
+    if (way.waits == connect && !way.addresses.empty()) Dial(endpoint, "");
+  });
+  LookUp();
+}
+
+void Host::Send(size_t endpoint, const std::string& body) {
+  ways_.at(endpoint).link->Send(body);
+  if (std::exchange(watches_, true)) return;
+  has_served_ = false;
+  context_->io.loop->RunAfter(kDoubtAfter, [this] {
+    watches_ = false;
+    if (!has_served_) LookUp();
+  });
+}
+
+// While the name server fails, the last addresses stay in use.
+void Host::LookUp() {
+  if (std::exchange(looks_up_, true)) return;
+  context_->resolve(address_, [this](const absl::StatusOr<Addresses>& found) {
+    looks_up_ = false;
+    if (found.ok()) Assign(ByNode(*found));
+    if (absl::IsNotFound(found.status())) Assign({});
+    const std::string problem = found.ok() ? Concat(address_.host, " no longer has this address")
+                                           : std::string(found.status().message());
+    for (const auto& [endpoint, way] : ways_) {
+      if (way.waits != 0) Dial(endpoint, problem);
+    }
+  });
+}
+
+// An endpoint keeps its address as long as the name has it, or a connection leads there. Endpoints
+// that have lost theirs get the new ones, so their number does not grow with each change.
+void Host::Assign(std::vector<Addresses> nodes) {
+  const bool several = nodes.size() > 1;
+  std::vector<size_t> unused;
+  for (auto& [endpoint, way] : ways_) {
+    const auto same = std::ranges::find_if(nodes, [&own = way.addresses](const Addresses& node) {
+      return !own.empty() && std::find(node.begin(), node.end(), own.front()) != node.end();
+    });
+    if (same != nodes.end()) {
+      way.addresses = std::move(*same);
+      nodes.erase(same);
+    } else if (way.link->is_idle()) {
+      way.addresses.clear();
+      // One that a call is waiting for comes first.
+      unused.insert(way.waits != 0 ? unused.begin() : unused.end(), endpoint);
+    }
+  }
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    const size_t endpoint = i < unused.size() ? unused[i] : AddEndpoint();
+    ways_.at(endpoint).addresses = nodes[i];
+    if (!several && ways_.size() == 1) continue;
+    context_->on_event(Found{endpoint, Concat(address_.host, "/", nodes[i].front().ToString())});
+  }
+}
+
+void Host::Dial(size_t endpoint, const std::string& problem) {
+  Way& way = ways_.at(endpoint);
+  way.waits = 0;
+  if (way.addresses.empty()) return context_->on_event(Disconnected{endpoint, problem});
+  way.link->ConnectTo(way.addresses);
+}
+
+}  // namespace tidemark::client

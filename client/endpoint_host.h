@@ -1,0 +1,69 @@
+// A HOST:PORT of a client's options. Each of its addresses is an endpoint, so one name may stand
+// for all nodes. IPv4 and IPv6 addresses count as two ways to the same nodes, as those of localhost
+// are.
+#ifndef TIDEMARK_CLIENT_ENDPOINT_HOST_H_
+#define TIDEMARK_CLIENT_ENDPOINT_HOST_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "client/endpoint_link.h"
+#include "common/net/event_loop.h"
+
+namespace tidemark::client {
+
+class Host;
+
+// What the hosts of a client share.
+struct HostContext {
+  net::IoContext io;
+  const net::Tls* tls = nullptr;
+  ConnectionOptions options;
+  std::function<void(Event)> on_event;
+  std::function<void(const net::Address&, net::EventLoop::ResolveCallback)> resolve;
+  std::vector<Host*> hosts = {};  // by endpoint
+};
+
+// For the loop's thread only, which must have been stopped when the host is destroyed.
+class Host {
+ public:
+  // Adds its first endpoint to `context`, which outlives it.
+  Host(HostContext* context, net::Address address);
+  ~Host();
+
+  // These require one of its endpoints. Connect looks the name up again.
+  void Connect(size_t endpoint);
+  void Disconnect(size_t endpoint) { ways_.at(endpoint).link->Disconnect(); }
+  void Send(size_t endpoint, const std::string& body);
+
+ private:
+  using Addresses = std::vector<net::Endpoint>;
+  struct Way {
+    std::unique_ptr<EndpointLink> link;
+    Addresses addresses = {};  // are tried in turn; empty if the name has none for this endpoint
+    uint64_t waits = 0;        // the number of the Connect that awaits the look-up; 0 if none does
+  };
+
+  size_t AddEndpoint();
+  void LookUp();
+  void Assign(std::vector<Addresses> nodes);
+  void Dial(size_t endpoint, const std::string& problem);
+
+  HostContext* const context_;
+  const net::Address address_;
+  std::map<size_t, Way> ways_;  // by endpoint
+  uint64_t connects_ = 0;
+  bool looks_up_ = false;
+  bool watches_ = false;  // whether any endpoint serves a request
+  bool has_served_ = false;
+};
+
+}  // namespace tidemark::client
+
+#endif  // TIDEMARK_CLIENT_ENDPOINT_HOST_H_

@@ -1,0 +1,123 @@
+#include "client/endpoint_host.h"
+
+#include <unistd.h>
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::client {
+namespace {
+
+// The test is the name server, and runs the loop. Connections are accepted at 127.0.2.1 to .3, and
+// nothing is answered there.
+class HostTest : public ::testing::Test {
+ protected:
+  using Lines = std::vector<std::string>;
+
+  HostTest() {
+    for (const char* number : {"127.0.2.1", "127.0.2.2", "127.0.2.3"}) {
+      sockets_.push_back(*net::Listen({number, 0}));
+    }
+    context_.io = {&loop_, absl::MakeSpan(buffer_)};
+    context_.on_event = [this](const Event& event) {
+      told_.push_back(std::visit(
+          Overloaded{[](const Connected& one) { return Concat(one.endpoint, " connected"); },
+                     [](const Disconnected& one) { return Concat(one.endpoint, ": ", one.detail); },
+                     [](const LineReceived& one) { return one.line; },
+                     [](const Found& one) {
+                       return Concat(one.endpoint, " is ", one.name.substr(0, one.name.rfind(':')));
+                     }},
+          event));
+    };
+    context_.resolve = [this](const net::Address&, net::EventLoop::ResolveCallback done) {
+      questions_.push_back(std::move(done));
+    };
+    host_.emplace(&context_, net::Address{"kv", 1});
+  }
+  ~HostTest() override {
+    for (const net::ListeningSocket& one : sockets_) close(one.fd);
+  }
+
+  net::Endpoint At(size_t node) const { return sockets_.at(node - 1).endpoint; }
+  void RunUntil(const std::function<bool()>& done) {
+    for (int turns = 0; !done() && turns < 3'000; ++turns) loop_.RunOne(Duration::Millis(10));
+  }
+  void Answer(const absl::StatusOr<std::vector<net::Endpoint>>& found) {
+    RunUntil([this] { return !questions_.empty(); });
+    ASSERT_EQ(questions_.size(), 1u);
+    std::exchange(questions_, {}).front()(found);
+  }
+  Lines Told(size_t count) {
+    RunUntil([&] { return told_.size() >= count; });
+    return std::exchange(told_, {});
+  }
+  void ConnectToFirstAndLeave() {
+    host_->Connect(0);
+    Answer(std::vector{At(1)});
+    host_->Disconnect(0);
+    told_.clear();
+  }
+
+  std::vector<net::ListeningSocket> sockets_;
+  std::vector<char> buffer_ = std::vector<char>(100);
+  net::EventLoop loop_;
+  HostContext context_;
+  std::optional<Host> host_;
+  std::vector<net::EventLoop::ResolveCallback> questions_;
+  Lines told_;
+};
+
+TEST_F(HostTest, EachAddressIsAnEndpointAndNewOnesTakeThePlacesOfOldOnes) {
+  host_->Connect(0);
+  Answer(std::vector{At(2), At(1)});
+  EXPECT_EQ(Told(3), (Lines{"0 is kv/127.0.2.2", "1 is kv/127.0.2.1", "0 connected"}));
+  host_->Connect(1);
+  Answer(std::vector{At(3), At(2)});
+  EXPECT_EQ(Told(2), (Lines{"1 is kv/127.0.2.3", "1 connected"}));
+  host_->Disconnect(1);
+  host_->Connect(1);
+  Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(2), (Lines{"1: ", "1: kv no longer has this address"}));
+}
+
+TEST_F(HostTest, TheTwoAddressesOfLocalhostAreOneEndpoint) {
+  host_->Connect(0);
+  Answer(std::vector{net::LookUp({"::1", 0})->front(), At(1)});  // nobody listens at port 0
+  EXPECT_EQ(Told(1), Lines{"0 connected"});
+}
+
+TEST_F(HostTest, TheNameIsLookedUpAgainIfItsNodeIsSilent) {
+  host_->Connect(0);
+  Answer(std::vector{At(1)});
+  EXPECT_EQ(Told(1), Lines{"0 connected"});
+  host_->Send(0, "{}");
+  Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(1), Lines{"1 is kv/127.0.2.2"});
+}
+
+TEST_F(HostTest, TheLastAddressIsUsedWhileTheNameServerIsSilent) {
+  ConnectToFirstAndLeave();
+  host_->Connect(0);
+  EXPECT_EQ(Told(1), Lines{"0 connected"});
+}
+
+TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsButNotIfTheNameIsGone) {
+  ConnectToFirstAndLeave();
+  host_->Connect(0);
+  Answer(absl::UnavailableError("try again"));
+  EXPECT_EQ(Told(1), Lines{"0 connected"});
+  host_->Disconnect(0);
+  host_->Connect(0);
+  Answer(absl::NotFoundError("no such name"));
+  EXPECT_EQ(Told(2), (Lines{"0: ", "0: no such name"}));
+}
+
+}  // namespace
+}  // namespace tidemark::client

@@ -1,0 +1,127 @@
+#include "node/net/ports.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "common/base/concat.h"
+#include "node/host/exit_status.h"
+#include "node/net/network_driver.h"
+
+namespace tidemark::net {
+namespace {
+
+using Found = absl::StatusOr<std::vector<Endpoint>>;
+using Sockets = std::vector<ListeningSocket>;
+using Warn = std::function<void(std::string)>;
+
+std::future<Found> StartLookUp(EventLoop* loop, const Address& address) {
+  const auto found = std::make_shared<std::promise<Found>>();
+  loop->Post([=] { loop->Resolve(address, [found](Found all) { found->set_value(all); }); });
+  return found->get_future();
+}
+
+absl::StatusOr<Sockets> AwaitAndListen(const Address& address, std::future<Found> found,
+                                       Signals* signals) {
+  while (found.wait_for(std::chrono::milliseconds(20)) != std::future_status::ready) {
+    if (signals->Next() == Signals::Command::kStop) return absl::CancelledError();
+  }
+  absl::StatusOr<Sockets> sockets = ListenAtAll(address, found.get());
+  if (!sockets.ok()) return host::EndsWith(host::kExitNetwork, sockets.status());
+  return sockets;
+}
+
+// A name whose first address needs no TLS is no reason to refuse the start.
+void CloseExposed(const std::function<absl::Status(const Endpoint&)>& check, const Warn& warn,
+                  Sockets* sockets) {
+  std::erase_if(*sockets, [&](const ListeningSocket& one) {
+    const absl::Status exposure = check(one.endpoint);
+    if (exposure.ok()) return false;
+    warn(Concat("an address is left out, because ", std::string(exposure.message())));
+    close(one.fd);
+    return true;
+  });
+}
+
+// Returns an address that other machines can reach, or an empty string.
+std::string PublicAddress(const Sockets& sockets) {
+  for (const ListeningSocket& one : sockets) {
+    if (!one.endpoint.IsLoopback()) return one.endpoint.ToString();
+  }
+  return "";
+}
+
+// Debian's /etc/hosts gives the name of the machine the address 127.0.1.1.
+bool WarnOfLoopbackName(std::string_view flag, const Address& address, const Sockets& sockets,
+                        const Warn& warn) {
+  const bool is_meant =
+      LookUp(address, /*only_number=*/true).ok() || absl::StrContains(address.host, "localhost");
+  if (is_meant || !PublicAddress(sockets).empty()) return false;
+  warn(Concat(flag, " ", ToString(address), " means ", sockets.front().endpoint.ToString(),
+              " here, a loopback address that no other machine can reach: name the address at "
+              "which they reach this one, or correct /etc/hosts"));
+  return true;
+}
+
+void WarnOfPeersElsewhere(const NetworkOptions& options, const Endpoint& own, EventLoop* loop,
+                          const Warn& warn) {
+  const std::string text = Concat(
+      options.id, " listens for nodes only on the loopback address ", own.ToString(),
+      ", but --cluster names other machines: set --peer-listen to an address that they reach");
+  const auto judge = [text, warn, told = std::make_shared<bool>()](const Found& found) {
+    const bool elsewhere = found.ok() && std::ranges::none_of(*found, &Endpoint::IsLoopback);
+    if (elsewhere && !std::exchange(*told, true)) warn(text);
+  };
+  for (const auto& [name, address] : options.cluster) {
+    if (name == options.id || IsWildcard(address.host)) continue;
+    loop->Post([loop, at = address, judge] { loop->Resolve(at, judge); });
+  }
+}
+
+void WarnOfOpenPorts(const NetworkOptions& options, const Ports& ports, const Warn& warn) {
+  const SecurityOptions& security = options.security;
+  const std::string clients = PublicAddress(ports.clients);
+  if (!clients.empty() && security.tokens.empty() && security.clients.ca.empty()) {
+    warn(Concat("other machines can reach ", clients, ", and ", options.id,
+                " asks nobody for an access token or a certificate, so every client may do "
+                "everything: use --tokens or --client-ca"));
+  }
+  const std::string peers = PublicAddress(ports.peers);
+  if (!peers.empty() && security.peers.ca.empty()) {
+    warn(Concat("other machines can reach ", peers, ", and ", options.id,
+                " asks no node for a certificate, so anybody can act as one: use --peer-cert, "
+                "--peer-key and --peer-ca"));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<Ports> OpenPorts(const NetworkOptions& options, const Security& security,
+                                EventLoop* loop, Signals* signals, const Warn& warn) {
+  std::future<Found> for_clients = StartLookUp(loop, options.client_listen);
+  std::future<Found> for_peers = StartLookUp(loop, options.peer_listen);
+  const auto clients = AwaitAndListen(options.client_listen, std::move(for_clients), signals);
+  if (!clients.ok()) return clients.status();
+  const auto peers = AwaitAndListen(options.peer_listen, std::move(for_peers), signals);
+  if (!peers.ok()) return peers.status();
+  const Endpoint& client = clients->front().endpoint;
+  const Endpoint& peer = peers->front().endpoint;
+  const absl::Status exposure = security.CheckExposure(client, peer);
+  if (!exposure.ok()) return host::EndsWith(host::kExitUsage, exposure);
+  Ports ports{*clients, *peers};
+  CloseExposed([&](auto& one) { return security.CheckExposure(one, peer); }, warn, &ports.clients);
+  CloseExposed([&](auto& one) { return security.CheckExposure(client, one); }, warn, &ports.peers);
+  WarnOfOpenPorts(options, ports, warn);
+  WarnOfLoopbackName("--client-listen", options.client_listen, ports.clients, warn);
+  const bool told = WarnOfLoopbackName("--peer-listen", options.peer_listen, ports.peers, warn);
+  if (!told && PublicAddress(ports.peers).empty()) WarnOfPeersElsewhere(options, peer, loop, warn);
+  return ports;
+}
+
+}  // namespace tidemark::net
