@@ -159,12 +159,20 @@ class Variables(InAFolder):
             self.assertEqual(json.loads(run(*command, "--log-format=json", TIDEMARK_X="1")[2])["level"], "warning")
             self.assertEqual(run(*command, "--log-level=error", TIDEMARK_X="1")[2], "")
 
+
+class Terminal(InAFolder):
     def test_no_name_or_value_reaches_the_terminal_as_it_is(self):
         odd = "\x1b[2J"
         for command in [*PRINT, "--id", odd], [*PRINT, "--join", odd], [NODE, odd], [CLIENT, "-" + odd]:
             _, out, said = run(*command, **{"TIDEMARK_" + odd: "1"})
             self.assertIn("[2J", out + said)
             self.assertNotIn("\x1b", out + said)
+
+    def test_no_stored_value_reaches_the_terminal_as_it_is(self):
+        run(NODE, "--data-dir=db", stdin=REQUESTS.replace("u00e9", "u009b2J").encode())
+        out = run(NODE, "dump", "db")[1]
+        self.assertIn('"\\u009b2J"', out)
+        self.assertNotIn("\x9b", out)
 
 
 class SavedFiles(InAFolder):

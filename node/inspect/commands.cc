@@ -14,10 +14,7 @@
 namespace tidemark::inspect {
 namespace {
 
-void Print(std::string_view line) {
-  std::fwrite(line.data(), 1, line.size(), stdout);
-  std::fputc('\n', stdout);
-}
+void PrintJson(std::string_view line) { std::puts(OneLineOfJson(line).c_str()); }
 
 void Complain(std::string_view line) {
   std::fprintf(stderr, "tidemark error: %s\n", OneLine(line).c_str());
@@ -29,7 +26,7 @@ void Warn(std::string_view line) {
 
 Verdict Check(storage::FileSystem* file_system, const std::string& directory) {
   const CheckResult result = CheckNode(file_system, directory);
-  if (!result.summary.empty()) Print(OneLine(result.summary));
+  if (!result.summary.empty()) std::puts(OneLine(result.summary).c_str());
   for (const std::string& note : result.notes) Warn(note);
   for (const std::string& problem : result.problems) Complain(problem);
   return result.verdict;
@@ -73,7 +70,7 @@ std::optional<int> Commands::Run(storage::FileSystem* file_system) const {
   for (const std::string& directory : directories->nodes) {
     const Verdict verdict = check_->parsed()
                                 ? Check(file_system, directory)
-                                : DumpNode(file_system, directory, dump_options_, Print);
+                                : DumpNode(file_system, directory, dump_options_, PrintJson);
     damaged = damaged || verdict == Verdict::kDamaged;
     in_use = in_use || verdict == Verdict::kInUse;
   }
