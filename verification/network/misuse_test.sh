@@ -251,7 +251,7 @@ stop --ca certs/client-ca.pem --cert certs/write.pem --key certs/write.key
 
 start "${secure[@]}"
 refused 'a part of the secret' "$invalid" "$invalid" token "${reader%?}" get x
-refused 'a token with a space behind it' "$invalid" "$invalid" token "$reader " get x
+refused 'a token with a word behind it' "$invalid" "$invalid" token "$reader x" get x
 refused 'a token without an id' "$invalid" "$invalid" token "${reader#*.}" get x
 refused 'the hash of the secret' "$invalid" "$invalid" token "reader.$(sed -n 's/^reader read //p' tokens)" get x
 refused 'an empty token' 'a string that is not empty' 'a string that is not empty' lines "$(auth '""')"
