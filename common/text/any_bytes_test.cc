@@ -149,6 +149,7 @@ TEST(AnyBytes, ComeBackFromAShell) {
 TEST(ShellWord, HasQuotesOnlyIfItNeedsThem) {
   EXPECT_EQ(ShellWord("testdata/a_b-1.jsonl"), "testdata/a_b-1.jsonl");
   EXPECT_EQ(ShellWord("--seed=5"), "--seed=5");
+  EXPECT_EQ(ShellPath("-a b"), "'./-a b'");
   EXPECT_EQ(ShellWord("a=b"), "'a=b'");
   EXPECT_EQ(ShellWord("it's é"), R"('it'\''s é')");
 }

@@ -43,4 +43,8 @@ std::string ShellWord(std::string_view text) {
   return word + "'";
 }
 
+std::string ShellPath(std::string_view path) {
+  return ShellWord(Concat(path.starts_with('-') ? "./" : "", path));
+}
+
 }  // namespace tidemark

@@ -12,6 +12,9 @@ namespace tidemark {
 // byte, so the shell drops those.
 std::string ShellWord(std::string_view text);
 
+// The same for a path that stands where the program could take it for a flag.
+std::string ShellPath(std::string_view path);
+
 }  // namespace tidemark
 
 #endif  // TIDEMARK_COMMON_TEXT_SHELL_WORD_H_

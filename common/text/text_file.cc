@@ -17,10 +17,6 @@ std::string_view WithoutMarks(std::string_view line) {
   return line;
 }
 
-std::string_view WithoutLastBlanks(std::string_view line) {
-  return line.substr(0, line.find_last_not_of(" \t\r") + 1);
-}
-
 // Without a mark, wide encodings show in the zero bytes of their first characters. Each line is
 // looked at, because PowerShell's >> appends UTF-16 to any file.
 std::string_view ProblemOf(std::string_view line) {
@@ -39,7 +35,8 @@ std::string_view ProblemOf(std::string_view line) {
 }
 
 // Hands on the lines of what stands between two LF, and counts them in `*number`.
-void Hand(const LineSplitter::Line& raw, size_t* number, const TextStream::Handler& handler) {
+template <typename Handler>
+void Split(const LineSplitter::Line& raw, size_t* number, const Handler& handler) {
   const std::string_view problem = ProblemOf(raw.text);
   if (raw.truncated || !problem.empty()) {
     return handler({WithoutMarks(raw.text), raw.text, ++*number, raw.truncated, problem});
@@ -48,11 +45,15 @@ void Hand(const LineSplitter::Line& raw, size_t* number, const TextStream::Handl
   do {
     const size_t end = std::min(rest.find('\r'), rest.size());
     const std::string_view line = WithoutLastBlanks(rest.substr(0, end));
-    const std::string_view text = WithoutMarks(line);
     rest.remove_prefix(std::min(end + 1, rest.size()));
-    ++*number;
-    if (!text.empty()) handler({text, line, *number, false, ""});
+    handler({WithoutMarks(line), line, ++*number, false, ""});
   } while (!rest.empty());
+}
+
+void Hand(const LineSplitter::Line& raw, size_t* number, const TextStream::Handler& handler) {
+  Split(raw, number, [&](const TextLine& line) {
+    if (!line.text.empty() || line.truncated) handler(line);
+  });
 }
 
 }  // namespace
@@ -72,14 +73,19 @@ void TextStream::End(const Handler& handler) {
   if (const auto line = lines_.Last()) Hand(*line, &number_, handler);
 }
 
-std::vector<TextLine> TextLines(std::string_view bytes) {
+std::vector<TextLine> AllTextLines(std::string_view bytes) {
   std::vector<TextLine> lines;
-  const TextStream::Handler keep = [&](const TextLine& line) { lines.push_back(line); };
   for (size_t number = 0; !bytes.empty();) {
     const std::string_view raw = bytes.substr(0, bytes.find('\n'));
     bytes.remove_prefix(std::min(raw.size() + 1, bytes.size()));
-    Hand({raw}, &number, keep);
+    Split({raw}, &number, [&](const TextLine& line) { lines.push_back(line); });
   }
+  return lines;
+}
+
+std::vector<TextLine> TextLines(std::string_view bytes) {
+  std::vector<TextLine> lines = AllTextLines(bytes);
+  std::erase_if(lines, [](const TextLine& line) { return line.text.empty(); });
   return lines;
 }
 

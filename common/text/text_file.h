@@ -43,7 +43,14 @@ class TextStream {
   size_t number_ = 0;  // of the last line
 };
 
-// Returns the lines of `bytes` that are not empty. They point into `bytes`.
+// Returns `line` as the reader sees its end.
+constexpr std::string_view WithoutLastBlanks(std::string_view line) {
+  return line.substr(0, line.find_last_not_of(" \t\r") + 1);
+}
+
+// Returns the lines of `bytes`. They point into `bytes`.
+std::vector<TextLine> AllTextLines(std::string_view bytes);
+// Returns those of them that are not empty.
 std::vector<TextLine> TextLines(std::string_view bytes);
 
 // Returns the text with LF behind each line. Empty lines stay, except at the end, so that the
