@@ -59,7 +59,7 @@ bundled_library(
         "//common/process:program",
         "//common/process:workspace_path",
         "//common/text",
-        "//common/text:whole_file",
+        "//common/text:text_file",
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats:files",

@@ -13,6 +13,7 @@
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
 #include "harness/check/describe.h"
 #include "harness/check/formats/files.h"
 #include "harness/check/report.h"
@@ -20,6 +21,7 @@
 #include "harness/report/run.h"
 #include "harness/report/text.h"
 #include "harness/report_command.h"
+#include "harness/transcript/terminal.h"
 
 namespace tidemark {
 namespace {
@@ -76,7 +78,7 @@ std::string LeftOutText(const check::History& history) {
   std::string text;
   for (const auto& [process, events] : history.left_out()) {
     ConcatTo(&text, "    left out: ", events, events == 1 ? " event" : " events", " of process ",
-             process, process == ":nemesis" ? "\n" : ", which is not a whole number\n");
+             OneLine(process), process == ":nemesis" ? "\n" : ", which is not a whole number\n");
   }
   return text;
 }
@@ -91,15 +93,17 @@ std::string CheckedText(const std::vector<std::string_view>& ran) {
 void PrintViolations(const report::Run& run) {
   for (const report::Problem& problem : run.problems) {
     const std::string drawn = report::TimeLines(run, report::Involved(run, problem, kMostDrawn));
-    std::printf("  %s: %s\n%s", problem.check.c_str(), problem.text.c_str(), drawn.c_str());
+    std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(problem.text).c_str(),
+                drawn.c_str());
   }
 }
 
 CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& options,
                        const std::string& report) {
-  const absl::StatusOr<check::History> history = check::ReadHistory(path);
+  bool has_times = false;
+  const absl::StatusOr<check::History> history = check::ReadHistory(path, &has_times);
   if (!history.ok()) {
-    std::fprintf(stderr, "harness check: %s\n", MessageOf(history.status()).c_str());
+    transcript::Complain("check", MessageOf(history.status()));
     return CheckVerdict::kUnreadable;
   }
   std::vector<std::string_view> ran;
@@ -107,15 +111,15 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   const std::vector<check::Violation> violations = CheckHistory(*history, options, &ran);
   const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - begin;
   std::printf("%s  %s  %zu operations, %.0f ms\n%s%s%s", violations.empty() ? "ok    " : "FAILED",
-              path.c_str(), history->operations().size(), took.count(),
+              OneLine(path).c_str(), history->operations().size(), took.count(),
               CountsText(*history).c_str(), LeftOutText(*history).c_str(),
               CheckedText(ran).c_str());
   if (!violations.empty()) {
-    report::Run run = report::FromHistory(*history, violations, !path.ends_with(".edn"));
+    report::Run run = report::FromHistory(*history, violations, has_times);
     run.source = path;
     PrintViolations(run);
     const absl::Status written = report.empty() ? absl::OkStatus() : WritePage(run, report);
-    if (!written.ok()) std::fprintf(stderr, "harness check: %s\n", MessageOf(written).c_str());
+    if (!written.ok()) transcript::Complain("check", MessageOf(written));
   }
   std::fflush(stdout);
   return violations.empty() ? CheckVerdict::kKept : CheckVerdict::kBroken;
@@ -140,9 +144,8 @@ void AddCheckCommand(CLI::App* app, int* exit_status) {
   CLI::App* check = app->add_subcommand(
       "check", "Check histories, which record what clients asked and what they were answered");
   check
-      ->add_option(
-          "path", arguments->paths,
-          "Histories: *.edn files of Jepsen, Maelstrom or Knossos, all others as JSON Lines")
+      ->add_option("path", arguments->paths,
+                   "Histories: EDN of Jepsen, Maelstrom or Knossos, JSON Lines, or one JSON array")
       ->required()
       ->type_name("FILE");
   check
@@ -156,8 +159,10 @@ void AddCheckCommand(CLI::App* app, int* exit_status) {
       ->delimiter(',')
       ->allow_extra_args(false)  // what comes after it is a file
       ->check(CLI::IsMember({"indexes", "values", "lists", "witness", "search"}));
-  check->add_option("--report", arguments->report,
-                    "Draw the first history with a violation as a page for a browser");
+  check
+      ->add_option("--report", arguments->report,
+                   "Draw the first history with a violation as a page for a browser")
+      ->type_name("FILE");
   check->callback([arguments, exit_status] { *exit_status = Check(*arguments); });
 }
 

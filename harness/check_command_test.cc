@@ -63,6 +63,7 @@ TEST(CheckCommand, TheSearchFindsAStaleRegister) {
   const Ran ran = RunCheck({File("cas_register_stale.edn")});
   EXPECT_EQ(ran.exit_status, 1);
   EXPECT_THAT(ran.out, HasSubstr("\n  linearizability: of 4 operations"));
+  EXPECT_THAT(ran.out, HasSubstr(" fits there:\n    #3 "));
 }
 
 TEST(CheckCommand, ASpentBudgetFails) {

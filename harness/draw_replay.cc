@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
-#include "common/text/whole_file.h"
+#include "common/text/text_file.h"
 #include "harness/report/read_replay.h"
 #include "harness/report_command.h"
 #include "harness/transcript/match/difference_text.h"
@@ -31,7 +31,7 @@ std::string Summary(std::string_view report) {
 
 absl::Status Draw(const Result& result, const transcript::PlayOptions& options,
                   const std::string& path) {
-  const absl::StatusOr<std::string> text = ReadWholeFile(result.path);
+  const absl::StatusOr<std::string> text = ReadTextFile(result.path);
   if (!text.ok()) return text.status();
   absl::StatusOr<report::Run> run = report::ReadReplay(*text, options);
   if (!run.ok()) return run.status();

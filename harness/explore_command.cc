@@ -13,6 +13,7 @@
 #include "common/base/concat.h"
 #include "common/process/counts.h"
 #include "common/process/processors.h"
+#include "harness/transcript/terminal.h"
 #include "verification/explore/commands.h"
 #include "verification/explore/explorer.h"
 #include "verification/explore/options.h"
@@ -76,7 +77,7 @@ int Run(ExploreArguments arguments) {
     arguments.limits.depth = std::min(arguments.limits.depth, search.depth);
   }
   if (const std::string mistake = Mistake(arguments.world); !mistake.empty()) {
-    std::fprintf(stderr, "harness explore: %s\n", mistake.c_str());
+    transcript::Complain("explore", mistake);
     return kMistaken;
   }
   arguments.limits.jobs =

@@ -1,4 +1,3 @@
-#include <cstdio>
 #include <memory>
 #include <string>
 #include <vector>
@@ -8,6 +7,7 @@
 #include "harness/recording/merge.h"
 #include "harness/recording/read_conversation.h"
 #include "harness/recording_commands.h"
+#include "harness/transcript/terminal.h"
 
 namespace tidemark {
 namespace {
@@ -24,18 +24,18 @@ int Merge(const MergeArguments& arguments) {
   for (const std::string& path : arguments.paths) {
     absl::StatusOr<recording::Conversation> read = recording::ReadConversation(WorkspacePath(path));
     if (!read.ok()) {
-      std::fprintf(stderr, "harness merge: %s\n", MessageOf(read.status()).c_str());
+      transcript::Complain("merge", MessageOf(read.status()));
       return kNoConversation;
     }
     for (const std::string& what : read->left_out) {
-      std::fprintf(stderr, "harness merge: %s. It is left out\n", what.c_str());
+      transcript::Complain("merge", what + ". It is left out");
     }
     conversations.push_back(*std::move(read));
   }
   const std::string merged =
       recording::Merge(conversations, arguments.requests ? recording::Show::kRequests
                                                          : recording::Show::kEverything);
-  std::fwrite(merged.data(), 1, merged.size(), stdout);
+  transcript::PrintJsonLines(merged);
   return 0;
 }
 

@@ -8,8 +8,11 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
+#include "common/text/shell_word.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/script/templates.h"
+#include "harness/transcript/terminal.h"
 #include "harness/transcript_commands.h"
 
 namespace tidemark {
@@ -38,7 +41,7 @@ std::string KnownTemplates() {
 }
 
 int FailNew(const std::string& what) {
-  std::fprintf(stderr, "harness new: %s\n", what.c_str());
+  transcript::Complain("new", what);
   return kRefused;
 }
 
@@ -58,11 +61,12 @@ int New(const NewArguments& arguments) {
   const absl::Status status = transcript::WriteFileAtomically(path, chosen->text);
   if (!status.ok()) return FailNew(MessageOf(status));
   const std::string replay = HarnessCommand() + " replay";
+  const std::string word = ShellPath(path.string());
   std::printf(
       "wrote %s\n\nReplace its requests by your own. Then compare the answers:\n  %s %s\n"
       "or write down the answers that come:\n  %s --update %s\n"
       "For a node of your own, add: --clock real --node PROGRAM\n",
-      path.c_str(), replay.c_str(), path.c_str(), replay.c_str(), path.c_str());
+      OneLine(path.string()).c_str(), replay.c_str(), word.c_str(), replay.c_str(), word.c_str());
   return 0;
 }
 

@@ -2,7 +2,6 @@
 
 #include <cstdlib>
 #include <filesystem>
-#include <string_view>
 #include <system_error>
 #include <vector>
 
@@ -10,6 +9,7 @@
 #include "cluster/node_program.h"
 #include "common/base/concat.h"
 #include "common/process/counts.h"
+#include "common/text/shell_word.h"
 
 namespace tidemark {
 namespace {
@@ -67,10 +67,7 @@ std::string Repeated(const PlayerOptions& options) {
   std::string repeated;
   if (options.clock != "virtual") ConcatTo(&repeated, " --clock=", options.clock);
   const bool in_test = std::getenv("TEST_SRCDIR") != nullptr;
-  const std::string_view quote = HasArguments(options.node) ? "'" : "";
-  if (!options.node.empty() && !in_test) {
-    ConcatTo(&repeated, " --node=", quote, options.node, quote);
-  }
+  if (!options.node.empty() && !in_test) ConcatTo(&repeated, " --node=", ShellWord(options.node));
   return repeated;
 }
 

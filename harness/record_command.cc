@@ -1,4 +1,3 @@
-#include <cstdio>
 #include <cstdlib>
 #include <memory>
 #include <string>
@@ -7,6 +6,7 @@
 #include "common/base/status_text.h"
 #include "harness/recording/pass_through.h"
 #include "harness/recording_commands.h"
+#include "harness/transcript/terminal.h"
 
 namespace tidemark {
 namespace {
@@ -24,7 +24,7 @@ int Record(const RecordArguments& arguments) {
   const char* const folder = std::getenv(kFolder);
   if (out.empty()) out = folder == nullptr || *folder == 0 ? "./" : std::string(folder) + "/";
   const absl::Status status = recording::BecomeRecorded(arguments.command, out);
-  std::fprintf(stderr, "harness record: %s\n", MessageOf(status).c_str());
+  transcript::Complain("record", MessageOf(status));
   return kCannotRecord;
 }
 

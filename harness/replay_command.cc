@@ -10,7 +10,6 @@
 #include "common/process/counts.h"
 #include "common/process/processors.h"
 #include "common/process/workspace_path.h"
-#include "common/text/one_line.h"
 #include "harness/draw_replay.h"
 #include "harness/player_options.h"
 #include "harness/replay_summary.h"
@@ -42,7 +41,7 @@ struct ReplayArguments {
 };
 
 int FailReplay(Verdict verdict, std::string_view what) {
-  std::fprintf(stderr, "harness replay: %s\n", OneLine(what).c_str());
+  transcript::Complain("replay", what);
   return static_cast<int>(verdict);
 }
 
@@ -145,11 +144,14 @@ void AddReplayCommand(CLI::App* app, int* exit_status) {
                    "Replay each transcript so many times; it passes if every run does. With "
                    "--update: go on until so many runs in a row agree [1]")
       ->check(AtLeast(1));
-  replay->add_option("--junit", arguments->junit,
-                     "Also write the results to this file, as JUnit XML");
-  replay->add_option("--report", arguments->report,
-                     "Draw the first transcript that fails, or the only one, as a page for a "
-                     "browser");
+  replay
+      ->add_option("--junit", arguments->junit, "Also write the results to this file, as JUnit XML")
+      ->type_name("FILE");
+  replay
+      ->add_option("--report", arguments->report,
+                   "Draw the first transcript that fails, or the only one, as a page for a "
+                   "browser")
+      ->type_name("FILE");
   replay
       ->add_option("--jobs", arguments->jobs,
                    "How many transcripts to replay at a time [one for each processor]")

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "common/base/concat.h"
+#include "common/text/one_line.h"
 
 namespace tidemark {
 
@@ -31,7 +32,7 @@ void ReplaySummary::Print() const {
   std::string runs;
   if (runs_ > 1)
     runs = passed ? Concat(runs_, " runs, ") : Concat(failed_runs_, " of ", runs_, " runs, ");
-  std::printf("%s  %s  %s%.0f ms\n%s%s", passed ? "ok    " : "FAILED", result.path.c_str(),
+  std::printf("%s  %s  %s%.0f ms\n%s%s", passed ? "ok    " : "FAILED", OneLine(result.path).c_str(),
               runs.c_str(), result.ms, result.text.c_str(), passed ? "" : "\n");
   std::fflush(stdout);
 }

@@ -8,11 +8,13 @@
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
 #include "harness/report/page.h"
 #include "harness/report/read_file.h"
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
 #include "harness/transcript/files.h"
+#include "harness/transcript/terminal.h"
 
 namespace tidemark {
 namespace {
@@ -31,7 +33,7 @@ struct Arguments {
 };
 
 int Fail(int status, const absl::Status& why) {
-  std::fprintf(stderr, "harness report: %s\n", MessageOf(why).c_str());
+  transcript::Complain("report", MessageOf(why));
   return status;
 }
 
@@ -68,7 +70,7 @@ int Report(const Arguments& arguments) {
 
 absl::Status WritePage(const report::Run& run, const std::string& path) {
   absl::Status status = transcript::WriteFileAtomically(path, report::Page(run));
-  if (status.ok()) std::printf("a picture of this run, for a browser: %s\n", path.c_str());
+  if (status.ok()) std::printf("a picture of this run, for a browser: %s\n", OneLine(path).c_str());
   return status;
 }
 
@@ -81,8 +83,10 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
                    "A transcript, for example of harness simulate, or a history")
       ->required()
       ->type_name("FILE");
-  command->add_option("-o,--out", arguments->out,
-                      "Where to write the picture [run.html; run.svg; text goes to stdout]");
+  command
+      ->add_option("-o,--out", arguments->out,
+                   "Where to write the picture [run.html; run.svg; text goes to stdout]")
+      ->type_name("FILE");
   CLI::Option* const svg =
       command->add_flag("--svg", arguments->svg, "Write an SVG image instead of a page");
   command->add_flag("--text", arguments->text, "Draw with characters instead")->excludes(svg);

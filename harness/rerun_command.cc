@@ -29,16 +29,17 @@ int RerunOne(const std::string& path) {
   const absl::StatusOr<recording::RerunResult> result =
       recording::Rerun(storage::PosixFileSystem(), WorkspacePath(path), transcript::ShowsColours());
   if (!result.ok()) {
-    std::fprintf(stderr, "harness rerun: %s\n", OneLine(MessageOf(result.status())).c_str());
+    transcript::Complain("rerun", MessageOf(result.status()));
     return kUnreadable;
   }
-  std::fputs(result->notes.c_str(), stdout);
+  std::fputs(ManyLines(result->notes).c_str(), stdout);
   if (!result->difference.empty()) {
-    std::printf("DIFFERS %s\n%s", path.c_str(), result->difference.c_str());
+    std::printf("DIFFERS %s\n%s", OneLine(path).c_str(), result->difference.c_str());
     return kDiffers;
   }
   std::printf("same    %s: %lu steps (requests: %lu, messages of nodes: %lu, starts: %lu)\n",
-              path.c_str(), result->steps, result->requests, result->messages, result->starts);
+              OneLine(path).c_str(), result->steps, result->requests, result->messages,
+              result->starts);
   return 0;
 }
 

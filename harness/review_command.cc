@@ -13,6 +13,7 @@
 
 #include "common/base/concat.h"
 #include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
 #include "harness/transcript/terminal.h"
 #include "harness/transcript/update/pending.h"
 #include "harness/transcript/update/review.h"
@@ -34,7 +35,7 @@ struct ReviewArguments {
 void Print(const std::string& text) { std::fputs(text.c_str(), stdout); }
 
 int FailReview(const std::string& what) {
-  std::fprintf(stderr, "harness: %s\n", what.c_str());
+  std::fprintf(stderr, "harness: %s\n", ManyLines(what).c_str());
   return kWrongUse;
 }
 
@@ -70,7 +71,7 @@ int NothingNamed(const std::vector<Pending>& all, const std::string& name) {
                                          : Concat("no pending changes are in a transcript with \"",
                                                   name, "\" in its path");
   known += "; there are some in:";
-  for (const Pending& pending : all) ConcatTo(&known, "\n  ", pending.transcript);
+  for (const Pending& pending : all) ConcatTo(&known, "\n  ", OneLine(pending.transcript));
   return FailReview(known);
 }
 

@@ -7,10 +7,10 @@
 #include "common/base/status_text.h"
 #include "common/process/processors.h"
 #include "common/process/workspace_path.h"
-#include "common/text/one_line.h"
-#include "common/text/whole_file.h"
+#include "common/text/text_file.h"
 #include "harness/player_options.h"
 #include "harness/transcript/files.h"
+#include "harness/transcript/terminal.h"
 #include "harness/transcript/update/shrink.h"
 #include "harness/transcript_commands.h"
 
@@ -26,13 +26,13 @@ struct ShrinkArguments {
 };
 
 int FailShrink(ShrinkExit exit, const absl::Status& status) {
-  std::fprintf(stderr, "harness shrink: %s\n", OneLine(MessageOf(status)).c_str());
+  transcript::Complain("shrink", MessageOf(status));
   return exit;
 }
 
 int Write(const transcript::Shrunk& shrunk, const ShrinkArguments& arguments) {
   if (arguments.output.empty()) {
-    std::fputs(shrunk.text.c_str(), stdout);
+    transcript::PrintJsonLines(shrunk.text);
   } else if (absl::Status status = transcript::WriteFileAtomically(arguments.output, shrunk.text);
              !status.ok()) {
     return FailShrink(kNodeCannotRun, status);
@@ -44,7 +44,7 @@ int Write(const transcript::Shrunk& shrunk, const ShrinkArguments& arguments) {
 
 int Shrink(const ShrinkArguments& arguments) {
   const std::string path = WorkspacePath(arguments.file);
-  const absl::StatusOr<std::string> text = ReadWholeFile(path);
+  const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (!text.ok()) return FailShrink(kTextUnreadable, text.status());
   absl::StatusOr<transcript::PlayOptions> play = ToPlay(arguments.player);
   if (!play.ok()) return FailShrink(kNodeCannotRun, play.status());
@@ -67,8 +67,10 @@ void AddShrinkCommand(CLI::App* app, int* exit_status) {
   CLI::App* shrink = app->add_subcommand(
       "shrink", "Reduce a transcript that fails to a small one that fails in the same way");
   shrink->add_option("file", arguments->file, "The transcript; it is not changed")->required();
-  shrink->add_option("--output", arguments->output,
-                     "Write the small transcript to this file [print it]");
+  shrink
+      ->add_option("--output", arguments->output,
+                   "Write the small transcript to this file [print it]")
+      ->type_name("FILE");
   AddPlayerOptions(shrink, &arguments->player);
   shrink->callback([arguments, exit_status] { *exit_status = Shrink(*arguments); });
 }

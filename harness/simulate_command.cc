@@ -16,8 +16,10 @@
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/processors.h"
+#include "common/text/one_line.h"
 #include "harness/report/read_file.h"
 #include "harness/report_command.h"
+#include "harness/transcript/terminal.h"
 #include "verification/simulation/campaign/isolated.h"
 #include "verification/simulation/campaign/landscape.h"
 #include "verification/simulation/campaign/minimise.h"
@@ -63,7 +65,7 @@ struct SimulateArguments {
 };
 
 int FailSimulate(int status, std::string_view what) {
-  std::fprintf(stderr, "harness simulate: %.*s\n", static_cast<int>(what.size()), what.data());
+  transcript::Complain("simulate", what);
   return status;
 }
 
@@ -123,7 +125,8 @@ class Campaign {
     if (!arguments_.history.empty()) {
       status = simulation::WriteHistory(arguments_.settings, arguments_.history);
       if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
-      std::printf("the history of the clients in the first seed: %s\n", arguments_.history.c_str());
+      std::printf("the history of the clients in the first seed: %s\n",
+                  OneLine(arguments_.history).c_str());
     }
     if (failed_.empty() && !ReachedEnough()) return kViolation;
     if (failed_.empty()) return WriteWanted();
@@ -142,7 +145,7 @@ class Campaign {
       progress_.Clear();
       std::printf("seed %llu%s: %s: %s\n", static_cast<unsigned long long>(run.seed),
                   run.is_future ? ", in a future" : "", run.result.violation->check.c_str(),
-                  run.result.violation->text.c_str());
+                  ManyLines(run.result.violation->text).c_str());
       std::fflush(stdout);
     }
     progress_.Show(done_, failed_.size());
@@ -232,7 +235,7 @@ class Campaign {
   int Write(const Settings& settings, const std::string& title, const std::string& path) const {
     absl::Status status = simulation::WriteTranscript(settings, title, path);
     if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
-    std::printf("a transcript of this run: %s\n", path.c_str());
+    std::printf("a transcript of this run: %s\n", OneLine(path).c_str());
     if (arguments_.report.empty()) return 0;
     const absl::StatusOr<report::Run> run = report::ReadRun(path);
     status = run.ok() ? WritePage(*run, arguments_.report) : run.status();
@@ -316,14 +319,19 @@ void AddWhatIsWritten(CLI::App* simulate, SimulateArguments* arguments) {
                    "How many runs to try in order to find a smaller one that fails like a failing "
                    "seed [300]")
       ->check(AtLeast(0));
-  simulate->add_option(
-      "--transcript", arguments->transcript,
-      "Write everything that happens to this file [for a failing seed: simulate-SEED.jsonl]");
-  simulate->add_option("--report", arguments->report,
-                       "Draw the same run as a page for a browser, for example run.html");
-  simulate->add_option(
-      "--history", arguments->history,
-      "Write what the clients of the first seed saw to this file, for harness check");
+  simulate
+      ->add_option(
+          "--transcript", arguments->transcript,
+          "Write everything that happens to this file [for a failing seed: simulate-SEED.jsonl]")
+      ->type_name("FILE");
+  simulate
+      ->add_option("--report", arguments->report,
+                   "Draw the same run as a page for a browser, for example run.html")
+      ->type_name("FILE");
+  simulate
+      ->add_option("--history", arguments->history,
+                   "Write what the clients of the first seed saw to this file, for harness check")
+      ->type_name("FILE");
   simulate
       ->add_option("--futures", arguments->futures,
                    "How often to continue from each rare situation with other random numbers [2]")
@@ -334,8 +342,10 @@ void AddWhatIsWritten(CLI::App* simulate, SimulateArguments* arguments) {
   simulate->add_flag(
       "--reached", arguments->reached,
       "Print which situations were reached and which were not [from 100 seeds on, a summary]");
-  simulate->add_option("--reached-json", arguments->reached_json,
-                       "Write the same to this file, as one line of JSON");
+  simulate
+      ->add_option("--reached-json", arguments->reached_json,
+                   "Write the same to this file, as one line of JSON")
+      ->type_name("FILE");
   simulate->add_option("--without-faults", arguments->without_faults,
                        "Omit these of the seed's faults, by number: 3-7,9");
   simulate->add_option("--without-operations", arguments->without_operations,

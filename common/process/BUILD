@@ -42,7 +42,10 @@ cc_library(
     name = "workspace_path",
     srcs = ["workspace_path.cc"],
     hdrs = ["workspace_path.h"],
-    deps = ["//common/base"],
+    deps = [
+        "//common/base",
+        "//common/text",
+    ],
 )
 
 cc_library(

@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "common/base/concat.h"
+#include "common/text/shell_word.h"
 
 namespace tidemark {
 
@@ -44,9 +45,9 @@ std::string HarnessCommand() {
 
 std::string UpdateCommand(const std::string& options, const std::string& transcript) {
   if (const char* test = std::getenv("GOLDEN_TEST")) {
-    return Concat("bazel run ", test, " -- --update");
+    return Concat("bazel run ", ShellWord(test), " -- --update");
   }
-  return Concat(HarnessCommand(), " replay --update", options, " ", transcript);
+  return Concat(HarnessCommand(), " replay --update", options, " ", ShellPath(transcript));
 }
 
 }  // namespace tidemark

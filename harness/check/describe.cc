@@ -87,8 +87,9 @@ std::string ValueText(const History& history, TextId value) {
   if (value == kMissing) return "nothing";
   const std::string& text = history.Text(value);
   if (text.size() <= kLongest) return text;
-  return Concat(text.substr(0, kLongest / 2), "...", text.substr(text.size() - kLongest / 2), " (",
-                text.size(), " bytes)");
+  size_t tail = text.size() - kLongest / 2;
+  while ((static_cast<unsigned char>(text[tail]) & 0xC0) == 0x80) ++tail;  // within a character
+  return Concat(OneLine(text, kLongest / 2), text.substr(tail), " (", text.size(), " bytes)");
 }
 
 std::string KeyText(const History& history, TextId key) {

@@ -8,6 +8,7 @@
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/text/one_line.h"
 #include "harness/report/page_files.h"
 #include "harness/report/texts.h"
 
@@ -203,7 +204,7 @@ std::string Fill(const std::string& data) {
 }  // namespace
 
 std::string PageData(const Run& run) {
-  const std::string data = Encoder(run).Encode();
+  const std::string data = OneLineOfJson(Encoder(run).Encode());
   // Inside a script, "<" could begin its end. In JSON it only occurs in strings.
   std::string safe;
   safe.reserve(data.size());

@@ -9,8 +9,8 @@
 
 namespace tidemark::report {
 
-// Reads a transcript, or a history, which it also checks. A history is what harness check reads:
-// its name ends in .edn, or its first line has an "f". Errors: NotFound; InvalidArgument, which
+// Reads a transcript, or a history, which it also checks. A history is what harness check reads.
+// Errors: NotFound; InvalidArgument, which
 // names the file and the place in it.
 absl::StatusOr<Run> ReadRun(const std::string& path);
 

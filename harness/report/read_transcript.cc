@@ -14,10 +14,10 @@
 #include "common/base/status_text.h"
 #include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/text/text_file.h"
 #include "harness/report/links.h"
 #include "harness/report/states.h"
 #include "harness/report/words.h"
-#include "harness/transcript/lines.h"
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/pattern.h"
 
@@ -57,10 +57,10 @@ class Reader {
  public:
   explicit Reader(bool has_times) : links_(&run_.bands) { run_.has_times = has_times; }
 
-  absl::Status Take(size_t number, std::string_view text) {
-    line_ = number;
-    if (text.find_first_not_of(" \t\r") == std::string_view::npos) return absl::OkStatus();
-    const absl::StatusOr<Json> json = wire::ParseJson(text, wire::kFromNode);
+  absl::Status Take(const TextLine& line) {
+    line_before_ = std::exchange(line_, line.number);
+    if (!line.problem.empty()) return Wrong(line.problem);
+    const absl::StatusOr<Json> json = wire::ParseJson(line.text, wire::kFromNode);
     if (!json.ok()) return Wrong(MessageOf(json.status()));
     if (!json->is_object()) return Wrong("expected an object, which is a message or a directive");
     if (json->Find("src") == nullptr) return TakeDirective(*json);
@@ -294,12 +294,12 @@ class Reader {
     if (note.is_object()) return TakeFact(note);
     if (!note.is_string()) return absl::OkStatus();
     const std::string_view words = WithoutTime(note.string_value());
-    if (line_ == 1) run_.title = words;
+    if (line_before_ == 0) run_.title = words;
     const bool fault = words.size() < note.string_value().size();
     const int64_t lane = LaneIn(words);
     const size_t logs = words.find(" logs: ");
     if (!fault && (lane == kNone || logs == std::string_view::npos)) {
-      if (line_ == 1) return absl::OkStatus();
+      if (line_before_ == 0) return absl::OkStatus();
       AddWords(kNone, "note", std::string(words));
       return absl::OkStatus();
     }
@@ -344,7 +344,7 @@ class Reader {
   // Adds the words for a directive, unless a recorder has just described the same fault.
   void AddFault(int64_t lane, std::string text) {
     const bool told = !run_.events.empty() && run_.events.back().kind == "fault" &&
-                      run_.events.back().line + 1 >= line_ && run_.events.back().to == lane;
+                      run_.events.back().line >= line_before_ && run_.events.back().to == lane;
     if (!told) AddWords(lane, "fault", std::move(text));
   }
 
@@ -360,6 +360,7 @@ class Reader {
   std::map<std::string, int64_t> nodes_;
   std::map<RequestName, size_t> open_;
   size_t line_ = 0;
+  size_t line_before_ = 0;  // the last one above it that is not empty
   int64_t now_us_ = 0;
   int64_t stated_us_ = 0;  // the sum of all advance_ms
 };
@@ -368,9 +369,8 @@ class Reader {
 
 absl::StatusOr<Run> ReadTranscript(std::string_view text) {
   Reader reader(text.find(R"(, "us": )") != text.npos);
-  size_t number = 0;
-  for (const std::string_view line : transcript::SplitLines(text)) {
-    if (absl::Status status = reader.Take(++number, line); !status.ok()) return status;
+  for (const TextLine& line : TextLines(text)) {
+    if (absl::Status status = reader.Take(line); !status.ok()) return status;
   }
   return std::move(reader).Finish();
 }

@@ -5,6 +5,9 @@
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/one_line.h"
+#include "common/text/testing/saved_forms.h"
+#include "common/text/whole_file.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "harness/report/page.h"
@@ -26,6 +29,42 @@ Run StaleRead() {
   absl::StatusOr<report::Run> run = ReadRun("harness/report/testdata/stale_read.jsonl");
   EXPECT_TRUE(run.ok()) << run.status();
   return run.ok() ? *run : Run();
+}
+
+TEST(ReadRun, EverySavedFormGivesTheSamePicture) {
+  const std::string path = testing::TempDir() + "/saved";
+  const auto picture = [&](const std::string& bytes) {
+    std::ofstream(path) << bytes;
+    const absl::StatusOr<report::Run> run = ReadRun(path);
+    return run.ok() ? Text(*run) : MessageOf(run.status());
+  };
+  for (const char* sample :
+       {"harness/report/testdata/stale_read.jsonl", "testdata/histories/cas_register_stale.edn",
+        "testdata/histories/sessions_stale.history"}) {
+    const std::string clean = ReadWholeFile(sample).value();
+    const std::string expected = picture(clean);
+    ASSERT_THAT(expected, HasSubstr("✖"));
+    for (const SavedForm& form : SavedForms(clean)) {
+      EXPECT_EQ(picture(form.bytes), expected) << sample << ": " << form.name;
+    }
+  }
+}
+
+TEST(Pictures, ShowControlCharactersAsText) {
+  std::string text = R"({"note": "@"}
+{"start": ["@"]}
+{"src": "c@", "dest": "@", "body": {"type": "write", "msg_id": 1, "key": "@", "value": "@"}}
+{"src": "@", "dest": "c@", "body": {"type": "@", "in_reply_to": 1, "value": "@"}}
+{"note": {"violation": "@", "text": "@"}})";
+  for (size_t at = 0; (at = text.find('@')) != text.npos;) {
+    text.replace(at, 1, R"(\u001b\u009b\u202e)");
+  }
+  absl::StatusOr<report::Run> run = ReadTranscript(text);
+  ASSERT_TRUE(run.ok()) << run.status();
+  run->source = "\xff";
+  for (const std::string& picture : {Text(*run), TimeLines(*run, {0}), Svg(*run), Page(*run)}) {
+    EXPECT_EQ(ManyLines(picture), picture);
+  }
 }
 
 TEST(ReadTranscript, ARecordedRun) {

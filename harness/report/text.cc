@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "common/base/concat.h"
+#include "common/text/one_line.h"
 #include "harness/report/words.h"
 
 namespace tidemark::report {
@@ -58,7 +59,8 @@ class TextDrawer {
       for (; state < run_.states.size() && run_.states[state].at_us <= event.at_us; ++state) {
         Enter(run_.states[state]);
       }
-      ConcatTo(&out_, TimeText(event.at_us, 10), "  ", Arrow(event), " ", What(event), "\n");
+      ConcatTo(&out_, TimeText(event.at_us, 10), "  ", Arrow(event), " ", OneLine(What(event)),
+               "\n");
     }
     out_.append("\n┃ leads   ┊ down or cut off   × lost\n");
     return std::move(out_);
@@ -72,8 +74,8 @@ class TextDrawer {
   void Names() {
     std::string names(12, ' ');
     for (size_t i = 0; i < nodes_; ++i) {
-      const std::string name = run_.lanes[i].name.substr(0, kColumn - 1);
-      ConcatTo(&names, name, std::string(kColumn - name.size(), ' '));
+      const std::string name = OneLine(run_.lanes[i].name.substr(0, kColumn - 1));
+      ConcatTo(&names, name, std::string(kColumn - std::min(name.size(), kColumn - 1), ' '));
     }
     ConcatTo(&out_, names, "clients\n");
   }
@@ -85,7 +87,7 @@ class TextDrawer {
     now = state;
     if (!is_new) return;
     ConcatTo(&out_, TimeText(state.at_us, 10), "  ", Lanes(state.at_us).Join(), " ",
-             NameOf(state.lane), " leads in term ", state.term, "\n");
+             OneLine(NameOf(state.lane)), " leads in term ", state.term, "\n");
   }
 
   Cells Lanes(int64_t at_us) const {
@@ -163,10 +165,10 @@ std::string OutcomeText(const Operation& operation) {
 }
 
 std::string Headline(const Run& run) {
-  std::string text = run.title.empty() ? run.source : run.title;
+  std::string text = OneLine(run.title.empty() ? run.source : run.title);
   text.push_back('\n');
   for (const Problem& problem : run.problems) {
-    ConcatTo(&text, "✖ ", problem.check, ": ", problem.text, "\n");
+    ConcatTo(&text, "✖ ", OneLine(problem.check), ": ", ManyLines(problem.text), "\n");
   }
   if (!run.left_out.empty()) ConcatTo(&text, run.left_out, "\n");
   return text;
@@ -210,8 +212,9 @@ std::string TimeLines(const Run& run, const std::vector<size_t>& operations) {
     for (size_t at = begin; at < end; ++at) cells.Set(at, "─");
     cells.Set(end, operation.returned_us == kNone ? "…" : "┤");
     cells.Set(begin, begin == end ? "│" : "├");
-    ConcatTo(&text, operation.wrong ? "✖ " : "  ", name, std::string(widest - name.size(), ' '),
-             "  ", cells.Join(), "  ", operation.asked, OutcomeText(operation), "\n");
+    ConcatTo(&text, operation.wrong ? "✖ " : "  ", OneLine(name),
+             std::string(widest - name.size(), ' '), "  ", cells.Join(), "  ",
+             OneLine(operation.asked + OutcomeText(operation)), "\n");
   }
   return text;
 }

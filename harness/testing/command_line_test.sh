@@ -46,6 +46,21 @@ expect 0 'replay' --help
 expect 0 '^updated all/wrong\.jsonl\. Check each changed line, because the test now expects it:$' replay --node "$node" --update all
 cmp all/wrong.jsonl "$conversation" || failures=$((failures + 1))
 
+# Whatever a file is called, its name is shown as text, and the suggested commands work.
+for name in "-it's \$(touch ran).jsonl" $'\e[2J\xff\n.jsonl'; do
+  for suggestion in 'accept it with: ' 'To accept or refuse it: '; do
+    sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >"./$name"
+    HARNESS_COMMAND=$harness expect 1 "$suggestion" replay --node "$node" -- "$name"
+    [[ $output != *$'\e'* ]] || failures=$((failures + 1))
+    output=$(HARNESS_NODE=$node sh -c "$(sed -n "s/.*$suggestion//p" <<<"${output/ review / review --accept }")")
+    cmp "./$name" "$conversation" && [[ ! -e ran && $output != *$'\e'* ]] || failures=$((failures + 1))
+  done
+  rm "./$name"
+done
+for command in check diff merge replay report rerun shrink; do
+  "$harness" $command $'\e[2J' 2>&1 | grep -q $'\e' && failures=$((failures + 1))
+done
+
 # Selection, repetition and results for CI.
 expect 0 '^1 passed, 0 failed$' replay --node "$node" --name b/good all
 expect 0 '^1 passed, 0 failed$' replay --node "$node" --note 'THREE nodes' all/b

@@ -56,6 +56,7 @@ bundled_library(
         "//common/json",
         "//common/process:processors",
         "//common/text",
+        "//common/text:text_file",
         "//common/text:whole_file",
         "//common/text:xml_text",
         "//third_party:absl",
@@ -106,6 +107,7 @@ bundled_library(
         "//common/base:status_text",
         "//common/json",
         "//common/text",
+        "//common/text:text_file",
         "//third_party:absl",
     ],
 )
@@ -183,6 +185,7 @@ bundled_tests(
         "//common/base:status_text",
         "//common/json",
         "//common/text:whole_file",
+        "//common/text/testing:saved_forms",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

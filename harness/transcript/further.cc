@@ -7,6 +7,7 @@
 #include "common/base/concat.h"
 #include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/text/one_line.h"
 #include "harness/transcript/match/diff.h"
 #include "harness/transcript/match/difference_text.h"
 #include "harness/transcript/match/match.h"
@@ -50,7 +51,7 @@ bool IsShownBy(const Mismatch& mismatch, const Change& change) {
 }  // namespace
 
 std::string DescribeChange(std::string_view path, const Change& change, bool colour) {
-  const std::string place = Coloured(colour, "1", Concat(path, ":", change.line, ": "));
+  const std::string place = Coloured(colour, "1", Concat(OneLine(path), ":", change.line, ": "));
   if (!change.before && *change.after == kAnyOrder) {
     return Concat(place, "the messages after this line may come in any order\n  new       ",
                   Coloured(colour, "32", kAnyOrder), "\n");

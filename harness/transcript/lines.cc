@@ -2,20 +2,48 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
+#include "common/text/text_file.h"
 
 namespace tidemark::transcript {
 
 Lines SplitLines(std::string_view text) {
   Lines lines;
-  while (!text.empty()) {
-    const size_t end = text.find('\n');
-    lines.push_back(text.substr(0, end));
-    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
-  }
+  for (const TextLine& line : AllTextLines(text)) lines.push_back(line.text);
   return lines;
+}
+
+LineWriter::LineWriter(std::string_view old) {
+  const std::vector<TextLine> lines = AllTextLines(old);
+  if (lines.empty()) return;
+  const char* begin = lines[0].text.data();
+  out_.assign(old.data(), begin);
+  for (size_t i = 1; i <= lines.size(); ++i) {
+    const char* const end = i < lines.size() ? lines[i].with_marks.data() : old.data() + old.size();
+    old_.emplace_back(std::exchange(begin, end), end);
+  }
+  if (old_[0].ends_with("\r\n")) end_ = "\r\n";
+  if (old_[0].ends_with('\r')) end_ = "\r";
+}
+
+void LineWriter::Keep(size_t line) {
+  ConcatTo(&out_, old_[line], EndsWithNewline(old_[line]) ? "" : end_);
+}
+
+void LineWriter::Add(std::string_view line) { ConcatTo(&out_, line, end_); }
+
+std::string LineWriter::Finish(bool ends_with_newline) {
+  for (const char c : {'\n', '\r'}) {
+    if (!ends_with_newline && out_.ends_with(c)) out_.pop_back();
+  }
+  return std::move(out_);
+}
+
+bool EndsWithNewline(std::string_view text) {
+  return text.empty() || text.back() == '\n' || text.back() == '\r';
 }
 
 std::string Shortened(std::string_view line, size_t most_bytes) {

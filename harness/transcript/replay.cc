@@ -8,6 +8,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
+#include "common/text/shell_word.h"
 #include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
 #include "harness/transcript/further.h"
@@ -32,7 +33,7 @@ class Replay {
 
   Replayed Run() {
     absl::StatusOr<std::string> text = ReadWholeFile(path_);
-    if (!text.ok()) return {Verdict::kUnreadable, Concat(MessageOf(text.status()), "\n")};
+    if (!text.ok()) return {Verdict::kUnreadable, Concat(OneLine(MessageOf(text.status())), "\n")};
     if (!options_.update) return PlayText(*text);
     return Update(*text);
   }
@@ -105,13 +106,14 @@ class Replay {
     const absl::StatusOr<std::string> file = KeepPending(path_, before, after);
     if (!file.ok()) return Concat(text, OneLine(MessageOf(file.status())), "\n");
     return Concat(text, "To accept or refuse ", count == 1 ? "it" : "each of them", ": ",
-                  options_.review_command, " ", path_, "\nThe changes are kept in ", *file, "\n");
+                  options_.review_command, " ", ShellPath(path_), "\nThe changes are kept in ",
+                  OneLine(*file), "\n");
   }
 
   Replayed Update(const std::string& before) {
     const absl::StatusOr<Settled> settled = Settle(before, options_.play, options_.confirmations);
     if (absl::IsUnavailable(settled.status())) {
-      return {Verdict::kMismatch, Concat(path_, ": ", MessageOf(settled.status()), "\n")};
+      return {Verdict::kMismatch, About(": ", settled.status())};
     }
     if (!settled.ok()) return Unreadable(settled.status());
     if (!settled->finished) return Judge(settled->script, settled->played);
@@ -125,18 +127,18 @@ class Replay {
     if (options_.keep_pending) ForgetPending(path_);
     if (text == before) return replayed;
     if (absl::Status status = WriteFileAtomically(path_, text); !status.ok()) {
-      return {Verdict::kCannotRun, Concat(MessageOf(status), "\n")};
+      return {Verdict::kCannotRun, Concat(OneLine(MessageOf(status)), "\n")};
     }
-    replayed.text =
-        Concat("updated ", path_, ". Check each changed line, because the test now expects it:\n",
-               DiffLines(before, text, options_.colour), replayed.text);
+    replayed.text = Concat("updated ", OneLine(path_),
+                           ". Check each changed line, because the test now expects it:\n",
+                           DiffLines(before, text, options_.colour), replayed.text);
     return replayed;
   }
 
   Replayed Judge(const Script& script, const Played& played) const {
     if (!played.run.ok()) {
-      return {Verdict::kCannotRun, Concat(path_, ":", OneLine(MessageOf(played.run)), "\n",
-                                          Stderrs(script), OtherClock(played))};
+      return {Verdict::kCannotRun,
+              Concat(About(":", played.run), Stderrs(script), OtherClock(played))};
     }
     if (!played.mismatch) return AssertsSomething(script);
     const Mismatch& mismatch = *played.mismatch;
@@ -151,7 +153,8 @@ class Replay {
   Replayed AssertsSomething(const Script& script) const {
     if (script.expects) return {};
     return {Verdict::kMismatch,
-            Concat(path_, ": the transcript expects no message, so it tests nothing. Write the ",
+            Concat(OneLine(path_),
+                   ": the transcript expects no message, so it tests nothing. Write the ",
                    "messages to the nodes; `", options_.update_command(path_),
                    "` adds their answers.\n")};
   }
@@ -168,7 +171,11 @@ class Replay {
   }
 
   Replayed Unreadable(const absl::Status& status) const {
-    return {Verdict::kUnreadable, Concat(path_, ":", OneLine(MessageOf(status)), "\n")};
+    return {Verdict::kUnreadable, About(":", status)};
+  }
+
+  std::string About(std::string_view colon, const absl::Status& status) const {
+    return OneLine(Concat(path_, colon, MessageOf(status))) + "\n";
   }
 
   std::string StderrOf(const std::string& node) const {
@@ -179,7 +186,8 @@ class Replay {
     std::string all;
     for (const std::string& node : script.run) {
       std::string tail = StderrOf(node);
-      if (!tail.empty()) ConcatTo(&all, "The end of ", OneLine(node), "'s stderr:\n", tail, "\n");
+      if (!tail.empty())
+        ConcatTo(&all, "The end of ", OneLine(node), "'s stderr:\n", ManyLines(tail), "\n");
     }
     return all;
   }

@@ -354,8 +354,6 @@ TEST_F(ReplayTest, AReportShowsTheNodesStderr) {
 TEST_F(ReplayTest, WhatOtherFormatsAllowIsRefusedWithWhatToDo) {
   EXPECT_EQ(Play({kThree, "# a comment"}), Verdict::kUnreadable);
   EXPECT_TRUE(Told(path_ + R"(:2: a comment is written {"note": "…"})")) << replayed_.text;
-  EXPECT_EQ(Play({std::string(kThree) + "\r", std::string(kEcho) + "\r"}), Verdict::kUnreadable);
-  EXPECT_TRUE(Told(path_ + ":1: the line ends in CR LF") && Told("sed -i")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AnUnreadableTranscriptSaysWhere) {

@@ -96,7 +96,7 @@ class Reporter {
   void Headline() {
     const int number =
         script_.lines.empty() ? 0 : (AtEnd() ? script_.lines.back() : TheLine()).number;
-    const std::string place = Concat(options_.path, ":", number, ": ");
+    const std::string place = Concat(OneLine(options_.path), ":", number, ": ");
     Line(Concat(Coloured(options_.colour, "1", place), Headline(mismatch_.kind), " (at ",
                 mismatch_.at.us / 1000, " ms)"));
   }
@@ -139,7 +139,8 @@ class Reporter {
           Line(Concat("To let time pass and add the answers: ", options_.update_command));
         }
         Line("If there should be no answer, add this line:");
-        for (const std::string& line : UnansweredLines(mismatch_.unanswered)) Line("  " + line);
+        for (const std::string& line : UnansweredLines(mismatch_.unanswered))
+          Line("  " + OneLineOfJson(line));
         return;
     }
   }
@@ -156,9 +157,9 @@ class Reporter {
   }
 
   void PlayedPeer(const std::string& node) {
-    Line(Concat("This transcript plays ", node, ". If the answer needs a message from it, write ",
-                "that: {\"src\": \"", node, "\", \"dest\": \"", mismatch_.node,
-                "\", \"body\": …}"));
+    Line(OneLine(Concat("This transcript plays ", node,
+                        ". If the answer needs a message from it, write ", "that: {\"src\": \"",
+                        node, "\", \"dest\": \"", mismatch_.node, "\", \"body\": …}")));
   }
 
   void AskedService() {
@@ -269,7 +270,9 @@ std::string TraceText(const std::vector<Exchange>& exchanges) {
   for (const Exchange& exchange : exchanges) {
     std::string time = Concat(exchange.at.us / 1000, " ms");
     time.insert(0, time.size() < 9 ? 9 - time.size() : 0, ' ');
-    ConcatTo(&text, time, SignOf(exchange.kind), Shortened(exchange.text), "\n");
+    const std::string_view line = exchange.text;
+    ConcatTo(&text, time, SignOf(exchange.kind),
+             Shortened(line.substr(0, line.find_last_not_of(" \t") + 1)), "\n");
   }
   return text;
 }

@@ -8,7 +8,7 @@
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
-#include "common/text/whole_file.h"
+#include "common/text/text_file.h"
 #include "harness/transcript/lines.h"
 
 namespace tidemark::transcript {
@@ -26,7 +26,7 @@ bool NameContains(const std::string& file, const std::string& text) {
 }
 
 bool NoteContains(const std::string& file, const std::string& text) {
-  const absl::StatusOr<std::string> content = ReadWholeFile(file);
+  const absl::StatusOr<std::string> content = ReadTextFile(file);
   if (!content.ok()) return false;
   const std::string wanted = LowerCase(text);
   for (const std::string_view line : SplitLines(*content)) {

@@ -5,7 +5,12 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "harness/transcript/lines.h"
 
 namespace tidemark::transcript {
 
@@ -34,6 +39,18 @@ char ReadKey() {
   } while (got < 0 && errno == EINTR);
   tcsetattr(STDIN_FILENO, TCSADRAIN, &before);
   return got != 1 || key == kCtrlC || key == kCtrlD ? 'q' : key;
+}
+
+void Complain(std::string_view command, std::string_view what) {
+  std::fprintf(stderr, "%s\n", OneLine(Concat("harness ", command, ": ", what)).c_str());
+}
+
+void PrintJsonLines(std::string_view text) {
+  if (isatty(STDOUT_FILENO) == 0) {
+    std::fwrite(text.data(), 1, text.size(), stdout);
+    return;
+  }
+  for (const std::string_view line : SplitLines(text)) std::puts(OneLineOfJson(line).c_str());
 }
 
 }  // namespace tidemark::transcript

@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_TRANSCRIPT_TERMINAL_H_
 
 #include <cstddef>
+#include <string_view>
 
 namespace tidemark::transcript {
 
@@ -15,6 +16,11 @@ size_t TerminalColumns();
 // Waits for a key and returns it, without a need to press Enter. 'q' after Ctrl-C or Ctrl-D, or if
 // the terminal is gone.
 char ReadKey();
+
+// Prints "harness COMMAND: what" on stderr. `what` may be any text.
+void Complain(std::string_view command, std::string_view what);
+// Prints lines of JSON on stdout: byte for byte, unless that is a terminal.
+void PrintJsonLines(std::string_view text);
 
 }  // namespace tidemark::transcript
 

@@ -27,6 +27,7 @@ bundled_library(
     deps = [
         ":notice",
         "//common/base",
+        "//common/json",
         "//common/text",
     ],
 )

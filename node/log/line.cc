@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "common/base/concat.h"
+#include "common/json/json.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::log {
@@ -24,19 +25,9 @@ std::string TimeText(int64_t unix_ms) {
   return text.data();
 }
 
-// `text` must be one line of valid UTF-8.
-void AppendQuoted(std::string_view text, std::string* out) {
-  out->push_back('"');
-  for (const char c : text) {
-    if (c == '"' || c == '\\') out->push_back('\\');
-    out->push_back(c);
-  }
-  out->push_back('"');
-}
-
 void AppendField(std::string_view name, std::string_view text, std::string* out) {
   ConcatTo(out, out->empty() ? "{\"" : ", \"", name, "\": ");
-  AppendQuoted(OneLine(text, kMaxTextBytes), out);
+  wire::AppendQuoted(OneLine(text, kMaxTextBytes), out);
 }
 
 std::string JsonLine(int64_t unix_ms, std::string_view node, const Told& told) {

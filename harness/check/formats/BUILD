@@ -4,6 +4,18 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:harness_users"])
 
+cc_library(
+    name = "json_records",
+    srcs = ["json_records.cc"],
+    hdrs = ["json_records.h"],
+    deps = [
+        "//common/base",
+        "//common/json",
+        "//common/text",
+        "//third_party:absl",
+    ],
+)
+
 bundled_library(
     name = "jsonl",
     srcs = [
@@ -14,6 +26,7 @@ bundled_library(
     ],
     hdrs = ["jsonl.h"],
     deps = [
+        ":json_records",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
@@ -27,18 +40,22 @@ bundled_library(
     name = "edn",
     srcs = [
         "edn.cc",
+        "edn_equality.cc",
         "edn_reader.cc",
         "json_as_edn.cc",
         "json_as_edn.h",
     ],
     hdrs = [
         "edn.h",
+        "edn_equality.h",
         "edn_reader.h",
     ],
     deps = [
+        ":json_records",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/text",
         "//harness/check:common",
         "//harness/check:history",
         "//third_party:absl",
@@ -51,10 +68,12 @@ cc_library(
     hdrs = ["files.h"],
     deps = [
         ":edn",
+        ":json_records",
         ":jsonl",
         "//common/base",
         "//common/base:status_text",
-        "//common/text:whole_file",
+        "//common/json",
+        "//common/text:text_file",
         "//harness/check:history",
         "//third_party:absl",
     ],
@@ -63,10 +82,14 @@ cc_library(
 bundled_tests(
     name = "tests",
     size = "small",
+    data = ["//testdata/histories"],
     deps = [
         ":edn",
+        ":files",
         ":jsonl",
         "//common/base",
+        "//common/text:whole_file",
+        "//common/text/testing:saved_forms",
         "//harness/check:checkers",
         "//harness/check:common",
         "//harness/check:history",

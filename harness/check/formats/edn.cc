@@ -1,6 +1,5 @@
 #include "harness/check/formats/edn.h"
 
-#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <string>
@@ -10,10 +9,11 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "common/base/concat.h"
-#include "common/base/status_text.h"
 #include "common/json/json.h"
+#include "harness/check/formats/edn_equality.h"
 #include "harness/check/formats/edn_reader.h"
 #include "harness/check/formats/json_as_edn.h"
+#include "harness/check/formats/json_records.h"
 #include "harness/check/operation.h"
 
 namespace tidemark::check {
@@ -27,8 +27,9 @@ absl::Status ErrorAt(const Edn& edn, std::string_view what) {
 
 std::optional<uint64_t> ProcessNumber(const Edn& process) {
   uint64_t number = 0;
-  const char* const end = process.text.data() + process.text.size();
-  const auto [behind, error] = std::from_chars(process.text.data(), end, number);
+  const std::string text = Canonical(process);
+  const char* const end = text.data() + text.size();
+  const auto [behind, error] = std::from_chars(text.data(), end, number);
   const bool read = process.kind == Edn::Kind::kNumber && error == std::errc() && behind == end;
   return read ? std::optional(number) : std::nullopt;
 }
@@ -79,8 +80,7 @@ class Builder {
  private:
   // Events of the nemesis do not concern the store, but no operation may stay unchecked.
   absl::Status LeaveOut(const Edn& event, const Edn& process) {
-    const std::string name =
-        process.kind == Edn::Kind::kKeyword ? Concat(":", process.text) : process.AsJson();
+    const std::string name = Canonical(process);
     const Edn* const type = event.Find("type");
     const Edn* const f = event.Find("f");
     if (type != nullptr && type->is_name("invoke") && f != nullptr && FunctionOf(*f)) {
@@ -161,11 +161,11 @@ class Builder {
     if (op->function == Function::kTxn) return TakeSteps(*value, &history_.txn(op->txn - 1));
     const bool keyed = HasKey(*op, *value);
     if (keyed) {
-      op->key = history_.Intern(value->items[0].AsJson());
+      op->key = history_.Intern(Canonical(value->items[0]));
       value = &value->items[1];
     }
     if (op->function == Function::kDelete) {
-      if (!keyed) op->key = history_.Intern(value->AsJson());
+      if (!keyed) op->key = history_.Intern(Canonical(*value));
       return absl::OkStatus();
     }
     if (op->function != Function::kCas) {
@@ -191,12 +191,12 @@ class Builder {
         return ErrorAt(item,
                        "a step must be [:r key value], [:w key value] or [:append key value]");
       }
-      TxnStep step{TxnStep::Kind::kRead, history_.Intern(item.items[1].AsJson()),
+      TxnStep step{TxnStep::Kind::kRead, history_.Intern(Canonical(item.items[1])),
                    Text(item.items[2])};
       if (item.items[0].is_name("w")) step.kind = TxnStep::Kind::kWrite;
       if (item.items[0].is_name("append")) {
         step.kind = TxnStep::Kind::kAppend;
-        step.value = history_.Intern(item.items[2].AsJson());  // nil is an element like any other
+        step.value = history_.Intern(Canonical(item.items[2]));  // nil is an element like any other
       }
       txn->push_back(step);
     }
@@ -221,7 +221,7 @@ class Builder {
     return history_.Intern(Concat("[", text(first), ",", text(second), "]"));
   }
 
-  TextId Text(const Edn& edn) { return edn.is_nil() ? kMissing : history_.Intern(edn.AsJson()); }
+  TextId Text(const Edn& edn) { return edn.is_nil() ? kMissing : history_.Intern(Canonical(edn)); }
 
   History history_;
   absl::flat_hash_map<uint64_t, size_t> pending_;  // each process's unfinished operation
@@ -229,27 +229,6 @@ class Builder {
   bool reads_without_key_ = false;
   int64_t now_ = 0;
 };
-
-constexpr std::string_view kBlanks = " \t\r\n";
-
-bool IsList(std::string_view text) {
-  const size_t begin = text.find_first_not_of(kBlanks);
-  return begin != text.npos && text[begin] == '[';
-}
-
-// Takes one event, or a list of them.
-absl::Status TakeJson(std::string_view text, size_t line, Builder* builder) {
-  const absl::StatusOr<Json> json = wire::ParseJson(text);
-  if (!json.ok()) {
-    return absl::InvalidArgumentError(Concat("line ", line, ": ", MessageOf(json.status())));
-  }
-  if (!json->is_array()) return builder->Take(AsEdn(*json, line));
-  absl::Status status;
-  for (const Json& event : json->items()) {
-    if (status.ok()) status = builder->Take(AsEdn(event, line));
-  }
-  return status;
-}
 
 }  // namespace
 
@@ -265,24 +244,15 @@ absl::StatusOr<History> ParseEdn(std::string_view text) {
 }
 
 bool HasJsonEvents(std::string_view text) {
-  if (IsList(text)) return true;
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  const absl::StatusOr<Json> first = wire::ParseJson(text.substr(0, text.find('\n')));
-  return first.ok() && first->Find("process") != nullptr;
+  const Json first = FirstRecord(text);
+  return first.Find("process") != nullptr ||
+         (first.Find("type") != nullptr && first.Find("session") == nullptr);
 }
 
 absl::StatusOr<History> ParseJsonEvents(std::string_view text) {
   Builder builder;
-  absl::Status status;
-  if (IsList(text)) {
-    status = TakeJson(text, 1, &builder);
-    text = "";
-  }
-  for (size_t line = 1; !text.empty() && status.ok(); ++line) {
-    const std::string_view event = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(event.size() + 1, text.size()));
-    if (event.find_first_not_of(kBlanks) != event.npos) status = TakeJson(event, line, &builder);
-  }
+  const absl::Status status = ForEachRecord(
+      text, [&](const Json& event, size_t line) { return builder.Take(AsEdn(event, line)); });
   if (!status.ok()) return status;
   return builder.Finish();
 }

@@ -1,6 +1,8 @@
 #include "harness/check/formats/edn_reader.h"
 
 #include <cctype>
+#include <charconv>
+#include <cstdint>
 #include <map>
 #include <utility>
 
@@ -17,11 +19,21 @@ bool EndsAtom(char c) {
   return IsSpace(c) || std::string_view("()[]{}\";").find(c) != std::string_view::npos;
 }
 
-char Unescaped(char c) {
-  if (c == 'n') return '\n';
-  if (c == 't') return '\t';
-  if (c == 'r') return '\r';
-  return c;
+// Returns the UTF-16 code unit if `text` begins with \uNNNN.
+std::optional<uint32_t> CodeUnit(std::string_view text) {
+  uint32_t unit = 0;
+  if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
+  const char* const end = text.data() + 6;
+  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? std::optional(unit)
+                                                                    : std::nullopt;
+}
+
+void AppendUtf8(uint32_t code, std::string* out) {
+  constexpr uint32_t kFirstBits[] = {0, 0xC0, 0xE0, 0xF0};
+  const int more = (code >= 0x80 ? 1 : 0) + (code >= 0x800 ? 1 : 0) + (code >= 0x10000 ? 1 : 0);
+  out->push_back(static_cast<char>(kFirstBits[more] | code >> (6 * more)));
+  for (int i = more - 1; i >= 0; --i)
+    out->push_back(static_cast<char>(0x80 | (code >> (6 * i) & 0x3F)));
 }
 
 Edn::Kind KindOf(std::string_view atom) {
@@ -82,6 +94,7 @@ std::string Edn::AsJson() const {
     case Kind::kSymbol:
       return Quoted(text);
     case Kind::kList:
+    case Kind::kSet:
       return ListAsJson(items);
     case Kind::kMap:
       return MapAsJson(items);
@@ -108,11 +121,12 @@ absl::StatusOr<std::optional<Edn>> EdnReader::Next() {
       if (!form.ok()) return form.status();
       return std::optional<Edn>(*std::move(form));
     }
+    tags_.clear();
     Advance();
   }
 }
 
-// Skips white space, comments, discarded forms and tags.
+// Skips white space, comments and discarded forms, and notes tags.
 absl::Status EdnReader::Skip(int depth) {
   while (!AtEnd()) {
     const std::string_view rest = text_.substr(at_);
@@ -123,7 +137,9 @@ absl::Status EdnReader::Skip(int depth) {
     } else if (rest.substr(0, 2) == "#_") {
       Advance();
       Advance();
+      std::vector<std::string> tags = std::exchange(tags_, {});
       if (absl::Status status = Form(depth + 1).status(); !status.ok()) return status;
+      tags_ = std::move(tags);
     } else if (rest[0] == '#' && rest.substr(1, 1) != "{" && rest.substr(1, 1) != "#") {
       if (absl::Status status = Tag(); !status.ok()) return status;
     } else {
@@ -140,12 +156,13 @@ absl::StatusOr<Edn> EdnReader::Form(int depth) {
   Edn edn;
   edn.line = line_;
   edn.column = column_;
+  edn.tags = std::exchange(tags_, {});
   absl::Status status;
   const bool set = Peek() == '#' && text_.substr(at_, 2) == "#{";
   if (set) Advance();
   const char c = Peek();
   if (c == '(' || c == '[' || c == '{') {
-    edn.kind = c == '{' && !set ? Edn::Kind::kMap : Edn::Kind::kList;
+    edn.kind = set ? Edn::Kind::kSet : c == '{' ? Edn::Kind::kMap : Edn::Kind::kList;
     status = Items(c == '(' ? ')' : c == '[' ? ']' : '}', depth, &edn);
   } else if (c == '"') {
     status = String(&edn);
@@ -170,6 +187,7 @@ absl::Status EdnReader::Items(char close, int depth, Edn* edn) {
   if (edn->kind == Edn::Kind::kMap && edn->items.size() % 2 != 0) {
     return Error("the map's last key has no value");
   }
+  tags_.clear();
   Advance();
   return absl::OkStatus();
 }
@@ -177,21 +195,37 @@ absl::Status EdnReader::Items(char close, int depth, Edn* edn) {
 absl::Status EdnReader::Tag() {
   Advance();
   if (AtEnd() || EndsAtom(Peek())) return Error("expected a tag's name after '#'");
-  while (!AtEnd() && !EndsAtom(Peek())) Advance();
+  for (tags_.emplace_back(); !AtEnd() && !EndsAtom(Peek()); Advance()) tags_.back() += Peek();
   return absl::OkStatus();
 }
 
 absl::Status EdnReader::String(Edn* edn) {
   edn->kind = Edn::Kind::kString;
   for (Advance(); !AtEnd() && Peek() != '"'; Advance()) {
-    const bool escape = Peek() == '\\';
-    if (escape) Advance();
-    if (AtEnd()) break;
-    edn->text.push_back(escape ? Unescaped(Peek()) : Peek());
+    Peek() == '\\' ? Escape(&edn->text) : edn->text.push_back(Peek());
   }
   if (AtEnd()) return Error("expected '\"', got the end");
   Advance();
   return absl::OkStatus();
+}
+
+// Stops at the last character of the escape. A backslash that begins none stands for itself.
+void EdnReader::Escape(std::string* out) {
+  const std::string_view rest = text_.substr(at_);
+  const size_t letter = rest.size() > 1 ? std::string_view("ntrbf\"\\/").find(rest[1]) : rest.npos;
+  size_t length = 1;
+  if (const std::optional<uint32_t> unit = CodeUnit(rest)) {
+    const uint32_t low = CodeUnit(rest.substr(6)).value_or(0);
+    const bool pair = *unit >> 10 == 0xD800 >> 10 && low >> 10 == 0xDC00 >> 10;
+    AppendUtf8(pair ? 0x10000 + ((*unit & 0x3FF) << 10 | (low & 0x3FF)) : *unit, out);
+    length = pair ? 12 : 6;
+  } else if (letter != rest.npos) {
+    out->push_back("\n\t\r\b\f\"\\/"[letter]);
+    length = 2;
+  } else {
+    out->push_back('\\');
+  }
+  while (--length > 0) Advance();
 }
 
 // Also reads everything that looks like no other form: symbols, characters, ##Inf.

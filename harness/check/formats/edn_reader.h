@@ -14,7 +14,7 @@
 namespace tidemark::check {
 
 struct Edn {
-  enum class Kind { kNil, kBool, kNumber, kString, kKeyword, kSymbol, kList, kMap };
+  enum class Kind { kNil, kBool, kNumber, kString, kKeyword, kSymbol, kList, kSet, kMap };
 
   Kind kind = Kind::kNil;
   // The characters of a string; a keyword without its colon; otherwise the text as it is spelled.
@@ -22,24 +22,26 @@ struct Edn {
   std::vector<Edn> items;  // of a map: each key, followed by its value
   size_t line = 1;         // where it begins; both count from 1
   size_t column = 1;
+  std::vector<std::string> tags = {};  // without "#", the outermost first; ":a" for #:a{...}
+  bool from_json = false;
 
-  bool is_nil() const { return kind == Kind::kNil; }
-  bool is_list() const { return kind == Kind::kList; }  // a list, a vector or a set
+  bool is_nil() const { return kind == Kind::kNil && tags.empty(); }
+  bool is_list() const { return kind == Kind::kList; }  // a list or a vector
   // Returns whether this is the keyword, or, as JSON has no keywords, the string.
   bool is_name(std::string_view name) const {
     return (kind == Kind::kKeyword || kind == Kind::kString) && text == name;
   }
   // Returns the value of a keyword in a map; nullptr if there is none, or if this is no map.
   const Edn* Find(std::string_view keyword) const;
-  // Returns the value as JSON. Keywords become strings with their colon, symbols and characters
-  // become strings as they are spelled, and the keys of maps become the text of their JSON.
+  // Returns the value as JSON, for messages. Keywords become strings with their colon, symbols and
+  // characters become strings as they are spelled, and the keys of maps become the text of their
+  // JSON.
   std::string AsJson() const;
   // Returns, for example, "line 3, column 7".
   std::string Place() const;
 };
 
-// Reads one form after another. Tags (`#jepsen.history.Op{...}`) are dropped and the form after
-// them is kept; comments and `#_` forms are skipped.
+// Reads one form after another. Comments and `#_` forms are skipped.
 class EdnReader {
  public:
   explicit EdnReader(std::string_view text) : text_(text) {}
@@ -57,6 +59,7 @@ class EdnReader {
   absl::Status Items(char close, int depth, Edn* edn);
   absl::Status Tag();
   absl::Status String(Edn* edn);
+  void Escape(std::string* out);
   void Atom(Edn* edn);
 
   bool AtEnd() const { return at_ == text_.size(); }
@@ -68,7 +71,8 @@ class EdnReader {
   size_t at_ = 0;
   size_t line_ = 1;
   size_t column_ = 1;
-  char close_ = 0;  // the end of the top-level list that is being read; 0: none
+  std::vector<std::string> tags_;  // of the next form
+  char close_ = 0;                 // the end of the top-level list that is being read; 0: none
 };
 
 }  // namespace tidemark::check

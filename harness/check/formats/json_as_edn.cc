@@ -25,7 +25,7 @@ Edn Unplaced(const Json& json, size_t line) {
     case Json::Type::kObject: {
       Edn map{Edn::Kind::kMap, "", {}};
       for (const auto& [key, value] : json.members()) {
-        map.items.push_back(Atom(Edn::Kind::kKeyword, key));
+        map.items.push_back(Atom(Edn::Kind::kString, key));
         map.items.push_back(AsEdn(value, line));
       }
       return map;
@@ -39,6 +39,7 @@ Edn Unplaced(const Json& json, size_t line) {
 Edn AsEdn(const Json& json, size_t line) {
   Edn edn = Unplaced(json, line);
   edn.line = line;
+  edn.from_json = true;
   return edn;
 }
 

@@ -9,7 +9,7 @@
 
 namespace tidemark::check {
 
-// The keys of objects become keywords. `line` is where the value stands in its file.
+// `line` is where the value stands in its file.
 Edn AsEdn(const wire::Json& json, size_t line);
 
 }  // namespace tidemark::check

@@ -1,6 +1,5 @@
 #include "harness/check/formats/jsonl.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "common/json/json.h"
 #include "harness/check/describe.h"
 #include "harness/check/formats/json_fields.h"
+#include "harness/check/formats/json_records.h"
 #include "harness/check/formats/sort.h"
 #include "harness/check/operation.h"
 
@@ -94,13 +94,6 @@ absl::Status ParseOperation(const Json& object, History* history) {
   return fields.Finish();
 }
 
-absl::Status ParseLine(std::string_view line, History* history) {
-  wire::ParseError error;
-  const absl::StatusOr<Json> json = wire::ParseJson(line, {}, &error);
-  if (json.ok()) return ParseOperation(*json, history);
-  return absl::InvalidArgumentError(Concat("byte ", error.offset + 1, ": ", error.what));
-}
-
 void AppendMember(std::string_view name, std::string_view text, std::string* out) {
   ConcatTo(out, ", \"", name, "\": ", text);
 }
@@ -162,18 +155,13 @@ absl::Status CheckSessions(const History& history) {
 }  // namespace
 
 absl::StatusOr<History> ParseJsonl(std::string_view text) {
-  constexpr std::string_view kBlank = " \t\r";
   History history;
-  for (size_t line = 1; !text.empty(); ++line) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view content = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (content.find_first_not_of(kBlank) == std::string_view::npos) continue;
-    const absl::Status status = ParseLine(content, &history);
-    if (!status.ok()) {
-      return absl::InvalidArgumentError(Concat("line ", line, ": ", MessageOf(status)));
-    }
-  }
+  const absl::Status read = ForEachRecord(text, [&](const Json& record, size_t line) {
+    const absl::Status status = ParseOperation(record, &history);
+    return status.ok() ? status
+                       : absl::InvalidArgumentError(Concat("line ", line, ": ", MessageOf(status)));
+  });
+  if (!read.ok()) return read;
   SortByInvocation(&history);
   if (absl::Status status = CheckSessions(history); !status.ok()) return status;
   return history;

@@ -31,8 +31,8 @@
 
 namespace tidemark::check {
 
-// Returns the operations sorted by invocation. Skips blank lines. Errors: InvalidArgument, with the
-// line's number, the field, and the expected and the actual value.
+// Returns the operations sorted by invocation. They may also be in an array. Errors:
+// InvalidArgument, with the line's number, the field, and the expected and the actual value.
 absl::StatusOr<History> ParseJsonl(std::string_view text);
 
 // Appends one line for each operation, each with its newline. The texts of `history` must be

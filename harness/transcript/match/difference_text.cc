@@ -64,7 +64,8 @@ std::string DifferenceText(const Difference& difference, bool colour) {
   std::string text = Concat(MarkedLine("  expected  ", "31", difference.expected, colour),
                             MarkedLine("  actual    ", "32", difference.came, colour));
   const size_t shown = std::min(difference.fields.size(), kMostFields);
-  for (size_t i = 0; i < shown; ++i) ConcatTo(&text, "  differs   ", difference.fields[i], "\n");
+  for (size_t i = 0; i < shown; ++i)
+    ConcatTo(&text, "  differs   ", OneLine(difference.fields[i]), "\n");
   if (shown < difference.fields.size()) {
     ConcatTo(&text, "  differs   … and in ", difference.fields.size() - shown, " more fields\n");
   }

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/json/from_node.h"
+#include "common/text/text_file.h"
 #include "harness/transcript/match/assign.h"
 
 namespace tidemark::transcript {
@@ -122,6 +123,7 @@ bool SameJson(const Json& expected, const Json& came, Captures* captures) {
 
 bool Matches(std::string_view expected, const Json& json, std::string_view came, MatchMode mode,
              Captures* captures) {
+  came = WithoutLastBlanks(came);  // no line of a transcript has them
   if (mode == MatchMode::kBytes) return MatchesBytes(expected, json, came, captures);
   absl::StatusOr<Json> parsed = wire::ParseJson(came, wire::kFromNode);
   return parsed.ok() && SameJson(json, *parsed, captures);

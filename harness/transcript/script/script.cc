@@ -7,6 +7,8 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/from_node.h"
+#include "common/text/text_file.h"
+#include "common/text/trimmed.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/fill_in.h"
@@ -16,10 +18,6 @@ namespace tidemark::transcript {
 namespace {
 
 using wire::Json;
-
-bool IsBlank(std::string_view text) {
-  return text.find_first_not_of(" \t") == std::string_view::npos;
-}
 
 const std::string* StringMember(const Json& object, std::string_view key) {
   const Json* value = object.Find(key);
@@ -59,27 +57,10 @@ absl::StatusOr<Step> ParseMessage(std::string_view text, Json json,
       Concat("neither \"", *src, "\" nor \"", *dest, "\" is a node of this run: ", Joined(run)));
 }
 
-// Recognises common mistakes and explains how transcripts spell these things. A carriage return is
-// not harmless white space here: inputs reach their node byte for byte, and no answer ends in one.
-absl::Status CheckSpelling(std::string_view text) {
-  if (text.substr(0, 3) == "\xef\xbb\xbf") {
-    return absl::InvalidArgumentError(
-        "the file begins with a byte order mark; `sed -i '1s/^\\xEF\\xBB\\xBF//' FILE` removes it");
-  }
-  if (!text.empty() && text.back() == '\r') {
-    return absl::InvalidArgumentError(
-        "the line ends in CR LF, but must end in LF alone, because nodes get their input byte for "
-        "byte: `sed -i 's/\\r$//' FILE` corrects the file");
-  }
-  const size_t begin = text.find_first_not_of(" \t");
-  if (begin != std::string_view::npos && (text[begin] == '#' || text.substr(begin, 2) == "//")) {
+absl::StatusOr<Json> ParseObject(std::string_view text) {
+  if (Trimmed(text).starts_with('#') || Trimmed(text).starts_with("//")) {
     return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
   }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<Json> ParseObject(std::string_view text) {
-  if (absl::Status status = CheckSpelling(text); !status.ok()) return status;
   absl::StatusOr<Json> json = wire::ParseJson(text, wire::kFromNode);
   if (!json.ok()) {
     return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status())));
@@ -104,7 +85,7 @@ class Parser {
 
   absl::Status Parse(ScriptLine* line) {
     line_ = line;
-    if (IsBlank(line->text)) return absl::OkStatus();
+    if (line->text.empty()) return absl::OkStatus();
     absl::StatusOr<Json> json = ParseObject(line->text);
     if (!json.ok()) return At(*line, MessageOf(json.status()));
     NameTheRun(*json);
@@ -337,14 +318,22 @@ const std::string& ExpectedText(const ScriptLine& line) {
 
 absl::StatusOr<Script> ParseScript(std::string_view text) {
   Script script;
-  for (const std::string_view line : SplitLines(text)) {
-    script.lines.push_back(
-        {static_cast<int>(script.lines.size()) + 1, std::string(line), Silent{}});
+  const std::vector<TextLine> lines = AllTextLines(text);
+  for (const TextLine& line : lines) {
+    script.lines.push_back({static_cast<int>(line.number), std::string(line.text), Silent{}});
+    if (!line.problem.empty()) return At(script.lines.back(), line.problem);
   }
-  script.ends_with_newline = text.empty() || text.back() == '\n';
+  script.bytes = text;
+  script.ends_with_newline = EndsWithNewline(text);
   Parser parser(&script);
   for (ScriptLine& line : script.lines) {
     if (absl::Status status = parser.Parse(&line); !status.ok()) return status;
+    // A message reaches its node byte for byte, also with the blanks behind it.
+    auto* const input = std::get_if<Input>(&line.step);
+    if (input == nullptr || input->bytes != line.text) continue;
+    const std::string_view behind =
+        text.substr(lines[line.number - 1].text.data() - text.data() + line.text.size());
+    input->bytes += behind.substr(0, behind.find_first_not_of(" \t"));
   }
   if (absl::Status status = parser.CheckMentioned(); !status.ok()) return status;
   if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;

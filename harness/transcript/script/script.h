@@ -106,11 +106,12 @@ using Step =
 
 struct ScriptLine {
   int number = 0;    // counted from 1
-  std::string text;  // as in the file, without its newline
+  std::string text;  // as text_file.h reads it
   Step step;
 };
 
 struct Script {
+  std::string bytes;  // of the file
   std::vector<ScriptLine> lines;
   bool ends_with_newline = true;
   std::set<std::string> run;   // the nodes that are really started

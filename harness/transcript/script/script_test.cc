@@ -256,9 +256,6 @@ TEST(Script, SaysWhatIsWrongAndWhere) {
               "a list of whole numbers");
   ExpectError("  # x", R"(a comment is written {"note")");
   ExpectError("// x", R"(a comment is written {"note")");
-  ExpectError("{}\r", "CR LF");
-  ExpectError("\r", "CR LF");
-  ExpectError("\xef\xbb\xbf{}", "byte order mark");
 }
 
 TEST(Script, AStartComesBeforeAllMessages) {

@@ -74,27 +74,25 @@ std::vector<Change> FindChanges(std::string_view before, std::string_view after)
 }
 
 std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes) {
-  const Lines lines = SplitLines(before);
-  std::string text;
+  const size_t lines = SplitLines(before).size();
+  LineWriter writer(before);
   auto change = changes.begin();
   const auto insert_at = [&](size_t line) {
     for (; change != changes.end() && change->line == line && !change->before; ++change) {
-      text += *change->after + "\n";
+      writer.Add(*change->after);
     }
   };
   insert_at(0);
-  for (size_t line = 1; line <= lines.size(); ++line) {
+  for (size_t line = 1; line <= lines; ++line) {
     if (change != changes.end() && change->line == line && change->before) {
-      if (change->after) text += *change->after + "\n";
+      if (change->after) writer.Add(*change->after);
       ++change;
     } else {
-      text.append(lines[line - 1]) += "\n";
+      writer.Keep(line - 1);
     }
     insert_at(line);
   }
-  const bool ends_with_newline = before.empty() || before.back() == '\n';
-  if (!ends_with_newline && !text.empty()) text.pop_back();
-  return text;
+  return writer.Finish(EndsWithNewline(before));
 }
 
 }  // namespace tidemark::transcript

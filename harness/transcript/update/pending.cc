@@ -12,8 +12,10 @@
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/text/text_file.h"
 #include "common/text/whole_file.h"
 #include "harness/transcript/files.h"
+#include "harness/transcript/lines.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -61,7 +63,7 @@ bool IsInPendingFolder(const fs::path& file) {
 }
 
 std::optional<Pending> ReadPending(const std::string& file) {
-  const absl::StatusOr<std::string> text = ReadWholeFile(file);
+  const absl::StatusOr<std::string> text = ReadTextFile(file);
   if (!text.ok()) return std::nullopt;
   const absl::StatusOr<Json> json = wire::ParseJson(*text);
   if (!json.ok()) return std::nullopt;
@@ -106,7 +108,9 @@ bool IsNewer(const Pending& one, const Pending& other) {
 
 absl::Status WritePending(const std::string& file, const std::string& transcript,
                           std::string_view before, std::string_view after) {
-  std::string text = Json::Object({{"transcript", Json::String(transcript)},
+  // JSON cannot hold a path that is not UTF-8. Beside its transcript, the file does not need it.
+  const bool fits = wire::ParseJson(Json::String(transcript).Spaced()).ok();
+  std::string text = Json::Object({{"transcript", Json::String(fits ? transcript : "")},
                                    {"before", Json::String(std::string(before))},
                                    {"after", Json::String(std::string(after))}})
                          .Spaced();
@@ -170,7 +174,7 @@ std::optional<Pending> PendingOf(const std::string& transcript) {
 absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisions) {
   const absl::StatusOr<std::string> now = ReadWholeFile(pending.transcript);
   if (!now.ok()) return now.status();
-  if (*now != pending.before) {
+  if (SplitLines(*now) != SplitLines(pending.before)) {
     return absl::FailedPreconditionError(
         Concat(pending.transcript, " has been changed since these changes came: replay it again"));
   }
@@ -180,13 +184,13 @@ absl::Status Decide(const Pending& pending, const std::vector<Decision>& decisio
     if (decisions[i] == Decision::kAccept) accepted.push_back(changes[i]);
     if (decisions[i] != Decision::kRefuse) kept.push_back(changes[i]);
   }
-  const std::string text = ApplyChanges(pending.before, accepted);
-  if (text != pending.before) {
+  const std::string text = ApplyChanges(*now, accepted);
+  if (text != *now) {
     absl::Status status = WriteFileAtomically(pending.transcript, text);
     if (!status.ok()) return status;
   }
   if (kept.size() > accepted.size()) {
-    return WritePending(pending.file, pending.transcript, text, ApplyChanges(pending.before, kept));
+    return WritePending(pending.file, pending.transcript, text, ApplyChanges(*now, kept));
   }
   if (unlink(pending.file.c_str()) != 0) {
     return absl::ErrnoToStatus(errno, Concat("cannot remove ", pending.file));

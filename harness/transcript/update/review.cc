@@ -8,6 +8,7 @@
 #include "common/base/status_text.h"
 #include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/text/one_line.h"
 #include "harness/transcript/further.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/difference_text.h"
@@ -75,7 +76,7 @@ void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, co
   const absl::Status status = Decide(pending, decisions);
   if (status.ok()) return Count(decisions, reviewed);
   reviewed->failed = true;
-  print(Concat(MessageOf(status), "\n"));
+  print(Concat(OneLine(MessageOf(status)), "\n"));
 }
 
 // The review of one transcript.

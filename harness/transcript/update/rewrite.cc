@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/json/from_node.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/match/common.h"
 
 namespace tidemark::transcript {
@@ -20,7 +21,7 @@ using wire::Json;
 class Editor {
  public:
   Editor(const Script& script, MatchMode mode, const KnownCaptures& captures)
-      : script_(script), mode_(mode), captures_(captures) {}
+      : script_(script), mode_(mode), captures_(captures), writer_(script.bytes) {}
 
   void Edit(const Block& block) {
     at_ = last_;  // what came first may have come before the block's anchor
@@ -38,7 +39,7 @@ class Editor {
 
   Rewritten Finish() {
     for (size_t i = 0; i < script_.lines.size(); ++i) EmitLine(i);
-    if (!script_.ends_with_newline && !out_.text.empty()) out_.text.pop_back();
+    out_.text = writer_.Finish(script_.ends_with_newline);
     return std::move(out_);
   }
 
@@ -140,7 +141,8 @@ class Editor {
   // Returns the line that expects `came`: byte for byte the same if it has no patterns.
   std::string Written(const std::string& came, Json expected, const Json& json) const {
     expected = Redacted(std::move(expected), script_.redactions);
-    return expected == json ? came : expected.Spaced();
+    const Lines lines = SplitLines(came);  // JSON allows a CR between its tokens
+    return expected == json && lines.size() == 1 ? std::string(lines[0]) : expected.Spaced();
   }
 
   void EmitLine(size_t i) {
@@ -151,7 +153,7 @@ class Editor {
     } else if (removed_.contains(i) || IsEmptied(i)) {
       ++out_.removed;
     } else {
-      out_.text += script_.lines[i].text + "\n";
+      writer_.Keep(i);
     }
     auto inserted = inserted_.find(i);
     if (inserted == inserted_.end()) return;
@@ -160,12 +162,13 @@ class Editor {
 
   void Add(const std::string& text) {
     ++out_.added;
-    out_.text += text + "\n";
+    writer_.Add(text);
   }
 
   const Script& script_;
   const MatchMode mode_;
   const KnownCaptures& captures_;
+  LineWriter writer_;
   size_t anchor_ = 0;  // of the block that is edited
   size_t at_ = 0;      // the line after which the next text would be inserted
   size_t last_ = 0;    // the last line that the blocks so far concern

@@ -35,7 +35,7 @@ constexpr size_t kFlood = 1000;
 
 // Every round but one removes a line.
 int MostRounds(const std::string& text, const PlayOptions& options) {
-  const int lines = static_cast<int>(std::count(text.begin(), text.end(), '\n'));
+  const int lines = static_cast<int>(SplitLines(text).size());
   return options.real_clock ? std::min(lines + 3, kRoundsInRealTime) : lines + 3;
 }
 

@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "common/base/concat.h"
 #include "common/json/json.h"
+#include "harness/transcript/lines.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/script/pattern.h"
@@ -50,14 +50,13 @@ class Edits {
   }
 
   std::string Text() const {
-    std::string text;
+    LineWriter writer(script_.bytes);
     for (const ScriptLine& line : script_.lines) {
-      if (unordered_.contains(&line)) ConcatTo(&text, kAnyOrder, "\n");
+      if (unordered_.contains(&line)) writer.Add(kAnyOrder);
       const auto replaced = replaced_.find(&line);
-      text.append(replaced == replaced_.end() ? line.text : replaced->second).push_back('\n');
+      replaced == replaced_.end() ? writer.Keep(line.number - 1) : writer.Add(replaced->second);
     }
-    if (!script_.ends_with_newline && !text.empty()) text.pop_back();
-    return text;
+    return writer.Finish(script_.ends_with_newline);
   }
 
  private:

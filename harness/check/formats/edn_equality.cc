@@ -1,0 +1,159 @@
+#include "harness/check/formats/edn_equality.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/text/character.h"
+
+namespace tidemark::check {
+namespace {
+
+std::string StringText(std::string text) { return wire::Json::String(std::move(text)).Canonical(); }
+
+bool IsDigits(std::string_view text) { return text.find_first_not_of("0123456789") == text.npos; }
+
+template <typename Number, typename... Base>
+bool ReadAll(std::string_view text, Number* number, Base... base) {
+  const char* const end = text.data() + text.size();
+  const auto [behind, error] = std::from_chars(text.data(), end, *number, base...);
+  return error == std::errc() && behind == end;
+}
+
+// Returns an exact decimal as its significant digits and an exponent, for example "15e-1M".
+std::string DecimalText(std::string_view number) {
+  const size_t e = std::min(number.find_first_of("eE"), number.size());
+  std::string digits(number.substr(0, e));
+  int written = 0;
+  if (e < number.size() &&
+      !ReadAll(number.substr(number.substr(e + 1, 1) == "+" ? e + 2 : e + 1), &written)) {
+    return Concat(number, "M");
+  }
+  int64_t exponent = written;
+  if (const size_t point = digits.find('.'); point != digits.npos) {
+    exponent -= static_cast<int64_t>(digits.erase(point, 1).size() - point);
+  }
+  digits.erase(0, digits.find_first_not_of('0'));
+  for (; digits.ends_with('0'); ++exponent) digits.pop_back();
+  return digits.empty() ? "0M" : Concat(digits, "e", exponent, "M");
+}
+
+// What EDN does not know, such as 1/2 and 0xFF, stays as it is spelled.
+std::string MagnitudeText(std::string_view number) {
+  const std::string_view without_suffix = number.substr(0, number.size() - 1);
+  if (number.ends_with('M')) return DecimalText(without_suffix);
+  if (number.ends_with('N') && IsDigits(without_suffix)) return std::string(without_suffix);
+  double value = 0;
+  if (IsDigits(number) || !ReadAll(number, &value)) return std::string(number);
+  char shortest[32];
+  const std::string text(shortest, std::to_chars(shortest, shortest + sizeof shortest, value).ptr);
+  return IsDigits(text) ? text + ".0" : text;
+}
+
+std::string NumberText(std::string_view number) {
+  const std::string magnitude =
+      MagnitudeText(number.substr(absl::ascii_isdigit(number[0]) ? 0 : 1));
+  const bool zero = magnitude == "0" || magnitude == "0.0" || magnitude == "0M";
+  return number[0] == '-' && !zero ? "-" + magnitude : magnitude;
+}
+
+// `name` is what stands behind the backslash.
+std::string CharacterText(std::string_view name) {
+  constexpr std::pair<std::string_view, std::string_view> kNamed[] = {
+      {"newline", "\n"}, {"return", "\r"},   {"space", " "},
+      {"tab", "\t"},     {"formfeed", "\f"}, {"backspace", "\b"}};
+  for (const auto& [word, character] : kNamed) name = name == word ? character : name;
+  uint32_t code = 0;
+  if (name.size() != 5 || name[0] != 'u' || !ReadAll(name.substr(1), &code, 16)) {
+    std::string_view rest = name;
+    if (!rest.empty()) code = TakeCharacter(&rest).code;
+    if (!rest.empty() || code > 0xFFFF) return "\\" + StringText(std::string(name));
+  }
+  if (code < 0x80 && absl::ascii_isalnum(code)) return {'\\', static_cast<char>(code)};
+  std::string text = "\\u";
+  AppendHex(code, 4, &text);
+  return text;
+}
+
+// The two tags that EDN itself defines have several spellings for each value.
+std::string TaggedString(std::string_view tag, const std::string& text) {
+  if (tag == "uuid") return absl::AsciiStrToLower(text);
+  absl::Time time;
+  if (tag != "inst" || !absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return text;
+  return absl::FormatTime(time, absl::UTCTimeZone());
+}
+
+// Returns what a key means in #:space{...}.
+Edn Qualified(Edn key, std::string_view space) {
+  const bool is_name = key.kind == Edn::Kind::kKeyword || key.kind == Edn::Kind::kSymbol;
+  if (!is_name || key.text.starts_with('\\')) return key;
+  if (key.text.find('/') == key.text.npos) key.text = Concat(space, "/", key.text);
+  if (key.text.starts_with("_/")) key.text.erase(0, 2);
+  return key;
+}
+
+std::string ItemsText(const Edn& edn, std::string_view space) {
+  const bool is_map = edn.kind == Edn::Kind::kMap;
+  std::vector<std::string> items;
+  for (size_t i = 0; i < edn.items.size(); ++i) {
+    items.push_back(space.empty() ? Canonical(edn.items[i])
+                                  : Canonical(Qualified(edn.items[i], space)));
+    if (is_map) ConcatTo(&items.back(), " ", Canonical(edn.items[++i]));
+  }
+  if (!edn.is_list()) {
+    std::sort(items.begin(), items.end());
+    items.erase(std::unique(items.begin(), items.end()), items.end());
+  }
+  return absl::StrJoin(items, ",");
+}
+
+std::string Untagged(const Edn& edn, std::string_view tag, std::string_view space) {
+  switch (edn.kind) {
+    case Edn::Kind::kNil:
+      return "null";
+    case Edn::Kind::kBool:
+      return edn.text;
+    case Edn::Kind::kNumber:
+      return edn.from_json ? edn.text : NumberText(edn.text);
+    case Edn::Kind::kString:
+      return StringText(TaggedString(tag, edn.text));
+    case Edn::Kind::kKeyword:
+      return ":" + edn.text;
+    case Edn::Kind::kSymbol:
+      if (edn.text.starts_with('\\')) return CharacterText(std::string_view(edn.text).substr(1));
+      return edn.text == "null" ? "'null" : edn.text;  // the symbol is not nil
+    case Edn::Kind::kList:
+      return Concat("[", ItemsText(edn, ""), "]");
+    case Edn::Kind::kSet:
+      return Concat("#{", ItemsText(edn, ""), "}");
+    case Edn::Kind::kMap:
+      return Concat("{", ItemsText(edn, space), "}");
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string Canonical(const Edn& edn) {
+  std::string text;
+  std::string_view last, space;
+  for (const std::string_view tag : edn.tags) {
+    if (tag.starts_with(':') && edn.kind == Edn::Kind::kMap) {
+      space = tag.substr(1);
+    } else {
+      ConcatTo(&text, "#", tag, " ");
+      last = tag;
+    }
+  }
+  return text + Untagged(edn, last, space);
+}
+
+}  // namespace tidemark::check

@@ -1,0 +1,78 @@
+#include "harness/check/formats/json_records.h"
+
+#include <algorithm>
+
+#include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/text/trimmed.h"
+
+namespace tidemark::check {
+namespace {
+
+// Returns the record at the beginning of `text`. One that is cut off ends before the next line that
+// begins with "{", so that the error names its own line.
+std::string_view RecordAt(std::string_view text, bool in_array) {
+  int depth = 0;
+  bool quoted = false;
+  size_t end = 0;
+  for (; end < text.size(); ++end) {
+    const char c = text[end];
+    if (c == '\n' && (quoted || depth <= 0 || (!in_array && text.substr(end + 1, 1) == "{"))) break;
+    if (in_array && !quoted && depth == 0 && (c == ',' || c == ']')) break;
+    if (c == '"') quoted = !quoted;
+    if (quoted && c == '\\') ++end;
+    if (!quoted && (c == '{' || c == '[')) ++depth;
+    if (!quoted && (c == '}' || c == ']')) --depth;
+  }
+  return Trimmed(text.substr(0, end));
+}
+
+absl::Status ErrorAtByte(std::string_view text, size_t at, std::string_view what) {
+  const std::string_view before = text.substr(0, at);
+  return absl::InvalidArgumentError(Concat("line ",
+                                           std::count(before.begin(), before.end(), '\n') + 1,
+                                           ": byte ", at - before.rfind('\n'), ": ", what));
+}
+
+}  // namespace
+
+absl::Status ForEachRecord(std::string_view text, const RecordHandler& take) {
+  size_t at = 0, line = 1;
+  const auto skip_to = [&](size_t from) {
+    const size_t to = std::min(text.find_first_not_of(" \t\r\n", from), text.size());
+    line += static_cast<size_t>(std::count(text.begin() + at, text.begin() + to, '\n'));
+    at = to;
+  };
+  const auto skip = [&](char c) {
+    const bool found = text.substr(at).starts_with(c);
+    if (found) skip_to(at + 1);
+    return found;
+  };
+  skip_to(0);
+  const bool arrays = text.substr(at).starts_with('[');
+  while (at < text.size()) {
+    const bool in_array = arrays && skip('[');
+    if (in_array && skip(']')) continue;
+    do {
+      const std::string_view record = RecordAt(text.substr(at), in_array);
+      wire::ParseError error;
+      const absl::StatusOr<wire::Json> json = wire::ParseJson(record, {}, &error);
+      if (!json.ok()) return ErrorAtByte(text, at + error.offset, error.what);
+      if (absl::Status status = take(*json, line); !status.ok()) return status;
+      skip_to(at + record.size());
+    } while (in_array && skip(','));
+    if (in_array && !skip(']')) return ErrorAtByte(text, at, "expected ',' or ']'");
+  }
+  return absl::OkStatus();
+}
+
+wire::Json FirstRecord(std::string_view text) {
+  wire::Json first;
+  ForEachRecord(text, [&](const wire::Json& record, size_t) {
+    first = record;
+    return absl::CancelledError("");
+  }).IgnoreError();
+  return first;
+}
+
+}  // namespace tidemark::check
