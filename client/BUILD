@@ -99,6 +99,7 @@ bundled_library(
         "//common/json",
         "//common/text",
         "//protocol",
+        "//protocol:codec",
         "//protocol:session",
         "//third_party:absl",
     ],
@@ -109,7 +110,10 @@ cc_library(
     testonly = True,
     hdrs = ["body.h"],
     visibility = ["//client_cli:__subpackages__"],
-    deps = ["//common/json"],
+    deps = [
+        "//common/json",
+        "//protocol:codec",
+    ],
 )
 
 bundled_tests(

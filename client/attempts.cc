@@ -112,14 +112,14 @@ void Attempts::OnReply(Reply reply, Time now) {
   const Asked asked = TakeAsked(reply.endpoint, now);
   std::erase_if(result_.problems,
                 [&reply](const Problem& one) { return one.endpoint == reply.endpoint; });
-  const Certainty certainty = CertaintyOf(reply.body);
+  const Certainty certainty = CertaintyOf(reply.typed);
   const bool refused = certainty == Certainty::kRefused;
   result_.decided = certainty == Certainty::kDecided || (refused && !MayHaveEffect());
   result_.uncertain |= certainty == Certainty::kUnknown;
-  const auto pause = static_cast<int64_t>(UintOf(reply.body, "retry_after_ms").value_or(0));
+  const auto pause = IsError(reply.typed) ? ErrorIn(reply.typed)->retry_after_ms.value_or(0) : 0;
   // An unknown outcome says more about the request than that this attempt had no effect.
   const bool says_less = !result_.decided && certainty != Certainty::kUnknown && result_.reply &&
-                         CertaintyOf(result_.reply->body) == Certainty::kUnknown;
+                         CertaintyOf(result_.reply->typed) == Certainty::kUnknown;
   if (!says_less) result_.reply = std::move(reply);
   if (!result_.decided && !refused) Repeat(asked.candidate, Duration::Millis(pause), now);
 }

@@ -10,6 +10,7 @@
 
 #include "common/base/time.h"
 #include "common/json/json.h"
+#include "protocol/requests.h"
 
 namespace tidemark::client {
 
@@ -30,7 +31,8 @@ struct AttemptsPlan {
 
 struct Reply {
   size_t endpoint = 0;
-  wire::Json body;
+  wire::Json body;  // as it came, also with what only later releases know
+  server::Reply typed;
 };
 
 // Why an endpoint has not answered.

@@ -5,10 +5,12 @@
 #include <string_view>
 
 #include "common/json/json.h"
+#include "protocol/reply_codec.h"
 
 namespace tidemark::client {
 
 inline wire::Json Body(std::string_view text) { return *wire::ParseJson(text); }
+inline server::Reply Typed(std::string_view text) { return wire::ReadReply(Body(text)).value(); }
 
 }  // namespace tidemark::client
 

@@ -8,12 +8,13 @@
 #include "common/base/concat.h"
 #include "common/json/from_node.h"
 #include "common/text/one_line.h"
+#include "protocol/reply_codec.h"
+#include "protocol/request_codec.h"
 #include "protocol/session_codec.h"
 
 namespace tidemark::client {
 namespace {
 
-constexpr std::string_view kOpenBody = R"({"type": "open"})";
 // Writes with an unknown outcome that are remembered. The cluster keeps the outcomes of all writes
 // after the oldest of them.
 constexpr size_t kMaxUnsettled = 1'000;
@@ -30,7 +31,7 @@ std::optional<wire::Json> TakeBody(absl::StatusOr<wire::Json> message) {
 // The cluster has forgotten the client id of a write that was sent only once: so it was not the
 // outcome of an earlier attempt that was forgotten, and the write had no effect.
 bool IsClientIdForgotten(const AttemptsResult& result) {
-  return result.sent == 1 && result.reply && IsForgotten(result.reply->body);
+  return result.sent == 1 && result.reply && IsForgotten(result.reply->typed);
 }
 
 // The endpoint that has just answered gets the next request first.
@@ -43,7 +44,7 @@ void BeginWith(size_t endpoint, std::vector<size_t>* endpoints) {
 void AddSession(const std::optional<Token>& token, std::string* body) {
   body->pop_back();
   *body += ", \"session\": ";
-  token ? wire::AppendSession(*token, body) : static_cast<void>(body->append("{}"));
+  wire::AppendClientSession(token, body);
   body->push_back('}');
 }
 
@@ -57,6 +58,10 @@ bool ClientCore::Output::empty() const {
 // --- Calls ---
 
 uint64_t ClientCore::Start(Call call, Time now) {
+  if (!call.problem.empty()) {
+    output_.results.push_back({.call = ++last_call_, .problem = std::move(call.problem)});
+    return last_call_;
+  }
   // Send puts members before and after its own.
   TM_ASSERT(call.body.size() > 2 && call.body.front() == '{' && call.body.back() == '}');
   for (size_t i = 0; call.plan.then_all && i < endpoints_.size(); ++i) {
@@ -92,13 +97,13 @@ void ClientCore::Judge(Running* call, Time now) {
 // history that refuses the next token.
 void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
   TM_ASSERT(call->judging);
-  if (!result.decided || !HasSeenTheState(result.reply->body)) {
+  if (!result.decided || !HasSeenTheState(result.reply->typed)) {
     result.uncertain = false;  // about the call's own request
     return Finish(call, std::move(result), now);
   }
   ForgetRequests(call);
   BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
-  call->judging->Accepted(TokenOf(result.reply->body).value());
+  call->judging->Accepted(result.reply->typed.session.value());
   if (!call->judging->is_done()) return Judge(call, now);
   call->call.session->Unite(call->judging->tokens());
   call->attempts.reset();
@@ -184,7 +189,7 @@ void ClientCore::AppendMembers(const Running& call, std::string* body) {
       return AddSession(call.judging->NextToken(), body);
     case Stage::kAwaitsClientId:
     case Stage::kGetsClientId:
-      body->append(kOpenBody.substr(1));
+      body->append(wire::RequestText(server::WriteRequest{kv::OpenClient{}}), 1);
       return;
     case Stage::kSends:
       if (call.write) ConcatTo(body, "\"once\": ", call.once, ", ");
@@ -212,14 +217,10 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
   TM_ASSERT(gets_client_id_ == call->number);
   gets_client_id_.reset();
   ForgetRequests(call);
-  const wire::Json none;
-  const wire::Json& reply = result.reply ? result.reply->body : none;
-  const uint64_t client = UintOf(reply, "client").value_or(0);
-  const std::optional<uint64_t> key = ParseHex16(StringOf(reply, "key"));
-  if (StringOf(reply, "type") != "open_ok" || client == 0 || !key) {
-    return Finish(call, std::move(result), now);
-  }
-  writer_.Open(client, *key);
+  const auto* const opened =
+      result.reply ? std::get_if<server::OpenOk>(&result.reply->typed.body) : nullptr;
+  if (opened == nullptr || opened->client == 0) return Finish(call, std::move(result), now);
+  writer_.Open(opened->client, opened->key);
   BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
   BeginWrite(call, now);
 }
@@ -237,7 +238,7 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
   if (call->write && !result.decided && result.uncertain) {
     LeaveUnsettled(*call, result.sent);
     // That one attempt had no effect says nothing about the others.
-    if (result.reply && CertaintyOf(result.reply->body) != Certainty::kUnknown) {
+    if (result.reply && CertaintyOf(result.reply->typed) != Certainty::kUnknown) {
       result.reply.reset();
     }
   } else {
@@ -245,9 +246,9 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
     if (call->write) writer_.Settle(*call->write);
   }
   const std::optional<WriteId>& settles = call->call.settles;
-  if (settles && result.decided && !IsError(result.reply->body)) Settle(*settles);
+  if (settles && result.decided && !IsError(result.reply->typed)) Settle(*settles);
   if (call->call.session != nullptr && call->stage == Stage::kSends && result.decided) {
-    call->call.session->Observe(result.reply->body, call->token);
+    call->call.session->Observe(result.reply->typed, call->token);
   }
   schedule_.erase({call->due, call->number});
   output_.results.push_back(
@@ -349,12 +350,13 @@ void ClientCore::On(const LineReceived& event, Time now) {
   }
   const auto found = requests_.find(*number);
   if (found == requests_.end() || found->second.endpoint != event.endpoint) return;
-  if (!MakesSense(*body)) return DisconnectStranger(event);
+  std::optional<server::Reply> typed = wire::ReadReply(*body);
+  if (!typed) return DisconnectStranger(event);
   const Request request = found->second;
   const bool judges = !request.unsettled && calls_.at(request.call).stage == Stage::kJudges;
-  if (judges && HasSeenTheState(*body) && !TokenOf(*body)) return DisconnectStranger(event);
+  if (judges && HasSeenTheState(*typed) && !typed->session) return DisconnectStranger(event);
   ForgetRequest(*number);
-  Reply reply{event.endpoint, *std::move(body)};
+  Reply reply{event.endpoint, *std::move(body), *std::move(typed)};
   if (request.unsettled) return TakeLateReply(*request.unsettled, std::move(reply), now);
   Running& call = calls_.at(request.call);
   std::erase(call.requests, *number);
@@ -407,7 +409,7 @@ void ClientCore::LeaveUnsettled(const Running& call, int sent) {
 void ClientCore::TakeLateReply(const WriteId& id, Reply reply, Time now) {
   const UnsettledWrite& write = unsettled_.at(id);
   TM_ASSERT(now >= write.begun_at);
-  const bool decided = CertaintyOf(reply.body) == Certainty::kDecided;
+  const bool decided = CertaintyOf(reply.typed) == Certainty::kDecided;
   // What became of one copy says nothing about the others, not even about those whose replies were
   // lost.
   if (!decided && write.sent > 1) return;

@@ -58,7 +58,8 @@ struct Call {
   // The request sees all that this session has seen when the call starts, or is refused. The
   // session takes in the reply before the call ends, and must live until then.
   SessionState* session = nullptr;
-  bool shows_token = true;  // false: the session only takes in the reply
+  bool shows_token = true;   // false: the session only takes in the reply
+  std::string problem = {};  // why no message can say this request; then it ends at once
 };
 struct CallResult {
   uint64_t call = 0;
@@ -69,6 +70,7 @@ struct CallResult {
   // The request was not sent, because no node has accepted the session's tokens; `attempts` are
   // those to have them judged.
   bool judging = false;
+  std::string problem = {};  // that of the call
 };
 // A reply about a write whose call had ended with an unknown outcome.
 struct LateReply {

@@ -279,7 +279,7 @@ TEST_F(CoreTest, WithoutAClientIdNothingIsWritten) {
   for (const char* name : {"n1", "n2", "n3"}) played_.Play(name, {Replies{1, kNoLeader}});
   const CallResult result = Write();
   EXPECT_EQ(result.write, std::nullopt);
-  EXPECT_EQ(StringOf(result.attempts.reply->body, "text"), "no leader");
+  EXPECT_EQ(ErrorTextIn(result.attempts.reply->typed), "no leader");
   EXPECT_EQ(played_.TakeSent().size(), 3u);
 }
 
@@ -302,10 +302,10 @@ TEST_F(CoreTest, WhenOneWriteGetsNoClientIdTheNextOneTries) {
 TEST_F(CoreTest, AForgottenClientIdIsReplacedOnce) {
   played_.Play("n1", {Replies{1, kOpenOk}, Replies{1, kForgotten}, Replies{1, kOpenOk},
                       Replies{1, kWriteOk}});
-  EXPECT_EQ(CodeOf(Write().attempts.reply->body), 0u);
+  EXPECT_FALSE(IsError(Write().attempts.reply->typed));
   EXPECT_EQ(played_.TakeSent().size(), 4u);
   played_.Play("n1", {Replies{1, kForgotten}, Replies{1, kOpenOk}, Replies{1, kForgotten}});
-  EXPECT_TRUE(IsForgotten(Write().attempts.reply->body));
+  EXPECT_TRUE(IsForgotten(Write().attempts.reply->typed));
   EXPECT_EQ(played_.TakeSent().size(), 3u);
 }
 
@@ -314,7 +314,7 @@ TEST_F(CoreTest, ButNotForAWriteThatWasSentTwice) {
   OpenClientId();
   played_.Play("n1", {Disconnects{1}});
   played_.Play("n2", {Replies{1, kForgotten}});
-  EXPECT_TRUE(IsForgotten(Write().attempts.reply->body));
+  EXPECT_TRUE(IsForgotten(Write().attempts.reply->typed));
   EXPECT_EQ(played_.TakeSent().size(), 2u);
 }
 

@@ -1,19 +1,15 @@
 #include "client/reply.h"
 
+#include <variant>
+
+#include "common/base/overloaded.h"
+#include "protocol/reply_codec.h"
+
 namespace tidemark::client {
 namespace {
 
-constexpr uint64_t kNotSupported = 10;
-constexpr uint64_t kUnavailable = 11;
-constexpr uint64_t kMalformed = 12;
-constexpr uint64_t kIndefinite = 13;
-constexpr uint64_t kCancelled = 14;
-constexpr uint64_t kKeyMissing = 20;
-constexpr uint64_t kPreconditionFailed = 22;
-
-bool IsOutcome(std::string_view word) {
-  return word == "committed" || word == "refused" || word == "cancelled" || word == "unknown";
-}
+using server::ErrorCode;
+using server::Reason;
 
 // The access that a node grants, the requests that its release knows, and the voters that answer it
 // now are its own view. What the log has decided is the same at all nodes.
@@ -33,56 +29,71 @@ std::string StringOf(const wire::Json& body, std::string_view member) {
   return value != nullptr && value->is_string() ? value->string_value() : "";
 }
 
-bool MakesSense(const wire::Json& body) {
-  const std::string type = StringOf(body, "type");
-  if (type == "read_ok" || type == "ryw_read_ok") return body.Find("value") != nullptr;
-  if (type == "fate_ok") return IsOutcome(StringOf(body, "outcome"));
-  return type == "error" || type.ends_with("_ok");
+const server::Error* ErrorIn(const server::Reply& reply) {
+  return std::get_if<server::Error>(&reply.body);
 }
 
-bool IsError(const wire::Json& body) { return StringOf(body, "type") == "error"; }
+std::string ErrorTextIn(const server::Reply& reply) {
+  return IsError(reply) ? ErrorIn(reply)->text : "";
+}
+
+uint64_t CommitIndexIn(const server::Reply& reply) {
+  const auto of_write = [](const auto& ok) -> uint64_t {
+    if constexpr (requires { ok.commit_index; }) return ok.commit_index.value();
+    return 0;
+  };
+  return std::visit(Overloaded{[](const server::FateOk& ok) { return ok.fate.commit_index; },
+                               [](const server::StatusOk&) { return uint64_t{0}; }, of_write},
+                    reply.body);
+}
+
+bool IsVerdict(const server::Reply& reply) {
+  const server::Error* const error = ErrorIn(reply);
+  if (error == nullptr || error->code != ErrorCode::kPreconditionFailed) return false;
+  return error->reason == Reason::kTokenOtherCluster ||
+         error->reason == Reason::kTokenLostHistory || error->reason == Reason::kTokenFromFuture;
+}
+
+bool HasSeenTheState(const server::Reply& reply) {
+  const server::Error* const error = ErrorIn(reply);
+  if (error == nullptr || error->code == ErrorCode::kKeyMissing) return true;
+  return error->code == ErrorCode::kPreconditionFailed && !IsVerdict(reply);
+}
+
+Certainty CertaintyOf(const server::Reply& reply) {
+  const server::Error* const error = ErrorIn(reply);
+  if (error == nullptr) return Certainty::kDecided;
+  switch (error->code) {
+    case ErrorCode::kNotSupported:
+      return Certainty::kRefused;
+    case ErrorCode::kUnavailable:
+      return Certainty::kNoEffect;
+    case ErrorCode::kMalformed:
+      return DecidedUnless(error->reason != Reason::kSeqReused);
+    case ErrorCode::kIndefinite:
+      return IsForgotten(reply) ? Certainty::kDecided : Certainty::kUnknown;
+    case ErrorCode::kAborted:
+    case ErrorCode::kKeyMissing:
+      return Certainty::kDecided;
+    case ErrorCode::kPreconditionFailed:
+      return DecidedUnless(error->reason == Reason::kNoQuorum ||
+                           error->reason == Reason::kTokenOtherCluster);
+  }
+  return Certainty::kUnknown;  // a code of a later release
+}
+
+bool IsForgotten(const server::Reply& reply) {
+  const server::Error* const error = ErrorIn(reply);
+  return error != nullptr && error->code == ErrorCode::kIndefinite &&
+         error->reason == Reason::kOutcomeForgotten;
+}
+
+server::Reply TypedOf(const wire::Json& body) {
+  return wire::ReadReply(body).value_or(server::Reply{.body = server::Error{.code = {}}});
+}
 
 uint64_t CodeOf(const wire::Json& body) {
-  return IsError(body) ? UintOf(body, "code").value_or(0) : 0;
-}
-
-bool IsVerdict(const wire::Json& body) {
-  if (CodeOf(body) != kPreconditionFailed) return false;
-  const std::string reason = StringOf(body, "reason");
-  return reason == "token_other_cluster" || reason == "token_lost_history" ||
-         reason == "token_from_future";
-}
-
-bool HasSeenTheState(const wire::Json& body) {
-  if (!IsError(body)) return true;
-  const uint64_t code = CodeOf(body);
-  return (code == kKeyMissing || code == kPreconditionFailed) && !IsVerdict(body);
-}
-
-Certainty CertaintyOf(const wire::Json& body) {
-  if (!IsError(body)) return MakesSense(body) ? Certainty::kDecided : Certainty::kUnknown;
-  const std::string reason = StringOf(body, "reason");
-  switch (CodeOf(body)) {
-    case kNotSupported:
-      return Certainty::kRefused;
-    case kUnavailable:
-      return Certainty::kNoEffect;
-    case kMalformed:
-      return DecidedUnless(reason != "seq_reused");
-    case kIndefinite:
-      return IsForgotten(body) ? Certainty::kDecided : Certainty::kUnknown;
-    case kCancelled:
-    case kKeyMissing:
-      return Certainty::kDecided;
-    case kPreconditionFailed:
-      return DecidedUnless(reason == "no_quorum" || reason == "token_other_cluster");
-    default:  // of a later release
-      return Certainty::kUnknown;
-  }
-}
-
-bool IsForgotten(const wire::Json& body) {
-  return CodeOf(body) == kIndefinite && StringOf(body, "reason") == "outcome_forgotten";
+  return StringOf(body, "type") == "error" ? UintOf(body, "code").value_or(0) : 0;
 }
 
 }  // namespace tidemark::client

@@ -1,4 +1,4 @@
-// Reads the members of a reply's body. A member with a value of the wrong type counts as absent.
+// What a reply says about its request.
 #ifndef TIDEMARK_CLIENT_REPLY_H_
 #define TIDEMARK_CLIENT_REPLY_H_
 
@@ -8,25 +8,27 @@
 #include <string_view>
 
 #include "common/json/json.h"
+#include "protocol/requests.h"
 
 namespace tidemark::client {
 
+// For messages that may be no reply to a call. A member of the wrong type counts as absent.
 std::optional<uint64_t> UintOf(const wire::Json& body, std::string_view member);
-// Empty if there is no such string.
 std::string StringOf(const wire::Json& body, std::string_view member);
 
-// Returns false if the reply says neither that a request has succeeded nor that it has not. What
-// has become of the request is unknown then.
-bool MakesSense(const wire::Json& body);
-bool IsError(const wire::Json& body);
-// Returns an error's code, or 0 if the reply is no error.
-uint64_t CodeOf(const wire::Json& body);
+// Returns null if the reply is no error.
+const server::Error* ErrorIn(const server::Reply& reply);
+inline bool IsError(const server::Reply& reply) { return ErrorIn(reply) != nullptr; }
+// Empty if the reply is no error.
+std::string ErrorTextIn(const server::Reply& reply);
+// Returns where the write took effect that the reply is about; 0 if there is none.
+uint64_t CommitIndexIn(const server::Reply& reply);
 
 // Returns true if the node refuses the session because it does not belong to the node's history.
-bool IsVerdict(const wire::Json& body);
+bool IsVerdict(const server::Reply& reply);
 // Returns true if the node evaluated the request against its state, even if it only found that a
 // key or a precondition was missing. Only then may the reply's session be adopted.
-bool HasSeenTheState(const wire::Json& body);
+bool HasSeenTheState(const server::Reply& reply);
 
 // What the reply to a write says about whether the write takes effect.
 enum class Certainty {
@@ -35,9 +37,17 @@ enum class Certainty {
   kNoEffect,  // this attempt had no effect; another one may have one
   kUnknown,   // it may have taken effect, or may still do so
 };
-Certainty CertaintyOf(const wire::Json& body);
+Certainty CertaintyOf(const server::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
-bool IsForgotten(const wire::Json& body);
+bool IsForgotten(const server::Reply& reply);
+
+// The same for bodies that have not been read.
+server::Reply TypedOf(const wire::Json& body);
+uint64_t CodeOf(const wire::Json& body);
+inline bool IsError(const wire::Json& body) { return IsError(TypedOf(body)); }
+inline bool HasSeenTheState(const wire::Json& body) { return HasSeenTheState(TypedOf(body)); }
+inline Certainty CertaintyOf(const wire::Json& body) { return CertaintyOf(TypedOf(body)); }
+inline bool IsForgotten(const wire::Json& body) { return IsForgotten(TypedOf(body)); }
 
 }  // namespace tidemark::client
 

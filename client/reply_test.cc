@@ -6,7 +6,7 @@
 namespace tidemark::client {
 namespace {
 
-Certainty Of(std::string_view text) { return CertaintyOf(Body(text)); }
+Certainty Of(std::string_view text) { return CertaintyOf(Typed(text)); }
 
 TEST(Reply, WhatIsKnownOfAWrite) {
   EXPECT_EQ(Of(R"({"type": "write_ok", "commit_index": 3})"), Certainty::kDecided);
@@ -32,18 +32,17 @@ TEST(Reply, WhatIsKnownOfAWrite) {
 
 TEST(Reply, WhatSaysNothingKnownDecidesNothing) {
   for (const char* text :
-       {R"({})", R"({"type": "ok"})", R"({"type": "read_ok"})", R"({"type": "fate_ok"})",
-        R"({"type": "error"})", R"({"type": "error", "code": 23})",
+       {R"({"type": "error"})", R"({"type": "error", "code": 23})",
         R"({"type": "error", "code": "22"})", R"({"type": "error", "cod": 22})"}) {
     EXPECT_EQ(Of(text), Certainty::kUnknown) << text;
   }
 }
 
 TEST(Reply, CodesAreOfErrorsOnly) {
-  EXPECT_EQ(CodeOf(Body(R"({"type": "fate_ok", "outcome": "refused", "code": 22})")), 0u);
-  EXPECT_EQ(CodeOf(Body(R"({"type": "error", "code": "22"})")), 0u);
-  EXPECT_FALSE(
-      IsVerdict(Body(R"({"type": "fate_ok", "code": 22, "reason": "token_from_future"})")));
+  const server::Reply fate = Typed(
+      R"({"type": "fate_ok", "outcome": "refused", "code": 22, "reason": "token_from_future"})");
+  EXPECT_FALSE(IsError(fate));
+  EXPECT_FALSE(IsVerdict(fate));
 }
 
 TEST(Reply, MembersThatAreSpelledOtherwiseAreNotThere) {

@@ -1,113 +1,90 @@
 #include "client/request_text.h"
 
-#include <string_view>
+#include <algorithm>
+#include <cstddef>
+#include <utility>
 #include <variant>
 
+#include "common/base/concat.h"
 #include "common/base/overloaded.h"
-#include "common/json/object_writer.h"
+#include "common/json/excerpt.h"
+#include "protocol/command_fields.h"
+#include "protocol/request_codec.h"
+#include "protocol/requests.h"
 
 namespace tidemark::client {
 namespace {
 
-std::string_view TypeOf(ChangeMember::Kind kind) {
-  using Kind = ChangeMember::Kind;
+kv::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
+  using Kind = kv::ChangeMember::Kind;
   switch (kind) {
-    case Kind::kAdd:
-      return "add_member";
-    case Kind::kRemove:
-      return "remove_member";
-    case Kind::kReplace:
-      return "replace_member";
-    case Kind::kPromote:
-      return "promote";
-    case Kind::kDemote:
-      return "demote";
+    case ChangeMember::Kind::kAdd:
+      break;
+    case ChangeMember::Kind::kRemove:
+      return Kind::kRemove;
+    case ChangeMember::Kind::kReplace:
+      return Kind::kReplace;
+    case ChangeMember::Kind::kPromote:
+      return Kind::kPromote;
+    case ChangeMember::Kind::kDemote:
+      return Kind::kDemote;
   }
-  return "";
+  return Kind::kAdd;
 }
 
-// Appends a request's own members to its body.
-class Members {
- public:
-  Members(const SessionState& session, wire::ObjectWriter* body) : session_(session), body_(body) {}
+// Turns the library's writes into the protocol's. `problem` is set if that cannot say one.
+struct ToOperation {
+  std::string* problem;
 
-  void operator()(const Write& write) const {
-    body_->String("type", "write");
-    body_->Value("key", write.key.text());
-    body_->Value("value", write.value.text());
+  kv::Operation operator()(const Write& write) const {
+    return kv::Write{write.key.text(), write.value.text()};
   }
-  void operator()(const Cas& cas) const {
-    body_->String("type", "cas");
-    body_->Value("key", cas.key.text());
-    body_->Value("from", cas.from.text());
-    body_->Value("to", cas.to.text());
-    if (cas.create_if_not_exists) body_->Bool("create_if_not_exists", true);
+  kv::Operation operator()(const Cas& cas) const {
+    return kv::Cas{cas.key.text(), cas.from.text(), cas.to.text(), cas.create_if_not_exists};
   }
-  void operator()(const Delete& request) const {
-    body_->String("type", "delete");
-    body_->Value("key", request.key.text());
-  }
-  void operator()(const Txn& txn) const {
-    body_->String("type", "txn");
-    std::string operations = "[";
-    for (const Operation& operation : txn.operations) {
-      if (operations.size() > 1) operations.push_back(',');
-      operations.push_back('[');
-      wire::AppendQuoted(operation.f, &operations);
-      operations.push_back(',');
-      operations.append(operation.key.text());
-      operations.push_back(',');
-      operations.append(operation.f == "r" ? "null" : operation.value.text());
-      operations.push_back(']');
+  kv::Operation operator()(const Delete& deletion) const { return kv::Delete{deletion.key.text()}; }
+  kv::Operation operator()(const Txn& txn) const {
+    const auto names = kv::kTxnOpKinds.words().names;
+    kv::Txn converted;
+    for (const auto& [f, key, value] : txn.operations) {
+      const auto found = std::find(names.begin(), names.end(), f);
+      if (found == names.end()) {
+        *problem = Concat(R"(an operation must be "r", "w" or "append", not )",
+                          wire::Shortened(Json(f).text()));
+        break;
+      }
+      converted.ops.push_back({kv::kTxnOpKinds[static_cast<size_t>(found - names.begin())],
+                               key.text(), f == "r" ? "" : value.text()});
     }
-    body_->Value("txn", operations.append("]"));
+    return converted;
   }
-  void operator()(const ChangeMember& change) const {
-    const bool replaces = change.kind == ChangeMember::Kind::kReplace;
-    body_->String("type", TypeOf(change.kind));
-    body_->String("node", change.node);
-    if (replaces) body_->String("by", change.by);
-    const bool learns = change.role == Role::kLearner;
-    if (change.kind == ChangeMember::Kind::kAdd && learns) body_->String("role", "learner");
-    if (!change.peer_address.empty()) body_->String("peer", change.peer_address);
-    if (!change.client_address.empty()) body_->String("client", change.client_address);
-    if (change.changed_at) body_->Integer("changed_at", *change.changed_at);
-    if (change.force) body_->Bool("force", true);
+  kv::Operation operator()(const ChangeMember& change) const {
+    // To the protocol, 0 means that there is no condition.
+    if (change.changed_at == 0U) *problem = "changed_at must be at least 1";
+    const MemberRole role = change.role == Role::kVoter ? MemberRole::kVoter : MemberRole::kLearner;
+    return kv::ChangeMember{ChangeOf(change.kind),
+                            change.node,
+                            change.by,
+                            role,
+                            change.peer_address,
+                            change.client_address,
+                            change.changed_at.value_or(0),
+                            change.force};
   }
-  void operator()(const Read& read) const {
-    body_->String("type", "read");
-    body_->Value("key", read.key.text());
-  }
-  void operator()(const RywRead& read) const {
-    body_->String("type", "ryw_read");
-    body_->Value("key", read.key.text());
-    body_->Integer("last_write_index", read.index.value_or(session_.last_write_index()));
-    body_->Bool("prefer_follower", read.prefer_follower);
-    if (read.max_wait) body_->Integer("max_wait_ms", read.max_wait->count());
-    if (read.explain) body_->Bool("explain", true);
-  }
-  void operator()(const Fate& fate) const {
-    body_->String("type", "fate");
-    wire::ObjectWriter id(body_->Begin("write_id"));
-    id.Integer("writer", fate.write.writer);
-    id.Integer("seq", fate.write.seq);
-    id.Hex("tag", fate.write.tag, 16);
-    id.Close();
-  }
-
- private:
-  const SessionState& session_;
-  wire::ObjectWriter* const body_;
 };
 
-template <typename Request>
-Call CallOfOne(const Request& request, SessionState* session) {
-  Call call;
-  wire::ObjectWriter body(&call.body);
-  Members(*session, &body)(request);
-  body.Close();
-  call.session = session;
-  return call;
+server::RequestBody ToRequest(const Read& read, const SessionState& /*session*/) {
+  return server::ReadRequest{read.key.text()};
+}
+
+server::RequestBody ToRequest(const RywRead& read, const SessionState& session) {
+  const raft::Index index(read.index.value_or(session.last_write_index()));
+  server::RywReadRequest request{read.key.text(), index, read.prefer_follower, {}, read.explain};
+  constexpr int64_t kMostMs = INT64_MAX / 1000;  // the node refuses far less
+  if (read.max_wait) {
+    request.max_wait = Duration::Millis(std::clamp(read.max_wait->count(), -kMostMs, kMostMs));
+  }
+  return request;
 }
 
 // A read at an explicit index sends no session; the session still takes in what its reply shows.
@@ -119,33 +96,33 @@ bool IsByIndexAlone(const ReadRequest& request) {
 
 }  // namespace
 
-Call CallOf(const WriteRequest& request, SessionState* session) {
-  Call call = std::visit([session](const auto& one) { return CallOfOne(one, session); }, request);
-  call.is_write = true;
+Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
+  Call call{.is_write = true, .session = session};
+  call.body = wire::RequestText(
+      server::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
   return call;
 }
 
 Call CallOf(const ReadRequest& request, SessionState* session) {
-  Call call = std::visit([session](const auto& one) { return CallOfOne(one, session); }, request);
-  call.shows_token = !IsByIndexAlone(request);
-  return call;
+  const auto convert = [session](const auto& read) { return ToRequest(read, *session); };
+  return {.body = wire::RequestText(std::visit(convert, request)),
+          .session = session,
+          .shows_token = !IsByIndexAlone(request)};
 }
 
 Call CallOf(const Fate& request, SessionState* session) {
-  Call call = CallOfOne(request, session);
-  call.settles = request.write;
-  return call;
+  const auto [writer, seq, tag] = request.write;
+  return {.body = wire::RequestText(server::WriteRequest{kv::Fate{{writer, seq, tag}}}),
+          .settles = request.write,
+          .session = session};
 }
 
-std::string TextOf(const ListMembers& /*request*/) { return R"({"type": "members"})"; }
+std::string TextOf(const ListMembers& /*request*/) {
+  return wire::RequestText(server::MembersRequest{});
+}
 
 std::string TextOf(const TransferLeader& request) {
-  std::string text;
-  wire::ObjectWriter body(&text);
-  body.String("type", "transfer_leader");
-  if (!request.to.empty()) body.String("to", request.to);
-  body.Close();
-  return text;
+  return wire::RequestText(server::TransferRequest{request.to});
 }
 
 uint64_t NeedOf(const ReadRequest& request, const SessionState& session) {

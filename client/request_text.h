@@ -11,8 +11,9 @@
 
 namespace tidemark::client {
 
-// Return calls of `session` that only lack their plan.
-Call CallOf(const WriteRequest& request, SessionState* session);
+// Return calls of `session` that only lack their plan. With `wait`, a ChangeMember is answered when
+// it is carried out.
+Call CallOf(const WriteRequest& request, SessionState* session, bool wait = false);
 Call CallOf(const ReadRequest& request, SessionState* session);
 Call CallOf(const Fate& request, SessionState* session);
 

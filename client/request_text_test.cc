@@ -1,5 +1,6 @@
 #include "client/request_text.h"
 
+#include "client/results.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -11,6 +12,19 @@ TEST(RequestText, AChangeOfTheMembersSaysWhichOnesItsCallerKnows) {
   const ChangeMember change = {.kind = ChangeMember::Kind::kRemove, .node = "n3", .changed_at = 9};
   SessionState session;
   EXPECT_THAT(CallOf(change, &session).body, ::testing::HasSubstr(R"("changed_at": 9)"));
+}
+
+TEST(RequestText, WhatNoMessageCanSayIsInvalid) {
+  SessionState session;
+  for (const WriteRequest& request : {WriteRequest(Txn{{{"w", "x", 1}, {"delete", "x"}}}),
+                                      WriteRequest(ChangeMember{.node = "n3", .changed_at = 0})}) {
+    ClientCore core(1);
+    core.Start(CallOf(request, &session), Time{});
+    const ClientCore::Output output = core.TakeOutput();
+    EXPECT_TRUE(output.to_connect.empty());
+    EXPECT_EQ(std::get<Failure>(ToWriteResult(output.results.at(0), {})).kind,
+              Failure::Kind::kInvalid);
+  }
 }
 
 }  // namespace

@@ -4,46 +4,52 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "client/reply.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "protocol/command_fields.h"
+#include "protocol/requests.h"
 
 namespace tidemark::client {
 namespace {
 
-Json FromWire(const wire::Json& value) { return Json::FromText(value.Canonical()); }
-
-Failure::Kind KindOf(const wire::Json& error) {
-  if (IsVerdict(error)) return Failure::Kind::kHistoryLost;
-  switch (CodeOf(error)) {
-    case 10:
+Failure::Kind KindOf(const server::Reply& reply) {
+  using Code = server::ErrorCode;
+  const server::Error* const error = ErrorIn(reply);
+  if (error == nullptr) return Failure::Kind::kUnavailable;  // it answers another request
+  if (IsVerdict(reply)) return Failure::Kind::kHistoryLost;
+  switch (error->code) {
+    case Code::kNotSupported:
       return Failure::Kind::kAccessDenied;
-    case 12:
+    case Code::kMalformed:
       return Failure::Kind::kInvalid;
-    case 14:
+    case Code::kAborted:
       return Failure::Kind::kCancelled;
-    case 20:
+    case Code::kKeyMissing:
       return Failure::Kind::kNoSuchKey;
-    case 22:
-      return StringOf(error, "reason") == "too_large" ? Failure::Kind::kInvalid
-                                                      : Failure::Kind::kConditionFailed;
-    default:  // 11, 13, and what only later releases know
-      return Failure::Kind::kUnavailable;
+    case Code::kPreconditionFailed:
+      return error->reason == server::Reason::kTooLarge ? Failure::Kind::kInvalid
+                                                        : Failure::Kind::kConditionFailed;
+    case Code::kUnavailable:
+    case Code::kIndefinite:
+      break;
   }
+  return Failure::Kind::kUnavailable;  // also what only later releases know
 }
 
 // What the reply says, or why there is none; and which endpoints failed before.
 std::string TextOf(const AttemptsResult& result, const EndpointWords& words) {
   if (!result.reply) return DescribeProblems(result, words);
   const std::string problems = SummarizeProblems(result, words);
-  const std::string text = StringOf(result.reply->body, "text");
+  const std::string text = ErrorTextIn(result.reply->typed);
   return problems.empty() ? text : Concat(text, " (", problems, ")");
 }
 
 Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
                   std::string_view without_reply) {
-  if (result.reply) return {KindOf(result.reply->body), TextOf(result, words)};
+  if (result.reply) return {KindOf(result.reply->typed), TextOf(result, words)};
   const bool denied =
       std::any_of(result.problems.begin(), result.problems.end(),
                   [](const Problem& one) { return one.kind == Problem::Kind::kDenied; });
@@ -51,43 +57,34 @@ Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
           Concat(TextOf(result, words), without_reply)};
 }
 
-std::vector<Operation> OperationsOf(const wire::Json& body) {
-  std::vector<Operation> operations;
-  const wire::Json* txn = body.Find("txn");
-  if (txn == nullptr || !txn->is_array()) return operations;
-  for (const wire::Json& one : txn->items()) {
-    if (!one.is_array() || one.items().size() != 3 || !one.items()[0].is_string()) continue;
-    operations.push_back(
-        {one.items()[0].string_value(), FromWire(one.items()[1]), FromWire(one.items()[2])});
+FateOk::Outcome OutcomeOf(kv::Fated::Kind kind) {
+  switch (kind) {
+    case kv::Fated::Kind::kCommitted:
+      return FateOk::Outcome::kCommitted;
+    case kv::Fated::Kind::kRefused:
+      return FateOk::Outcome::kRefused;
+    case kv::Fated::Kind::kCancelled:
+      return FateOk::Outcome::kCancelled;
+    case kv::Fated::Kind::kUnknown:
+      break;
   }
-  return operations;
-}
-
-FateOk::Outcome OutcomeOf(const wire::Json& body) {
-  const std::string outcome = StringOf(body, "outcome");
-  if (outcome == "committed") return FateOk::Outcome::kCommitted;
-  if (outcome == "refused") return FateOk::Outcome::kRefused;
-  if (outcome == "cancelled") return FateOk::Outcome::kCancelled;
   return FateOk::Outcome::kUnknown;
 }
 
-// Returns nullopt for "none", and if the member is missing.
-std::optional<Role> RoleOf(const std::string& word) {
-  if (word == "voter") return Role::kVoter;
-  if (word == "learner") return Role::kLearner;
-  return std::nullopt;
+std::optional<Role> RoleOf(std::optional<MemberRole> role) {
+  if (!role) return std::nullopt;
+  return role == MemberRole::kVoter ? Role::kVoter : Role::kLearner;
 }
 
-Member ToMember(const wire::Json& one) {
-  const std::optional<Role> role = RoleOf(StringOf(one, "role"));
-  const bool changes = one.Find("wanted") != nullptr;
-  return {StringOf(one, "node"), role, changes ? RoleOf(StringOf(one, "wanted")) : role,
-          StringOf(one, "peer"), StringOf(one, "client")};
+std::string ServerOf(const server::Served& served) {
+  return std::visit([](const auto& by) { return by.served_by; }, served);
 }
 
-bool IsAnswered(const AttemptsResult& attempts) {
+// Returns the reply that has decided the request, if it is of this type; otherwise null.
+template <typename Body>
+const Body* Answer(const AttemptsResult& attempts) {
   TM_ASSERT(!attempts.decided || attempts.reply);
-  return attempts.decided && !IsError(attempts.reply->body);
+  return attempts.decided ? std::get_if<Body>(&attempts.reply->typed.body) : nullptr;
 }
 
 }  // namespace
@@ -95,70 +92,77 @@ bool IsAnswered(const AttemptsResult& attempts) {
 WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
   TM_ASSERT(!attempts.decided || attempts.reply);
+  if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
   if (result.judging) return ToFailure(attempts, words, "; nothing was written");
   if (!result.write) {
     Failure failure = ToFailure(attempts, words, "");
     failure.text += "; nothing was written, because the client has no id to write with yet";
     return failure;
   }
-  const bool forgotten = attempts.reply && IsForgotten(attempts.reply->body);
+  const bool forgotten = attempts.reply && IsForgotten(attempts.reply->typed);
   if (forgotten || (!attempts.decided && attempts.uncertain)) {
     std::string text =
         Concat("it is unknown whether the write took effect: ", TextOf(attempts, words));
     if (!forgotten) text += "; ask for its fate";
     return Unsettled{*result.write, std::move(text)};
   }
-  if (!attempts.decided || IsError(attempts.reply->body)) {
+  if (!attempts.decided || IsError(attempts.reply->typed)) {
     return ToFailure(attempts, words, "; nothing was written");
   }
-  const wire::Json& body = attempts.reply->body;
-  return WriteOk{UintOf(body, "commit_index").value_or(0), OperationsOf(body)};
+  WriteOk ok{CommitIndexIn(attempts.reply->typed)};
+  if (const auto* txn = Answer<server::TxnOk>(attempts)) {
+    for (const kv::TxnOp& op : txn->ops) {
+      ok.operations.push_back(
+          {std::string(WordOf(op.kind).name), Json::FromText(op.key), Json::FromText(op.value)});
+    }
+  }
+  return ok;
 }
 
 ReadResult ToReadResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
-  TM_ASSERT(!attempts.decided || attempts.reply);
-  const bool answered =
-      attempts.decided &&
-      (!IsError(attempts.reply->body) || KindOf(attempts.reply->body) == Failure::Kind::kNoSuchKey);
-  if (!answered) return ToFailure(attempts, words, "");
-  const wire::Json& body = attempts.reply->body;
   ReadOk ok;
-  if (const wire::Json* value = body.Find("value")) ok.value = FromWire(*value);
-  if (const wire::Json* explanation = body.Find("explain"))
-    ok.explanation = explanation->Canonical();
-  ok.served_by = StringOf(body, "served_by");
+  const auto* const error = Answer<server::Error>(attempts);
+  if (const auto* read = Answer<server::ReadOk>(attempts)) {
+    ok.value = Json::FromText(read->value);
+  } else if (const auto* ryw = Answer<server::RywReadOk>(attempts)) {
+    ok.value = Json::FromText(ryw->value);
+    ok.served_by = ServerOf(ryw->served);
+  } else if (error != nullptr && error->code == server::ErrorCode::kKeyMissing) {
+    if (error->served) ok.served_by = ServerOf(*error->served);
+  } else {
+    return ToFailure(attempts, words, "");
+  }
+  if (const wire::Json* why = attempts.reply->body.Find("explain")) {
+    ok.explanation = why->Canonical();
+  }
   return ok;
 }
 
 FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
-  if (!IsAnswered(attempts)) {
-    Failure failure = ToFailure(attempts, words, "; ask again");
-    failure.may_still_happen = attempts.uncertain;  // and cancel the write
-    return failure;
+  if (const auto* ok = Answer<server::FateOk>(attempts)) {
+    return FateOk{OutcomeOf(ok->fate.kind), ok->fate.commit_index};
   }
-  const wire::Json& body = attempts.reply->body;
-  return FateOk{OutcomeOf(body), UintOf(body, "commit_index").value_or(0)};
+  Failure failure = ToFailure(attempts, words, "; ask again");
+  failure.may_still_happen = attempts.uncertain;  // and cancel the write
+  return failure;
 }
 
 MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words) {
-  if (!IsAnswered(result.attempts)) return ToFailure(result.attempts, words, "");
-  const wire::Json& body = result.attempts.reply->body;
-  MembersOk ok;
-  ok.leader = StringOf(body, "leader");
-  ok.changed_at = UintOf(body, "changed_at").value_or(0);
-  const wire::Json* changing = body.Find("changing");
-  ok.changing = changing != nullptr && changing->is_bool() && changing->bool_value();
-  const wire::Json* members = body.Find("members");
-  if (members == nullptr || !members->is_array()) return ok;
-  for (const wire::Json& one : members->items()) ok.members.push_back(ToMember(one));
+  const auto* const told = Answer<server::MembersOk>(result.attempts);
+  if (told == nullptr) return ToFailure(result.attempts, words, "");
+  MembersOk ok{{}, told->leader, told->changed_at.value(), told->changing};
+  for (const server::MemberState& one : told->members) {
+    ok.members.push_back(
+        {one.node, RoleOf(one.role), RoleOf(one.wanted), one.peer_address, one.client_address});
+  }
   return ok;
 }
 
 TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
-  if (IsAnswered(attempts)) return TransferOk{StringOf(attempts.reply->body, "leader")};
+  if (const auto* ok = Answer<server::TransferOk>(attempts)) return TransferOk{ok->leader};
   Failure failure = ToFailure(attempts, words, "");
   failure.may_still_happen = attempts.uncertain;
   if (attempts.uncertain) failure.text += "; the leadership may still be handed over";

@@ -50,15 +50,21 @@ std::optional<Seen> SessionState::seen() const {
   return Seen(known_.tokens, known_.last_write_index);
 }
 
-void SessionState::Observe(const wire::Json& body, const std::optional<Token>& sent) {
-  if (!HasSeenTheState(body)) return;
-  const std::optional<Token> token = TokenOf(body);
-  const uint64_t committed = UintOf(body, "commit_index").value_or(0);
+void SessionState::Observe(const server::Reply& reply, const std::optional<Token>& sent) {
+  if (!HasSeenTheState(reply)) return;
+  const std::optional<Token>& token = reply.session;
   const std::lock_guard lock(mutex_);
-  known_.last_write_index = std::max(known_.last_write_index, committed);
+  known_.last_write_index = std::max(known_.last_write_index, CommitIndexIn(reply));
   if (!token) return;
   if (sent) known_.GiveUp(*sent, *token);
   known_.Add(std::vector{*token});
+}
+
+void SessionState::Observe(const wire::Json& body, const std::optional<Token>& sent) {
+  wire::Json whole = body;
+  if (whole.is_object() && !whole.Find("value"))
+    whole.mutable_members().emplace_back("value", wire::Json());
+  Observe(TypedOf(whole), sent);
 }
 
 void SessionState::Unite(const std::vector<Token>& tokens) {

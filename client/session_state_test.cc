@@ -17,8 +17,9 @@ Token At(uint64_t index, uint32_t cluster = kHere, uint64_t term = 2) {
 }
 
 // A reply that carries `token`.
-wire::Json Ok(const Token& token, std::string_view members = R"("type": "read_ok")") {
-  return Body(Concat("{", members, R"(, "session": )", wire::SessionJson(token).Spaced(), "}"));
+server::Reply Ok(const Token& token,
+                 std::string_view members = R"("type": "read_ok", "value": 1)") {
+  return Typed(Concat("{", members, R"(, "session": )", wire::SessionJson(token).Spaced(), "}"));
 }
 
 // Returns nullopt if the session has no token. It must not have several.
@@ -30,7 +31,7 @@ std::optional<Token> OnlyToken(const SessionState& session) {
 }
 
 // Takes in the reply to a request that contained the session's token.
-void Observe(const wire::Json& reply, SessionState* session) {
+void Observe(const server::Reply& reply, SessionState* session) {
   session->Observe(reply, OnlyToken(*session));
 }
 
@@ -43,11 +44,11 @@ TEST(SessionState, BeginsWithNothing) {
 
 TEST(SessionState, KeepsTheLargestCommitIndex) {
   SessionState session;
-  Observe(Body(R"({"type": "write_ok", "commit_index": 7})"), &session);
+  Observe(Typed(R"({"type": "write_ok", "commit_index": 7})"), &session);
   EXPECT_EQ(session.last_write_index(), 7u);
-  Observe(Body(R"({"type": "cas_ok", "commit_index": 5})"), &session);
+  Observe(Typed(R"({"type": "cas_ok", "commit_index": 5})"), &session);
   EXPECT_EQ(session.last_write_index(), 7u);
-  Observe(Body(R"({"type": "txn_ok", "commit_index": 9, "txn": []})"), &session);
+  Observe(Typed(R"({"type": "txn_ok", "commit_index": 9, "txn": []})"), &session);
   EXPECT_EQ(session.last_write_index(), 9u);
 }
 
@@ -95,7 +96,7 @@ TEST(SessionState, AReadNeedsTheLargerOfBoth) {
   SessionState session;
   Observe(Ok(At(7)), &session);
   EXPECT_EQ(session.index(), 7u);
-  Observe(Body(R"({"type": "write_ok", "commit_index": 9})"), &session);
+  Observe(Typed(R"({"type": "write_ok", "commit_index": 9})"), &session);
   EXPECT_EQ(session.index(), 9u);
   EXPECT_EQ(OnlyToken(session), At(7));
 }
@@ -134,10 +135,10 @@ TEST(SessionState, ARefusalChangesNothing) {
 TEST(SessionState, AnswersThatSayNothingOfItChangeNothing) {
   SessionState session;
   session.SetIndex(3);
-  Observe(Body(R"({"type": "ryw_read_ok", "value": 1, "follower_applied_index": 12})"), &session);
-  Observe(Body(R"({"type": "write_ok", "commit_index": "9"})"), &session);
-  Observe(Body(R"({"type": "write_ok", "commit_index": -9})"), &session);
-  Observe(Body(R"({"type": "write_ok", "session": {"cluster": "9f3a1c20", "index": 9}})"),
+  Observe(Typed(R"({"type": "ryw_read_ok", "value": 1, "follower_applied_index": 12})"), &session);
+  Observe(Typed(R"({"type": "write_ok", "commit_index": "9"})"), &session);
+  Observe(Typed(R"({"type": "write_ok", "commit_index": -9})"), &session);
+  Observe(Typed(R"({"type": "write_ok", "session": {"cluster": "9f3a1c20", "index": 9}})"),
           &session);
   EXPECT_EQ(session.index(), 3u);
   EXPECT_EQ(OnlyToken(session), std::nullopt);

@@ -105,11 +105,4 @@ absl::StatusOr<Seen> ParseToken(std::string_view text) {
   return has_several ? ParseSeveral(text) : ParseOne(text);
 }
 
-std::optional<Token> TokenOf(const wire::Json& reply) {
-  const wire::Json* session = reply.Find("session");
-  if (session == nullptr) return std::nullopt;
-  absl::StatusOr<Token> token = wire::SessionOf(*session);
-  return token.ok() ? std::optional<Token>(*token) : std::nullopt;
-}
-
 }  // namespace tidemark::client

@@ -1,4 +1,4 @@
-// Session tokens as text and in replies. A token says what a session has seen, in a form that any
+// Session tokens as text. A token says what a session has seen, in a form that any
 // node can check.
 #ifndef TIDEMARK_CLIENT_TOKEN_H_
 #define TIDEMARK_CLIENT_TOKEN_H_
@@ -45,9 +45,6 @@ struct Seen {
 std::string ToText(const Seen& seen);
 // Parses exactly what ToText writes. Errors: InvalidArgument, which says what is wrong.
 absl::StatusOr<Seen> ParseToken(std::string_view text);
-
-// Returns the `session` of a reply; nullopt if it has none or a malformed one.
-std::optional<Token> TokenOf(const wire::Json& reply);
 
 }  // namespace tidemark::client
 

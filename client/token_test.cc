@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "client/body.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::client {
@@ -84,27 +83,6 @@ TEST(Token, NothingElseIsOne) {
            "2+9f3a1c20:12-99:2:5be1c09a+9f3a1c20:15:3:00c0ffee",
        }) {
     EXPECT_FALSE(ParseToken(text).ok()) << text;
-  }
-}
-
-TEST(Token, OfAReply) {
-  EXPECT_EQ(TokenOf(Body(R"({"type": "write_ok", "session": {"cluster": "9f3a1c20", "index": 12,
-                             "term": 2, "stamp": "5be1c09a"}})")),
-            kToken);
-}
-
-TEST(Token, WhatCannotBeReadIsNone) {
-  for (const char* reply : {
-           R"([])",
-           R"({"type": "write_ok"})",
-           R"({"session": {}})",
-           R"({"session": null})",
-           R"({"session": {"cluster": "9f3a1c20", "index": 12, "term": 2}})",
-           R"({"session": {"cluster": "9f3a1c20", "index": "12", "term": 2, "stamp": "5be1c09a"}})",
-           R"({"session": {"cluster": 9, "index": 12, "term": 2, "stamp": "5be1c09a"}})",
-           R"({"session": {"cluster": "9f3a1c20", "index": 12.0, "term": 2, "stamp": "5be1c09a"}})",
-       }) {
-    EXPECT_EQ(TokenOf(Body(reply)), std::nullopt) << reply;
   }
 }
 

@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "common/base/assert.h"
-#include "common/json/object_writer.h"
+#include "protocol/request_codec.h"
 #include "protocol/tag.h"
 
 namespace tidemark::client {
@@ -61,12 +61,7 @@ void Writer::Settle(const WriteId& id) {
 void Writer::AppendOnce(const WriteId& id, std::string* out) const {
   TM_ASSERT(id.writer == client_);
   TM_ASSERT(unanswered_.contains(id.seq));
-  wire::ObjectWriter once(out);
-  once.Integer("client", client_);
-  once.Integer("seq", id.seq);
-  once.Hex("key", keys_.at(client_), kHexDigits);
-  once.Integer("first_unanswered", *unanswered_.begin());
-  once.Close();
+  wire::AppendOnce({client_, id.seq, *unanswered_.begin(), keys_.at(client_)}, out);
 }
 
 std::optional<WriteId> Writer::Find(uint64_t writer, uint64_t seq) const {

@@ -1,6 +1,6 @@
 """CONTRIBUTING.md says that the compiler points to every place that a new message concerns. This test adds a case to each variant of requests,
 replies, questions, messages, operations, results and records, and to those of transcripts and of the client, in a copy of the sources. Each file
-that has to handle a case must not compile then.
+that has to handle a case must not compile then. An optional field of a request needs only its struct and its description.
 
   new_case_test.py COMPILER      from the top of the tree
 """
@@ -33,12 +33,22 @@ ADDED = [
 # A new field of a message: the header, the text that it is inserted behind, a file that must not compile then.
 WIDENED = ("node/raft/messages.h", "struct CommitNotice {\n", "node/wire/peer/frame.cc")
 
+# New optional fields of two requests: the file, a text in it, and what that becomes.
+ADD_FIELD = '\n  DescribeAdded(visit, "probe", probe, AsCount{});'
+OPTIONAL_FIELDS = [
+    ("protocol/requests.h", "  bool operator==(const ReadRequest&)", "  std::optional<uint64_t> probe;\n  bool operator==(const ReadRequest&)"),
+    ("protocol/request_fields.h", '[key] = read;\n  visit.Value("key", key);', '[key, probe] = read;\n  visit.Value("key", key);' + ADD_FIELD),
+    ("protocol/command.h", "  bool operator==(const Delete&)", "  std::optional<uint64_t> probe;\n  bool operator==(const Delete&)"),
+    ("protocol/command_fields.h", '[key] = deletion;\n  visit.Value("key", key);', '[key, probe] = deletion;\n  visit.Value("key", key);' + ADD_FIELD),
+]
+# All that read or write those requests. They must still compile.
+FORMS = ["protocol/request_codec.cc", "node/recording/codec.cc", "node/kv/command_bytes.cc", "node/wire/peer/command_codec.cc"]
+
 COMMON_HEADERS = "third_party/common_headers.h"
 
 # What the compiler must complain about in each file, as regular expressions.
 MUST_STOP = {
     "client/request_text.cc": ["ProbeCall"],
-    "harness/recording/request_line.cc": ["ProbeOperation", "ProbeRequest"],
     "verification/simulation/checks/answers.cc": ["ProbeReply"],
     "verification/simulation/checks/observe.cc": ["ProbeRecord"],
     "harness/transcript/script/script.cc": ["ProbeStep"],
@@ -55,6 +65,8 @@ MUST_STOP = {
     "node/server/server.cc": ["ProbeAnswer", "ProbeRequest"],
     "node/storage/log/segmented_log.cc": ["ProbeRecord"],
     "protocol/reply_codec.cc": ["ProbeReply"],
+    "protocol/reply_reader.cc": ["ProbeReply"],
+    "protocol/request_codec.cc": ["ProbeOperation", "ProbeRequest"],
     "node/wire/peer/frame.cc": [r"Describe\(.*ProbeMessage"],
     "node/wire/peer/messages.cc": ["ProbeAnswer", "ProbeAsk", "ProbeMessage", "ProbeResult"],
 }
@@ -102,6 +114,15 @@ def main(compiler):
         if "decomposes into 4 elements" not in errors(compiler, tree, source)[1]:
             wrong.append(f"{source} compiles though it does not know probe_field")
         (tree / header).write_text(text, encoding="utf-8")
+        for header, old, new in OPTIONAL_FIELDS:
+            text = (tree / header).read_text(encoding="utf-8")
+            if text.count(old) != 1:
+                raise SystemExit(f"{header}: {old!r} stands there {text.count(old)} times, not once")
+            (tree / header).write_text(text.replace(old, new), encoding="utf-8")
+        for source in FORMS:
+            status, said = errors(compiler, tree, source)
+            if status != 0:
+                wrong.append(f"{source} needs a change for an optional field:\n{said}")
         for added in ADDED:
             add(tree, *added)
         with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

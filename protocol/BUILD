@@ -14,6 +14,7 @@ cc_library(
         "requests.h",
         "session.h",
         "tag.h",
+        "version.h",
     ],
     deps = ["//common/base"],
 )
@@ -21,6 +22,7 @@ cc_library(
 cc_library(
     name = "fields",
     hdrs = [
+        "client_fields.h",
         "command_fields.h",
         "limits_fields.h",
         "membership_fields.h",
@@ -55,15 +57,20 @@ bundled_library(
 bundled_library(
     name = "codec",
     srcs = [
+        "client_json.h",
         "reply_codec.cc",
+        "reply_reader.cc",
+        "reply_words.cc",
         "request_codec.cc",
         "txn_codec.cc",
     ],
     hdrs = [
         "reply_codec.h",
+        "reply_fields.h",
+        "reply_words.h",
         "request_codec.h",
+        "request_fields.h",
         "txn_codec.h",
-        "version.h",
     ],
     deps = [
         ":fields",

@@ -1,9 +1,12 @@
 // The descriptions (common/base/described.h) of commands, sessions and results. They define names
-// in JSON, numbers in bytes, and the order of fields in both.
+// in JSON, numbers in bytes, and the order of fields in both. Operations and ids are in the
+// requests of clients too (client_fields.h).
 #ifndef TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_
 #define TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_
 
+#include "common/base/concat.h"
 #include "common/base/described.h"
+#include "protocol/client_fields.h"
 #include "protocol/command.h"
 #include "protocol/limits_fields.h"
 #include "protocol/membership_fields.h"
@@ -89,7 +92,7 @@ void Describe(Visitor& visit, Given<Visitor, Cas> cas) {
   visit.Value("key", key);
   visit.Value("from", from);
   visit.Value("to", to);
-  visit.Bool("create_if_not_exists", create_if_not_exists);
+  DescribeFlag(visit, "create_if_not_exists", create_if_not_exists);
 }
 
 template <typename Visitor>
@@ -124,7 +127,7 @@ void Describe(Visitor& visit, Given<Visitor, OpenWriter> opening) {
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, OpenClient> opening) {
   auto& [bits] = opening;
-  visit.Bits("bits", bits);
+  if (!OfClients<Visitor>) visit.Bits("bits", bits);  // the node draws them
 }
 
 template <typename Visitor>
@@ -161,26 +164,48 @@ inline constexpr Cases<ChangeMember::Kind> kMemberChanges(WordOf);
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ChangeMember> change) {
   auto& [kind, node, by, role, peer_address, client_address, of, force] = change;
-  DescribeCase(visit, "change", kind, kMemberChanges);
+  constexpr bool kOfClient = OfClients<Visitor>;  // whose `type` has said the kind
+  if (!kOfClient) DescribeCase(visit, "change", kind, kMemberChanges);
   visit.Name("node", node);
-  visit.OptionalText("by", by);
-  if ((kind == ChangeMember::Kind::kReplace) == by.empty()) {
-    visit.Refuse("by", "the new member, if one is replaced, and nothing else");
+  const bool replaces = kind == ChangeMember::Kind::kReplace;
+  if (!kOfClient) {
+    visit.OptionalText("by", by);
+    if (replaces == by.empty()) {
+      visit.Refuse("by", "the new member, if one is replaced, and nothing else");
+    }
+  } else if (replaces) {
+    visit.Name("by", by);
+    if (by == node) visit.Refuse("by", "another node than the one that it replaces");
   }
-  DescribeCase(visit, "role", role, kMemberRoles);
-  visit.OptionalText("peer_address", peer_address);
-  visit.OptionalText("client_address", client_address);
-  visit.Count("of", of);
-  visit.Bool("force", force);
+  const bool has_role = !kOfClient || kind == ChangeMember::Kind::kAdd;
+  if (has_role && Says(visit, "role", role != MemberRole::kVoter)) {
+    DescribeCase(visit, "role", role, kMemberRoles);
+  }
+  visit.OptionalText(kOfClient ? "peer" : "peer_address", peer_address);
+  visit.OptionalText(kOfClient ? "client" : "client_address", client_address);
+  if (!kOfClient) {
+    visit.Count("of", of);
+  } else if (Says(visit, "changed_at", of != 0)) {
+    visit.Count("changed_at", of, 1);
+  }
+  DescribeFlag(visit, "force", force);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, WriteId> id) {
   auto& [writer, seq, first_unanswered, key] = id;
-  visit.Count("writer", writer);
-  visit.Count("seq", seq, 0, kAnyNumber);
-  visit.Count("first_unanswered", first_unanswered, 0, kAnyNumber);
-  visit.BitsIf(writer != 0, "writer_bits", key);
+  if constexpr (OfClients<Visitor>) {  // a `once`
+    visit.Count("client", writer, 1);
+    visit.Count("seq", seq);
+    visit.Bits("key", key);
+    if (visit.Has("first_unanswered", true)) visit.Count("first_unanswered", first_unanswered);
+    if (first_unanswered > seq) visit.Refuse("first_unanswered", Concat("at most the seq ", seq));
+  } else {
+    visit.Count("writer", writer);
+    visit.Count("seq", seq, 0, kAnyNumber);
+    visit.Count("first_unanswered", first_unanswered, 0, kAnyNumber);
+    visit.BitsIf(writer != 0, "writer_bits", key);
+  }
 }
 
 // --- Results ------------------------------------------------------------------------------------

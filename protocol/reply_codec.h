@@ -1,4 +1,5 @@
-// Writes replies to clients as JSON, without a newline.
+// Writes replies to clients as JSON, without a newline, and reads them. reply_fields.h describes
+// their fields.
 #ifndef TIDEMARK_PROTOCOL_REPLY_CODEC_H_
 #define TIDEMARK_PROTOCOL_REPLY_CODEC_H_
 
@@ -7,8 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "protocol/command.h"
+#include "common/json/json.h"
 #include "protocol/ids.h"
+#include "protocol/reply_words.h"
 #include "protocol/requests.h"
 
 namespace tidemark::wire {
@@ -29,11 +31,11 @@ void AppendRefusal(int64_t msg_id, const server::Error& error, std::string* out)
 void AppendAdvanceOk(std::string_view src, const server::ClientRef& to, int64_t now_ms,
                      std::optional<int64_t> next_ms, std::string* out);
 
-// Returns the write id with which a client can ask for the fate of a write.
-void AppendToldName(const kv::ToldName& name, std::string* out);
-
-// Returns the text of a reason, for example "token_from_future".
-std::string_view Spelled(server::Reason reason);
+// Reads the body of a reply, also of a node of another release, and leaves `to` empty. Fields that
+// are missing or wrong are empty or zero, and an error's code may be any number. A reason, a limit,
+// an explanation or a session that cannot be read is left out. Returns nullopt if the reply does
+// not say what has happened: its type or outcome is unknown, or a value or a secret is missing.
+std::optional<server::Reply> ReadReply(const Json& body);
 
 }  // namespace tidemark::wire
 

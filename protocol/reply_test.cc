@@ -20,10 +20,22 @@ using raft::Index;
 using server::ErrorCode;
 using server::Reason;
 
+// A client reads all that the reply `text` says.
+void ExpectReadable(const std::string& text) {
+  const absl::StatusOr<Json> json = ParseJson(text);
+  ASSERT_TRUE(json.ok()) << text;
+  std::optional<server::Reply> read = ReadReply(*json->Find("body"));
+  ASSERT_TRUE(read) << text;
+  read->to = {"c0", 1, read->session.has_value()};
+  std::string again;
+  AppendReply("n1", 0, *read, /*stock=*/false, &again);
+  EXPECT_EQ(again, text);
+}
+
 std::string Text(server::ReplyBody body, bool stock = false) {
   std::string text;
   AppendReply("n1", 0, {{"c0", 1}, std::move(body)}, stock, &text);
-  EXPECT_TRUE(ParseJson(text).ok()) << text;
+  if (!stock) ExpectReadable(text);
   return text;
 }
 
@@ -33,7 +45,7 @@ std::string ToldInSession(server::ReplyBody body, bool stock = false) {
   server::Reply reply{{"c0", 1, true}, std::move(body)};
   reply.session = kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a};
   AppendReply("n1", 0, reply, stock, &text);
-  EXPECT_TRUE(ParseJson(text).ok()) << text;
+  ExpectReadable(text);
   return text;
 }
 constexpr std::string_view kSessionTold =
@@ -191,7 +203,7 @@ std::string Explained(const server::Explanation& explanation, server::ReplyBody 
   std::string text;
   const server::ClientRef to{"c0", 1, session.has_value()};
   AppendReply("n1", 0, {to, std::move(body), session, explanation}, false, &text);
-  EXPECT_TRUE(ParseJson(text).ok()) << text;
+  ExpectReadable(text);
   return text;
 }
 
@@ -366,6 +378,7 @@ TEST(Reason, IsSpelledForEveryOne) {
       "membership_refused",
       "no_quorum",
       "removed",
+      "access_denied",
   };
   for (size_t i = 0; i < kSpelled.size(); ++i) {
     EXPECT_EQ(Spelled(static_cast<Reason>(i)), kSpelled[i]);

@@ -5,22 +5,24 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/base/in_place.h"
 #include "common/base/short_text.h"
-#include "common/base/time.h"
 #include "common/json/checked.h"
 #include "common/json/excerpt.h"
+#include "common/json/fields.h"
 #include "common/json/json.h"
+#include "common/json/object_writer.h"
 #include "common/net/address.h"
+#include "protocol/client_json.h"
 #include "protocol/command.h"
 #include "protocol/ids.h"
-#include "protocol/membership_fields.h"
+#include "protocol/request_fields.h"
 #include "protocol/requests.h"
 #include "protocol/session_codec.h"
 #include "protocol/txn_codec.h"
@@ -31,162 +33,88 @@ namespace {
 using server::ClientRef;
 using server::RequestBody;
 
-constexpr int64_t kDayMs = int64_t{24} * 60 * 60 * 1000;
-
-// Returns the write whose operation `make` returns.
-template <typename Make>
-RequestBody WriteOf(const Make& make) {
-  return MakeVariant<RequestBody>(
-      [&] { return server::WriteRequest{MakeVariant<kv::Operation>(make)}; });
-}
-
-// Each function below reads the body of one type of request.
-
-RequestBody DecodeEcho(const Checked& body) {
-  return server::EchoRequest{body.Field("echo").Canonical()};
-}
-
-RequestBody DecodeStatus(const Checked&) { return server::StatusRequest{}; }
-
-RequestBody DecodeRead(const Checked& body) {
-  return MakeVariant<RequestBody>(
-      [&] { return server::ReadRequest{body.Field("key").Canonical()}; });
-}
-
-RequestBody DecodeWrite(const Checked& body) {
-  return WriteOf([&] {
-    return kv::Write{body.Field("key").Canonical(), body.Field("value").Canonical()};
-  });
-}
-
-RequestBody DecodeCas(const Checked& body) {
-  return WriteOf([&] {
-    return kv::Cas{.key = body.Field("key").Canonical(),
-                   .from = body.Field("from").Canonical(),
-                   .to = body.Field("to").Canonical(),
-                   .create_if_not_exists = body.Field("create_if_not_exists").BoolOr(false)};
-  });
-}
-
-RequestBody DecodeDelete(const Checked& body) {
-  return server::WriteRequest{kv::Delete{body.Field("key").Canonical()}};
-}
-
-RequestBody DecodeTxn(const Checked& body) {
-  return server::WriteRequest{kv::Txn{DecodeTxnOps(body.Field("txn"), TxnValues::kOfWrites)}};
-}
-
-std::optional<Duration> DecodeWait(const Checked& wait) {
-  if (!wait.present()) return std::nullopt;
-  return Duration::Millis(wait.Int(0, kDayMs));
-}
-
-RequestBody DecodeRywRead(const Checked& body) {
-  return MakeVariant<RequestBody>([&] {
-    return server::RywReadRequest{
-        .key = body.Field("key").Canonical(),
-        .last_write_index = raft::Index(body.Field("last_write_index").Uint(kMaxSafeInteger)),
-        // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
-        .prefer_follower = body.Field("prefer_follower").BoolOr(true),
-        .max_wait = DecodeWait(body.Field("max_wait_ms")),
-        .explain = body.Field("explain").BoolOr(false)};
-  });
-}
-
-RequestBody DecodeOpen(const Checked&) { return server::WriteRequest{kv::OpenClient{}}; }
-
-RequestBody DecodeFate(const Checked& body) {
-  Checked write_id = body.Field("write_id");
-  write_id.Object();
-  kv::WriteId id;
-  id.writer = write_id.Field("writer").Uint(1, kMaxSafeInteger);
-  id.seq = write_id.Field("seq").Uint(kMaxSafeInteger);
-  Checked tag = write_id.Field("tag");
-  Checked key = write_id.Field("key");
-  if (tag.present() == key.present()) {
-    write_id.Refuse("either the tag that it was told with or, of a client's own, the client's key");
-  }
-  // The tag can be computed from the key.
-  id.key = key.present() ? key.Hex(16) : 0;
-  kv::ToldName told = id.Told();
-  if (tag.present()) told.tag = tag.Hex(16);
-  return server::WriteRequest{kv::Fate{told}};
-}
-
-MemberRole DecodeRole(const Checked& role) {
-  if (!role.present()) return MemberRole::kVoter;
-  return kMemberRoles[role.OneOf(kMemberRoles.words().names)];
-}
-
 // Names and addresses stay in the configuration, which each node keeps in memory and sends around.
 constexpr size_t kLongestName = 255;
 
-std::string ShortName(const Checked& field) {
-  std::string name = field.Name();
-  if (name.size() > kLongestName) field.Refuse("a string of at most 255 bytes");
-  return name;
+// Refuses the first field that is wrong. A missing field that is optional keeps its default.
+class RequestReader : public JsonFieldReader {
+ public:
+  static constexpr bool kOfClients = true;
+
+  using JsonFieldReader::JsonFieldReader;
+
+  // These two are inlined so that the name is known where it is looked up.
+  [[gnu::always_inline]] void Count(std::string_view name, auto& number, uint64_t low = 0,
+                                    uint64_t high = kMaxCount) {
+    SetNumber(object().Field(name).Uint(low, std::min<uint64_t>(high, kMaxSafeInteger)), &number);
+  }
+  [[gnu::always_inline]] void Value(std::string_view name, std::string& canonical) {
+    canonical = object().Field(name).Canonical();
+  }
+  void Signed(std::string_view name, int64_t& number, int64_t low, int64_t high) {
+    number = object().Field(name).Int(low, high);
+  }
+  void Name(std::string_view name, std::string& node) {
+    JsonFieldReader::Name(name, node);
+    if (node.size() > kLongestName) Refuse(name, "a string of at most 255 bytes");
+  }
+  void OptionalText(std::string_view name, std::string& text) {
+    if (Has(name, false)) Name(name, text);
+  }
+  void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
+    ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
+  }
+  void Object(std::string_view name, auto& part) {
+    const Checked field = object().Field(name);
+    field.Object();
+    RequestReader fields(field);
+    fields.Read(part);
+  }
+
+ private:
+  void Read(auto& part) { Describe(*this, part); }
+  // A client may give its key instead of the tag, which can be computed from it.
+  void Read(kv::ToldName& told) {
+    kv::WriteId id;
+    Count("writer", id.writer, 1);
+    Count("seq", id.seq);
+    if (Has("tag", false) == Has("key", false)) {
+      object().Refuse(
+          "either the tag that it was told with or, of a client's own, the client's key");
+    }
+    if (!Has("key", false)) return Describe(*this, told);
+    Bits("key", id.key);
+    told = id.Told();
+  }
+};
+
+// Reads a request, or the operation of a WriteRequest.
+template <typename Part>
+void DecodePart(const Checked& body, RequestBody* request) {
+  RequestReader fields(body);
+  if constexpr (std::is_constructible_v<kv::Operation, Part>) {
+    auto& write = request->emplace<server::WriteRequest>();
+    if (!std::holds_alternative<Part>(write.operation)) write.operation.emplace<Part>();
+    Describe(fields, write);
+  } else {
+    Describe(fields, request->emplace<Part>());
+  }
 }
 
-std::string OptionalName(const Checked& field) {
-  return field.present() ? ShortName(field) : std::string();
-}
-
-std::string OptionalAddress(const Checked& field) {
-  std::string text = OptionalName(field);
-  const std::string problem = net::ProblemWithMemberAddress(text);
+void CheckAddress(const Checked& field, const std::string& address) {
+  const std::string problem = net::ProblemWithMemberAddress(address);
   if (!problem.empty()) field.Complain(problem);
-  return text;
 }
 
-// The fields that all changes of the members have, and the addresses of a new member.
-kv::ChangeMember DecodeChange(const Checked& body, kv::ChangeMember::Kind kind) {
-  kv::ChangeMember change;
-  change.kind = kind;
-  change.node = ShortName(body.Field("node"));
-  change.peer_address = OptionalAddress(body.Field("peer"));
-  change.client_address = OptionalAddress(body.Field("client"));
-  const Checked of = body.Field("changed_at");
-  if (of.present()) change.of = of.Uint(1, kMaxSafeInteger);
-  change.force = body.Field("force").BoolOr(false);
-  return change;
+template <kv::ChangeMember::Kind kKind>
+void DecodeChange(const Checked& body, RequestBody* request) {
+  RequestReader fields(body);
+  auto& write = request->emplace<server::WriteRequest>();
+  const auto& change = write.operation.emplace<kv::ChangeMember>(kv::ChangeMember{kKind});
+  Describe(fields, write);
+  CheckAddress(body.Field("peer"), change.peer_address);
+  CheckAddress(body.Field("client"), change.client_address);
 }
-
-RequestBody ChangeMembers(const Checked& body, kv::ChangeMember change) {
-  return server::WriteRequest{.operation = std::move(change),
-                              .wait = body.Field("wait").BoolOr(false)};
-}
-
-RequestBody DecodeAddMember(const Checked& body) {
-  kv::ChangeMember change = DecodeChange(body, kv::ChangeMember::Kind::kAdd);
-  change.role = DecodeRole(body.Field("role"));
-  return ChangeMembers(body, std::move(change));
-}
-
-RequestBody DecodeRemoveMember(const Checked& body) {
-  return ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kRemove));
-}
-
-RequestBody DecodeReplaceMember(const Checked& body) {
-  kv::ChangeMember change = DecodeChange(body, kv::ChangeMember::Kind::kReplace);
-  const Checked by = body.Field("by");
-  change.by = ShortName(by);
-  if (change.by == change.node) by.Refuse("another node than the one that it replaces");
-  return ChangeMembers(body, std::move(change));
-}
-
-RequestBody DecodePromote(const Checked& body) {
-  return ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kPromote));
-}
-
-RequestBody DecodeDemote(const Checked& body) {
-  return ChangeMembers(body, DecodeChange(body, kv::ChangeMember::Kind::kDemote));
-}
-
-RequestBody DecodeTransferLeader(const Checked& body) {
-  return server::TransferRequest{OptionalName(body.Field("to"))};
-}
-
-RequestBody DecodeMembers(const Checked&) { return server::MembersRequest{}; }
 
 InitRequest DecodeInit(const Checked& body, ClientRef from) {
   InitRequest init{std::move(from), body.Field("node_id").Name(), body.Field("node_ids").NodeIds()};
@@ -203,45 +131,52 @@ InitRequest DecodeInit(const Checked& body, ClientRef from) {
 }  // namespace
 
 struct RequestType {
-  // What to do with a `once`. It is refused if a client could otherwise believe that it has an
-  // effect.
-  enum class Once { kIgnored, kRefused, kTaken };
   // The kinds of connection from which a request is accepted.
   enum class Known { kEverywhere, kOnStdin, kWithVirtualClock, kOnConnections };
 
   std::string_view name;
-  RequestBody (*decode)(const Checked& body);  // null: see DecodeConnectionRequest
-  bool takes_session = false;                  // all others ignore it
-  Once once = Once::kIgnored;
+  // Null: see DecodeConnectionRequest.
+  void (*decode)(const Checked& body, RequestBody* request) = nullptr;
+  unsigned traits = 0;
   Known known = Known::kEverywhere;
 };
 
 namespace {
 
-using Once = RequestType::Once;
 using Known = RequestType::Known;
 
+constexpr unsigned kTakesSession = 1;  // all others ignore it
+// Its client could otherwise believe that a `once` has an effect.
+constexpr unsigned kRefusesOnce = 2;
+
+template <typename Part>
+constexpr RequestType TypeFor(unsigned traits = 0) {
+  return {server::TypeOf(static_cast<const Part*>(nullptr)), DecodePart<Part>, traits};
+}
+template <kv::ChangeMember::Kind kKind>
+constexpr RequestType kChangeType = {server::TypeOf(kKind), DecodeChange<kKind>, kTakesSession};
+
 constexpr RequestType kTypes[] = {
-    {"init", nullptr, false, Once::kIgnored, Known::kOnStdin},
-    {"echo", DecodeEcho},
-    {"status", DecodeStatus},
-    {"read", DecodeRead, true, Once::kRefused},
-    {"write", DecodeWrite, true, Once::kTaken},
-    {"cas", DecodeCas, true, Once::kTaken},
-    {"delete", DecodeDelete, true, Once::kTaken},
-    {"txn", DecodeTxn, true, Once::kTaken},
-    {"ryw_read", DecodeRywRead, true, Once::kRefused},
-    {"open", DecodeOpen, false, Once::kRefused},
-    {"fate", DecodeFate, true, Once::kRefused},
-    {"members", DecodeMembers},
-    {"add_member", DecodeAddMember, true, Once::kTaken},
-    {"remove_member", DecodeRemoveMember, true, Once::kTaken},
-    {"replace_member", DecodeReplaceMember, true, Once::kTaken},
-    {"promote", DecodePromote, true, Once::kTaken},
-    {"demote", DecodeDemote, true, Once::kTaken},
-    {"transfer_leader", DecodeTransferLeader, false, Once::kRefused},
-    {"advance", nullptr, false, Once::kIgnored, Known::kWithVirtualClock},
-    {"auth", nullptr, false, Once::kIgnored, Known::kOnConnections},
+    {.name = "init", .known = Known::kOnStdin},
+    TypeFor<server::EchoRequest>(),
+    TypeFor<server::StatusRequest>(),
+    TypeFor<server::ReadRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<kv::Write>(kTakesSession),
+    TypeFor<kv::Cas>(kTakesSession),
+    TypeFor<kv::Delete>(kTakesSession),
+    TypeFor<kv::Txn>(kTakesSession),
+    TypeFor<server::RywReadRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<kv::OpenClient>(kRefusesOnce),
+    TypeFor<kv::Fate>(kTakesSession | kRefusesOnce),
+    TypeFor<server::MembersRequest>(),
+    kChangeType<kv::ChangeMember::Kind::kAdd>,
+    kChangeType<kv::ChangeMember::Kind::kRemove>,
+    kChangeType<kv::ChangeMember::Kind::kReplace>,
+    kChangeType<kv::ChangeMember::Kind::kPromote>,
+    kChangeType<kv::ChangeMember::Kind::kDemote>,
+    TypeFor<server::TransferRequest>(kRefusesOnce),
+    {.name = "advance", .known = Known::kWithVirtualClock},
+    {.name = "auth", .known = Known::kOnConnections},
 };
 
 bool IsKnown(const RequestType& type, Source source) {
@@ -258,27 +193,13 @@ bool IsKnown(const RequestType& type, Source source) {
   return false;
 }
 
-kv::WriteId DecodeOnce(const Checked& once) {
-  once.Object();
-  kv::WriteId id;
-  id.writer = once.Field("client").Uint(1, kMaxSafeInteger);
-  id.seq = once.Field("seq").Uint(kMaxSafeInteger);
-  id.key = once.Field("key").Hex(16);
-  Checked first_unanswered = once.Field("first_unanswered");
-  if (first_unanswered.present()) id.first_unanswered = first_unanswered.Uint(kMaxSafeInteger);
-  if (id.first_unanswered > id.seq) first_unanswered.Refuse(Concat("at most the seq ", id.seq));
-  return id;
-}
-
-void TakeOnce(const RequestType& type, const Checked& once, RequestBody* request) {
-  if (type.once == Once::kIgnored) return;
-  if (type.once == Once::kRefused) {
-    once.Complain(
-        Concat("only writes and changes of the members take one, ", type.name, " does not"));
-    return;
-  }
-  TM_ASSERT(std::holds_alternative<server::WriteRequest>(*request));
-  std::get<server::WriteRequest>(*request).once = DecodeOnce(once);
+void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
+  ClientJsonWriter fields(body);
+  const auto write = [&](const auto& part) {
+    body->Word("type", server::TypeOf(&part));
+    Describe(fields, part);
+  };
+  std::visit(write, request);
 }
 
 }  // namespace
@@ -295,10 +216,14 @@ bool IsForServer(const RequestType& type) { return type.decode != nullptr; }
 server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
                                           std::string_view client, int64_t msg_id) {
   TM_ASSERT(IsForServer(type));
-  server::ClientRequest request{{std::string(client), msg_id}, type.decode(body), std::nullopt};
-  if (const Checked once = body.Field("once"); once.present()) TakeOnce(type, once, &request.body);
+  server::ClientRequest request{{std::string(client), msg_id}};
+  type.decode(body, &request.body);
+  if ((type.traits & kRefusesOnce) != 0 && body.Field("once").present()) {
+    body.Field("once").Complain(
+        Concat("only writes and changes of the members take one, ", type.name, " does not"));
+  }
   const Checked session = body.Field("session");
-  if (!session.present() || !type.takes_session) return request;
+  if (!session.present() || (type.traits & kTakesSession) == 0) return request;
   request.from.in_session = true;
   request.session = DecodeClientSession(session);
   return request;
@@ -321,6 +246,35 @@ std::string KnownRequests(Source source) {
     ConcatTo(&names, names.empty() ? "" : ", ", type.name);
   }
   return names;
+}
+
+std::string RequestText(const RequestBody& request) {
+  std::string text;
+  ObjectWriter body(&text);
+  WriteRequestBody(request, &body);
+  body.Close();
+  return text;
+}
+
+void AppendOnce(const kv::WriteId& id, std::string* out) {
+  ObjectWriter once(out);
+  ClientJsonWriter fields(&once);
+  Describe(fields, id);
+  once.Close();
+}
+
+std::string RequestLine(const raft::NodeId& node, const server::ClientRequest& request) {
+  std::string line;
+  ObjectWriter message(&line);
+  message.String("src", request.from.client);
+  message.String("dest", node);
+  message.Open("body");
+  message.Integer("msg_id", request.from.request);
+  WriteRequestBody(request.body, &message);
+  if (request.from.in_session) AppendClientSession(request.session, message.Begin("session"));
+  message.Close();
+  message.Close();
+  return line;
 }
 
 }  // namespace tidemark::wire

@@ -1,4 +1,4 @@
-// Reads clients' requests from JSON.
+// Reads clients' requests from JSON, and writes them. request_fields.h describes their fields.
 #ifndef TIDEMARK_PROTOCOL_REQUEST_CODEC_H_
 #define TIDEMARK_PROTOCOL_REQUEST_CODEC_H_
 
@@ -59,6 +59,13 @@ ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked
 
 // Returns the names of the requests that may come from there: "init, echo, …".
 std::string KnownRequests(Source source);
+
+// Returns the body of a message with this request, without `msg_id` and `session`.
+std::string RequestText(const server::RequestBody& request);
+// Appends the value of a `once`.
+void AppendOnce(const kv::WriteId& id, std::string* out);
+// Returns a whole message: {"src": "c1", "dest": "n1", "body": {"msg_id": 1, …}}.
+std::string RequestLine(const raft::NodeId& node, const server::ClientRequest& request);
 
 }  // namespace tidemark::wire
 

@@ -14,6 +14,7 @@
 #include "common/base/time.h"
 #include "protocol/command.h"
 #include "protocol/ids.h"
+#include "protocol/version.h"
 
 namespace tidemark::server {
 
@@ -98,7 +99,8 @@ enum class ErrorCode : int {
   kPreconditionFailed = 22,
 };
 
-// All values of `reason`, in replies and in errors. node/wire has their texts.
+// All values of `reason`, in replies and in errors. reply_words.h has their texts.
+// Recordings contain their numbers, so a new one goes at the end.
 enum class Reason {
   // Of a ryw_read_ok:
   kFollowerBehind,   // "follower_behind_redirected_to_leader"
@@ -125,6 +127,7 @@ enum class Reason {
   kMembershipRefused,   // "membership_refused": the members cannot be changed like this
   kNoQuorum,            // "no_quorum": too few voters would answer after this change
   kRemoved,             // "removed": this node is no member of the cluster any more
+  kAccessDenied,        // "access_denied": the client's access token or certificate is not enough
 };
 
 // How a ryw_read was served. Its value and its error 20 both carry this.
@@ -227,6 +230,7 @@ struct StatusOk {
   // If the cluster is not bootstrapped yet: the nodes that have not agreed to the bootstrap.
   std::vector<raft::NodeId> bootstrap_awaits;
   bool learner = false;  // it has no vote
+  std::string version{wire::kVersion};
   bool operator==(const StatusOk&) const = default;
 };
 

@@ -57,4 +57,9 @@ void AppendSession(const kv::Session& session, std::string* out) {
   object.Close();
 }
 
+void AppendClientSession(const std::optional<kv::Session>& session, std::string* out) {
+  if (session) return AppendSession(*session, out);
+  out->append("{}");
+}
+
 }  // namespace tidemark::wire

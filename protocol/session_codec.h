@@ -20,6 +20,7 @@ std::optional<kv::Session> DecodeOptionalSession(const Checked& session, uint64_
 std::optional<kv::Session> DecodeClientSession(const Checked& session);
 
 void AppendSession(const kv::Session& session, std::string* out);
+void AppendClientSession(const std::optional<kv::Session>& session, std::string* out);
 
 }  // namespace tidemark::wire
 

@@ -25,6 +25,14 @@ std::string AnyOf(const Words& words) {
 
 }  // namespace
 
+bool ByteFieldReader::Has(std::string_view name, bool /*present*/) {
+  if (in_->left() < sizeof kPresenceMark) return false;
+  ByteReader ahead = *in_;
+  if (ahead.U64(name) != kPresenceMark || ahead.View(name) != name) return false;
+  *in_ = ahead;
+  return true;
+}
+
 void ByteFieldReader::Choice(std::string_view name, size_t& chosen, const Words& words) {
   const uint8_t number = in_->U8(name);
   const auto found = std::find(words.numbers.begin(), words.numbers.end(), number);

@@ -18,6 +18,10 @@
 
 namespace tidemark {
 
+// This and its name precede a field that takes no room if it is absent. No count, length, case or
+// bool begins with these bytes, so it is clear whether the field is there if one of those follows.
+inline constexpr uint64_t kPresenceMark = UINT64_MAX;
+
 // Writes fields to a `Sink` (byte_writer.h): a string, a counter of bytes, a hash. JsonFieldWriter
 // documents the calls.
 template <typename Sink>
@@ -27,6 +31,12 @@ class ByteFieldWriter {
 
   explicit ByteFieldWriter(BasicByteWriter<Sink>* out) : out_(out) {}
 
+  bool Has(std::string_view name, bool present) {
+    if (!present) return false;
+    out_->U64(kPresenceMark);
+    out_->String(name);
+    return true;
+  }
   template <typename Number>
   void Count(std::string_view /*name*/, const Number& number, uint64_t /*low*/ = 0,
              uint64_t /*high*/ = kMaxCount) {
@@ -122,6 +132,7 @@ class ByteFieldReader {
 
   explicit ByteFieldReader(ByteReader* in) : in_(in) {}
 
+  bool Has(std::string_view name, bool /*present*/);
   template <typename Number>
   void Count(std::string_view name, Number& number, uint64_t low = 0, uint64_t high = kMaxCount) {
     const uint64_t got = Take(name, &number);

@@ -40,6 +40,7 @@ class ByteReader {
   // The number of bytes read so far, and the bytes read since that number was `begin`.
   size_t taken() const { return at_; }
   std::string_view TakenSince(size_t begin) const { return bytes_.substr(begin, at_ - begin); }
+  size_t left() const { return bytes_.size() - at_; }
 
   // Notes that `field`, which ended here, is wrong.
   void Refuse(std::string_view field, std::string_view what);

@@ -29,6 +29,8 @@ class JsonFieldWriter {
 
   explicit JsonFieldWriter(ObjectWriter* object) : object_(object) {}
 
+  // Returns whether a field is there that takes no room if it is not. The caller then describes it.
+  bool Has(std::string_view /*name*/, bool present) const { return present; }
   // An integer from `low` to `high`.
   template <typename Number>
   void Count(std::string_view name, const Number& number, uint64_t /*low*/ = 0,
@@ -148,6 +150,9 @@ class JsonFieldReader {
   explicit JsonFieldReader(const Checked& object, uint64_t most = kMaxCount)
       : object_(object), most_(most) {}
 
+  [[gnu::always_inline]] bool Has(std::string_view name, bool /*present*/) const {
+    return object_.Field(name).present();
+  }
   template <typename Number>
   void Count(std::string_view name, Number& number, uint64_t low = 0, uint64_t high = kMaxCount) {
     SetNumber(object_.Field(name).Uint(low, high == kMaxCount ? most_ : high), &number);
@@ -224,15 +229,15 @@ class JsonFieldReader {
 
  protected:
   const Checked& object() const { return object_; }
+  bool IsNull(std::string_view name) const {
+    const Checked field = object_.Field(name);
+    return field.present() && field.json()->is_null();
+  }
 
  private:
   template <typename Number>
   static constexpr int kDigits = 2 * sizeof(Number);
 
-  bool IsNull(std::string_view name) const {
-    const Checked field = object_.Field(name);
-    return field.present() && field.json()->is_null();
-  }
   template <typename Part>
   void ReadObject(const Checked& object, Part& part) const {
     JsonFieldReader fields(object, most_);

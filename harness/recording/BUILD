@@ -85,26 +85,10 @@ cc_library(
     srcs = ["input_text.cc"],
     hdrs = ["input_text.h"],
     deps = [
-        ":request_line",
         "//common/base",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "request_line",
-    srcs = ["request_line.cc"],
-    hdrs = ["request_line.h"],
-    deps = [
-        "//common/base",
-        "//common/json",
-        "//node/kv:command",
-        "//node/raft:types",
-        "//node/server:interface",
-        "//protocol",
         "//third_party:absl",
     ],
 )

@@ -4,8 +4,8 @@
 
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
-#include "harness/recording/request_line.h"
 #include "node/wire/peer/peer_codec.h"
+#include "protocol/request_codec.h"
 
 namespace tidemark::recording {
 namespace {
@@ -19,7 +19,7 @@ std::string NameOf(const raft::Snapshot& snapshot) {
 std::string InputText(const raft::NodeId& node, const server::Input& input) {
   return std::visit(
       Overloaded{
-          [&](const server::ClientRequest& request) { return RequestLine(node, request); },
+          [&](const server::ClientRequest& request) { return wire::RequestLine(node, request); },
           [](const server::PeerMessage& message) {
             std::string line;
             wire::AppendPeerMessage(message, &line);

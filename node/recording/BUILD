@@ -26,8 +26,6 @@ bundled_library(
         "option_fields.h",
         "output_codec.cc",
         "recorder.cc",
-        "reply_fields.h",
-        "request_fields.h",
     ],
     hdrs = [
         "codec.h",

@@ -6,10 +6,10 @@
 #include "common/base/described.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
-#include "node/recording/request_fields.h"
 #include "node/server/io.h"
 #include "node/wire/peer/consensus_fields.h"
 #include "node/wire/peer/messages.h"
+#include "protocol/request_fields.h"
 
 namespace tidemark::raft {
 
@@ -66,6 +66,22 @@ template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, SliceAccepted> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, Stopping> /*no fields*/) {}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
+  auto& [client, request, in_session] = ref;
+  visit.OptionalText("client", client);
+  AsSigned{}(visit, "request", request);
+  visit.Bool("in_session", in_session);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
+  auto& [from, body, session] = request;
+  visit.Object("from", from);
+  DescribeAlternative(visit, "type", body, kRequests);
+  visit.OptionalObject("session", session);
+}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, PeerMessage> message) {

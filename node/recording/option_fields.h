@@ -5,11 +5,11 @@
 
 #include "common/base/described.h"
 #include "node/raft/raft.h"
-#include "node/recording/reply_fields.h"
-#include "node/recording/request_fields.h"
 #include "node/server/options.h"
 #include "node/server/server.h"
+#include "node/wire/peer/consensus_fields.h"
 #include "protocol/limits_fields.h"
+#include "protocol/reply_fields.h"
 
 namespace tidemark::raft {
 
@@ -21,9 +21,9 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
          adapts] = options;
-  visit.Object("heartbeat", heartbeat);
-  visit.Object("election_timeout_min", election_timeout_min);
-  visit.Object("election_timeout_max", election_timeout_max);
+  AsMicros{}(visit, "heartbeat", heartbeat);
+  AsMicros{}(visit, "election_timeout_min", election_timeout_min);
+  AsMicros{}(visit, "election_timeout_max", election_timeout_max);
   visit.Bits("max_entries_per_message", max_entries_per_message);
   visit.Bits("max_bytes_per_message", max_bytes_per_message);
   visit.Bits("max_inflight_messages", max_inflight_messages);
@@ -41,7 +41,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   server::DescribeTexts(visit, "learners", learners);
   visit.Bits("heartbeats_to_catch_up", heartbeats_to_catch_up);
   visit.Bool("readmit", readmit);
-  visit.Object("readmit_interval", readmit_interval);
+  AsMicros{}(visit, "readmit_interval", readmit_interval);
   visit.Bits("newest_level", newest_level);
   if (HasVersion(visit, 2)) return visit.Bool("adapts", adapts);
   if constexpr (Visitor::kFills) adapts = false;
@@ -66,12 +66,12 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, snapshot_log_bytes,
          audit_interval, proved_reads, request_catch_up] = options;
   visit.Object("raft", raft);
-  visit.Object("bootstrap_delay", bootstrap_delay);
-  visit.OptionalObject("bootstrap_after", bootstrap_after);
+  AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
+  DescribeOptional(visit, "bootstrap_after", bootstrap_after, AsMicros{});
   visit.Bool("reads_in_order", reads_in_order);
-  visit.Object("follower_wait", follower_wait);
-  visit.Object("request_timeout", request_timeout);
-  visit.Object("open_outcome_kept", open_outcome_kept);
+  AsMicros{}(visit, "follower_wait", follower_wait);
+  AsMicros{}(visit, "request_timeout", request_timeout);
+  AsMicros{}(visit, "open_outcome_kept", open_outcome_kept);
   visit.Bits("max_open_requests", max_open_requests);
   visit.Bits("max_open_bytes", max_open_bytes);
   visit.Bits("answer_bytes_per_step", answer_bytes_per_step);
@@ -79,7 +79,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   visit.Bits("max_waiting_reads", max_waiting_reads);
   visit.Bits("max_waiting_bytes", max_waiting_bytes);
   visit.Bits("snapshot_log_bytes", snapshot_log_bytes);
-  visit.Object("audit_interval", audit_interval);
+  AsMicros{}(visit, "audit_interval", audit_interval);
   visit.Bool("proved_reads", proved_reads);
   visit.Bool("request_catch_up", request_catch_up);
 }

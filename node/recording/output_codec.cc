@@ -15,12 +15,25 @@
 #include "node/recording/bytes.h"
 #include "node/recording/codec.h"
 #include "node/recording/input_fields.h"
-#include "node/recording/reply_fields.h"
 #include "node/wire/disk/binary.h"
 #include "node/wire/disk/record_text.h"
 #include "node/wire/peer/peer_codec.h"
 #include "protocol/reply_codec.h"
+#include "protocol/reply_fields.h"
 #include "xxhash.h"
+
+namespace tidemark::server {
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Reply> reply) {
+  auto& [to, body, session, explanation] = reply;
+  visit.Object("to", to);
+  DescribeAlternative(visit, "type", body, kReplies);
+  visit.OptionalObject("session", session);
+  visit.OptionalObject("explanation", explanation);
+}
+
+}  // namespace tidemark::server
 
 namespace tidemark::recording {
 namespace {

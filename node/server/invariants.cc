@@ -45,6 +45,7 @@ bool ComesOfState(Reason reason) {
     case Reason::kStateDiverged:
     case Reason::kNoQuorum:
     case Reason::kRemoved:
+    case Reason::kAccessDenied:
       return false;
   }
   return false;

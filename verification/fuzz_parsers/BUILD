@@ -13,7 +13,6 @@ cc_library(
         "//common/base",
         "//common/json",
         "//harness/recording:input_text",
-        "//harness/recording:request_line",
         "//node/net:access",
         "//node/net:hello",
         "//node/recording",

@@ -10,7 +10,6 @@
 #include "common/base/random.h"
 #include "common/json/parse.h"
 #include "harness/recording/input_text.h"
-#include "harness/recording/request_line.h"
 #include "node/net/clients/tokens.h"
 #include "node/net/peers/hello.h"
 #include "node/recording/codec.h"
@@ -18,6 +17,7 @@
 #include "node/wire/peer/frame.h"
 #include "node/wire/testing/random_messages.h"
 #include "protocol/reply_codec.h"
+#include "protocol/request_codec.h"
 #include "xxhash.h"
 
 namespace tidemark::fuzz_parsers {
@@ -87,7 +87,7 @@ void CheckRecorded(server::ClientRequest request) {
   const std::string recorded = Recorded(request);
   const absl::StatusOr<recording::StepInputs> read = recording::ReadInputs(recorded);
   TM_ASSERT(read.ok() && Recorded(read->inputs.front()) == recorded);
-  const std::string line = RequestLine("n1", request);
+  const std::string line = wire::RequestLine("n1", request);
   const wire::ClientLine again = wire::DecodeClientLine(line, /*truncated=*/false, kOptions);
   const auto* const same = std::get_if<server::ClientRequest>(&again.message);
   TM_ASSERT(same != nullptr && Recorded(*same) == recorded);

@@ -143,7 +143,6 @@ bundled_library(
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats:jsonl",
-        "//harness/recording:request_line",
         "//node/kv:command",
         "//node/raft",
         "//node/raft:types",

@@ -10,10 +10,10 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "harness/check/formats/jsonl.h"
-#include "harness/recording/request_line.h"
 #include "node/events/words.h"
 #include "node/wire/peer/peer_codec.h"
 #include "protocol/reply_codec.h"
+#include "protocol/request_codec.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -58,7 +58,7 @@ void TranscriptRecorder::Note(const std::string& text) {
 
 void TranscriptRecorder::Requested(int64_t now_us, int node, const server::ClientRequest& request) {
   Advance(now_us);
-  PrintMessage(RequestLine(Concat("n", node + 1), request), Concat(now_us));
+  PrintMessage(wire::RequestLine(Concat("n", node + 1), request), Concat(now_us));
 }
 
 void TranscriptRecorder::Replied(int64_t now_us, int node, const server::Reply& reply) {

@@ -17,18 +17,11 @@
 #include "node/raft/messages.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
+#include "protocol/client_fields.h"
 #include "protocol/limits_fields.h"
 #include "protocol/membership_fields.h"
 
 namespace tidemark::raft {
-
-// Returns whether `visit` has the fields that came with this version of the messages. Only bytes
-// have versions. In JSON such fields are optional.
-template <typename Visitor>
-bool HasVersion(const Visitor& visit, uint8_t version) {
-  if constexpr (requires { visit.version(); }) return visit.version() >= version;
-  return true;
-}
 
 // --- Cases --------------------------------------------------------------------------------------
 

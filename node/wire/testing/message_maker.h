@@ -41,6 +41,7 @@ class MessageMaker {
     ok_ = ok_before;
   }
 
+  bool Has(std::string_view /*name*/, bool /*present*/) { return Coin(); }
   template <typename Number>
   void Count(std::string_view /*name*/, Number& number, uint64_t low = 0,
              uint64_t high = kMaxCount) {

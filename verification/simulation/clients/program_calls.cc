@@ -115,32 +115,32 @@ void Programs::Finish(Program* program, const client::CallResult& result) {
     if (writes) pending.session->unsettled = Unsettled{*result.write, pending.value};
     return;
   }
-  const wire::Json& body = attempts.reply->body;
-  if (client::IsVerdict(body)) return Refused(program, pending, body);
+  const server::Reply& reply = attempts.reply->typed;
+  if (client::IsVerdict(reply)) return Refused(program, pending, reply);
   if (pending.function == Function::kStatus) {
-    if (!client::IsError(body)) ++counters_.statuses;
+    if (!client::IsError(reply)) ++counters_.statuses;
     return;
   }
   // The leader refuses such a change by who answers it, before the state is looked at.
-  if (client::StringOf(body, "reason") == "no_quorum") return;
-  if (client::HasSeenTheState(body)) Served(pending, body);
+  if (client::IsError(reply) && client::ErrorIn(reply)->reason == server::Reason::kNoQuorum) return;
+  if (client::HasSeenTheState(reply)) Served(pending, reply);
 }
 
 // Most sessions go on, since another node may still serve them.
-void Programs::Refused(Program* program, const Pending& pending, const wire::Json& body) {
+void Programs::Refused(Program* program, const Pending& pending, const server::Reply& reply) {
   ++counters_.refused;
   if (!may_be_refused_) {
     return Fail(pending, "true tokens are taken",
-                Concat("got the error: ", client::StringOf(body, "text")));
+                Concat("got the error: ", client::ErrorTextIn(reply)));
   }
   if (!Roll(world_.chance, 100)) return;
   std::replace(program->sessions.begin(), program->sessions.end(), pending.session,
                std::make_shared<Session>());
 }
 
-void Programs::Served(const Pending& pending, const wire::Json& body) {
+void Programs::Served(const Pending& pending, const server::Reply& reply) {
   ++counters_.served;
-  const std::optional<client::Token> token = client::TokenOf(body);
+  const std::optional<client::Token>& token = reply.session;
   // A forced cluster tells the outcome of a write of its predecessor, whose session it refuses.
   const bool forced = may_be_refused_ && !world_.plan.rewinds;
   if (!token && forced && pending.function == Function::kWrite) return;
@@ -158,16 +158,17 @@ void Programs::Served(const Pending& pending, const wire::Json& body) {
                        ", which lacks the entry that its session had seen at index ", seen.index));
   }
   if (pending.function == Function::kRead || pending.function == Function::kRywRead) {
-    CheckRead(pending, body, *place);
-  } else if (const std::optional<uint64_t> index = client::UintOf(body, "commit_index")) {
-    if (pending.function != Function::kChange) CheckWrite(pending, *index, *place);
+    CheckRead(pending, reply, *place);
+  } else if (const uint64_t index = client::CommitIndexIn(reply); index != 0) {
+    if (pending.function != Function::kChange) CheckWrite(pending, index, *place);
   }
   See(*place, &pending.session->seen);
 }
 
-void Programs::CheckRead(const Pending& pending, const wire::Json& body, Place place) {
-  const wire::Json* const value = body.Find("value");
-  const std::string read = value == nullptr ? "missing" : value->Canonical();
+void Programs::CheckRead(const Pending& pending, const server::Reply& reply, Place place) {
+  std::string read = "missing";
+  if (const auto* ok = std::get_if<server::ReadOk>(&reply.body)) read = ok->value;
+  if (const auto* ok = std::get_if<server::RywReadOk>(&reply.body)) read = ok->value;
   const std::string then =
       world_.histories->Execute(place).ValueAt(pending.key, place.index).value_or("missing");
   if (read == then) return;

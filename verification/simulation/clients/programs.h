@@ -132,9 +132,9 @@ class Programs {
   client::Call DrawCall(Pending* pending, Random* random) const;
   client::AttemptsPlan DrawAttempts(Random* random) const;
   void Finish(Program* program, const client::CallResult& result);
-  void Refused(Program* program, const Pending& pending, const wire::Json& body);
-  void Served(const Pending& pending, const wire::Json& body);
-  void CheckRead(const Pending& pending, const wire::Json& body, Place place);
+  void Refused(Program* program, const Pending& pending, const server::Reply& reply);
+  void Served(const Pending& pending, const server::Reply& reply);
+  void CheckRead(const Pending& pending, const server::Reply& reply, Place place);
   void CheckWrite(const Pending& pending, uint64_t index, Place place);
   void See(Place place, std::vector<Place>* seen) const;
   void Fail(const Pending& pending, const char* check, const std::string& text) const;

@@ -1,0 +1,72 @@
+// The visitor (common/base/described.h) that writes the JSON of requests and replies. Its readers
+// are in request_codec.cc and reply_reader.cc: a node refuses what is wrong in a request, and a
+// client takes what it understands of a reply.
+#ifndef TIDEMARK_PROTOCOL_CLIENT_JSON_H_
+#define TIDEMARK_PROTOCOL_CLIENT_JSON_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/json/fields.h"
+#include "common/json/object_writer.h"
+#include "protocol/command.h"
+#include "protocol/txn_codec.h"
+
+namespace tidemark::wire {
+
+class ClientJsonWriter : public JsonFieldWriter {
+ public:
+  static constexpr bool kOfClients = true;
+
+  explicit ClientJsonWriter(ObjectWriter* object, bool stock = false)
+      : JsonFieldWriter(object), stock_(stock) {}
+
+  // Whether only the fields that Maelstrom's own schemas allow may be written.
+  bool stock() const { return stock_; }
+
+  void Signed(std::string_view name, int64_t number, int64_t /*low*/, int64_t /*high*/) {
+    object()->Integer(name, number);
+  }
+  // Returns whether the field is null and not `known`. Otherwise the caller describes it.
+  bool Null(std::string_view name, bool known) {
+    if (!known) object()->StringOrNull(name, "");
+    return !known;
+  }
+  // A case of an enumeration, which `spell` gives a word. The values behind the last one have none.
+  template <typename Enum>
+  void Spelled(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {
+    object()->Word(name, spell(value));
+  }
+  template <typename Part>
+  void Object(std::string_view name, const Part& part) {
+    object()->Open(name);
+    Describe(*this, part);
+    object()->Close();
+  }
+  template <typename Part>
+  void Rows(std::string_view name, const std::vector<Part>& parts) {
+    std::string* const out = object()->Begin(name);
+    std::string_view separator = "[";
+    for (const Part& part : parts) {
+      out->append(std::exchange(separator, ", "));
+      ObjectWriter row(out);
+      ClientJsonWriter fields(&row);
+      Describe(fields, part);
+      row.Close();
+    }
+    out->append(parts.empty() ? "[]" : "]");
+  }
+  void Rows(std::string_view name, const std::vector<kv::TxnOp>& ops) {
+    AppendTxnOps(ops, object()->Begin(name));
+  }
+
+ private:
+  bool stock_;
+};
+
+}  // namespace tidemark::wire
+
+#endif  // TIDEMARK_PROTOCOL_CLIENT_JSON_H_

@@ -1,0 +1,361 @@
+// The descriptions (common/base/described.h) of replies to clients. Their JSON, as nodes write it
+// and clients read it, and their bytes in recordings follow from these.
+#ifndef TIDEMARK_PROTOCOL_REPLY_FIELDS_H_
+#define TIDEMARK_PROTOCOL_REPLY_FIELDS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <variant>
+#include <vector>
+
+#include "common/base/described.h"
+#include "protocol/client_fields.h"
+#include "protocol/command_fields.h"
+#include "protocol/reply_words.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+
+// --- Kinds of fields ----------------------------------------------------------------------------
+
+// An enumeration of reply_words.h: its word in JSON, its value in bytes.
+struct AsSpelled {
+  template <typename Visitor, typename Enum>
+  void operator()(Visitor& visit, std::string_view name, Enum& value) const {
+    std::string_view (*const spell)(std::remove_const_t<Enum>) = wire::Spelled;
+    if constexpr (OfClients<Visitor>) {
+      visit.Spelled(name, value, spell);
+    } else {
+      auto number = static_cast<uint64_t>(value);
+      visit.Count(name, number, 0, INT32_MAX);
+      if constexpr (Visitor::kFills) {
+        value = static_cast<Enum>(number);
+        if (spell(value).empty()) visit.Refuse(name, "a known case", number);
+      }
+    }
+  }
+};
+
+// Such an enumeration, which keeps its default if a later release has sent another word.
+void DescribeIfKnown(auto& visit, std::string_view name, auto& value) {
+  Understands(visit, [&] { AsSpelled{}(visit, name, value); });
+}
+
+// As DescribeOptional, but clients get a null instead of nothing.
+template <typename Visitor>
+void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
+  if constexpr (OfClients<Visitor>) {
+    if (visit.Null(name, optional.has_value())) return;
+  }
+  DescribeOptional(visit, name, optional, as);
+}
+
+// Names of nodes, which clients are told only if there are any.
+template <typename Visitor>
+void DescribeTexts(Visitor& visit, std::string_view name,
+                   Given<Visitor, std::vector<raft::NodeId>> texts) {
+  if constexpr (OfClients<Visitor>) {
+    if (visit.Has(name, !texts.empty())) visit.Names(name, texts);
+  } else {
+    constexpr uint64_t kMost = 1'000;  // a cluster has fewer nodes
+    size_t size = texts.size();
+    visit.Count(name, size, 0, kMost);
+    if constexpr (Visitor::kFills) texts.resize(size);
+    for (auto& text : texts) visit.OptionalText(name, text);
+  }
+}
+
+template <typename Visitor>
+void DescribeCode(Visitor& visit, Given<Visitor, ErrorCode> code) {
+  auto number = Visitor::kFills ? uint64_t{0} : static_cast<uint64_t>(code);
+  visit.Count("code", number, 0, INT32_MAX);
+  if constexpr (Visitor::kFills) code = static_cast<ErrorCode>(number);
+}
+
+void DescribeCommitIndex(auto& visit, auto& index) {
+  if constexpr (requires { visit.stock(); }) {
+    if (visit.stock()) return;
+  }
+  visit.Count("commit_index", index);
+}
+
+// --- How a ryw_read was served ------------------------------------------------------------------
+
+constexpr Word WordOf(const ServedByFollower*) { return {1, "follower"}; }
+constexpr Word WordOf(const ServedByLeader*) { return {2, "leader"}; }
+inline constexpr Alternatives<Served> kServed([](const auto* by) { return WordOf(by); });
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ServedByFollower> served) {
+  auto& [served_by, applied_index, waited_ms, proved_index] = served;
+  visit.Name("served_by", served_by);
+  visit.Count("follower_applied_index", applied_index);
+  if (!OfClients<Visitor>) AsSigned{}(visit, "waited_ms", waited_ms);
+  DescribeOptional(visit, "proved_index", proved_index, AsCount{});
+  if constexpr (OfClients<Visitor>) {
+    AsSigned{}(visit, "waited_ms", waited_ms);
+    if constexpr (!Visitor::kFills) {
+      const Reason proved = Reason::kProvedByToken;
+      if (proved_index) AsSpelled{}(visit, "reason", proved);
+    }
+  }
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ServedByLeader> served) {
+  auto& [served_by, reason] = served;
+  visit.Name("served_by", served_by);
+  DescribeIfKnown(visit, "reason", reason);
+}
+
+// In JSON its fields are among those of the reply.
+struct AsServed {
+  template <typename Visitor>
+  void operator()(Visitor& visit, std::string_view name, Given<Visitor, Served> served) const {
+    if constexpr (!OfClients<Visitor>) return DescribeAlternative(visit, name, served, kServed);
+    if constexpr (Visitor::kFills) {
+      if (!Says(visit, "follower_applied_index", true)) served = ServedByLeader();
+    }
+    std::visit([&visit](auto& by) { Describe(visit, by); }, served);
+  }
+};
+
+// Returns whether the JSON of `served` has a reason.
+inline bool SaysWhy(const Served& served) {
+  const auto* follower = std::get_if<ServedByFollower>(&served);
+  return follower == nullptr || follower->proved_index.has_value();
+}
+
+// --- Replies ------------------------------------------------------------------------------------
+
+// The name is the `type`, except that a ChangeMemberOk has that of its request and "_ok".
+constexpr Word WordOf(const EchoOk*) { return {1, "echo_ok"}; }
+constexpr Word WordOf(const ReadOk*) { return {2, "read_ok"}; }
+constexpr Word WordOf(const WriteOk*) { return {3, "write_ok"}; }
+constexpr Word WordOf(const CasOk*) { return {4, "cas_ok"}; }
+constexpr Word WordOf(const DeleteOk*) { return {5, "delete_ok"}; }
+constexpr Word WordOf(const TxnOk*) { return {6, "txn_ok"}; }
+constexpr Word WordOf(const OpenOk*) { return {7, "open_ok"}; }
+constexpr Word WordOf(const FateOk*) { return {8, "fate_ok"}; }
+constexpr Word WordOf(const RywReadOk*) { return {9, "ryw_read_ok"}; }
+constexpr Word WordOf(const StatusOk*) { return {10, "status_ok"}; }
+constexpr Word WordOf(const ChangeMemberOk*) { return {11, "change_member_ok"}; }
+constexpr Word WordOf(const TransferOk*) { return {12, "transfer_leader_ok"}; }
+constexpr Word WordOf(const MembersOk*) { return {13, "members_ok"}; }
+constexpr Word WordOf(const Error*) { return {14, "error"}; }
+inline constexpr Alternatives<ReplyBody> kReplies([](const auto* reply) { return WordOf(reply); });
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, EchoOk> ok) {
+  auto& [echo] = ok;
+  visit.Value("echo", echo);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ReadOk> ok) {
+  auto& [value] = ok;
+  visit.Value("value", value);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, RywReadOk> ok) {
+  auto& [value, served] = ok;
+  visit.Value("value", value);
+  AsServed{}(visit, "served", served);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, WriteOk> ok) {
+  auto& [commit_index] = ok;
+  DescribeCommitIndex(visit, commit_index);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, CasOk> ok) {
+  auto& [commit_index] = ok;
+  DescribeCommitIndex(visit, commit_index);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, DeleteOk> ok) {
+  auto& [commit_index] = ok;
+  DescribeCommitIndex(visit, commit_index);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, TxnOk> ok) {
+  auto& [ops, commit_index] = ok;
+  visit.Rows("txn", ops);
+  DescribeCommitIndex(visit, commit_index);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ChangeMemberOk> ok) {
+  auto& [change, commit_index, changing] = ok;
+  if (!OfClients<Visitor>) DescribeCase(visit, "change", change, kv::kMemberChanges);
+  DescribeCommitIndex(visit, commit_index);
+  DescribeFlag(visit, "changing", changing);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, TransferOk> ok) {
+  auto& [leader] = ok;
+  visit.Name("leader", leader);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, OpenOk> ok) {
+  auto& [client, key] = ok;
+  visit.Count("client", client);
+  visit.Bits("key", key);
+}
+
+// Clients are told a refusal as the code and the reason of the error that the write got.
+template <typename Visitor>
+void DescribeAsError(Visitor& visit, Given<Visitor, kv::Fated::Refusal> refusal) {
+  Error told = Visitor::kFills ? Error() : wire::ErrorOf(refusal);
+  DescribeCode(visit, told.code);
+  DescribeOptional(visit, "reason", told.reason, AsSpelled{});
+  if constexpr (Visitor::kFills) {
+    if (!told.reason && visit.Has("reason", false)) return;  // one of a later release
+    for (size_t i = 0; i < kv::kRefusals.words().names.size(); ++i) {
+      if (wire::ErrorOf(kv::kRefusals[i]) == told) refusal = kv::kRefusals[i];
+    }
+  }
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, FateOk> ok) {
+  auto& [fate] = ok;
+  if constexpr (OfClients<Visitor>) {
+    auto& [kind, commit_index, refusal] = fate;
+    DescribeCase(visit, "outcome", kind, kv::kFates);
+    if (kind == kv::Fated::Kind::kCommitted) visit.Count("commit_index", commit_index);
+    if (kind == kv::Fated::Kind::kRefused) DescribeAsError(visit, refusal);
+  } else {
+    visit.Object("fate", fate);
+  }
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PeerProgress> progress) {
+  auto& [peer, match_index, counts, rolled_back] = progress;
+  visit.Name("node_id", peer.id);
+  visit.IdentityOrNull("incarnation", peer.incarnation);
+  visit.Count("match_index", match_index);
+  visit.Bool("counts", counts);
+  DescribeFlag(visit, "rolled_back", rolled_back);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
+  auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
+         peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version] =
+      status;
+  visit.Name("node_id", node.id);
+  visit.Identity("incarnation", node.incarnation);
+  visit.IdentityOrNull("cluster", cluster);
+  DescribeIfKnown(visit, "role", role);
+  const bool is_format_3 = !HasVersion(visit, 2);
+  if constexpr (Visitor::kFills) {
+    visit.Bool("unlisted", unlisted);
+  } else {
+    // In recordings of format 3 only a node with a log is unlisted.
+    visit.Bool("unlisted", unlisted && (!is_format_3 || last_index));
+  }
+  if (OfClients<Visitor>) visit.Bool("learner", learner);
+  visit.Count("term", term);
+  visit.NameOrNull("leader", leader);
+  visit.Count("last_index", last_index);
+  visit.Count("commit_index", commit_index);
+  visit.Count("applied_index", applied_index);
+  visit.Rows("peers", peers);
+  // A recording is rerun by later versions too.
+  if (OfClients<Visitor>) visit.Name("version", version);
+  AsSigned{}(visit, "uptime_ms", uptime_ms);
+  visit.Count("rejected_messages", rejected_messages);
+  if (Says(visit, "snapshot_index", snapshot_index.value() != 0)) {
+    visit.Count("snapshot_index", snapshot_index);
+  }
+  DescribeFlag(visit, "diverged", diverged);
+  DescribeTexts(visit, "bootstrap_awaits", awaits);
+  if (!OfClients<Visitor> && !is_format_3) visit.Bool("learner", learner);
+}
+
+template <typename Visitor>
+void DescribeRole(Visitor& visit, std::string_view name,
+                  Given<Visitor, std::optional<MemberRole>> role) {
+  const auto as_role = [](auto& fields, std::string_view key, auto& one) {
+    DescribeCase(fields, key, one, kMemberRoles);
+  };
+  if constexpr (OfClients<Visitor> && !Visitor::kFills) {
+    if (!role) return visit.Name(name, "none");
+  }
+  DescribeOptional(visit, name, role, as_role);  // to a reader, "none" is no role that it knows
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, MemberState> member) {
+  auto& [node, role, wanted, peer_address, client_address] = member;
+  visit.Name("node", node);
+  DescribeRole(visit, "role", role);
+  if (Says(visit, "wanted", wanted != role)) {
+    DescribeRole(visit, "wanted", wanted);
+  } else if constexpr (Visitor::kFills) {
+    wanted = role;
+  }
+  visit.OptionalText("peer", peer_address);
+  visit.OptionalText("client", client_address);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, MembersOk> ok) {
+  auto& [changed_at, changing, leader, members] = ok;
+  visit.Count("changed_at", changed_at);
+  visit.Bool("changing", changing);
+  visit.OptionalText("leader", leader);
+  visit.Rows("members", members);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Error> error) {
+  auto& [code, text, served, reason, limit, leader, applied_index, need, write_id, retry_after_ms,
+         awaits] = error;
+  DescribeCode(visit, code);
+  OfClients<Visitor> ? visit.Name("text", text) : visit.OptionalText("text", text);
+  DescribeOptional(visit, "served_by", served, AsServed{});
+  if (!OfClients<Visitor> || !served || !SaysWhy(*served)) {
+    DescribeOptional(visit, "reason", reason, AsSpelled{});
+  }
+  DescribeOptional(visit, "limit", limit,
+                   [](auto& fields, std::string_view, auto& one) { Describe(fields, one); });
+  visit.OptionalText("leader", leader);
+  DescribeOptional(visit, "applied_index", applied_index, AsCount{});
+  DescribeOptional(visit, "need", need, AsCount{});
+  DescribeOptional(visit, "write_id", write_id, AsObject{});
+  DescribeOptional(visit, "retry_after_ms", retry_after_ms, AsSigned{});
+  DescribeTexts(visit, "awaits", awaits);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Explanation> explanation) {
+  auto& [decision, applied_index, need, last_index, entry_in_log, round_trip, entries_per_second,
+         expected_wait, expected_redirect] = explanation;
+  AsSpelled{}(visit, "decision", decision);
+  visit.Count("applied_index", applied_index);
+  visit.Count("need", need);
+  visit.Count("last_index", last_index);
+  visit.Bool("entry_in_log", entry_in_log);
+  DescribeOrNull(visit, "round_trip_us", round_trip, AsMicros{});
+  DescribeOrNull(visit, "entries_per_second", entries_per_second, AsSigned{});
+  DescribeOrNull(visit, "expected_wait_us", expected_wait, AsMicros{});
+  DescribeOrNull(visit, "expected_redirect_us", expected_redirect, AsMicros{});
+}
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_PROTOCOL_REPLY_FIELDS_H_

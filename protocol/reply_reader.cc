@@ -1,0 +1,137 @@
+// Reads replies for clients: ReadReply of reply_codec.h.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/described.h"
+#include "common/json/checked.h"
+#include "common/json/fields.h"
+#include "common/json/json.h"
+#include "common/json/view.h"
+#include "protocol/reply_codec.h"
+#include "protocol/reply_fields.h"
+#include "protocol/request_fields.h"
+#include "protocol/session_codec.h"
+#include "protocol/txn_codec.h"
+
+namespace tidemark::wire {
+namespace {
+
+// Nodes of other releases have other fields, so one that is missing or wrong is empty or zero. Only
+// a value, a case and a secret have no such substitute.
+class ReplyReader : public JsonFieldReader {
+ public:
+  static constexpr bool kOfClients = true;
+
+  ReplyReader(const Checked& object, bool* understood)
+      : JsonFieldReader(object), understood_(understood) {}
+
+  bool Try(const auto& describe) {
+    const bool before = std::exchange(*understood_, true);
+    describe();
+    return std::exchange(*understood_, before);
+  }
+  void Signed(std::string_view name, int64_t& number, int64_t low, int64_t high) {
+    const Checked field = object().Field(name);
+    if (field.present()) number = std::clamp(field.json()->AsInt64().value_or(0), low, high);
+  }
+  bool Null(std::string_view name, bool /*known*/) const { return IsNull(name); }
+  void Value(std::string_view name, std::string& canonical) {
+    JsonFieldReader::Value(name, canonical);
+    if (canonical.empty()) *understood_ = false;
+  }
+  void Bits(std::string_view name, uint64_t& bits) {
+    const JsonView* const field = object().Field(name).json();
+    Problem problem;
+    if (field != nullptr) bits = Checked(*field, &problem).Hex(2 * sizeof bits);
+    if (field == nullptr || problem.found()) *understood_ = false;
+  }
+  void Choice(std::string_view name, size_t& chosen, const Words& words) {
+    JsonFieldReader::Choice(name, chosen, words);
+    if (object().Field(name).Text() != words.names[chosen]) *understood_ = false;
+  }
+  template <typename Enum>
+  void Spelled(std::string_view name, Enum& value, std::string_view (*spell)(Enum)) {
+    const std::string_view word = object().Field(name).Text();
+    int at = 0;
+    while (!spell(Enum{at}).empty() && spell(Enum{at}) != word) ++at;
+    if (spell(Enum{at}).empty()) {
+      *understood_ = false;
+    } else {
+      value = Enum{at};
+    }
+  }
+  void Names(std::string_view name, std::vector<std::string>& nodes) {
+    ForItems(name, [&](const Checked& item) { nodes.push_back(item.Name()); });
+  }
+  void Object(std::string_view name, auto& part) { Read(object().Field(name), part); }
+  template <typename Part>
+  void Rows(std::string_view name, std::vector<Part>& parts) {
+    ForItems(name, [&](const Checked& item) { Read(item, parts.emplace_back()); });
+  }
+  void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
+    const Checked field = object().Field(name);
+    if (!field.present()) return;
+    Problem problem;
+    ops = DecodeTxnOps(Checked(*field.json(), &problem), TxnValues::kOfAll);
+    if (problem.found()) *understood_ = false;
+  }
+
+ private:
+  void Read(const Checked& json, auto& part) {
+    ReplyReader fields(json, understood_);
+    Describe(fields, part);
+  }
+  void ForItems(std::string_view name, const auto& read) {
+    const Checked list = object().Field(name);
+    if (!list.present() || !list.json()->is_array()) return;
+    for (size_t i = 0; i < list.json()->items().size(); ++i) read(list.Item(i));
+  }
+
+  bool* understood_;
+};
+
+// Makes `body` an empty reply of this type. Returns false if there is none.
+bool BeginReplyOf(std::string_view type, server::ReplyBody* body) {
+  const auto names = server::kReplies.words().names;
+  if (const auto found = std::find(names.begin(), names.end(), type); found != names.end()) {
+    server::kReplies.Emplace(static_cast<size_t>(found - names.begin()), body);
+    return true;
+  }
+  for (size_t i = 0; i < kv::kMemberChanges.words().names.size(); ++i) {
+    if (type != Concat(server::TypeOf(kv::kMemberChanges[i]), "_ok")) continue;
+    *body = server::ChangeMemberOk{kv::kMemberChanges[i]};
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::optional<server::Reply> ReadReply(const Json& body) {
+  const JsonViews views = ViewsOf(body);
+  Problem ignored;
+  const Checked json(views.root(), &ignored);
+  server::Reply reply;
+  bool understood = BeginReplyOf(json.Field("type").Text(), &reply.body);
+  if (!understood) return std::nullopt;
+  ReplyReader fields(json, &understood);
+  std::visit([&fields](auto& part) { Describe(fields, part); }, reply.body);
+  DescribeOptional(fields, "explain", reply.explanation, AsObject{});
+  // A part of a token would claim something else than the node has said.
+  if (const JsonView* const session = views.root().Find("session")) {
+    Problem problem;
+    reply.session = DecodeSession(Checked(*session, &problem), kMaxSafeInteger);
+    if (problem.found()) reply.session.reset();
+  }
+  return understood ? std::optional(std::move(reply)) : std::nullopt;
+}
+
+}  // namespace tidemark::wire
