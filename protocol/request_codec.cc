@@ -25,6 +25,7 @@
 #include "protocol/request_fields.h"
 #include "protocol/requests.h"
 #include "protocol/session_codec.h"
+#include "protocol/session_text.h"
 #include "protocol/txn_codec.h"
 
 namespace tidemark::wire {
@@ -193,6 +194,24 @@ bool IsKnown(const RequestType& type, Source source) {
   return false;
 }
 
+// Reads a session token as clients print it.
+void TakeSessionText(const Checked& session, server::ClientRequest* request) {
+  const std::string_view text = session.json()->string_value();
+  // To take only the newest would hide that a restore has lost what another one has seen.
+  if (HasSeveralTokens(text)) {
+    return session.Complain(
+        "a request takes one session token, and this text has several: let the client that wrote "
+        "it make one more request, or send each of them in a read, oldest first");
+  }
+  uint64_t up_to = 0;
+  const absl::StatusOr<kv::Session> token = ParseSessionText(text, &up_to);
+  if (!token.ok()) return session.Complain(std::string(token.status().message()));
+  request->session = *token;
+  if (auto* const read = std::get_if<server::RywReadRequest>(&request->body)) {
+    read->last_write_index = std::max(read->last_write_index, raft::Index(up_to));
+  }
+}
+
 void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
   ClientJsonWriter fields(body);
   const auto write = [&](const auto& part) {
@@ -225,7 +244,11 @@ server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked
   const Checked session = body.Field("session");
   if (!session.present() || (type.traits & kTakesSession) == 0) return request;
   request.from.in_session = true;
-  request.session = DecodeClientSession(session);
+  if (session.json()->is_string()) {
+    TakeSessionText(session, &request);
+  } else {
+    request.session = DecodeClientSession(session);
+  }
   return request;
 }
 

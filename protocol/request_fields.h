@@ -77,7 +77,10 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
   auto& [key, last_write_index, prefer_follower, max_wait, explain] = read;
   visit.Value("key", key);
-  visit.Count("last_write_index", last_write_index);
+  // A session says what the client has seen, too.
+  if (Says(visit, "last_write_index", true) || !Says(visit, "session", false)) {
+    visit.Count("last_write_index", last_write_index);
+  }
   // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
   if constexpr (Visitor::kFills) prefer_follower = true;
   if (Says(visit, "prefer_follower", true)) visit.Bool("prefer_follower", prefer_follower);

@@ -1,7 +1,9 @@
 #include "protocol/session_text.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,6 +45,19 @@ std::string Hex(uint64_t number, int digits) {
   return text;
 }
 
+// Returns the position after the number that is at `begin`.
+size_t EndOfNumber(std::string_view text, size_t begin) {
+  return std::min(text.find_first_not_of("0123456789", begin), text.size());
+}
+
+// Returns nullopt if `text` is not spelled as ToText would spell it.
+std::optional<uint64_t> ParseIndex(std::string_view text) {
+  uint64_t index = 0;
+  std::from_chars(text.data(), text.data() + text.size(), index);
+  return text == Concat(index) && index <= uint64_t{kMaxSafeInteger} ? std::optional(index)
+                                                                     : std::nullopt;
+}
+
 absl::Status NotASession(std::string_view why) {
   return absl::InvalidArgumentError(
       Concat("a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; ", why));
@@ -50,17 +65,19 @@ absl::Status NotASession(std::string_view why) {
 
 }  // namespace
 
-void AppendSessionText(const kv::Session& session, std::string* out) {
-  ConcatTo(out, Hex(session.cluster, 8), ":", session.index, ":", session.term, ":",
-           Hex(session.stamp, 8));
+void AppendSessionText(const kv::Session& session, std::string* out, uint64_t up_to) {
+  ConcatTo(out, Hex(session.cluster, 8), ":", session.index);
+  if (up_to > session.index) ConcatTo(out, "-", up_to);
+  ConcatTo(out, ":", session.term, ":", Hex(session.stamp, 8));
 }
 
 absl::StatusOr<kv::Session> ParseSessionText(std::string_view text) {
-  const std::vector<std::string_view> parts = SplitAtColons(text);
-  if (parts.size() != 4) {
-    return NotASession(Concat("got ", parts.size(), parts.size() == 1 ? " part: " : " parts: ",
+  const auto count = std::count(text.begin(), text.end(), ':') + 1;
+  if (count != 4) {
+    return NotASession(Concat("got ", count, count == 1 ? " part: " : " parts: ",
                               Shortened(Json::String(std::string(text)).Canonical())));
   }
+  const std::vector<std::string_view> parts = SplitAtColons(text);
   absl::StatusOr<kv::Session> session =
       SessionOf(Json::Object({{"cluster", Json::String(std::string(parts[0]))},
                               {"index", NumberOrText(parts[1])},
@@ -68,6 +85,23 @@ absl::StatusOr<kv::Session> ParseSessionText(std::string_view text) {
                               {"stamp", Json::String(std::string(parts[3]))}}));
   if (!session.ok()) return NotASession(std::string(session.status().message()));
   return session;
+}
+
+absl::StatusOr<kv::Session> ParseSessionText(std::string_view text, uint64_t* up_to) {
+  const size_t dash = EndOfNumber(text, text.find(':') + 1);
+  if (!text.substr(dash).starts_with('-')) return ParseSessionText(text);
+  const size_t end = std::min(text.find(':', dash), text.size());
+  absl::StatusOr<kv::Session> token =
+      ParseSessionText(Concat(text.substr(0, dash), text.substr(end)));
+  if (!token.ok()) return token;
+  const std::string_view after_dash = text.substr(dash + 1, end - dash - 1);
+  *up_to = ParseIndex(after_dash).value_or(0);
+  if (*up_to > token->index) return token;
+  return absl::InvalidArgumentError(
+      Concat("in a session such as 9f3a1c20:12-15:2:5be1c09a the second index must be a number "
+             "above the first one, ",
+             token->index, ", and at most 2^53-1, not ",
+             Shortened(Json::String(std::string(after_dash)).Canonical())));
 }
 
 Json SessionJson(const kv::Session& session) {

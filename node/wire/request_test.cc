@@ -291,6 +291,25 @@ TEST(Session, SaysWhatTheClientHasSeen) {
   }
 }
 
+TEST(Session, MayBeTheTextThatClientsPrint) {
+  const SessionKey token{kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}};
+  for (const auto& [body, expected] : TakersOfSessions()) {
+    ExpectRequest(Concat(body, R"(, "session": "9f3a1c20:12:2:5be1c09a")"), expected, token);
+  }
+  const std::string read = R"("type": "ryw_read", "key": 1, "session": )";
+  const auto at = [](uint64_t index) {
+    return server::RywReadRequest{"1", raft::Index(index), true};
+  };
+  ExpectRequest(read + "{}", at(0), SessionKey{});
+  ExpectRequest(read + R"("9f3a1c20:12:2:5be1c09a")", at(0), token);
+  ExpectRequest(read + R"("9f3a1c20:12-15:2:5be1c09a")", at(15), token);
+  ExpectRequest(read + R"("9f3a1c20:12-15:2:5be1c09a", "last_write_index": 16)", at(16), token);
+  for (const std::string_view text : {"", "12", "9f3a1c20:12:2:5be1c09", "9f3a1c20:12-3:2:5be1c09a",
+                                      "2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee"}) {
+    EXPECT_TRUE(TextOf(Concat(read, "\"", text, "\"")).starts_with("body.session: ")) << text;
+  }
+}
+
 TEST(Session, HasNumbersThatJsonCarriesAndMayHaveKeysOfLaterVersions) {
   ExpectRequest(
       R"("type": "read", "key": 1, "session": {"stamp": "00000000", "term": 9007199254740991, )"
@@ -304,8 +323,6 @@ TEST(Session, ThatIsNoneIsRefused) {
            {"null", "body.session: expected an object, got null"},
            {"[]", "body.session: expected an object, got []"},
            {"12", "body.session: expected an object, got 12"},
-           {R"("9f3a1c20:12:2:5be1c09a")",
-            R"(body.session: expected an object, got "9f3a1c20:12:2:5be1c09a")"},
            {R"({"index": 12})", kExpected + "cluster, term, stamp"},
            {R"({"cluster": "9f3a1c20", "index": 12, "term": 2})", kExpected + "stamp"},
            {R"({"token": 5})", kExpected + "cluster, index, term, stamp"},
