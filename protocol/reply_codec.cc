@@ -35,33 +35,45 @@ void AssertValid(const server::StatusOk& ok) {
   TM_ASSERT(ok.snapshot_index <= ok.applied_index);
 }
 
-// Writes what all replies have. More members of the body may follow. Then the body and the message
-// must be closed.
-void BeginReply(std::string_view src, const server::ClientRef& to, std::string_view type,
-                ObjectWriter* message) {
-  if (!to.client.empty()) {
+// Writes what all replies begin with. More members may follow, and then EndReply. `to` is null if
+// it is not known which request is answered.
+void BeginReply(std::string_view src, const server::ClientRef* to, std::string_view type,
+                ObjectWriter* message, bool bare = false) {
+  if (!bare) {
     // On a client's own connection, sender and receiver are left out.
-    message->String("src", src);
-    message->String("dest", to.client);
+    if (to != nullptr && !to->client.empty()) {
+      message->String("src", src);
+      message->String("dest", to->client);
+    }
+    message->Open("body");
   }
-  message->Open("body");
   message->Word("type", type);
-  message->Integer("in_reply_to", to.request);
+  if (to != nullptr) message->Integer("in_reply_to", to->request);
+}
+
+void BeginReply(std::string_view src, const server::ClientRef* to, std::string_view type,
+                ReplyNumber msg_id, ObjectWriter* message) {
+  BeginReply(src, to, type, message, /*bare=*/!msg_id);
+  if (msg_id) message->Integer("msg_id", *msg_id);
+}
+
+void EndReply(ReplyNumber msg_id, ObjectWriter* message) {
+  if (msg_id) message->Close();
+  message->Close();
 }
 
 }  // namespace
 
-void AppendReply(const raft::NodeId& src, int64_t msg_id, const server::Reply& reply, bool stock,
-                 std::string* out) {
+void AppendReply(const raft::NodeId& src, ReplyNumber msg_id, const server::Reply& reply,
+                 bool stock, std::string* out) {
   TM_ASSERT(!src.empty() || reply.to.client.empty());
   TM_ASSERT(!reply.session || reply.to.in_session);
   ObjectWriter body(out);
   if (const auto* change = std::get_if<server::ChangeMemberOk>(&reply.body)) {
-    BeginReply(src, reply.to, Concat(server::TypeOf(change->change), "_ok"), &body);
+    BeginReply(src, &reply.to, Concat(server::TypeOf(change->change), "_ok"), msg_id, &body);
   } else {
-    BeginReply(src, reply.to, server::kReplies.words().names[reply.body.index()], &body);
+    BeginReply(src, &reply.to, server::kReplies.words().names[reply.body.index()], msg_id, &body);
   }
-  body.Integer("msg_id", msg_id);
   // A client that sends a session knows all fields of the reply.
   ClientJsonWriter fields(&body, stock && !reply.to.in_session);
   const auto write = [&fields](const auto& part) {
@@ -74,47 +86,39 @@ void AppendReply(const raft::NodeId& src, int64_t msg_id, const server::Reply& r
     fields.Object("explain", *why);
   }
   if (reply.session) fields.Object("session", *reply.session);
-  body.Close();
-  body.Close();
+  EndReply(msg_id, &body);
 }
 
 void AppendInitOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
                   std::string* out) {
   TM_ASSERT(!src.empty());
   ObjectWriter body(out);
-  BeginReply(src, to, "init_ok", &body);
-  body.Integer("msg_id", msg_id);
-  body.Close();
-  body.Close();
+  BeginReply(src, &to, "init_ok", msg_id, &body);
+  EndReply(msg_id, &body);
 }
 
-void AppendAuthOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
+void AppendAuthOk(const raft::NodeId& src, ReplyNumber msg_id, const server::ClientRef& to,
                   std::string_view access, std::string* out) {
   TM_ASSERT(!access.empty());
   ObjectWriter body(out);
-  BeginReply(src, to, "auth_ok", &body);
-  body.Integer("msg_id", msg_id);
+  BeginReply(src, &to, "auth_ok", msg_id, &body);
   body.String("access", access);
-  body.Close();
-  body.Close();
+  EndReply(msg_id, &body);
 }
 
-void AppendRefusal(int64_t msg_id, const server::Error& error, std::string* out) {
+void AppendRefusal(ReplyNumber msg_id, const server::Error& error, std::string* out) {
   TM_ASSERT(!error.text.empty());
   ObjectWriter body(out);
-  body.Open("body");
-  body.Word("type", WordOf(&error).name);
-  body.Integer("msg_id", msg_id);
+  BeginReply("", nullptr, WordOf(&error).name, msg_id, &body);
   ClientJsonWriter fields(&body);
   Describe(fields, error);
-  body.Close();
-  body.Close();
+  EndReply(msg_id, &body);
 }
 
 void AppendAdvanceOk(std::string_view src, const server::ClientRef& to, int64_t now_ms,
                      std::optional<int64_t> next_ms, std::string* out) {
   ObjectWriter body(out);
-  BeginReply(src, to, "advance_ok", &body);
+  BeginReply(src, &to, "advance_ok", &body);
   body.Integer("now_ms", now_ms);
   if (next_ms) body.Integer("next_ms", *next_ms);
   body.Close();

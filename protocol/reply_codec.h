@@ -15,18 +15,21 @@
 
 namespace tidemark::wire {
 
+// The `msg_id` of a reply. A reply without one is a bare body, with no envelope.
+using ReplyNumber = std::optional<int64_t>;
+
 // With `stock`, omits the fields that Maelstrom's own schemas do not allow, unless the request had
-// a session, which only other clients send. `msg_id` is the number of this reply. If
-// `reply.to.client` is empty, the text has neither `src` nor `dest`.
-void AppendReply(const raft::NodeId& src, int64_t msg_id, const server::Reply& reply, bool stock,
-                 std::string* out);
+// a session, which only other clients send. If `reply.to.client` is empty, the text has neither
+// `src` nor `dest`.
+void AppendReply(const raft::NodeId& src, ReplyNumber msg_id, const server::Reply& reply,
+                 bool stock, std::string* out);
 void AppendInitOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
                   std::string* out);
 // `access` says what the client may do from now on.
-void AppendAuthOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
+void AppendAuthOk(const raft::NodeId& src, ReplyNumber msg_id, const server::ClientRef& to,
                   std::string_view access, std::string* out);
 // Writes the error for a line whose msg_id could not be read, on the client's own connection.
-void AppendRefusal(int64_t msg_id, const server::Error& error, std::string* out);
+void AppendRefusal(ReplyNumber msg_id, const server::Error& error, std::string* out);
 // `next_ms` is the time of the next deadline; omitted if there is none.
 void AppendAdvanceOk(std::string_view src, const server::ClientRef& to, int64_t now_ms,
                      std::optional<int64_t> next_ms, std::string* out);

@@ -48,12 +48,20 @@ std::string StringIn(const Value& object, std::string_view name) {
   return field != nullptr && field->is_string() ? std::string(field->string_value()) : "";
 }
 
+// Returns the body of `message`, which on a client's own connection may be the message itself.
+template <typename Value>
+const Value* BodyIn(const Value& message, const GatewayOptions& options) {
+  const Value* const body = message.Find("body");
+  if (body != nullptr || !options.of_one_client) return body;
+  return message.Find("type") != nullptr || message.Find("msg_id") != nullptr ? &message : nullptr;
+}
+
 // Returns who gets the error about `message`. Replies are never answered, or two nodes would refuse
 // each other's messages for ever.
 template <typename Value>
 std::optional<ClientRef> Answerable(const Value& message, const GatewayOptions& options) {
   std::string src = StringIn(message, "src");
-  const Value* body = message.Find("body");
+  const Value* body = BodyIn(message, options);
   if (body == nullptr) return std::nullopt;
   const bool of_peer = src.empty() || IsPeerMessage(StringIn(*body, "type"));
   if (of_peer && !options.of_one_client) return std::nullopt;
@@ -73,7 +81,8 @@ template <typename Value>
                            "; it begins: ", Escaped(line, kExcerptBytes));
   return {StringIn(message, "dest"),
           {},
-          Refused{Answerable(message, options), std::move(error), std::move(log)}};
+          Refused{Answerable(message, options), std::move(error), std::move(log)},
+          BodyIn(message, options) == &message};
 }
 
 server::Error Malformed(std::string text) {
@@ -94,9 +103,10 @@ server::Error TooLong(const GatewayOptions& options) {
 
 Incoming RefuseUnknown(const JsonView& message, std::string_view line, std::string_view type,
                        const GatewayOptions& options) {
-  TM_ASSERT(message.Find("body") != nullptr);
+  const JsonView* const body = BodyIn(message, options);
+  TM_ASSERT(body != nullptr);
   server::Error error;
-  if (message.Find("body")->Find("in_reply_to") != nullptr) {
+  if (body->Find("in_reply_to") != nullptr) {
     error = Malformed(Concat("a reply that this node did not ask for: \"", Shortened(type), "\""));
   } else {
     error.code = ErrorCode::kNotSupported;
@@ -137,7 +147,8 @@ Incoming DecodeMessage(const JsonView& json, std::string_view line, const Gatewa
   message.Object();
   const std::string_view src = NameIn(message.Field("src"), options);
   const std::string_view dest = NameIn(message.Field("dest"), options);
-  Checked body = message.Field("body");
+  const bool bare = options.of_one_client && BodyIn(json, options) == &json;
+  const Checked body = bare ? message : message.Field("body");
   body.Object();
   const std::string_view type = body.Field("type").Text();
   const auto decode = [&]() -> Message {
@@ -150,7 +161,7 @@ Incoming DecodeMessage(const JsonView& json, std::string_view line, const Gatewa
     }
     return DecodePeerMessage(type, body, std::string(src), std::string(dest));
   };
-  Incoming incoming{std::string(dest), std::nullopt, decode()};
+  Incoming incoming{std::string(dest), std::nullopt, decode(), bare};
   if (problem.found()) incoming = Refuse(json, line, Malformed(std::move(problem.text)), options);
   incoming.id = IdOf(json);
   return incoming;
@@ -216,11 +227,11 @@ server::Error MalformedLate(const BrokenScan& broken, size_t size, const Gateway
   return Malformed(Concat("malformed JSON: ", broken.what, " at byte ", broken.offset));
 }
 
+}  // namespace
+
 bool IsBlank(std::string_view line) {
   return line.find_first_not_of(" \t\r") == std::string_view::npos;
 }
-
-}  // namespace
 
 // Whatever is wrong with a line, to refuse it takes no longer than to take it. Otherwise a few long
 // lines would hold up all other messages, and with them the heartbeats.
@@ -261,6 +272,7 @@ ClientLine DecodeClientLine(std::string_view line, bool truncated, const Gateway
   Incoming incoming = Decode(line, truncated, options);
   ClientLine decoded;
   decoded.dest = std::move(incoming.dest);
+  decoded.bare = incoming.bare;
   const auto take = [&decoded](auto& message) {
     decoded.message.emplace<std::decay_t<decltype(message)>>(std::move(message));
   };

@@ -31,6 +31,7 @@ struct Incoming {
   std::variant<InitRequest, AdvanceRequest, AuthRequest, server::ClientRequest, server::PeerMessage,
                Refused>
       message;
+  bool bare = false;  // see ClientLine
 };
 
 struct GatewayOptions {
@@ -44,16 +45,20 @@ struct GatewayOptions {
 // line longer than max_line_bytes, and is refused for that reason.
 Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& options);
 
+// Returns whether the line has nothing but white space.
+bool IsBlank(std::string_view line);
+
 // Returns the `src` of a line that begins like this, or an empty string if it is not readable. It
 // stands before the body, so no more than the first 4 KiB are read.
 std::string SenderIn(std::string_view beginning);
 
-// A line from a client's own connection. It may lack `src` and `dest`. Messages between nodes,
-// `init` and `advance` are refused there.
+// A line from a client's own connection. It may lack `src` and `dest`, or be a bare body. Messages
+// between nodes, `init` and `advance` are refused there.
 struct ClientLine {
   std::string dest;  // empty if the line has none
   // In a request, from.client is the line's `src`, which may be empty.
   std::variant<AuthRequest, server::ClientRequest, Refused> message;
+  bool bare = false;  // it has no `body`, but the `type` or `msg_id` of one
 };
 // Does the same as Decode for such a line. REQUIRES: options.of_one_client.
 ClientLine DecodeClientLine(std::string_view line, bool truncated, const GatewayOptions& options);

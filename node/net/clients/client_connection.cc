@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
+#include "common/json/parse.h"
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
@@ -109,8 +110,13 @@ void ClientConnection::HandleLines(std::string_view bytes) {
 }
 
 void ClientConnection::HandleLine(const LineSplitter::Line& line) {
+  std::string_view text = line.text;
+  if (text.starts_with(wire::kByteOrderMark)) text.remove_prefix(wire::kByteOrderMark.size());
+  if (!line.truncated && wire::IsBlank(text)) return;
   wire::ClientLine decoded =
-      wire::DecodeClientLine(line.text, line.truncated, owner_->gateway_options());
+      wire::DecodeClientLine(text, line.truncated, owner_->gateway_options());
+  const auto* const bad = std::get_if<wire::Refused>(&decoded.message);
+  if (decoded.bare || bad == nullptr || bad->from) bare_ = decoded.bare;
   std::visit(Overloaded{[&](wire::AuthRequest& auth) { Authenticate(auth); },
                         [&](server::ClientRequest& request) {
                           HandleRequest(line.text, decoded.dest, &request);
@@ -134,7 +140,7 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
     return Refuse({request->from, ErrorOf(server::ErrorCode::kNotSupported, text), text});
   }
   const size_t number =
-      requests_.Add({std::move(request->from.client), request->from.request, line.size()});
+      requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_});
   owner_->AddRequest(number_, number, line.size(), std::move(*request));
 }
 
@@ -149,7 +155,7 @@ void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
   if (std::optional<Tokens::Holder> holder = options.tokens->Check(auth.token)) {
     holder_ = std::move(holder);
     access_ = holder_->access;
-    wire::AppendAuthOk(options.node, next_msg_id_++, auth.from, NameOf(access_), out());
+    wire::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(access_), out());
     return out()->push_back('\n');
   }
   constexpr std::string_view kText = "the token is not valid";
@@ -176,12 +182,16 @@ void ClientConnection::Refuse(const wire::Refused& refused) {
     owner_->Log(log::Level::kWarning, Concat(remote_address(), ": ", refused.log), "refused");
   }
   if (refused.from) {
-    wire::AppendReply(owner_->options().node, next_msg_id_++, {*refused.from, refused.error},
+    wire::AppendReply(owner_->options().node, TakeMsgId(bare_), {*refused.from, refused.error},
                       /*stock=*/false, out());
   } else {
-    wire::AppendRefusal(next_msg_id_++, refused.error, out());
+    wire::AppendRefusal(TakeMsgId(bare_), refused.error, out());
   }
   out()->push_back('\n');
+}
+
+std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
+  return bare ? std::nullopt : std::optional(next_msg_id_++);
 }
 
 void ClientConnection::AddReply(server::Reply reply) {
@@ -189,7 +199,7 @@ void ClientConnection::AddReply(server::Reply reply) {
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();
-  wire::AppendReply(owner_->options().node, next_msg_id_++, reply, /*stock=*/false, out());
+  wire::AppendReply(owner_->options().node, TakeMsgId(request.bare), reply, /*stock=*/false, out());
   out()->push_back('\n');
   answer_bytes_ = std::max(unsent_bytes() - before, answer_bytes_ - answer_bytes_ / 8);
 }
@@ -291,7 +301,7 @@ void ClientConnection::Drop(const server::Error& error) {
 
 void ClientConnection::AppendLastWords(const server::Error& error, std::string_view header) {
   out()->append(header);
-  wire::AppendRefusal(next_msg_id_++, error, out());
+  wire::AppendRefusal(TakeMsgId(bare_), error, out());
   out()->push_back('\n');
   Flush();
 }

@@ -72,6 +72,8 @@ class ClientConnection final : public Connection {
                      server::ClientRequest* request);
   void Authenticate(const wire::AuthRequest& auth);
   void Refuse(const wire::Refused& refused);
+  // Returns the msg_id of the next reply; nullopt for a bare one.
+  std::optional<int64_t> TakeMsgId(bool bare);
   // Whether the next lines have to wait.
   bool MustWait() const;
   // How many requests may be open. Somebody who asks for a large value a thousand times and reads
@@ -96,6 +98,7 @@ class ClientConnection final : public Connection {
   size_t answer_bytes_ = 0;  // how long an answer probably is; 0 before the first one
   int64_t next_msg_id_ = 0;  // of the next reply
   bool has_sent_ = false;    // the client has sent something
+  bool bare_ = false;        // the last line that showed its form was a bare body
   bool input_ended_ = false;
   Access access_ = Access::kNone;
   std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token

@@ -39,6 +39,12 @@ std::string Echo(int msg_id, const std::string& what) {
   return Concat(R"({"body": {"type": "echo", "msg_id": )", msg_id, R"(, "echo": )", what, "}}\n");
 }
 
+std::string RefusedLines(int count) {
+  std::string lines;
+  for (int i = 0; i < count; ++i) lines += "1\n";
+  return lines;
+}
+
 class ClientPortTest : public ::testing::Test {
  protected:
   ClientPortTest() : core_(size_t{32} << 20), limits_(Limits()) {
@@ -189,9 +195,9 @@ TEST_F(ClientPortTest, ManyRefusedLinesAreAllAnswered) {
   constexpr int kLines = 10'000;
   Listen();
   Client client(at_);
-  client.Send(std::string(kLines, '\n') + Echo(1, "1"));
+  client.Send(RefusedLines(kLines) + Echo(1, "1"));
   for (int i = 0; i < kLines; ++i) {
-    ASSERT_THAT(client.Line(), Optional(HasSubstr("the line is empty"))) << i;
+    ASSERT_THAT(client.Line(), Optional(HasSubstr("expected an object"))) << i;
   }
   AnswerEcho(Asked(1)[0]);
   EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
@@ -210,10 +216,10 @@ TEST_F(ClientPortTest, BetweenTheLinesOfOneClientTheThreadServesOthers) {
   };
   threads_[0]->loop()->Post(look);
   Client client(at_);
-  client.Send(std::string(kLines, '\n'));
+  client.Send(RefusedLines(kLines));
   EXPECT_LE(first_seen.get_future().get(), 10u);
   for (int i = 0; i < kLines; ++i) {
-    ASSERT_THAT(client.Line(), Optional(HasSubstr("the line is empty"))) << i;
+    ASSERT_THAT(client.Line(), Optional(HasSubstr("expected an object"))) << i;
   }
 }
 

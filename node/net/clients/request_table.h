@@ -20,6 +20,7 @@ class RequestTable {
     std::string src;  // as the client's line names it; may be empty
     int64_t msg_id = 0;
     size_t bytes = 0;  // of the line
+    bool bare = false;
   };
 
   // Returns the request's number. It may be used again after Remove.
