@@ -31,6 +31,12 @@ server::Error ErrorOf(server::ErrorCode code, std::string text) {
   return error;
 }
 
+server::Error Denied(std::string text) {
+  server::Error error = ErrorOf(server::ErrorCode::kNotSupported, std::move(text));
+  error.reason = server::Reason::kAccessDenied;
+  return error;
+}
+
 server::Error ShuttingDown(const raft::NodeId& node) {
   server::Error error =
       ErrorOf(server::ErrorCode::kUnavailable,
@@ -137,7 +143,7 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
     std::string text = Concat("this request needs the access \"", NameOf(required),
                               "\", and this connection has \"", NameOf(access_),
                               "\": authenticate with a token or a certificate that has it");
-    return Refuse({request->from, ErrorOf(server::ErrorCode::kNotSupported, text), text});
+    return Refuse({request->from, Denied(text), text});
   }
   const size_t number =
       requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_});
@@ -147,10 +153,7 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
 void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
   const ClientOptions& options = owner_->options();
   if (options.tokens == nullptr) {
-    return Refuse({auth.from,
-                   ErrorOf(server::ErrorCode::kNotSupported,
-                           Concat(options.node, " was started without --tokens")),
-                   ""});
+    return Refuse({auth.from, Denied(Concat(options.node, " was started without --tokens")), ""});
   }
   if (std::optional<Tokens::Holder> holder = options.tokens->Check(auth.token)) {
     holder_ = std::move(holder);
@@ -159,7 +162,7 @@ void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
     return out()->push_back('\n');
   }
   constexpr std::string_view kText = "the token is not valid";
-  const server::Error error = ErrorOf(server::ErrorCode::kNotSupported, std::string(kText));
+  const server::Error error = Denied(std::string(kText));
   if (++failed_authentications_ == kMaxFailedAuthentications) return Disconnect(error);
   waits_after_failure_ = true;
   Refuse({auth.from, error, std::string(kText)});
@@ -171,8 +174,7 @@ void ClientConnection::RecheckAccess() {
   const bool revoked =
       (holder_ && access_ == Access::kNone) || !transport().CertificateStillValid();
   if (revoked) {
-    Disconnect(ErrorOf(server::ErrorCode::kNotSupported,
-                       "the token or certificate of this client is not accepted any more"));
+    Disconnect(Denied("the token or certificate of this client is not accepted any more"));
   }
 }
 
