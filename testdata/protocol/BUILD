@@ -6,3 +6,18 @@ golden_suite(
     srcs = glob(["*.jsonl"]),
     together = True,
 )
+
+sh_test(
+    name = "tcp_test",
+    size = "medium",
+    srcs = ["//testdata/released:run.sh"],
+    args = [
+        "$(location tcp_test.py)",
+        "$(location //node)",
+    ],
+    data = [
+        "tcp_test.py",
+        "//node",
+        "//testdata/released:nodes.py",
+    ],
+)

@@ -1,5 +1,13 @@
 # What the releases have stored and offered, checked with today's programs. See README.md.
 
+exports_files(
+    [
+        "nodes.py",
+        "run.sh",
+    ],
+    visibility = ["//testdata/protocol:__pkg__"],
+)
+
 cc_binary(
     name = "example",
     testonly = True,
