@@ -50,6 +50,7 @@ bundled_library(
         "//cluster:service",
         "//common/base",
         "//common/json",
+        "//common/text:text_file",
         "//common/text:whole_file",
         "//harness/transcript:script",
         "//node/recording",

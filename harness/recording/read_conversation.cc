@@ -12,6 +12,7 @@
 #include "common/base/concat.h"
 #include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/text/text_file.h"
 #include "common/text/whole_file.h"
 #include "harness/recording/input_text.h"
 #include "harness/recording/message_text.h"
@@ -128,6 +129,10 @@ absl::StatusOr<Conversation> ReadConversation(const std::string& path) {
   const absl::StatusOr<std::string> text = ReadWholeFile(path);
   if (!text.ok()) return text.status();
   if (CanBeRecording(*text)) return ReadParts({{0, path}});
+  // The clean text would not show whether its last line was cut off.
+  if (const absl::StatusOr<std::string> clean = CleanText(*text); !clean.ok()) {
+    return absl::InvalidArgumentError(Concat(path, ":", std::string(clean.status().message())));
+  }
   return ReadLines(path, *text);
 }
 

@@ -14,6 +14,7 @@
 #include "common/base/abort_report.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/text/one_line.h"
 #include "harness/recording/input_text.h"
 #include "harness/recording/recorded_node.h"
 #include "harness/transcript/match/difference_text.h"
@@ -160,7 +161,7 @@ class Runner {
   // program: what happened is the result.
   [[noreturn]] void EndProcess(bool goes_on) const {
     const std::string text = Concat(
-        inputs_.empty() ? Concat(path_, ": the start of ", name_, "\n") : StepText(),
+        inputs_.empty() ? OneLine(Concat(path_, ": the start of ", name_)) + "\n" : StepText(),
         goes_on ? "The recorded node went on here. So either this program has another node, or the "
                   "recording was changed.\n"
                 : "The recording ends here too: the recorded node has stopped in the same step.\n");
@@ -172,8 +173,8 @@ class Runner {
   std::string StepText() const {
     const absl::StatusOr<StepInputs> step = ReadInputs(inputs_, format_);
     TM_ASSERT(step.ok());
-    std::string text = Concat(path_, ": step ", result_.steps, ", at ", step->now.us / 1000,
-                              " ms of ", name_, "'s clock\n");
+    std::string text = Concat(OneLine(path_), ": step ", result_.steps, ", at ",
+                              step->now.us / 1000, " ms of ", OneLine(name_), "'s clock\n");
     for (const server::Input& input : step->inputs) {
       ConcatTo(&text, "  input     ", transcript::Shortened(InputText(name_, input)), "\n");
     }
