@@ -19,6 +19,13 @@ cc_library(
 )
 
 cc_library(
+    name = "atomic_file",
+    srcs = ["atomic_file.cc"],
+    hdrs = ["atomic_file.h"],
+    deps = ["//third_party:absl"],
+)
+
+cc_library(
     name = "whole_file",
     srcs = ["whole_file.cc"],
     hdrs = ["whole_file.h"],

@@ -151,6 +151,7 @@ cc_library(
     ],
     deps = [
         "//common/base",
+        "//common/text:atomic_file",
         "//common/text:whole_file",
         "//third_party:absl",
     ],

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/text/atomic_file.h"
 
 namespace tidemark::transcript {
 
@@ -18,10 +19,7 @@ absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::
 // Returns at most the last `lines` lines of a file; empty if there is no such file.
 std::string TailOf(const std::string& path, int lines);
 
-// Replaces the file by a new one with the same permissions, so that it never has only a part of the
-// text. Follows a symbolic link. A device or a pipe, such as /dev/stdout, is not replaced: it gets
-// the text.
-absl::Status WriteFileAtomically(const std::string& path, std::string_view text);
+using tidemark::WriteFileAtomically;
 
 }  // namespace tidemark::transcript
 
