@@ -1,13 +1,17 @@
 # The client: `bazel run //client_cli` starts a cluster on this machine and opens a prompt.
 
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load(":programs.bzl", "programs")
 
 package(default_visibility = ["//visibility:private"])
 
 cc_binary(
     name = "client_cli",
     srcs = ["main.cc"],
-    data = ["//node"],
+    data = [
+        "//harness",
+        "//node",
+    ],
     visibility = ["//visibility:public"],
     deps = [
         ":flags",
@@ -16,6 +20,16 @@ cc_binary(
         "//common/process:standard_streams",
         "//common/process:workspace_path",
     ],
+)
+
+# All that the client needs except for `record` and `diagram`. It compiles much less.
+programs(
+    name = "without_harness",
+    srcs = [
+        ":client_cli",
+        "//node",
+    ],
+    visibility = ["//visibility:public"],
 )
 
 cc_library(
@@ -73,8 +87,8 @@ cc_library(
         "//client:core",
         "//common/base",
         "//common/base:status_text",
+        "//common/text:atomic_file",
         "//common/text:whole_file",
-        "//harness/transcript:files",
         "//third_party:absl",
     ],
 )
@@ -154,6 +168,7 @@ bundled_library(
     name = "local_cluster",
     srcs = [
         "cluster_control.cc",
+        "local/harness_program.cc",
         "local/holds.cc",
         "local/local_cluster.cc",
         "local/local_nodes.cc",
@@ -164,6 +179,7 @@ bundled_library(
     ],
     hdrs = [
         "cluster_control.h",
+        "local/harness_program.h",
         "local/holds.h",
         "local/local_cluster.h",
         "local/local_nodes.h",
@@ -179,12 +195,13 @@ bundled_library(
         "//cluster",
         "//cluster:envelope",
         "//cluster:network",
+        "//cluster:node_program",
+        "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
-        "//harness/report:replay",
-        "//harness/transcript:files",
-        "//harness/transcript:script",
+        "//common/text:whole_file",
+        "//common/text:atomic_file",
         "//third_party:absl",
     ],
 )
@@ -244,7 +261,7 @@ sh_test(
     data = [
         "first_session_test.py",
         "testing/patient_node.sh",
-        ":client_cli",
+        ":without_harness",
         "//:README.md",
     ],
 )
@@ -264,8 +281,7 @@ bundled_tests(
     size = "medium",
     data = [
         "testing/patient_node.sh",
-        ":client_cli",
-        "//node",
+        ":without_harness",
     ],
     deps = [
         ":calls",

@@ -415,6 +415,9 @@ grep -q '^line 17: this session is being recorded already, from its beginning, i
 replayed=$("$harness" replay --match=bytes --node "$node" session.jsonl) || fail "$replayed" "$(cat session.jsonl)"
 grep -qF '{"note": "write x newer"}' session.jsonl || fail 'commands are not noted' "$(cat session.jsonl)"
 grep -q '^line 19: a transcript cannot say `hold`' <<<"$output" || fail 'held in a transcript?' "$output"
+for quoted in '"key": "$$y", "value": "<any>"' '"value": "<<any>"' '{"note": "get \"$y\""}'; do
+  grep -qF "$quoted" session.jsonl || fail "no $quoted" "$(cat session.jsonl)"
+done
 for delay in '21, "link": ["n1", "n2"]' '21, "link": ["n2", "n4"]' 1; do
   grep -qF "{\"delay_ms\": $delay}" session.jsonl || fail "no delay of $delay" "$(cat session.jsonl)"
 done
@@ -431,6 +434,30 @@ line 2 'line 2: cannot write no/such/folder.jsonl: No such file or directory'
 line 3 'a picture of this session, for a browser: .*session.html'
 line 4 'line 4: .*no/such/folder.html.*'
 grep -q 'A session of client_cli' session.html || fail 'no page'
+
+# --- The client finds the other programs in its folder, and says how to get a missing harness ---
+built_client=$client
+for prefix in '' tidemark-; do
+  folder=$PWD/copied/${prefix}bin
+  mkdir -p "$folder"
+  cp "$built_client" "$folder"
+  ln -s "$node" "$folder/${prefix}node"
+  client=$folder/client_cli
+  commands=$(printf 'write x 1\nrecord %s\ndiagram %s\n' "$folder/s.jsonl" "$folder/s.html")
+  RUNFILES_DIR=/none session 1 --nodes 1 --replayable <<<"$commands"
+  grep -q 'need the harness: .*bazel build //harness' stderr || fail 'not told at the start' "$(cat stderr)"
+  line 2 'line 2: .* need the harness: .*'
+  line 3 'line 3: .* need the harness: .*'
+  ln -s /bin/false "$folder/${prefix}harness"
+  RUNFILES_DIR=/none session 1 --nodes 1 --replayable <<<"$commands"
+  line 2 'line 2: the harness exited with status 1'
+  line 3 'line 3: the harness exited with status 1'
+  ln -sf "$harness" "$folder/${prefix}harness"
+  RUNFILES_DIR=/none session 0 --nodes 1 --replayable <<<"$commands"
+  grep -q write_ok "$folder/s.jsonl" || fail "nothing is recorded in $folder"
+  grep -q write_ok "$folder/s.html" || fail "nothing is drawn in $folder"
+done
+client=$built_client
 
 # --- When the client ends, so do its nodes, and the next session removes leftover files ---
 cat >holding_node.sh <<'HOLDING'

@@ -16,8 +16,8 @@
 #include "client/token.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/atomic_file.h"
 #include "common/text/whole_file.h"
-#include "harness/transcript/files.h"
 
 namespace tidemark::cli {
 namespace {
@@ -139,9 +139,9 @@ absl::Status SessionFile::Save(client::SessionState* session) {
     if (*there && Continues(known_, session->seen())) session->Merge(**there, known_);
   }
   const std::optional<Seen> own = session->seen();
-  const absl::Status saved = own == *there ? absl::OkStatus()
-                                           : transcript::WriteFileAtomically(
-                                                 path_, (own ? client::ToText(*own) : "") + "\n");
+  const absl::Status saved =
+      own == *there ? absl::OkStatus()
+                    : WriteFileAtomically(path_, (own ? client::ToText(*own) : "") + "\n");
   if (saved.ok()) known_ = own;
   return saved;
 }

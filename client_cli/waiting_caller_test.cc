@@ -52,7 +52,7 @@ class WaitingCallerTest : public ::testing::Test {
 
   cluster::RealWorld world_{Options()};
   Signals signals_;
-  SessionTranscript transcript_{{}};
+  SessionTranscript transcript_{{}, nullptr};
   RealPace pace_{&world_};
   LocalNodes nodes_{&world_, &pace_, kNodes, Duration::Millis(1), &transcript_};
   Calls calls_{&nodes_, kNodes.size()};

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <system_error>
@@ -20,21 +21,26 @@ bool IsProgram(const std::string& path) {
   return fs::is_regular_file(path, error) && access(path.c_str(), X_OK) == 0;
 }
 
-std::vector<std::string> Candidates() {
-  std::vector<std::string> candidates;
+}  // namespace
+
+std::optional<std::string> FindOwnProgram(const std::string& name) {
   std::error_code error;
   const fs::path self = fs::read_symlink("/proc/self/exe", error);
+  const std::string built = Concat(name, "/", name);
+  std::vector<std::string> candidates;
   if (!error) {
-    candidates.push_back(self.parent_path().parent_path() / "node" / "node");
-    candidates.push_back(self.string() + ".runfiles/tidemark/node/node");
+    candidates = {self.parent_path() / Concat("tidemark-", name),
+                  self.parent_path().parent_path() / built,
+                  Concat(self.string(), ".runfiles/tidemark/", built)};
   }
   if (const char* runfiles = std::getenv("RUNFILES_DIR")) {
-    candidates.push_back(Concat(runfiles, "/tidemark/node/node"));
+    candidates.push_back(Concat(runfiles, "/tidemark/", built));
   }
-  return candidates;
+  // This is the last one, because `node` is also the name of Node.js.
+  if (!error) candidates.push_back(self.parent_path() / name);
+  const auto found = std::find_if(candidates.begin(), candidates.end(), IsProgram);
+  return found == candidates.end() ? std::nullopt : std::optional(*found);
 }
-
-}  // namespace
 
 absl::StatusOr<std::string> FindNodeProgram(const std::string& given) {
   // A name without a slash is a program here, or else one in PATH.
@@ -42,12 +48,10 @@ absl::StatusOr<std::string> FindNodeProgram(const std::string& given) {
     if (given.find('/') != std::string::npos) return WorkspacePath(given);
     return IsProgram(given) ? Concat("./", given) : given;
   }
-  for (const std::string& candidate : Candidates()) {
-    if (IsProgram(candidate)) return candidate;
-  }
+  if (std::optional<std::string> found = FindOwnProgram("node")) return *found;
   return absl::NotFoundError(
-      "the node's program was not found: build it with `bazel build //node`, or name another with "
-      "--node PATH");
+      "the node's program was not found: build it with `bazel build //node`, copy tidemark-node "
+      "to the folder of this program, or name another with --node PATH");
 }
 
 }  // namespace tidemark

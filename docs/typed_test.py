@@ -30,7 +30,7 @@ program() { echo "$PROGRAMS/${1#//}/${1#//}"; }
 case $1 in
   --version | version) echo 'bazel 4.2.3' ;;
   info) echo "$PROGRAMS" ;;
-  build) for word; do [[ $word != //* ]] || [ -x "$(program "$word")" ] || exit 1; done ;;
+  build) for word; do [[ $word != //* ]] || [ -x "$(program "${word%:*}")" ] || exit 1; done ;;
   run) [ "$3" = -- ] && BUILD_WORKSPACE_DIRECTORY=$PWD BUILD_WORKING_DIRECTORY=$PWD exec "$(program "$2")" "${@:4}" ;;
   test) for word; do
       [[ $word != --build_event_json_file=* ]] ||

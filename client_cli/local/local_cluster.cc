@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "client_cli/local/harness_program.h"
 #include "client_cli/local/node_log.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "harness/report/page.h"
-#include "harness/report/read_replay.h"
-#include "harness/transcript/files.h"
 
 namespace tidemark::cli {
 
@@ -53,14 +51,7 @@ absl::Status LocalCluster::StartNew(const std::string& node) {
 
 absl::Status LocalCluster::Draw(const std::string& path) {
   const absl::StatusOr<std::string> session = transcript_->Text();
-  if (!session.ok()) return session.status();
-  transcript::PlayOptions options;
-  options.command = {program_};
-  options.tolerant = true;  // a node may have ended in another way
-  absl::StatusOr<report::Run> run = report::ReadReplay(*session, options);
-  if (!run.ok()) return run.status();
-  run->source = "client_cli";
-  return transcript::WriteFileAtomically(path, report::Page(*run));
+  return session.ok() ? DrawSession(*session, program_, path) : session.status();
 }
 
 void LocalCluster::MembersChange(const client::ChangeMember& change) {

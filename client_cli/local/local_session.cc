@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client_cli/conversation.h"
+#include "client_cli/local/harness_program.h"
 #include "client_cli/local/local_cluster.h"
 #include "client_cli/local/local_nodes.h"
 #include "client_cli/local/node_log.h"
@@ -70,7 +71,7 @@ int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, cons
   if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
     return CannotStart(DescribeFailure(status, options));
   }
-  SessionTranscript transcript({});
+  SessionTranscript transcript({}, nullptr);
   transcript.Forget(
       "the nodes of this session have real clocks, so it cannot be replayed: start the client with "
       "--replayable");
@@ -91,7 +92,13 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
     return CannotStart(DescribeFailure(status, options));
   }
   world.network().SetDelay(delay);
-  SessionTranscript transcript(timing.flags);
+  // The user need not find out at the end of the session.
+  if (const absl::StatusOr<std::string> harness = FindHarness(); !harness.ok()) {
+    CannotStart(MessageOf(harness.status()));
+  }
+  SessionQuoter quoter;
+  SessionTranscript transcript(timing.flags,
+                               [&quoter](std::string_view lines) { return quoter.Quote(lines); });
   transcript.Begin(options.names, options.seed, delay);
   VirtualPace pace(&world, &transcript);
   LocalNodes nodes(&world, &pace, options.names, delay, &transcript);

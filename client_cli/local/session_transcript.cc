@@ -9,29 +9,16 @@
 
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
+#include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/json/object_writer.h"
-#include "harness/transcript/script/fill_in.h"
-#include "harness/transcript/script/pattern.h"
 
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
-
 constexpr Duration kTick = Duration::Millis(1);  // also the delay of messages at first
 // A replay waits for a message for 60 s.
 constexpr Duration kLongWait = Duration::Millis(50'000);
-
-// Returns the line as an expected line that stands for itself.
-std::string AsExpected(const std::string& line) {
-  const bool may_be_pattern =
-      line.find("\"<") != std::string::npos || transcript::MayHaveCaptures(line);
-  if (!may_be_pattern) return line;
-  const absl::StatusOr<Json> json = wire::ParseJson(line, wire::kFromNode);
-  return json.ok() ? transcript::Literally(*json).Spaced() : line;
-}
 
 std::string ExitLine(const cluster::Exit& exit) {
   const bool crashed = exit.status.signal != 0;
@@ -70,7 +57,7 @@ void SessionTranscript::Direct(Time now, std::string_view directive) {
 
 void SessionTranscript::Send(Time now, const std::string& node, std::string_view line) {
   Settle(now);
-  Add(transcript::MayHaveCaptures(line) ? transcript::KeepFromFilling(line) : line);
+  Add(line);
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line);
   const std::optional<int64_t> id = envelope ? envelope->Integer("msg_id") : std::nullopt;
   if (id) open_[node].push_back(*id);
@@ -85,7 +72,7 @@ void SessionTranscript::Hear(const cluster::Line& line) {
     passed_ = true;
     Settle(line.at - kTick);
   }
-  Add(AsExpected(line.text));
+  Add(line.text);
   written_ = line.at;
   passed_ = false;
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line.text);
@@ -123,7 +110,8 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
     return absl::FailedPreconditionError(
         Concat("this session is being recorded already, from its beginning, in ", path_));
   }
-  const absl::StatusOr<std::string> text = Text();
+  if (!forgotten_.empty()) return absl::FailedPreconditionError(forgotten_);
+  const absl::StatusOr<std::string> text = quote_(text_);
   if (!text.ok()) return text.status();
   file_.reset(std::fopen(path.c_str(), "wxe"));
   if (file_ == nullptr && errno == EEXIST) {
@@ -133,7 +121,7 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
     return absl::UnavailableError(Concat("cannot write ", path, ": ", std::strerror(errno)));
   }
   path_ = path;
-  Write(text_);
+  WriteQuoted(*text);
   return failure_.empty() ? absl::OkStatus() : absl::UnavailableError(TakeFailure());
 }
 
@@ -179,11 +167,20 @@ void SessionTranscript::Add(std::string_view line) {
 
 void SessionTranscript::Write(std::string_view text) {
   if (file_ == nullptr) return;
+  const absl::StatusOr<std::string> quoted = quote_(text);
+  if (!quoted.ok()) return GiveUp(MessageOf(quoted.status()));
+  WriteQuoted(*quoted);
+}
+
+void SessionTranscript::WriteQuoted(std::string_view text) {
   const bool written = std::fwrite(text.data(), 1, text.size(), file_.get()) == text.size() &&
                        std::fflush(file_.get()) == 0;
-  if (written) return;
-  failure_ = Concat("the recording of this session in ", path_,
-                    " is incomplete and has ended: ", std::strerror(errno));
+  if (!written) GiveUp(std::strerror(errno));
+}
+
+void SessionTranscript::GiveUp(std::string_view why) {
+  failure_ =
+      Concat("the recording of this session in ", path_, " is incomplete and has ended: ", why);
   failed_ = true;
   file_.reset();
 }

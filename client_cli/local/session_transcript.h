@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -23,10 +24,14 @@ namespace tidemark::cli {
 
 class SessionTranscript {
  public:
+  // See SessionQuoter::Quote.
+  using Quote = std::function<absl::StatusOr<std::string>(std::string_view lines)>;
+
   // `args` are those of each node. If a session is longer than `most_bytes`, only what RecordTo has
   // begun goes on.
-  explicit SessionTranscript(std::vector<std::string> args, size_t most_bytes = size_t{64} << 20)
-      : args_(std::move(args)), most_bytes_(most_bytes) {}
+  SessionTranscript(std::vector<std::string> args, Quote quote,
+                    size_t most_bytes = size_t{64} << 20)
+      : args_(std::move(args)), quote_(std::move(quote)), most_bytes_(most_bytes) {}
 
   // To be called first. `seed` is that of the world, and `delay` what its network has from now on.
   void Begin(const std::vector<std::string>& nodes, uint64_t seed, Duration delay);
@@ -46,7 +51,7 @@ class SessionTranscript {
 
   // Also writes the session to a new file, from its beginning to its end. Errors: AlreadyExists if
   // there is such a file, FailedPrecondition if the session is recorded already or was forgotten,
-  // and what the system reports.
+  // and what `quote` or the system reports.
   absl::Status RecordTo(const std::string& path);
   // To be called at the end of the session: completes the file.
   void Finish();
@@ -57,7 +62,7 @@ class SessionTranscript {
   // From now on there is nothing to record or to return, for this reason.
   void Forget(std::string why);
 
-  // The session so far. Errors: FailedPrecondition if it was forgotten.
+  // The session so far, not quoted. Errors: FailedPrecondition if it was forgotten.
   absl::StatusOr<std::string> Text() const;
 
  private:
@@ -70,10 +75,13 @@ class SessionTranscript {
   void Hear(const cluster::Exit& exit);
   void Add(std::string_view line);
   void Write(std::string_view text);
+  void WriteQuoted(std::string_view text);
+  void GiveUp(std::string_view why);
   // Says which requests have no answer, as a transcript must at its end.
   std::string Unanswered() const;
 
   const std::vector<std::string> args_;
+  const Quote quote_;
   const size_t most_bytes_;
   std::string text_;
   std::string forgotten_;  // why there is no text

@@ -41,7 +41,11 @@ class SessionTranscriptTest : public ::testing::Test {
   }
 
   const std::string path_ = Concat(::testing::TempDir(), "/session.jsonl");
-  SessionTranscript transcript_{{}};
+  absl::Status harness_;
+  SessionTranscript transcript_{{}, [this](std::string_view lines) -> absl::StatusOr<std::string> {
+                                  if (!harness_.ok()) return harness_;
+                                  return std::string(lines);
+                                }};
   const std::string begin_ =
       "{\"note\": \"A session of client_cli\"}\n{\"start\": [\"n1\"], \"seed\": 5}\n";
 };
@@ -64,13 +68,16 @@ TEST_F(SessionTranscriptTest, HasTheTimesThatAReplayNeeds) {
 )"));
 }
 
-TEST_F(SessionTranscriptTest, WhatLooksLikeAPatternStandsForItself) {
-  transcript_.Send(Ms(0), "n1", R"({"src": "c1", "dest": "n1", "body": {"key": "$x"}})");
-  transcript_.Hear(Said(0, R"({"src": "n1", "dest": "c1", "body": {"value": "<any>"}})"));
-  EXPECT_EQ(*transcript_.Text(),
-            Concat(begin_, R"({"src": "c1", "dest": "n1", "body": {"key": "$$x"}}
-{"src": "n1", "dest": "c1", "body": {"value": "<<any>"}}
-)"));
+TEST_F(SessionTranscriptTest, EndsWithTheHarness) {
+  harness_ = absl::NotFoundError("no harness");
+  EXPECT_EQ(transcript_.RecordTo(path_), harness_);
+  harness_ = absl::OkStatus();
+  ASSERT_TRUE(transcript_.RecordTo(path_).ok()) << "the first attempt has left no file";
+  harness_ = absl::UnavailableError("it was killed");
+  transcript_.Send(Ms(0), "n1", kAsked);
+  EXPECT_EQ(transcript_.TakeFailure(), Concat("the recording of this session in ", path_,
+                                              " is incomplete and has ended: it was killed"));
+  EXPECT_EQ(FileText(path_), begin_);
 }
 
 TEST_F(SessionTranscriptTest, NamesTheRequestsWithoutAnAnswer) {
@@ -120,7 +127,7 @@ TEST_F(SessionTranscriptTest, SaysOnceThatTheDiskIsFull) {
 }
 
 TEST(SessionTranscript, ALongSessionIsNotRemembered) {
-  SessionTranscript transcript({}, /*most_bytes=*/200);
+  SessionTranscript transcript({}, nullptr, /*most_bytes=*/200);
   transcript.Begin({"n1"}, 5, Duration::Millis(1));
   EXPECT_TRUE(transcript.Text().ok());
   for (int i = 0; i < 3; ++i) transcript.Send(Ms(0), "n1", kAsked);

@@ -74,10 +74,6 @@ cc_library(
     name = "replay",
     srcs = ["read_replay.cc"],
     hdrs = ["read_replay.h"],
-    visibility = [
-        "//:harness_users",
-        "//client_cli:__pkg__",
-    ],
     deps = [
         ":page",
         "//cluster:temp_dir",

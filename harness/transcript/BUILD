@@ -97,10 +97,6 @@ bundled_library(
         "update/changes.h",
         "update/line_diff.h",
     ],
-    visibility = [
-        "//:harness_users",
-        "//client_cli:__pkg__",
-    ],
     deps = [
         "//cluster:service",
         "//common/base",
@@ -145,10 +141,6 @@ cc_library(
     name = "files",
     srcs = ["files.cc"],
     hdrs = ["files.h"],
-    visibility = [
-        "//:harness_users",
-        "//client_cli:__pkg__",
-    ],
     deps = [
         "//common/base",
         "//common/text:atomic_file",

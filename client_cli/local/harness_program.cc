@@ -1,0 +1,81 @@
+#include "client_cli/local/harness_program.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "client_cli/local/node_log.h"
+#include "cluster/node_program.h"
+#include "cluster/temp_dir.h"
+#include "common/base/concat.h"
+#include "common/text/atomic_file.h"
+#include "common/text/whole_file.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr Duration kHarnessPatience = Duration::Millis(60'000);
+
+absl::StatusOr<std::unique_ptr<cluster::Process>> StartHarness(cluster::SpawnOptions options) {
+  const absl::StatusOr<std::string> program = FindHarness();
+  if (!program.ok()) return program.status();
+  options.command.insert(options.command.begin(), *program);
+  return cluster::Process::Spawn(options);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> FindHarness() {
+  if (std::optional<std::string> found = FindOwnProgram("harness")) return *std::move(found);
+  return absl::NotFoundError(
+      "`record` and `diagram` need the harness: build it with `bazel build //harness`, or copy "
+      "tidemark-harness from `tools/release` to the folder of client_cli");
+}
+
+absl::StatusOr<std::string> SessionQuoter::Quote(std::string_view lines) {
+  if (harness_ == nullptr) {
+    auto started = StartHarness({{"quote-session"}, ""});
+    if (!started.ok()) return started.status();
+    harness_ = *std::move(started);
+  }
+  harness_->Write(lines);
+  std::string quoted;
+  for (auto left = std::count(lines.begin(), lines.end(), '\n'); left > 0;) {
+    if (const std::optional<std::string_view> line = harness_->NextLine()) {
+      ConcatTo(&quoted, *line, "\n");
+      --left;
+    } else if (harness_->output_ended() || !harness_->Await(kHarnessPatience)) {
+      const cluster::ExitStatus exit =
+          std::exchange(harness_, nullptr)->Reap(Duration::Millis(500));
+      return absl::UnavailableError(Concat("the harness ", exit.ToString()));
+    }
+  }
+  return quoted;
+}
+
+absl::Status DrawSession(std::string_view session, const std::string& node,
+                         const std::string& path) {
+  const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
+  if (!dir.ok()) return dir.status();
+  // `path` may mean something else in another process, as /dev/stdout does.
+  const std::string drawn = Concat(dir->path(), "/page");
+  const auto started =
+      StartHarness({{"draw-session", "--", node, drawn}, Concat(dir->path(), "/harness.stderr")});
+  if (!started.ok()) return started.status();
+  cluster::Process& harness = **started;
+  harness.Write(session);
+  harness.CloseStdin();
+  while (!harness.output_ended()) {
+    if (!harness.NextLine()) harness.Await(kHarnessPatience);
+  }
+  if (const cluster::ExitStatus exit = harness.Reap(kHarnessPatience);
+      exit != cluster::ExitStatus()) {
+    const std::string words = LastWords(dir->path(), "harness");
+    return absl::UnavailableError(
+        Concat("the harness ", exit.ToString(), words.empty() ? "" : ": ", words));
+  }
+  const absl::StatusOr<std::string> page = ReadWholeFile(drawn);
+  return page.ok() ? WriteFileAtomically(path, *page) : page.status();
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,73 @@
+#include "harness/session_commands.h"
+
+#include <cstdio>
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/text/atomic_file.h"
+#include "harness/report/page.h"
+#include "harness/report/read_replay.h"
+#include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark {
+namespace {
+
+std::string QuoteSessionLine(const std::string& line) {
+  if (line.find("\"<") == std::string::npos && !transcript::MayHaveCaptures(line)) return line;
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
+  if (!message) return line;
+  if (message->src == "c1") return transcript::KeepFromFilling(line);
+  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode);
+  return json.ok() ? transcript::Literally(*json).Spaced() : line;
+}
+
+void QuoteSession() {
+  for (std::string line; std::getline(std::cin, line);) {
+    std::cout << QuoteSessionLine(line) << '\n' << std::flush;
+  }
+}
+
+struct SessionDrawing {
+  std::string node;
+  std::string page;
+};
+
+absl::Status DrawSession(const SessionDrawing& drawing) {
+  std::string text;
+  for (std::string line; std::getline(std::cin, line);) {
+    ConcatTo(&text, QuoteSessionLine(line), "\n");
+  }
+  transcript::PlayOptions options;
+  options.command = {drawing.node};
+  options.tolerant = true;  // a node may have ended in another way
+  absl::StatusOr<report::Run> run = report::ReadReplay(text, options);
+  if (!run.ok()) return run.status();
+  run->source = "client_cli";
+  return WriteFileAtomically(drawing.page, report::Page(*run));
+}
+
+}  // namespace
+
+void AddSessionCommands(CLI::App* app, int* exit_status) {
+  app->add_subcommand("quote-session")->group("")->callback(QuoteSession);
+  auto drawing = std::make_shared<SessionDrawing>();
+  CLI::App* draw = app->add_subcommand("draw-session")->group("");
+  draw->add_option("node", drawing->node)->required();
+  draw->add_option("page", drawing->page)->required();
+  draw->callback([drawing, exit_status] {
+    const absl::Status drawn = DrawSession(*drawing);
+    if (drawn.ok()) return;
+    std::fprintf(stderr, "%s\n", MessageOf(drawn).c_str());
+    *exit_status = 1;
+  });
+}
+
+}  // namespace tidemark
