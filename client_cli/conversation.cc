@@ -45,6 +45,7 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   ShellOptions options;
   options.format = FormatOfResults();
   options.terminal = interactive_ && !flags_.json;
+  options.has_prompt = interactive_;
   options.one_command = !flags_.command.empty();
   options.watched = IsTerminal(STDERR_FILENO);
   options.patience = patience;

@@ -116,6 +116,7 @@ void Shell::Do(const Use& use) {
                      Concat(use.node, " is not running: `restart ", use.node, "` brings it back"));
   }
   in_use_ = *endpoint;
+  chosen_ = true;
   out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
 }
 

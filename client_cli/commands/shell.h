@@ -29,6 +29,7 @@ namespace tidemark::cli {
 struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
   bool terminal = false;     // a user can read news at once
+  bool has_prompt = false;   // which shows the node in use
   bool one_command = false;  // no further command follows that would use the session
   bool watched = false;      // a user sees stderr
   Duration patience;         // how long to wait for an answer, and after a write for its fate
@@ -104,8 +105,8 @@ class Shell final : public Host, private Reporter {
   // its outcome is not known.
   void AskForChange(client::Call call, const std::string& doubt);
   void Report(const client::AttemptsResult& attempts, uint64_t need);
-  // In a session, requests that change nothing go to the node in use only, so that a user sees what
-  // this node knows.
+  // If a prompt shows the node in use, or `use` has chosen it, requests that change nothing go to
+  // this node only, so that a user sees what it knows.
   std::vector<size_t> EndpointsToRead() const;
   void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
   void ReportReply(const Asked& asked, const wire::Json& body) override;
@@ -141,6 +142,7 @@ class Shell final : public Host, private Reporter {
   WaitingCaller* const caller_;
   Delivery delivery_;
   size_t in_use_ = 0;
+  bool chosen_ = false;        // by `use`
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;
   bool has_changed_ = false;

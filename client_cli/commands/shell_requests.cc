@@ -203,7 +203,7 @@ void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
 }
 
 std::vector<size_t> Shell::EndpointsToRead() const {
-  return options_.one_command ? EndpointsFrom(in_use_) : std::vector<size_t>{in_use_};
+  return options_.has_prompt || chosen_ ? std::vector<size_t>{in_use_} : EndpointsFrom(in_use_);
 }
 
 void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {

@@ -295,6 +295,21 @@ TEST_F(RemoteTest, TheNextEndpointIsAsked) {
   EXPECT_EQ(client.Finish(), "1\n(0)");
 }
 
+TEST_F(RemoteTest, AScriptReadsFromTheNextEndpointUntilItChoosesOne) {
+  const std::string commands = home_.path() + "/commands";
+  std::ofstream(commands) << "read x\nget x\nuse " << first_.endpoint() << "\nread x\n";
+  first_.Close();
+  RunningClient client(Connect(Concat("<", commands)));
+  FakeConnection n2 = ReportName(&second_, "n2");
+  n2.Receive();
+  n2.Reply(R"({"type": "read_ok", "value": 1})");
+  n2.Receive();
+  n2.Reply(R"({"type": "ryw_read_ok", "value": 2, "served_by": "n2"})");
+  EXPECT_THAT(client.Finish(),
+              ::testing::MatchesRegex("1   linearizable, asked n2, .*\n2   served by n2 .*\n"
+                                      "line 4: [^ ]* cannot be reached .*\\(3\\)"));
+}
+
 TEST_F(RemoteTest, AProgramGetsTheOutcomeThatItAskedFor) {
   RunningClient client(Connect("fate 37 1 00000000000000ab"));
   FakeConnection connection = first_.Accept();
