@@ -88,6 +88,7 @@ cc_library(
         "//common/base",
         "//common/base:status_text",
         "//common/text:atomic_file",
+        "//common/text:text_file",
         "//common/text:whole_file",
         "//third_party:absl",
     ],
@@ -157,9 +158,9 @@ bundled_library(
     deps = [
         ":language",
         "//client:core",
-        "//cluster:line_buffer",
         "//common/base",
         "//common/json",
+        "//common/text:text_file",
     ],
 )
 
@@ -200,8 +201,8 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
-        "//common/text:whole_file",
         "//common/text:atomic_file",
+        "//common/text:whole_file",
         "//third_party:absl",
     ],
 )
@@ -301,6 +302,7 @@ bundled_tests(
         "//common/base:status_text",
         "//common/json",
         "//common/testing:await",
+        "//common/text/testing:saved_forms",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

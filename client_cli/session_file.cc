@@ -17,6 +17,8 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
+#include "common/text/text_file.h"
+#include "common/text/trimmed.h"
 #include "common/text/whole_file.h"
 
 namespace tidemark::cli {
@@ -36,12 +38,15 @@ absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
   if (std::filesystem::is_fifo(path, error)) {  // to open one can take for ever
     return absl::InvalidArgumentError(Concat(path, " is a pipe, which cannot keep a session"));
   }
-  const absl::StatusOr<std::string> text = ReadWholeFile(path);
-  if (!text.ok()) return text.status();
-  if (text->empty()) return absl::NotFoundError(Concat(path, " is empty"));
-  const std::string line = text->substr(0, text->find('\n'));
-  if (text->find_first_not_of('\n') == std::string::npos) return std::nullopt;
-  const absl::StatusOr<Seen> seen = client::ParseToken(line);
+  const absl::StatusOr<std::string> bytes = ReadWholeFile(path);
+  if (!bytes.ok()) return bytes.status();
+  const absl::StatusOr<std::string> text = CleanText(*bytes);
+  if (!text.ok()) return absl::InvalidArgumentError(Concat(path, ":", MessageOf(text.status())));
+  if (text->empty()) {
+    if (bytes->find_first_of("\r\n") != std::string::npos) return std::nullopt;
+    return absl::NotFoundError(Concat(path, " is empty"));
+  }
+  const absl::StatusOr<Seen> seen = client::ParseToken(Trimmed(TextLines(*text).front().text));
   if (seen.ok()) return *seen;
   return absl::InvalidArgumentError(Concat(path, " has no session: ", MessageOf(seen.status())));
 }

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <fstream>
 #include <iterator>
 #include <memory>
 #include <string>
@@ -22,6 +21,8 @@
 #include "client_cli/terminal/signals.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/text_file.h"
+#include "common/text/trimmed.h"
 #include "protocol/limits.h"
 
 namespace tidemark::cli {
@@ -37,12 +38,16 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
     return absl::InvalidArgumentError(
         Concat("every user of this machine can read the token in ", path, ": chmod o-r ", path));
   }
-  std::ifstream file(path);
-  std::string token;
-  if (!std::getline(file, token)) {
-    return absl::InvalidArgumentError(Concat("there is no token in ", path));
+  const absl::StatusOr<std::string> text = ReadTextFile(path);
+  if (!text.ok()) {
+    return absl::InvalidArgumentError(
+        Concat("there is no token in ", path, ": ", MessageOf(text.status())));
   }
-  return token;
+  for (const TextLine& line : TextLines(*text)) {
+    const std::string_view token = Trimmed(line.text);
+    if (!token.starts_with('#')) return std::string(token);  // no id has a #
+  }
+  return absl::InvalidArgumentError(Concat("there is no token in ", path));
 }
 
 // Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called

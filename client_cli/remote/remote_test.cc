@@ -14,6 +14,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/testing/await.h"
+#include "common/text/testing/saved_forms.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -495,6 +496,47 @@ TEST_F(RemoteTest, MembersThatNobodyKnowsAreNotAwaited) {
   EXPECT_EQ(RunningClient(Connect("--timeout-ms 1000 members --wait")).Finish(),
             Concat("client_cli: ", first_.endpoint(), " cannot be reached (Connection refused), ",
                    second_.endpoint(), " cannot be reached (Connection refused)\n(3)"));
+}
+
+// --- Files as people save them ---
+
+class SavedFile : public RemoteTest {
+ protected:
+  SavedFile() { first_.Close(); }
+
+  // Runs the client with `flag` and a file of these bytes. It needs no node for `session`.
+  std::string Run(const std::string& flag, const std::string& bytes, const std::string& rest = "") {
+    std::ofstream(path_) << bytes;
+    return RunningClient(Concat("--connect ", first_.endpoint(), " ", flag, path_, rest)).Finish();
+  }
+
+  const std::string path_ = home_.path() + "/saved";
+};
+
+TEST_F(SavedFile, ASessionFile) {
+  const std::string clean = Concat(kToken, "\n");
+  for (const SavedForm& form : SavedForms(clean)) {
+    EXPECT_EQ(Run("--session-file ", form.bytes, " session"), clean + "(0)") << form.name;
+  }
+  for (const SavedForm& form : WideForms(clean)) {
+    EXPECT_EQ(Run("--session-file ", form.bytes, " session"),
+              Concat("client_cli: ", path_, ":1: the text is ", form.name.substr(0, 6),
+                     "; save it as UTF-8\n(2)"));
+  }
+}
+
+TEST_F(SavedFile, AScript) {
+  const std::string clean = Concat("session 5\n# a comment\nsession ", kToken, "\n");
+  const std::string result = Run("<", clean);
+  EXPECT_THAT(result, ::testing::MatchesRegex(".*last_write_index 5, .*index 12, .*\\(0\\)"));
+  for (const SavedForm& form : SavedForms(clean)) {
+    EXPECT_EQ(Run("<", form.bytes), result) << form.name;
+  }
+  for (const SavedForm& form : WideForms(clean)) {
+    EXPECT_EQ(Run("<", form.bytes), Concat("client_cli: stdin cannot be read: line 1: the text is ",
+                                           form.name.substr(0, 6), "; save it as UTF-8\n(1)"));
+  }
+  EXPECT_THAT(Run("<", "\r\n \r\nx\r\n"), StartsWith("line 3: there is no command x;"));
 }
 
 TEST_F(RemoteTest, EveryLineOfJsonIsJson) {

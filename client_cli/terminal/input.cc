@@ -5,8 +5,9 @@
 
 #include <cerrno>
 #include <cstring>
-#include <optional>
-#include <string_view>
+#include <utility>
+
+#include "common/base/concat.h"
 
 namespace tidemark::cli {
 
@@ -23,8 +24,10 @@ ssize_t ReadStdinNow(char* bytes, size_t size) {
 
 Input PlainInput::Next(Host* /*host*/) {
   while (true) {
-    if (std::optional<std::string_view> line = lines_.Next(ended_)) {
-      return {Input::Kind::kLine, std::string(*line)};
+    if (!lines_.empty()) {
+      Input input = {Input::Kind::kLine, std::move(lines_.front())};
+      lines_.pop_front();
+      return input;
     }
     if (ended_) return {};
     const Pump::Woken woken = pump_->Wait(STDIN_FILENO, Time::Never());
@@ -34,16 +37,29 @@ Input PlainInput::Next(Host* /*host*/) {
 }
 
 void PlainInput::Read() {
-  constexpr size_t kBytes = size_t{1} << 16;
-  const ssize_t got = ReadStdinNow(lines_.Room(kBytes), kBytes);
+  char bytes[size_t{1} << 16];
+  const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
+  const TextStream::Handler add = [this](const TextLine& line) { Add(line); };
   if (got > 0) {
-    lines_.AddedBytes(static_cast<size_t>(got));
+    stream_.Take({bytes, static_cast<size_t>(got)}, add);
   } else if (got == 0) {
+    stream_.End(add);
     ended_ = true;
   } else if (errno != EINTR && errno != EAGAIN) {
     ended_ = true;
     failure_ = std::strerror(errno);
   }
+}
+
+void PlainInput::Add(const TextLine& line) {
+  if (ended_) return;
+  if (!line.problem.empty()) {
+    ended_ = true;
+    failure_ = Concat("line ", line.number, ": ", line.problem);
+    return;
+  }
+  while (++count_ < line.number) lines_.emplace_back();
+  lines_.emplace_back(line.text);
 }
 
 }  // namespace tidemark::cli

@@ -5,11 +5,12 @@
 #include <sys/types.h>
 
 #include <cstddef>
+#include <deque>
 #include <string>
 #include <vector>
 
 #include "client_cli/terminal/pump.h"
-#include "cluster/line_buffer.h"
+#include "common/text/text_file.h"
 
 namespace tidemark::cli {
 
@@ -49,14 +50,17 @@ class PlainInput final : public LineSource {
  public:
   explicit PlainInput(Pump* pump) : pump_(pump) {}
   Input Next(Host* host) override;
-  std::string failure() const override { return failure_; }
+  std::string failure() const override { return lines_.empty() ? failure_ : ""; }
 
  private:
   void Read();
+  void Add(const TextLine& line);
 
   Pump* const pump_;
-  cluster::LineBuffer lines_;
-  bool ended_ = false;
+  TextStream stream_;
+  std::deque<std::string> lines_;  // with the empty ones, so that the shell can count them
+  size_t count_ = 0;               // of all lines that were put there
+  bool ended_ = false;             // nothing follows `lines_`
   std::string failure_;
 };
 
