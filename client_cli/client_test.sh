@@ -294,6 +294,10 @@ session 3 --node /no/such/node </dev/null
 grep -q 'cannot run /no/such/node' stderr || fail "which program?" "$(cat stderr)"
 session 3 --node /bin/false </dev/null
 grep -q 'n1 exited with status 1 at init' stderr || fail "what happened?" "$(cat stderr)"
+printf '#!/bin/sh\nprintf "\\033]0;title\\007" >&2\n' >noisy_node.sh
+chmod +x noisy_node.sh
+session 3 --nodes 1 --node ./noisy_node.sh </dev/null
+grep -qF 'n1: \x1b]0;title\x07' stderr || fail "a node's stderr is not shown as text" "$(cat -v stderr)"
 session 0 --log logs < <(echo 'status')
 [ -e logs/n1.stderr ] || fail "no logs kept"
 

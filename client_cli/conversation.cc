@@ -19,13 +19,13 @@ namespace {
 bool IsTerminal(int fd) { return isatty(fd) != 0; }
 
 void Warn(const absl::Status& status) {
-  if (!status.ok()) std::fprintf(stderr, "client_cli: %s\n", MessageOf(status).c_str());
+  if (!status.ok()) PrintError(MessageOf(status));
 }
 
 }  // namespace
 
 int CannotStart(std::string_view why, ExitStatus status) {
-  std::fprintf(stderr, "client_cli: %.*s\n", static_cast<int>(why.size()), why.data());
+  PrintError(why);
   return status;
 }
 
@@ -98,7 +98,7 @@ int Conversation::RunInput(Shell* shell) {
   Converse(input.get(), shell);
   if (pump_.ending_signal()) return kSignalled + *pump_.ending_signal();
   if (const std::string why = input->failure(); !why.empty()) {
-    std::fprintf(stderr, "client_cli: stdin cannot be read: %s\n", why.c_str());
+    PrintError("stdin cannot be read: " + why);
     return std::max(shell->status(), kFailed);
   }
   return shell->status();

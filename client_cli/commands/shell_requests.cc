@@ -1,6 +1,5 @@
 // The shell: sends requests to the nodes and reports their answers.
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 #include <variant>
 
@@ -242,7 +241,7 @@ void Shell::ReportReply(const Asked& asked, const Json& body) {
     return;
   }
   if (options_.format == OutputFormat::kJson) out_.PrintLine(body.Spaced());
-  if (failed && !options_.terminal) std::fprintf(stderr, "client_cli: %s\n", text.c_str());
+  if (failed && !options_.terminal) PrintError(text);
 }
 
 void Shell::ReportFailure(std::string_view reason, const std::string& text,

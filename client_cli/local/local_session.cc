@@ -24,6 +24,7 @@
 #include "cluster/virtual_world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::cli {
 namespace {
@@ -50,7 +51,7 @@ void Greet(const cluster::WorldOptions& options, bool keeps_log) {
   std::printf("Tidemark: %s, running on this machine until you exit.\n",
               count == 1 ? "a cluster of one node, n1"
                          : Concat("a cluster of ", count, " nodes, n1 to n", count).c_str());
-  if (keeps_log) std::printf("Their logs are in %s.\n", options.stderr_dir.c_str());
+  if (keeps_log) std::printf("Their logs are in %s.\n", OneLine(options.stderr_dir).c_str());
   std::printf("Try: write x new, use n%d, get x. `help` lists all commands.\n", count > 1 ? 2 : 1);
   std::fflush(stdout);
 }
@@ -94,7 +95,7 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
   world.network().SetDelay(delay);
   // The user need not find out at the end of the session.
   if (const absl::StatusOr<std::string> harness = FindHarness(); !harness.ok()) {
-    CannotStart(MessageOf(harness.status()));
+    PrintError(MessageOf(harness.status()));
   }
   SessionQuoter quoter;
   SessionTranscript transcript(timing.flags,
@@ -107,7 +108,7 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
   const int status = Converse(flags, options, timing, &nodes, &cluster, &signals);
   nodes.Hear();
   transcript.Finish();
-  if (const std::string why = transcript.TakeFailure(); !why.empty()) CannotStart(why);
+  if (const std::string why = transcript.TakeFailure(); !why.empty()) PrintError(why);
   return transcript.failed() ? std::max<int>(status, kFailed) : status;
 }
 

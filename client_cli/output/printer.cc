@@ -7,6 +7,7 @@
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::cli {
 
@@ -18,18 +19,22 @@ Json::Member TextMember(std::string name, std::string text) {
   return {std::move(name), Json::String(std::move(text))};
 }
 
+void PrintError(std::string_view text) {
+  std::fprintf(stderr, "client_cli: %s\n", ManyLines(text).c_str());
+}
+
 void Printer::Print(std::string_view text, Members own) const {
   PrintLine(format_ == OutputFormat::kJson ? RenderOwn(std::move(own)) : text);
 }
 
 void Printer::PrintLine(std::string_view line) const {
-  std::fwrite(line.data(), 1, line.size(), stdout);
-  std::fputc('\n', stdout);
+  const std::string safe = format_ == OutputFormat::kJson ? OneLineOfJson(line) : ManyLines(line);
+  std::printf("%s\n", safe.c_str());
   std::fflush(stdout);
 }
 
 void Printer::Remark(std::string_view line) const {
-  std::fprintf(terminal_ ? stdout : stderr, "%.*s\n", static_cast<int>(line.size()), line.data());
+  std::fprintf(terminal_ ? stdout : stderr, "%s\n", OneLine(line).c_str());
   std::fflush(stdout);
 }
 
@@ -44,9 +49,9 @@ void Printer::Complain(std::string_view reason, const std::string& text, Members
   own.insert(own.end(), more.begin(), more.end());
   own.push_back(TextMember("text", text));
   if (format_ == OutputFormat::kBare) {
-    std::fprintf(stderr, "client_cli: %s\n", text.c_str());
+    PrintError(OneLine(text));
   } else {
-    Print(Where() + text, std::move(own));
+    Print(Where() + OneLine(text), std::move(own));
   }
 }
 

@@ -1,4 +1,5 @@
-// Prints the results and failures of a session's commands, and keeps its exit status.
+// Prints the results and failures of a session's commands, and keeps its exit status. No text
+// that is printed here can control a terminal.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 
@@ -22,6 +23,9 @@ enum class OutputFormat {
 // Members of the client's own JSON results.
 wire::Json::Member TypeMember(std::string_view type);
 wire::Json::Member TextMember(std::string name, std::string text);
+
+// Prints to stderr, behind the name of the program.
+void PrintError(std::string_view text);
 
 class Printer {
  public:

@@ -129,7 +129,7 @@ std::string WithOrigin(std::string_view value, std::string_view from) {
 
 std::string Value(const Json& body) {
   const Json* value = body.Find("value");
-  return value == nullptr ? "?" : value->Spaced();
+  return value == nullptr ? "?" : OneLineOfJson(value->Spaced());
 }
 
 std::string RenderReadOk(const Asked& asked, const Json& body) {
@@ -151,7 +151,7 @@ std::string RenderOperation(const Json& operation) {
   const std::vector<Json>& parts = operation.items();
   const std::string f = parts[0].is_string() ? parts[0].string_value() : parts[0].Spaced();
   const std::string_view is = f == "r" ? " = " : " ";
-  return Concat(f, " ", parts[1].Spaced(), is, parts[2].Spaced());
+  return Concat(f, " ", OneLineOfJson(parts[1].Spaced()), is, OneLineOfJson(parts[2].Spaced()));
 }
 
 std::string RenderTxnOk(const Asked& asked, const Json& body) {
@@ -350,9 +350,9 @@ std::string RenderReply(const Asked& asked, const Json& body) {
 }
 
 std::string RenderBare(const Asked& asked, const Json& body, const std::string& token) {
-  if (const Json* value = body.Find("value")) return value->Spaced();
+  if (const Json* value = body.Find("value")) return OneLineOfJson(value->Spaced());
   const Json* operations = body.Find("txn");
-  if (operations != nullptr && HasRead(*operations)) return operations->Spaced();
+  if (operations != nullptr && HasRead(*operations)) return OneLineOfJson(operations->Spaced());
   std::string outcome = StringOf(body, "outcome");
   if (!outcome.empty() && !asked.of_write) return outcome;
   if (StringOf(body, "type") == "transfer_leader_ok") return StringOf(body, "leader");

@@ -21,6 +21,8 @@
 #include "client_cli/terminal/signals.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/one_line.h"
+#include "common/text/shell_word.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
 #include "protocol/limits.h"
@@ -36,7 +38,8 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
   struct stat status = {};
   if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH)) {
     return absl::InvalidArgumentError(
-        Concat("every user of this machine can read the token in ", path, ": chmod o-r ", path));
+        Concat("every user of this machine can read the token in ", path, ": chmod o-r ",
+               ShellWord(path.starts_with('-') ? "./" + path : path)));
   }
   const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (!text.ok()) {
@@ -86,7 +89,7 @@ void Greet(const std::vector<std::string>& names) {
   std::printf(
       "Tidemark: connected to a cluster through %s.\n"
       "Try: write x new, get x, status. `help` lists all commands.\n",
-      absl::StrJoin(names, ", ").c_str());
+      OneLine(absl::StrJoin(names, ", ")).c_str());
   std::fflush(stdout);
 }
 

@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -537,6 +538,53 @@ TEST_F(SavedFile, AScript) {
                                            form.name.substr(0, 6), "; save it as UTF-8\n(1)"));
   }
   EXPECT_THAT(Run("<", "\r\n \r\nx\r\n"), StartsWith("line 3: there is no command x;"));
+}
+
+// --- Text from outside ---
+
+// ESC, a C1 control, and a mark that turns the direction of the text.
+constexpr char kControls[] = R"(\u001b\u009b\u202e)";
+
+bool HasControls(const std::string& text) {
+  return std::any_of(text.begin(), text.end(),
+                     [](char c) { return (c < ' ' || c > '~') && c != '\n'; });
+}
+
+TEST_F(RemoteTest, AValueStaysTheSameJson) {
+  for (const char* flag : {"", "--json"}) {
+    RunningClient client(Connect(Concat(flag, " read x")));
+    FakeConnection connection = first_.Accept();
+    connection.Receive();
+    connection.Reply(Concat(R"({"type": "read_ok", "value": ")", kControls, "\"}"));
+    EXPECT_THAT(client.Finish(), HasSubstr(Concat("\"", kControls, "\"")));
+  }
+}
+
+TEST_F(RemoteTest, NoTextControlsTheTerminal) {
+  const std::string commands = home_.path() + "/commands";
+  std::ofstream(commands) << "read x\nread x\ntransfer\nsession\nuse \x1b\xc2\x9b\n\x1b[2J\n";
+  for (const char* flag : {"", "--json"}) {
+    RunningClient client(Connect(Concat(flag, " <", commands)));
+    FakeConnection n1 = ReportName(&first_, kControls);
+    FakeConnection n2 = ReportName(&second_, "n2");
+    for (const char* reply :
+         {R"({"type": "read_ok", "value": ")", R"({"type": "error", "code": 12, "text": ")",
+          R"({"type": "transfer_leader_ok", "leader": ")"}) {
+      n1.Receive();
+      n1.Reply(Concat(reply, kControls, "\"}"));
+    }
+    const std::string output = client.Finish();
+    EXPECT_THAT(output, HasSubstr("there is no command"));
+    EXPECT_FALSE(HasControls(output)) << output;
+  }
+}
+
+TEST_F(RemoteTest, ASuggestedCommandQuotesTheFile) {
+  const std::string file = home_.path() + "/a b;c";
+  std::ofstream(file) << "id.secret\n";
+  ASSERT_EQ(chmod(file.c_str(), 0644), 0);
+  EXPECT_THAT(RunningClient(Connect(Concat("--token-file '", file, "' get x"))).Finish(),
+              HasSubstr(Concat("chmod o-r '", file, "'\n")));
 }
 
 TEST_F(RemoteTest, EveryLineOfJsonIsJson) {

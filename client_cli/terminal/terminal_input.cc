@@ -19,6 +19,7 @@
 #include "client_cli/commands/words.h"
 #include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::cli {
 namespace {
@@ -131,7 +132,7 @@ TerminalInput* TerminalInput::Self(EditLine* edit) {
 
 char* TerminalInput::PromptHook(EditLine* edit) {
   TerminalInput* self = Self(edit);
-  if (self->host_ != nullptr) self->prompt_ = self->host_->Prompt();
+  if (self->host_ != nullptr) self->prompt_ = OneLine(self->host_->Prompt());
   return self->prompt_.data();
 }
 
@@ -194,7 +195,7 @@ bool TerminalInput::ReadKeys() {
 void TerminalInput::ShowNews() {
   const std::vector<std::string> news = host_->TakeNews();
   if (news.empty()) return;
-  for (const std::string& line : news) std::printf("\r\033[K%s\n", line.c_str());
+  for (const std::string& line : news) std::printf("\r\033[K%s\n", OneLine(line).c_str());
   std::fflush(stdout);
   el_set(edit_.get(), EL_REFRESH);
 }
@@ -211,7 +212,7 @@ unsigned char TerminalInput::Complete() {
   if (found.size() == 1) rest += ' ';
   if (rest.empty()) {
     std::string line = "\n";
-    for (const std::string& one : found) ConcatTo(&line, one, "  ");
+    for (const std::string& one : found) ConcatTo(&line, OneLine(one), "  ");
     std::printf("%s\n", line.c_str());
     return CC_REDISPLAY;
   }
