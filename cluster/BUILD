@@ -52,6 +52,7 @@ bundled_library(
     deps = [
         ":line_buffer",
         "//common/base",
+        "//common/text",
         "//third_party:absl",
     ],
 )

@@ -8,6 +8,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -78,6 +79,14 @@ TEST(Process, NamesAProgramThatIsNotThere) {
   ASSERT_FALSE(process.ok());
   EXPECT_TRUE(absl::IsNotFound(process.status())) << process.status();
   EXPECT_NE(std::string(process.status().message()).find("/no/such/node"), std::string::npos);
+}
+
+TEST(Process, SaysWhyAFileCannotRun) {
+  const TempDir dir = *TempDir::Create();
+  const std::string script = dir.path() + "/my node";
+  std::ofstream(script) << "#!/bin/sh\r\n";
+  EXPECT_EQ(Process::Spawn({{script}, ""}).status().message(),
+            "cannot run " + script + ": it is not executable; use chmod +x '" + script + "'");
 }
 
 TEST(Process, TellsHowItEnded) {

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/text/shell_word.h"
 
 namespace tidemark::cluster {
 namespace {
@@ -89,6 +91,25 @@ bool RedirectStderr(const char* file) {
   _exit(127);
 }
 
+// For a file that exists, the system's words mislead: "No such file or directory" may be about PATH
+// or about the interpreter.
+absl::Status CannotRun(const std::string& program, int error) {
+  const std::string what = Concat("cannot run ", program);
+  struct stat file = {};
+  const bool exists = stat(program.c_str(), &file) == 0 && S_ISREG(file.st_mode);
+  if (exists && (error == ENOENT || error == EACCES) && (file.st_mode & 0111) == 0) {
+    return absl::PermissionDeniedError(
+        Concat(what, ": it is not executable; use chmod +x ",
+               ShellWord(program.starts_with('-') ? "./" + program : program)));
+  }
+  if (exists && error == ENOENT && program.find('/') != std::string::npos) {
+    return absl::NotFoundError(Concat(
+        what,
+        ": its interpreter does not exist; check the line with #!, which must not end in CR LF"));
+  }
+  return absl::ErrnoToStatus(error, what);
+}
+
 // Returns Ok once the child has executed the program.
 absl::Status AwaitExec(const Pipe& errors, const std::string& program) {
   int error = 0;
@@ -97,7 +118,7 @@ absl::Status AwaitExec(const Pipe& errors, const std::string& program) {
     got = read(errors.read_fd, &error, sizeof error);
   } while (got < 0 && errno == EINTR);
   if (got <= 0) return absl::OkStatus();
-  return absl::ErrnoToStatus(error, Concat("cannot run ", program));
+  return CannotRun(program, error);
 }
 
 void MakeNonBlocking(int fd) { fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK); }
