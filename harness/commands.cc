@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <string>
 
+#include "common/process/command_line.h"
 #include "common/process/program.h"
 #include "harness/check_command.h"
 #include "harness/explore_command.h"
@@ -40,6 +41,7 @@ int RunCommand(int argc, char** argv) {
   AddShrinkCommand(&app, &exit_status);
   AddReportCommand(&app, &exit_status);
   AddSimulateCommand(&app, &exit_status);
+  GuardValues(&app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
