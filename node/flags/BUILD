@@ -57,6 +57,7 @@ sh_test(
         "typed_test.py",
         "//:tools/token",
         "//client_cli",
+        "//harness",
         "//node",
     ],
 )

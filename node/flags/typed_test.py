@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-NODE, CLIENT, TOKEN = map(os.path.abspath, ["node/node", "client_cli/client_cli", "tools/token"])
+NODE, CLIENT, HARNESS, TOKEN = map(os.path.abspath, ["node/node", "client_cli/client_cli", "harness/harness", "tools/token"])
 SERVE = [NODE, "serve", "--id=n1", "--cluster=n1=127.0.0.1", "--client-listen=127.0.0.1:0", "--peer-listen=127.0.0.1:0", "--bootstrap"]
 PRINT = [NODE, "serve", "--print-config"]
 REQUESTS = "".join(json.dumps({"src": "c1", "dest": "n1", "body": {"msg_id": 1, **body}}) + "\n" for body in [
@@ -81,6 +81,9 @@ class Numbers(InAFolder):
         self.assert_refused(run(NODE, "--heartbeat-ms", "0250"), "--heartbeat-ms must be smaller")
         self.assert_refused(run(NODE, "upgrade", ".", "--max-line-bytes", "020000000"), "20000000 not in range")
         self.assert_refused(run(CLIENT, "--delay-ms", "070000"), "70000 not in range")
+
+    def test_so_it_is_in_the_harness(self):
+        self.assert_refused(run(HARNESS, "report", "--from-ms", "010", "--to-ms", "9", "file"), "--to-ms is before --from-ms")
 
     def test_what_is_no_size_is_refused(self):
         for typed, cause in [("-1", "negative"), ("9" * 20, "too many digits"), ("1e9", "whole number"), ("32M", "whole number"),
@@ -209,6 +212,14 @@ class SavedFiles(InAFolder):
         for form in wide_forms(text):
             put("tokens", form)
             self.assert_refused(run(*SERVE, *self.GUARDED), "UTF-16")
+
+    def test_the_access_token_of_the_client(self):
+        text = run(TOKEN, "tokens", "app", "write")[1]
+        with serving(*self.GUARDED) as (client, _):
+            for name, form in saved_forms(text):
+                self.assertEqual(run(*client, "--token-file", put("token", form), "write", "x", "1")[::2], (0, ""), name)
+            for form in wide_forms(text):
+                self.assert_refused(run(*client, "--token-file", put("token", form), "write", "x", "1"), "UTF-16")
 
 
 if __name__ == "__main__":
