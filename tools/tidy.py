@@ -21,7 +21,7 @@ import sys
 import tempfile
 
 FLAGS = ["-std=c++20", "-I."]
-FOLDERS = ["node", "client", "client_cli", "cluster", "harness", "docs"]
+FOLDERS = ["bench", "client", "client_cli", "cluster", "common", "docs", "harness", "node", "protocol", "verification"]
 OURS = r"(^|/)(%s)/[^/].*\.(h|cc)$" % "|".join(FOLDERS)
 BUNDLE = 50  # files that are checked together
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)

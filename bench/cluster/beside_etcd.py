@@ -121,7 +121,7 @@ def main():
         ours, theirs = ([one[store][i] for one in rounds] for store in (0, 1))
         ratio = statistics.median(a / b for a, b in zip(ours, theirs))
         print(f"{what}: Tidemark {statistics.median(ours):,.0f}/s, etcd {statistics.median(theirs):,.0f}/s, "
-              f"{ratio:.1f} times as many (median of {len(rounds)} rounds; the aim is 3)")
+              f"{ratio:.1f} times as many (median of {len(rounds)} rounds)")
 
 
 if __name__ == "__main__":
