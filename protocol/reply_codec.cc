@@ -35,6 +35,12 @@ void AssertValid(const server::StatusOk& ok) {
   TM_ASSERT(ok.snapshot_index <= ok.applied_index);
 }
 
+// Flattened, because a name is copied much faster where it is known.
+[[gnu::flatten, gnu::noinline]] void WriteFields(const auto& body, ClientJsonWriter* fields) {
+  AssertValid(body);
+  Describe(*fields, body);
+}
+
 // Writes what all replies begin with. More members may follow, and then EndReply. `to` is null if
 // it is not known which request is answered.
 void BeginReply(std::string_view src, const server::ClientRef* to, std::string_view type,
@@ -51,8 +57,8 @@ void BeginReply(std::string_view src, const server::ClientRef* to, std::string_v
   if (to != nullptr) message->Integer("in_reply_to", to->request);
 }
 
-void BeginReply(std::string_view src, const server::ClientRef* to, std::string_view type,
-                ReplyNumber msg_id, ObjectWriter* message) {
+[[gnu::flatten]] void BeginReply(std::string_view src, const server::ClientRef* to,
+                                 std::string_view type, ReplyNumber msg_id, ObjectWriter* message) {
   BeginReply(src, to, type, message, /*bare=*/!msg_id);
   if (msg_id) message->Integer("msg_id", *msg_id);
 }
@@ -76,11 +82,7 @@ void AppendReply(const raft::NodeId& src, ReplyNumber msg_id, const server::Repl
   }
   // A client that sends a session knows all fields of the reply.
   ClientJsonWriter fields(&body, stock && !reply.to.in_session);
-  const auto write = [&fields](const auto& part) {
-    AssertValid(part);
-    Describe(fields, part);
-  };
-  std::visit(write, reply.body);
+  std::visit([&fields](const auto& part) { WriteFields(part, &fields); }, reply.body);
   if (const std::optional<server::Explanation>& why = reply.explanation) {
     TM_ASSERT(why->entry_in_log == (why->last_index >= why->need));
     fields.Object("explain", *why);
@@ -111,7 +113,7 @@ void AppendRefusal(ReplyNumber msg_id, const server::Error& error, std::string* 
   ObjectWriter body(out);
   BeginReply("", nullptr, WordOf(&error).name, msg_id, &body);
   ClientJsonWriter fields(&body);
-  Describe(fields, error);
+  WriteFields(error, &fields);
   EndReply(msg_id, &body);
 }
 

@@ -44,13 +44,8 @@ class RequestReader : public JsonFieldReader {
 
   using JsonFieldReader::JsonFieldReader;
 
-  // These two are inlined so that the name is known where it is looked up.
-  [[gnu::always_inline]] void Count(std::string_view name, auto& number, uint64_t low = 0,
-                                    uint64_t high = kMaxCount) {
+  void Count(std::string_view name, auto& number, uint64_t low = 0, uint64_t high = kMaxCount) {
     SetNumber(object().Field(name).Uint(low, std::min<uint64_t>(high, kMaxSafeInteger)), &number);
-  }
-  [[gnu::always_inline]] void Value(std::string_view name, std::string& canonical) {
-    canonical = object().Field(name).Canonical();
   }
   void Signed(std::string_view name, int64_t& number, int64_t low, int64_t high) {
     number = object().Field(name).Int(low, high);
@@ -89,16 +84,21 @@ class RequestReader : public JsonFieldReader {
   }
 };
 
+// Flattened, because a name is looked up much faster where it is known.
+[[gnu::flatten, gnu::noinline]] void DecodeFields(const Checked& body, auto& request) {
+  RequestReader fields(body);
+  Describe(fields, request);
+}
+
 // Reads a request, or the operation of a WriteRequest.
 template <typename Part>
 void DecodePart(const Checked& body, RequestBody* request) {
-  RequestReader fields(body);
   if constexpr (std::is_constructible_v<kv::Operation, Part>) {
     auto& write = request->emplace<server::WriteRequest>();
     if (!std::holds_alternative<Part>(write.operation)) write.operation.emplace<Part>();
-    Describe(fields, write);
+    DecodeFields(body, write);
   } else {
-    Describe(fields, request->emplace<Part>());
+    DecodeFields(body, request->emplace<Part>());
   }
 }
 
@@ -109,10 +109,9 @@ void CheckAddress(const Checked& field, const std::string& address) {
 
 template <kv::ChangeMember::Kind kKind>
 void DecodeChange(const Checked& body, RequestBody* request) {
-  RequestReader fields(body);
   auto& write = request->emplace<server::WriteRequest>();
   const auto& change = write.operation.emplace<kv::ChangeMember>(kv::ChangeMember{kKind});
-  Describe(fields, write);
+  DecodeFields(body, write);
   CheckAddress(body.Field("peer"), change.peer_address);
   CheckAddress(body.Field("client"), change.client_address);
 }
