@@ -62,10 +62,11 @@ absl::StatusOr<Json> ParseObject(std::string_view text) {
     return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
   }
   absl::StatusOr<Json> json = wire::ParseJson(text, wire::kFromNode);
-  if (!json.ok()) {
+  if (!json.ok() && !Trimmed(text).starts_with('[')) {
     return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status())));
   }
-  if (!json->is_object()) return absl::InvalidArgumentError("a line must be a JSON object");
+  if (!json.ok() || !json->is_object())
+    return absl::InvalidArgumentError("a line must be a JSON object");
   return json;
 }
 

@@ -254,6 +254,7 @@ TEST(Script, SaysWhatIsWrongAndWhere) {
   ExpectError(R"({"unanswered": {"src": "c1", "dest": "n1", "msg_ids": []}})", "names no request");
   ExpectError(R"({"unanswered": {"src": "c1", "dest": "n1", "msg_ids": ["1"]}})",
               "a list of whole numbers");
+  ExpectError("[", "a line must be a JSON object");
   ExpectError("  # x", R"(a comment is written {"note")");
   ExpectError("// x", R"(a comment is written {"note")");
 }
