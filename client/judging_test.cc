@@ -12,6 +12,7 @@
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "protocol/session_codec.h"
 
 namespace tidemark::client {
 namespace {
@@ -27,7 +28,9 @@ class JudgingTest : public ::testing::Test {
 
   static Token Of(uint64_t term, uint64_t index) { return {0x9f3a1c20, index, term, 0x5be1c09a}; }
   static std::string Member(const Token& token) {
-    return Concat(R"("session": )", wire::SessionJson(token).Spaced(), "}");
+    std::string member = R"("session": )";
+    wire::AppendSession(token, &member);
+    return member + "}";
   }
   static Replies Accepts(const Token& token, int64_t after_ms = 1) {
     return {after_ms, Concat(R"({"type": "ryw_read_ok", "value": 1, )", Member(token))};

@@ -19,7 +19,9 @@ Token At(uint64_t index, uint32_t cluster = kHere, uint64_t term = 2) {
 // A reply that carries `token`.
 server::Reply Ok(const Token& token,
                  std::string_view members = R"("type": "read_ok", "value": 1)") {
-  return Typed(Concat("{", members, R"(, "session": )", wire::SessionJson(token).Spaced(), "}"));
+  server::Reply reply = Typed(Concat("{", members, "}"));
+  reply.session = token;
+  return reply;
 }
 
 // Returns nullopt if the session has no token. It must not have several.

@@ -130,16 +130,6 @@ TEST(SessionJson, IsWhatRepliesCarry) {
   std::string written;
   AppendSession(kSession, &written);
   EXPECT_EQ(written, R"({"cluster": "9f3a1c20", "index": 12, "term": 2, "stamp": "5be1c09a"})");
-  EXPECT_EQ(SessionJson(kSession).Spaced(), written);
-  absl::StatusOr<kv::Session> read = SessionOf(SessionJson(kSession));
-  ASSERT_TRUE(read.ok());
-  EXPECT_EQ(*read, kSession);
-}
-
-TEST(SessionJson, ThatIsNoneIsRefused) {
-  EXPECT_EQ(SessionOf(Json()).status().message(), "expected an object, got null");
-  EXPECT_EQ(SessionOf(Json::Object()).status().message(),
-            "expected cluster, index, term and stamp; missing: cluster, index, term, stamp");
 }
 
 }  // namespace

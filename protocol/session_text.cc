@@ -78,12 +78,14 @@ absl::StatusOr<kv::Session> ParseSessionText(std::string_view text) {
                               Shortened(Json::String(std::string(text)).Canonical())));
   }
   const std::vector<std::string_view> parts = SplitAtColons(text);
-  absl::StatusOr<kv::Session> session =
-      SessionOf(Json::Object({{"cluster", Json::String(std::string(parts[0]))},
-                              {"index", NumberOrText(parts[1])},
-                              {"term", NumberOrText(parts[2])},
-                              {"stamp", Json::String(std::string(parts[3]))}}));
-  if (!session.ok()) return NotASession(std::string(session.status().message()));
+  const Json json = Json::Object({{"cluster", Json::String(std::string(parts[0]))},
+                                  {"index", NumberOrText(parts[1])},
+                                  {"term", NumberOrText(parts[2])},
+                                  {"stamp", Json::String(std::string(parts[3]))}});
+  const JsonViews views = ViewsOf(json);
+  Problem problem;
+  const kv::Session session = DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
+  if (problem.found()) return NotASession(problem.text);
   return session;
 }
 
@@ -102,21 +104,6 @@ absl::StatusOr<kv::Session> ParseSessionText(std::string_view text, uint64_t* up
              "above the first one, ",
              token->index, ", and at most 2^53-1, not ",
              Shortened(Json::String(std::string(after_dash)).Canonical())));
-}
-
-Json SessionJson(const kv::Session& session) {
-  return Json::Object({{"cluster", Json::String(Hex(session.cluster, 8))},
-                       {"index", Json::Number(session.index)},
-                       {"term", Json::Number(session.term)},
-                       {"stamp", Json::String(Hex(session.stamp, 8))}});
-}
-
-absl::StatusOr<kv::Session> SessionOf(const Json& json) {
-  const JsonViews views = ViewsOf(json);
-  Problem problem;
-  kv::Session session = DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
-  if (problem.found()) return absl::InvalidArgumentError(problem.text);
-  return session;
 }
 
 }  // namespace tidemark::wire

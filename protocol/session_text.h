@@ -1,4 +1,4 @@
-// Converts sessions to a text that can be copied, and from and to JSON.
+// Converts sessions to a text that can be copied, and back.
 #ifndef TIDEMARK_PROTOCOL_SESSION_TEXT_H_
 #define TIDEMARK_PROTOCOL_SESSION_TEXT_H_
 
@@ -21,12 +21,6 @@ absl::StatusOr<kv::Session> ParseSessionText(std::string_view text);
 absl::StatusOr<kv::Session> ParseSessionText(std::string_view text, uint64_t* up_to);
 // Returns whether the text is meant to be several of these, as clients join them: "2+…+…".
 inline bool HasSeveralTokens(std::string_view text) { return text.find('+') < text.find(':'); }
-
-// Returns the object for `session` in a request or a reply.
-Json SessionJson(const kv::Session& session);
-// Parses such an object. Returns InvalidArgument, with the reason, if it is not a session; `{}` is
-// not.
-absl::StatusOr<kv::Session> SessionOf(const Json& json);
 
 }  // namespace tidemark::wire
 
