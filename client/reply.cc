@@ -3,7 +3,6 @@
 #include <variant>
 
 #include "common/base/overloaded.h"
-#include "protocol/reply_codec.h"
 
 namespace tidemark::client {
 namespace {
@@ -86,14 +85,6 @@ bool IsForgotten(const server::Reply& reply) {
   const server::Error* const error = ErrorIn(reply);
   return error != nullptr && error->code == ErrorCode::kIndefinite &&
          error->reason == Reason::kOutcomeForgotten;
-}
-
-server::Reply TypedOf(const wire::Json& body) {
-  return wire::ReadReply(body).value_or(server::Reply{.body = server::Error{.code = {}}});
-}
-
-uint64_t CodeOf(const wire::Json& body) {
-  return StringOf(body, "type") == "error" ? UintOf(body, "code").value_or(0) : 0;
 }
 
 }  // namespace tidemark::client

@@ -41,14 +41,6 @@ Certainty CertaintyOf(const server::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
 bool IsForgotten(const server::Reply& reply);
 
-// The same for bodies that have not been read.
-server::Reply TypedOf(const wire::Json& body);
-uint64_t CodeOf(const wire::Json& body);
-inline bool IsError(const wire::Json& body) { return IsError(TypedOf(body)); }
-inline bool HasSeenTheState(const wire::Json& body) { return HasSeenTheState(TypedOf(body)); }
-inline Certainty CertaintyOf(const wire::Json& body) { return CertaintyOf(TypedOf(body)); }
-inline bool IsForgotten(const wire::Json& body) { return IsForgotten(TypedOf(body)); }
-
 }  // namespace tidemark::client
 
 #endif  // TIDEMARK_CLIENT_REPLY_H_

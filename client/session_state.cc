@@ -60,13 +60,6 @@ void SessionState::Observe(const server::Reply& reply, const std::optional<Token
   known_.Add(std::vector{*token});
 }
 
-void SessionState::Observe(const wire::Json& body, const std::optional<Token>& sent) {
-  wire::Json whole = body;
-  if (whole.is_object() && !whole.Find("value"))
-    whole.mutable_members().emplace_back("value", wire::Json());
-  Observe(TypedOf(whole), sent);
-}
-
 void SessionState::Unite(const std::vector<Token>& tokens) {
   const std::lock_guard lock(mutex_);
   known_.Add(tokens);

@@ -31,7 +31,6 @@ class SessionState {
   // changes nothing, since a session that is refused must not adopt the history that refused it.
   // `sent` is the token that the request contained, for which the reply's token now stands.
   void Observe(const server::Reply& reply, const std::optional<Token>& sent);
-  void Observe(const wire::Json& body, const std::optional<Token>& sent);
   // Nodes have judged that these tokens, ordered by index, belong to one history.
   void Unite(const std::vector<Token>& tokens);
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "client/core.h"
@@ -30,6 +31,12 @@ class Caller {
   // Returns the id of a write of this client; nullopt if the write belongs to another one.
   virtual std::optional<client::WriteId> FindWrite(uint64_t writer, uint64_t seq) const = 0;
 };
+
+// Returns the reply of the attempts if it is a `Body`; otherwise nullptr.
+template <typename Body>
+const Body* ReplyAs(const client::AttemptsResult& attempts) {
+  return attempts.reply ? std::get_if<Body>(&attempts.reply->typed.body) : nullptr;
+}
 
 }  // namespace tidemark::cli
 

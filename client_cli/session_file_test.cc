@@ -16,6 +16,7 @@
 #include <string_view>
 #include <thread>
 
+#include "client/body.h"
 #include "client/token.h"
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
@@ -35,12 +36,12 @@ class Sharer {
   void FailToSave() { EXPECT_FALSE(file_.Save(&session_).ok()); }
   // Takes in a reply that shows the state at `index`.
   void See(uint64_t index, std::string_view stamp = "5be1c09a") {
-    const absl::StatusOr<wire::Json> reply = wire::ParseJson(
-        Concat(R"({"type": "read_ok", "session": {"cluster": "9f3a1c20", "index": )", index,
-               R"(, "term": 2, "stamp": ")", stamp, R"("}})"));
+    const server::Reply reply = client::Typed(
+        Concat(R"({"type": "read_ok", "value": 1, "session": {"cluster": "9f3a1c20", "index": )",
+               index, R"(, "term": 2, "stamp": ")", stamp, R"("}})"));
     const std::optional<client::Seen> seen = session_.seen();
     if (seen) session_.Unite(seen->tokens);
-    session_.Observe(*reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
+    session_.Observe(reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
   }
   // Resets the session, and continues from another one if there is a `token`.
   void Begin(std::string_view token) {

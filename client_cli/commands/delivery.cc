@@ -5,6 +5,7 @@
 
 #include "client/reply.h"
 #include "client/request_text.h"
+#include "client_cli/output/advice.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 
@@ -28,11 +29,13 @@ bool Reads(const client::WriteRequest& write) {
                                        [](const client::Operation& one) { return one.f == "r"; });
 }
 
-// Contains the tag, because this client may end now, and another one does not know it.
-std::string FateCommand(const client::WriteId& write) {
-  std::string command = Concat("`fate ", write.writer, " ", write.seq, " ");
-  AppendHex(write.tag, 16, &command);
-  return command + "`";
+std::string FateCommandOf(const client::WriteId& write) {
+  return FateCommand(write.writer, write.seq, write.tag);
+}
+
+kv::Fated::Kind FateIn(const server::Reply& reply) {
+  const auto* ok = std::get_if<server::FateOk>(&reply.body);
+  return ok == nullptr ? kv::Fated::Kind::kUnknown : ok->fate.kind;
 }
 
 }  // namespace
@@ -72,7 +75,7 @@ ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult&
   const client::AttemptsResult& attempts = result.attempts;
   if (!result.write || (!attempts.reply && !attempts.uncertain)) return ReportNotSent(result);
   if (attempts.decided || !attempts.uncertain) {
-    const wire::Json& reply = attempts.reply->body;
+    const server::Reply& reply = attempts.reply->typed;
     ReportAnswer(attempts);
     if (client::IsForgotten(reply)) return kUnknown;
     return client::IsError(reply) ? kFailed : kOk;
@@ -102,7 +105,7 @@ void Delivery::ReportUnsettled(const client::WriteId& write,
   if (attempts.reply && !attempts.cancelled) return ReportAnswer(attempts);
   const std::string next =
       attempts.cancelled
-          ? Concat("; it may or may not have happened: ", FateCommand(write), " shows which")
+          ? Concat("; it may or may not have happened: ", FateCommandOf(write), " shows which")
           : "; asking for its outcome";
   reporter_->ReportFailure(ReasonOf(attempts), client::DescribeProblems(attempts, words_) + next,
                            write);
@@ -118,26 +121,26 @@ ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> e
     return kUnknown;
   }
   ReportAnswer(attempts, Request::kFate);
-  const std::string outcome = client::StringOf(attempts.reply->body, "outcome");
-  if (outcome == "committed" && reads_) {
+  const kv::Fated::Kind fate = FateIn(attempts.reply->typed);
+  if (fate == kv::Fated::Kind::kCommitted && reads_) {
     reporter_->ReportFailure(
         "values_not_known",
         "what the transaction has read is not known; `read` shows the current values",
         std::nullopt);
     return kUnknown;
   }
-  if (outcome == "committed") return kOk;
-  return outcome == "refused" || outcome == "cancelled" ? kFailed : kUnknown;
+  if (fate == kv::Fated::Kind::kCommitted) return kOk;
+  return fate == kv::Fated::Kind::kUnknown ? kUnknown : kFailed;
 }
 
 void Delivery::ReportFateNotKnown(const client::WriteId& write,
                                   const client::AttemptsResult& attempts) {
   const std::string why = attempts.reply && !attempts.cancelled
-                              ? client::StringOf(attempts.reply->body, "text")
+                              ? client::ErrorTextIn(attempts.reply->typed)
                               : client::DescribeProblems(attempts, words_);
   reporter_->ReportFailure(
       attempts.cancelled ? ReasonOf(attempts) : "fate_not_known",
-      Concat("its outcome is not known yet: ", why, "; ", FateCommand(write), " asks again"),
+      Concat("its outcome is not known yet: ", why, "; ", FateCommandOf(write), " asks again"),
       write);
 }
 
@@ -147,9 +150,9 @@ void Delivery::ReportAnswer(const client::AttemptsResult& attempts, Request requ
               client::SummarizeProblems(attempts, words_)};
   asked.opening = request == Request::kOpen;
   asked.of_write = request == Request::kFate;
-  asked.lacks_result = asked.of_write &&
-                       (reads_ || client::StringOf(attempts.reply->body, "outcome") != "committed");
-  reporter_->ReportReply(asked, attempts.reply->body);
+  asked.lacks_result =
+      asked.of_write && (reads_ || FateIn(attempts.reply->typed) != kv::Fated::Kind::kCommitted);
+  reporter_->ReportReply(asked, *attempts.reply);
 }
 
 std::string Delivery::Describe(const client::LateReply& late) {
@@ -157,7 +160,7 @@ std::string Delivery::Describe(const client::LateReply& late) {
   const std::string what =
       line.empty() ? Concat("write ", late.write.writer, " ", late.write.seq) : line.mapped();
   const Asked asked{words_.names.at(late.reply.endpoint), 0, late.took.ToMillis()};
-  return Concat("late answer to ", what, ": ", RenderReply(asked, late.reply.body));
+  return Concat("late answer to ", what, ": ", RenderReply(asked, late.reply.typed));
 }
 
 }  // namespace tidemark::cli

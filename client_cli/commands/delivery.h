@@ -19,7 +19,6 @@
 #include "client_cli/exit_status.h"
 #include "client_cli/output/asked.h"
 #include "common/base/time.h"
-#include "common/json/json.h"
 
 namespace tidemark::cli {
 
@@ -28,7 +27,7 @@ namespace tidemark::cli {
 class Reporter {
  public:
   virtual ~Reporter() = default;
-  virtual void ReportReply(const Asked& asked, const wire::Json& body) = 0;
+  virtual void ReportReply(const Asked& asked, const client::Reply& reply) = 0;
   // `reason` is a short code for programs. `unsettled` is the write whose outcome is unknown, if
   // there is one.
   virtual void ReportFailure(std::string_view reason, const std::string& text,

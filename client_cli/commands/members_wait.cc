@@ -48,8 +48,8 @@ MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
 std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {
   if (!accepted_at_) return FindLastChange(awaited);
   const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), std::nullopt);
-  if (!attempts.reply || client::IsError(attempts.reply->body)) return Fail(awaited, attempts);
-  return Judge(awaited, *attempts.reply);
+  return ReplyAs<server::MembersOk>(attempts) ? Judge(awaited, *attempts.reply)
+                                              : Fail(awaited, attempts);
 }
 
 // A node that was cut off or has only been started knows nothing of the last changes, and does not
@@ -57,13 +57,13 @@ std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaite
 std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMembers& awaited) {
   const client::AttemptsResult read =
       Run(R"({"type": "read", "key": ""})", std::nullopt, awaited.longest_read);
-  if (!read.reply || !client::HasSeenTheState(read.reply->body)) return Fail(awaited, read);
+  if (!read.reply || !client::HasSeenTheState(read.reply->typed)) return Fail(awaited, read);
   const client::AttemptsResult attempts =
       Run(client::TextOf(client::ListMembers{}), read.reply->endpoint);
-  if (!attempts.reply || client::IsError(attempts.reply->body)) {
-    return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;  // begin again
-  }
-  accepted_at_ = client::UintOf(attempts.reply->body, "changed_at").value_or(0);
+  const auto* members = ReplyAs<server::MembersOk>(attempts);
+  // Without them, begin again.
+  if (members == nullptr) return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;
+  accepted_at_ = members->changed_at.value();
   return Judge(awaited, *attempts.reply);
 }
 
@@ -91,9 +91,10 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
     if (reason == "denied") return Unfinished(End::kFailed);
     return std::nullopt;
   }
-  const wire::Json& body = attempts.reply->body;
-  to_do_ = client::StringOf(body, "text");
-  const bool all_left = client::StringOf(body, "reason") == "removed" && attempts.problems.empty();
+  const server::Error* error = client::ErrorIn(attempts.reply->typed);
+  to_do_ = error == nullptr ? "an unexpected answer" : error->text;
+  const bool all_left =
+      error != nullptr && error->reason == server::Reason::kRemoved && attempts.problems.empty();
   if (all_left && Removes(awaited)) return Result{End::kComplete, "", {}};
   if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
   return std::nullopt;
@@ -101,11 +102,12 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
 
 std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awaited,
                                                       const client::Reply& reply) {
-  const bool knows = client::UintOf(reply.body, "changed_at").value_or(0) >= *accepted_at_;
+  const auto& members = std::get<server::MembersOk>(reply.typed.body);
+  const bool knows = members.changed_at.value() >= *accepted_at_;
   // A node that is cut off learns nothing new.
-  ChooseNext(reply.endpoint, knows && !client::StringOf(reply.body, "leader").empty());
+  ChooseNext(reply.endpoint, knows && !members.leader.empty());
   if (!knows) return std::nullopt;
-  MemberProgress progress = ProgressOf(awaited.change, reply.body);
+  MemberProgress progress = ProgressOf(awaited.change, members);
   to_do_ = std::move(progress.text);
   switch (progress.state) {
     case MemberProgress::State::kGoesOn:

@@ -167,7 +167,7 @@ std::string Shell::MoveOn() {
 std::vector<std::string> Shell::TakeNews() {
   std::vector<std::string> news;
   for (const client::LateReply& late : caller_->TakeLateReplies()) {
-    session_->Observe(late.reply.body, std::nullopt);
+    session_->Observe(late.reply.typed, std::nullopt);
     options_.on_late_answer();
     news.push_back(delivery_.Describe(late));
   }

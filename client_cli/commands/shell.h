@@ -109,7 +109,7 @@ class Shell final : public Host, private Reporter {
   // this node only, so that a user sees what it knows.
   std::vector<size_t> EndpointsToRead() const;
   void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
-  void ReportReply(const Asked& asked, const wire::Json& body) override;
+  void ReportReply(const Asked& asked, const client::Reply& reply) override;
   void ReportFailure(std::string_view reason, const std::string& text,
                      const std::optional<client::WriteId>& unsettled) override;
 
@@ -120,7 +120,6 @@ class Shell final : public Host, private Reporter {
   std::string WhatItWaitsFor(size_t endpoint);
 
   NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts);
-  void PrintStatusBody(const NodeStatus& status);
 
   const std::string& in_use() const { return nodes()[in_use_]; }
   std::optional<size_t> Find(const std::string& node);

@@ -14,8 +14,6 @@ namespace {
 
 using wire::Json;
 
-constexpr uint64_t kNoSuchKey = 20;
-
 Json ToJson(const client::WriteId& id) {
   std::string tag;
   AppendHex(id.tag, 16, &tag);
@@ -40,7 +38,7 @@ void Shell::AwaitLeader() {
       caller_->Run(CallFor(R"({"type": "read", "key": ""})", {in_use_}, options_.patience))
           .attempts;
   if (attempts.decided) return;
-  const std::string why = attempts.reply ? client::StringOf(attempts.reply->body, "text")
+  const std::string why = attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
                                          : client::DescribeProblems(attempts, cluster_->words());
   out_.Remark(Concat("the cluster has no leader yet: ", why));
 }
@@ -110,7 +108,7 @@ void Shell::AwaitMembers(AwaitedMembers awaited) {
   switch (result.end) {
     case MembersWait::End::kComplete:
       if (!result.members || told) return;
-      return ReportReply({nodes()[result.members->endpoint]}, result.members->body);
+      return ReportReply({nodes()[result.members->endpoint]}, *result.members);
     case MembersWait::End::kFailed:
       // A change that was accepted goes on, although nobody tells this client how far it is.
       if (awaited.change && !result.undone) return ReportUnfinished("change_failed", result);
@@ -179,26 +177,26 @@ void Shell::Ask(client::Call call, uint64_t need) {
 
 void Shell::AskForChange(client::Call call, const std::string& doubt) {
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
-  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->body);
+  const bool succeeded = attempts.reply && !client::IsError(attempts.reply->typed);
   has_changed_ |= succeeded;
   if (succeeded || !attempts.uncertain) return Report(attempts, 0);
   out_.Worsen(kUnknown);
   if (!attempts.reply) return ReportNoReply(attempts, doubt);
   Report(attempts, 0);
   // The refusal of one node says nothing about an earlier attempt at another one.
-  if (client::CertaintyOf(attempts.reply->body) != client::Certainty::kUnknown) {
+  if (client::CertaintyOf(attempts.reply->typed) != client::Certainty::kUnknown) {
     out_.Complain("outcome_not_known", doubt, {});
   }
 }
 
 void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
   if (!attempts.reply) return ReportNoReply(attempts);
-  const Json& body = attempts.reply->body;
+  const server::Error* error = client::ErrorIn(attempts.reply->typed);
   // A read that finds no key has succeeded.
-  if (client::IsError(body) && client::CodeOf(body) != kNoSuchKey) out_.Worsen(kFailed);
+  if (error != nullptr && error->code != server::ErrorCode::kKeyMissing) out_.Worsen(kFailed);
   ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
                client::SummarizeProblems(attempts, cluster_->words())},
-              body);
+              *attempts.reply);
 }
 
 std::vector<size_t> Shell::EndpointsToRead() const {
@@ -219,28 +217,29 @@ void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_vi
   ReportFailure(reason, text, std::nullopt);
 }
 
-void Shell::ReportReply(const Asked& asked, const Json& body) {
+void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   options_.on_answer();
-  const bool error = client::IsError(body);
-  committed_at_ = client::UintOf(body, "commit_index").value_or(committed_at_);
+  const bool error = client::IsError(reply.typed);
+  const uint64_t commit_index = client::CommitIndexIn(reply.typed);
+  if (commit_index > 0) committed_at_ = commit_index;
   const bool failed = error || asked.lacks_result;
   if (options_.format == OutputFormat::kBare && !failed) {
     const std::optional<client::Seen> seen = session_->seen();
-    return out_.PrintLine(RenderBare(asked, body, seen ? client::ToText(*seen) : ""));
+    return out_.PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : ""));
   }
   Asked told = asked;
   told.completes = completes_change_;
   told.remedy = cluster_->Remedy();
-  const std::string text = Concat(error ? out_.Where() : "", RenderReply(told, body));
+  const std::string text = Concat(error ? out_.Where() : "", RenderReply(told, reply.typed));
   if (options_.format == OutputFormat::kText) {
     out_.PrintLine(text);
     // Another client can go on from there.
     const std::optional<client::Seen> seen = session_->seen();
-    const bool wrote = client::UintOf(body, "commit_index").has_value();
+    const bool wrote = commit_index > 0;
     if (options_.one_command && wrote && seen) out_.PrintLine("session " + client::ToText(*seen));
     return;
   }
-  if (options_.format == OutputFormat::kJson) out_.PrintLine(body.Spaced());
+  if (options_.format == OutputFormat::kJson) out_.PrintLine(reply.body.Spaced());
   if (failed && !options_.terminal) PrintError(text);
 }
 

@@ -9,8 +9,6 @@
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
-
 client::Call StatusCall(size_t endpoint, Time now, Duration timeout) {
   return {R"({"type": "status"})", {{endpoint}, now + timeout, timeout}};
 }
@@ -31,9 +29,14 @@ void Shell::Do(const ShowStatus& status) {
       calls.push_back(
           caller_->Start(StatusCall(endpoints[calls.size()], caller_->Now(), options_.patience)));
     }
-    rows.push_back(ToNodeStatus(endpoints[i], caller_->Await(calls[i]).attempts));
-    if (options_.format == OutputFormat::kJson) PrintStatusBody(rows.back());
+    const client::AttemptsResult attempts = caller_->Await(calls[i]).attempts;
+    const NodeStatus& row = rows.emplace_back(ToNodeStatus(endpoints[i], attempts));
     if (status.node.empty()) endpoints = EndpointsFrom(0);  // more may have been found
+    if (options_.format != OutputFormat::kJson) continue;
+    out_.PrintLine(attempts.reply
+                       ? attempts.reply->body.Spaced()
+                       : RenderOwn({TypeMember("no_status"), TextMember("node", row.node),
+                                    TextMember("text", row.instead)}));
   }
   if (options_.format == OutputFormat::kJson) return;
   out_.PrintLine(RenderStatus(rows));
@@ -46,21 +49,15 @@ void Shell::Do(const ShowStatus& status) {
 NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts) {
   const std::string node = nodes()[endpoint];
   if (attempts.reply) {
-    // For example, this program has no access.
-    if (client::IsError(attempts.reply->body)) out_.Worsen(kFailed);
-    const std::string name = client::StringOf(attempts.reply->body, "node_id");
-    if (!name.empty()) cluster_->SetName(endpoint, name);
-    return {name.empty() ? node : name, attempts.reply->body, ""};
+    const auto* status = ReplyAs<server::StatusOk>(attempts);
+    if (status == nullptr) out_.Worsen(kFailed);  // for example, this program has no access
+    if (status == nullptr || status->node.id.empty()) return {node, attempts.reply->typed, ""};
+    cluster_->SetName(endpoint, status->node.id);
+    return {status->node.id, attempts.reply->typed, ""};
   }
   if (!cluster_->Runs(node)) return {node, std::nullopt, "not running"};
   out_.Worsen(kFailed);
   return {node, std::nullopt, client::DescribeProblems(attempts, cluster_->words())};
-}
-
-void Shell::PrintStatusBody(const NodeStatus& status) {
-  if (status.reply) return out_.PrintLine(status.reply->Spaced());
-  out_.PrintLine(RenderOwn({TypeMember("no_status"), TextMember("node", status.node),
-                            TextMember("text", status.instead)}));
 }
 
 void Shell::UpdateWiped() {
@@ -69,12 +66,9 @@ void Shell::UpdateWiped() {
     if (!cluster_->Runs(node)) continue;
     const client::AttemptsResult attempts =
         caller_->Run(StatusCall(*Find(node), caller_->Now(), kLongest)).attempts;
-    const Json* unlisted = attempts.reply ? attempts.reply->body.Find("unlisted") : nullptr;
-    const bool counts = unlisted != nullptr && unlisted->is_bool() && !unlisted->bool_value();
+    const auto* status = ReplyAs<server::StatusOk>(attempts);
     // Before it has any entry it does not know.
-    const uint64_t last =
-        attempts.reply ? client::UintOf(attempts.reply->body, "last_index").value_or(0) : 0;
-    if (counts && last > 0) cluster_->CountsAgain(node);
+    if (status != nullptr && !status->unlisted && status->last_index) cluster_->CountsAgain(node);
   }
 }
 
@@ -99,13 +93,12 @@ std::string Shell::WhatItWaitsFor(size_t endpoint) {
                ? "it answers no other request either, so it hangs or is very busy"
                : client::DescribeProblems(attempts, cluster_->words());
   }
-  const Json& status = attempts.reply->body;
-  const std::string leader = client::StringOf(status, "leader");
-  std::string text = Concat("it is waiting for the leader, ", leader);
-  if (leader.empty()) text = "it knows no leader";
-  if (leader == client::StringOf(status, "node_id")) {
-    const bool commits =
-        client::UintOf(status, "commit_index") == client::UintOf(status, "last_index");
+  const auto* status = ReplyAs<server::StatusOk>(attempts);
+  if (status == nullptr) return client::ErrorTextIn(attempts.reply->typed);
+  std::string text = Concat("it is waiting for the leader, ", status->leader);
+  if (status->leader.empty()) text = "it knows no leader";
+  if (status->leader == status->node.id) {
+    const bool commits = status->commit_index == status->last_index;
     text = commits ? "it leads" : "it leads and is waiting for a majority";
   }
   UpdateWiped();

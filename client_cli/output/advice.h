@@ -2,16 +2,20 @@
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_ADVICE_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_ADVICE_H_
 
+#include <cstdint>
 #include <string>
 
-#include "common/json/json.h"
+#include "protocol/requests.h"
 
 namespace tidemark::cli {
 
-// Returns what the user can do about `error`, the body of an error reply; empty if the node's own
-// text is enough. `remedy` is the advice that would bring back a leader (ClusterControl::Remedy);
-// may be empty.
-std::string Advice(const wire::Json& error, const std::string& remedy);
+// Returns what the user can do about `error`; empty if the node's own text is enough. `remedy` is
+// the advice that would bring back a leader (ClusterControl::Remedy); may be empty.
+std::string Advice(const server::Error& error, const std::string& remedy);
+
+// Returns the command that asks for the outcome of a write. It has the tag, because this client may
+// end now, and another one does not know it.
+std::string FateCommand(uint64_t writer, uint64_t seq, uint64_t tag);
 
 }  // namespace tidemark::cli
 

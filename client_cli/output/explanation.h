@@ -4,12 +4,12 @@
 
 #include <string>
 
-#include "common/json/json.h"
+#include "protocol/requests.h"
 
 namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
-std::string RenderExplanation(const wire::Json& explain);
+std::string RenderExplanation(const server::Explanation& explain);
 
 }  // namespace tidemark::cli
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/client.h"
-#include "common/json/json.h"
+#include "protocol/requests.h"
 
 namespace tidemark::cli {
 
@@ -21,10 +21,10 @@ struct MemberProgress {
   bool operator==(const MemberProgress&) const = default;
 };
 
-// `members_ok`: a reply from after the change was accepted. If `change` is nullopt, all that were
+// `members`: a reply from after the change was accepted. If `change` is nullopt, all that were
 // accepted have to be complete.
 MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
-                          const wire::Json& members_ok);
+                          const server::MembersOk& members);
 
 }  // namespace tidemark::cli
 

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/body.h"
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 
@@ -16,14 +17,17 @@ using State = MemberProgress::State;
 constexpr char kN1[] = R"({"node": "n1", "role": "voter"})";
 constexpr char kN3Leaves[] = R"({"node": "n3", "role": "voter", "wanted": "none"})";
 
+server::MembersOk MembersIn(std::string_view reply) {
+  return std::get<server::MembersOk>(client::Typed(reply).body);
+}
+
 // `others`: members beside n1, each after a comma.
 MemberProgress After(const std::optional<ChangeMember>& change, std::string_view others,
                      bool changing = true) {
-  const auto reply =
-      wire::ParseJson(Concat(R"({"type": "members_ok", "leader": "n1", "changing": )",
-                             changing ? "true" : "false", R"(, "members": [)", kN1, others, "]}"));
-  EXPECT_TRUE(reply.ok());
-  return ProgressOf(change, *reply);
+  return ProgressOf(
+      change,
+      MembersIn(Concat(R"({"type": "members_ok", "leader": "n1", "changing": )",
+                       changing ? "true" : "false", R"(, "members": [)", kN1, others, "]}")));
 }
 
 const MemberProgress kComplete = {State::kComplete, ""};
@@ -69,9 +73,9 @@ TEST(MemberProgress, ALaterChangeUndoesAnEarlierOne) {
 }
 
 TEST(MemberProgress, WithoutALeaderNothingChanges) {
-  const auto reply = wire::ParseJson(R"({"type": "members_ok", "changing": true, "members": [
+  const auto reply = MembersIn(R"({"type": "members_ok", "changing": true, "members": [
                                          {"node": "n3", "role": "voter", "wanted": "none"}]})");
-  EXPECT_EQ(ProgressOf(ChangeMember{Kind::kRemove, "n3"}, *reply),
+  EXPECT_EQ(ProgressOf(ChangeMember{Kind::kRemove, "n3"}, reply),
             (MemberProgress{State::kGoesOn, "no leader is known"}));
 }
 

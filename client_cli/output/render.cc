@@ -1,36 +1,29 @@
 #include "client_cli/output/render.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
+#include <variant>
 
 #include "client/reply.h"
 #include "client_cli/output/advice.h"
 #include "client_cli/output/explanation.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
+#include "protocol/reply_words.h"
+#include "protocol/txn_codec.h"
 
 namespace tidemark::cli {
 namespace {
 
-using client::StringOf;
 using wire::Json;
 
-// Returns a member of a reply as text; "?" if the node has left it out.
-std::string Text(const Json& body, std::string_view member) {
-  const Json* value = body.Find(member);
-  if (value == nullptr) return "?";
-  return OneLine(value->is_string() ? value->string_value() : value->Spaced());
+// Renders a key or a value.
+std::string Shown(std::string_view canonical) {
+  std::string spaced;
+  wire::AppendSpacedText(canonical, &spaced);
+  return OneLineOfJson(spaced);
 }
-
-int64_t IntegerOr(const Json& body, std::string_view member, int64_t otherwise) {
-  const Json* value = body.Find(member);
-  if (value == nullptr || !value->is_number()) return otherwise;
-  return value->AsInt64().value_or(otherwise);
-}
-
-bool Has(const Json& body, std::string_view member) { return body.Find(member) != nullptr; }
 
 // A user may have typed what is not UTF-8, which JSON does not allow.
 Json InUtf8(const Json& value) {
@@ -42,8 +35,8 @@ std::string Took(const Asked& asked) { return Concat(asked.took_ms, " ms"); }
 
 // "(n2, 3 ms; n1 ended)"
 std::string By(const Asked& asked) {
-  return Concat("(", asked.node, ", ", Took(asked), asked.others.empty() ? "" : "; ", asked.others,
-                ")");
+  return OneLine(Concat("(", asked.node, ", ", Took(asked), asked.others.empty() ? "" : "; ",
+                        asked.others, ")"));
 }
 
 // --- Tables ---
@@ -63,7 +56,7 @@ std::vector<size_t> Widths(const std::vector<Row>& rows) {
 std::string InColumns(const Row& row, const std::vector<size_t>& widths) {
   std::string line;
   for (size_t i = 0; i < row.size(); ++i) {
-    line += row[i];
+    line += OneLine(row[i]);
     if (i + 1 < row.size()) line.append(widths[i] - row[i].size() + 2, ' ');
   }
   return line;
@@ -78,153 +71,147 @@ std::string InRows(const std::vector<Row>& rows) {
 
 // --- Reads ---
 
-std::string ServedByProof(const Json& body) {
-  return Concat(
-      "served by ", Text(body, "served_by"), " at index ", Text(body, "proved_index"),
-      ", which the session's token proves; applied so far: ", Text(body, "follower_applied_index"));
-}
-
-std::string ServedByFollower(const Asked& asked, const Json& body) {
-  const bool proved = Has(body, "proved_index");
-  const bool waited = IntegerOr(body, "waited_ms", 0) > 0;
-  if (proved && !waited) return ServedByProof(body);
-  std::string text = Concat("served by ", Text(body, "served_by"), " at index ",
-                            Text(body, proved ? "proved_index" : "follower_applied_index"),
-                            ", waited ", Text(body, "waited_ms"), " ms");
-  if (waited) ConcatTo(&text, " until it had index ", asked.need);
-  if (!proved && Has(body, "reason")) ConcatTo(&text, " (", Text(body, "reason"), ")");
+std::string ServedBy(const Asked& asked, const server::ServedByFollower& follower) {
+  const raft::Index applied = follower.follower_applied_index;
+  std::string text = Concat("served by ", follower.served_by, " at index ",
+                            follower.proved_index.value_or(applied).value());
+  if (follower.proved_index && follower.waited_ms == 0) {
+    return Concat(text, ", which the session's token proves; applied so far: ", applied.value());
+  }
+  ConcatTo(&text, ", waited ", follower.waited_ms, " ms");
+  if (follower.waited_ms > 0) ConcatTo(&text, " until it had index ", asked.need);
   return text;
 }
 
-// Explains why the leader answered and not the node that was asked.
-std::string LeadersReason(const Asked& asked, const Json& body) {
-  const std::string reason = StringOf(body, "reason");
-  if (reason == "served_by_leader") return "";
-  if (reason == "follower_behind_redirected_to_leader") {
-    return Concat(": ", asked.node, " was behind and forwarded the read");
+std::string ServedBy(const Asked& asked, const server::ServedByLeader& leader) {
+  std::string text = Concat("served by ", leader.served_by, " (the leader)");
+  if (asked.need > 0) ConcatTo(&text, " at index ", asked.need, " or later");
+  if (leader.reason == server::Reason::kFollowerBehind) {
+    ConcatTo(&text, ": ", asked.node, " was behind and forwarded the read");
+  } else if (leader.reason == server::Reason::kLeaderPreferred) {
+    ConcatTo(&text, ": ", asked.node, " was asked to let the leader answer");
   }
-  if (reason == "leader_preferred") {
-    return Concat(": ", asked.node, " was asked to let the leader answer");
-  }
-  return reason.empty() ? "" : Concat(": ", reason);
-}
-
-std::string ServedByLeader(const Asked& asked, const Json& body) {
-  std::string text = Concat("served by ", Text(body, "served_by"), " (the leader)");
-  if (asked.need > 0) {
-    ConcatTo(&text, " at index ", asked.need, " or later");
-  }
-  return Concat(text, LeadersReason(asked, body), ", ", Took(asked));
-}
-
-std::string Served(const Asked& asked, const Json& body) {
-  return Has(body, "follower_applied_index") ? ServedByFollower(asked, body)
-                                             : ServedByLeader(asked, body);
+  return Concat(text, ", ", Took(asked));
 }
 
 // Puts the value first and its origin after it.
 std::string WithOrigin(std::string_view value, std::string_view from) {
-  return Concat(value, "   ", from);
+  return Concat(value, "   ", OneLine(from));
 }
 
-std::string Value(const Json& body) {
-  const Json* value = body.Find("value");
-  return value == nullptr ? "?" : OneLineOfJson(value->Spaced());
+std::string WithServer(std::string_view value, const Asked& asked, const server::Served& served) {
+  return WithOrigin(value,
+                    std::visit([&](const auto& one) { return ServedBy(asked, one); }, served));
 }
 
-std::string RenderReadOk(const Asked& asked, const Json& body) {
-  return WithOrigin(Value(body), Concat("linearizable, asked ", asked.node, ", ", Took(asked)));
+std::string Render(const Asked& asked, const server::ReadOk& ok) {
+  return WithOrigin(Shown(ok.value), Concat("linearizable, asked ", asked.node, ", ", Took(asked)));
 }
 
-std::string RenderRywReadOk(const Asked& asked, const Json& body) {
-  return WithOrigin(Value(body), Served(asked, body));
+std::string Render(const Asked& asked, const server::RywReadOk& ok) {
+  return WithServer(Shown(ok.value), asked, ok.served);
 }
 
 // --- Writes ---
 
-std::string OkAtIndex(const Asked& asked, const Json& body) {
-  return Concat("ok at index ", Text(body, "commit_index"), " ", By(asked));
+std::string OkAt(raft::Index index, const Asked& asked) {
+  return Concat("ok at index ", index.value(), " ", By(asked));
 }
 
-std::string RenderOperation(const Json& operation) {
-  if (!operation.is_array() || operation.items().size() != 3) return operation.Spaced();
-  const std::vector<Json>& parts = operation.items();
-  const std::string f = parts[0].is_string() ? parts[0].string_value() : parts[0].Spaced();
-  const std::string_view is = f == "r" ? " = " : " ";
-  return Concat(f, " ", OneLineOfJson(parts[1].Spaced()), is, OneLineOfJson(parts[2].Spaced()));
+std::string Render(const Asked& asked, const server::WriteOk& ok) {
+  return OkAt(ok.commit_index, asked);
+}
+std::string Render(const Asked& asked, const server::CasOk& ok) {
+  return OkAt(ok.commit_index, asked);
+}
+std::string Render(const Asked& asked, const server::DeleteOk& ok) {
+  return OkAt(ok.commit_index, asked);
 }
 
-std::string RenderTxnOk(const Asked& asked, const Json& body) {
-  std::string text;
-  const Json* operations = body.Find("txn");
-  if (operations != nullptr && operations->is_array()) {
-    for (const Json& operation : operations->items()) {
-      ConcatTo(&text, text.empty() ? "" : ", ", RenderOperation(operation));
-    }
+std::string RenderOperation(const kv::TxnOp& operation) {
+  switch (operation.kind) {
+    case kv::TxnOp::Kind::kRead:
+      return Concat("r ", Shown(operation.key), " = ", Shown(operation.value));
+    case kv::TxnOp::Kind::kWrite:
+      return Concat("w ", Shown(operation.key), " ", Shown(operation.value));
+    case kv::TxnOp::Kind::kAppend:
+      return Concat("append ", Shown(operation.key), " ", Shown(operation.value));
   }
-  return WithOrigin(text, OkAtIndex(asked, body));
+  return "";
+}
+
+std::string Render(const Asked& asked, const server::TxnOk& ok) {
+  std::string text;
+  for (const kv::TxnOp& operation : ok.ops) {
+    ConcatTo(&text, text.empty() ? "" : ", ", RenderOperation(operation));
+  }
+  return WithOrigin(text, OkAt(ok.commit_index, asked));
 }
 
 // --- The fates of writes ---
 
 // Renders a refusal as the client was told about it, or would have been.
-std::string Refusal(const Json& body) {
-  const std::string reason = StringOf(body, "reason");
-  const std::string error = Concat("error ", Text(body, "code"));
-  if (!reason.empty()) return Concat(error, ", ", reason);
-  return Concat(
-      error, Text(body, "code") == "20" ? ", the key did not exist" : ", the value was different");
+std::string Refusal(kv::Fated::Refusal refusal) {
+  if (refusal == kv::Fated::Refusal::kNone) return "";  // of a later release
+  const server::Error error = wire::ErrorOf(refusal);
+  const bool no_key = error.code == server::ErrorCode::kKeyMissing;
+  return Concat(": error ", static_cast<int>(error.code), ", ",
+                error.reason ? wire::Spelled(*error.reason)
+                : no_key     ? "the key did not exist"
+                             : "the value was different");
 }
 
-std::string Fared(const Json& body) {
-  const std::string outcome = StringOf(body, "outcome");
-  if (outcome == "committed") return "it was committed at index " + Text(body, "commit_index");
-  if (outcome == "refused") return Concat("it was refused: ", Refusal(body));
-  if (outcome == "cancelled") {
-    return "it did not happen and never will (cancelled): you can safely repeat it";
+struct Fared {
+  std::string_view word;  // for programs
+  std::string text;
+};
+
+Fared HowItFared(const kv::Fated& fate) {
+  switch (fate.kind) {
+    case kv::Fated::Kind::kCommitted:
+      return {"committed", Concat("it was committed at index ", fate.commit_index)};
+    case kv::Fated::Kind::kRefused:
+      return {"refused", "it was refused" + Refusal(fate.refusal)};
+    case kv::Fated::Kind::kCancelled:
+      return {"cancelled",
+              "it did not happen and never will (cancelled): you can safely repeat it"};
+    case kv::Fated::Kind::kUnknown:
+      break;
   }
-  if (outcome == "unknown") {
-    return "its outcome is no longer known: it may have happened; `read` shows the current value";
-  }
-  return body.Spaced();
+  return {"unknown",
+          "its outcome is no longer known: it may have happened; `read` shows the current value"};
 }
 
-std::string RenderFateOk(const Asked& asked, const Json& body) {
-  return Concat(Fared(body), " ", By(asked));
+std::string Render(const Asked& asked, const server::FateOk& ok) {
+  return Concat(HowItFared(ok.fate).text, " ", By(asked));
 }
 
 // --- Members ---
 
-std::string RenderChangeOk(const Asked& asked, const Json& body) {
-  if (!asked.completes) {
-    return Concat(OkAtIndex(asked, body), "; `members` shows when it is done");
-  }
-  return Concat("accepted at index ", Text(body, "commit_index"), " ", By(asked));
+std::string Render(const Asked& asked, const server::ChangeMemberOk& ok) {
+  if (asked.completes) return Concat("accepted at index ", ok.commit_index.value(), " ", By(asked));
+  return Concat(OkAt(ok.commit_index, asked), "; `members` shows when it is done");
 }
 
-std::string RenderTransferOk(const Asked& asked, const Json& body) {
-  return Concat(Text(body, "leader"), " leads now ", By(asked));
+std::string Render(const Asked& asked, const server::TransferOk& ok) {
+  return Concat(OneLine(ok.leader), " leads now ", By(asked));
 }
 
 // Returns, for example, "learner, becomes a voter".
-std::string RoleAndChange(const Json& member) {
-  std::string role = Text(member, "role");
-  if (!Has(member, "wanted")) return role;
-  const std::string wanted = Text(member, "wanted");
-  if (wanted == "none") return Concat(role, ", leaves");
-  return role == "none" ? Concat("joins as a ", wanted) : Concat(role, ", becomes a ", wanted);
+std::string RoleAndChange(const server::MemberState& member) {
+  if (member.wanted == member.role) return RenderRole(member.role);
+  if (!member.wanted) return Concat(RenderRole(member.role), ", leaves");
+  if (!member.role) return Concat("joins as a ", RenderRole(member.wanted));
+  return Concat(RenderRole(member.role), ", becomes a ", RenderRole(member.wanted));
 }
 
-std::string RenderMembersOk(const Asked& asked, const Json& body) {
+std::string Render(const Asked& asked, const server::MembersOk& ok) {
   std::vector<Row> rows;
-  const std::string leader = StringOf(body, "leader");
-  const Json* members = body.Find("members");
-  if (members == nullptr || !members->is_array()) return body.Spaced();
-  for (const Json& member : members->items()) {
-    Row row = {Text(member, "node"), RoleAndChange(member)};
-    if (Has(member, "peer")) row.push_back(Concat("nodes ", Text(member, "peer")));
-    if (Has(member, "client")) row.push_back(Concat("clients ", Text(member, "client")));
-    if (StringOf(member, "node") == leader) row.emplace_back("leads");
+  for (const server::MemberState& member : ok.members) {
+    Row row = {member.node, RoleAndChange(member)};
+    if (!member.peer_address.empty()) row.push_back("nodes " + member.peer_address);
+    if (!member.client_address.empty()) row.push_back("clients " + member.client_address);
+    if (member.node == ok.leader) row.emplace_back("leads");
     rows.push_back(std::move(row));
   }
   // There may be a cluster that the node has not joined.
@@ -233,56 +220,43 @@ std::string RenderMembersOk(const Asked& asked, const Json& body) {
 
 // --- Errors ---
 
-std::string RenderError(const Asked& asked, const Json& body) {
-  std::string text = Concat("error ", Text(body, "code"), ": ", Text(body, "text"));
-  const std::string advice = Advice(body, asked.remedy);
+std::string Render(const Asked& asked, const server::Error& error) {
+  std::string text = Concat("error ", static_cast<int>(error.code), ": ", OneLine(error.text));
+  const std::string advice = Advice(error, asked.remedy);
   if (asked.opening) {
     text += "; nothing was written: the client had only asked for a client id so far";
   } else if (!advice.empty()) {
     ConcatTo(&text, "; ", advice);
   }
-  if (Has(body, "served_by")) return WithOrigin(text, Served(asked, body));
-  return Concat(text, " ", By(asked));
+  return error.served ? WithServer(text, asked, *error.served) : Concat(text, " ", By(asked));
 }
 
-using Renderer = std::string (*)(const Asked& asked, const Json& body);
+// No command shows these as they are.
+std::string Unexpected(const Asked& asked) { return "an unexpected answer " + By(asked); }
+std::string Render(const Asked& asked, const server::EchoOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const server::OpenOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const server::StatusOk&) { return Unexpected(asked); }
 
 // --- Status ---
 
-std::string Peers(const Json& reply) {
+std::string Follows(const server::StatusOk& status) {
+  if (status.role != server::Role::kLeader) {
+    return status.leader.empty() ? "knows no leader" : "leader " + status.leader;
+  }
   std::string text;
-  const Json* peers = reply.Find("peers");
-  if (peers == nullptr || !peers->is_array()) return text;
-  for (const Json& peer : peers->items()) {
-    const Json* counts = peer.Find("counts");
-    const bool no_vote = counts != nullptr && counts->is_bool() && !counts->bool_value();
-    const bool rolled_back = peer.Find("rolled_back") != nullptr;
-    ConcatTo(&text, text.empty() ? "peers " : ", ", Text(peer, "node_id"), " at ",
-             Text(peer, "match_index"),
-             rolled_back ? " (its disk was rolled back)"
-             : no_vote   ? " (no vote)"
-                         : "");
+  for (const server::PeerProgress& peer : status.peers) {
+    ConcatTo(&text, text.empty() ? "peers " : ", ", peer.peer.id, " at ", peer.match_index.value(),
+             peer.rolled_back ? " (its disk was rolled back)"
+             : peer.counts    ? ""
+                              : " (no vote)");
   }
   return text;
 }
 
-std::string Follows(const Json& reply) {
-  if (Text(reply, "role") == "leader") return Peers(reply);
-  const std::string leader = StringOf(reply, "leader");
-  return leader.empty() ? "knows no leader" : Concat("leader ", OneLine(leader));
-}
-
-std::string RoleOf(const Json& reply) {
-  const Json* unlisted = reply.Find("unlisted");
-  const bool learns = unlisted != nullptr && unlisted->is_bool() && unlisted->bool_value();
-  return learns ? "unlisted" : Text(reply, "role");
-}
-
-std::string UpSince(const Json& reply) {
+std::string UpSince(int64_t ms) {
   constexpr int64_t kMinute = 60'000;
   constexpr int64_t kHour = 60 * kMinute;
   constexpr int64_t kDay = 24 * kHour;
-  const int64_t ms = IntegerOr(reply, "uptime_ms", 0);
   if (ms < 2 * kMinute) return Concat("up ", ms / 1000, ".", ms / 100 % 10, " s");
   if (ms < 2 * kHour) return Concat("up ", ms / kMinute, " min");
   return ms < 2 * kDay ? Concat("up ", ms / kHour, " h") : Concat("up ", ms / kDay, " days");
@@ -292,71 +266,58 @@ std::string UpSince(const Json& reply) {
 bool HaveDifferentVersions(const std::vector<NodeStatus>& rows) {
   std::set<std::string> versions;
   for (const NodeStatus& row : rows) {
-    if (row.reply && Has(*row.reply, "version")) versions.insert(Text(*row.reply, "version"));
+    const auto* status = row.reply ? std::get_if<server::StatusOk>(&row.reply->body) : nullptr;
+    if (status != nullptr && !status->version.empty()) versions.insert(status->version);
   }
   return versions.size() > 1;
 }
 
-Row ToRow(const NodeStatus& status, bool with_version) {
-  if (!status.reply) return {status.node, status.instead};
-  const Json& reply = *status.reply;
-  if (Text(reply, "type") != "status_ok") return {status.node, RenderError({status.node}, reply)};
-  Row row = {status.node,
-             RoleOf(reply),
-             Concat("term ", Text(reply, "term")),
-             Concat("last ", Text(reply, "last_index")),
-             Concat("commit ", Text(reply, "commit_index")),
-             Concat("applied ", Text(reply, "applied_index")),
-             UpSince(reply)};
-  if (with_version) row.push_back(Concat("version ", Text(reply, "version")));
-  row.push_back(Follows(reply));
+Row ToRow(const NodeStatus& node, bool with_version) {
+  if (!node.reply) return {node.node, node.instead};
+  const auto* status = std::get_if<server::StatusOk>(&node.reply->body);
+  if (status == nullptr) return {node.node, RenderReply({node.node}, *node.reply)};
+  Row row = {node.node,
+             std::string(status->unlisted ? "unlisted" : wire::Spelled(status->role)),
+             Concat("term ", status->term.value()),
+             Concat("last ", status->last_index.value()),
+             Concat("commit ", status->commit_index.value()),
+             Concat("applied ", status->applied_index.value()),
+             UpSince(status->uptime_ms)};
+  if (with_version) row.push_back("version " + (status->version.empty() ? "?" : status->version));
+  row.push_back(Follows(*status));
   return row;
 }
 
-// Returns whether a transaction of these operations has read something.
-bool HasRead(const Json& operations) {
-  return operations.is_array() &&
-         std::any_of(operations.items().begin(), operations.items().end(), [](const Json& one) {
-           return one.is_array() && !one.items().empty() && one.items().front().is_string() &&
-                  one.items().front().string_value() == "r";
-         });
+bool HasRead(const server::TxnOk& ok) {
+  return std::any_of(ok.ops.begin(), ok.ops.end(),
+                     [](const kv::TxnOp& one) { return one.kind == kv::TxnOp::Kind::kRead; });
 }
 
 }  // namespace
 
-std::string RenderReply(const Asked& asked, const Json& body) {
-  static const auto& renderers = *new std::map<std::string, Renderer>{
-      {"write_ok", OkAtIndex},
-      {"cas_ok", OkAtIndex},
-      {"delete_ok", OkAtIndex},
-      {"txn_ok", RenderTxnOk},
-      {"read_ok", RenderReadOk},
-      {"ryw_read_ok", RenderRywReadOk},
-      {"error", RenderError},
-      {"fate_ok", RenderFateOk},
-      {"members_ok", RenderMembersOk},
-      {"add_member_ok", RenderChangeOk},
-      {"remove_member_ok", RenderChangeOk},
-      {"replace_member_ok", RenderChangeOk},
-      {"promote_ok", RenderChangeOk},
-      {"demote_ok", RenderChangeOk},
-      {"transfer_leader_ok", RenderTransferOk},
-  };
-  auto renderer = renderers.find(Text(body, "type"));
-  if (renderer == renderers.end()) return body.Spaced();
-  const std::string text = renderer->second(asked, body);
-  const Json* explain = body.Find("explain");
-  return explain == nullptr ? text : Concat(text, "\n", RenderExplanation(*explain));
+std::string RenderReply(const Asked& asked, const server::Reply& reply) {
+  std::string text = std::visit([&](const auto& one) { return Render(asked, one); }, reply.body);
+  if (reply.explanation) ConcatTo(&text, "\n", RenderExplanation(*reply.explanation));
+  return text;
 }
 
-std::string RenderBare(const Asked& asked, const Json& body, const std::string& token) {
-  if (const Json* value = body.Find("value")) return OneLineOfJson(value->Spaced());
-  const Json* operations = body.Find("txn");
-  if (operations != nullptr && HasRead(*operations)) return OneLineOfJson(operations->Spaced());
-  std::string outcome = StringOf(body, "outcome");
-  if (!outcome.empty() && !asked.of_write) return outcome;
-  if (StringOf(body, "type") == "transfer_leader_ok") return StringOf(body, "leader");
-  return client::UintOf(body, "commit_index") ? token : RenderReply(asked, body);
+std::string RenderBare(const Asked& asked, const server::Reply& reply, const std::string& token) {
+  if (const auto* read = std::get_if<server::ReadOk>(&reply.body)) return Shown(read->value);
+  if (const auto* read = std::get_if<server::RywReadOk>(&reply.body)) return Shown(read->value);
+  if (const auto* txn = std::get_if<server::TxnOk>(&reply.body); txn != nullptr && HasRead(*txn)) {
+    std::string operations;
+    wire::AppendTxnOps(txn->ops, &operations);
+    return OneLineOfJson(operations);
+  }
+  const auto* fate = std::get_if<server::FateOk>(&reply.body);
+  if (fate != nullptr && !asked.of_write) return std::string(HowItFared(fate->fate).word);
+  if (const auto* ok = std::get_if<server::TransferOk>(&reply.body)) return OneLine(ok->leader);
+  return client::CommitIndexIn(reply) > 0 ? token : RenderReply(asked, reply);
+}
+
+std::string RenderRole(std::optional<MemberRole> role) {
+  if (!role) return "none";
+  return *role == MemberRole::kVoter ? "voter" : "learner";
 }
 
 std::string RenderSession(const std::optional<client::Seen>& seen, uint64_t index) {

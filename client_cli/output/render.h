@@ -12,16 +12,17 @@
 #include "client/token.h"
 #include "client_cli/output/asked.h"
 #include "common/json/json.h"
+#include "protocol/requests.h"
 
 namespace tidemark::cli {
 
 // Renders the answer to any request, including errors.
-std::string RenderReply(const Asked& asked, const wire::Json& body);
+std::string RenderReply(const Asked& asked, const server::Reply& reply);
 
 // One node's row of `status`: its reply, or the reason why there is none.
 struct NodeStatus {
   std::string node;
-  std::optional<wire::Json> reply;
+  std::optional<server::Reply> reply;
   std::string instead;  // "not running"
 };
 // Returns a line for each row, aligned in columns.
@@ -29,7 +30,10 @@ std::string RenderStatus(const std::vector<NodeStatus>& rows);
 
 // Renders a successful reply for a program: only what was asked for. After a write that is `token`,
 // the session's.
-std::string RenderBare(const Asked& asked, const wire::Json& body, const std::string& token);
+std::string RenderBare(const Asked& asked, const server::Reply& reply, const std::string& token);
+
+// Returns "voter", "learner" or "none".
+std::string RenderRole(std::optional<MemberRole> role);
 
 // Renders a session's token and its meaning, or says that there is none. `index` is the session's
 // last_write_index.

@@ -11,13 +11,13 @@
 namespace tidemark::cli {
 namespace {
 
-using client::Body;
 using client::Token;
+using client::Typed;
 using wire::Json;
 
 // Renders a reply as it is shown to a user who asked n2 with last_write_index 7 and got the answer
 // after 3 ms.
-std::string Shown(std::string_view body) { return RenderReply({"n2", 7, 3}, Body(body)); }
+std::string Shown(std::string_view body) { return RenderReply({"n2", 7, 3}, Typed(body)); }
 
 TEST(Render, Writes) {
   EXPECT_EQ(Shown(R"({"type": "write_ok", "commit_index": 7})"), "ok at index 7 (n2, 3 ms)");
@@ -29,7 +29,7 @@ TEST(Render, Writes) {
 }
 
 TEST(Render, WhoDidNotAnswerBefore) {
-  EXPECT_EQ(RenderReply({"n2", 0, 3, "n1 ended"}, Body(R"({"type": "write_ok",
+  EXPECT_EQ(RenderReply({"n2", 0, 3, "n1 ended"}, Typed(R"({"type": "write_ok",
                                                         "commit_index": 7})")),
             "ok at index 7 (n2, 3 ms; n1 ended)");
 }
@@ -74,6 +74,12 @@ TEST(Render, ReadServedByAFollower) {
             R"("new"   served by n2 at index 7, waited 50 ms until it had index 7)");
 }
 
+std::string Explained(std::string_view explain) {
+  return RenderExplanation(
+      Typed(Concat(R"({"type": "read_ok", "value": 1, "explain": )", explain, "}"))
+          .explanation.value());
+}
+
 TEST(Render, TheNumbersBehindADecision) {
   EXPECT_EQ(Shown(R"({"type": "ryw_read_ok", "value": "new", "served_by": "n2",
                      "follower_applied_index": 12, "waited_ms": 2, "explain": {"decision": "wait",
@@ -86,9 +92,9 @@ TEST(Render, TheNumbersBehindADecision) {
             "  needed: index 12, which is in its log; applied: 9; end of its log: 13\n"
             "  measured: round trip to the leader 2.1 ms; catch-up speed 12000 entries a second\n"
             "  expected: waiting here 0.2 ms; asking the leader 2.4 ms");
-  EXPECT_EQ(RenderExplanation(Body(R"({"decision": "no_leader", "applied_index": 9, "need": 12,
+  EXPECT_EQ(Explained(R"({"decision": "no_leader", "applied_index": 9, "need": 12,
       "last_index": 9, "entry_in_log": false, "round_trip_us": null, "entries_per_second": null,
-      "expected_wait_us": null, "expected_redirect_us": null})")),
+      "expected_wait_us": null, "expected_redirect_us": null})"),
             "  decision: no_leader, because it knows no leader and waits for one\n"
             "  needed: index 12, not in its log; applied: 9; end of its log: 9\n"
             "  measured: round trip to the leader not known; catch-up speed not known\n"
@@ -97,8 +103,8 @@ TEST(Render, TheNumbersBehindADecision) {
 
 std::string Decision(std::string_view decision, std::string_view wait, std::string_view redirect) {
   const std::string shown =
-      RenderExplanation(Body(Concat(R"({"decision": ")", decision, R"(", "expected_wait_us": )",
-                                    wait, R"(, "expected_redirect_us": )", redirect, "}")));
+      Explained(Concat(R"({"decision": ")", decision, R"(", "expected_wait_us": )", wait,
+                       R"(, "expected_redirect_us": )", redirect, "}"));
   return shown.substr(0, shown.find('\n'));
 }
 
@@ -143,7 +149,7 @@ TEST(Render, ReadServedByTheLeader) {
                      "reason": "leader_preferred"})"),
             "1   served by n1 (the leader) at index 7 or later: n2 was asked to let the leader "
             "answer, 3 ms");
-  EXPECT_EQ(RenderReply({"n1", 0, 3}, Body(R"({"type": "ryw_read_ok", "value": 1,
+  EXPECT_EQ(RenderReply({"n1", 0, 3}, Typed(R"({"type": "ryw_read_ok", "value": 1,
                                              "served_by": "n1", "reason": "served_by_leader"})")),
             "1   served by n1 (the leader), 3 ms");
 }
@@ -174,7 +180,7 @@ TEST(Render, ErrorsSayWhatToDo) {
 }
 
 TEST(Render, WhatWouldBringBackALeaderIsTheClientsToSay) {
-  const Json error = Body(R"({"type": "error", "code": 11, "text": "no leader"})");
+  const server::Reply error = Typed(R"({"type": "error", "code": 11, "text": "no leader"})");
   Asked asked{"n2", 7, 3};
   asked.remedy = "`heal` ends the partition";
   EXPECT_EQ(RenderReply(asked, error), "error 11: no leader; `heal` ends the partition (n2, 3 ms)");
@@ -201,10 +207,11 @@ TEST(Render, Sessions) {
             "cluster has lost it");
 }
 
-TEST(Render, WhatItDoesNotKnowItShowsAsItIs) {
-  EXPECT_EQ(Shown(R"({"type":"catch_up_reply","a":1})"), R"({"type": "catch_up_reply", "a": 1})");
-  EXPECT_EQ(Shown(R"({"type": "write_ok"})"), "ok at index ? (n2, 3 ms)");
-  EXPECT_EQ(Shown("[]"), "[]");
+TEST(Render, WhatALaterReleaseAddsDoesNoHarm) {
+  EXPECT_EQ(Shown(R"({"type": "error", "code": 40, "text": "new", "reason": "new", "new": 1})"),
+            "error 40: new (n2, 3 ms)");
+  EXPECT_EQ(Shown(R"({"type": "fate_ok", "outcome": "refused", "code": 40, "reason": "new"})"),
+            "it was refused (n2, 3 ms)");
 }
 
 constexpr std::string_view kLeader = R"({"type": "status_ok", "node_id": "n1", "role": "leader",
@@ -221,12 +228,12 @@ constexpr std::string_view kUnlisted = R"({"type": "status_ok", "node_id": "n2",
 
 TEST(Render, StatusInColumns) {
   EXPECT_EQ(
-      RenderStatus({{"n1", Body(kLeader), ""}, {"n2", Body(kFollower), ""}, {"n3", {}, "dead"}}),
+      RenderStatus({{"n1", Typed(kLeader), ""}, {"n2", Typed(kFollower), ""}, {"n3", {}, "dead"}}),
       "n1  leader    term 2  last 12  commit 7  applied 7  up 12.3 s  peers n2 at 7, n3 at 0 "
       "(no vote)\n"
       "n2  follower  term 2  last 7   commit 7  applied 7  up 0.0 s   leader n1\n"
       "n3  dead");
-  EXPECT_EQ(RenderStatus({{"n2", Body(kUnlisted), ""}}),
+  EXPECT_EQ(RenderStatus({{"n2", Typed(kUnlisted), ""}}),
             "n2  unlisted  term 2  last 7  commit 7  applied 7  up 0.0 s  knows no leader");
   EXPECT_EQ(RenderStatus({}), "");
 }
@@ -234,9 +241,9 @@ TEST(Render, StatusInColumns) {
 TEST(Render, StatusShowsWhichNodesAreUpdated) {
   const auto row = [](const std::string& node, int64_t uptime_ms, std::string_view version) {
     return NodeStatus{node,
-                      Body(Concat(R"({"type": "status_ok", "role": "follower", "term": 2,
+                      Typed(Concat(R"({"type": "status_ok", "role": "follower", "term": 2,
         "last_index": 7, "commit_index": 7, "applied_index": 7, "leader": "n1", "uptime_ms": )",
-                                  uptime_ms, R"(, "version": ")", version, R"("})")),
+                                   uptime_ms, R"(, "version": ")", version, R"("})")),
                       ""};
   };
   constexpr int64_t kHour = 3'600'000;

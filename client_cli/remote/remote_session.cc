@@ -14,7 +14,6 @@
 
 #include "absl/strings/str_join.h"
 #include "client/client.h"
-#include "client/reply.h"
 #include "client_cli/cluster_control.h"
 #include "client_cli/conversation.h"
 #include "client_cli/remote/remote_nodes.h"
@@ -68,10 +67,9 @@ void FindNames(ClusterControl* cluster, Caller* caller) {
       calls.push_back(caller->Start(std::move(call)));
     }
     const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
-    const std::string name =
-        attempts.reply ? client::StringOf(attempts.reply->body, "node_id") : "";
-    if (name.empty()) continue;
-    cluster->SetName(i, name);
+    const auto* status = ReplyAs<server::StatusOk>(attempts);
+    if (status == nullptr || status->node.id.empty()) continue;
+    cluster->SetName(i, status->node.id);
     // The order of a name's addresses is not the user's choice.
     if (!std::exchange(answered, true) && i >= given) cluster->set_first(i);
   }
