@@ -251,8 +251,8 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
     call->call.session->Observe(result.reply->typed, call->token);
   }
   schedule_.erase({call->due, call->number});
-  output_.results.push_back(
-      {call->number, std::move(result), call->write, call->stage == Stage::kJudges});
+  output_.results.push_back({call->number, std::move(result), call->write,
+                             call->stage == Stage::kJudges, /*problem=*/"", std::move(call->once)});
   calls_.erase(call->number);
 }
 

@@ -71,6 +71,7 @@ struct CallResult {
   // those to have them judged.
   bool judging = false;
   std::string problem = {};  // that of the call
+  std::string once = {};     // the value of this member in the request of `write`
 };
 // A reply about a write whose call had ended with an unknown outcome.
 struct LateReply {

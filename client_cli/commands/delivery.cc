@@ -67,7 +67,16 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
   client::Call call = client::CallOf(write, session_);
   call.plan = {endpoints, since_ + patience_, patience_};
   call.plan.then_all = true;
-  return Conclude(line, caller_->Run(std::move(call)), std::move(endpoints));
+  const client::CallResult result = caller_->Run(std::move(call));
+  once_ = result.once;
+  return Conclude(line, result, std::move(endpoints));
+}
+
+client::Call Delivery::Repetition(const client::ChangeMember& change) const {
+  client::Call call = client::CallOf(change, session_, /*wait=*/true);
+  call.is_write = false;  // it needs no new id, and its outcome is known
+  call.body.insert(1, Concat(R"("once": )", once_, ", "));
+  return call;
 }
 
 ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult& result,

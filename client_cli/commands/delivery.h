@@ -46,6 +46,11 @@ class Delivery {
   ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
                      std::vector<size_t> endpoints);
 
+  // Returns a call that sends `change`, the last write, again under the same id, and has the node
+  // wait until it is carried out. The first request does not wait, so that the user learns at once
+  // that the change is accepted.
+  client::Call Repetition(const client::ChangeMember& change) const;
+
   // Returns what to tell the user about a reply to a write that was left unsettled.
   std::string Describe(const client::LateReply& late);
 
@@ -66,6 +71,7 @@ class Delivery {
   const client::EndpointWords& words_;
   const Duration patience_;
   Time since_;                             // when the current write was typed
+  std::string once_;                       // its id
   bool reads_ = false;                     // it is a transaction that reads
   std::map<uint64_t, std::string> lines_;  // of writes that were left unsettled, by call
 };

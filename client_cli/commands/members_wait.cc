@@ -31,18 +31,34 @@ MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
                                        std::vector<size_t> endpoints) {
   endpoints_ = std::move(endpoints);
   accepted_at_ = awaited.accepted_at;
+  repetition_ = awaited.repetition;
   answered_ = accepted_at_.has_value();
   changing_ = false;
   begun_at_ = told_at_ = caller_->Now();
   while (true) {
     if (std::optional<Result> result = Ask(awaited)) return *std::move(result);
     TellNews();
-    const Time now = caller_->Now();
-    const Time next = now + PauseAfter(now - begun_at_);
-    const bool goes_on = caller_->PauseUntil(std::min(next, awaited.deadline));
-    if (!goes_on) return Unfinished(End::kInterrupted);
-    if (next >= awaited.deadline) return Unfinished(End::kTooLate);
+    if (!Pause(awaited.deadline)) return Unfinished(End::kInterrupted);
+    if (caller_->Now() >= awaited.deadline) return Unfinished(End::kTooLate);
   }
+}
+
+bool MembersWait::Pause(Time deadline) {
+  const Time now = caller_->Now();
+  const Duration waited = now - begun_at_;
+  if (repetition_ && changing_ && now < deadline) {
+    // The user is to learn now and then how far it is.
+    const Duration longest = std::clamp(waited, kBetweenWords, Duration::Millis(8'000));
+    repetition_->plan = {{endpoints_.front()}, std::min(now + longest, deadline), longest};
+    const client::AttemptsResult attempts = caller_->Run(*repetition_).attempts;
+    if (attempts.cancelled) return false;
+    const auto* ok = ReplyAs<server::ChangeMemberOk>(attempts);
+    if (attempts.decided && (ok == nullptr || !ok->changing)) {
+      repetition_.reset();  // it would get the same answer at once
+      return true;
+    }
+  }
+  return caller_->PauseUntil(std::min(now + PauseAfter(waited), deadline));
 }
 
 std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {

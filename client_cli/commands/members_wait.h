@@ -1,5 +1,5 @@
-// Asks the cluster again and again how far it is with a change of its members, until that is
-// complete.
+// Waits for the end of a change of the members. A node answers a change that has `wait` when it is
+// complete. What is still to be done, and whether it was undone, only the list of members says.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_MEMBERS_WAIT_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_MEMBERS_WAIT_H_
 
@@ -25,6 +25,8 @@ struct AwaitedMembers {
   std::optional<uint64_t> accepted_at;         // the index of the change, if there is one
   Time deadline = Time::Never();
   Duration longest_read = Duration::Millis(3'000);  // how long a linearizable read may take
+  // Of `change`: see Delivery::Repetition. Without one, the members are listed again and again.
+  std::optional<client::Call> repetition = {};
 };
 
 class MembersWait {
@@ -60,6 +62,8 @@ class MembersWait {
   std::optional<Result> Judge(const AwaitedMembers& awaited, const client::Reply& reply);
   client::AttemptsResult Run(std::string body, std::optional<size_t> only,
                              Duration longest = kLongest);
+  // Waits until it is worth asking again. Returns false if the user interrupts.
+  bool Pause(Time deadline);
   // The next question goes to the endpoint that has answered, or to the one after it.
   void ChooseNext(size_t answered, bool same);
   void TellNews();
@@ -69,6 +73,7 @@ class MembersWait {
   const client::EndpointWords& words_;
   const Tell tell_;
   std::vector<size_t> endpoints_;
+  std::optional<client::Call> repetition_;
   std::optional<uint64_t> accepted_at_;  // of the last change that matters, when it is known
   bool answered_ = false;                // some node has answered something
   bool changing_ = false;

@@ -39,6 +39,14 @@ class MembersWaitTest : public ::testing::Test {
     return wait_.Await({remove, 8, deadline}, {0, 1, 2});
   }
 
+  MembersWait::Result WaitAtTheNode(Time deadline = Time::Never()) {
+    return wait_.Await({.change = client::ChangeMember{client::ChangeMember::Kind::kRemove, "n3"},
+                        .accepted_at = 8,
+                        .deadline = deadline,
+                        .repetition = client::Call{R"({"wait": true})"}},
+                       {0, 1, 2});
+  }
+
   PlayedCaller caller_;
   client::PlayedEndpoints& nodes_ = caller_.played;
   const client::EndpointWords words_ = {{"n1", "n2", "n3"}};
@@ -58,6 +66,33 @@ TEST_F(MembersWaitTest, ItAsksUntilTheChangeIsComplete) {
             (Texts{R"(0 n1 <- {"type": "members"})", R"(50 n1 <- {"type": "members"})",
                    R"(100 n1 <- {"type": "members"})"}));
   EXPECT_EQ(told_, Texts());
+}
+
+TEST_F(MembersWaitTest, TheNodeSaysWhenAChangeIsComplete) {
+  nodes_.Play("n1", {Leaving(), client::IsSilent{}, Leaving(),
+                     Replies{700, R"({"type": "remove_member_ok", "commit_index": 8})"}, Left()});
+  EXPECT_EQ(WaitAtTheNode().end, End::kComplete);
+  EXPECT_EQ(nodes_.TakeSent(),
+            (Texts{R"(0 n1 <- {"type": "members"})", R"(0 n1 <- {"wait": true})",
+                   R"(1000 n1 <- {"type": "members"})", R"(1000 n1 <- {"wait": true})",
+                   R"(1700 n1 <- {"type": "members"})"}));
+  EXPECT_EQ(told_, Texts{"1 s: n3 has not left yet"});
+}
+
+TEST_F(MembersWaitTest, ANodeThatDoesNotWaitIsNotAskedToAgain) {
+  nodes_.Play("n1", {Leaving(), Replies{0, R"({"type": "remove_member_ok", "commit_index": 8})"},
+                     Leaving(), Left()});
+  EXPECT_EQ(WaitAtTheNode().end, End::kComplete);
+  EXPECT_EQ(nodes_.TakeSent().back(), R"(50 n1 <- {"type": "members"})");
+}
+
+TEST_F(MembersWaitTest, TheWaitOfANodeEndsWithTheDeadlineOrTheUser) {
+  nodes_.Play("n1", {Leaving(), client::IsSilent{}, Leaving(), client::IsSilent{}});
+  EXPECT_EQ(WaitAtTheNode(nodes_.After(300)).end, End::kTooLate);
+  EXPECT_EQ(nodes_.now_ms(), 300);
+  nodes_.CancelAt(500);
+  EXPECT_EQ(WaitAtTheNode().end, End::kInterrupted);
+  EXPECT_EQ(nodes_.now_ms(), 500);
 }
 
 TEST_F(MembersWaitTest, ALongWaitIsReportedLessAndLessOften) {

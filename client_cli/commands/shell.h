@@ -144,6 +144,7 @@ class Shell final : public Host, private Reporter {
   bool chosen_ = false;        // by `use`
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;
+  bool expects_silence_ = false;  // a node is asked to wait
   bool has_changed_ = false;
   bool exit_ = false;
   std::string line_;  // the command that is being carried out

@@ -92,7 +92,12 @@ void Shell::Do(const CompleteChange& command) {
   completes_change_ = true;
   const bool accepted = Deliver(command.change);
   completes_change_ = false;
-  if (accepted) AwaitMembers({command.change, committed_at_});
+  if (!accepted) return;
+  expects_silence_ = true;
+  AwaitMembers({.change = command.change,
+                .accepted_at = committed_at_,
+                .repetition = delivery_.Repetition(command.change)});
+  expects_silence_ = false;
 }
 
 void Shell::AwaitMembers(AwaitedMembers awaited) {

@@ -75,6 +75,7 @@ void Shell::UpdateWiped() {
 // --- Long waits ---
 
 void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
+  if (expects_silence_) return;
   for (const size_t endpoint : endpoints) {
     const std::string why = WhatItWaitsFor(endpoint);  // nodes() may grow meanwhile
     const std::string text =

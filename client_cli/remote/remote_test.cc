@@ -452,7 +452,7 @@ constexpr char kLeaving[] =
     R"({"type": "members_ok", "changed_at": 12, "changing": true, "leader": "n1", )"
     R"("members": [{"node": "n3", "role": "voter", "wanted": "none"}]})";
 
-// Accepts the removal of n3 from a client, and says that it has not left yet.
+// Accepts the removal of n3 from a client, says that it has not left yet, and then that it has.
 FakeConnection AcceptRemoval(FakeNode* node) {
   FakeConnection connection = node->Accept();
   connection.Receive();
@@ -461,6 +461,10 @@ FakeConnection AcceptRemoval(FakeNode* node) {
   connection.Reply(Concat(R"({"type": "remove_member_ok", "commit_index": 12, )", kSession));
   EXPECT_EQ(connection.Receive(), R"({"type": "members"})");
   connection.Reply(kLeaving);
+  EXPECT_THAT(connection.Receive(),
+              ::testing::AllOf(StartsWith(R"({"once": {"client": 37, "seq": 1, )"),
+                               HasSubstr(R"("wait": true)")));
+  connection.Reply(R"({"type": "remove_member_ok", "commit_index": 12})");
   return connection;
 }
 
