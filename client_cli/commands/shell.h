@@ -107,7 +107,7 @@ class Shell final : public Host, private Reporter {
   void Report(const client::AttemptsResult& attempts, uint64_t need);
   // If a prompt shows the node in use, or `use` has chosen it, requests that change nothing go to
   // this node only, so that a user sees what it knows.
-  std::vector<size_t> EndpointsToRead() const;
+  client::Call PlannedRead(client::Call call, Duration timeout) const;
   void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
   void ReportReply(const Asked& asked, const client::Reply& reply) override;
   void ReportFailure(std::string_view reason, const std::string& text,

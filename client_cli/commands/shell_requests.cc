@@ -154,8 +154,7 @@ void Shell::Do(const client::ReadRequest& request) {
                             "not ",
                             wait.ToMillis()));
   }
-  Ask(Planned(client::CallOf(request, session_), EndpointsToRead(),
-              {options_.patience.us + wait.us}),
+  Ask(PlannedRead(client::CallOf(request, session_), {options_.patience.us + wait.us}),
       client::NeedOf(request, *session_));
 }
 
@@ -171,9 +170,8 @@ void Shell::Do(const Fate& fate) {
             "writer ", fate.writer,
             " is not this session's: use `fate WRITER SEQ TAG`, with the tag from the write_id"));
   }
-  AskForChange(
-      Planned(client::CallOf(client::Fate{*write}, session_), EndpointsToRead(), options_.patience),
-      "the question may still cancel the write: ask again");
+  AskForChange(PlannedRead(client::CallOf(client::Fate{*write}, session_), options_.patience),
+               "the question may still cancel the write: ask again");
 }
 
 void Shell::Ask(client::Call call, uint64_t need) {
@@ -204,8 +202,11 @@ void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
               *attempts.reply);
 }
 
-std::vector<size_t> Shell::EndpointsToRead() const {
-  return options_.has_prompt || chosen_ ? std::vector<size_t>{in_use_} : EndpointsFrom(in_use_);
+client::Call Shell::PlannedRead(client::Call call, Duration timeout) const {
+  const bool stays = options_.has_prompt || chosen_;
+  call = Planned(std::move(call), stays ? std::vector{in_use_} : EndpointsFrom(in_use_), timeout);
+  if (chosen_) call.plan.then_all = false;
+  return call;
 }
 
 void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {
