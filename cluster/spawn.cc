@@ -99,8 +99,7 @@ absl::Status CannotRun(const std::string& program, int error) {
   const bool exists = stat(program.c_str(), &file) == 0 && S_ISREG(file.st_mode);
   if (exists && (error == ENOENT || error == EACCES) && (file.st_mode & 0111) == 0) {
     return absl::PermissionDeniedError(
-        Concat(what, ": it is not executable; use chmod +x ",
-               ShellWord(program.starts_with('-') ? "./" + program : program)));
+        Concat(what, ": it is not executable; use chmod +x ", ShellPath(program)));
   }
   if (exists && error == ENOENT && program.find('/') != std::string::npos) {
     return absl::NotFoundError(Concat(

@@ -36,9 +36,8 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
   if (path.empty()) return "";
   struct stat status = {};
   if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH)) {
-    return absl::InvalidArgumentError(
-        Concat("every user of this machine can read the token in ", path, ": chmod o-r ",
-               ShellWord(path.starts_with('-') ? "./" + path : path)));
+    return absl::InvalidArgumentError(Concat("every user of this machine can read the token in ",
+                                             path, ": chmod o-r ", ShellPath(path)));
   }
   const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (!text.ok()) {
