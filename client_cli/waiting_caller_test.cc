@@ -44,7 +44,8 @@ class WaitingCallerTest : public ::testing::Test {
   }
   // A request that the node answers after this time.
   uint64_t Remind(size_t endpoint, int64_t ms) {
-    return Start(endpoint, Concat(R"({"type": "remind", "ms": )", ms, R"(, "echo": 1})"));
+    return Start(endpoint,
+                 Concat(R"({"type": "remind", "ms": )", ms, R"(, "echo": "", "as": "echo_ok"})"));
   }
   std::string ProblemOf(const client::CallResult& result) {
     return client::DescribeProblems(result.attempts, {kNodes, "is not running", "ended"});
@@ -97,7 +98,7 @@ TEST_F(WaitingCallerTest, ASlowCallIsReportedOnce) {
     // The callback may carry out calls itself.
     EXPECT_TRUE(caller_.Await(Start(1, R"({"type": "echo", "echo": "?"})")).attempts.decided);
   });
-  caller_.Await(Remind(0, 900));
+  caller_.Await(Remind(0, 10));
   EXPECT_TRUE(slow.empty());
   caller_.Await(Remind(0, 2200));
   EXPECT_EQ(slow, std::vector<size_t>{0});

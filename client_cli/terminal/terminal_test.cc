@@ -208,6 +208,9 @@ TEST_F(TerminalTest, AWaitIsNotBlamedOnAWipedNodeThatCountsAgain) {
     ASSERT_TRUE(terminal.Shows("n1 @"));
   }
   ASSERT_TRUE(terminal.HasShown("n2 leads now"));
+  // n2 counts when it knows that the change is committed which gave it its place.
+  terminal.Type("write x 1\r");
+  ASSERT_TRUE(terminal.Shows("ok at index"));
   terminal.Type("partition n1 | n2 | n3\rread x\r");
   ASSERT_TRUE(terminal.Shows("n1 has not answered for a second: "));
   // An earlier wait, for the transfer, may have been blamed on it rightly.

@@ -1,7 +1,7 @@
 // A fake node, for testing the harness without Tidemark's node: it speaks the protocol and stores
 // nothing. Besides init, echo and advance it takes these requests:
 //
-//   remind {ms, echo}         answers remind_ok {echo, at_ms} after `ms`
+//   remind {ms, echo, as?}    answers remind_ok {echo, at_ms} after `ms`, or with the type `as`
 //   ask {peer, echo}          asks the peer and answers ask_ok {echo, answered_by, at_ms}
 //   gossip {every_ms}         answers gossip_ok, then sends a message to each peer every so often
 //   heard                     answers heard_ok {gossip}, the number of those messages received
@@ -223,7 +223,8 @@ class FakeNode {
 
   void Remind(const Message& request) {
     After(request.Integer("ms").value_or(0), [this, request] {
-      Reply(request, "remind_ok",
+      const std::string as = String(request, "as");
+      Reply(request, as.empty() ? "remind_ok" : as,
             {{"echo", Member(request, "echo")}, {"at_ms", Json::Number(now_ms_)}});
     });
   }
