@@ -99,6 +99,10 @@ ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult&
 
 ExitStatus Delivery::ReportNotSent(const client::CallResult& result) {
   const client::AttemptsResult& attempts = result.attempts;
+  if (!result.problem.empty()) {
+    reporter_->ReportFailure("syntax", result.problem, std::nullopt);
+    return kFailed;
+  }
   if (attempts.reply) {
     ReportAnswer(attempts, result.judging ? Request::kWrite : Request::kOpen);
     return kFailed;

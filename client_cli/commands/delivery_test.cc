@@ -123,6 +123,11 @@ TEST_F(DeliveryTest, WithoutAClientIdNothingIsWritten) {
                          "a client id so far (n3, 3 ms)"});
 }
 
+TEST_F(DeliveryTest, WhatNoRequestCanSayIsNotSent) {
+  EXPECT_EQ(delivery_.Deliver("txn", client::Txn{{{"read", "x"}}}, {0, 1, 2}), kFailed);
+  EXPECT_EQ(told_, Lines{R"(syntax: an operation must be "r", "w" or "append", not "read")"});
+}
+
 TEST_F(DeliveryTest, NobodyGivesAClientId) {
   EXPECT_EQ(Write(), kFailed);
   EXPECT_EQ(told_,
