@@ -41,7 +41,7 @@ std::string Echo(int msg_id, const std::string& what) {
 
 std::string RefusedLines(int count) {
   std::string lines;
-  for (int i = 0; i < count; ++i) lines += "1\n";
+  for (int i = 0; i < count; ++i) lines += "[]\n";
   return lines;
 }
 
