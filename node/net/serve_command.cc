@@ -361,7 +361,7 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads) {
 }
 
 int Fail(const Problem& problem) {
-  SayLast(Concat("tidemark error: ", problem, "\n"));
+  SayLast(Concat("tidemark error: ", OneLine(problem), "\n"));
   return host::kExitUsage;
 }
 

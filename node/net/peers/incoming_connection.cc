@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/net/address.h"
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"
 #include "node/net/clients/refusal.h"
@@ -62,12 +63,18 @@ void IncomingConnection::ReadHello(std::string_view* bytes) {
     return Close(problem);
   }
   if (!*parsed) return;
-  const Hello& theirs = (**parsed).hello;
+  Hello theirs = (**parsed).hello;
   if (theirs.purpose == Purpose::kUrgent && !owner_->is_urgent()) {
     return owner_->HandOver(this, Release(), std::string(*bytes));
   }
   bytes->remove_prefix((**parsed).bytes);
   peer_ = theirs.node;
+  // A caller that names a wildcard is most likely where it calls from.
+  const absl::StatusOr<Address> named = ParseAddress(theirs.peer_address, kPeerPort);
+  if (const Endpoint from = RemoteEndpoint(fd());
+      named.ok() && IsWildcard(named->host) && from.size() > 0) {
+    theirs.peer_address = from.WithPort(named->port).ToString();
+  }
   context_->events->Greeted(
       {io().loop, std::static_pointer_cast<IncomingConnection>(shared_from_this())}, theirs,
       context_->CertificateProblem(transport(), theirs.node.id));

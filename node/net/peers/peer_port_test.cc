@@ -49,6 +49,15 @@ class PeerPortTest : public ::testing::Test {
   const uint16_t at_ = n1_.address().port;
 };
 
+TEST_F(PeerPortTest, ACallerThatNamesAWildcardIsCalledBackWhereItCameFrom) {
+  PeerNode n2("n2");
+  n2.links.hello.peer_address = ToString(Address{"0.0.0.0", n2.address().port});
+  n2.links.cluster = {{"n1", n1_.address()}};
+  Listen();
+  n2.Start();
+  EXPECT_TRUE(AwaitLog("connected to n2 at " + ToString(n2.address())));
+}
+
 TEST_F(PeerPortTest, AMessageMayArriveInParts) {
   Listen();
   Client n2(at_);
