@@ -14,18 +14,6 @@ cc_binary(
     ],
 )
 
-# Measured with: bazel run --config=opt //bench/node:write_cost
-cc_binary(
-    name = "write_cost",
-    srcs = ["write_cost.cc"],
-    deps = [
-        "//common/base",
-        "//node/server",
-        "//node/wire/disk:binary",
-        "//third_party:absl",
-    ],
-)
-
 # bazel run --config=opt //bench/node:state_machine_benchmark
 cc_binary(
     name = "state_machine_benchmark",
