@@ -50,17 +50,10 @@ bundled_library(
         "spawn.h",
     ],
     deps = [
-        ":line_buffer",
         "//common/base",
         "//common/text",
         "//third_party:absl",
     ],
-)
-
-cc_library(
-    name = "line_buffer",
-    srcs = ["line_buffer.cc"],
-    hdrs = ["line_buffer.h"],
 )
 
 cc_library(
@@ -113,7 +106,6 @@ bundled_tests(
     deps = [
         ":cluster",
         ":envelope",
-        ":line_buffer",
         ":network",
         ":process",
         ":service",

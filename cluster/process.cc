@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
@@ -51,10 +52,6 @@ bool AwaitReadable(int fd, Duration patience) {
   } while (got < 0 && errno == EINTR);
   return got > 0;
 }
-
-// Waits for the end of the process without reaping it. Returns false if it still runs after
-// `patience`.
-bool AwaitEnd(int end_fd, Duration patience) { return AwaitReadable(end_fd, patience); }
 
 }  // namespace
 
@@ -118,7 +115,7 @@ void Process::CloseStdinNow() {
 
 void Process::ReadSome() {
   if (ended_ || TryToRead()) return;
-  const bool is_over = end_fd_ >= 0 && AwaitEnd(end_fd_, Duration{0});
+  const bool is_over = end_fd_ >= 0 && AwaitReadable(end_fd_, Duration{0});
   if (!is_over || TryToRead() || ended_) return;
   // Processes that it has started keep its stdout open. They may still copy its last lines.
   if (AwaitReadable(ReadableFd(), kLastLines)) {
@@ -131,17 +128,27 @@ void Process::ReadSome() {
 // Returns false if there is nothing to read now.
 bool Process::TryToRead() {
   if (ReadableFd() < 0) return false;
-  const ssize_t got = read(child_.stdout_fd, lines_.Room(kReadBytes), kReadBytes);
-  if (got > 0) lines_.AddedBytes(static_cast<size_t>(got));
+  char bytes[kReadBytes];
+  const ssize_t got = read(child_.stdout_fd, bytes, sizeof bytes);
   ended_ |= got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
-  return got > 0;
+  if (got <= 0) return false;
+  const std::string_view news(bytes, static_cast<size_t>(got));
+  if (const size_t last = news.rfind('\n'); last != news.npos) whole_ = read_.size() + last + 1;
+  whole_ -= taken_;
+  read_.erase(0, std::exchange(taken_, 0)).append(news);
+  return true;
 }
 
 int Process::ReadableFd() const {
   return UnfinishedLine().size() > kLongestLine ? -1 : child_.stdout_fd;
 }
 
-std::optional<std::string_view> Process::NextLine() { return lines_.Next(ended_); }
+std::optional<std::string_view> Process::NextLine() {
+  if (taken_ >= (ended_ ? read_.size() : whole_)) return std::nullopt;
+  const std::string_view line = UnfinishedLine().substr(0, UnfinishedLine().find('\n'));
+  taken_ = std::min(taken_ + line.size() + 1, read_.size());
+  return line;
+}
 
 bool Process::Await(Duration patience) {
   if (ended_) return true;
@@ -173,7 +180,7 @@ void Process::DoIo() {
 ExitStatus Process::Reap(Duration patience) {
   if (exit_) return *exit_;
   // If the kernel is too old to tell when it ends, waits without a limit.
-  if (end_fd_ >= 0 && !AwaitEnd(end_fd_, patience)) return Kill();
+  if (end_fd_ >= 0 && !AwaitReadable(end_fd_, patience)) return Kill();
   return WaitForEnd();
 }
 

@@ -13,7 +13,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cluster/line_buffer.h"
 #include "cluster/spawn.h"
 #include "common/base/time.h"
 
@@ -53,10 +52,10 @@ class Process {
   // At the end of the output, the rest after the last newline counts as a line too.
   std::optional<std::string_view> NextLine();
   // Returns the line whose end has not come yet; valid until the next call that reads.
-  std::string_view UnfinishedLine() const { return lines_.Rest(); }
+  std::string_view UnfinishedLine() const { return std::string_view(read_).substr(taken_); }
   // Returns true if everything was read and nothing more will come: the process has closed its
   // stdout or has ended.
-  bool output_ended() const { return ended_ && lines_.empty(); }
+  bool output_ended() const { return ended_ && taken_ == read_.size(); }
 
   // Waits until there is something new to read (returns true) or `patience` of real time has passed
   // (returns false). Writes pending bytes meanwhile.
@@ -89,7 +88,9 @@ class Process {
 
   Child child_;
   int end_fd_;  // becomes readable when the process ends; -1 if the kernel is too old for this
-  LineBuffer lines_;
+  std::string read_;
+  size_t taken_ = 0;  // how much of `read_` NextLine has returned
+  size_t whole_ = 0;  // how much of it is whole lines, so that a long one is searched only once
   std::string unwritten_;
   size_t written_ = 0;  // how much of `unwritten_` has been written by now
   bool close_when_written_ = false;

@@ -74,6 +74,28 @@ TEST(Process, SpeaksInLines) {
   EXPECT_EQ((*cat)->Reap(kPatience), (ExitStatus{0, 0}));
 }
 
+TEST(Process, JoinsPiecesAndTheRestIsALineOnlyAtTheEnd) {
+  const std::unique_ptr<Process> cat = Shell("cat");
+  const auto send = [&cat](const std::string& bytes, const std::string& unfinished) {
+    cat->Write(bytes);
+    while (cat->UnfinishedLine() != unfinished) ASSERT_TRUE(cat->Await(kPatience));
+  };
+  send("one\n\ntw", "one\n\ntw");
+  EXPECT_EQ(cat->NextLine(), "one");
+  send("o", "\ntwo");
+  EXPECT_EQ(cat->NextLine(), "");
+  EXPECT_EQ(cat->NextLine(), std::nullopt);
+  const std::string much(500'000, 'x');
+  send(much, "two" + much);
+  EXPECT_EQ(cat->NextLine(), std::nullopt);
+  send("\nrest", "two" + much + "\nrest");
+  EXPECT_TRUE(cat->NextLine() == "two" + much);
+  EXPECT_EQ(cat->NextLine(), std::nullopt);
+  cat->CloseStdin();
+  EXPECT_EQ(NextLine(cat.get()), "rest");
+  EXPECT_EQ(NextLine(cat.get()), "(end)");
+}
+
 TEST(Process, NamesAProgramThatIsNotThere) {
   auto process = Process::Spawn({{"/no/such/node"}, ""});
   ASSERT_FALSE(process.ok());

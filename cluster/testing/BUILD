@@ -26,8 +26,8 @@ cc_binary(
     srcs = ["fake_node.cc"],
     deps = [
         "//cluster:envelope",
-        "//cluster:line_buffer",
         "//common/json",
+        "//common/text:line_splitter",
         "//third_party:absl",
     ],
 )

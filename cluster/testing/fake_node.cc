@@ -33,8 +33,8 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/envelope.h"
-#include "cluster/line_buffer.h"
 #include "common/json/json.h"
+#include "common/text/line_splitter.h"
 
 namespace tidemark {
 namespace {
@@ -84,7 +84,6 @@ class FakeNode {
 
   int Run() {
     while (true) {
-      while (std::optional<std::string_view> line = lines_.Next(ended_)) Handle(*line);
       if (!flags_.virtual_clock) AdvanceTo(RealMs());
       Flush();
       if (ended_) return 0;
@@ -106,10 +105,11 @@ class FakeNode {
   }
 
   void Read() {
-    constexpr size_t kBytes = 1 << 16;
-    ssize_t got = read(STDIN_FILENO, lines_.Room(kBytes), kBytes);
-    if (got > 0) lines_.AddedBytes(static_cast<size_t>(got));
+    char buffer[1 << 16];
+    const ssize_t got = read(STDIN_FILENO, buffer, sizeof buffer);
     ended_ = got == 0;
+    std::string_view bytes(buffer, got > 0 ? static_cast<size_t>(got) : 0);
+    while (const auto line = ended_ ? lines_.Last() : lines_.Next(&bytes)) Handle(line->text);
   }
 
   void Flush() {
@@ -299,7 +299,7 @@ class FakeNode {
 
   const Flags flags_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
-  cluster::LineBuffer lines_;
+  LineSplitter lines_{/*max_bytes=*/SIZE_MAX};
   bool ended_ = false;
   std::string out_;
   std::string id_ = "?";
