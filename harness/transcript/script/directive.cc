@@ -14,13 +14,7 @@ namespace {
 
 using wire::Json;
 
-absl::StatusOr<Step> Finish(Fields& fields, Step step) {
-  if (absl::Status status = fields.Finish(); !status.ok()) return status;
-  return step;
-}
-
-absl::StatusOr<Step> ParseStart(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseStart(Fields& fields) {
   Start start;
   start.start = fields.Strings("start");
   start.nodes = fields.Has("nodes") ? fields.Strings("nodes") : start.start;
@@ -33,21 +27,16 @@ absl::StatusOr<Step> ParseStart(const Json& object) {
   }
   if (fields.Has("seed")) start.seed = fields.Natural("seed");
   if (fields.Has("init")) start.init = fields.Bool("init");
-  return Finish(fields, std::move(start));
+  return start;
 }
 
-absl::StatusOr<Step> ParseAdvance(const Json& object) {
-  Fields fields(object);
-  return Finish(fields, AdvanceMs{fields.Natural("advance_ms")});
+absl::StatusOr<Step> ParseAdvance(Fields& fields) {
+  return AdvanceMs{fields.Natural("advance_ms")};
 }
 
-absl::StatusOr<Step> ParseRetry(const Json& object) {
-  Fields fields(object);
-  return Finish(fields, RetryMs{fields.Natural("retry_ms")});
-}
+absl::StatusOr<Step> ParseRetry(Fields& fields) { return RetryMs{fields.Natural("retry_ms")}; }
 
-absl::StatusOr<Step> ParseDelay(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseDelay(Fields& fields) {
   DelayMs delay{fields.Natural("delay_ms"), {}};
   if (fields.Has("link")) {
     delay.link = fields.Strings("link");
@@ -55,65 +44,53 @@ absl::StatusOr<Step> ParseDelay(const Json& object) {
       return absl::InvalidArgumentError(R"("link" must be two nodes: from, to)");
     }
   }
-  return Finish(fields, std::move(delay));
+  return delay;
 }
 
-absl::StatusOr<Step> ParsePartition(const Json& object) {
-  Fields fields(object);
-  return Finish(fields, Partition{fields.Groups("partition")});
+absl::StatusOr<Step> ParsePartition(Fields& fields) {
+  return Partition{fields.Groups("partition")};
 }
 
-absl::StatusOr<Step> ParseDrop(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseDrop(Fields& fields) {
   std::vector<std::string> link = fields.Strings("drop");
   if (link.size() != 2) {
     return absl::InvalidArgumentError(R"("drop" must be two nodes: from, to)");
   }
-  return Finish(fields, Drop{link[0], link[1]});
+  return Drop{link[0], link[1]};
 }
 
-absl::StatusOr<Step> ParseHeal(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseHeal(Fields& fields) {
   if (!fields.Bool("heal")) return absl::InvalidArgumentError(R"("heal" must be true)");
-  return Finish(fields, Heal{});
+  return Heal{};
 }
 
-absl::StatusOr<Step> ParseKill(const Json& object) {
-  Fields fields(object);
-  return Finish(fields, Kill{fields.String("kill")});
+absl::StatusOr<Step> ParseKill(Fields& fields) { return Kill{fields.String("kill")}; }
+
+absl::StatusOr<Step> ParseRestart(Fields& fields) {
+  return Restart{fields.String("restart"), fields.Has("wipe") && fields.Bool("wipe")};
 }
 
-absl::StatusOr<Step> ParseRestart(const Json& object) {
-  Fields fields(object);
-  Restart restart{fields.String("restart"), fields.Has("wipe") && fields.Bool("wipe")};
-  return Finish(fields, std::move(restart));
-}
-
-absl::StatusOr<Step> ParseShow(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseShow(Fields& fields) {
   std::string what = fields.String("show");
   if (what != "raft" && what != "clients") {
     return absl::InvalidArgumentError(R"("show" must be "raft" or "clients")");
   }
-  return Finish(fields, Show{what == "raft"});
+  return Show{what == "raft"};
 }
 
-absl::StatusOr<Step> ParseCloseStdin(const Json& object) {
-  Fields fields(object);
-  return Finish(fields, CloseStdin{fields.String("close_stdin")});
+absl::StatusOr<Step> ParseCloseStdin(Fields& fields) {
+  return CloseStdin{fields.String("close_stdin")};
 }
 
-absl::StatusOr<Step> ParseExit(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseExit(Fields& fields) {
   Fields exit(fields.Object("exit"));
   exit.String("node");
   exit.Natural(exit.Has("signal") ? "signal" : "status");
   if (absl::Status status = exit.Finish(); !status.ok()) return status;
-  return Finish(fields, Expected{object});
+  return Expected{fields.object()};
 }
 
-absl::StatusOr<Step> ParseUnanswered(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseUnanswered(Fields& fields) {
   Fields of(fields.Object("unanswered"));
   const std::string src = of.String("src");
   const std::string dest = of.String("dest");
@@ -122,13 +99,11 @@ absl::StatusOr<Step> ParseUnanswered(const Json& object) {
   if (msg_ids.empty()) return absl::InvalidArgumentError("\"msg_ids\" names no request");
   Unanswered unanswered;
   for (int64_t msg_id : msg_ids) unanswered.requests.push_back({src, dest, msg_id});
-  return Finish(fields, std::move(unanswered));
+  return unanswered;
 }
 
-absl::StatusOr<Step> ParseRaw(const Json& object) {
-  Fields fields(object);
-  Input input{fields.String("to"), fields.String("raw")};
-  return Finish(fields, std::move(input));
+absl::StatusOr<Step> ParseRaw(Fields& fields) {
+  return Input{fields.String("to"), fields.String("raw")};
 }
 
 // Returns the value of a hexadecimal digit, or -1.
@@ -138,8 +113,7 @@ int HexDigit(char c) {
 }
 
 // For bytes that a JSON string cannot contain.
-absl::StatusOr<Step> ParseRawHex(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseRawHex(Fields& fields) {
   Input input{fields.String("to"), ""};
   const std::string digits = fields.String("raw_hex");
   for (size_t i = 0; i < digits.size(); i += 2) {
@@ -150,12 +124,11 @@ absl::StatusOr<Step> ParseRawHex(const Json& object) {
     }
     input.bytes.push_back(static_cast<char>(high * 16 + low));
   }
-  return Finish(fields, std::move(input));
+  return input;
 }
 
-absl::StatusOr<Step> ParseRawRepeat(const Json& object) {
+absl::StatusOr<Step> ParseRawRepeat(Fields& fields) {
   constexpr int64_t kMostBytes = int64_t{1} << 28;
-  Fields fields(object);
   Input input{fields.String("to"), ""};
   Fields repeat(fields.Object("raw_repeat"));
   const std::string text = repeat.String("text");
@@ -168,16 +141,12 @@ absl::StatusOr<Step> ParseRawRepeat(const Json& object) {
   }
   for (int64_t i = 0; i < count; ++i) input.bytes += text;
   input.bytes += after;
-  return Finish(fields, std::move(input));
+  return input;
 }
 
-absl::StatusOr<Step> ParseAnyOrder(const Json& object) {
-  Fields fields(object);
-  return Finish(fields, AnyOrder{fields.Bool("any_order")});
-}
+absl::StatusOr<Step> ParseAnyOrder(Fields& fields) { return AnyOrder{fields.Bool("any_order")}; }
 
-absl::StatusOr<Step> ParseNever(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseNever(Fields& fields) {
   const Json& message = fields.Object("never");
   if (absl::Status status = fields.Finish(); !status.ok()) return status;
   if (message.Find("src") == nullptr) {
@@ -187,8 +156,7 @@ absl::StatusOr<Step> ParseNever(const Json& object) {
   return Never{message};
 }
 
-absl::StatusOr<Step> ParseRedact(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseRedact(Fields& fields) {
   Redact redact;
   for (const auto& [path, pattern] : fields.Object("redact").members()) {
     absl::StatusOr<Redaction> redaction =
@@ -196,16 +164,15 @@ absl::StatusOr<Step> ParseRedact(const Json& object) {
     if (!redaction.ok()) return redaction.status();
     redact.redactions.push_back(*std::move(redaction));
   }
-  return Finish(fields, std::move(redact));
+  return redact;
 }
 
-absl::StatusOr<Step> ParseNote(const Json& object) {
-  Fields fields(object);
+absl::StatusOr<Step> ParseNote(Fields& fields) {
   fields.Anything("note");
-  return Finish(fields, Silent{});
+  return Silent{};
 }
 
-using DirectiveParser = absl::StatusOr<Step> (*)(const Json& object);
+using DirectiveParser = absl::StatusOr<Step> (*)(Fields& fields);
 
 const std::map<std::string_view, DirectiveParser>& Parsers() {
   static const auto& parsers = *new std::map<std::string_view, DirectiveParser>{
@@ -244,7 +211,12 @@ std::string_view DirectiveIn(const Json& object) {
 
 absl::StatusOr<Step> ParseDirective(const Json& object) {
   const auto parser = Parsers().find(DirectiveIn(object));
-  if (parser != Parsers().end()) return parser->second(object);
+  if (parser != Parsers().end()) {
+    Fields fields(object);
+    absl::StatusOr<Step> step = parser->second(fields);
+    if (absl::Status status = fields.Finish(); step.ok() && !status.ok()) return status;
+    return step;
+  }
   std::string known;
   for (const auto& [key, parse] : Parsers()) ConcatTo(&known, known.empty() ? "" : ", ", key);
   return absl::InvalidArgumentError(Concat(

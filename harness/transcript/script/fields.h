@@ -18,6 +18,7 @@ class Fields {
  public:
   explicit Fields(const wire::Json& object) : object_(object) {}
 
+  const wire::Json& object() const { return object_; }
   bool Has(std::string_view key) const { return object_.Find(key) != nullptr; }
 
   // Each of these returns the member's value. If it is missing or malformed, that is remembered as
