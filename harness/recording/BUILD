@@ -110,6 +110,7 @@ cc_binary(
         ":recording",
         "//cluster:temp_dir",
         "//common/base",
+        "//common/text:atomic_file",
         "//node/recording",
         "//node/storage/files",
         "//node/storage/log:format",

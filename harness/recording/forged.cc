@@ -17,8 +17,10 @@
 #include <vector>
 
 #include "cluster/temp_dir.h"
+#include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
+#include "common/text/atomic_file.h"
 #include "harness/recording/merge.h"
 #include "harness/recording/read_conversation.h"
 #include "harness/recording/rerun.h"
@@ -101,15 +103,6 @@ std::string FileOf(const std::string& first_line, const Parts& parts) {
   return file;
 }
 
-void Write(const std::string& path, std::string_view bytes) {
-  std::FILE* const file = std::fopen(path.c_str(), "w");
-  if (file == nullptr || std::fwrite(bytes.data(), 1, bytes.size(), file) != bytes.size()) {
-    std::perror(path.c_str());
-    std::exit(2);
-  }
-  std::fclose(file);
-}
-
 // Returns the status of a process that reads the recording, as waitpid does.
 int Try(const std::string& path, bool merges) {
   std::fflush(nullptr);
@@ -151,7 +144,7 @@ int Main(const std::string& path, int count, uint64_t seed) {
     Random random(seed + static_cast<uint64_t>(i));
     Parts parts = genuine;
     Change(&parts, &random);
-    Write(forged, FileOf(first_line, parts));
+    TM_ASSERT(WriteFileAtomically(forged, FileOf(first_line, parts)).ok());
     for (const bool merges : {false, true}) {
       const int status = Try(forged, merges);
       const std::string name = merges ? "merge" : "rerun";

@@ -1,9 +1,6 @@
 #include "node/inspect/dump_lines.h"
 
-#include <utility>
-
 #include "common/json/fields.h"
-#include "common/json/json.h"
 #include "common/json/object_writer.h"
 #include "node/wire/disk/record_text.h"
 #include "node/wire/disk/state_fields.h"
@@ -13,16 +10,20 @@ namespace {
 
 using wire::ObjectWriter;
 
+// {<fields>}
+template <typename Fields>
+std::string Line(Fields write_fields) {
+  std::string line;
+  ObjectWriter object(&line);
+  write_fields(&object);
+  object.Close();
+  return line;
+}
+
 // {"<kind>": {<fields>}}
 template <typename Fields>
 std::string Line(std::string_view kind, Fields write_fields) {
-  std::string line;
-  ObjectWriter object(&line);
-  ObjectWriter fields(object.Begin(kind));
-  write_fields(&fields);
-  fields.Close();
-  object.Close();
-  return line;
+  return Line([&](ObjectWriter* object) { *object->Begin(kind) += Line(write_fields); });
 }
 
 }  // namespace
@@ -31,13 +32,7 @@ std::string IdentityLine(std::string_view directory, const storage::Identity& id
   return Line("identity", [&](ObjectWriter* fields) {
     fields->String("directory", directory);
     fields->String("node_id", identity.owner.id);
-    std::string* ids = fields->Begin("node_ids");
-    std::string_view separator = "[";
-    for (const raft::NodeId& id : identity.node_ids) {
-      ids->append(std::exchange(separator, ", "));
-      wire::AppendQuoted(id, ids);
-    }
-    ids->append(identity.node_ids.empty() ? "[]" : "]");
+    fields->Strings("node_ids", identity.node_ids);
     fields->Hex("incarnation", identity.owner.incarnation.value(), 16);
     fields->HexOrNull("cluster", identity.cluster.value(), 8);
   });
@@ -59,40 +54,28 @@ std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
 }
 
 std::string KeyLine(const kv::KeyPart& key) {
-  std::string line;
-  ObjectWriter object(&line);
-  object.Value("key", key.key);
-  object.Value("value", key.value);
-  object.Close();
-  return line;
+  return Line([&](ObjectWriter* object) {
+    object->Value("key", key.key);
+    object->Value("value", key.value);
+  });
 }
 
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record) {
-  std::string line;
-  ObjectWriter object(&line);
-  object.String("file", file);
-  object.Integer("offset", offset);
-  if (in_snapshot) object.Bool("in_snapshot", true);
-  wire::AppendRecordText(record, &object);
-  object.Close();
-  return line;
+  return Line([&](ObjectWriter* object) {
+    object->String("file", file);
+    object->Integer("offset", offset);
+    if (in_snapshot) object->Bool("in_snapshot", true);
+    wire::AppendRecordText(record, object);
+  });
 }
 
 std::string ProblemLine(std::string_view problem) {
-  std::string line;
-  ObjectWriter object(&line);
-  object.String("problem", problem);
-  object.Close();
-  return line;
+  return Line([&](ObjectWriter* object) { object->String("problem", problem); });
 }
 
 std::string NoteLine(std::string_view note) {
-  std::string line;
-  ObjectWriter object(&line);
-  object.String("note", note);
-  object.Close();
-  return line;
+  return Line([&](ObjectWriter* object) { object->String("note", note); });
 }
 
 }  // namespace tidemark::inspect

@@ -40,16 +40,10 @@ std::optional<uint64_t> NumberOf(std::string_view name, std::string_view of) {
   return number;
 }
 
-std::string TextOf(const wire::Json& json) {
-  std::string text;
-  json.AppendCanonical(&text);
-  return text;
-}
-
 absl::StatusOr<uint32_t> FormatOf(const std::string& path, const wire::Json& line) {
   const wire::Json* const format = line.Find("tidemark_recording");
   if (format == nullptr) return absl::DataLossError(Concat(path, " is no recording of a node"));
-  const std::string found = TextOf(*format);
+  const std::string found = format->Canonical();
   for (uint32_t known = kOldestFormat; known <= kFormatVersion; ++known) {
     if (found == Concat(known)) return known;
   }
@@ -57,7 +51,7 @@ absl::StatusOr<uint32_t> FormatOf(const std::string& path, const wire::Json& lin
   return absl::FailedPreconditionError(Concat(
       path, " has format ", found, " of recordings, and this program reads formats ", kOldestFormat,
       " to ", kFormatVersion, ". Use the program of the version that wrote it, ",
-      by != nullptr ? TextOf(*by) : "which it does not name"));
+      by != nullptr ? by->Canonical() : "which it does not name"));
 }
 
 void FindParts(size_t begin, RecordedFile* file) {

@@ -42,11 +42,7 @@ Digest& AddFields(Digest* digest, const Show& show) {
 
 Digest& Digest::Add(std::string_view text) {
   Add(uint64_t{text.size()});
-  for (; !text.empty(); text.remove_prefix(text.size() < 8 ? text.size() : 8)) {
-    uint64_t word = 0;
-    std::memcpy(&word, text.data(), text.size() < 8 ? text.size() : 8);
-    Add(word);
-  }
+  HashedBytes{this}.append(text.data(), text.size());
   return *this;
 }
 

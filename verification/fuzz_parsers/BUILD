@@ -19,9 +19,9 @@ cc_library(
         "//node/wire:gateway",
         "//node/wire/peer:frame",
         "//node/wire/testing:random_messages",
+        "//node/wire/testing:sealed_frame",
         "//protocol:codec",
         "//third_party:absl",
-        "//third_party:xxhash",
     ],
 )
 

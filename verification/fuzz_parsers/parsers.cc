@@ -16,33 +16,19 @@
 #include "node/wire/gateway.h"
 #include "node/wire/peer/frame.h"
 #include "node/wire/testing/random_messages.h"
+#include "node/wire/testing/sealed_frame.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
-#include "xxhash.h"
 
 namespace tidemark::fuzz_parsers {
 namespace {
 
 // --- Frames: the input is the kind, the version and the body ---
 
-constexpr size_t kChecksumAt = 6;
-constexpr size_t kBodyAt = 14;
-
-void Put(uint64_t number, size_t bytes, std::string* out) {
-  for (size_t i = 0; i < bytes; ++i) out->push_back(static_cast<char>(number >> (8 * i)));
-}
-
 // Adds a length and a checksum. Otherwise almost every input would fail at these.
 std::string FrameOf(std::string_view input) {
-  const std::string_view body = input.substr(2);
-  std::string frame;
-  Put(kBodyAt + body.size(), 4, &frame);
-  frame.append(input.substr(0, 2));
-  uint64_t seed = 0;
-  for (size_t i = kChecksumAt; i > 0; --i) seed = seed << 8 | static_cast<uint8_t>(frame[i - 1]);
-  Put(XXH3_64bits_withSeed(body.data(), body.size(), seed), 8, &frame);
-  frame.append(body);
-  return frame;
+  const std::string length(4, '\0'), checksum(8, '\0');
+  return wire::Sealed(Concat(length, input.substr(0, 2), checksum, input.substr(2)));
 }
 
 bool AcceptsFrame(std::string_view input) {
@@ -66,7 +52,7 @@ std::vector<std::string> ValidFrames() {
     std::string frame;
     wire::AppendFrame(wire::RandomPeerMessage(&random), wire::kNewestPeerVersion, &frame);
     if (frame.size() > 600 || !seen.emplace(frame[4], frame.size() / 32).second) continue;
-    inputs.push_back(frame.substr(4, 2) + frame.substr(kBodyAt));
+    inputs.push_back(frame.substr(4, 2) + frame.substr(wire::kFrameHeadBytes));
   }
   return inputs;
 }

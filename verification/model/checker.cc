@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <deque>
 #include <unordered_set>
 #include <utility>
 
@@ -84,7 +85,8 @@ class Checker {
   }
 
   void Expand(uint32_t i) {
-    const State state = std::move(waiting_[i - dropped_]);
+    const State state = std::move(waiting_.front());
+    waiting_.pop_front();
     ForEachStep(state, bounds_, without_,
                 [&](const Step& step, const State& next, const char* broken) {
                   if (broken != nullptr && findings_.broken.empty()) {
@@ -93,15 +95,6 @@ class Checker {
                   }
                   Add(next, {i, step});
                 });
-    DropExpanded(i + 1);
-  }
-
-  // Keeps in memory only the states that are still to be expanded.
-  void DropExpanded(size_t upto) {
-    if (upto - dropped_ < waiting_.size() / 2) return;
-    waiting_.erase(waiting_.begin(),
-                   waiting_.begin() + static_cast<std::ptrdiff_t>(upto - dropped_));
-    dropped_ = upto;
   }
 
   std::vector<std::string> PathTo(uint32_t i, const Step& last) const {
@@ -131,8 +124,7 @@ class Checker {
   Findings findings_;
   std::unordered_set<uint64_t> seen_;
   std::vector<Origin> origins_;
-  std::vector<State> waiting_;
-  size_t dropped_ = 0;
+  std::deque<State> waiting_;  // only the states that are still to be expanded
 };
 
 }  // namespace

@@ -84,24 +84,11 @@ struct KindOfBody {
 
 struct TermOfRaft {
   using Term = std::optional<raft::Term>;
-  Term operator()(const raft::RequestVote& body) const { return body.term; }
-  Term operator()(const raft::RequestBootstrap& body) const { return body.term; }
-  Term operator()(const raft::Vote& body) const { return body.term; }
-  Term operator()(const raft::AppendEntries& body) const { return body.term; }
-  Term operator()(const raft::AppendReply& body) const { return body.term; }
-  Term operator()(const raft::CommitNotice& body) const { return body.term; }
+  Term operator()(const auto& body) const { return body.term; }
   Term operator()(const raft::BootstrapWanted&) const { return std::nullopt; }
   Term operator()(const raft::WrongIncarnation&) const { return std::nullopt; }
   Term operator()(const raft::WrongCluster&) const { return std::nullopt; }
-  Term operator()(const raft::InstallSnapshot& body) const { return body.term; }
-  Term operator()(const raft::InstallReply& body) const { return body.term; }
-  Term operator()(const raft::NewerTerm& body) const { return body.term; }
-  Term operator()(const raft::Unlisted& body) const { return body.term; }
-  Term operator()(const raft::Rollback& body) const { return body.term; }
-  Term operator()(const raft::TimeoutNow& body) const { return body.term; }
   Term operator()(const raft::Removed&) const { return std::nullopt; }
-  Term operator()(const raft::Ping& body) const { return body.term; }
-  Term operator()(const raft::Pong& body) const { return body.term; }
 };
 
 }  // namespace

@@ -1,9 +1,7 @@
 #include "verification/simulation/campaign/reached.h"
 
-#include <vector>
+#include <sstream>
 
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "protocol/reply_codec.h"
@@ -21,27 +19,6 @@ constexpr ErrorCode kCodes[] = {ErrorCode::kNotSupported,      ErrorCode::kUnava
 constexpr size_t kRows = static_cast<size_t>(server::RywDecision::kWaitForLeader) + 1;
 constexpr size_t kReasons = static_cast<size_t>(Reason::kRemoved) + 1;
 static_assert(kRows + std::size(kCodes) + kReasons == kTold);
-
-template <size_t kSize>
-void AppendNumbers(const std::bitset<kSize>& set, std::string* text) {
-  const char* comma = "";
-  for (size_t i = 0; i < kSize; ++i) {
-    if (!set[i]) continue;
-    ConcatTo(text, comma, i);
-    comma = ",";
-  }
-}
-
-template <size_t kSize>
-bool ReadNumbers(std::string_view text, std::bitset<kSize>* set) {
-  if (text.empty()) return true;
-  for (const std::string& word : std::vector<std::string>(absl::StrSplit(std::string(text), ','))) {
-    uint32_t number = 0;
-    if (!absl::SimpleAtoi(word, &number) || number >= kSize) return false;
-    set->set(number);
-  }
-  return true;
-}
 
 }  // namespace
 
@@ -103,22 +80,14 @@ std::string ToldAt(size_t number) {
 }
 
 std::string FormatReached(const Reached& reached) {
-  std::string text;
-  AppendNumbers(reached.landmarks, &text);
-  text += ';';
-  AppendNumbers(reached.steps, &text);
-  text += ';';
-  AppendNumbers(reached.told, &text);
-  return text;
+  return Concat(reached.landmarks.to_string(), reached.steps.to_string(), reached.told.to_string());
 }
 
 std::optional<Reached> ParseReached(std::string_view text) {
-  const std::vector<std::string> parts = absl::StrSplit(std::string(text), ';');
   Reached reached;
-  const bool good = parts.size() == 3 && ReadNumbers(parts[0], &reached.landmarks) &&
-                    ReadNumbers(parts[1], &reached.steps) && ReadNumbers(parts[2], &reached.told);
-  if (!good) return std::nullopt;
-  return reached;
+  std::istringstream bits{std::string(text)};
+  bits >> reached.landmarks >> reached.steps >> reached.told;
+  return FormatReached(reached) == text ? std::optional(reached) : std::nullopt;
 }
 
 }  // namespace tidemark::simulation

@@ -24,6 +24,12 @@ std::string Text(const Memory& memory) {
                       memory.writer_number.number, ", a log up to ", Text(memory.last()));
 }
 
+Memory MemoryOf(const server::Recovered& from) {
+  Memory memory{from.hard_state, from.writer_number, from.log_base, {}, from.new_incarnation};
+  for (const raft::EntryRef& entry : from.log) memory.terms.push_back(entry->at.term);
+  return memory;
+}
+
 bool Same(const Memory& a, const Memory& b) {
   return a.hard_state == b.hard_state && a.writer_number == b.writer_number &&
          a.last() == b.last() && a.new_incarnation == b.new_incarnation;
@@ -125,12 +131,7 @@ Started SimulatedDisk::Open(const storage::Owner& owner, uint64_t seed, std::str
 void SimulatedDisk::Remember(const server::Recovered& recovered) {
   unsynced_.clear();
   incarnation_ = storage_.incarnation;
-  durable_ = {recovered.hard_state,
-              recovered.writer_number,
-              recovered.log_base,
-              {},
-              recovered.new_incarnation};
-  for (const raft::EntryRef& entry : recovered.log) durable_.terms.push_back(entry->at.term);
+  durable_ = MemoryOf(recovered);
   if (recovered.snapshot) snapshot_ = recovered.snapshot->last_included;
 }
 
@@ -178,12 +179,7 @@ std::string SimulatedDisk::Judge(const server::Recovered& recovered) const {
     return absl::StrCat("a snapshot up to ", Text(snapshot_),
                         " was on disk, but after the restart there is one up to ", Text(snapshot));
   }
-  Memory found{recovered.hard_state,
-               recovered.writer_number,
-               recovered.log_base,
-               {},
-               recovered.new_incarnation};
-  for (const raft::EntryRef& entry : recovered.log) found.terms.push_back(entry->at.term);
+  Memory found = MemoryOf(recovered);
   found.Rest(snapshot);
   Memory expected = durable_;
   const auto fits = [&] {
