@@ -35,7 +35,7 @@ absl::StatusOr<Conversation> ReadLines(const std::string& path, std::string_view
     const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode);
     if (!json.ok() || !json->is_object()) {
       // The disk was full, or the process was killed.
-      if (line.end() == text.end()) break;
+      if (std::string_view(line.end(), text.end()).find_first_of("\r\n") == text.npos) break;
       return absl::DataLossError(Concat(path, ":", number, ": no line of a recording"));
     }
     if (read.node.empty()) read.node = NameInInit(*json);
