@@ -19,6 +19,7 @@
 #include "common/json/json.h"
 #include "common/json/object_writer.h"
 #include "common/net/address.h"
+#include "common/text/trimmed.h"
 #include "protocol/client_json.h"
 #include "protocol/command.h"
 #include "protocol/ids.h"
@@ -195,7 +196,7 @@ bool IsKnown(const RequestType& type, Source source) {
 
 // Reads a session token as clients print it.
 void TakeSessionText(const Checked& session, server::ClientRequest* request) {
-  const std::string_view text = session.json()->string_value();
+  const std::string_view text = Trimmed(session.json()->string_value());
   // To take only the newest would hide that a restore has lost what another one has seen.
   if (HasSeveralTokens(text)) {
     return session.Complain(

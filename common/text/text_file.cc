@@ -34,24 +34,26 @@ std::string_view ProblemOf(std::string_view line) {
   return "";
 }
 
-// Hands on the lines of what stands between two LF, and counts them in `*number`.
+// Hands on the lines of what stands between two LF, and counts them in `*number`. A CR ends a
+// line only if `raw` is the whole text: among LFs it may be part of a comment or a value.
 template <typename Handler>
-void Split(const LineSplitter::Line& raw, size_t* number, const Handler& handler) {
+void Split(const LineSplitter::Line& raw, bool whole, size_t* number, const Handler& handler) {
   const std::string_view problem = ProblemOf(raw.text);
   if (raw.truncated || !problem.empty()) {
     return handler({WithoutMarks(raw.text), raw.text, ++*number, raw.truncated, problem});
   }
   std::string_view rest = WithoutLastBlanks(raw.text);
   do {
-    const size_t end = std::min(rest.find('\r'), rest.size());
+    const size_t end = whole ? std::min(rest.find('\r'), rest.size()) : rest.size();
     const std::string_view line = WithoutLastBlanks(rest.substr(0, end));
     rest.remove_prefix(std::min(end + 1, rest.size()));
     handler({WithoutMarks(line), line, ++*number, false, ""});
   } while (!rest.empty());
 }
 
-void Hand(const LineSplitter::Line& raw, size_t* number, const TextStream::Handler& handler) {
-  Split(raw, number, [&](const TextLine& line) {
+void Hand(const LineSplitter::Line& raw, bool whole, size_t* number,
+          const TextStream::Handler& handler) {
+  Split(raw, whole, number, [&](const TextLine& line) {
     if (!line.text.empty() || line.truncated) handler(line);
   });
 }
@@ -65,20 +67,21 @@ TextStream::TextStream(size_t max_line_bytes, const LineSplitter::Exemption& exe
 
 void TextStream::Take(std::string_view bytes, const Handler& handler) {
   while (!bytes.empty()) {
-    if (const auto line = lines_.Next(&bytes)) Hand(*line, &number_, handler);
+    if (const auto line = lines_.Next(&bytes)) Hand(*line, /*whole=*/false, &number_, handler);
   }
 }
 
 void TextStream::End(const Handler& handler) {
-  if (const auto line = lines_.Last()) Hand(*line, &number_, handler);
+  if (const auto line = lines_.Last()) Hand(*line, /*whole=*/number_ == 0, &number_, handler);
 }
 
 std::vector<TextLine> AllTextLines(std::string_view bytes) {
   std::vector<TextLine> lines;
+  const bool whole = bytes.find('\n') == std::string_view::npos;
   for (size_t number = 0; !bytes.empty();) {
     const std::string_view raw = bytes.substr(0, bytes.find('\n'));
     bytes.remove_prefix(std::min(raw.size() + 1, bytes.size()));
-    Split({raw}, &number, [&](const TextLine& line) { lines.push_back(line); });
+    Split({raw}, whole, &number, [&](const TextLine& line) { lines.push_back(line); });
   }
   return lines;
 }

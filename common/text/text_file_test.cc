@@ -41,7 +41,8 @@ TEST(TextFileTest, EveryFormHasTheSameLines) {
 }
 
 TEST(TextFileTest, LinesKeepTheirNumbers) {
-  EXPECT_EQ(CleanText("\r\n \na\r\r\nb\r \nc\r\rd\n\n").value(), "\n\na\nb\nc\n\nd\n");
+  EXPECT_EQ(CleanText("\r\n \na\r\r\nb\r \nc\r\rd\n\n").value(), "\n\na\nb\nc\r\rd\n");
+  EXPECT_EQ(CleanText("c\r\rd\r").value(), "c\n\nd\n");
   EXPECT_EQ(CleanText("\xEF\xBB\xBF").value(), "");
 }
 
