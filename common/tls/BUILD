@@ -24,6 +24,7 @@ bundled_library(
     ],
     deps = [
         "//common/base",
+        "//common/base:status_text",
         "//common/net:sockets",
         "//common/text:text_file",
         "//third_party:absl",

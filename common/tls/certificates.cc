@@ -6,8 +6,12 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/text/text_file.h"
+#include "common/text/trimmed.h"
+#include "common/text/whole_file.h"
 #include "common/tls/problems.h"
 
 namespace tidemark::net {
@@ -16,9 +20,29 @@ namespace {
 constexpr std::time_t kDay = 24 * 60 * 60;
 constexpr std::time_t kWarnsBefore = 30 * kDay;
 
-absl::Status Wrong(std::string_view what, std::string_view file, std::string_view todo) {
+constexpr std::string_view kWhatACaFileHas = "It has to have the CA's certificate, in PEM";
+
+absl::Status Unusable(std::string_view what, std::string_view file, std::string_view why,
+                      std::string_view todo) {
   return absl::InvalidArgumentError(
-      Concat("cannot use the ", what, " in ", file, ": ", TakeProblem(), ". ", todo));
+      Concat("cannot use the ", what, " in ", file, ": ", why, ". ", todo));
+}
+
+// OpenSSL passes in silence over what is not exactly PEM, and that may be a revocation list. So
+// this mends what joining and pasting do to a file, and describes the rest in `skipped`.
+std::string PemOf(std::string_view bytes, std::string* skipped) {
+  std::string pem;
+  for (const TextLine& line : AllTextLines(bytes)) {
+    const bool binary = std::ranges::any_of(line.text, [](unsigned char c) { return c < '\t'; });
+    if (!binary && line.problem.empty()) {
+      ConcatTo(&pem, Trimmed(line.text), "\n");
+    } else if (skipped->empty()) {
+      *skipped =
+          Concat("line ", line.number, ": ",
+                 line.problem.empty() ? "this is no text; convert DER to PEM" : line.problem);
+    }
+  }
+  return absl::StrReplaceAll(pem, {{"----------BEGIN", "-----\n-----BEGIN"}});
 }
 
 // Returns 0 for a time that is malformed.
@@ -63,22 +87,32 @@ int GivePassword(char* into, int room, int /*encrypts*/, void* data) {
   return static_cast<int>(password->copy(into, password->size()));
 }
 
-absl::Status ReadKey(const TlsFiles& files, SSL_CTX* context) {
-  std::string password;
-  if (!files.key_password.empty()) {
-    absl::StatusOr<std::string> text = ReadTextFile(files.key_password);
-    if (!text.ok()) return absl::InvalidArgumentError(text.status().message());
-    password = text->substr(0, text->find('\n'));
-  }
+bool UseKey(const std::string& file, std::string password, SSL_CTX* context) {
+  ERR_clear_error();
   SSL_CTX_set_default_passwd_cb_userdata(context, &password);
-  const bool read = SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) == 1;
+  const bool read = SSL_CTX_use_PrivateKey_file(context, file.c_str(), SSL_FILETYPE_PEM) == 1;
   SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
-  if (read && SSL_CTX_check_private_key(context) == 1) return absl::OkStatus();
-  return Wrong("key", files.key,
-               Concat("It has to be that of ", files.certificate, ", in PEM, ",
-                      files.key_password.empty()
-                          ? "without a password unless a file with that is named"
-                          : Concat("and its password the first line of ", files.key_password)));
+  return read && SSL_CTX_check_private_key(context) == 1;
+}
+
+absl::Status ReadKey(const TlsFiles& files, SSL_CTX* context) {
+  absl::StatusOr<std::string> saved = "";
+  if (!files.key_password.empty()) saved = ReadWholeFile(files.key_password);
+  const absl::StatusOr<std::string> clean = saved.ok() ? CleanText(*saved) : saved;
+  if (!clean.ok()) {
+    return Unusable("password", files.key_password, MessageOf(clean.status()), "It has to be text");
+  }
+  // Blanks at the end of the line may be an editor's, or part of the password.
+  for (const std::string& text : {*clean, *saved}) {
+    if (UseKey(files.key, text.substr(0, text.find_first_of("\r\n")), context)) {
+      return absl::OkStatus();
+    }
+  }
+  return Unusable("key", files.key, TakeProblem(),
+                  Concat("It has to be that of ", files.certificate, ", in PEM, ",
+                         files.key_password.empty()
+                             ? "without a password unless a file with that is named"
+                             : Concat("and its password the first line of ", files.key_password)));
 }
 
 }  // namespace
@@ -90,22 +124,26 @@ absl::StatusOr<std::shared_ptr<const Trust>> Trust::Read(const std::string& file
   if (trust->store_ == nullptr) throw std::bad_alloc();
   // An intermediate CA in the file is trusted without its root.
   X509_STORE_set_flags(trust->store(), X509_V_FLAG_PARTIAL_CHAIN);
-  X509_LOOKUP* const lookup = X509_STORE_add_lookup(trust->store(), X509_LOOKUP_file());
-  if (lookup == nullptr || X509_load_cert_crl_file(lookup, file.c_str(), X509_FILETYPE_PEM) <= 0) {
-    return Wrong("CA", file, "It has to have the CA's certificate, in PEM");
+  const absl::StatusOr<std::string> bytes = ReadWholeFile(file);
+  if (!bytes.ok()) return Unusable("CA", file, MessageOf(bytes.status()), kWhatACaFileHas);
+  const std::string pem = PemOf(*bytes, &trust->skipped_);
+  const std::unique_ptr<BIO, Freed<BIO_free>> source(
+      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  trust->parts_.reset(
+      PEM_X509_INFO_read_bio(source.get(), nullptr, GivePassword, nullptr),
+      [](STACK_OF(X509_INFO) * parts) { sk_X509_INFO_pop_free(parts, X509_INFO_free); });
+  if (trust->parts_ == nullptr) return Unusable("CA", file, TakeProblem(), kWhatACaFileHas);
+  for (int i = 0; i < sk_X509_INFO_num(trust->parts_.get()); ++i) {
+    const X509_INFO* const part = sk_X509_INFO_value(trust->parts_.get(), i);
+    if (part->crl != nullptr) trust->lists_.push_back(part->crl);
+    if (part->x509 == nullptr) continue;
+    if (X509_STORE_add_cert(trust->store(), part->x509) != 1) throw std::bad_alloc();
+    trust->cas_.push_back(part->x509);
   }
   ERR_clear_error();
-  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(trust->store());
-  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
-    const X509_OBJECT* const object = sk_X509_OBJECT_value(objects, i);
-    if (X509* const ca = X509_OBJECT_get0_X509(object)) trust->cas_.push_back(ca);
-    if (X509_CRL* const list = X509_OBJECT_get0_X509_CRL(object)) trust->lists_.push_back(list);
-  }
-  if (trust->cas_.empty()) {
-    return absl::InvalidArgumentError(
-        Concat(file, " has only revocation lists: put the CA's certificate before them"));
-  }
-  return trust;
+  if (!trust->cas_.empty()) return trust;
+  return Unusable("CA", file, trust->skipped_.empty() ? "it has no certificate" : trust->skipped_,
+                  kWhatACaFileHas);
 }
 
 bool Trust::Verify(X509_STORE_CTX* verification) const {
@@ -153,15 +191,13 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
        above = IssuerOf(above)) {
     path.push_back(above);
   }
-  for (size_t i = 0; i < path.size(); ++i) {
+  // A list names certificates by their issuer's name and their number (RFC 5280, 4.1.2.2). It is
+  // trusted because it is in the file. A root cannot revoke itself, and often has the number 1.
+  for (X509* const certificate : path) {
+    if (certificate == path.back() && X509_self_signed(certificate, 0) == 1) continue;
     for (X509_CRL* const list : lists_) {
       X509_REVOKED* entry = nullptr;
-      if (X509_CRL_get0_by_cert(list, &entry, path[i]) != 1) continue;
-      // Two CAs may have the same name, and give the same numbers.
-      if (i + 1 == path.size() || X509_CRL_verify(list, X509_get0_pubkey(path[i + 1])) == 1) {
-        return true;
-      }
-      ERR_clear_error();
+      if (X509_CRL_get0_by_cert(list, &entry, certificate) == 1) return true;
     }
   }
   return false;
@@ -169,9 +205,16 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
 
 // While a CA or a list is replaced, the file has the old one too.
 void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
-  std::time_t end = 0;
-  for (const X509* const ca : cas_) end = std::max(end, EndOf(ca));
-  WarnOfEnd(Concat("the CA in ", file_), end, now, warnings);
+  if (!skipped_.empty())
+    warnings->push_back(Concat("a part of ", file_, " is not used: ", skipped_));
+  for (const X509* const ca : cas_) {
+    const bool renewed = std::any_of(cas_.begin(), cas_.end(), [ca](const X509* other) {
+      return X509_NAME_cmp(X509_get_subject_name(ca), X509_get_subject_name(other)) == 0 &&
+             EndOf(other) > EndOf(ca);
+    });
+    const bool left_over = cas_.size() > 1 && EndOf(ca) < now - kWarnsBefore;
+    if (!renewed && !left_over) WarnOfEnd(Concat("a CA in ", file_), EndOf(ca), now, warnings);
+  }
   const auto is_current = [now](const X509_CRL* list) {
     const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(list);
     return next == nullptr || SecondsOf(next) > now;
@@ -196,7 +239,8 @@ absl::StatusOr<std::shared_ptr<const Identity>> Identity::Read(const TlsFiles& f
   if (own->holder_ == nullptr) throw std::bad_alloc();
   SSL_CTX_set_default_passwd_cb(own->holder_.get(), GivePassword);
   if (SSL_CTX_use_certificate_chain_file(own->holder_.get(), files.certificate.c_str()) != 1) {
-    return Wrong("certificate", files.certificate, "It has to be in PEM, and readable");
+    return Unusable("certificate", files.certificate, TakeProblem(),
+                    "It has to be in PEM, and readable");
   }
   if (absl::Status read = ReadKey(files, own->holder_.get()); !read.ok()) return read;
   if (EndOf(own->certificate()) <= std::time(nullptr)) {

@@ -32,7 +32,9 @@ class Trust {
 
   std::string file_;
   std::shared_ptr<X509_STORE> store_;
-  std::vector<X509*> cas_;  // these two belong to the store
+  std::string skipped_;  // describes the first part of the file that is no PEM; may be empty
+  std::shared_ptr<STACK_OF(X509_INFO)> parts_;
+  std::vector<X509*> cas_;  // these two belong to the parts
   std::vector<X509_CRL*> lists_;
 };
 

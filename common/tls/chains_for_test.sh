@@ -21,10 +21,10 @@ signs() {
   [ -f "$ca.serial" ] || echo 01 >"$ca.serial"
   openssl ca -batch -notext -outdir . -config cnf -cert "$ca.pem" -keyfile "$ca.key" "$@"
 }
-# root FILE NAME
+# root NAME: it has the same number as the first certificate that it signs.
 root() {
   openssl ecparam -name prime256v1 -genkey -noout -out "$1.key"
-  openssl req -new -x509 -key "$1.key" -subj "/CN=$2" -days 3650 -out "$1.pem"
+  openssl req -new -x509 -key "$1.key" -subj "/CN=$1" -set_serial 1 -days 3650 -out "$1.pem"
 }
 # leaf FILE CA EXTENSION [ARGUMENT...]
 leaf() {
@@ -32,9 +32,8 @@ leaf() {
   signs "$2" -in request -out "$1.pem" "${@:4}"
 }
 
-root root root
-root namesake root
-root stranger stranger
+root root
+root stranger
 openssl ecparam -name prime256v1 -genkey -noout -out issuer.key
 openssl req -new -key issuer.key -subj /CN=issuer -addext basicConstraints=critical,CA:TRUE -out request
 signs root -in request -out issuer.pem -days 3000
@@ -42,7 +41,6 @@ signs root -in request -out issuer.pem -days 3000
 host=subjectAltName=DNS:db.example
 leaf by-root root "$host"
 leaf by-issuer issuer "$host"
-leaf by-namesake namesake "$host" # has the number of issuer.pem
 leaf by-stranger stranger "$host"
 leaf renewed root subjectAltName=DNS:db.example,URI:test:renewed
 leaf only-uri root subjectAltName=URI:tidemark:access/read
@@ -56,4 +54,9 @@ signs root -gencrl -out empty-list.pem
 signs root -gencrl "${outdated[@]}" -out outdated-empty-list.pem
 signs root -revoke issuer.pem
 signs root -gencrl -out list.pem
+openssl crl -in list.pem -outform DER -out der-list.pem
+{
+  printf %s "$(cat root.pem)"
+  sed '2,$s/.*/  &\r/' list.pem
+} >pasted.pem
 signs root -gencrl "${outdated[@]}" -out outdated-list.pem

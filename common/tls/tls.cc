@@ -150,8 +150,11 @@ struct Tls::Shared {
     // another CA than this one, or check less.
     std::string flaw;
     if (own_ != nullptr && own_->Flaw(use.side).empty()) flaw = own.Flaw(use.side);
-    if (own_ != nullptr && flaw.empty() && Distrust(*own_, trust_.get(), files).empty()) {
+    // A client has no log in which to say that it keeps one of the wrong CA.
+    if (own_ != nullptr && flaw.empty() && use.side != Side::kConnects &&
+        Distrust(*own_, trust_.get(), files).empty()) {
       flaw = Distrust(own, trust_.get(), files);
+      if (!flaw.empty() && use.side == Side::kAccepts) flaw += ". A restart takes it all the same";
     }
     if (!flaw.empty()) return absl::InvalidArgumentError(flaw);
     own_ = *std::move(read);

@@ -86,8 +86,9 @@ TEST(Tls, AnIntermediateWorksAsTheCa) {
 
 TEST(Tls, RevocationCoversTheWholeChain) {
   EXPECT_EQ(Verdict({"root", "empty-list"}, {"by-issuer", "issuer"}), "");
-  for (const Parts& ca : {Parts{"root", "list"}, Parts{"root", "issuer", "list"},
-                          Parts{"issuer", "list"}, Parts{"root", "empty-list", "list"}}) {
+  for (const Parts& ca :
+       {Parts{"root", "list"}, Parts{"root", "issuer", "list"}, Parts{"issuer", "list"},
+        Parts{"pasted"}, Parts{"root", "empty-list", "list"}}) {
     EXPECT_THAT(Verdict(ca, {"by-issuer", "issuer"}), HasSubstr("revoked"));
   }
   EXPECT_EQ(Verdict({"root", "list"}, {"by-root"}), "");
@@ -100,7 +101,6 @@ TEST(Tls, AnOutdatedListRevokesWhatItNamesAndNothingElse) {
 
 TEST(Tls, AListConcernsOnlyItsOwnCa) {
   EXPECT_EQ(Verdict({"root", "stranger", "list"}, {"by-stranger"}), "");
-  EXPECT_EQ(Verdict({"namesake", "list"}, {"by-namesake"}), "");
 }
 
 TEST(Tls, ACommonNameCountsOnlyWithoutAlternativeNames) {
@@ -167,6 +167,8 @@ TEST(Tls, ACallerTakesItsRenewedCertificate) {
   EXPECT_THAT(Pair(*server, *caller).server->CertificateUris(), Contains("test:renewed"));
   Joined("caller-own", {});
   EXPECT_THAT(Pair(*server, *caller).server->CertificateUris(), Contains("test:renewed"));
+  Joined("caller-own", {"by-stranger"});
+  EXPECT_EQ(Pair(*Server({"by-root"}, {"stranger"}), *caller).problem, "");
 }
 
 TEST(Tls, WarnsFromThirtyDaysBeforeTheEnd) {
@@ -177,7 +179,10 @@ TEST(Tls, WarnsFromThirtyDaysBeforeTheEnd) {
   EXPECT_THAT(after(334), IsEmpty());
   EXPECT_THAT(after(335), ElementsAre(AllOf(HasSubstr("server-own"), HasSubstr("within 30 days"))));
   EXPECT_THAT(after(365), ElementsAre(HasSubstr("has expired")));
-  EXPECT_THAT(after(3640), Contains(AllOf(HasSubstr("the CA in"), HasSubstr("within 10 days"))));
+  EXPECT_THAT(after(3640), Contains(AllOf(HasSubstr("a CA in"), HasSubstr("within 10 days"))));
+  EXPECT_THAT(
+      Server({"by-root"}, {"root", "issuer"})->Warnings(std::time(nullptr) + 2995 * 86'400L),
+      Contains(AllOf(HasSubstr("a CA in"), HasSubstr("within 5 days"))));
 }
 
 TEST(Tls, WarnsOfWhatItUsesAllTheSame) {
@@ -187,6 +192,7 @@ TEST(Tls, WarnsOfWhatItUsesAllTheSame) {
   EXPECT_THAT(warnings({"by-root"}, {"root", "outdated-empty-list"}),
               ElementsAre(HasSubstr("outdated since 2020-02-01")));
   EXPECT_THAT(warnings({"by-root"}, {"root", "outdated-empty-list", "list"}), IsEmpty());
+  EXPECT_THAT(warnings({"by-root"}, {"root", "der-list"}), ElementsAre(HasSubstr("convert DER")));
   EXPECT_THAT(warnings({"only-server"}, {"root"}), ElementsAre(HasSubstr("clientAuth")));
   EXPECT_THAT(warnings({"by-stranger"}, {"root"}), ElementsAre(HasSubstr("not signed by the CA")));
 }

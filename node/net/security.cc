@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/tls/sha256.h"
@@ -26,13 +28,16 @@ auto BelongsTo(const raft::NodeId& node, const std::string& shared_uri, const st
     return absl::InvalidArgumentError(
         Concat(file, " is not the certificate of ", node,
                ": that must contain the subject alternative name URI:", NodeUri(node),
-               ", or the name in --peer-cert-name if all nodes share a certificate"));
+               ", or the name in --peer-cert-name if all nodes share a certificate. Its names: ",
+               uris.empty() ? "none" : absl::StrJoin(uris, ", ")));
   };
 }
 
 // --peer-cert-name as Transport::CertificateUris has it.
-std::string SharedUri(const std::string& name) {
+std::string SharedUri(std::string name) {
+  if (name.starts_with("URI:") || absl::StartsWithIgnoreCase(name, "dns:")) name.erase(0, 4);
   if (name.empty() || name.find(':') != std::string::npos) return name;
+  if (name.ends_with('.')) name.pop_back();
   return Concat("dns:", absl::AsciiStrToLower(name));
 }
 

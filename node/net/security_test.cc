@@ -74,8 +74,10 @@ TEST(SecurityFilesTest, NodesShareACertificateOnlyWhereTheOperatorSaysSo) {
   EXPECT_THAT(ErrorOf(options), HasSubstr("--peer-cert-name"));
   options.peer_name = "db2.example";
   EXPECT_THAT(ErrorOf(options), HasSubstr("is not the certificate of n1"));
-  options.peer_name = "DB1.example";
-  EXPECT_EQ(ErrorOf(options), "none");
+  for (const char* name : {"DB1.example", "db1.example.", "DNS:db1.example"}) {
+    options.peer_name = name;
+    EXPECT_EQ(ErrorOf(options), "none") << name;
+  }
 }
 
 TEST(SecurityFilesTest, EachWarningComesOnce) {
