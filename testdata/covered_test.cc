@@ -79,7 +79,10 @@ TEST(Transcripts, ExpectEveryReply) {
 }
 
 TEST(Transcripts, ExpectEveryReasonAndErrorCode) {
-  EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("reason", wire::Reasons())), Words());
+  Words reasons = wire::Reasons();
+  // Only connections have access, and protocol/tcp_test.py expects this one.
+  ASSERT_EQ(std::erase(reasons, "access_denied"), 1u);
+  EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("reason", reasons)), Words());
   const Words fields = wire::ReplyFields();
   ASSERT_EQ(fields.front(), "\"code\": 10");
   EXPECT_EQ(Missing(AllSaid().by_nodes, fields), Words());

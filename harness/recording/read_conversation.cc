@@ -32,6 +32,7 @@ absl::StatusOr<Conversation> ReadLines(const std::string& path, std::string_view
   int64_t us = 0;
   for (const std::string_view line : transcript::SplitLines(text)) {
     ++number;
+    if (line.empty()) continue;
     const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode);
     if (!json.ok() || !json->is_object()) {
       // The disk was full, or the process was killed.

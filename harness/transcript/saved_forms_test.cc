@@ -66,7 +66,7 @@ TEST_F(SavedTranscriptTest, EveryFormGivesTheSameResult) {
 TEST_F(SavedTranscriptTest, ChangesKeepTheMarkTheLineEndsAndAllOtherLines) {
   for (const std::string end : {"\n", "\r\n", "\r"}) {
     const std::string head = Concat("\uFEFF", kThree, " \t", end, " ", end, "\uFEFF", kEcho, " ");
-    const std::string tail = Concat(R"({"note": "n"})", " \n");
+    const std::string tail = Concat(R"({"note": "n"})", " ", end.back() == '\n' ? "\n" : end);
     EXPECT_EQ(Accepted(Concat(head, end, kOtherEchoOk, end, tail)),
               Concat(head, end, kEchoOk, end, tail));
     EXPECT_EQ(Accepted(head), Concat(head, end, kEchoOk));
