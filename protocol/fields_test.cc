@@ -22,15 +22,15 @@ TEST(RequestText, IsReadAsTheSameRequest) {
           R"({"type": "echo", "echo": [1, {"a": null}]})",
           R"({"type": "status"})",
           R"({"type": "read", "key": "x"})",
-          R"({"type": "write", "key": 1, "value": 2, )"
-          R"("once": {"client": 3, "seq": 2, "key": "00000000000000ab", "first_unanswered": 1}})",
+          (R"({"type": "write", "key": 1, "value": 2, )"
+           R"("once": {"client": 3, "seq": 2, "key": "00000000000000ab", "first_unanswered": 1}})"),
           R"({"type": "cas", "key": 1, "from": 2, "to": 3})",
           R"({"type": "cas", "key": 1, "from": 2, "to": 3, "create_if_not_exists": true})",
           R"({"type": "delete", "key": 1})",
           R"({"type": "txn", "txn": [["r", 1, null], ["append", 2, 3]]})",
           R"({"type": "ryw_read", "key": 1, "last_write_index": 0, "prefer_follower": true})",
-          R"({"type": "ryw_read", "key": 1, "last_write_index": 7, "prefer_follower": false, )"
-          R"("max_wait_ms": 0, "explain": true})",
+          (R"({"type": "ryw_read", "key": 1, "last_write_index": 7, "prefer_follower": false, )"
+           R"("max_wait_ms": 0, "explain": true})"),
           R"({"type": "open"})",
           R"({"type": "fate", "write_id": {"writer": 9, "seq": 3, "tag": "00000000000000cd"}})",
           R"({"type": "members"})",

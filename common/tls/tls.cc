@@ -133,8 +133,9 @@ struct Tls::Shared {
  private:
   absl::Status ReadTrust() {
     absl::StatusOr<std::shared_ptr<const Trust>> read = Trust::Read(files.ca);
-    if (read.ok()) trust_ = *std::move(read);
-    return read.status();
+    if (!read.ok()) return read.status();
+    trust_ = *std::move(read);
+    return absl::OkStatus();
   }
 
   absl::Status ReadOwn() {

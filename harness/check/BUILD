@@ -100,7 +100,7 @@ bundled_library(
     ],
 )
 
-moved({
+moved(programs = {
     "check_benchmark": "//bench/verification:check_benchmark",
 })
 

@@ -1,5 +1,5 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "kill_test": "//verification/crash:kill_test",
 })

@@ -1,5 +1,5 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "explore_benchmark": "//bench/verification:explore_benchmark",
 })

@@ -1,5 +1,5 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "fuzzer": "//verification/fuzz_parsers:fuzzer",
 })

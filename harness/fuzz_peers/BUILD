@@ -1,5 +1,5 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "fuzz_peers": "//verification/fuzz_peers",
 })

@@ -1,6 +1,6 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "catch": "//verification/mutants:catch",
     "report": "//verification/mutants:report",
 })

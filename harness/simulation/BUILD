@@ -1,6 +1,6 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "speed": "//bench/verification:speed",
     "waited": "//bench/verification:waited",
     "many_leader_kills_test": "//verification/simulation:many_leader_kills_test",

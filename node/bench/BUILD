@@ -1,5 +1,5 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "throughput": "//bench/node:throughput",
 })

@@ -196,7 +196,7 @@ cc_library(
     ],
 )
 
-moved({
+moved(programs = {
     "state_machine_benchmark": "//bench/node:state_machine_benchmark",
 })
 

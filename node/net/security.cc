@@ -72,8 +72,9 @@ absl::StatusOr<std::unique_ptr<Security>> Security::Load(const raft::NodeId& nod
     (void)Sha256("");  // if OpenSSL is missing, the start fails, and not the first `auth`
     const auto read = [&] {
       absl::StatusOr<std::unique_ptr<Tokens>> tokens = Tokens::Load(options.tokens);
-      if (tokens.ok()) security->tokens_ = *std::move(tokens);
-      return tokens.status();
+      if (!tokens.ok()) return tokens.status();
+      security->tokens_ = *std::move(tokens);
+      return absl::OkStatus();
     };
     net::Reloaded loaded;
     security->token_file_.Reload(/*always=*/true, read, &loaded);

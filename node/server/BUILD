@@ -117,7 +117,7 @@ cc_test(
     ],
 )
 
-moved({
+moved(programs = {
     "server_benchmark": "//bench/node:server_benchmark",
 })
 

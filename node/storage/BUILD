@@ -83,7 +83,7 @@ cc_library(
     ],
 )
 
-moved({
+moved(programs = {
     "append_benchmark": "//bench/node:append_benchmark",
     "snapshot_benchmark": "//bench/node:snapshot_benchmark",
 })

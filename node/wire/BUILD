@@ -38,7 +38,7 @@ cc_test(
     ],
 )
 
-moved({
+moved(programs = {
     "codec_benchmark": "//bench/node:codec_benchmark",
     "codec_bench": "//bench/node:codec_benchmark",
     "state_bench": "//bench/node:state_benchmark",

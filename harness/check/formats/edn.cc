@@ -251,7 +251,7 @@ bool HasJsonEvents(std::string_view text) {
 
 absl::StatusOr<History> ParseJsonEvents(std::string_view text) {
   Builder builder;
-  const absl::Status status = ForEachRecord(
+  absl::Status status = ForEachRecord(
       text, [&](const Json& event, size_t line) { return builder.Take(AsEdn(event, line)); });
   if (!status.ok()) return status;
   return builder.Finish();

@@ -156,7 +156,7 @@ absl::Status CheckSessions(const History& history) {
 
 absl::StatusOr<History> ParseJsonl(std::string_view text) {
   History history;
-  const absl::Status read = ForEachRecord(text, [&](const Json& record, size_t line) {
+  absl::Status read = ForEachRecord(text, [&](const Json& record, size_t line) {
     const absl::Status status = ParseOperation(record, &history);
     return status.ok() ? status
                        : absl::InvalidArgumentError(Concat("line ", line, ": ", MessageOf(status)));

@@ -1,6 +1,6 @@
 load("//:tools/moved.bzl", "moved")
 
-moved({
+moved(programs = {
     "beside_etcd": "//bench/cluster:beside_etcd",
     "failover": "//bench/cluster:failover",
     "limits": "//bench/cluster:limits",

@@ -55,7 +55,7 @@ cc_library(
     ],
 )
 
-moved({
+moved(programs = {
     "state_benchmark": "//bench/node:state_benchmark",
 })
 
