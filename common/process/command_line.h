@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_
 #define TIDEMARK_COMMON_PROCESS_COMMAND_LINE_H_
 
+#include <cstdlib>
 #include <functional>
 #include <string>
 
@@ -24,7 +25,11 @@ inline void ReadNumbersAsDecimal(CLI::App* app) {
     if (!is_signed && type.find(":UINT") == std::string::npos && type != ":BYTES") continue;
     const bool may_wrap = option->check_lname("seed");  // any bits will do
     const auto rewrite = [=](std::string& text) {
-      return MakeDecimal(&text, is_signed || (may_wrap && text.starts_with('-')));
+      const bool wraps = may_wrap && text.starts_with('-');
+      std::string problem = MakeDecimal(&text, is_signed || wraps);
+      // CLI11 2.4 would refuse the sign.
+      if (wraps && problem.empty()) text = Concat(std::strtoull(text.c_str(), nullptr, 0));
+      return problem;
     };
     option->transform(CLI::Validator(rewrite, ""));
   }

@@ -92,7 +92,13 @@ if ! grep -q __asan_init "$node" && ! grep -q __tsan_init "$node"; then
   (ulimit -v 300000 && exec "$node" <large >output 2>errors)
   ends $no_resources 'node, ulimit -v'
   says 'tidemark error: the system refuses more memory; it stops' 'node, ulimit -v'
-  for limit in 8000 10000 12000 14000 16000; do
+  # least PROGRAM: sets `limit` to the thousands of KiB with which it just starts.
+  least() {
+    limit=40000
+    while prlimit --as=$(((limit - 1000) * 1024)) "$1" --help >output 2>errors; do limit=$((limit - 1000)); done
+  }
+  least "$harness"
+  for limit in $limit $((limit + 1000)) $((limit + 2000)) $((limit + 4000)) $((limit + 6000)); do
     (ulimit -v $limit && exec "$harness" simulate --sim-seconds 10 --seeds 2 --jobs 1 >output 2>errors)
     came=$?
     [ $came -ne 1 ] && [ $came -lt 128 ] || fail "harness simulate, ulimit -v $limit: ended with $came" "$(cat output errors)"
@@ -100,8 +106,7 @@ if ! grep -q __asan_init "$node" && ! grep -q __tsan_init "$node"; then
   # Less and less, until the system cannot even load the program. Just above that, memory runs out
   # before main. The loader may crash too, so it is asked whether it has called any constructor.
   for program in "$node" "$client" "$harness"; do
-    limit=40000
-    while prlimit --as=$(((limit - 1000) * 1024)) "$program" --help >output 2>errors; do limit=$((limit - 1000)); done
+    least "$program"
     for ((came = 0; came == 0 || came == no_resources; limit -= 40)); do
       prlimit --as=$((limit * 1024)) env LD_DEBUG=libs "$program" --help >output 2>errors
       came=$?
