@@ -74,9 +74,9 @@ CLI::ConfigError InOurWords(const CLI::ConfigError& error, const std::string& fi
   constexpr std::string_view kUnknown = "INI was not able to parse ";
   const std::string_view what = error.what();
   if (!what.starts_with(kUnknown)) return error;
-  return CLI::ConfigError(Concat(file, ": there is no option \"",
-                                 OneLine(what.substr(kUnknown.size()), 100),
-                                 "\"; the names are those of the flags, without --"));
+  return CLI::ConfigError(
+      Concat(file, ": there is no option \"", OneLine(what.substr(kUnknown.size()), 100),
+             "\"; the names are those of the flags, without --, as in data-dir"));
 }
 
 // CLI11 takes a file that it cannot read to its end for a shorter one. A node would then start
