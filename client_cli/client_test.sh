@@ -260,6 +260,16 @@ line 1 'restarted n2 without data: it gets all data from the others, and counts 
 line 2 'restarted n3 without data: .*; there is no majority left, so this cluster cannot accept writes any more: `exit` and start another one'
 line 4 'line 4: n1 has not answered within 3[0-9]+ ms; a majority of the nodes was wiped, so this cluster cannot recover: `exit` and start another one'
 
+# --- A removed node that is added again does not vote as long as it has its data ---
+session 0 <<'COMMANDS'
+members remove n2 --wait
+members add n4 --wait
+members add n2
+kill n2
+kill n3
+COMMANDS
+[[ $output == *'killed n3' ]] || fail 'kill counts a node that cannot join:' "$output"
+
 # --- No node is left ---
 session 3 --nodes 2 <<'COMMANDS'
 kill n1

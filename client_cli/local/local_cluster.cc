@@ -34,6 +34,8 @@ absl::StatusOr<std::string> LocalCluster::Restart(const std::string& node, bool 
   if (!status.ok()) return WhyItFailed(node, status);
   if (!wipe) return "";
   wiped_.insert(node);
+  if (const auto removed = removed_.extract(node); removed && removed.mapped())
+    voters_.insert(node);
   return WhatWipingDid();
 }
 
@@ -56,17 +58,26 @@ absl::Status LocalCluster::Draw(const std::string& path) {
 
 void LocalCluster::MembersChange(const client::ChangeMember& change) {
   using Kind = client::ChangeMember::Kind;
+  const auto gets_vote = [this](const std::string& node) {
+    if (removed_.contains(node)) {
+      removed_[node] = true;
+    } else {
+      voters_.insert(node);
+    }
+  };
   switch (change.kind) {
     case Kind::kAdd:
-      if (change.role == client::Role::kVoter) voters_.insert(change.node);
+      if (change.role == client::Role::kVoter) gets_vote(change.node);
       return;
     case Kind::kReplace:
-      if (voters_.erase(change.node) > 0) voters_.insert(change.by);
+      if (voters_.erase(change.node) > 0) gets_vote(change.by);
+      removed_[change.node] = false;
       return;
     case Kind::kPromote:
-      voters_.insert(change.node);
-      return;
+      return gets_vote(change.node);
     case Kind::kRemove:
+      removed_[change.node] = false;
+      [[fallthrough]];
     case Kind::kDemote:
       voters_.erase(change.node);
   }

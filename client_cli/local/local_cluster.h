@@ -3,6 +3,7 @@
 #define TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_CLUSTER_H_
 
 #include <cstddef>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -59,6 +60,8 @@ class LocalCluster final : public ClusterControl {
   std::string partition_;
   std::set<std::string> voters_;  // as they will be when all changes are made
   std::set<std::string> wiped_;
+  // Nodes that were removed, and whether each is to vote again. They join only once they are wiped.
+  std::map<std::string, bool> removed_;
 };
 
 }  // namespace tidemark::cli
