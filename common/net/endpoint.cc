@@ -103,6 +103,10 @@ absl::StatusOr<std::vector<Endpoint>> LookUp(const Address& address, bool only_n
   hints.ai_flags = only_number ? AI_NUMERICHOST : 0;
   addrinfo* found = nullptr;
   const int error = getaddrinfo(address.host.c_str(), Concat(address.port).c_str(), &hints, &found);
+  // A bare system or container may have no /etc/hosts (RFC 6761, 6.3).
+  if (error != 0 && !only_number && (address.host == "localhost" || address.host == "localhost.")) {
+    return LookUp({"127.0.0.1", address.port}, /*only_number=*/true);
+  }
   if (error != 0) {
     const bool is_sure = error == EAI_NONAME || error == EAI_NODATA;
     return absl::Status(
