@@ -85,9 +85,10 @@ TEST_F(WaitingCallerTest, AKilledNodeIsNotRunning) {
 }
 
 TEST_F(WaitingCallerTest, TheDeadlineEndsTheWait) {
+  const Time before = caller_.Now();  // the call's own count begins after its deadline is set
   const client::CallResult result =
       caller_.Await(Start(0, R"({"type": "say", "line": "no answer"})", 5));
-  EXPECT_GE(result.attempts.took, Duration::Millis(5));
+  EXPECT_GE(caller_.Now() - before, Duration::Millis(5));
   EXPECT_TRUE(ProblemOf(result).starts_with("n1 has not answered within "));
 }
 
