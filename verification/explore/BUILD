@@ -1,6 +1,9 @@
 load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
 
-package(default_visibility = ["//:verification_users"])
+package(default_visibility = [
+    "//:verification_users",
+    "//harness/explore:__pkg__",
+])
 
 bundled_library(
     name = "world",

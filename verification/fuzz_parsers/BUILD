@@ -2,7 +2,7 @@ load("//:tools/bundle.bzl", "bundled_tests")
 
 package(
     default_testonly = True,
-    default_visibility = ["//visibility:private"],
+    default_visibility = ["//harness/fuzz_parsers:__pkg__"],
 )
 
 cc_library(

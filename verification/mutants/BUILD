@@ -2,6 +2,8 @@
 load("//:tools/bundle.bzl", "bundled_library")
 load(":mutants.bzl", "mutant_tests", "switched_sources")
 
+package(default_visibility = ["//harness/mutants:__pkg__"])
+
 TABLES = glob(["*.toml"])
 
 # The files of the product's libraries that rows of the tables change.

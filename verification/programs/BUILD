@@ -1,5 +1,7 @@
 # Tests, on the programs themselves, what all of our programs have in common.
 
+package(default_visibility = ["//harness/programs:__pkg__"])
+
 sh_test(
     name = "end_of_input_test",
     size = "medium",

@@ -1,6 +1,9 @@
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
-package(default_visibility = ["//:verification_users"])
+package(default_visibility = [
+    "//:verification_users",
+    "//harness/simulation:__pkg__",
+])
 
 bundled_library(
     name = "simulation",

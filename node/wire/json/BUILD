@@ -1,0 +1,5 @@
+load("//:tools/moved.bzl", "moved")
+
+moved(tests = {
+    "tests": "//common/json:tests",
+})
