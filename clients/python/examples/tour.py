@@ -1,0 +1,26 @@
+"""python3 tour.py HOST:PORT,…"""
+
+import asyncio
+import sys
+
+import tidemark  # type: ignore[import]
+
+endpoints = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:7410"
+
+with tidemark.Client(endpoints) as db, tidemark.session() as session:
+    changes = db.changes("tour/")
+    entry = db.put("tour/theme", "dark")
+    db.put("tour/theme", "light", if_version=entry.version, ttl=60)
+    print("changes:", next(changes).value, next(changes).value)
+    print("scan:", [(entry.key, entry.value) for entry in db.scan("tour/")])
+    print("mirror:", db.mirror("tour/").get("tour/theme"))
+
+
+async def elsewhere(token: str) -> None:
+    """Any process that is given the token sees those writes, at any node."""
+    async with tidemark.AsyncClient(endpoints.split(",")[::-1]) as db:
+        with tidemark.session(token):
+            print("elsewhere:", await db.get("tour/theme"))
+
+
+asyncio.run(elsewhere(session.token))

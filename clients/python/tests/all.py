@@ -1,0 +1,5 @@
+"""Runs the tests that need only the standard library, with one cluster for all."""
+
+import unittest
+
+unittest.main(module=None, argv=["all", "client_test", "faults_test", "mirror_test", "middleware_test"])

@@ -1,0 +1,130 @@
+"""What a call does, and says, when answers are lost, late or not a node's."""
+
+import concurrent.futures
+import itertools
+import socket
+import unittest
+
+import nodes
+import tidemark
+from support import CUT, STACK, Case, bare, problem, then
+
+DENIED = problem(401, 10, "access_denied")
+FORGOTTEN = problem(409, 13, "outcome_forgotten", "unknown")
+
+
+class Faults(Case):
+    def setUp(self):
+        super().setUp()
+        self.faults = self.proxy()
+        self.through = self.client(self.faults.endpoint)
+
+    def test_a_write_whose_answers_are_lost_happens_once(self):
+        self.through.put(self.key, [])
+        self.faults.script("POST", then(CUT), then(bare(502)), problem(503, 11),
+                           then(problem(504, 13, effect="unknown")))
+        self.through.txn([["append", self.key, 1]])
+        self.assertEqual(self.db.get(self.key), [1])
+        self.assertEqual(len(self.faults.headers("POST", "Host")), 6)
+
+    def test_a_retry_is_told_the_outcome_of_the_first_try(self):
+        self.faults.script("PUT", then(CUT))
+        version = self.through.put(self.key, 1, if_absent=True).version
+        self.faults.script("PUT", then(CUT))
+        self.assertRaises(tidemark.ConditionFailed, self.through.put, self.key, 2, if_absent=True)
+        self.faults.script("DELETE", then(CUT))
+        self.assertTrue(self.through.delete(self.key, if_version=version))
+
+    def test_a_refusal_speaks_only_of_its_own_try(self):
+        for expected, steps in [
+                (tidemark.NoEffect, [DENIED]), (tidemark.NoEffect, [problem(503, 11), DENIED]),
+                (tidemark.MayHaveHappened, [CUT, DENIED]), (tidemark.MayHaveHappened, [bare(504), problem(400, 12)]),
+                (tidemark.MayHaveHappened, [bare(502), problem(503, 11), DENIED]),
+                (tidemark.MayHaveHappened, [CUT, FORGOTTEN]), (tidemark.MayHaveHappened, [bare(200)]),
+                (tidemark.MayHaveHappened, [(200, {}, b"{}")]), (tidemark.MayHaveHappened, [bare(412)])]:
+            self.faults.script("PUT", *steps)
+            with self.subTest(steps), self.assertRaises(expected):
+                self.through.put(self.key, 1)
+
+    def test_a_proxys_404_is_no_missing_key(self):
+        self.faults.script("GET", bare(404))
+        self.assertRaises(tidemark.NoEffect, self.through.get, self.key)
+
+    def test_when_the_time_is_over(self):
+        opened = 200, {}, b'{"client": 1, "key": "00"}'
+        for expected, answer in (tidemark.MayHaveHappened, bare(504)), (tidemark.Unavailable, problem(503, 11)):
+            # The last try is cut short by the time-out if it is still under way, so the node asks for a long pause.
+            answer = (*answer[:2], answer[2].replace(b'"code"', b'"retry_after_ms": 9000, "code"'))
+            self.faults.meddle = lambda request, answer=answer: answer if request.command == "PUT" else opened
+            self.assertRaises(expected, self.client(self.faults.endpoint, timeout=2).put, self.key, 1)
+        self.assertRaises(tidemark.Unavailable, self.client(f"127.0.0.1:{STACK.port()}", timeout=0.1).put, self.key, 1)
+
+    def test_a_forgotten_id_is_replaced(self):
+        self.through.put(self.key, 1)
+
+        def with_another_key(request):
+            client, seq, _, first = request.headers["Tidemark-Once"].split(":")
+            request.headers.replace_header("Tidemark-Once", f"{client}:{seq}:{'1' * 16}:{first}")
+            return request.forward()
+
+        self.faults.script("PUT", with_another_key)
+        self.through.put(self.key, 2)
+        self.assertEqual((self.db.get(self.key), len(self.faults.headers("POST", "Host"))), (2, 2))
+
+    def test_dead_and_silent_endpoints_are_passed_over(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            endpoints = [f"127.0.0.1:{STACK.port()}", f"127.0.0.1:{silent.getsockname()[1]}", self.faults.endpoint]
+            db = self.client(endpoints, timeout=10)
+            db.put(self.key, 1)
+            self.assertEqual(db.get(self.key), 1)
+            silent.setblocking(False)
+            silent.accept()[0].close()
+            self.assertRaises(BlockingIOError, silent.accept)  # it was asked only once
+
+    def test_a_kept_connection_to_a_dead_node_leaves_no_doubt(self):
+        single = nodes.single(self.enterContext(type(STACK)()))
+        db = self.client(single.endpoints + [self.faults.endpoint])
+        db.put(self.key, 1)
+        single.kill(0)
+        self.faults.script("PUT", DENIED)
+        self.assertRaises(tidemark.NoEffect, db.put, self.key, 2)
+
+    def test_a_late_answer_does_not_move_the_token_back_nor_lose_its_write(self):
+        session, done, gate = tidemark.Session(), self.gate(), self.gate()
+        self.faults.script("PUT", lambda request: (request.forward(), done.set(), gate.wait())[0])
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            slow = threads.submit(self.through.put, self.key, 1, session=session)
+            done.wait()
+            self.through.put(self.key, 2, session=session)
+            token = session.token
+            gate.set()
+            slow.result()
+        self.assertEqual(session.token, token)
+        self.through.put(self.key, 3)
+        self.assertEqual([once.split(":")[1::2] for once in self.faults.headers("PUT", "Tidemark-Once")],
+                         [["1", "1"], ["2", "1"], ["3", "3"]])
+
+    def test_the_token_of_a_restored_cluster_replaces_that_of_its_parent(self):
+        restored = f"bbbbbbbb:{2**32 + 9}:1:22222222"
+        self.faults.script("GET", (200, {"Tidemark-Session": restored}, b"1"))
+        with tidemark.session("aaaaaaaa:7:5:11111111") as session:
+            self.through.get(self.key)
+        self.assertEqual(session.token, restored)
+
+    def test_changes_are_neither_missed_nor_repeated_when_answers_are_lost(self):
+        changes = self.through.changes(self.prefix)
+        self.db.put(self.key, 0)
+        self.faults.script("GET", then(CUT), lambda request: (self.db.put(self.key, 1), bare(502))[1])
+        self.assertEqual([one.value for one in itertools.islice(changes, 2)], [0, 1])
+        self.faults.script("GET", problem(410, 22, "compacted"))
+        self.assertRaises(tidemark.Compacted, next, changes)
+        self.db.put(self.key, 2)
+        self.assertEqual(next(changes).value, 2)
+
+
+class AsyncFaults(Faults):
+    is_async = True
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,183 @@
+"""When a mirror may answer from memory."""
+
+import queue
+import unittest
+import unittest.mock
+
+import nodes
+import tidemark
+from support import HOUR, Case, problem
+from tidemark import Session
+
+
+class Mirror(Case):
+    def setUp(self):
+        super().setUp()
+        self.faults = self.proxy()
+        self.through = self.client(self.faults.endpoint)
+        self.user = Session()
+        self.db.put(self.key, ["old"], session=self.user)
+
+    def mirror(self):
+        mirror = self.through.mirror(self.prefix, max_staleness=HOUR)
+        self.assertTrue(mirror.wait(100, session=self.user))
+        return mirror
+
+    def hold_changes(self, change=lambda request: None):
+        """Each answer with changes waits for an item in the second queue, and says so in the first."""
+        waiting, permits = queue.Queue(), queue.Queue()
+        self.addCleanup(permits.put, None)
+
+        def meddle(request):
+            if not request.path.startswith("/v1/changes"):
+                return request.forward()
+            change(request)
+            answer = request.forward()
+            waiting.put(None)
+            return permits.get() or answer
+
+        self.faults.meddle = meddle
+        return waiting, permits
+
+    def held_mirror(self, change=lambda request: None):
+        waiting, permits = self.hold_changes(change)
+        permits.put(None)
+        mirror = self.mirror()
+        waiting.get()
+        return mirror, waiting, permits
+
+    def test_it_follows_writes_and_answers_without_a_request(self):
+        mirror = self.mirror()
+        other = self.prefix + "other"
+        with tidemark.session(self.user):
+            mirror.get(self.key).append("changed by a caller")
+            self.assertEqual((mirror.get(self.key), mirror.get(other, 5)), (["old"], 5))
+            self.db.put(other, 2**70)
+            self.db.delete(self.key)
+            self.assertTrue(mirror.wait(100))
+            self.assertEqual((mirror.get(self.key), mirror.items()), (None, {other: 2**70}))
+        self.assertEqual((mirror.hits, mirror.misses), (5, 0))
+        self.assertEqual([one.path for one in self.faults.seen if one.path.startswith("/v1/keys/")], [])
+        self.assertEqual(self.through.mirror(self.prefix, max_staleness=HOUR).hits, 5)
+        self.assertRaises(ValueError, mirror.get, "elsewhere")
+
+    def test_who_has_seen_more_than_the_copy_is_served_by_a_node(self):
+        mirror, _, _ = self.held_mirror()
+        writer = Session()
+        self.db.put(self.key, "new", session=writer)
+        self.assertEqual(mirror.get(self.key, session=self.user), ["old"])
+        for session in Session(writer.token), Session(), None:
+            self.assertEqual(mirror.get(self.key, session=session), "new")
+        self.assertEqual(mirror.items(session=Session(writer.token)), {self.key: "new"})
+        # That a node has judged the token is not enough.
+        self.assertEqual(mirror.get(self.key, session=Session(writer.token)), "new")
+        self.assertEqual((mirror.hits, mirror.misses), (1, 5))
+
+    def test_the_session_continues_with_the_token_of_the_copy(self):
+        mirror, early = self.mirror(), Session(self.user.token)
+        index = self.db.put(self.key, "new", session=self.user).mod_index
+        self.assertTrue(mirror.wait(100, session=self.user))
+        for session in early, Session("new"):
+            self.assertEqual(mirror.get(self.key, session=session), "new")
+            self.assertGreaterEqual(int(session.token.split(":")[1]), index)
+        self.assertEqual(mirror.misses, 0)
+
+    def test_its_age_counts_from_the_request_and_includes_the_bound_of_the_node(self):
+        clock = [0]
+        self.enterContext(unittest.mock.patch("tidemark._mirror._now", lambda: (0, clock[0])))
+        mirror, waiting, permits = self.held_mirror()
+        self.db.put(self.key, "first", session=self.user)
+        waiting.get()
+        clock[0] = HOUR * 0.74  # the answer was long on its way
+        permits.put(None)
+        self.assertTrue(mirror.wait(100, session=self.user))
+        self.db.put(self.key, "second")
+        self.assertEqual(mirror.get(self.key, session=self.user), "first")
+        clock[0] = HOUR * 0.76
+        mirror.get(self.key, session=self.user)
+        self.assertEqual((mirror.hits, mirror.misses), (1, 1))
+        self.assertIn(f"max_staleness_ms={HOUR * 250}&", self.faults.seen[1].path)
+
+    def test_a_smaller_index_of_another_history_proves_nothing(self):
+        mirror = self.mirror()
+        cluster, _, term, _ = self.user.token.split(":")
+        for token in self.foreign_token(), f"{cluster}:1:{term}:0badf00d":
+            self.assertRaises(tidemark.HistoryLost, mirror.get, self.key, session=Session(token))
+            self.assertEqual(mirror.get(self.key, session=Session(token, on_lost=lambda _: None)), ["old"])
+            self.assertRaises(tidemark.HistoryLost, mirror.get, self.key, session=Session(token))
+        self.assertEqual(mirror.hits, 0)
+
+    def test_a_token_of_an_earlier_term_is_judged_once(self):
+        cookie = self.user.token
+        nodes.next_term(self.cluster)
+        mirror = self.mirror()
+        self.assertEqual([mirror.get(self.key, session=Session(cookie)) for _ in range(3)], [["old"]] * 3)
+        self.assertEqual((mirror.hits, mirror.misses), (2, 1))
+
+    def test_pages_of_several_states_are_no_copy_until_the_changes_reach_the_last(self):
+        first, last = self.prefix + "a", self.prefix + "z"
+        self.db.txn([["w", first, 0], ["w", last, 0]])
+
+        def one_entry(request):
+            request.path += "&limit=1"
+
+        waiting, permits = self.hold_changes(one_entry)
+        holding = self.faults.meddle
+
+        def small_pages(request):
+            if "limit=1000" in request.path:
+                request.path = request.path.replace("limit=1000", "limit=2")
+                if "after=" in request.path:
+                    for value in 1, 2:
+                        self.db.txn([["w", first, value], ["w", last, value]])
+            return holding(request)
+
+        self.faults.meddle = small_pages
+        mirror = self.through.mirror(self.prefix, max_staleness=HOUR)
+        for _ in range(2):
+            waiting.get()
+            self.assertFalse(mirror.wait(0))
+            permits.put(None)
+        self.assertTrue(mirror.wait(100))
+        self.assertEqual(mirror.items(session=Session("new")), {first: 2, self.key: ["old"], last: 2})
+        self.assertEqual(mirror.misses, 0)
+
+    def test_a_change_without_its_value_is_read_at_a_node(self):
+        def without_values(request):
+            request.path += "&keys_only=true"
+
+        mirror, _, permits = self.held_mirror(without_values)
+        self.db.put(self.key, "large", session=self.user)
+        for _ in range(100):
+            permits.put(None)
+        self.assertTrue(mirror.wait(100, session=self.user))
+        self.assertEqual(mirror.get(self.key, session=Session("new")), "large")
+        self.assertEqual(mirror.items(session=Session("new")), {self.key: "large"})
+        self.assertEqual(mirror.hits, 0)
+
+    def test_it_scans_again_if_the_changes_or_their_history_are_gone(self):
+        mirror, waiting, permits = self.held_mirror()
+        for answer in problem(410, 22, "compacted"), problem(409, 22, "token_lost_history"):
+            self.db.delete(self.key)
+            self.db.put(self.prefix, answer[0], session=self.user)
+            waiting.get()
+            permits.put(answer)
+            waiting.get()
+            self.assertFalse(mirror.wait(0))
+            permits.put(None)
+            self.assertTrue(mirror.wait(100, session=self.user))
+            self.assertEqual(mirror.items(session=self.user), {self.prefix: answer[0]})
+        self.assertEqual(mirror.misses, 0)
+
+    def test_after_close_a_node_answers(self):
+        mirror = self.mirror()
+        mirror.close()
+        self.assertEqual((mirror.get(self.key, session=self.user), mirror.hits), (["old"], 0))
+
+
+class AsyncMirror(Mirror):
+    is_async = True
+
+
+if __name__ == "__main__":
+    unittest.main()

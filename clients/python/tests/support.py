@@ -1,0 +1,177 @@
+"""Real nodes for all tests of a process, and a proxy with which a test makes faults."""
+
+import asyncio
+import atexit
+import functools
+import http.client
+import http.server
+import inspect
+import json
+import threading
+import unittest
+
+import nodes
+import tidemark
+from stack import Stack, in_background
+
+STACK = Stack()
+atexit.register(STACK.close)
+cluster = functools.cache(lambda: nodes.three(STACK))
+other_cluster = functools.cache(lambda: nodes.single(STACK))
+HOUR = 3600
+CUT = "cut"
+
+
+def problem(status, code, reason=None, effect="none"):
+    body = {"status": status, "detail": "made up", "effect": effect, "code": code, "reason": reason}
+    return status, {"Content-Type": "application/problem+json"}, json.dumps(body).encode()
+
+
+def bare(status):
+    return status, {"Content-Type": "text/html"}, b"<h1>A proxy's page</h1>"
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """`meddle(request)` returns status, headers and body, or CUT. It may call `request.forward()`."""
+
+    request_queue_size = 100
+
+    def __init__(self, target):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.target, self.endpoint = target, f"127.0.0.1:{self.server_port}"
+        self.seen = []
+        self.meddle = Handler.forward
+        in_background(self.serve_forever, 0.01)
+
+    def script(self, method, *steps):
+        """The next requests with this method get these answers, or those of these functions."""
+        left = list(steps)
+
+        def meddle(request):
+            step = left.pop(0) if left and request.command == method else Handler.forward
+            return step(request) if callable(step) else step
+
+        self.meddle = meddle
+
+    def headers(self, method, name):
+        return [request.headers[name] for request in self.seen if request.command == method]
+
+    def handle_error(self, *_):
+        """A client that has given up is no error."""
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def forward(self):
+        connection = http.client.HTTPConnection(self.server.target)
+        try:
+            connection.request(self.command, self.path, self.body or None, dict(self.headers))
+            response = connection.getresponse()
+            return response.status, dict(response.headers), response.read()
+        finally:
+            connection.close()
+
+    def do_GET(self):
+        self.body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+        self.server.seen.append(Seen(self.command, self.path, self.headers, self.client_address[1]))
+        answer = self.server.meddle(self)
+        if answer == CUT:
+            self.close_connection = True
+            return
+        status, headers, body = answer
+        self.send_response(status)
+        for name, value in headers.items():
+            if name.lower() not in ("content-length", "connection"):
+                self.send_header(name, value)
+        # In chunks, which a node does not send.
+        self.send_header("Transfer-Encoding", "chunked")
+        self.end_headers()
+        self.wfile.write(b"".join(b"%x\r\n%s\r\n" % (len(part), part) for part in (body[:1], body[1:]) if part))
+        self.wfile.write(b"0\r\n\r\n")
+
+    do_PUT = do_POST = do_DELETE = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class Seen:
+    def __init__(self, command, path, headers, port):
+        self.command, self.path, self.headers, self.port = command, path, headers, port
+
+
+def then(answer):
+    """The node carries the request out, but this answer comes back."""
+    return lambda request: request.forward() and answer
+
+
+class Blocking:
+    """Lets the same tests drive the client for asyncio. Each call has another event loop."""
+
+    def __init__(self, inner):
+        self._inner = inner
+
+    def __getattr__(self, name):
+        found = getattr(self._inner, name)
+        return (lambda *given, **named: self._wait(found(*given, **named))) if callable(found) else found
+
+    def __iter__(self):
+        return self
+
+    def __next__(self):
+        try:
+            return self._wait(anext(self._inner))
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    @staticmethod
+    def _wait(result):
+        async def wait():
+            return await result
+
+        result = asyncio.run(wait()) if inspect.isawaitable(result) else result
+        is_async = isinstance(result, tidemark.AsyncScan | tidemark.AsyncChanges | tidemark.AsyncMirror)
+        return Blocking(result) if is_async else result
+
+
+class Case(unittest.TestCase):
+    is_async = False
+
+    def setUp(self):
+        self.cluster = cluster()
+        self.prefix = f"{self.id()}/"
+        self.key = self.prefix + "key"
+        self.db = self.client(self.cluster.endpoints)
+
+    def client(self, endpoints, **options):
+        options = {"timeout": 100, **options}
+        db = (tidemark.AsyncClient if self.is_async else tidemark.Client)(endpoints, **options)
+        db = Blocking(db) if self.is_async else db
+        self.addCleanup(db.close)
+        return db
+
+    def proxy(self, target=None):
+        proxy = Proxy(target or self.cluster.endpoints[0])
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        return proxy
+
+    def gate(self):
+        """An event that is set when the test ends at the latest."""
+        event = threading.Event()
+        self.addCleanup(event.set)
+        return event
+
+    def hold_n3(self):
+        """n3 gets nothing more, but knows that it is not an hour behind."""
+        self.cluster.settle()
+        self.client(self.cluster.endpoints[2], max_staleness=HOUR).get("", session=tidemark.Session("new"))
+        self.cluster.link.flows.clear()
+        self.addCleanup(self.cluster.link.flows.set)
+
+    def foreign_token(self):
+        with tidemark.Client(other_cluster().endpoints, timeout=100) as db, tidemark.session() as session:
+            db.get("")
+        return session.token

@@ -1,0 +1,38 @@
+"""A client of Tidemark, the key-value store in which you read your own writes at any replica."""
+
+from ._async import AsyncChanges, AsyncClient, AsyncMirror, AsyncScan
+from ._errors import (
+    Compacted,
+    ConditionFailed,
+    Error,
+    HistoryLost,
+    MayHaveHappened,
+    NoEffect,
+    Unavailable,
+)
+from ._operations import Change, Entry
+from ._session import Session, current_session, session
+from ._sync import Changes, Client, Mirror, Scan
+
+__all__ = [
+    "AsyncChanges",
+    "AsyncClient",
+    "AsyncMirror",
+    "AsyncScan",
+    "Change",
+    "Changes",
+    "Client",
+    "Compacted",
+    "ConditionFailed",
+    "Entry",
+    "Error",
+    "HistoryLost",
+    "MayHaveHappened",
+    "Mirror",
+    "NoEffect",
+    "Scan",
+    "Session",
+    "Unavailable",
+    "current_session",
+    "session",
+]

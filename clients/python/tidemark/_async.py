@@ -1,0 +1,124 @@
+"""The client for asyncio. _sync.py has the same methods."""
+
+from collections.abc import AsyncIterator, Generator, Iterable, Sequence
+from typing import Any
+
+from ._base import BaseClient, BaseMirror
+from ._operations import Change, Entry, Scanner, Watcher, entry_of
+from ._session import Session, chosen
+from ._steps import run_async
+
+
+class AsyncScan(AsyncIterator[Entry]):
+    def __init__(self, scanner: Scanner) -> None:
+        self._scanner = scanner
+
+    @property
+    def since(self) -> str | None:
+        """The position of the first page, for `changes`. It is known once the iteration has begun."""
+        return self._scanner.since
+
+    async def __anext__(self) -> Entry:
+        entry = await run_async(self._scanner.next())
+        if entry is None:
+            raise StopAsyncIteration
+        return entry
+
+
+class AsyncChanges(AsyncIterator[Change]):
+    """Never ends. After an error it can be used again, and goes on where it was."""
+
+    def __init__(self, watcher: Watcher) -> None:
+        self._watcher = watcher
+
+    @property
+    def since(self) -> str | None:
+        """The position from which another iterator continues this one."""
+        return self._watcher.since
+
+    def __await__(self) -> Generator[Any, None, "AsyncChanges"]:
+        """Fixes the position now, if there is none yet."""
+        yield from run_async(self._watcher.begin()).__await__()
+        return self
+
+    async def __anext__(self) -> Change:
+        return await run_async(self._watcher.next())
+
+
+class AsyncMirror(BaseMirror):
+    async def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
+        """Like `AsyncClient.get`, but from memory if the copy covers the session and is within its bound."""
+        return await run_async(self._follower.get(key, default, chosen(session)))
+
+    async def items(self, *, session: Session | None = None) -> dict[str, Any]:
+        """Returns all keys of the prefix with their values, by the same rule."""
+        return await run_async(self._follower.items(chosen(session)))
+
+    async def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
+        """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
+        return await run_async(self._follower.wait(timeout, chosen(session)))
+
+
+class AsyncClient(BaseClient):
+    """One client serves all users, tasks, event loops and forked children of a process."""
+
+    async def get(self, key: str, default: Any = None, *, max_staleness: float | None = None,
+                  session: Session | None = None) -> Any:
+        """Returns the value, or `default` if the key does not exist."""
+        reply = await run_async(self._operations.read(key, max_staleness, chosen(session)))
+        return reply.body if reply.found else default
+
+    async def read(self, key: str, *, max_staleness: float | None = None,
+                   session: Session | None = None) -> Entry | None:
+        """Returns the value with its version, or None if the key does not exist."""
+        return entry_of(key, await run_async(self._operations.read(key, max_staleness, chosen(session))))
+
+    async def put(self, key: str, value: Any, *, ttl: float | None = None, if_version: str | int | None = None,
+                  if_absent: bool = False, session: Session | None = None) -> Entry:
+        """Writes once, however often it is sent. `if_version="*"` demands only that the key exists."""
+        return await run_async(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
+
+    async def delete(self, key: str, *, if_version: str | int | None = None, session: Session | None = None) -> bool:
+        """Returns whether the key existed."""
+        return await run_async(self._operations.delete(key, if_version, chosen(session)))
+
+    async def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
+        """Carries out all operations or none, and returns them with the values that were read."""
+        return await run_async(self._operations.txn(operations, chosen(session)))
+
+    async def count(self, prefix: str = "", *, max_staleness: float | None = None,
+                    session: Session | None = None) -> int:
+        return await run_async(self._operations.count(prefix, max_staleness, chosen(session)))
+
+    def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
+             after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
+             page_size: int = 1000, max_staleness: float | None = None, session: Session | None = None) -> AsyncScan:
+        """Iterates over a prefix, or from `start` to before `end`. No page is older than the one before."""
+        return AsyncScan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse,
+                                 keys_only, page_size, max_staleness))
+
+    def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
+                keys_only: bool = False, max_staleness: float | None = None,
+                session: Session | None = None) -> AsyncChanges:
+        """Iterates over the changes behind `since`, or else from `await changes` or the first step of the iteration."""
+        return AsyncChanges(Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness))
+
+    def mirror(self, prefix: str, *, max_staleness: float | None = None) -> AsyncMirror:
+        """Keeps a prefix in this process. Calls with the same arguments share one copy."""
+        return AsyncMirror(self._follower(prefix, max_staleness))
+
+    async def status(self) -> dict[str, Any]:
+        return await run_async(self._operations.describe("status"))
+
+    async def members(self) -> dict[str, Any]:
+        return await run_async(self._operations.describe("members"))
+
+    async def close(self) -> None:
+        """Ends the mirrors, and closes the kept connections."""
+        self._close()
+
+    async def __aenter__(self) -> "AsyncClient":  # noqa: PYI034 (Python 3.10 has no Self)
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

@@ -1,0 +1,55 @@
+"""What the clients for threads and for asyncio have in common."""
+
+import os
+import ssl
+from collections.abc import Iterable
+
+from ._calls import Caller
+from ._mirror import Follower
+from ._operations import Operations
+
+
+class BaseClient:
+    def __init__(self, endpoints: str | Iterable[str] = "127.0.0.1:7410", *, access_token: str | None = None,
+                 ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: float = 10,
+                 max_staleness: float | None = None) -> None:
+        """Connects only when it is used. Name the nearest endpoint first. All times are in seconds."""
+        self._operations = Operations(Caller(endpoints, access_token, ca, tls, timeout), max_staleness)
+        self._followers: dict[tuple[str, int], Follower] = {}
+
+    def _follower(self, prefix: str, max_staleness: float | None) -> Follower:
+        bound = self._operations.bound(max_staleness)
+        bound = 1000 if bound is None else bound
+        if bound < 100:
+            raise ValueError("the max_staleness of a mirror must be at least 0.1 seconds")
+        follower = self._followers.get((prefix, bound))
+        if follower is None or follower.closed:
+            if follower:
+                self._followers.pop((prefix, bound), None)
+            follower = self._followers.setdefault((prefix, bound), Follower(self._operations, prefix, bound / 1000))
+        follower.start()
+        return follower
+
+    def _close(self) -> None:
+        for follower in list(self._followers.values()):
+            follower.closed = True
+        self._operations.caller.close()
+
+
+class BaseMirror:
+    def __init__(self, follower: Follower) -> None:
+        self._follower = follower
+
+    @property
+    def hits(self) -> int:
+        """How many reads were answered from memory."""
+        return self._follower.hits
+
+    @property
+    def misses(self) -> int:
+        """How many reads went to a node."""
+        return self._follower.misses
+
+    def close(self) -> None:
+        """Gives up the copy. Further reads go to a node."""
+        self._follower.closed = True

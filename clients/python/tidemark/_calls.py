@@ -1,0 +1,247 @@
+"""One call: its session token, its write id, and its tries at the endpoints."""
+
+import functools
+import json
+import math
+import os
+import random
+import re
+import ssl
+import threading
+import time
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
+from ._http import Broken, Endpoint, Response
+from ._session import Session, Token
+from ._steps import Pause, PerProcess, Steps
+
+_PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0"
+# These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
+_OUTCOMES = (14, 20, 22)
+_MISSING = 20
+_BUSY = (11, 13)
+
+
+class Request(NamedTuple):
+    method: str
+    target: str
+    body: bytes | None = None
+    writes: bool = False
+    waits: float = 0  # for so many seconds at the node
+    condition: dict[str, str] | None = None  # as a header
+
+
+class Reply(NamedTuple):
+    found: bool
+    headers: dict[str, str]
+    body: Any
+    token: Token | None
+    judged: tuple[Token, ...] = ()  # the session's tokens, which `token` proves
+
+
+class _Forgotten(NoEffect):
+    """The cluster does not know the write's id, and no try of it is open."""
+
+
+class _Writer:
+    """The ids under which writes happen once."""
+
+    def __init__(self, client: int, key: str) -> None:
+        self._client, self._key = client, key
+        self._lock = threading.Lock()
+        self._last = 0
+        self._open: dict[int, None] = {}  # in ascending order
+
+    def begin(self) -> tuple[int, str]:
+        with self._lock:
+            self._last += 1
+            self._open[self._last] = None
+            return self._last, f"{self._client}:{self._last}:{self._key}:{next(iter(self._open))}"
+
+    def end(self, seq: int) -> None:
+        with self._lock:
+            del self._open[seq]
+
+
+class _Ids:
+    def __init__(self) -> None:
+        self.writer: _Writer | None = None
+        self.opening_until = 0.0
+
+
+def milliseconds(seconds: float, name: str) -> int:
+    if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0 <= seconds < math.inf:
+        raise ValueError(f"{name} must be a number of seconds, not {seconds!r}")
+    return math.ceil(round(seconds * 1000, 6))
+
+
+def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
+    """Returns a success, a node's description of an error, or None for what does not come from a node."""
+    try:
+        body = json.loads(response.body)
+        text = response.headers.get("tidemark-session")
+        token = Token.parse(text) if text else None
+    except ValueError:
+        return None
+    if response.status == 200:
+        is_ours = not writes or (isinstance(body, dict) and "commit_index" in body)
+        return Reply(True, response.headers, body, token) if is_ours else None
+    is_problem = response.headers.get("content-type", "").startswith("application/problem+json")
+    if not is_problem or not isinstance(body, dict) or body.get("effect") not in ("none", "unknown"):
+        return None
+    if body.get("code") == _MISSING or body.get("reason") == "index_mismatch":
+        return Reply(False, response.headers, body, token)
+    return body
+
+
+class Caller:
+    """The part of a client that is the same for threads and asyncio."""
+
+    def __init__(self, endpoints: str | Iterable[str], access_token: str | None, ca: str | os.PathLike | None,
+                 tls: ssl.SSLContext | None, timeout: float) -> None:
+        texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
+        if not texts:
+            raise ValueError("there is no endpoint")
+        if ca and tls:
+            raise ValueError("give ca or tls, not both")
+        if milliseconds(timeout, "timeout") == 0:
+            raise ValueError("timeout must not be 0")
+        if access_token is not None and not re.fullmatch(r"[!-~]+", access_token.strip()):
+            raise ValueError("access_token must be one word of ASCII")
+        context = functools.cache(lambda: tls or ssl.create_default_context(cafile=ca))
+        self._endpoints = [Endpoint(text, bool(ca or tls), context) for text in texts]
+        self._headers = {"Authorization": f"Bearer {access_token.strip()}"} if access_token else {}
+        self._timeout = timeout
+        self._preferred = (0, 0.0)  # an endpoint, and until when
+        # Two processes with one id would get the outcomes of each other's writes.
+        self._ids = PerProcess(_Ids)
+
+    def close(self) -> None:
+        for endpoint in self._endpoints:
+            endpoint.close()
+
+    def call(self, request: Request, session: Session) -> Steps[Reply]:
+        deadline = time.monotonic() + self._timeout + request.waits
+        while True:
+            held = session._held()
+            try:
+                token = yield from self._judge(held, deadline)
+                text = token.text if token else "new" if session._is_new and not request.writes else None
+                headers = {"Tidemark-Session": text} if text else {}
+                reply = yield from (self._write if request.writes else self._try)(request, headers, deadline)
+            except HistoryLost as error:
+                if session._recover(held, error):
+                    continue
+                raise
+            if reply.token:
+                session._advance(held, reply.token)
+                if request.writes:
+                    session.wrote = True
+            if not reply.found and reply.body.get("code") != _MISSING:
+                raise refusal(reply.body)
+            return reply._replace(judged=tuple(held))
+
+    def _judge(self, held: list[Token], deadline: float) -> Steps[Token | None]:
+        """Returns one token that proves all. A linearizable read exchanges each for one of the present term."""
+        if len(held) < 2:
+            return held[0] if held else None
+        # The session itself takes none of these answers, which may come from a backup that is restored by mistake.
+        scratch = Session()
+        for token in held:
+            scratch._advance((), token)
+        while len(left := scratch._held()) > 1:
+            reply = yield from self._try(Request("GET", _PROBE), {"Tidemark-Session": left[0].text}, deadline)
+            if not reply.token:
+                raise NoEffect("the answer lacks the header Tidemark-Session")
+            scratch._advance(left[:1], reply.token)
+        return left[0]
+
+    def _writer(self, ids: _Ids, deadline: float) -> Steps[_Writer]:
+        # Each id is a log entry and takes a place in the cluster, so the first writes of a process share one.
+        while (writer := ids.writer) is None:
+            if time.monotonic() < min(ids.opening_until, deadline):
+                yield Pause(0.002)
+                continue
+            ids.opening_until = deadline
+            try:
+                body = (yield from self._try(Request("POST", "/v1/clients", b"{}"), {}, deadline)).body
+                name = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
+                if not re.fullmatch(r"[0-9]+:[0-9a-f]+", name):
+                    raise NoEffect("the answer to POST /v1/clients is not a node's")
+                ids.writer = ids.writer or _Writer(body["client"], body["key"])
+            finally:
+                ids.opening_until = 0
+        return writer
+
+    def _write(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
+        ids = self._ids.get()
+        while True:
+            writer = yield from self._writer(ids, deadline)
+            seq, once = writer.begin()
+            try:
+                return (yield from self._try(request, {**headers, "Tidemark-Once": once}, deadline))
+            except Error as error:
+                if error.reason == "outcome_forgotten" and ids.writer is writer:
+                    ids.writer = None
+                if not isinstance(error, _Forgotten):
+                    raise
+            finally:
+                writer.end(seq)
+
+    def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
+        """Sends the same request until a node decides it or the time is over."""
+        count = len(self._endpoints)
+        at, until = self._preferred
+        at = at if time.monotonic() < until else 0
+        is_open = False  # an earlier try may have been carried out
+        patience, failures, untrusted = self._timeout / 5, 0, set()
+        why, problem = "the time was over", None
+        headers = {**self._headers, **headers, **(request.condition or {})}
+        while (now := time.monotonic()) < deadline:
+            endpoint = self._endpoints[at]
+            result = yield from endpoint.exchange(
+                request.method, request.target, headers, request.body, min(deadline, now + request.waits + patience))
+            problem = None
+            if isinstance(result, Broken):
+                is_open |= request.writes and result.sent
+                why = f"{endpoint.name}: {result.error}"
+                if isinstance(result.error, TimeoutError):
+                    patience *= 2 ** (1 / count)
+                elif result.was_kept:
+                    endpoint.close()
+                    continue
+                elif isinstance(result.error, ssl.SSLCertVerificationError):
+                    untrusted.add(at)
+                    if len(untrusted) == count:
+                        break
+            elif isinstance(answer := _understand(result, request.writes), Reply):
+                return answer
+            elif answer is None:
+                is_open |= request.writes
+                why = f"{endpoint.name}: an answer with status {result.status} that is not a node's"
+                if result.status < 500 and result.status not in (408, 429):
+                    raise (MayHaveHappened if is_open else NoEffect)(why, {"status": result.status})
+            else:
+                problem, why = answer, f"{endpoint.name}: {answer.get('detail')}"
+                if request.writes and answer.get("reason") == "outcome_forgotten":
+                    raise (MayHaveHappened if is_open else _Forgotten)(why, problem)
+                is_open |= request.writes and answer["effect"] != "none"
+                if answer.get("code") not in _BUSY and result.status != 408:
+                    if is_open and answer.get("code") not in _OUTCOMES:
+                        break
+                    raise refusal(answer)
+            endpoint.leave()
+            at = (at + 1) % count
+            # The more a failure has cost, the later is the first endpoint tried again.
+            stay = min(max(20 * (time.monotonic() - now - request.waits), 1), 60)
+            self._preferred = (at, max(self._preferred[1], time.monotonic() + stay))
+            failures += 1
+            if failures % count == 0:
+                pause = min(0.01 * 2 ** min(failures // count, 6), 0.5) * random.uniform(0.5, 1)
+                pause = max(pause, (problem or {}).get("retry_after_ms", 0) / 1000)
+                yield Pause(max(0, min(pause, deadline - time.monotonic())))
+        if is_open:
+            raise MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
+        raise Unavailable(f"no node served the request; last, {why}", problem)

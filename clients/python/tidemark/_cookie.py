@@ -1,0 +1,78 @@
+"""The cookie that carries a session token. It is signed, because a forged token can read uncommitted data."""
+
+import base64
+import contextlib
+import hmac
+import inspect
+import logging
+import re
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from ._errors import HistoryLost
+from ._session import Session
+
+Secret = str | bytes | Sequence[str | bytes]
+Hook = Callable[[Any, HistoryLost], object]
+_log = logging.getLogger("tidemark")
+
+
+def _signature(secret: bytes, token: str) -> str:
+    digest = hmac.digest(secret, b"tidemark-session:" + token.encode(), "sha256")
+    return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
+
+
+class Cookie:
+    """The first secret signs, and all are accepted. The JavaScript package has the same format."""
+
+    def __init__(self, secret: Secret, *, cookie_name: str = "tidemark", domain: str | None = None,
+                 secure: bool | None = None, same_site: str = "Lax", max_age: int = 365 * 86400,
+                 on_lost: Hook | None = None) -> None:
+        secrets = [secret] if isinstance(secret, str | bytes) else list(secret or ())
+        if not secrets or not all(secrets):
+            raise ValueError("the cookie needs a secret, which is the same for all web servers")
+        if not re.fullmatch(r"[\w.-]+", cookie_name + (domain or ""), re.ASCII) or not cookie_name:
+            raise ValueError("cookie_name and domain may have letters, digits, '.', '-' and '_'")
+        if same_site not in ("Lax", "Strict", "None"):
+            raise ValueError('same_site must be "Lax", "Strict" or "None"')
+        if inspect.iscoroutinefunction(on_lost):
+            raise TypeError("on_lost must be a plain function; it can start a task")
+        self._secrets = [one.encode() if isinstance(one, str) else one for one in secrets]
+        self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
+        self._secure, self._on_lost = secure, on_lost
+
+    def session(self, header: str, request: Any) -> Session:
+        """Returns the session of a request with this Cookie header. Without a valid cookie it has no token."""
+
+        def on_lost(error: HistoryLost) -> None:
+            _log.warning("a user's session begins anew, because the cluster lacks what it has seen: %s", error)
+            if self._on_lost:
+                self._on_lost(request, error)
+
+        for pair in header.split(";"):
+            name, _, value = pair.strip().partition("=")
+            token, _, signature = value.partition(".")
+            if name == self.name and value.isascii() and any(
+                    hmac.compare_digest(signature, _signature(secret, token)) for secret in self._secrets):
+                with contextlib.suppress(ValueError):
+                    return Session(token, on_lost=on_lost)
+        return Session(on_lost=on_lost)
+
+    def value(self, session: Session) -> str:
+        """Is empty if the cookie is to be removed."""
+        token = session.token
+        return f"{token}.{_signature(self._secrets[0], token)}" if token else ""
+
+    def is_secure(self, is_https: bool) -> bool:
+        return is_https or self.same_site == "None" if self._secure is None else self._secure
+
+    def headers(self, session: Session, is_https: bool) -> list[tuple[str, str]]:
+        # Only after writes. Otherwise the late response to a read would replace the token of a write.
+        if not session.wrote:
+            return []
+        value = self.value(session)
+        parts = [f"{self.name}={value}", "Path=/", f"Max-Age={self.max_age if value else 0}", "HttpOnly",
+                 f"SameSite={self.same_site}"]
+        parts += [f"Domain={self.domain}"] if self.domain else []
+        parts += ["Secure"] if self.is_secure(is_https) else []
+        return [("Set-Cookie", "; ".join(parts))]

@@ -1,0 +1,46 @@
+"""Each failed call raises exactly one of NoEffect, MayHaveHappened and HistoryLost."""
+
+from typing import Any
+
+
+class Error(Exception):
+    """`problem` is the node's description of the error. It is empty if no node has given one."""
+
+    def __init__(self, message: str, problem: dict[str, Any] | None = None) -> None:
+        super().__init__(message)
+        self.problem = problem or {}
+        self.code: int | None = self.problem.get("code")
+        self.reason: str | None = self.problem.get("reason")
+        self.status: int | None = self.problem.get("status")
+
+
+class NoEffect(Error):
+    """The request had no effect, and never will."""
+
+
+class ConditionFailed(NoEffect):
+    """The key does not have the version that the write demands."""
+
+
+class Compacted(NoEffect):
+    """The node no longer has the changes since this position. Scan again."""
+
+
+class Unavailable(NoEffect):
+    """No node could serve the request in time."""
+
+
+class MayHaveHappened(Error):
+    """The write may have taken effect, or may still do so."""
+
+
+class HistoryLost(Error):
+    """The cluster lacks what the session has seen: it was restored from a backup, or is another one."""
+
+
+def refusal(problem: dict[str, Any]) -> Error:
+    reason = problem.get("reason") or ""
+    if reason.startswith("token_"):
+        return HistoryLost(str(problem.get("detail")), problem)
+    kinds: dict[str, type[NoEffect]] = {"index_mismatch": ConditionFailed, "compacted": Compacted}
+    return kinds.get(reason, NoEffect)(str(problem.get("detail")), problem)

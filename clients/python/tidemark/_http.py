@@ -1,0 +1,202 @@
+"""One exchange of HTTP/1.1 over a kept connection. The standard library has no client for asyncio."""
+
+import collections
+import contextlib
+import errno
+import os
+import re
+import socket
+import ssl
+import time
+import urllib.parse
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ._steps import PerProcess, Ready, Resolve, Steps, T, is_ready
+
+_MOST_IDLE = 64
+_IDLE_SECONDS = 60  # a node waits for 120
+_LONGEST_HEAD = 1 << 17
+
+
+class Response(NamedTuple):
+    status: int
+    headers: dict[str, str]  # by their names in lower case
+    body: bytes
+
+
+class Broken(NamedTuple):
+    error: Exception
+    sent: bool  # the request may have arrived
+    was_kept: bool  # on a connection that the other side may have closed meanwhile
+
+
+class _Connection:
+    def __init__(self, sock: socket.socket, deadline: float) -> None:
+        self.sock = sock
+        self.deadline = deadline
+        self._input = bytearray()
+
+    def __del__(self) -> None:
+        self.sock.close()
+
+    def wait(self, to_write: bool) -> Steps[None]:
+        left = self.deadline - time.monotonic()
+        if left <= 0 or not (yield Ready(self.sock, to_write, left)):
+            raise TimeoutError("no answer in time")
+
+    def do(self, action: Callable[[], T], to_write: bool = False) -> Steps[T]:
+        while True:
+            try:
+                return action()
+            except BlockingIOError:
+                wants_to_write = to_write
+            except (ssl.SSLWantReadError, ssl.SSLWantWriteError) as wish:
+                wants_to_write = isinstance(wish, ssl.SSLWantWriteError)
+            yield from self.wait(wants_to_write)
+
+    def send(self, data: bytes) -> Steps[None]:
+        rest = memoryview(data)
+
+        def send_some() -> int:
+            return self.sock.send(rest)
+
+        # A refusal may have come before the other side stopped to read.
+        with contextlib.suppress(ConnectionError):
+            while rest:
+                rest = rest[(yield from self.do(send_some, to_write=True)):]
+
+    def _receive(self, may_end: bool = False) -> Steps[bool]:
+        data = yield from self.do(lambda: self.sock.recv(1 << 16))
+        if not data and not may_end:
+            raise ConnectionError("the connection was closed before the answer was complete")
+        self._input += data
+        return bool(data)
+
+    def _take(self, count: int) -> Steps[bytes]:
+        if count < 0:
+            raise ValueError("a length in the answer is negative")
+        while len(self._input) < count:
+            yield from self._receive()
+        taken = bytes(self._input[:count])
+        del self._input[:count]
+        return taken
+
+    def _until(self, end: bytes) -> Steps[str]:
+        while (length := self._input.find(end)) < 0:
+            if len(self._input) > _LONGEST_HEAD:
+                raise ValueError("the answer is no HTTP")
+            yield from self._receive()
+        return (yield from self._take(length + len(end)))[:length].decode("latin-1")
+
+    def response(self) -> Steps[tuple[Response, bool]]:
+        """Also returns whether the connection can be used again."""
+        status = 100
+        while status < 200:
+            first, *lines = (yield from self._until(b"\r\n\r\n")).split("\r\n")
+            if not re.match(r"HTTP/1\.[01] [0-9]{3}", first):
+                raise ValueError("the answer is no HTTP")
+            status = int(first[9:12])
+        headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+        keeps = first[7] == "1" and "close" not in headers.get("connection", "").lower()
+        if "chunked" in headers.get("transfer-encoding", "").lower():
+            chunks = []
+            while size := int((yield from self._until(b"\r\n")).partition(";")[0], 16):
+                chunks.append((yield from self._take(size)))
+                yield from self._take(2)
+            while (yield from self._until(b"\r\n")):
+                pass
+            body = b"".join(chunks)
+        elif "content-length" in headers or status in (204, 304):
+            body = yield from self._take(int(headers.get("content-length", 0)))
+        else:
+            while (yield from self._receive(may_end=True)):
+                pass
+            body, keeps = bytes(self._input), False
+        return Response(status, headers, body), keeps and not self._input
+
+
+class Endpoint:
+    """A node or a load balancer, with the connections that this process keeps to it."""
+
+    def __init__(self, text: str, has_tls: bool, tls: Callable[[], ssl.SSLContext]) -> None:
+        is_url = "://" in text
+        url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls else 'http'}://{text}")
+        if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[@?#]", text):
+            raise ValueError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]")
+        if has_tls and url.scheme == "http":
+            raise ValueError(f"there are options for TLS, but {text} is not https")
+        self.name = text
+        self._host, self._authority, self._path = url.hostname, url.netloc, url.path.rstrip("/")
+        self._port = url.port or (7410 if not is_url else 443 if url.scheme == "https" else 80)
+        self._tls = tls() if url.scheme == "https" else None
+        self._idle: PerProcess[collections.deque[tuple[float, _Connection]]] = PerProcess(
+            lambda: collections.deque(maxlen=_MOST_IDLE))
+        self._turn = 0  # among the addresses of the name
+
+    def close(self) -> None:
+        self._idle.get().clear()
+
+    def leave(self) -> None:
+        """The next request gets a new connection, to the next address of the name."""
+        self._turn += 1
+        self.close()
+
+    def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None,
+                 deadline: float) -> Steps[Response | Broken]:
+        lines = [f"{method} {self._path}{target} HTTP/1.1", f"Host: {self._authority}"]
+        lines += [f"{name}: {value}" for name, value in headers.items()]
+        if body is not None:
+            lines += ["Content-Type: application/json", f"Content-Length: {len(body)}"]
+        request = "\r\n".join([*lines, "", ""]).encode("ascii") + (body or b"")
+        connection = self._kept()
+        was_kept, keeps = connection is not None, False
+        try:
+            connection = connection or (yield from self._connect(deadline))
+            connection.deadline = deadline
+            yield from connection.send(request)
+            response, keeps = yield from connection.response()
+            return response
+        except (OSError, ValueError) as error:
+            return Broken(error, sent=connection is not None, was_kept=was_kept)
+        finally:
+            # Also after a cancellation: the next user of the connection would get this request's answer.
+            if connection and keeps:
+                self._idle.get().append((time.monotonic(), connection))
+            elif connection:
+                connection.sock.close()
+
+    def _kept(self) -> _Connection | None:
+        with contextlib.suppress(IndexError):
+            while True:
+                since, connection = self._idle.get().pop()
+                if time.monotonic() - since < _IDLE_SECONDS and not is_ready(Ready(connection.sock, False, 0)):
+                    return connection
+        return None
+
+    def _connect(self, deadline: float) -> Steps[_Connection]:
+        addresses = yield Resolve(self._host, self._port, deadline - time.monotonic())
+        if isinstance(addresses, OSError):
+            raise addresses
+        first = self._turn % len(addresses)
+        *others, last = addresses[first:] + addresses[:first]
+        for family, _, _, _, address in others:
+            with contextlib.suppress(OSError):
+                return (yield from self._connect_to(family, address, deadline))
+        return (yield from self._connect_to(last[0], last[4], deadline))
+
+    def _connect_to(self, family: int, address: tuple, deadline: float) -> Steps[_Connection]:
+        connection = _Connection(socket.socket(family), deadline)
+        connection.sock.setblocking(False)
+        connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        failure = connection.sock.connect_ex(address)
+        if failure in (errno.EINPROGRESS, errno.EWOULDBLOCK):
+            yield from connection.wait(to_write=True)
+            failure = connection.sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+        if failure:
+            raise OSError(failure, os.strerror(failure))
+        if self._tls:
+            secure = self._tls.wrap_socket(connection.sock, server_hostname=self._host, do_handshake_on_connect=False)
+            connection.sock = secure
+            yield from connection.do(secure.do_handshake)
+        return connection

@@ -1,0 +1,216 @@
+"""What each operation sends, and what it makes of the reply."""
+
+import collections
+import dataclasses
+import json
+import re
+import urllib.parse
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from ._calls import Caller, Reply, Request, milliseconds
+from ._errors import NoEffect
+from ._session import Session, Token
+from ._steps import Steps
+
+POLL_SECONDS = 5  # a node that hangs is noticed only after this time
+
+
+@dataclasses.dataclass(frozen=True)
+class Entry:
+    key: str
+    value: Any
+    version: str | None  # for `if_version`; None only while a cluster is upgraded from a release without versions
+    ttl: float | None = None  # the seconds that remain
+    served_by: str | None = None
+
+    @property
+    def mod_index(self) -> int | None:
+        """The index of the key's last change: a fencing number, and what "if_index" in a transaction takes."""
+        return int(self.version.partition("-")[0]) if self.version else None
+
+
+@dataclasses.dataclass(frozen=True)
+class Change:
+    kind: str  # "write", "delete" or "expire"
+    key: Any
+    value: Any
+    has_value: bool  # False for a write too, with keys_only or if its entry was too large
+    index: int
+    since: str  # to go on from here. Inside a transaction, this repeats the transaction
+
+
+def encode(value: Any) -> bytes:
+    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+
+
+def text(value: str, name: str) -> str:
+    if isinstance(value, str):
+        return value
+    raise TypeError(f"{name} must be a string, not {type(value).__name__}; keys of other types need txn()")
+
+
+def _target(path: str, **query: Any) -> str:
+    given = {name: "true" if value is True else value for name, value in query.items()
+             if value is not None and value is not False}
+    return f"{path}?{urllib.parse.urlencode(given, quote_via=urllib.parse.quote)}" if given else path
+
+
+def _path(key: str) -> str:
+    # Proxies resolve "." and "..", and merge slashes.
+    return "/v1/keys/" + urllib.parse.quote(text(key, "a key"), safe="").replace(".", "%2E")
+
+
+def _condition(if_version: str | int | None, if_absent: bool = False) -> dict[str, str]:
+    if if_version is None:
+        return {"If-None-Match": "*"} if if_absent else {}
+    if if_absent:
+        raise ValueError("give if_version or if_absent, not both")
+    if not re.fullmatch(r"\*|[0-9]+(-[0-9a-f]{8})?", version := str(if_version)):
+        raise ValueError(f'if_version must be the version of an entry or "*", not {if_version!r}')
+    return {"If-None-Match": "*"} if version == "0" else {"If-Match": version if version == "*" else f'"{version}"'}
+
+
+def _version(reply: Reply) -> str | None:
+    # A proxy that compresses makes the ETag weak.
+    return reply.headers.get("etag", "").removeprefix("W/").strip('"') or None
+
+
+def entry_of(key: str, reply: Reply) -> Entry | None:
+    if not reply.found:
+        return None
+    ttl, node = reply.headers.get("tidemark-ttl-ms"), reply.headers.get("tidemark-served-by")
+    seconds = int(ttl) / 1000 if ttl else None
+    return Entry(key, reply.body, _version(reply), seconds, node and urllib.parse.unquote(node))
+
+
+class Operations:
+    def __init__(self, caller: Caller, max_staleness: float | None) -> None:
+        self.caller = caller
+        self.max_staleness = max_staleness
+        self.bound(None)
+
+    def bound(self, seconds: float | None) -> int | None:
+        seconds = self.max_staleness if seconds is None else seconds
+        return None if seconds is None else milliseconds(seconds, "max_staleness")
+
+    def read(self, key: str, max_staleness: float | None, session: Session) -> Steps[Reply]:
+        target = _target(_path(key), max_staleness_ms=self.bound(max_staleness))
+        return self.caller.call(Request("GET", target), session)
+
+    def put(self, key: str, value: Any, ttl: float | None, if_version: str | int | None, if_absent: bool,
+            session: Session) -> Steps[Entry]:
+        target = _target(_path(key), ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
+        request = Request("PUT", target, encode(value), writes=True, condition=_condition(if_version, if_absent))
+        reply = yield from self.caller.call(request, session)
+        return Entry(key, value, _version(reply), ttl)
+
+    def delete(self, key: str, if_version: str | int | None, session: Session) -> Steps[bool]:
+        request = Request("DELETE", _path(key), writes=True, condition=_condition(if_version))
+        return (yield from self.caller.call(request, session)).found
+
+    def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
+        request = Request("POST", "/v1/txn", encode({"txn": list(operations)}), writes=True)
+        return (yield from self.caller.call(request, session)).body["txn"]
+
+    def describe(self, what: str) -> Steps[dict[str, Any]]:
+        return (yield from self.caller.call(Request("GET", f"/v1/{what}"), Session())).body
+
+    def page(self, path: str, session: Session, max_staleness: float | None, waits: float = 0,
+             **query: Any) -> Steps[Reply]:
+        target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
+        reply = yield from self.caller.call(Request("GET", target, waits=waits), session)
+        if not isinstance(reply.body, dict) or "since" not in reply.body:
+            raise NoEffect(f"the answer to GET {path} is not a node's")
+        return reply
+
+    def count(self, prefix: str, max_staleness: float | None, session: Session) -> Steps[int]:
+        total, after = 0, None
+        while True:
+            page = (yield from self.page(
+                "/v1/keys", session, max_staleness, prefix=text(prefix, "prefix"), count_only=True, after=after)).body
+            total += page["count"]
+            if not page["more"]:
+                return total
+            after = page["next"]
+
+
+class Scanner:
+    """The position of a scan."""
+
+    def __init__(self, operations: Operations, session: Session, prefix: str | None, start: str | None, end: str | None,
+                 after: str | None, limit: int | None, reverse: bool, keys_only: bool, page_size: int,
+                 max_staleness: float | None) -> None:
+        for name, value in {"prefix": prefix, "start": start, "end": end, "after": after}.items():
+            if value is not None:
+                text(value, name)
+        if limit is not None and limit < 0:
+            raise ValueError("limit must not be negative")
+        if prefix is None and end is None and start is None:
+            prefix = ""
+        self.since: str | None = None
+        self.reply: Reply | None = None  # the last one
+        self._operations, self._session, self._max_staleness = operations, session, max_staleness
+        self._query: dict[str, Any] = {
+            "prefix": prefix, "start": start, "end": end, "reverse": reverse, "keys_only": keys_only}
+        self._after: dict[str, Any] = {"after": after}
+        self._left, self._page_size, self._more = limit, page_size, limit != 0
+        self._ready: collections.deque[Entry] = collections.deque()
+
+    def next(self) -> Steps[Entry | None]:
+        while self._more and not self._ready:
+            self.reply = yield from self._operations.page(
+                "/v1/keys", self._session, self._max_staleness, meta=True,
+                limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
+            page = self.reply.body
+            self.since = self.since or page["since"]
+            for item in page["items"]:
+                ttl = item["ttl_ms"] / 1000 if "ttl_ms" in item else None
+                version = f"{item['mod_index']}-{item['mod_stamp']}"
+                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, page.get("served_by")))
+            if self._left is not None:
+                self._left -= len(page["items"])
+            self._more = page["more"] and self._left != 0
+            last = page.get("next")
+            self._after = {"after": last} if isinstance(last, str) else {"after_json": encode(last)}
+        return self._ready.popleft() if self._ready else None
+
+
+class Watcher:
+    """The position in the changes."""
+
+    def __init__(self, operations: Operations, session: Session, prefix: str | None, key: str | None, since: str | None,
+                 keys_only: bool, max_staleness: float | None) -> None:
+        for name, value in {"prefix": prefix, "key": key}.items():
+            if value is not None:
+                text(value, name)
+        self.since = None if since is None else Token.parse(since).text  # behind what was handed out
+        self._asked = self.since  # behind what was received
+        self._operations, self._session, self._max_staleness = operations, session, max_staleness
+        self._query = {"prefix": prefix, "key": key, "keys_only": keys_only}
+        self._ready: collections.deque[Change] = collections.deque()
+
+    def begin(self) -> Steps[None]:
+        # Without a position, the retry of a long poll would skip what has happened since its first try.
+        if self._asked is None:
+            yield from self._poll(0)
+
+    def next(self) -> Steps[Change]:
+        yield from self.begin()
+        while not self._ready:
+            yield from self._poll(POLL_SECONDS)
+        self.since = self._ready[0].since
+        return self._ready.popleft()
+
+    def _poll(self, waits: int) -> Steps[None]:
+        page = (yield from self._operations.page(
+            "/v1/changes", self._session, self._max_staleness, waits, since=self._asked, max_wait_ms=waits * 1000,
+            meta=True, **self._query)).body
+        changes, since = page["changes"], self._asked or page["since"]
+        for one, following in zip(changes, [*changes[1:], None]):
+            if following is None or following["index"] != one["index"]:
+                since = one["since"]
+            self._ready.append(Change(one["kind"], one["key"], one.get("value"), "value" in one, one["index"], since))
+        self._asked = page["since"]
+        if not changes:
+            self.since = self._asked

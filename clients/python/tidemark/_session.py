@@ -1,0 +1,109 @@
+"""Session tokens, and the session of the running thread or task."""
+
+import contextlib
+import contextvars
+import re
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
+
+from ._errors import HistoryLost
+
+_TOKEN = re.compile(r"([0-9a-f]{8}):([0-9]{1,16})(-[0-9]{1,16})?:([0-9]{1,16}):([0-9a-f]{8})")
+
+
+class Token(NamedTuple):
+    at: int  # the index
+    line: str  # cluster, term and stamp. Indexes can be compared only within one line
+    text: str
+
+    @staticmethod
+    def parse(text: str) -> "Token":
+        match = _TOKEN.fullmatch(text)
+        if not match:
+            raise ValueError(f"{text[:100]!r} is no session token")
+        cluster, index, needs, term, stamp = match.groups()
+        # One that demands a further index can be compared with no other.
+        return Token(max(int(index), -int(needs or 0)), text if needs else f"{cluster}:{term}:{stamp}", text)
+
+
+class Session:
+    """What one user has written and seen. Threads and tasks may share it.
+
+    Without a token the first read is linearizable. With "new" it is only within the staleness bound. With `on_lost`, a
+    request whose token the cluster refuses calls that function, and is then repeated in a session without a token.
+    """
+
+    def __init__(self, token: str | None = None, *, on_lost: Callable[[HistoryLost], object] | None = None) -> None:
+        self.wrote = False  # or began anew: whoever keeps the token for the user has to replace it
+        self._on_lost = on_lost
+        self._lock = threading.Lock()
+        self._is_new = token == "new"
+        # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
+        self._tokens: dict[str, Token] = {}
+        if token and not self._is_new:
+            count, *several = token.split("+")
+            for text in several if several and count == str(len(several)) else [token]:
+                self._advance((), Token.parse(text))
+
+    @property
+    def token(self) -> str | None:
+        """The text with which another process continues this session."""
+        texts = [token.text for token in self._held()]
+        if len(texts) > 1:
+            return "+".join([str(len(texts)), *texts])
+        return texts[0] if texts else "new" if self._is_new else None
+
+    def __repr__(self) -> str:
+        return f"Session({self.token!r})"
+
+    def _held(self) -> list[Token]:
+        with self._lock:
+            return sorted(self._tokens.values())
+
+    def _advance(self, covered: Iterable[Token], token: Token) -> None:
+        """Takes a token that is known to prove all of `covered`."""
+        with self._lock:
+            for old in covered:
+                if old.line != token.line and self._tokens.get(old.line) == old:
+                    del self._tokens[old.line]
+            self._tokens[token.line] = max(token, self._tokens.get(token.line, token))
+
+    def _recover(self, refused: list[Token], error: HistoryLost) -> bool:
+        """Returns whether the request should be repeated."""
+        if self._on_lost is None or not refused:
+            return False
+        with self._lock:
+            is_first = any(token.line in self._tokens for token in refused)
+            if is_first:
+                self._tokens.clear()
+                self._is_new, self.wrote = False, True
+        if is_first:
+            self._on_lost(error)
+        return True
+
+
+CURRENT: contextvars.ContextVar[Session | None] = contextvars.ContextVar("tidemark.session", default=None)
+
+
+def current_session() -> Session | None:
+    """Returns the session of the enclosing `with tidemark.session()`, or that of the middleware."""
+    return CURRENT.get()
+
+
+@contextlib.contextmanager
+def session(token: str | Session | None = None) -> Iterator[Session]:
+    """Makes all calls of this thread or task, and of the tasks that it starts, part of one session."""
+    entered = token if isinstance(token, Session) else Session(token)
+    before = CURRENT.set(entered)
+    try:
+        yield entered
+    finally:
+        CURRENT.reset(before)
+
+
+def chosen(explicit: Session | None) -> Session:
+    """Outside of any session a call has one of its own, so it is linearizable."""
+    if explicit is not None and not isinstance(explicit, Session):
+        raise TypeError("session must be a tidemark.Session; Session(token) makes one")
+    return explicit or CURRENT.get() or Session()

@@ -1,0 +1,119 @@
+"""All logic is written once, as generators that yield what they wait for. A thread or asyncio does the waiting."""
+
+import asyncio
+import contextlib
+import os
+import selectors
+import socket
+import time
+from collections.abc import Callable, Generator
+from typing import Any, Generic, NamedTuple, TypeVar
+
+T = TypeVar("T")
+# Unlike select, poll takes any descriptor, and unlike epoll it needs none of its own.
+_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
+
+
+class Ready(NamedTuple):
+    """Is answered with whether the socket became ready in time."""
+
+    sock: socket.socket
+    to_write: bool
+    seconds: float
+
+
+class Pause(NamedTuple):
+    seconds: float
+
+
+class Resolve(NamedTuple):
+    """Is answered with the result of getaddrinfo, or its OSError."""
+
+    host: str
+    port: int
+    seconds: float
+
+
+Steps = Generator[Ready | Pause | Resolve, Any, T]
+
+
+def is_ready(step: Ready) -> bool:
+    with _Selector() as selector:
+        selector.register(step.sock, selectors.EVENT_WRITE if step.to_write else selectors.EVENT_READ)
+        return bool(selector.select(step.seconds))
+
+
+def run(steps: Steps[T]) -> T:
+    answer: Any = None
+    try:
+        while True:
+            step = steps.send(answer)
+            if isinstance(step, Ready):
+                answer = is_ready(step)
+            elif isinstance(step, Pause):
+                time.sleep(step.seconds)
+            else:
+                try:
+                    answer = socket.getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
+                except OSError as error:
+                    answer = error
+    except StopIteration as end:
+        return end.value
+    finally:
+        steps.close()
+
+
+async def _becomes_ready(step: Ready) -> bool:
+    loop = asyncio.get_running_loop()
+    ready = loop.create_future()
+
+    def finish(result: bool) -> None:
+        if not ready.done():
+            ready.set_result(result)
+
+    descriptor = step.sock.fileno()
+    (loop.add_writer if step.to_write else loop.add_reader)(descriptor, finish, True)
+    timer = loop.call_later(step.seconds, finish, False)
+    try:
+        return await ready
+    finally:
+        timer.cancel()
+        (loop.remove_writer if step.to_write else loop.remove_reader)(descriptor)
+
+
+async def run_async(steps: Steps[T]) -> T:
+    answer: Any = None
+    try:
+        while True:
+            step = steps.send(answer)
+            if isinstance(step, Ready):
+                answer = await _becomes_ready(step)
+            elif isinstance(step, Pause):
+                await asyncio.sleep(step.seconds)
+            else:
+                lookup = asyncio.get_running_loop().getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
+                try:
+                    answer = await asyncio.wait_for(lookup, step.seconds)
+                except (OSError, asyncio.exceptions.TimeoutError) as error:
+                    answer = OSError(str(error) or "the name server does not answer")
+    except StopIteration as end:
+        return end.value
+    finally:
+        steps.close()
+
+
+class PerProcess(Generic[T]):
+    """A value that the child of a fork makes anew. It goes by the process id, because servers in C skip the hooks."""
+
+    def __init__(self, make: Callable[[], T]) -> None:
+        self._make = make
+        self._values: dict[int, T] = {}
+
+    def get(self) -> T:
+        pid = os.getpid()
+        if pid not in self._values:
+            self._values.setdefault(pid, self._make())
+            for other in set(self._values) - {pid}:
+                with contextlib.suppress(KeyError):
+                    del self._values[other]
+        return self._values[pid]

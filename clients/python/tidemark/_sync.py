@@ -1,0 +1,118 @@
+"""The client for threads. _async.py has the same methods."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from ._base import BaseClient, BaseMirror
+from ._operations import Change, Entry, Scanner, Watcher, entry_of
+from ._session import Session, chosen
+from ._steps import run
+
+
+class Scan(Iterator[Entry]):
+    def __init__(self, scanner: Scanner) -> None:
+        self._scanner = scanner
+
+    @property
+    def since(self) -> str | None:
+        """The position of the first page, for `changes`. It is known once the iteration has begun."""
+        return self._scanner.since
+
+    def __next__(self) -> Entry:
+        entry = run(self._scanner.next())
+        if entry is None:
+            raise StopIteration
+        return entry
+
+
+class Changes(Iterator[Change]):
+    """Never ends. After an error it can be used again, and goes on where it was."""
+
+    def __init__(self, watcher: Watcher) -> None:
+        self._watcher = watcher
+
+    @property
+    def since(self) -> str | None:
+        """The position from which another iterator continues this one."""
+        return self._watcher.since
+
+    def __next__(self) -> Change:
+        return run(self._watcher.next())
+
+
+class Mirror(BaseMirror):
+    def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
+        """Like `Client.get`, but from memory if the copy covers the session and is within its bound."""
+        return run(self._follower.get(key, default, chosen(session)))
+
+    def items(self, *, session: Session | None = None) -> dict[str, Any]:
+        """Returns all keys of the prefix with their values, by the same rule."""
+        return run(self._follower.items(chosen(session)))
+
+    def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
+        """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
+        return run(self._follower.wait(timeout, chosen(session)))
+
+
+class Client(BaseClient):
+    """One client serves all users, threads and forked children of a process."""
+
+    def get(self, key: str, default: Any = None, *, max_staleness: float | None = None,
+            session: Session | None = None) -> Any:
+        """Returns the value, or `default` if the key does not exist."""
+        reply = run(self._operations.read(key, max_staleness, chosen(session)))
+        return reply.body if reply.found else default
+
+    def read(self, key: str, *, max_staleness: float | None = None, session: Session | None = None) -> Entry | None:
+        """Returns the value with its version, or None if the key does not exist."""
+        return entry_of(key, run(self._operations.read(key, max_staleness, chosen(session))))
+
+    def put(self, key: str, value: Any, *, ttl: float | None = None, if_version: str | int | None = None,
+            if_absent: bool = False, session: Session | None = None) -> Entry:
+        """Writes once, however often it is sent. `if_version="*"` demands only that the key exists."""
+        return run(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
+
+    def delete(self, key: str, *, if_version: str | int | None = None, session: Session | None = None) -> bool:
+        """Returns whether the key existed."""
+        return run(self._operations.delete(key, if_version, chosen(session)))
+
+    def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
+        """Carries out all operations or none, and returns them with the values that were read."""
+        return run(self._operations.txn(operations, chosen(session)))
+
+    def count(self, prefix: str = "", *, max_staleness: float | None = None, session: Session | None = None) -> int:
+        return run(self._operations.count(prefix, max_staleness, chosen(session)))
+
+    def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
+             after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
+             page_size: int = 1000, max_staleness: float | None = None, session: Session | None = None) -> Scan:
+        """Iterates over a prefix, or from `start` to before `end`. No page is older than the one before."""
+        return Scan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse, keys_only,
+                            page_size, max_staleness))
+
+    def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
+                keys_only: bool = False, max_staleness: float | None = None, session: Session | None = None) -> Changes:
+        """Iterates over the changes behind `since`, or else from now on, with none missing and none twice."""
+        watcher = Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness)
+        run(watcher.begin())
+        return Changes(watcher)
+
+    def mirror(self, prefix: str, *, max_staleness: float | None = None) -> Mirror:
+        """Keeps a prefix in this process. Calls with the same arguments share one copy."""
+        return Mirror(self._follower(prefix, max_staleness))
+
+    def status(self) -> dict[str, Any]:
+        return run(self._operations.describe("status"))
+
+    def members(self) -> dict[str, Any]:
+        return run(self._operations.describe("members"))
+
+    def close(self) -> None:
+        """Ends the mirrors, and closes the kept connections."""
+        self._close()
+
+    def __enter__(self) -> "Client":  # noqa: PYI034 (Python 3.10 has no Self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

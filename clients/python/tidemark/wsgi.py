@@ -1,0 +1,66 @@
+"""Carries each user's session token in a signed cookie, for any WSGI application."""
+
+import contextvars
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from ._cookie import Cookie, Secret
+from ._session import CURRENT
+
+
+class Middleware:
+    """`app = Middleware(app, secret)`. The request's session is current, and is `environ["tidemark.session"]`."""
+
+    def __init__(self, app: Callable[..., Iterable[bytes]], secret: Secret, **options: Any) -> None:
+        self._app, self._cookie = app, Cookie(secret, **options)
+
+    def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
+        session = environ["tidemark.session"] = self._cookie.session(environ.get("HTTP_COOKIE", ""), environ)
+        # The thread goes on to other users, perhaps between two parts of this body.
+        context = contextvars.copy_context()
+        context.run(CURRENT.set, session)
+        response = _Response(
+            context, start_response, lambda: self._cookie.headers(session, environ.get("wsgi.url_scheme") == "https"))
+        response.body = context.run(self._app, environ, response.start)
+        wrapper = environ.get("wsgi.file_wrapper")
+        if type(response.body) in (list, tuple) or type(response.body) is wrapper:
+            response.flush()
+            return response.body
+        return response
+
+
+class _Response:
+    """Holds the headers back until the body begins, because an application may write after `start_response`."""
+
+    def __init__(self, context: contextvars.Context, start_response: Callable[..., Any],
+                 cookies: Callable[[], list[tuple[str, str]]]) -> None:
+        self.body: Iterable[bytes] = ()
+        self._context, self._start_response, self._cookies = context, start_response, cookies
+        self._held: tuple[str, list[tuple[str, str]]] | None = None
+        self._write: Any = None
+
+    def start(self, status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], None]:
+        if self._write:
+            return self._start_response(status, [*headers, *self._cookies()], exc_info)
+        self._held = (status, headers)
+        return self.write
+
+    def flush(self) -> None:
+        if self._held:
+            (status, headers), self._held = self._held, None
+            self._write = self._start_response(status, [*headers, *self._cookies()])
+
+    def write(self, data: bytes) -> None:
+        self.flush()
+        self._write(data)
+
+    def __iter__(self) -> Iterator[bytes]:
+        parts = self._context.run(lambda: iter(self.body))
+        while (part := self._context.run(lambda: next(parts, None))) is not None:
+            self.flush()
+            yield part
+        self.flush()
+
+    def close(self) -> None:
+        if close := getattr(self.body, "close", None):
+            self._context.run(close)
