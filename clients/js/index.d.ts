@@ -1,0 +1,172 @@
+export interface ClientOptions {
+  accessToken?: string;
+  /** The certificate, in PEM, of the CA of the nodes. */
+  ca?: string | Uint8Array;
+  /** Options of `tls.connect`, such as `cert` and `key`. */
+  tls?: object;
+  /** For a call with all its tries: 10,000 by default. */
+  timeoutMs?: number;
+  /** The staleness bound of reads in a session. By default the node's, which is 1,000. */
+  maxStalenessMs?: number;
+}
+
+export interface SessionOption {
+  /** In place of the current session. */
+  session?: Session;
+}
+
+export interface ReadOptions extends SessionOption {
+  /** 0 makes the read linearizable. */
+  maxStalenessMs?: number;
+  signal?: AbortSignal;
+}
+
+export interface DeleteOptions extends SessionOption {
+  /** The `version` of an entry, or "*" if the key only has to exist. */
+  ifVersion?: string | number;
+}
+
+export interface PutOptions extends DeleteOptions {
+  ifAbsent?: boolean;
+  ttlMs?: number;
+}
+
+export interface ScanOptions extends ReadOptions {
+  /** Inclusive. A range stands in place of the prefix. */
+  start?: string;
+  /** Exclusive. */
+  end?: string;
+  after?: string;
+  /** Of all pages together. */
+  limit?: number;
+  reverse?: boolean;
+  keysOnly?: boolean;
+  pageSize?: number;
+}
+
+export interface ChangesOptions extends ReadOptions {
+  /** In place of the prefix. */
+  key?: string;
+  since?: string;
+  keysOnly?: boolean;
+}
+
+export interface Entry<T = any> {
+  key: string;
+  value: T;
+  /** For `ifVersion`. It is missing only while a cluster is upgraded from a release without versions. */
+  version: string;
+  /** The index of the key's last change: a fencing number, and what "if_index" in a transaction takes. */
+  modIndex: number;
+  /** What remains. */
+  ttlMs?: number;
+  servedBy?: string;
+}
+
+export interface Change<T = any> {
+  kind: "write" | "delete" | "expire";
+  /** A string, unless neither a prefix nor a key was asked for. */
+  key: any;
+  /** Is undefined for a write too, with `keysOnly` or if its entry was too large. */
+  value: T | undefined;
+  index: number;
+  /** To go on from here. Inside a transaction, this repeats the transaction. */
+  since: string;
+}
+
+export interface Scan<T = any> extends AsyncIterableIterator<Entry<T>> {
+  /** The position of the first page, for `changes`. It is known once the iteration has begun. */
+  readonly since?: string;
+}
+
+export interface Changes<T = any> extends AsyncIterableIterator<Change<T>> {
+  /** The position from which another iterator continues this one. */
+  readonly since?: string;
+  /** Resolves when "from now on" is fixed. */
+  readonly ready: Promise<void>;
+}
+
+export type Operation =
+  | readonly ["r", any, any]
+  | readonly ["w" | "append", any, any]
+  | readonly ["if_index", any, number];
+
+/** What one user has written and seen. Concurrent calls may share it. */
+export class Session {
+  /**
+   * Without a token the first read is linearizable. With "new" it is only within the staleness bound. With `onLost`, a
+   * request whose token the cluster refuses calls that function, and is then repeated in a session without a token.
+   */
+  constructor(token?: string | null, options?: { onLost?: (error: HistoryLost) => unknown });
+  /** The text with which another process continues this session. */
+  readonly token: string | undefined;
+  /** Whether it has written or begun anew, so that whoever keeps the token for the user has to replace it. */
+  wrote: boolean;
+  /** Makes all calls of `body`, and of what it starts, part of this session. */
+  run<T>(body: () => T): T;
+}
+
+/** Returns the session of the enclosing `run`, or that of the middleware. */
+export function currentSession(): Session | undefined;
+
+/** A prefix in the memory of this process. */
+export interface Mirror<T = any> {
+  /** Like `Client.get`, but from memory if the copy covers the session and is within its bound. */
+  get(key: string, options?: SessionOption): Promise<T | undefined>;
+  /** All keys of the prefix with their values, by the same rule. */
+  items(options?: SessionOption): Promise<Map<string, T>>;
+  /** Whether the copy was loaded, and had caught up with the session, in time. No read needs this. */
+  wait(options?: SessionOption & { timeoutMs?: number }): Promise<boolean>;
+  /** Gives up the copy. Further reads go to a node. */
+  close(): void;
+  /** How many reads were answered from memory. */
+  readonly hits: number;
+  /** How many reads went to a node. */
+  readonly misses: number;
+}
+
+/** One client serves all users of a process. Values are JSON; an integer that a number cannot hold is a bigint. */
+export class Client {
+  /** Connects only when it is used. Name the nearest endpoint first. */
+  constructor(endpoints?: string | readonly string[], options?: ClientOptions);
+  /** Is undefined if the key does not exist. */
+  get<T = any>(key: string, options?: ReadOptions): Promise<T | undefined>;
+  /** The value with its version. */
+  read<T = any>(key: string, options?: ReadOptions): Promise<Entry<T> | undefined>;
+  /** Writes once, however often it is sent. */
+  put<T>(key: string, value: T, options?: PutOptions): Promise<Entry<T>>;
+  /** Whether the key existed. */
+  delete(key: string, options?: DeleteOptions): Promise<boolean>;
+  /** Carries out all operations or none, and returns them with the values that were read. */
+  txn(operations: readonly Operation[], options?: SessionOption): Promise<Operation[]>;
+  count(prefix?: string, options?: ReadOptions): Promise<number>;
+  /** No page is older than the one before. */
+  scan<T = any>(prefix?: string, options?: ScanOptions): Scan<T>;
+  /** The changes behind `since`, or else from now on, with none missing and none twice. */
+  changes<T = any>(prefix?: string, options?: ChangesOptions): Changes<T>;
+  /** Calls with the same arguments share one copy. */
+  mirror<T = any>(prefix: string, options?: { maxStalenessMs?: number }): Mirror<T>;
+  status(): Promise<Record<string, any>>;
+  members(): Promise<Record<string, any>>;
+  /** Ends the mirrors, and closes the kept connections. Neither keeps a process alive. */
+  close(): void;
+}
+
+export class TidemarkError extends Error {
+  readonly code?: number;
+  readonly reason?: string;
+  /** The node's description of the error. It is empty if no node has given one. */
+  readonly problem: Record<string, any>;
+}
+/** The request had no effect, and never will. */
+export class NoEffect extends TidemarkError { #private; }
+/** The key does not have the version that the write demands. */
+export class ConditionFailed extends NoEffect { #private; }
+/** The node no longer has the changes since this position. Scan again. */
+export class Compacted extends NoEffect { #private; }
+/** No node could serve the request in time. */
+export class Unavailable extends NoEffect { #private; }
+/** The write may have taken effect, or may still do so. */
+export class MayHaveHappened extends TidemarkError { #private; }
+/** The cluster lacks what the session has seen: it was restored from a backup, or is another one. */
+export class HistoryLost extends TidemarkError { #private; }

@@ -1,0 +1,240 @@
+"use strict";
+// One call: its session token, its write id, and its tries at the endpoints.
+
+const { setTimeout: sleep } = require("node:timers/promises");
+const { Endpoint } = require("./endpoint.js");
+const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, refusal } = require("./errors.js");
+const { parse } = require("./json.js");
+const { Session, parseToken } = require("./session.js");
+
+/**
+ * @typedef {import("./session.js").Token} Token
+ * @typedef {Record<string, string>} Headers
+ *
+ * @typedef {object} Request
+ * @property {string} method
+ * @property {string} target
+ * @property {string} [body]
+ * @property {boolean} [writes]
+ * @property {Headers} [condition]
+ * @property {number} [waitsMs] at the node
+ * @property {AbortSignal} [signal] only for reads
+ * @property {boolean} [inBackground] it does not keep the process alive
+ *
+ * `judged` are the session's tokens, which `token` proves.
+ * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
+ *
+ * The ids under which writes happen once. `open` is in ascending order.
+ * @typedef {{client: number, key: string, last: number, open: Set<number>}} Writer
+ */
+
+const PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0";
+// These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
+const OUTCOMES = [14, 20, 22];
+const MISSING = 20;
+const BUSY = [11, 13];
+
+/** The cluster does not know the write's id, and no try of it is open. */
+class Forgotten extends NoEffect {}
+
+/**
+ * Returns a success, a node's description of an error, or neither for what does not come from a node.
+ * @param {import("./endpoint.js").Response} response @param {boolean} writes
+ * @returns {{reply?: Reply, problem?: Record<string, any>}}
+ */
+function understand({ status, headers, body: text }, writes) {
+  let body, token;
+  try {
+    body = parse(text);
+    token = headers["tidemark-session"] ? parseToken(String(headers["tidemark-session"])) : undefined;
+  } catch {
+    return {};
+  }
+  const reply = { found: status === 200, headers, body, token, judged: [] };
+  if (reply.found) return writes && body?.commit_index === undefined ? {} : { reply };
+  const isProblem = headers["content-type"]?.startsWith("application/problem+json");
+  if (!isProblem || !["none", "unknown"].includes(body?.effect)) return {};
+  return body.code === MISSING || body.reason === "index_mismatch" ? { reply } : { problem: body };
+}
+
+class Caller {
+  #endpoints;
+  /** @type {Headers} */
+  #headers = {};
+  #timeoutMs;
+  #preferred = { at: 0, until: 0 };
+  /** @type {Writer | undefined} */
+  #writer;
+  /** @type {Promise<void> | undefined} */
+  #opening;
+
+  /** @param {string | readonly string[]} endpoints @param {import("../index.js").ClientOptions} options */
+  constructor(endpoints, { accessToken, ca, tls, timeoutMs = 10_000 }) {
+    const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
+    if (!Array.isArray(texts) || !texts.length) throw new TypeError("endpoints must be a string or a list of strings");
+    if (!(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < 2 ** 30)) {
+      throw new TypeError("timeoutMs must be a positive number");
+    }
+    if (accessToken !== undefined) {
+      if (!/^[!-~]+$/.test(accessToken.trim())) throw new TypeError("accessToken must be one word of ASCII");
+      this.#headers.Authorization = `Bearer ${accessToken.trim()}`;
+    }
+    this.#endpoints = texts.map((text) => new Endpoint(text.trim(), ca ? { ...tls, ca } : tls));
+    this.#timeoutMs = timeoutMs;
+  }
+
+  close() {
+    for (const endpoint of this.#endpoints) endpoint.close();
+  }
+
+  /** @param {Request} request @param {Session} session @returns {Promise<Reply>} */
+  async call(request, session) {
+    const deadline = performance.now() + this.#timeoutMs + (request.waitsMs ?? 0);
+    for (;;) {
+      const held = session._held();
+      let reply;
+      try {
+        const token = held.length > 1 ? await this.#judge(held, request, deadline) : held[0];
+        const text = token?.text ?? (session._isNew && !request.writes ? "new" : undefined);
+        /** @type {Headers} */
+        const headers = text ? { "Tidemark-Session": text } : {};
+        if (request.writes) reply = await this.#write(request, headers, deadline);
+        else reply = await this.#try(request, headers, deadline);
+      } catch (error) {
+        if (error instanceof HistoryLost && (await session._recover(held, error))) continue;
+        throw error;
+      }
+      if (reply.token) {
+        session._advance(held, reply.token);
+        if (request.writes) session.wrote = true;
+      }
+      if (!reply.found && reply.body.code !== MISSING) throw refusal(reply.body);
+      return { ...reply, judged: held };
+    }
+  }
+
+  /**
+   * Returns one token that proves all. A linearizable read exchanges each for one of the present term.
+   * @param {Token[]} held @param {Request} request @param {number} deadline
+   */
+  async #judge(held, { signal, inBackground }, deadline) {
+    // The session itself takes none of these answers, which may come from a backup that is restored by mistake.
+    const scratch = new Session();
+    for (const token of held) scratch._advance([], token);
+    for (;;) {
+      const [oldest, other] = scratch._held();
+      if (!other) return oldest;
+      const probe = { method: "GET", target: PROBE, signal, inBackground };
+      const { token } = await this.#try(probe, { "Tidemark-Session": oldest.text }, deadline);
+      if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
+      scratch._advance([oldest], token);
+    }
+  }
+
+  /** @param {number} deadline */
+  async #open(deadline) {
+    const { body } = await this.#try({ method: "POST", target: "/v1/clients", body: "{}" }, {}, deadline);
+    if (!Number.isInteger(body?.client) || !/^\w+$/.test(body.key ?? "")) {
+      throw new NoEffect("the answer to POST /v1/clients is not a node's");
+    }
+    this.#writer = { client: body.client, key: body.key, last: 0, open: new Set() };
+  }
+
+  /** @param {Request} request @param {Headers} headers @param {number} deadline */
+  async #write(request, headers, deadline) {
+    for (;;) {
+      const writer = this.#writer;
+      if (!writer) {
+        // Each id is a log entry and takes a place in the cluster, so the first writes share one. Each of them has
+        // its own time, though.
+        if (this.#opening) await this.#opening.catch(() => {});
+        else await (this.#opening = this.#open(deadline).finally(() => (this.#opening = undefined)));
+        continue;
+      }
+      const seq = ++writer.last;
+      const [firstOpen] = writer.open.add(seq);
+      const once = `${writer.client}:${seq}:${writer.key}:${firstOpen}`;
+      try {
+        return await this.#try(request, { ...headers, "Tidemark-Once": once }, deadline);
+      } catch (error) {
+        const isForgotten = error instanceof TidemarkError && error.reason === "outcome_forgotten";
+        if (isForgotten && this.#writer === writer) this.#writer = undefined;
+        if (!(error instanceof Forgotten)) throw error;
+      } finally {
+        writer.open.delete(seq);
+      }
+    }
+  }
+
+  /**
+   * Sends the same request until a node decides it or the time is over.
+   * @param {Request} request @param {Headers} own @param {number} deadline @returns {Promise<Reply>}
+   */
+  async #try(request, own, deadline) {
+    const { writes = false, waitsMs = 0, signal } = request;
+    const headers = { ...this.#headers, ...own, ...request.condition };
+    const count = this.#endpoints.length;
+    const untrusted = new Set();
+    let at = performance.now() < this.#preferred.until ? this.#preferred.at : 0;
+    let isOpen = false; // an earlier try may have been carried out
+    let patienceMs = this.#timeoutMs / 5;
+    let failures = 0;
+    let why = "the time was over";
+    let problem;
+    while (performance.now() < deadline) {
+      signal?.throwIfAborted();
+      const endpoint = this.#endpoints[at];
+      const began = performance.now();
+      const result = await endpoint.exchange(request, headers, Math.min(deadline - began, waitsMs + patienceMs));
+      signal?.throwIfAborted();
+      problem = undefined;
+      if ("error" in result) {
+        isOpen ||= writes && result.sent;
+        why = `${endpoint.name}: ${result.error.message || /** @type {any} */ (result.error).code}`;
+        if (result.timedOut) {
+          patienceMs *= 2 ** (1 / count);
+        } else if (result.wasKept) {
+          endpoint.close();
+          continue;
+        } else if (result.untrusted && untrusted.add(at).size === count) {
+          break;
+        }
+      } else {
+        const answer = understand(result, writes);
+        if (answer.reply) return answer.reply;
+        problem = answer.problem;
+        if (!problem) {
+          isOpen ||= writes;
+          why = `${endpoint.name}: an answer with status ${result.status} that is not a node's`;
+          if (result.status < 500 && ![408, 429].includes(result.status)) {
+            throw new (isOpen ? MayHaveHappened : NoEffect)(why, { status: result.status });
+          }
+        } else {
+          why = `${endpoint.name}: ${problem.detail}`;
+          if (writes && problem.reason === "outcome_forgotten") {
+            throw new (isOpen ? MayHaveHappened : Forgotten)(why, problem);
+          }
+          isOpen ||= writes && problem.effect !== "none";
+          if (!BUSY.includes(problem.code) && result.status !== 408) {
+            if (isOpen && !OUTCOMES.includes(problem.code)) break;
+            throw refusal(problem);
+          }
+        }
+      }
+      endpoint.leave();
+      at = (at + 1) % count;
+      // The more a failure has cost, the later is the first endpoint tried again.
+      const stayMs = Math.min(Math.max(20 * (performance.now() - began - waitsMs), 1000), 60_000);
+      this.#preferred = { at, until: Math.max(this.#preferred.until, performance.now() + stayMs) };
+      if (++failures % count === 0) {
+        const backoffMs = Math.min(10 * 2 ** (failures / count), 500) * (0.5 + Math.random() / 2);
+        const pauseMs = Math.min(Math.max(backoffMs, problem?.retry_after_ms ?? 0), deadline - performance.now());
+        await sleep(Math.max(pauseMs, 0), undefined, { ref: !request.inBackground });
+      }
+    }
+    if (isOpen) throw new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);
+    throw new Unavailable(`no node served the request; last, ${why}`, problem);
+  }
+}
+
+module.exports = { Caller };

@@ -1,0 +1,147 @@
+"use strict";
+// The operations. index.d.ts describes them.
+
+const { Caller } = require("./caller.js");
+const { stringify } = require("./json.js");
+const { Mirror } = require("./mirror.js");
+const { Reads, noOthers, pathOf, targetOf, text } = require("./reads.js");
+const { Session, chosen } = require("./session.js");
+
+/**
+ * @typedef {import("../index.js").ReadOptions} ReadOptions
+ * @typedef {import("./caller.js").Request} Request
+ */
+
+/** @param {ReadOptions} options @returns {import("./reads.js").How} */
+function howOf({ session, maxStalenessMs, signal, ...rest }) {
+  noOthers(rest);
+  return { session: chosen(session), maxStalenessMs, signal };
+}
+
+/** @param {string | number | undefined} ifVersion @param {boolean} [ifAbsent] @returns {Record<string, string>} */
+function conditionOf(ifVersion, ifAbsent) {
+  if (ifVersion === undefined) return ifAbsent ? { "If-None-Match": "*" } : {};
+  if (ifAbsent) throw new TypeError("give ifVersion or ifAbsent, not both");
+  const version = String(ifVersion);
+  if (!/^(\*|\d+(-[0-9a-f]{8})?)$/.test(version)) {
+    throw new TypeError('ifVersion must be the version of an entry or "*"');
+  }
+  return version === "0" ? { "If-None-Match": "*" } : { "If-Match": version === "*" ? version : `"${version}"` };
+}
+
+/** @param {string} key @param {unknown} value @param {Record<string, any>} headers @param {number} [ttlMs] */
+function entryOf(key, value, headers, ttlMs) {
+  // A proxy that compresses makes the ETag weak.
+  const version = headers.etag?.replace(/^W\/|"/g, "");
+  const node = headers["tidemark-served-by"];
+  const servedBy = node && decodeURIComponent(node);
+  return { key, value, version, modIndex: version && parseInt(version), ttlMs, servedBy };
+}
+
+class Client {
+  #caller;
+  #reads;
+  #maxStalenessMs;
+  /** @type {Map<string, Mirror>} */
+  #mirrors = new Map();
+
+  /** @param {string | readonly string[]} [endpoints] @param {import("../index.js").ClientOptions} [options] */
+  constructor(endpoints = "127.0.0.1:7410", { accessToken, ca, tls, timeoutMs, maxStalenessMs, ...rest } = {}) {
+    noOthers(rest);
+    this.#caller = new Caller(endpoints, { accessToken, ca, tls, timeoutMs });
+    this.#reads = new Reads(this.#caller, maxStalenessMs);
+    this.#maxStalenessMs = maxStalenessMs;
+  }
+
+  /** @param {string} key @param {ReadOptions} [options] */
+  async get(key, options) {
+    return (await this.read(key, options))?.value;
+  }
+
+  /** @param {string} key @param {ReadOptions} [options] */
+  async read(key, options = {}) {
+    const { found, body, headers } = await this.#reads.get(pathOf(key), {}, howOf(options));
+    const ttl = headers["tidemark-ttl-ms"];
+    return found ? entryOf(key, body, headers, ttl && Number(ttl)) : undefined;
+  }
+
+  /** @param {string} key @param {unknown} value @param {import("../index.js").PutOptions} [options] */
+  async put(key, value, { ttlMs, ifVersion, ifAbsent, session, ...rest } = {}) {
+    noOthers(rest);
+    const target = targetOf(pathOf(key), { ttl_ms: ttlMs });
+    const request = { method: "PUT", target, body: stringify(value), condition: conditionOf(ifVersion, ifAbsent) };
+    return entryOf(key, value, (await this.#write(request, session)).headers, ttlMs);
+  }
+
+  /** @param {string} key @param {import("../index.js").DeleteOptions} [options] */
+  async delete(key, { ifVersion, session, ...rest } = {}) {
+    noOthers(rest);
+    const request = { method: "DELETE", target: pathOf(key), condition: conditionOf(ifVersion) };
+    return (await this.#write(request, session)).found;
+  }
+
+  /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */
+  async txn(operations, { session, ...rest } = {}) {
+    noOthers(rest);
+    const request = { method: "POST", target: "/v1/txn", body: stringify({ txn: operations }) };
+    return (await this.#write(request, session)).body.txn;
+  }
+
+  /** @param {string} [prefix] @param {ReadOptions} [options] */
+  async count(prefix = "", options = {}) {
+    let total = 0;
+    const query = { prefix: text(prefix, "prefix"), count_only: true };
+    for await (const { body } of this.#reads.pages(query, howOf(options))) total += body.count;
+    return total;
+  }
+
+  /** @param {string} [prefix] @param {import("../index.js").ScanOptions} [options] */
+  scan(prefix, { start, end, after, limit, reverse, keysOnly, pageSize = 1000, ...rest } = {}) {
+    if (limit !== undefined && !(limit >= 0)) throw new RangeError("limit must not be negative");
+    if (!(pageSize >= 1)) throw new RangeError("pageSize must be at least 1");
+    const isRange = start !== undefined || end !== undefined;
+    const range = isRange ? { prefix: prefix || undefined, start, end } : { prefix: prefix ?? "" };
+    for (const [name, value] of Object.entries({ ...range, after })) if (value !== undefined) text(value, name);
+    return this.#reads.scan({ ...range, after, reverse, keys_only: keysOnly, limit: pageSize }, howOf(rest), limit);
+  }
+
+  /** @param {string} [prefix] @param {import("../index.js").ChangesOptions} [options] */
+  changes(prefix, { key, since, keysOnly, ...rest } = {}) {
+    for (const [name, value] of Object.entries({ prefix, key })) if (value !== undefined) text(value, name);
+    return this.#reads.changes({ prefix, key, keys_only: keysOnly }, howOf(rest), since);
+  }
+
+  /** @param {string} prefix @param {{maxStalenessMs?: number}} [options] */
+  mirror(prefix, { maxStalenessMs = this.#maxStalenessMs ?? 1000, ...rest } = {}) {
+    noOthers(rest);
+    if (!Number.isInteger(maxStalenessMs) || maxStalenessMs < 100) {
+      throw new RangeError("the maxStalenessMs of a mirror must be an integer of at least 100");
+    }
+    const name = `${maxStalenessMs} ${text(prefix, "prefix")}`;
+    const mirror = this.#mirrors.get(name) ??
+      new Mirror(this.#reads, prefix, maxStalenessMs, () => this.#mirrors.delete(name));
+    this.#mirrors.set(name, mirror);
+    return mirror;
+  }
+
+  async status() {
+    return (await this.#caller.call({ method: "GET", target: "/v1/status" }, new Session())).body;
+  }
+
+  async members() {
+    return (await this.#caller.call({ method: "GET", target: "/v1/members" }, new Session())).body;
+  }
+
+  close() {
+    for (const mirror of this.#mirrors.values()) mirror.close();
+    this.#caller.close();
+  }
+
+  /** @param {Request} request @param {unknown} given */
+  #write(request, given) {
+    const session = chosen(given);
+    return session._track(this.#caller.call({ ...request, writes: true }, session));
+  }
+}
+
+module.exports = { Client };

@@ -1,0 +1,117 @@
+"use strict";
+// Session tokens, and the session of the running request.
+
+const { AsyncLocalStorage } = require("node:async_hooks");
+
+/**
+ * A line is a cluster, a term and its stamp. Indexes can be compared only within one line.
+ * @typedef {{index: number, line: string, text: string}} Token
+ */
+
+const TOKEN = /^([0-9a-f]{8}):(\d{1,16})(?:-(\d{1,16}))?:(\d{1,16}):([0-9a-f]{8})$/;
+
+/** @param {string} text @returns {Token} */
+function parseToken(text) {
+  const match = typeof text === "string" && TOKEN.exec(text);
+  if (!match) throw new TypeError(`${JSON.stringify(String(text).slice(0, 100))} is no session token`);
+  const [, cluster, index, needs, term, stamp] = match;
+  // One that demands a further index can be compared with no other.
+  const line = needs ? text : `${cluster}:${term}:${stamp}`;
+  return { index: Math.max(Number(index), Number(needs ?? 0)), line, text };
+}
+
+/** @type {AsyncLocalStorage<Session>} */
+const current = new AsyncLocalStorage();
+
+// The members that begin with an underscore are for this package.
+class Session {
+  /**
+   * Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
+   * @type {Map<string, Token>}
+   */
+  #tokens = new Map();
+  #onLost;
+  /** @type {Set<Promise<unknown>>} */
+  _writes = new Set();
+  wrote = false;
+
+  /** @param {string | null} [token] @param {{onLost?: (error: any) => unknown}} [options] */
+  constructor(token, { onLost } = {}) {
+    this.#onLost = onLost;
+    this._isNew = token === "new";
+    if (!token || this._isNew) return;
+    const [count, ...several] = String(token).split("+");
+    for (const text of several.length && count === String(several.length) ? several : [token]) {
+      this._advance([], parseToken(text));
+    }
+  }
+
+  get token() {
+    const texts = this._held().map((token) => token.text);
+    if (texts.length > 1) return [texts.length, ...texts].join("+");
+    return texts[0] ?? (this._isNew ? "new" : undefined);
+  }
+
+  /** @template T @param {() => T} body */
+  run(body) {
+    return current.run(this, body);
+  }
+
+  _held() {
+    return [...this.#tokens.values()].sort((one, other) => one.index - other.index);
+  }
+
+  /**
+   * Takes a token that is known to prove all of `covered`.
+   * @param {Token[]} covered @param {Token} token
+   */
+  _advance(covered, token) {
+    for (const old of covered) {
+      if (old.line !== token.line && this.#tokens.get(old.line)?.index === old.index) this.#tokens.delete(old.line);
+    }
+    if (token.index > (this.#tokens.get(token.line)?.index ?? -1)) this.#tokens.set(token.line, token);
+  }
+
+  /**
+   * Returns whether the request should be repeated.
+   * @param {Token[]} refused @param {Error} error
+   */
+  async _recover(refused, error) {
+    if (!this.#onLost || !refused.length) return false;
+    if (refused.some((token) => this.#tokens.has(token.line))) {
+      this.#tokens.clear();
+      this._isNew = false;
+      this.wrote = true;
+      await this.#onLost(error);
+    }
+    return true;
+  }
+
+  /**
+   * Notes a write that is under way, for whose token a response has to wait.
+   * @template T @param {Promise<T>} write
+   */
+  _track(write) {
+    const ended = () => this._writes.delete(tracked);
+    /** @type {Promise<unknown>} */
+    const tracked = write.then(ended, ended);
+    this._writes.add(tracked);
+    return write.then((result) => result); // so that a rejection which nobody handles is still reported
+  }
+}
+
+function currentSession() {
+  return current.getStore();
+}
+
+/**
+ * Outside of any session a call has one of its own, so it is linearizable.
+ * @param {unknown} [explicit]
+ */
+function chosen(explicit) {
+  if (explicit instanceof Session) return explicit;
+  if (explicit != null) throw new TypeError("session must be a Session; new Session(token) makes one");
+  return current.getStore() ?? new Session();
+}
+
+module.exports = { Session, chosen, currentSession, parseToken };

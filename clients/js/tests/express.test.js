@@ -1,0 +1,162 @@
+"use strict";
+// The middleware and the session store, in Express.
+
+const assert = require("node:assert/strict");
+const { createHmac } = require("node:crypto");
+const { Readable } = require("node:stream");
+const { test } = require("node:test");
+const express = require("express");
+const session = require("express-session");
+const { middleware, sessionStore } = require("../express.js");
+const { Queue, all, fixture, foreignToken, indexOf, listen, send } = require("./support.js");
+
+// clients/python/tests/middleware_test.py has the same.
+const SIGNED = "9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0";
+
+async function site(t, options = {}, ofSession = {}) {
+  const given = await fixture(t);
+  const { through, prefix, key } = given;
+  const [app, parked] = [express(), new Queue()];
+  app.use(middleware({ secret: "secret", ...options }));
+  app.get("/token", (req, res) => res.send(req.tidemark.token));
+  app.get("/read", async (req, res) => res.json(await through.get(key)));
+  app.use(session({
+    secret: "secret", store: sessionStore(session, through, { prefix }), resave: false, saveUninitialized: false,
+    cookie: { maxAge: 1_000_000 }, ...ofSession,
+  }));
+  app.get("/login", (req, res) => (Object.assign(req.session, { user: "ada", theme: "dark" }), res.redirect("/me")));
+  app.get("/me", (req, res) => res.send(req.session.user ?? "nobody"));
+  app.get("/logout", (req, res) => req.session.destroy(() => res.end()));
+  app.get("/park", (req, res) => parked.put({ req, res }));
+  const endpoint = await listen(t, app);
+  const cookies = {};
+  async function visit(url, more = {}) {
+    const cookie = Object.entries(cookies).map((pair) => pair.join("=")).join("; ");
+    const response = await send(endpoint, { url, headers: { cookie }, ...more });
+    const set = Object.fromEntries((response.headers["set-cookie"] ?? []).map((line) => line.split(";")[0].split("=")));
+    Object.assign(cookies, set);
+    return { ...response, set };
+  }
+  /** Returns a request that has loaded its session, and that the test ends. */
+  async function park() {
+    const response = visit("/park");
+    const { req, res } = await parked.get();
+    return { req, res, response, end: () => (res.end(), response) };
+  }
+  return { ...given, app, cookies, visit, park, stored: () => all(given.db.scan(prefix)) };
+}
+
+/** Returns a function that moves the clock. */
+function clock(t) {
+  const { now } = Date;
+  const start = now();
+  t.after(() => (Date.now = now));
+  return (seconds) => (Date.now = () => start + seconds * 1000);
+}
+
+test("the headers wait for the save, so the cookie covers the login", async (t) => {
+  const { visit, proxy, stored } = await site(t);
+  const { set, status, headers } = await visit("/login");
+  const [{ modIndex, ttlMs, key }] = await stored();
+  assert.deepEqual([status, indexOf(set.tidemark)], [302, modIndex]);
+  assert.match(headers["set-cookie"][1], /; Path=\/; Max-Age=31536000; HttpOnly; SameSite=Lax$/);
+  assert.ok(ttlMs > 800_000 && ttlMs <= 1_000_000 && !set["connect.sid"].includes(key.split("/")[1]));
+  const me = await visit("/me");
+  assert.deepEqual([me.body, me.set], ["ada", {}]);
+  assert.equal(proxy.seen.at(-1).headers["tidemark-session"], set.tidemark.split(".")[0]);
+});
+
+test("only a cookie that is ours has a token", async (t) => {
+  const { visit, cookies } = await site(t, { secret: ["newer", "secret"] });
+  cookies.tidemark = SIGNED;
+  assert.equal((await visit("/token")).body, SIGNED.split(".")[0]);
+  for (const forged of [SIGNED.replace(":12", ":13"), SIGNED.slice(0, -1), SIGNED.split(".")[0], "new", "é.é"]) {
+    cookies.tidemark = forged;
+    assert.equal((await visit("/token")).body, "");
+  }
+  for (const options of [undefined, { secret: "" }, { secret: [] }, { secret: "a", cookieName: "a;b" }]) {
+    assert.throws(() => middleware(options), TypeError);
+  }
+});
+
+test("a refused token calls the hook, and the user stays logged in", async (t) => {
+  const lost = [];
+  const { visit, cookies } = await site(t, { onLost: async (req, error) => lost.push([req.url, error.reason]) });
+  await visit("/login");
+  const token = await foreignToken();
+  const signature = createHmac("sha256", "secret").update(`tidemark-session:${token}`).digest("base64url");
+  cookies.tidemark = `${token}.${signature}`;
+  assert.deepEqual([(await visit("/me")).body, (await visit("/me")).body], ["ada", "ada"]);
+  assert.deepEqual(lost, [["/me", "token_other_cluster"]]);
+});
+
+test("the cookie covers writes in listeners, and those that nobody awaits", async (t) => {
+  const { app, visit, through, db, key } = await site(t);
+  const parts = Array(50).fill("x".repeat(20_000));
+  const ways = {
+    listener: (req, res) => req.resume().on("end", () => through.put(key, 1).then(() => res.end("ok"))),
+    object: (req, res) => (through.put(key, 1), res.writeHead(200, { "Set-Cookie": "own=1" }).end("ok")),
+    list: (req, res) => (through.put(key, 1), res.writeHead(200, "Fine", ["Set-Cookie", "own=1"]).end("ok")),
+    pipe: (req, res) => (through.put(key, 1), Readable.from(parts).pipe(res)),
+  };
+  for (const [name, handler] of Object.entries(ways)) {
+    app.post(`/${name}`, handler);
+    const { set, body } = await visit(`/${name}`, { method: "POST", body: name === "listener" ? parts.join("") : "" });
+    assert.equal(indexOf(set.tidemark), (await db.read(key)).modIndex, name);
+    assert.ok(body === (name === "pipe" ? parts.join("") : "ok"), name);
+    assert.equal(set.own, ["object", "list"].includes(name) ? "1" : undefined);
+  }
+});
+
+for (const resave of [false, true]) {
+  test(`a page view renews only after a tenth, and sets no cookie; resave: ${resave}`, async (t) => {
+    const moveTo = clock(t);
+    const { visit, proxy } = await site(t, {}, { resave, cookie: { maxAge: 10_000_000 } });
+    await visit("/login");
+    for (const [seconds, writes] of [[0, 0], [500, 0], [1200, 1], [1500, 0], [10_900, 1]]) {
+      proxy.seen.length = 0;
+      moveTo(seconds);
+      const { body, set } = await visit("/me");
+      assert.deepEqual([body, set.tidemark], ["ada", undefined]);
+      assert.deepEqual(proxy.headers("PUT", "if-match").map((match) => match[0]), Array(writes).fill('"'));
+    }
+    moveTo(22_000);
+    assert.equal((await visit("/me")).body, "nobody");
+  });
+}
+
+test("neither a late renewal nor a late save undoes a logout", async (t) => {
+  const { visit, park, stored, proxy } = await site(t);
+  await visit("/login");
+  const [renewal, save] = [await park(), await park()];
+  await visit("/logout");
+  clock(t)(500);
+  save.req.session.theme = "light";
+  await Promise.all([renewal.end(), save.end()]);
+  assert.deepEqual([await stored(), proxy.headers("PUT", "host").length], [[], 3]);
+});
+
+test("a late save adds only its own changes, also if somebody else ends the response", async (t) => {
+  const { visit, park, stored } = await site(t);
+  await visit("/login");
+  const [renewal, late, logout] = [await park(), await park(), await park()];
+  delete logout.req.session.user;
+  await logout.end();
+  clock(t)(500);
+  await renewal.end();
+  late.req.session.cart = [1];
+  late.req.session.save();
+  delete late.req.session.theme;
+  const { set } = await renewal.req.tidemark.run(late.end);
+  const [{ value, modIndex }] = await stored();
+  assert.deepEqual({ ...value.data, cookie: null }, { cookie: null, cart: [1] });
+  assert.equal(indexOf(set.tidemark), modIndex);
+});
+
+test("the wrong order of middleware is refused", async (t) => {
+  const { through } = await fixture(t);
+  const app = express().set("env", "test");
+  app.use(session({ secret: "a", store: sessionStore(session, through), resave: false, saveUninitialized: false }));
+  app.use(middleware({ secret: "a" }));
+  assert.match((await send(await listen(t, app), { url: "/" })).body, /must stand before express-session/);
+});

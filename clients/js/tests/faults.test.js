@@ -1,0 +1,106 @@
+"use strict";
+// What a call does, and says, when answers are lost, late or not a node's.
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { Compacted, ConditionFailed, MayHaveHappened, NoEffect, Session, Unavailable } = require("../index.js");
+const { CUT, Queue, bare, fixture, listen, nodes, problem, then } = require("./support.js");
+
+const DENIED = problem(401, 10, "access_denied");
+const BUSY = problem(503, 11);
+
+test("a write whose answers are lost happens once, and is told its first outcome", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  proxy.script("PUT", then(CUT));
+  await through.put(key, [], { ifAbsent: true });
+  proxy.script("PUT", then(CUT));
+  await assert.rejects(through.put(key, 2, { ifAbsent: true }), ConditionFailed);
+  proxy.script("POST", then(CUT), then(bare(502)), BUSY, then(problem(504, 13, null, "unknown")));
+  await through.txn([["append", key, 1]]);
+  assert.deepEqual([await db.get(key), proxy.headers("POST", "host").length], [[1], 6]);
+});
+
+test("a refusal speaks only of its own try", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  for (const [expected, ...steps] of [
+    [NoEffect, DENIED], [NoEffect, BUSY, DENIED], [MayHaveHappened, CUT, DENIED],
+    [MayHaveHappened, bare(504), problem(400, 12)], [MayHaveHappened, bare(502), BUSY, DENIED],
+    [MayHaveHappened, CUT, problem(409, 13, "outcome_forgotten", "unknown")], [MayHaveHappened, bare(200)],
+    [MayHaveHappened, { status: 200, body: "{}" }], [MayHaveHappened, bare(412)],
+  ]) {
+    proxy.script("PUT", ...steps);
+    await assert.rejects(through.put(key, 1), expected);
+  }
+  proxy.script("GET", bare(404));
+  await assert.rejects(through.get(key), NoEffect);
+});
+
+test("when the time is over", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  // A try that is under way at the end would be open, so the node asks for a long pause.
+  const busy = { ...BUSY, body: BUSY.body.replace(":1}", ":9000}") };
+  for (const [expected, answer] of [[MayHaveHappened, bare(504)], [Unavailable, busy]]) {
+    proxy.meddle = ({ method }) => (method === "PUT" ? answer : { status: 200, body: '{"client": 1, "key": "00"}' });
+    await assert.rejects(client(proxy.endpoint, { timeoutMs: 2000 }).put(key, 1), expected);
+  }
+  await assert.rejects(client(nodes.dead, { timeoutMs: 100 }).put(key, 1), Unavailable);
+});
+
+test("a forgotten id is replaced", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  proxy.script("PUT", (request) => {
+    request.headers["tidemark-once"] = request.headers["tidemark-once"].replace(/[0-9a-f]{16}/, "1".repeat(16));
+    return request.forward();
+  });
+  await through.put(key, 2);
+  assert.deepEqual([await db.get(key), proxy.headers("POST", "host").length], [2, 2]);
+});
+
+test("dead and silent endpoints are passed over", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  let asked = 0;
+  const db = client([nodes.dead, await listen(t, () => ++asked), proxy.endpoint], { timeoutMs: 10_000 });
+  await db.put(key, 1);
+  assert.deepEqual([await db.get(key), asked], [1, 1]);
+});
+
+test("a connection that is refused leaves no doubt", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  proxy.script("PUT", BUSY, DENIED);
+  await assert.rejects(client([proxy.endpoint, nodes.dead]).put(key, 1), NoEffect);
+});
+
+test("a late answer does not move the token back, nor lose its write", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  const [session, done, gate] = [new Session(), new Queue(), new Queue()];
+  proxy.script("PUT", (request) => request.forward().finally(() => (done.put(), gate.get())));
+  const slow = through.put(key, 1, { session });
+  await done.get();
+  await through.put(key, 2, { session });
+  const { token } = session;
+  gate.put();
+  await slow;
+  assert.equal(session.token, token);
+  await through.put(key, 3);
+  const ids = proxy.headers("PUT", "tidemark-once").map((once) => once.replace(/^\d+:(\d+):\w+/, "$1"));
+  assert.deepEqual(ids, ["1:1", "2:1", "3:3"]);
+});
+
+test("the token of a restored cluster replaces that of its parent", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  const [session, restored] = [new Session("aaaaaaaa:7:5:11111111"), `bbbbbbbb:${2 ** 32 + 9}:1:22222222`];
+  proxy.script("GET", { status: 200, headers: { "Tidemark-Session": restored }, body: "1" });
+  await through.get(key, { session });
+  assert.equal(session.token, restored);
+});
+
+test("changes are neither missed nor repeated when answers are lost", async (t) => {
+  const { db, through, proxy, key, prefix } = await fixture(t);
+  const changes = through.changes(prefix);
+  await changes.ready;
+  await db.put(key, 0);
+  proxy.script("GET", then(CUT), () => db.put(key, 1).then(() => bare(502)));
+  assert.deepEqual([(await changes.next()).value.value, (await changes.next()).value.value], [0, 1]);
+  proxy.script("GET", problem(410, 22, "compacted"));
+  await assert.rejects(changes.next(), Compacted);
+});

@@ -1,0 +1,158 @@
+"use strict";
+// When a mirror may answer from memory.
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { HistoryLost, Session } = require("../index.js");
+const { HOUR, Queue, control, fixture, foreignToken, indexOf, problem } = require("./support.js");
+
+const fresh = () => ({ session: new Session("new") });
+
+/** With `held`, each answer with changes waits for an item in `permits`, and says so in `waiting`. */
+async function begin(t, { held = false, change = () => {} } = {}) {
+  const all = await fixture(t);
+  const [user, waiting, permits] = [{ session: new Session() }, new Queue(), new Queue()];
+  await all.db.put(all.key, ["old"], user);
+  all.proxy.meddle = async (request) => {
+    await change(request);
+    const answer = await request.forward();
+    if (!held || !request.url.startsWith("/v1/changes")) return answer;
+    waiting.put();
+    return (await permits.get()) ?? answer;
+  };
+  const open = () => all.through.mirror(all.prefix, { maxStalenessMs: HOUR });
+  const caughtUp = async () => assert.ok(await open().wait({ ...user, timeoutMs: 100_000 }));
+  const ready = async () => {
+    if (held) await waiting.get().then(() => permits.put());
+    await caughtUp();
+  };
+  return { ...all, user, waiting, permits, open, caughtUp, loaded: async (mirror = open()) => (await ready(), mirror) };
+}
+
+test("it follows writes, and answers without a request", async (t) => {
+  const { db, proxy, prefix, key, user, loaded, open, caughtUp } = await begin(t);
+  const [mirror, other] = [await loaded(), `${prefix}other`];
+  await user.session.run(async () => {
+    (await mirror.get(key)).push("changed by a caller");
+    assert.deepEqual([await mirror.get(key), await mirror.get(other)], [["old"], undefined]);
+    await db.put(other, 2n ** 70n);
+    await db.delete(key);
+    await caughtUp();
+    assert.deepEqual([await mirror.get(key), await mirror.items()], [undefined, new Map([[other, 2n ** 70n]])]);
+  });
+  assert.deepEqual([mirror.hits, mirror.misses, open()], [5, 0, mirror]);
+  assert.ok(!proxy.seen.some((one) => one.url.startsWith("/v1/keys/")));
+  await assert.rejects(mirror.get("elsewhere"), RangeError);
+  mirror.close();
+  assert.deepEqual([await mirror.get(other, user), mirror.misses], [2n ** 70n, 1]);
+});
+
+test("who has seen more than the copy is served by a node", async (t) => {
+  const { db, key, user, loaded } = await begin(t, { held: true });
+  const [mirror, writer] = [await loaded(), new Session()];
+  await db.put(key, "new", { session: writer });
+  assert.deepEqual(await mirror.get(key, user), ["old"]);
+  for (const session of [new Session(writer.token), new Session(writer.token), new Session(), undefined]) {
+    assert.equal(await mirror.get(key, { session }), "new");
+  }
+  assert.deepEqual(await mirror.items({ session: writer }), new Map([[key, "new"]]));
+  assert.deepEqual([mirror.hits, mirror.misses], [1, 5]);
+});
+
+test("the session continues with the token of the copy", async (t) => {
+  const { db, key, user, loaded, caughtUp } = await begin(t);
+  const [mirror, early] = [await loaded(), new Session(user.session.token)];
+  const { modIndex } = await db.put(key, "new", user);
+  await caughtUp();
+  for (const session of [early, new Session("new")]) {
+    assert.equal(await mirror.get(key, { session }), "new");
+    assert.ok(indexOf(session.token) >= modIndex);
+  }
+  assert.equal(mirror.misses, 0);
+});
+
+test("its age counts from the request, and includes the bound of the node", async (t) => {
+  const { db, proxy, key, user, waiting, permits, loaded, caughtUp } = await begin(t, { held: true });
+  const { now } = Date;
+  let clock = 0;
+  Date.now = () => clock;
+  t.after(() => (Date.now = now));
+  const mirror = await loaded();
+  await db.put(key, "first", user);
+  await waiting.get();
+  clock = HOUR * 0.74; // the answer was long on its way
+  permits.put();
+  await caughtUp();
+  await db.put(key, "second");
+  assert.equal(await mirror.get(key, user), "first");
+  clock = HOUR * 0.76;
+  await mirror.get(key, user);
+  assert.deepEqual([mirror.hits, mirror.misses], [1, 1]);
+  assert.match(proxy.seen[1].url, /max_staleness_ms=900000$/);
+});
+
+test("a smaller index of another history proves nothing", async (t) => {
+  const { key, user, loaded } = await begin(t);
+  const mirror = await loaded();
+  const [cluster, , term] = user.session.token.split(":");
+  for (const token of [await foreignToken(), `${cluster}:1:${term}:0badf00d`]) {
+    assert.deepEqual(await mirror.get(key, { session: new Session(token, { onLost() {} }) }), ["old"]);
+    await assert.rejects(mirror.get(key, { session: new Session(token) }), HistoryLost);
+  }
+  assert.equal(mirror.hits, 0);
+});
+
+test("a token of an earlier term is judged once", async (t) => {
+  const { key, user, loaded } = await begin(t);
+  await control("next_term");
+  const mirror = await loaded();
+  for (let i = 0; i < 3; ++i) {
+    assert.deepEqual(await mirror.get(key, { session: new Session(user.session.token) }), ["old"]);
+  }
+  assert.deepEqual([mirror.hits, mirror.misses], [2, 1]);
+});
+
+test("pages of several states are no copy until the changes reach the last", async (t) => {
+  const change = async (request) => {
+    if (request.url.includes("after=")) for (const value of [1, 2]) await write(value);
+    request.url += request.url.startsWith("/v1/changes") ? "&limit=1" : "&limit=2";
+  };
+  const { db, prefix, waiting, permits, open, caughtUp } = await begin(t, { held: true, change });
+  const write = (value) => db.txn([["w", `${prefix}a`, value], ["w", `${prefix}z`, value]]);
+  await write(0);
+  const mirror = open();
+  for (let i = 0; i < 2; ++i) {
+    await waiting.get();
+    assert.equal(await mirror.wait({ timeoutMs: 0 }), false);
+    permits.put();
+  }
+  await caughtUp();
+  assert.deepEqual([[...(await mirror.items(fresh())).values()], mirror.misses], [[2, ["old"], 2], 0]);
+});
+
+test("a change without its value is read at a node", async (t) => {
+  const change = (request) => request.url.startsWith("/v1/changes") && (request.url += "&keys_only=true");
+  const { db, key, user, loaded, caughtUp } = await begin(t, { change });
+  const mirror = await loaded();
+  await db.put(key, "large", user);
+  await caughtUp();
+  assert.deepEqual([await mirror.get(key, fresh()), await mirror.items(fresh())], ["large", new Map([[key, "large"]])]);
+  assert.equal(mirror.hits, 0);
+});
+
+test("it scans again if the changes or their history are gone", async (t) => {
+  const { db, prefix, key, user, waiting, permits, loaded, caughtUp } = await begin(t, { held: true });
+  const mirror = await loaded();
+  for (const answer of [problem(410, 22, "compacted"), problem(409, 22, "token_lost_history")]) {
+    await db.delete(key);
+    await db.put(prefix, answer.status, user);
+    await waiting.get();
+    permits.put(answer);
+    await waiting.get();
+    assert.equal(await mirror.wait({ timeoutMs: 0 }), false);
+    permits.put();
+    await caughtUp();
+    assert.deepEqual(await mirror.items(user), new Map([[prefix, answer.status]]));
+  }
+  assert.equal(mirror.misses, 0);
+});

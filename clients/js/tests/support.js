@@ -1,0 +1,108 @@
+"use strict";
+// The nodes that clients/testing/with_nodes.py has started, and a proxy with which a test makes faults.
+
+const { randomUUID } = require("node:crypto");
+const { once } = require("node:events");
+const http = require("node:http");
+const { Client, Session } = require("../index.js");
+
+const nodes = JSON.parse(process.env.NODES);
+const HOUR = 3_600_000;
+const CUT = "cut";
+
+function send(endpoint, { method = "GET", url, headers, body }) {
+  const [host, port] = endpoint.split(":");
+  return new Promise((resolve, reject) => {
+    http.request({ host, port, method, path: url, headers, agent: false }, (response) => {
+      resolve(whole(response).then((text) => ({ status: response.statusCode, headers: response.headers, body: text })));
+    }).on("error", reject).end(body);
+  });
+}
+
+async function whole(stream) {
+  return Buffer.concat(await all(stream)).toString();
+}
+
+async function all(iterable, most = Infinity) {
+  const items = [];
+  for await (const item of iterable) if (items.push(item) === most) break;
+  return items;
+}
+
+const control = (action) => send(`127.0.0.1:${nodes.control}`, { url: `/${action}` });
+
+const problem = (status, code, reason = null, effect = "none") => ({
+  status, headers: { "content-type": "application/problem+json" },
+  body: JSON.stringify({ status, detail: "made up", effect, code, reason, retry_after_ms: 1 }),
+});
+
+const bare = (status) => ({ status, headers: {}, body: "<h1>A proxy's page</h1>" });
+
+/** The node carries the request out, but this answer comes back. */
+const then = (answer) => (request) => request.forward().then(() => answer);
+
+class Queue {
+  #items = [];
+  #takers = [];
+  put(item) {
+    if (this.#takers.length) this.#takers.shift()(item);
+    else this.#items.push(item);
+  }
+  get() {
+    return new Promise((resolve) => (this.#items.length ? resolve(this.#items.shift()) : this.#takers.push(resolve)));
+  }
+}
+
+async function listen(t, handler) {
+  const server = http.createServer(handler).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  t.after(() => {
+    server.close();
+    server.closeAllConnections();
+  });
+  return `127.0.0.1:${server.address().port}`;
+}
+
+/** Gives a test its own keys, a client, and another one that goes through a proxy. */
+async function fixture(t) {
+  const client = (endpoints, options) => {
+    const db = new Client(endpoints, { timeoutMs: 100_000, ...options });
+    t.after(() => db.close());
+    return db;
+  };
+  const proxy = {
+    seen: [],
+    meddle: (request) => request.forward(),
+    /** The next requests with this method get these answers, or those of these functions. */
+    script(method, ...steps) {
+      proxy.meddle = (request) => {
+        const step = request.method === method && steps.shift();
+        return typeof step === "function" ? step(request) : step || request.forward();
+      };
+    },
+    headers: (method, name) => proxy.seen.filter((one) => one.method === method).map((one) => one.headers[name]),
+  };
+  proxy.endpoint = await listen(t, async (incoming, response) => {
+    const { method, url, headers, socket } = incoming;
+    const request = { method, url, headers, port: socket.remotePort, body: await whole(incoming) };
+    request.forward = () => send(nodes.endpoints[0], request);
+    proxy.seen.push(request);
+    const answer = await proxy.meddle(request);
+    if (answer === CUT) socket.destroy();
+    else response.writeHead(answer.status, { ...answer.headers, connection: "keep-alive" }).end(answer.body);
+  });
+  const prefix = `${randomUUID()}/`;
+  return { prefix, key: `${prefix}key`, client, proxy, db: client(nodes.endpoints), through: client(proxy.endpoint) };
+}
+
+async function foreignToken() {
+  const session = new Session();
+  await new Client(nodes.other, { timeoutMs: 100_000 }).get("", { session });
+  return session.token;
+}
+
+const indexOf = (token) => Number(token.split(":")[1]);
+
+module.exports = {
+  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, listen, nodes, problem, send, then,
+};
