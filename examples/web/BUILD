@@ -1,0 +1,26 @@
+exports_files(
+    ["stack.py"],
+    visibility = ["//clients:__pkg__"],
+)
+
+# It is never cached, because it may have been skipped.
+sh_test(
+    name = "page_test",
+    size = "medium",
+    srcs = ["//clients:testing/run"],
+    args = [
+        "--with haproxy --with chromium",
+        "examples/web/page_test.py",
+    ],
+    data = [
+        "app.py",
+        "page.html",
+        "page_test.py",
+        "run",
+        "serve.py",
+        "stack.py",
+        "//clients:files",
+        "//node",
+    ],
+    tags = ["external"],
+)
