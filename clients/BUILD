@@ -1,0 +1,102 @@
+# The packages for Python and JavaScript are not built. Their tests run against real nodes.
+
+filegroup(
+    name = "files",
+    srcs = glob(
+        [
+            "js/**",
+            "python/**",
+            "testing/**",
+        ],
+        exclude = [
+            "**/__pycache__/**",
+            "**/node_modules/**",
+            "python/*.egg-info/**",
+            "python/build/**",
+        ],
+    ),
+    visibility = ["//examples/web:__pkg__"],
+)
+
+exports_files(
+    ["testing/run"],
+    visibility = ["//examples/web:__pkg__"],
+)
+
+DATA = [
+    ":files",
+    "//:tools/certs",
+    "//:tools/token",
+    "//examples/web:stack.py",
+    "//node",
+]
+
+# A test that needs other programs is never cached, because it may have been skipped.
+[
+    sh_test(
+        name = name,
+        size = "medium",
+        srcs = ["testing/run"],
+        args = ["--with " + need for need in needs] + ["clients/" + file for file in files],
+        data = DATA,
+        tags = ["external"] if needs else [],
+    )
+    for name, needs, files in [
+        (
+            "python_test",
+            [],
+            ["python/tests/all.py"],
+        ),
+        (
+            "django_test",
+            ["django"],
+            ["python/tests/django_test.py"],
+        ),
+        (
+            "javascript_test",
+            ["node"],
+            [
+                "testing/with_nodes.py",
+                "js/tests/client.test.js",
+                "js/tests/faults.test.js",
+                "js/tests/mirror.test.js",
+            ],
+        ),
+        (
+            "express_test",
+            ["express"],
+            [
+                "testing/with_nodes.py",
+                "js/tests/express.test.js",
+            ],
+        ),
+        (
+            "install_test",
+            [
+                "pip",
+                "node",
+            ],
+            ["testing/install_test.py"],
+        ),
+        (
+            "logins_test",
+            [
+                "django",
+                "express",
+                "haproxy",
+            ],
+            ["testing/logins_test.py"],
+        ),
+    ]
+]
+
+# 2,000 logins behind haproxy, while nodes are killed.
+sh_binary(
+    name = "logins",
+    srcs = ["testing/run"],
+    args = [
+        "--with django --with express --with haproxy",
+        "clients/testing/logins.py",
+    ],
+    data = DATA,
+)

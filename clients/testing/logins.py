@@ -1,0 +1,131 @@
+"""Users log in and out at Django and Express behind haproxy, while a follower is late and nodes are killed.
+
+    bazel run //clients:logins [-- --logins 200]
+
+Each framework runs twice: with the users' tokens, when no login may be lost, and with `new` in their place, when some
+must be. A second after each logout, a copy of the user's cookies must be worthless at both workers.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import http.client
+import os
+import pathlib
+import sys
+import threading
+import time
+
+from stack import PATIENCE, Cluster, Stack
+from tidemark import Session
+from tidemark._cookie import Cookie
+
+CLIENTS = pathlib.Path(__file__).absolute().parents[1]
+APPS = {"django": [sys.executable, CLIENTS / "python/examples/django_app.py"],
+        "express": ["node", CLIENTS / "js/examples/express_app.js"]}
+SECRET = "for this experiment only"
+NEW = Cookie(SECRET).value(Session("new"))
+
+
+class Browser:
+    def __init__(self, forgets=False):
+        self.cookies = {}
+        self.forgets = forgets
+
+    def ask(self, port, method, path):
+        cookies = self.cookies | ({"tidemark": NEW} if self.forgets else {})
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
+        try:
+            connection.request(method, path, headers={"Cookie": "; ".join(map("=".join, cookies.items()))})
+            response = connection.getresponse()
+            for line in response.headers.get_all("Set-Cookie", []):
+                name, _, value = line.partition(";")[0].partition("=")
+                self.cookies[name] = value
+            # A browser follows a redirect without waiting for its body.
+            return "moved" if response.status == 303 else response.read().decode() if response.status == 200 else None
+        finally:
+            connection.close()
+
+
+class Site:
+    """The first worker is near n1, and the second near n3, which is late."""
+
+    def __init__(self, stack, cluster, framework, bound_ms=1000):
+        self.workers = [stack.port(), stack.port()]
+        for port, endpoints in zip(self.workers, [cluster.endpoints, cluster.endpoints[::-1]]):
+            stack.start([*APPS[framework], port, ",".join(endpoints), bound_ms], port, SECRET=SECRET)
+        self.port = stack.haproxy(self.workers)
+
+
+def kill_nodes(cluster, pause, done):
+    """Kills the leader and another node by turns, until `done`. Returns how many."""
+    kills = 0
+    while True:
+        leader = cluster.settle()
+        if done.wait(pause) and kills:
+            return kills
+        victim = leader if kills % 2 == 0 else (leader + 1 + kills // 2 % 2) % 3
+        cluster.kill(victim)
+        kills += 1
+        done.wait(pause / 2)
+        cluster.restart(victim)
+
+
+def visit(site, number, forgets):
+    """Returns what became of the login, the cookies from before the logout, and when that was confirmed."""
+    user, thief = Browser(forgets), Browser(forgets)
+    if not user.ask(site.port, "POST", f"/login/{number}"):
+        return "errors", None, 0
+    seen = {user.ask(site.port, "GET", "/me") for _ in range(2)}
+    thief.cookies = dict(user.cookies)
+    if None in seen or not user.ask(site.port, "POST", "/logout"):
+        return "errors", None, 0
+    if seen != {str(number)}:
+        return "lost", None, 0
+    return "kept", thief, time.monotonic()
+
+
+def check_logout(site, visit_result):
+    outcome, thief, logged_out = visit_result
+    if thief:
+        time.sleep(max(0, logged_out + 1 - time.monotonic()))
+        cookies = dict(thief.cookies)
+        for worker in site.workers:
+            thief.cookies = dict(cookies)
+            if (seen := thief.ask(worker, "GET", "/me")) != "nobody":
+                return "logouts that did not hold" if seen else "errors"
+    return outcome
+
+
+def experiment(cluster, site, logins, forgets, pause):
+    done = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as killer, concurrent.futures.ThreadPoolExecutor(3) as users, \
+            concurrent.futures.ThreadPoolExecutor(4) as thieves:
+        kills = killer.submit(kill_nodes, cluster, pause, done)
+        try:
+            visits = users.map(lambda number: visit(site, number, forgets), range(1, logins + 1))
+            counts = collections.Counter(thieves.map(lambda result: check_logout(site, result), visits))
+        finally:
+            done.set()
+        return counts, kills.result()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--logins", type=int, default=2000)
+    logins, is_as_promised = parser.parse_args().logins, True
+    for framework in APPS:
+        for forgets in False, True:
+            with Stack() as stack:
+                cluster = Cluster(stack, os.environ["NODE_PROGRAM"], delay=0.010)
+                cluster.settle()
+                counts, kills = experiment(cluster, Site(stack, cluster, framework), logins, forgets, pause=2)
+            print(f"{framework:8}{'new' if forgets else 'token':6}{logins} logins, {kills} nodes killed:",
+                  ", ".join(f"{counts[what]} {what}" for what in ("lost", "logouts that did not hold", "errors")),
+                  flush=True)
+            is_as_promised &= counts["lost"] > 0 if forgets else counts["kept"] == logins
+    sys.exit(0 if is_as_promised else 1)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,34 @@
+"""Runs tests in JavaScript beside real nodes, which the variable NODES describes: with_nodes.py FILE..."""
+
+import http.server
+import json
+import os
+import subprocess
+import sys
+
+import nodes
+from stack import Stack, in_background
+
+with Stack() as stack:
+    cluster = nodes.three(stack)
+    actions = {"/hold": cluster.link.flows.clear, "/release": cluster.link.flows.set, "/settle": cluster.settle,
+               "/next_term": lambda: nodes.next_term(cluster)}
+
+    class Control(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            actions[self.path]()
+            self.send_response(204)
+            self.end_headers()
+
+        def log_message(self, *_):
+            pass
+
+    control = stack.enter_context(http.server.HTTPServer(("127.0.0.1", 0), Control))
+    in_background(control.serve_forever)
+    stack.callback(control.shutdown)
+    description = json.dumps({
+        "endpoints": cluster.endpoints, "other": nodes.single(stack).endpoints[0], "guarded": nodes.guarded(stack),
+        "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
+    failed = [file for file in sys.argv[1:]
+              if subprocess.run(["node", file], env=os.environ | {"NODES": description}, check=False).returncode]
+sys.exit(f"failed: {failed}" if failed else 0)
