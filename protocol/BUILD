@@ -6,11 +6,14 @@ package(default_visibility = ["//:protocol_users"])
 
 cc_library(
     name = "protocol",
+    srcs = ["key_order.cc"],
     hdrs = [
         "command.h",
         "ids.h",
+        "key_order.h",
         "limits.h",
         "membership.h",
+        "query.h",
         "requests.h",
         "session.h",
         "tag.h",
@@ -26,6 +29,7 @@ cc_library(
         "command_fields.h",
         "limits_fields.h",
         "membership_fields.h",
+        "query_fields.h",
     ],
     deps = [
         ":protocol",

@@ -86,6 +86,10 @@ struct AsMillis {
   }
 };
 
+struct AsBits {
+  void operator()(auto& visit, std::string_view name, auto& bits) const { visit.Bits(name, bits); }
+};
+
 struct AsObject {
   void operator()(auto& visit, std::string_view name, auto& part) const {
     visit.Object(name, part);
@@ -109,6 +113,20 @@ void DescribePresent(Visitor& visit, std::string_view name, auto& optional, cons
 // bytes stay valid and need no new format. It must stand behind the fields that the struct had.
 void DescribeAdded(auto& visit, std::string_view name, auto& optional, const auto& as) {
   if (visit.Has(name, optional.has_value())) DescribePresent(visit, name, optional, as);
+}
+
+// The same for a key or value, which is absent if it is empty.
+void DescribeAddedValue(auto& visit, std::string_view name, auto& canonical) {
+  if (visit.Has(name, !canonical.empty())) visit.Value(name, canonical);
+}
+
+// The same for a bool, which is absent if it is false. Only clients may say false, because a
+// command has one encoding.
+template <typename Visitor>
+void DescribeAddedFlag(Visitor& visit, std::string_view name, auto& flag) {
+  if (!visit.Has(name, flag)) return;
+  visit.Bool(name, flag);
+  if (!OfClients<Visitor> && !flag) visit.Refuse(name, "true or nothing");
 }
 
 // Describes a std::optional that a struct has had from its beginning. It always takes a byte.

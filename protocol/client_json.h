@@ -4,7 +4,9 @@
 #ifndef TIDEMARK_PROTOCOL_CLIENT_JSON_H_
 #define TIDEMARK_PROTOCOL_CLIENT_JSON_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +15,7 @@
 #include "common/json/fields.h"
 #include "common/json/object_writer.h"
 #include "protocol/command.h"
+#include "protocol/session_codec.h"
 #include "protocol/txn_codec.h"
 
 namespace tidemark::wire {
@@ -45,6 +48,15 @@ class ClientJsonWriter : public JsonFieldWriter {
     object()->Open(name);
     Describe(*this, part);
     object()->Close();
+  }
+  // A session token, or `{}`.
+  void Token(std::string_view name, const std::optional<kv::Session>& token) {
+    AppendClientSession(token, object()->Begin(name));
+  }
+  template <typename Part>
+  void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/,
+            size_t /*high*/) {
+    Rows(name, parts);
   }
   template <typename Part>
   void Rows(std::string_view name, const std::vector<Part>& parts) {

@@ -20,9 +20,23 @@
 
 namespace tidemark::kv {
 
+// What must hold of a key for a write or a deletion to be executed.
+struct Condition {
+  std::optional<LogIndex> index;  // its mod_index; 0: it is missing
+  std::optional<uint32_t>
+      stamp;  // of the term of `index`, which a restore may have given out again
+  bool exists = false;
+  bool empty() const { return !index && !exists; }
+  bool operator==(const Condition&) const = default;
+};
+
+inline constexpr uint64_t kMostTtlMs = uint64_t{10} * 366 * 24 * 60 * 60 * 1000;
+
 struct Write {
   std::string key;
   std::string value;
+  Condition condition;
+  std::optional<uint64_t> ttl_ms;
   bool operator==(const Write&) const = default;
 };
 
@@ -36,15 +50,16 @@ struct Cas {
 
 struct Delete {
   std::string key;
+  Condition condition;
   bool operator==(const Delete&) const = default;
 };
 
 struct TxnOp {
-  enum class Kind { kRead, kWrite, kAppend };
+  enum class Kind { kRead, kWrite, kAppend, kIfIndex };
   Kind kind = Kind::kRead;
   std::string key;
   // For a read: empty in a request; in a result the value that was read, or "null" if the key is
-  // missing.
+  // missing. For kIfIndex: the mod_index that the key must have before the transaction, or 0.
   std::string value;
   bool operator==(const TxnOp&) const = default;
 };
@@ -122,6 +137,12 @@ struct ChangeMember {
   bool operator==(const ChangeMember&) const = default;
 };
 
+// Moves the time of the state, and deletes keys that are due. Only a leader appends one.
+struct Tick {
+  uint64_t elapsed_ms = 0;  // since its last tick in this term
+  bool operator==(const Tick&) const = default;
+};
+
 // Identifies one write for good: proposing the write again does not execute it again.
 struct WriteId {
   LogIndex writer = 0;
@@ -137,10 +158,11 @@ struct WriteId {
   bool operator==(const WriteId&) const = default;
 };
 
-using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate, ChangeMember>;
+using Operation =
+    std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate, ChangeMember, Tick>;
 
 struct Command {
-  WriteId id;  // `writer` is 0 for OpenWriter only
+  WriteId id;  // `writer` is 0 for OpenWriter and Tick only
   Operation operation;
   // The id is not one of the node that proposes the command, but of its client, which has sent it
   // as `once`. Its writer must have been opened by a client; the writer of any other command must
@@ -168,6 +190,12 @@ struct KeyMissing {
 struct CasMismatch {
   std::string current;  // as Quote (node/kv/quote.h) returns it
   bool operator==(const CasMismatch&) const = default;
+};
+// A condition does not hold. Nothing was done.
+struct IndexMismatch {
+  LogIndex mod_index = 0;  // 0: the key is missing
+  uint32_t op = 0;         // of a transaction: the place of that condition
+  bool operator==(const IndexMismatch&) const = default;
 };
 // Append to a value that is not a list. Nothing of the transaction was done.
 struct NotAList {
@@ -241,6 +269,7 @@ struct Fated {
     kFromFuture,
     kTooLarge,
     kMembership,
+    kIndexMismatch,
   };
   Refusal refusal = Refusal::kNone;
   bool operator==(const Fated&) const = default;
@@ -248,7 +277,7 @@ struct Fated {
 
 using Result = std::variant<Done, TxnDone, KeyMissing, CasMismatch, NotAList, Opened, OpeningVoid,
                             WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused,
-                            Fated, TooLarge, MemberRefused, ReadsForgotten>;
+                            Fated, TooLarge, MemberRefused, ReadsForgotten, IndexMismatch>;
 
 // `index` is the place where the command was first executed or refused.
 struct Outcome {

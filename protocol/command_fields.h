@@ -18,11 +18,12 @@ namespace tidemark::kv {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Session> session) {
-  auto& [cluster, index, term, stamp] = session;
+  auto& [cluster, index, term, stamp, accepts_restored] = session;
   visit.Identity("cluster", cluster);
   visit.Count("index", index, 1);
   visit.Count("term", term, 1);
   visit.Bits("stamp", stamp);
+  if constexpr (!OfClients<Visitor>) DescribeAddedFlag(visit, "accepts_restored", accepts_restored);
 }
 
 // Why a session is refused. No message contains kHolds.
@@ -51,6 +52,8 @@ constexpr Word WordOf(TxnOp::Kind kind) {
       return {2, "w"};
     case TxnOp::Kind::kAppend:
       return {3, "append"};
+    case TxnOp::Kind::kIfIndex:
+      return {4, "if_index"};
   }
   return {};
 }
@@ -64,6 +67,7 @@ constexpr Word WordOf(const OpenWriter*) { return {5, "open_writer"}; }
 constexpr Word WordOf(const OpenClient*) { return {6, "open_client"}; }
 constexpr Word WordOf(const Fate*) { return {7, "fate"}; }
 constexpr Word WordOf(const ChangeMember*) { return {8, "change_member"}; }
+constexpr Word WordOf(const Tick*) { return {9, "tick"}; }
 inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
   return WordOf(operation);
 });
@@ -78,12 +82,30 @@ constexpr uint32_t LevelOf(const OpenWriter*) { return 1; }
 constexpr uint32_t LevelOf(const OpenClient*) { return 1; }
 constexpr uint32_t LevelOf(const Fate*) { return 1; }
 constexpr uint32_t LevelOf(const ChangeMember*) { return 1; }
+constexpr uint32_t LevelOf(const Tick*) { return 2; }
+
+// Its fields are among those of the operation, and of its reply.
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Condition> condition) {
+  auto& [index, stamp, exists] = condition;
+  DescribeAdded(visit, "if_index", index, AsCount{});
+  DescribeAdded(visit, "if_stamp", stamp, AsBits{});
+  if (stamp && index.value_or(0) == 0) visit.Refuse("if_stamp", "none without an if_index above 0");
+  DescribeAddedFlag(visit, "if_exists", exists);
+  if (exists && index) visit.Refuse("if_exists", "none beside an if_index");
+}
+
+void DescribeTtl(auto& visit, auto& ttl_ms) {
+  DescribeAdded(visit, "ttl_ms", ttl_ms, AsCount{1, kMostTtlMs});
+}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Write> write) {
-  auto& [key, value] = write;
+  auto& [key, value, condition, ttl_ms] = write;
   visit.Value("key", key);
   visit.Value("value", value);
+  Describe(visit, condition);
+  DescribeTtl(visit, ttl_ms);
 }
 
 template <typename Visitor>
@@ -97,8 +119,9 @@ void Describe(Visitor& visit, Given<Visitor, Cas> cas) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Delete> deletion) {
-  auto& [key] = deletion;
+  auto& [key, condition] = deletion;
   visit.Value("key", key);
+  Describe(visit, condition);
 }
 
 template <typename Visitor>
@@ -142,6 +165,12 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Fate> fate) {
   auto& [of] = fate;
   visit.Object("write_id", of);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Tick> tick) {
+  auto& [elapsed_ms] = tick;
+  visit.Count("elapsed_ms", elapsed_ms, 0, kMostTtlMs);
 }
 
 constexpr Word WordOf(ChangeMember::Kind kind) {
@@ -248,6 +277,8 @@ constexpr Word WordOf(Fated::Refusal refusal) {
       return {8, "too_large"};
     case Refusal::kMembership:
       return {9, "membership_refused"};
+    case Refusal::kIndexMismatch:
+      return {10, "index_mismatch"};
   }
   return {};
 }
@@ -269,6 +300,7 @@ constexpr Word WordOf(const Fated*) { return {13, "fated"}; }
 constexpr Word WordOf(const TooLarge*) { return {14, "too_large"}; }
 constexpr Word WordOf(const MemberRefused*) { return {15, "member_refused"}; }
 constexpr Word WordOf(const ReadsForgotten*) { return {16, "reads_forgotten"}; }
+constexpr Word WordOf(const IndexMismatch*) { return {17, "index_mismatch"}; }
 
 inline constexpr Alternatives<Result> kResults([](const auto* result) { return WordOf(result); });
 
@@ -301,6 +333,13 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, CasMismatch> mismatch) {
   auto& [current] = mismatch;
   visit.OptionalText("current", current);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, IndexMismatch> mismatch) {
+  auto& [mod_index, op] = mismatch;
+  visit.Count("mod_index", mod_index);
+  visit.Count("op", op, 0, UINT32_MAX);
 }
 
 template <typename Visitor>

@@ -40,6 +40,14 @@ TEST(RequestText, IsReadAsTheSameRequest) {
           R"({"type": "promote", "node": "n4"})",
           R"({"type": "demote", "node": "n4"})",
           R"({"type": "transfer_leader", "to": "n2"})",
+          R"({"type": "read", "key": "x", "meta": true})",
+          R"({"type": "write", "key": 1, "value": 2, "if_index": 0, "ttl_ms": 5})",
+          R"({"type": "write", "key": 1, "value": 2, "if_exists": true})",
+          R"({"type": "delete", "key": 1, "if_index": 4, "if_stamp": "000000ab"})",
+          R"({"type": "txn", "txn": [["if_index", 1, 7]]})",
+          (R"({"type": "scan", "start": "a", "end": "b", "after": "a1", "limit": 5, "reverse": true, )"
+           R"("last_write_index": 3, "max_staleness_ms": 9, "if_behind": "fail"})"),
+          R"({"type": "changes", "prefix": "", "since": {}, "last_write_index": 0, "max_wait_ms": 7})",
       }) {
     const std::optional<JsonScan> scan = ScanJson(text, 8);
     Problem problem;

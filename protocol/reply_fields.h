@@ -15,7 +15,9 @@
 #include "common/base/described.h"
 #include "protocol/client_fields.h"
 #include "protocol/command_fields.h"
+#include "protocol/query_fields.h"
 #include "protocol/reply_words.h"
+#include "protocol/request_fields.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {
@@ -147,6 +149,9 @@ constexpr Word WordOf(const ChangeMemberOk*) { return {11, "change_member_ok"}; 
 constexpr Word WordOf(const TransferOk*) { return {12, "transfer_leader_ok"}; }
 constexpr Word WordOf(const MembersOk*) { return {13, "members_ok"}; }
 constexpr Word WordOf(const Error*) { return {14, "error"}; }
+constexpr Word WordOf(const ScanOk*) { return {15, "scan_ok"}; }
+constexpr Word WordOf(const ChangesOk*) { return {16, "changes_ok"}; }
+constexpr Word WordOf(const BackupOk*) { return {17, "backup_ok"}; }
 inline constexpr Alternatives<ReplyBody> kReplies([](const auto* reply) { return WordOf(reply); });
 
 template <typename Visitor>
@@ -157,21 +162,51 @@ void Describe(Visitor& visit, Given<Visitor, EchoOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ReadOk> ok) {
-  auto& [value] = ok;
+  auto& [value, meta] = ok;
   visit.Value("value", value);
+  kv::DescribeMeta(visit, meta);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, RywReadOk> ok) {
-  auto& [value, served] = ok;
+  auto& [value, served, meta, bounds] = ok;
   visit.Value("value", value);
+  kv::DescribeMeta(visit, meta);
   AsServed{}(visit, "served", served);
+  Describe(visit, bounds);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ScanOk> ok) {
+  auto& [page, since, served, bounds] = ok;
+  Describe(visit, page);
+  if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Count("index", since.index);
+  visit.Object("since", since);
+  AsServed{}(visit, "served", served);
+  Describe(visit, bounds);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ChangesOk> ok) {
+  auto& [page, served, bounds] = ok;
+  Describe(visit, page);
+  AsServed{}(visit, "served", served);
+  Describe(visit, bounds);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, BackupOk> ok) {
+  auto& [covers, bytes] = ok;
+  visit.Object("covers", covers);
+  visit.Count("bytes", bytes);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, WriteOk> ok) {
-  auto& [commit_index] = ok;
+  auto& [commit_index, condition, ttl_ms] = ok;
   DescribeCommitIndex(visit, commit_index);
+  Describe(visit, condition);
+  kv::DescribeTtl(visit, ttl_ms);
 }
 
 template <typename Visitor>
@@ -182,8 +217,9 @@ void Describe(Visitor& visit, Given<Visitor, CasOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, DeleteOk> ok) {
-  auto& [commit_index] = ok;
+  auto& [commit_index, condition] = ok;
   DescribeCommitIndex(visit, commit_index);
+  Describe(visit, condition);
 }
 
 template <typename Visitor>
@@ -254,8 +290,8 @@ void Describe(Visitor& visit, Given<Visitor, PeerProgress> progress) {
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
-         peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version] =
-      status;
+         peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version,
+         level, knows_level] = status;
   visit.Name("node_id", node.id);
   visit.Identity("incarnation", node.incarnation);
   visit.IdentityOrNull("cluster", cluster);
@@ -284,6 +320,10 @@ void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   DescribeFlag(visit, "diverged", diverged);
   DescribeTexts(visit, "bootstrap_awaits", awaits);
   if (!OfClients<Visitor> && !is_format_3) visit.Bool("learner", learner);
+  if constexpr (OfClients<Visitor>) {  // as the version
+    if (visit.Has("level", level != 0)) visit.Count("level", level);
+    if (visit.Has("knows_level", knows_level != 0)) visit.Count("knows_level", knows_level);
+  }
 }
 
 template <typename Visitor>
@@ -324,7 +364,7 @@ void Describe(Visitor& visit, Given<Visitor, MembersOk> ok) {
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Error> error) {
   auto& [code, text, served, reason, limit, leader, applied_index, need, write_id, retry_after_ms,
-         awaits] = error;
+         awaits, mod_index, key, bounds] = error;
   DescribeCode(visit, code);
   OfClients<Visitor> ? visit.Name("text", text) : visit.OptionalText("text", text);
   DescribeOptional(visit, "served_by", served, AsServed{});
@@ -339,6 +379,9 @@ void Describe(Visitor& visit, Given<Visitor, Error> error) {
   DescribeOptional(visit, "write_id", write_id, AsObject{});
   DescribeOptional(visit, "retry_after_ms", retry_after_ms, AsSigned{});
   DescribeTexts(visit, "awaits", awaits);
+  DescribeAdded(visit, "mod_index", mod_index, AsCount{});
+  DescribeAddedValue(visit, "key", key);
+  Describe(visit, bounds);
 }
 
 template <typename Visitor>

@@ -47,10 +47,10 @@ class ReplyReader : public JsonFieldReader {
     JsonFieldReader::Value(name, canonical);
     if (canonical.empty()) *understood_ = false;
   }
-  void Bits(std::string_view name, uint64_t& bits) {
+  void Bits(std::string_view name, auto& bits) {
     const JsonView* const field = object().Field(name).json();
     Problem problem;
-    if (field != nullptr) bits = Checked(*field, &problem).Hex(2 * sizeof bits);
+    if (field != nullptr) SetNumber(Checked(*field, &problem).Hex(2 * sizeof bits), &bits);
     if (field == nullptr || problem.found()) *understood_ = false;
   }
   void Choice(std::string_view name, size_t& chosen, const Words& words) {
@@ -72,6 +72,17 @@ class ReplyReader : public JsonFieldReader {
     ForItems(name, [&](const Checked& item) { nodes.push_back(item.Name()); });
   }
   void Object(std::string_view name, auto& part) { Read(object().Field(name), part); }
+  // A part of a token would claim something else than the node has said.
+  void Object(std::string_view name, kv::Session& token) {
+    const JsonView* const field = object().Field(name).json();
+    Problem problem;
+    if (field != nullptr) token = DecodeSession(Checked(*field, &problem), kMaxSafeInteger);
+    if (field == nullptr || problem.found()) *understood_ = false;
+  }
+  template <typename Part>
+  void List(std::string_view name, std::vector<Part>& parts, size_t /*low*/, size_t /*high*/) {
+    Rows(name, parts);
+  }
   template <typename Part>
   void Rows(std::string_view name, std::vector<Part>& parts) {
     ForItems(name, [&](const Checked& item) { Read(item, parts.emplace_back()); });
@@ -125,12 +136,7 @@ std::optional<server::Reply> ReadReply(const Json& body) {
   ReplyReader fields(json, &understood);
   std::visit([&fields](auto& part) { Describe(fields, part); }, reply.body);
   DescribeOptional(fields, "explain", reply.explanation, AsObject{});
-  // A part of a token would claim something else than the node has said.
-  if (const JsonView* const session = views.root().Find("session")) {
-    Problem problem;
-    reply.session = DecodeSession(Checked(*session, &problem), kMaxSafeInteger);
-    if (problem.found()) reply.session.reset();
-  }
+  DescribeOptional(fields, "session", reply.session, AsObject{});
   return understood ? std::optional(std::move(reply)) : std::nullopt;
 }
 

@@ -57,6 +57,16 @@ std::string_view Spelled(server::Reason reason) {
       return "removed";
     case Reason::kAccessDenied:
       return "access_denied";
+    case Reason::kIndexMismatch:
+      return "index_mismatch";
+    case Reason::kCompacted:
+      return "compacted";
+    case Reason::kStale:
+      return "stale";
+    case Reason::kBehind:
+      return "behind";
+    case Reason::kLevelTooLow:
+      return "level_too_low";
   }
   return "";
 }
@@ -116,6 +126,8 @@ server::Error ErrorOf(kv::Fated::Refusal refusal) {
       return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kTooLarge};
     case Refusal::kMembership:
       return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kMembershipRefused};
+    case Refusal::kIndexMismatch:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kIndexMismatch};
   }
   return {.code = ErrorCode::kPreconditionFailed};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -60,6 +61,18 @@ class RequestReader : public JsonFieldReader {
   }
   void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
+  }
+  // A session token, as an object or a text. `{}` is none.
+  void Token(std::string_view name, std::optional<kv::Session>& token) {
+    const Checked field = object().Field(name);
+    if (!field.json()->is_string()) {
+      token = DecodeClientSession(field);
+      return;
+    }
+    const absl::StatusOr<kv::Session> parsed =
+        ParseSessionText(Trimmed(field.json()->string_value()));
+    if (!parsed.ok()) return field.Complain(std::string(parsed.status().message()));
+    token = *parsed;
   }
   void Object(std::string_view name, auto& part) {
     const Checked field = object().Field(name);
@@ -149,6 +162,9 @@ using Known = RequestType::Known;
 constexpr unsigned kTakesSession = 1;  // all others ignore it
 // Its client could otherwise believe that a `once` has an effect.
 constexpr unsigned kRefusesOnce = 2;
+// The same for a condition, and for a lifetime.
+constexpr unsigned kRefusesCondition = 4;
+constexpr unsigned kRefusesTtl = 8;
 
 template <typename Part>
 constexpr RequestType TypeFor(unsigned traits = 0) {
@@ -163,9 +179,9 @@ constexpr RequestType kTypes[] = {
     TypeFor<server::StatusRequest>(),
     TypeFor<server::ReadRequest>(kTakesSession | kRefusesOnce),
     TypeFor<kv::Write>(kTakesSession),
-    TypeFor<kv::Cas>(kTakesSession),
-    TypeFor<kv::Delete>(kTakesSession),
-    TypeFor<kv::Txn>(kTakesSession),
+    TypeFor<kv::Cas>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    TypeFor<kv::Delete>(kTakesSession | kRefusesTtl),
+    TypeFor<kv::Txn>(kTakesSession | kRefusesCondition | kRefusesTtl),
     TypeFor<server::RywReadRequest>(kTakesSession | kRefusesOnce),
     TypeFor<kv::OpenClient>(kRefusesOnce),
     TypeFor<kv::Fate>(kTakesSession | kRefusesOnce),
@@ -176,6 +192,9 @@ constexpr RequestType kTypes[] = {
     kChangeType<kv::ChangeMember::Kind::kPromote>,
     kChangeType<kv::ChangeMember::Kind::kDemote>,
     TypeFor<server::TransferRequest>(kRefusesOnce),
+    TypeFor<server::ScanRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<server::ChangesRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<server::BackupRequest>(kRefusesOnce),
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
 };
@@ -207,9 +226,26 @@ void TakeSessionText(const Checked& session, server::ClientRequest* request) {
   const absl::StatusOr<kv::Session> token = ParseSessionText(text, &up_to);
   if (!token.ok()) return session.Complain(std::string(token.status().message()));
   request->session = *token;
-  if (auto* const read = std::get_if<server::RywReadRequest>(&request->body)) {
-    read->last_write_index = std::max(read->last_write_index, raft::Index(up_to));
-  }
+  const auto raise = [up_to](auto& read) {
+    if constexpr (requires { read.last_write_index; }) {
+      read.last_write_index = std::max(read.last_write_index, raft::Index(up_to));
+    }
+  };
+  std::visit(raise, request->body);
+}
+
+void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
+  const auto refuse = [&](std::string_view name, std::string_view who) {
+    const Checked field = body.Field(name);
+    if (field.present()) field.Complain(Concat(who, " one, ", type.name, " does not"));
+  };
+  if ((type.traits & kRefusesOnce) != 0)
+    refuse("once", "only writes and changes of the members take");
+  if ((type.traits & kRefusesTtl) != 0) refuse("ttl_ms", "only write takes");
+  if ((type.traits & kRefusesCondition) == 0) return;
+  refuse("if_index", R"(write, delete and a txn's ["if_index", key, index] take)");
+  refuse("if_stamp", "only write and delete take");
+  refuse("if_exists", "only write and delete take");
 }
 
 void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
@@ -237,10 +273,7 @@ server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked
   TM_ASSERT(IsForServer(type));
   server::ClientRequest request{{std::string(client), msg_id}};
   type.decode(body, &request.body);
-  if ((type.traits & kRefusesOnce) != 0 && body.Field("once").present()) {
-    body.Field("once").Complain(
-        Concat("only writes and changes of the members take one, ", type.name, " does not"));
-  }
+  RefuseWhatHasNoEffect(type, body);
   const Checked session = body.Field("session");
   if (!session.present() || (type.traits & kTakesSession) == 0) return request;
   request.from.in_session = true;

@@ -10,6 +10,7 @@
 #include "common/base/described.h"
 #include "protocol/client_fields.h"
 #include "protocol/command_fields.h"
+#include "protocol/query_fields.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {
@@ -21,6 +22,9 @@ constexpr Word WordOf(const StatusRequest*) { return {4, "status"}; }
 constexpr Word WordOf(const EchoRequest*) { return {5, "echo"}; }
 constexpr Word WordOf(const TransferRequest*) { return {6, "transfer_leader"}; }
 constexpr Word WordOf(const MembersRequest*) { return {7, "members"}; }
+constexpr Word WordOf(const ScanRequest*) { return {8, "scan"}; }
+constexpr Word WordOf(const ChangesRequest*) { return {9, "changes"}; }
+constexpr Word WordOf(const BackupRequest*) { return {10, "backup"}; }
 inline constexpr Alternatives<RequestBody> kRequests([](const auto* request) {
   return WordOf(request);
 });
@@ -50,8 +54,9 @@ inline std::string_view TypeOf(const WriteRequest* write) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ReadRequest> read) {
-  auto& [key] = read;
+  auto& [key, meta] = read;
   visit.Value("key", key);
+  DescribeAddedFlag(visit, "meta", meta);
 }
 
 template <typename Visitor>
@@ -63,7 +68,8 @@ void Describe(Visitor& visit, Given<Visitor, WriteRequest> write) {
     if (std::holds_alternative<kv::Fate>(operation)) return;
   } else {
     DescribeAlternative(visit, "operation", operation, kv::kOperations);
-    if (std::holds_alternative<kv::OpenWriter>(operation)) {
+    if (std::holds_alternative<kv::OpenWriter>(operation) ||
+        std::holds_alternative<kv::Tick>(operation)) {
       visit.Refuse("operation", "one that clients can ask for");
     }
   }
@@ -73,12 +79,36 @@ void Describe(Visitor& visit, Given<Visitor, WriteRequest> write) {
   }
 }
 
+constexpr Word WordOf(IfBehind choice) {
+  switch (choice) {
+    case IfBehind::kWait:
+      return {1, "wait"};
+    case IfBehind::kRedirect:
+      return {2, "redirect"};
+    case IfBehind::kFail:
+      return {3, "fail"};
+  }
+  return {};
+}
+inline constexpr Cases<IfBehind> kIfBehind(WordOf);
+
+// Its fields are among those of the read, and of its reply.
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ReadBounds> bounds) {
+  auto& [max_staleness, if_behind] = bounds;
+  DescribeAdded(visit, "max_staleness_ms", max_staleness, AsMillis{});
+  DescribeAdded(visit, "if_behind", if_behind, [](auto& fields, std::string_view name, auto& one) {
+    DescribeCase(fields, name, one, kIfBehind);
+  });
+}
+
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
-  auto& [key, last_write_index, prefer_follower, max_wait, explain] = read;
+  auto& [key, last_write_index, prefer_follower, max_wait, explain, meta, bounds] = read;
   visit.Value("key", key);
-  // A session says what the client has seen, too.
-  if (Says(visit, "last_write_index", true) || !Says(visit, "session", false)) {
+  // A session or a bound says what the answer must include, too.
+  if (Says(visit, "last_write_index", true) ||
+      !(Says(visit, "session", false) || Says(visit, "max_staleness_ms", false))) {
     visit.Count("last_write_index", last_write_index);
   }
   // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
@@ -86,12 +116,53 @@ void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
   if (Says(visit, "prefer_follower", true)) visit.Bool("prefer_follower", prefer_follower);
   DescribeOptional(visit, "max_wait_ms", max_wait, AsMillis{});
   DescribeFlag(visit, "explain", explain);
+  DescribeAddedFlag(visit, "meta", meta);
+  Describe(visit, bounds);
+}
+
+// Describes what the answer to a scan or to `changes` must include. If the client says nothing
+// about that, the read is linearizable: to forget a field costs time, and never truth.
+template <typename Visitor>
+void DescribeNeed(Visitor& visit, Given<Visitor, raft::Index> last_write_index,
+                  Given<Visitor, ReadBounds> bounds, [[maybe_unused]] bool has_position = false) {
+  const bool has_index = Says(visit, "last_write_index", true);
+  if (has_index) visit.Count("last_write_index", last_write_index);
+  Describe(visit, bounds);
+  if constexpr (OfClients<Visitor> && Visitor::kFills) {
+    const bool says =
+        has_index || has_position || bounds.max_staleness || visit.Has("session", false);
+    bool linearizable = !says;
+    DescribeFlag(visit, "linearizable", linearizable);
+    if (linearizable) bounds.max_staleness = Duration();
+  }
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ScanRequest> request) {
+  auto& [scan, last_write_index, prefer_follower, max_wait, explain, bounds] = request;
+  Describe(visit, scan);
+  DescribeNeed(visit, last_write_index, bounds);
+  if (Says(visit, "prefer_follower", !prefer_follower)) {
+    visit.Bool("prefer_follower", prefer_follower);
+  }
+  DescribeOptional(visit, "max_wait_ms", max_wait, AsMillis{});
+  DescribeFlag(visit, "explain", explain);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ChangesRequest> request) {
+  auto& [watch, last_write_index, max_wait, bounds] = request;
+  Describe(visit, watch);
+  DescribeNeed(visit, last_write_index, bounds, watch.since.has_value());
+  if (Says(visit, "max_wait_ms", max_wait.us != 0)) AsMillis{}(visit, "max_wait_ms", max_wait);
 }
 
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, StatusRequest> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, MembersRequest> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, Given<Visitor, BackupRequest> /*no fields*/) {}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, EchoRequest> echo) {

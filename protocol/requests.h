@@ -14,6 +14,7 @@
 #include "common/base/time.h"
 #include "protocol/command.h"
 #include "protocol/ids.h"
+#include "protocol/query.h"
 #include "protocol/version.h"
 
 namespace tidemark::server {
@@ -31,11 +32,12 @@ struct ClientRef {
 
 struct ReadRequest {  // linearizable
   std::string key;
+  bool meta = false;
   bool operator==(const ReadRequest&) const = default;
 };
 
 // A write, cas, delete, txn, open (OpenClient; the node draws its bits), fate or change of the
-// members. Never an OpenWriter, which only nodes use.
+// members. Never an OpenWriter or a Tick, which only nodes use.
 struct WriteRequest {
   kv::Operation operation;
   // The id that the client has chosen, with the secret of its writer. Never for OpenClient and
@@ -46,13 +48,50 @@ struct WriteRequest {
   bool operator==(const WriteRequest&) const = default;
 };
 
+// What a follower does that has not applied what a read needs.
+enum class IfBehind { kWait, kRedirect, kFail };
+
+// How old an answer may be. A reply repeats this, because earlier releases ignore it.
+struct ReadBounds {
+  // The answer includes all writes that were acknowledged longer ago. Zero: it is linearizable.
+  std::optional<Duration> max_staleness;
+  std::optional<IfBehind> if_behind;  // nullopt: whatever is expected to be faster
+  bool operator==(const ReadBounds&) const = default;
+};
+
 struct RywReadRequest {
   std::string key;
   raft::Index last_write_index;
   bool prefer_follower = false;
   std::optional<Duration> max_wait;  // default: the node's --follower-wait-ms
   bool explain = false;
+  bool meta = false;
+  ReadBounds bounds;
   bool operator==(const RywReadRequest&) const = default;
+};
+
+// Is decided as a RywReadRequest is, but never proved.
+struct ScanRequest {
+  kv::Scan scan;
+  raft::Index last_write_index;
+  bool prefer_follower = true;
+  std::optional<Duration> max_wait;
+  bool explain = false;
+  ReadBounds bounds;
+  bool operator==(const ScanRequest&) const = default;
+};
+
+struct ChangesRequest {
+  kv::Watch watch;
+  raft::Index last_write_index;
+  Duration max_wait;  // for the first change
+  ReadBounds bounds;
+  bool operator==(const ChangesRequest&) const = default;
+};
+
+// Asks for a snapshot that includes all writes that were acknowledged before.
+struct BackupRequest {
+  bool operator==(const BackupRequest&) const = default;
 };
 
 // The leadership is to go to `to`, or, if that is empty, to any other voter.
@@ -74,8 +113,9 @@ struct EchoRequest {
   bool operator==(const EchoRequest&) const = default;
 };
 
-using RequestBody = std::variant<ReadRequest, WriteRequest, RywReadRequest, StatusRequest,
-                                 EchoRequest, TransferRequest, MembersRequest>;
+using RequestBody =
+    std::variant<ReadRequest, WriteRequest, RywReadRequest, StatusRequest, EchoRequest,
+                 TransferRequest, MembersRequest, ScanRequest, ChangesRequest, BackupRequest>;
 
 struct ClientRequest {
   ClientRef from;
@@ -128,6 +168,11 @@ enum class Reason {
   kNoQuorum,            // "no_quorum": too few voters would answer after this change
   kRemoved,             // "removed": this node is no member of the cluster any more
   kAccessDenied,        // "access_denied": the client's access token or certificate is not enough
+  kIndexMismatch,       // "index_mismatch": a condition on a key's version does not hold
+  kCompacted,           // "compacted": the changes since that position are no longer known
+  kStale,               // "stale": the node cannot show that it is as fresh as the read demands
+  kBehind,              // "behind": the node lacks entries, and `if_behind` forbids a redirect
+  kLevelTooLow,         // "level_too_low": not all members know such requests yet
 };
 
 // How a ryw_read was served. Its value and its error 20 both carry this.
@@ -152,10 +197,13 @@ struct EchoOk {
 };
 struct ReadOk {
   std::string value;
+  std::optional<kv::KeyMeta> meta;
   bool operator==(const ReadOk&) const = default;
 };
 struct WriteOk {
   raft::Index commit_index;
+  kv::Condition condition;  // repeated from the request, because earlier releases ignore them
+  std::optional<uint64_t> ttl_ms;
   bool operator==(const WriteOk&) const = default;
 };
 struct CasOk {
@@ -164,6 +212,7 @@ struct CasOk {
 };
 struct DeleteOk {
   raft::Index commit_index;
+  kv::Condition condition;
   bool operator==(const DeleteOk&) const = default;
 };
 struct ChangeMemberOk {
@@ -193,7 +242,27 @@ struct FateOk {
 struct RywReadOk {
   std::string value;
   Served served;
+  std::optional<kv::KeyMeta> meta;
+  ReadBounds bounds;
   bool operator==(const RywReadOk&) const = default;
+};
+struct ScanOk {
+  kv::Page page;
+  kv::Session since;  // the state that the page shows
+  Served served;
+  ReadBounds bounds;
+  bool operator==(const ScanOk&) const = default;
+};
+struct ChangesOk {
+  kv::ChangePage page;
+  Served served;
+  ReadBounds bounds;
+  bool operator==(const ChangesOk&) const = default;
+};
+struct BackupOk {
+  kv::Session covers;  // the state in the snapshot
+  uint64_t bytes = 0;
+  bool operator==(const BackupOk&) const = default;
 };
 
 enum class Role {
@@ -231,6 +300,9 @@ struct StatusOk {
   std::vector<raft::NodeId> bootstrap_awaits;
   bool learner = false;  // it has no vote
   std::string version{wire::kVersion};
+  // The level of the cluster, and the highest that this program knows. Zero: it has not said.
+  uint32_t level = 0;
+  uint32_t knows_level = 0;
   bool operator==(const StatusOk&) const = default;
 };
 
@@ -264,11 +336,15 @@ struct Error {
       write_id;  // of a write with an open outcome: its fate can be asked for
   std::optional<int64_t> retry_after_ms;  // of kOverloaded
   std::vector<raft::NodeId> awaits;       // of kNotBootstrapped: the nodes that have not agreed
+  std::optional<kv::LogIndex> mod_index;  // of kIndexMismatch, or 0 for a missing key with `meta`
+  std::string key;                        // of kIndexMismatch
+  ReadBounds bounds;                      // of kKeyMissing
   bool operator==(const Error&) const = default;
 };
 
 using ReplyBody = std::variant<EchoOk, ReadOk, WriteOk, CasOk, DeleteOk, TxnOk, OpenOk, FateOk,
-                               RywReadOk, StatusOk, ChangeMemberOk, TransferOk, MembersOk, Error>;
+                               RywReadOk, StatusOk, ChangeMemberOk, TransferOk, MembersOk, Error,
+                               ScanOk, ChangesOk, BackupOk>;
 
 // Explains the decision about a ryw_read with the numbers that led to it.
 struct Explanation {

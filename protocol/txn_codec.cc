@@ -23,6 +23,7 @@ kv::TxnOp DecodeOp(const Checked& op, TxnValues values) {
   op.Items(2, 3);
   const Kind kind = kv::kTxnOpKinds[op.Item(0).OneOf(kv::kTxnOpKinds.words().names)];
   kv::TxnOp decoded{kind, op.Item(1).Canonical(), ""};
+  if (kind == Kind::kIfIndex) op.Item(2).Uint(kMaxSafeInteger);
   if (kind != Kind::kRead || values == TxnValues::kOfAll) decoded.value = op.Item(2).Canonical();
   return decoded;
 }

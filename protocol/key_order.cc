@@ -1,0 +1,57 @@
+#include "protocol/key_order.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <string_view>
+
+namespace tidemark::kv {
+namespace {
+
+constexpr size_t kLongestEscape = 6;  // \u001f
+
+// Removes one byte, or one escape, from the inside of a string, and returns the byte that it stands
+// for; -1 at the end. Canonical texts escape only ASCII.
+int TakeByte(std::string_view* text) {
+  if (text->empty()) return -1;
+  const std::string_view taken = text->substr(0, text->front() != '\\'      ? 1
+                                                 : text->starts_with("\\u") ? kLongestEscape
+                                                                            : 2);
+  text->remove_prefix(taken.size());
+  int byte = static_cast<unsigned char>(taken.back());
+  if (taken.size() == 1) return byte;
+  if (taken.size() > 2) {
+    std::from_chars(taken.data() + 2, taken.data() + taken.size(), byte, 16);
+    return byte;
+  }
+  constexpr std::string_view kLetters = "bfnrt";
+  const size_t letter = kLetters.find(taken.back());
+  return letter == std::string_view::npos ? byte : "\b\f\n\r\t"[letter];
+}
+
+int CompareInsides(std::string_view a, std::string_view b) {
+  auto same =
+      static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
+  // The texts may begin to differ within an escape.
+  const size_t near = std::min(same, kLongestEscape - 1);
+  if (a.substr(same - near, near).find('\\') != std::string_view::npos) same = a.find('\\');
+  a.remove_prefix(same);
+  b.remove_prefix(same);
+  while (true) {
+    const int of_a = TakeByte(&a);
+    const int of_b = TakeByte(&b);
+    if (of_a != of_b || of_a < 0) return of_a - of_b;
+  }
+}
+
+}  // namespace
+
+int CompareKeys(std::string_view a, std::string_view b) {
+  const bool strings = IsStringKey(a);
+  if (strings != IsStringKey(b)) return strings ? -1 : 1;
+  if (strings) return CompareInsides(a.substr(1, a.size() - 2), b.substr(1, b.size() - 2));
+  if (a.size() != b.size()) return a.size() < b.size() ? -1 : 1;
+  return a.compare(b);
+}
+
+}  // namespace tidemark::kv

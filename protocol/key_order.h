@@ -1,0 +1,24 @@
+// The order of keys, which are canonical JSON texts. Strings come first, by the UTF-8 bytes that
+// they stand for. All other keys follow by length and then by bytes, which sorts natural numbers.
+#ifndef TIDEMARK_PROTOCOL_KEY_ORDER_H_
+#define TIDEMARK_PROTOCOL_KEY_ORDER_H_
+
+#include <string_view>
+
+namespace tidemark::kv {
+
+inline bool IsStringKey(std::string_view key) { return key.size() >= 2 && key.front() == '"'; }
+
+// Returns a number that is negative if `a` comes first, zero if both are equal, else positive.
+int CompareKeys(std::string_view a, std::string_view b);
+inline bool KeyLess(std::string_view a, std::string_view b) { return CompareKeys(a, b) < 0; }
+
+// Whether `key` is a string that begins with the string `prefix`. Such keys are adjacent in the
+// order, and none comes before `prefix`. A character has one spelling, so the texts decide.
+inline bool HasKeyPrefix(std::string_view key, std::string_view prefix) {
+  return key.starts_with(prefix.substr(0, prefix.size() - 1));
+}
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_PROTOCOL_KEY_ORDER_H_

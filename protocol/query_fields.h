@@ -1,0 +1,129 @@
+// The descriptions (common/base/described.h) of query.h, for clients and between nodes.
+#ifndef TIDEMARK_PROTOCOL_QUERY_FIELDS_H_
+#define TIDEMARK_PROTOCOL_QUERY_FIELDS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "common/base/described.h"
+#include "protocol/client_fields.h"
+#include "protocol/command_fields.h"
+#include "protocol/key_order.h"
+#include "protocol/query.h"
+
+namespace tidemark::kv {
+
+// In JSON its fields are among those of the key.
+void DescribeMeta(auto& visit, auto& optional) {
+  DescribeAdded(visit, "mod_index", optional, [](auto& fields, std::string_view name, auto& meta) {
+    auto& [mod_index, mod_stamp, ttl_ms] = meta;
+    fields.Count(name, mod_index, 1);
+    fields.Bits("mod_stamp", mod_stamp);
+    DescribeAdded(fields, "ttl_ms", ttl_ms, AsCount{});
+  });
+}
+
+void DescribePrefix(auto& visit, auto& prefix) {
+  DescribeAddedValue(visit, "prefix", prefix);
+  if (!prefix.empty() && !IsStringKey(prefix)) visit.Refuse("prefix", "a string");
+}
+
+void DescribePageLimit(auto& visit, auto& limit) {
+  if (Says(visit, "limit", limit != kDefaultPageLimit)) {
+    visit.Count("limit", limit, 1, kMostPageLimit);
+  }
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Scan> scan) {
+  auto& [prefix, start, end, after, limit, reverse, keys_only, count_only, meta] = scan;
+  DescribePrefix(visit, prefix);
+  DescribeAddedValue(visit, "start", start);
+  DescribeAddedValue(visit, "end", end);
+  if (!prefix.empty() && !(start.empty() && end.empty())) {
+    visit.Refuse("prefix", "none in a scan that has a start or an end");
+  }
+  if (!start.empty() && !end.empty() && KeyLess(end, start)) {
+    visit.Refuse("end", "a key that is not before start, also in a reverse scan");
+  }
+  DescribeAddedValue(visit, "after", after);
+  DescribePageLimit(visit, limit);
+  DescribeFlag(visit, "reverse", reverse);
+  DescribeFlag(visit, "keys_only", keys_only);
+  DescribeFlag(visit, "count_only", count_only);
+  DescribeFlag(visit, "meta", meta);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PageItem> item) {
+  auto& [key, value, meta] = item;
+  visit.Value("key", key);
+  DescribeAddedValue(visit, "value", value);
+  DescribeMeta(visit, meta);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Page> page) {
+  auto& [items, count, next] = page;
+  visit.List("items", items, 0, kMostPageLimit);
+  visit.Count("count", count);
+  if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Bool("more", !next.empty());
+  DescribeAddedValue(visit, "next", next);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Watch> watch) {
+  auto& [key, prefix, since, from_start, limit, keys_only, meta] = watch;
+  DescribeAddedValue(visit, "key", key);
+  DescribePrefix(visit, prefix);
+  if (!key.empty() && !prefix.empty()) visit.Refuse("prefix", "none in a request that has a key");
+  if constexpr (OfClients<Visitor>) {
+    if (visit.Has("since", since || from_start)) {
+      visit.Token("since", since);
+      if constexpr (Visitor::kFills) from_start = !since;
+    }
+  } else {
+    DescribeAdded(visit, "since", since, AsObject{});
+    if (!since) visit.Bool("from_start", from_start);
+  }
+  DescribePageLimit(visit, limit);
+  DescribeFlag(visit, "keys_only", keys_only);
+  DescribeFlag(visit, "meta", meta);
+}
+
+constexpr Word WordOf(Change::Kind kind) {
+  switch (kind) {
+    case Change::Kind::kWrite:
+      return {1, "write"};
+    case Change::Kind::kDelete:
+      return {2, "delete"};
+    case Change::Kind::kExpire:
+      return {3, "expire"};
+  }
+  return {};
+}
+inline constexpr Cases<Change::Kind> kChangeKinds(WordOf);
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Change> change) {
+  auto& [index, kind, key, value, since] = change;
+  visit.Count("index", index, 1);
+  DescribeCase(visit, "kind", kind, kChangeKinds);
+  visit.Value("key", key);
+  DescribeAddedValue(visit, "value", value);
+  DescribeAdded(visit, "since", since, AsObject{});
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ChangePage> page) {
+  auto& [changes, since, complete] = page;
+  // The last entry is whole, and may exceed the limit.
+  visit.List("changes", changes, 0, 2 * kMostPageLimit);
+  visit.Object("since", since);
+  visit.Bool("complete", complete);
+}
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_PROTOCOL_QUERY_FIELDS_H_
