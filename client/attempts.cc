@@ -39,12 +39,13 @@ bool Attempts::IsOver(Time now) const {
 void Attempts::Add(size_t endpoint, Time now) {
   plan_.endpoints.push_back(endpoint);
   candidates_.push_back({endpoint, now});
-  next_turn_ = std::min(next_turn_, now + ShareOf(candidates_.size() + 1, now));
+  next_turn_ = std::min(next_turn_, EndOfShare(candidates_.size() + 1, now));
 }
 
-Duration Attempts::ShareOf(size_t sharers, Time now) const {
-  const Duration share{(plan_.deadline - now).us / static_cast<int64_t>(sharers)};
-  return std::min(plan_.patience, share);
+Time Attempts::EndOfShare(size_t sharers, Time now) const {
+  const Time from = std::max(now, plan_.quiet_until);
+  const Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
+  return from + std::min(plan_.patience, share);
 }
 
 Time Attempts::NextTurn() const {
@@ -59,7 +60,7 @@ std::optional<size_t> Attempts::Next(Time now) {
   const auto next = std::find_if(candidates_.begin(), candidates_.end(),
                                  [now](const Candidate& one) { return one.not_before <= now; });
   if (next == candidates_.end()) return std::nullopt;
-  next_turn_ = now + ShareOf(candidates_.size(), now);
+  next_turn_ = EndOfShare(candidates_.size(), now);
   const size_t endpoint = next->endpoint;
   asked_.push_back({*next, now});
   candidates_.erase(next);
@@ -112,14 +113,20 @@ void Attempts::OnReply(Reply reply, Time now) {
   const Asked asked = TakeAsked(reply.endpoint, now);
   std::erase_if(result_.problems,
                 [&reply](const Problem& one) { return one.endpoint == reply.endpoint; });
+  if (IsLackOfOneNode(reply.typed)) {
+    plan_.repeat = false;  // the caller is not to wait for endpoints that are down
+    result_.reply = std::move(reply);
+    return;
+  }
   const Certainty certainty = CertaintyOf(reply.typed);
   const bool refused = certainty == Certainty::kRefused;
   result_.decided = certainty == Certainty::kDecided || (refused && !MayHaveEffect());
   result_.uncertain |= certainty == Certainty::kUnknown;
   const auto pause = IsError(reply.typed) ? ErrorIn(reply.typed)->retry_after_ms.value_or(0) : 0;
-  // An unknown outcome says more about the request than that this attempt had no effect.
+  // An unknown outcome, or what a node lacks, says more than that this attempt had no effect.
   const bool says_less = !result_.decided && certainty != Certainty::kUnknown && result_.reply &&
-                         CertaintyOf(result_.reply->typed) == Certainty::kUnknown;
+                         (CertaintyOf(result_.reply->typed) == Certainty::kUnknown ||
+                          IsLackOfOneNode(result_.reply->typed));
   if (!says_less) result_.reply = std::move(reply);
   if (!result_.decided && !refused) Repeat(asked.candidate, Duration::Millis(pause), now);
 }
@@ -129,7 +136,9 @@ void Attempts::OnFailure(Problem problem, Time now) {
   TM_ASSERT(problem.kind != Problem::Kind::kSilent);
   TM_ASSERT(asked.sent == (problem.kind == Problem::Kind::kDisconnected));
   result_.uncertain |= asked.sent;
-  if (problem.kind != Problem::Kind::kDenied) Repeat(asked.candidate, Duration{0}, now);
+  if (problem.kind != Problem::Kind::kDenied && problem.kind != Problem::Kind::kTooOld) {
+    Repeat(asked.candidate, Duration{0}, now);
+  }
   AddProblem(std::move(problem));
 }
 

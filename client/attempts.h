@@ -27,6 +27,8 @@ struct AttemptsPlan {
   bool is_write = false;
   // Whether all other endpoints are asked after `endpoints`, also those that are found meanwhile.
   bool then_all = false;
+  // The request asks nodes to wait until then, so their silence counts from there.
+  Time quiet_until = {};
 };
 
 struct Reply {
@@ -42,6 +44,7 @@ struct Problem {
     kDenied,        // it does not let this client in
     kDisconnected,  // the connection ended after the request was sent
     kSilent,
+    kTooOld,  // its release does not know the request, so it did not get it
   };
   size_t endpoint = 0;
   Kind kind = Kind::kSilent;
@@ -74,8 +77,9 @@ class Attempts {
   // The request has been sent to an endpoint that Next returned.
   void OnSent(size_t endpoint);
   void OnReply(Reply reply, Time now);
-  // The endpoint will not answer. `problem` is Problem::kind; kDenied means that it is not asked
-  // again. REQUIRES: the kind is not kSilent, and it is kDisconnected only if OnSent was called.
+  // The endpoint will not answer. `problem` is Problem::kind; after kDenied and kTooOld it is not
+  // asked again. REQUIRES: the kind is not kSilent, and it is kDisconnected only if OnSent was
+  // called.
   void OnFailure(Problem problem, Time now);
 
   bool IsOver(Time now) const;
@@ -98,8 +102,8 @@ class Attempts {
     bool sent = false;
   };
 
-  // How long one of so many endpoints may be silent.
-  Duration ShareOf(size_t sharers, Time now) const;
+  // Until when one of so many endpoints may be silent.
+  Time EndOfShare(size_t sharers, Time now) const;
   // When the next endpoint is asked. REQUIRES: some have been asked, and have not answered.
   Time NextTurn() const;
   std::vector<Asked>::iterator Find(size_t endpoint);

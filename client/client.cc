@@ -2,6 +2,7 @@
 
 #include <signal.h>
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -87,6 +88,18 @@ void Session::Start(TransferLeader request, std::function<void(TransferResult)> 
                  CallbacksFor(client_->words(), ToTransferResult, done));
 }
 
+void Session::Start(const Scan& request, std::function<void(ScanResult)> done,
+                    std::chrono::milliseconds timeout) {
+  client_->Start(CallOf(request, state_.get()), timeout, state_,
+                 CallbacksFor(client_->words(), ToScanResult, done));
+}
+
+void Session::Start(const Changes& request, std::function<void(ChangesResult)> done,
+                    std::chrono::milliseconds timeout) {
+  client_->Start(CallOf(request, state_.get()), timeout, state_,
+                 CallbacksFor(client_->words(), ToChangesResult, done));
+}
+
 WriteResult Session::Call(WriteRequest request, std::chrono::milliseconds timeout) {
   TM_ASSERT(!client_->IsInCallback());
   return StartAndWait<WriteResult>(this, std::move(request), timeout);
@@ -112,9 +125,97 @@ TransferResult Session::Call(TransferLeader request, std::chrono::milliseconds t
   return StartAndWait<TransferResult>(this, std::move(request), timeout);
 }
 
+ScanResult Session::Call(const Scan& request, std::chrono::milliseconds timeout) {
+  TM_ASSERT(!client_->IsInCallback());
+  return StartAndWait<ScanResult>(this, request, timeout);
+}
+
+ChangesResult Session::Call(const Changes& request, std::chrono::milliseconds timeout) {
+  TM_ASSERT(!client_->IsInCallback());
+  return StartAndWait<ChangesResult>(this, request, timeout);
+}
+
+Scanner Session::Pages(Scan request, std::chrono::milliseconds timeout) {
+  return {*this, std::move(request), timeout};
+}
+
+CountResult Session::Count(Scan request, std::chrono::milliseconds timeout) {
+  TM_ASSERT(!client_->IsInCallback());
+  CountOk total;
+  std::optional<uint64_t> first_index;
+  do {
+    auto promise = std::make_shared<std::promise<CountedResult>>();
+    client_->Start(CountingCallOf(request, state_.get()), timeout, state_,
+                   CallbacksFor<CountedResult>(
+                       client_->words(), ToCountedResult,
+                       [promise](CountedResult one) { promise->set_value(std::move(one)); }));
+    CountedResult result = promise->get_future().get();
+    if (auto* failure = std::get_if<Failure>(&result)) return std::move(*failure);
+    auto& part = std::get<Counted>(result);
+    total.count += part.count;
+    if (!first_index) first_index = part.index;
+    total.at_one_index = part.index == *first_index;
+    request.after = std::move(part.next);
+  } while (request.after);
+  return total;
+}
+
+WatchResult Session::Watch(Changes request, std::chrono::milliseconds timeout) {
+  if (!request.max_staleness) request.max_staleness = kWatchStaleness;
+  Watcher watcher(*this, std::move(request), timeout);
+  if (!watcher.since().empty()) return watcher;
+  // Otherwise "from now on" would begin anew with each node that is asked.
+  ChangesResult first = watcher.Poll({});
+  if (auto* failure = std::get_if<Failure>(&first)) return std::move(*failure);
+  return watcher;
+}
+
 std::string Session::token() const {
   const std::optional<Seen> seen = state_->seen();
   return seen ? ToText(*seen) : "";
+}
+
+// --- Scanner ---
+
+Scanner::Scanner(Session session, Scan request, std::chrono::milliseconds timeout)
+    : session_(std::move(session)), request_(std::move(request)), timeout_(timeout) {}
+
+// The session takes in each page, so the next one is not older.
+ScanResult Scanner::Next() {
+  TM_ASSERT(!done_);
+  ScanResult result = session_.Call(request_, timeout_);
+  if (const auto* page = std::get_if<ScanOk>(&result)) {
+    if (since_.empty()) since_ = page->since;
+    request_.after = page->next;
+    done_ = !page->next;
+  }
+  return result;
+}
+
+// --- Watcher ---
+
+Watcher::Watcher(Session session, Changes request, std::chrono::milliseconds timeout)
+    : session_(std::move(session)), request_(std::move(request)), timeout_(timeout) {}
+
+ChangesResult Watcher::Next() {
+  using std::chrono::milliseconds;
+  const auto begun = std::chrono::steady_clock::now();
+  const milliseconds longest = std::max(request_.max_wait.value_or(milliseconds::max()), {});
+  milliseconds waited{0};
+  while (true) {
+    ChangesResult result = Poll(std::min(kWatchPoll, longest - waited));
+    const auto* ok = std::get_if<ChangesOk>(&result);
+    waited = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - begun);
+    if (ok == nullptr || !ok->changes.empty() || waited >= longest) return result;
+  }
+}
+
+ChangesResult Watcher::Poll(std::chrono::milliseconds wait) {
+  Changes request = request_;
+  request.max_wait = wait;
+  ChangesResult result = session_.Call(request, timeout_);
+  if (const auto* ok = std::get_if<ChangesOk>(&result)) request_.since = ok->since;
+  return result;
 }
 
 // --- Client ---

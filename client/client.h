@@ -61,6 +61,10 @@ class Json {
 struct Write {
   Json key;
   Json value;
+  // Writes only if this is the key's mod_index; 0: only if the key does not exist.
+  std::optional<uint64_t> if_index = {};
+  // The key is deleted after this time, never earlier. A write without one ends the expiry.
+  std::optional<std::chrono::milliseconds> ttl = {};
   bool operator==(const Write&) const = default;
 };
 // Writes `to` if the key holds `from`.
@@ -73,10 +77,13 @@ struct Cas {
 };
 struct Delete {
   Json key;
+  std::optional<uint64_t> if_index = {};  // as that of Write
   bool operator==(const Delete&) const = default;
 };
 struct Operation {
-  std::string f;  // "r" (read), "w" (write) or "append"
+  // "r" (read), "w" (write), "append", or "if_index": the condition that `value` is the key's
+  // mod_index before the transaction.
+  std::string f;
   Json key;
   Json value;  // ignored if `f` is "r"
   bool operator==(const Operation&) const = default;
@@ -107,9 +114,14 @@ struct ChangeMember {
 };
 using WriteRequest = std::variant<Write, Cas, Delete, Txn, ChangeMember>;
 
+// What a follower does that lacks something which a read must show. If a request does not say, it
+// does what it expects to be faster. A call that one refuses asks each other endpoint once.
+enum class IfBehind { kWait, kRedirect, kFail };
+
 // A linearizable read.
 struct Read {
   Json key;
+  bool meta = false;  // fills ReadOk::meta
   bool operator==(const Read&) const = default;
 };
 // Reads what the session has seen, or something newer. Any node may answer.
@@ -121,9 +133,49 @@ struct RywRead {
   bool explain = false;  // fills ReadOk::explanation
   // Reads at this log index instead, without the session's token.
   std::optional<uint64_t> index = {};
+  bool meta = false;  // fills ReadOk::meta
+  // The answer also includes all writes that were acknowledged longer ago than this. With zero it
+  // is linearizable.
+  std::optional<std::chrono::milliseconds> max_staleness = {};
+  std::optional<IfBehind> if_behind = {};
   bool operator==(const RywRead&) const = default;
 };
 using ReadRequest = std::variant<Read, RywRead>;
+
+// Reads a page of keys, from a state that has all that the session has seen. Strings come first, in
+// the order of their bytes. Without `prefix`, `start` and `end`, all keys are selected.
+struct Scan {
+  std::optional<std::string> prefix = {};
+  std::optional<Json> start = {};  // inclusive; not together with `prefix`
+  std::optional<Json> end = {};    // exclusive; not together with `prefix`
+  std::optional<Json> after = {};  // ScanOk::next of the page before
+  uint64_t limit = 1'000;          // of one page; at most 100,000
+  bool reverse = false;
+  bool keys_only = false;
+  bool meta = false;  // fills Item::meta
+  // As those of RywRead.
+  bool prefer_follower = true;
+  std::optional<std::chrono::milliseconds> max_wait = {};
+  std::optional<std::chrono::milliseconds> max_staleness = {};
+  std::optional<IfBehind> if_behind = {};
+  bool operator==(const Scan&) const = default;
+};
+
+// Asks what has happened to `key`, to the keys with `prefix`, or to all keys.
+struct Changes {
+  std::optional<Json> key = {};
+  std::optional<std::string> prefix = {};
+  std::string since = {};  // ChangesOk::since or ScanOk::since; empty: from now on
+  // How long to wait for the first change, in addition to the call's timeout. Without this, a call
+  // does not wait, and a Watcher waits for ever. A call waits for a minute at most.
+  std::optional<std::chrono::milliseconds> max_wait = {};
+  uint64_t limit = 1'000;  // of one result; a transaction is never split
+  bool keys_only = false;
+  // As those of RywRead. A Watcher has a bound of 5 s unless this says another one.
+  std::optional<std::chrono::milliseconds> max_staleness = {};
+  std::optional<IfBehind> if_behind = {};
+  bool operator==(const Changes&) const = default;
+};
 
 // Identifies a write whose outcome is unknown.
 struct WriteId {
@@ -154,10 +206,48 @@ struct WriteOk {
   uint64_t commit_index = 0;          // the log index of the write
   std::vector<Operation> operations;  // of a Txn, with the values that it read
 };
+struct Meta {
+  uint64_t mod_index = 0;                        // the log index of the key's last change
+  std::optional<std::chrono::milliseconds> ttl;  // what remains, if the key expires
+  bool operator==(const Meta&) const = default;
+};
 struct ReadOk {
-  std::optional<Json> value;  // nullopt: the key does not exist
-  std::string served_by;      // the node that answered a RywRead
-  std::string explanation;    // a JSON object, see docs/protocol.md#explain
+  std::optional<Json> value;      // nullopt: the key does not exist
+  std::string served_by;          // the node that answered a RywRead
+  std::string explanation;        // a JSON object, see docs/protocol.md#explain
+  std::optional<Meta> meta = {};  // if it was asked for; a missing key has mod_index 0
+};
+struct Item {
+  Json key;
+  std::optional<Json> value;  // nullopt for Scan::keys_only
+  std::optional<Meta> meta = {};
+  bool operator==(const Item&) const = default;
+};
+struct ScanOk {
+  std::vector<Item> items;
+  std::optional<Json> next;  // Scan::after for the next page; nullopt if this is the last
+  uint64_t index = 0;        // the log index of the state that the page shows
+  std::string since;         // the same as a position, for Changes::since
+  std::string served_by;
+};
+struct CountOk {
+  uint64_t count = 0;
+  bool at_one_index = true;  // false: it was counted in parts, between which the state has changed
+};
+struct Change {
+  enum class Kind { kWrite, kDelete, kExpire };
+  uint64_t index = 0;  // the changes of one transaction have the same
+  Kind kind = Kind::kWrite;
+  Json key;
+  // Of kWrite. nullopt for Changes::keys_only, and if the transaction is too large for a reply.
+  std::optional<Json> value = {};
+  bool operator==(const Change&) const = default;
+};
+struct ChangesOk {
+  std::vector<Change> changes;  // in the order of the log
+  std::string since;            // where to go on, at any node
+  bool complete = false;        // the node knows no further changes
+  std::string served_by;
 };
 struct FateOk {
   enum class Outcome {
@@ -193,7 +283,7 @@ struct Failure {
     kUnavailable,      // no node could be reached, or none could do it in time; try again later
     kNoSuchKey,        // for Cas and Delete; a read of a missing key succeeds
     kConditionFailed,  // Cas found another value, an append found something that is no list, or the
-                       // members cannot be changed like this
+                       // members cannot be changed like this; or `reason` says what else
     kHistoryLost,      // the session has seen something that this cluster does not have
     kInvalid,          // the request is malformed or too large, or the value for max_reply_bytes
     kAccessDenied,     // the token or the certificate does not allow it
@@ -205,6 +295,13 @@ struct Failure {
   // A node may have carried out this TransferLeader or Fate, or may still do so. Never true for
   // other requests.
   bool may_still_happen = false;
+  // The node's word for it (docs/errors.md), such as "index_mismatch", "compacted" or "stale". May
+  // be empty.
+  std::string reason = {};
+  // Of "index_mismatch": the key whose condition does not hold, and its mod_index; 0 if it is
+  // missing.
+  std::optional<Json> key = {};
+  std::optional<uint64_t> mod_index = {};
 };
 // It is unknown whether the write took effect, and it may still do so. Only writes end like this.
 // Session::Call(Fate{write}) settles it.
@@ -218,6 +315,9 @@ using ReadResult = std::variant<ReadOk, Failure>;
 using FateResult = std::variant<FateOk, Failure>;
 using MembersResult = std::variant<MembersOk, Failure>;
 using TransferResult = std::variant<TransferOk, Failure>;
+using ScanResult = std::variant<ScanOk, Failure>;
+using CountResult = std::variant<CountOk, Failure>;
+using ChangesResult = std::variant<ChangesOk, Failure>;
 
 // Returns the text of a Failure or an Unsettled; empty if the call has succeeded.
 template <typename... Results>
@@ -255,7 +355,10 @@ struct Options {
 };
 
 class ClientImpl;
+class Scanner;
 class SessionState;
+class Watcher;
+using WatchResult = std::variant<Watcher, Failure>;
 
 // Remembers what it has seen, and never sees anything older. Copies are the same session.
 class Session {
@@ -267,6 +370,17 @@ class Session {
   FateResult Call(Fate request, std::chrono::milliseconds timeout = {});
   MembersResult Call(ListMembers request, std::chrono::milliseconds timeout = {});
   TransferResult Call(TransferLeader request, std::chrono::milliseconds timeout = {});
+  ScanResult Call(const Scan& request, std::chrono::milliseconds timeout = {});
+  ChangesResult Call(const Changes& request, std::chrono::milliseconds timeout = {});
+
+  // These take several calls, and wait as Call does. `timeout` is that of each call.
+  //
+  // Goes through all pages of a scan.
+  Scanner Pages(Scan request, std::chrono::milliseconds timeout = {});
+  // Counts the keys of all pages.
+  CountResult Count(Scan request, std::chrono::milliseconds timeout = {});
+  // Follows the changes since `request.since`, or those that are made after this has returned.
+  WatchResult Watch(Changes request, std::chrono::milliseconds timeout = {});
 
   // Work like Call, but return at once. `done` is called with the result, exactly once, in the
   // client's own thread; it must not block, and may start further calls.
@@ -280,6 +394,10 @@ class Session {
              std::chrono::milliseconds timeout = {});
   void Start(TransferLeader request, std::function<void(TransferResult)> done,
              std::chrono::milliseconds timeout = {});
+  void Start(const Scan& request, std::function<void(ScanResult)> done,
+             std::chrono::milliseconds timeout = {});
+  void Start(const Changes& request, std::function<void(ChangesResult)> done,
+             std::chrono::milliseconds timeout = {});
 
   // What the session has seen, as one word: "9f3a1c20:12:2:5be1c09a", or a longer one after calls
   // that overlapped a change of the leader. Another process can continue from there, see
@@ -292,6 +410,47 @@ class Session {
 
   ClientImpl* client_;
   std::shared_ptr<SessionState> state_;
+};
+
+// The pages of a scan. No page shows an older state than the one before. For one thread at a time.
+class Scanner {
+ public:
+  bool done() const { return done_; }
+  // After a Failure, it asks for the same page again. REQUIRES: !done().
+  ScanResult Next();
+  // The position of the first page. The changes since then bring a copy of all pages up to date.
+  const std::string& since() const { return since_; }
+
+ private:
+  friend class Session;
+  Scanner(Session session, Scan request, std::chrono::milliseconds timeout);
+
+  Session session_;
+  Scan request_;
+  std::chrono::milliseconds timeout_;
+  std::string since_;
+  bool done_ = false;
+};
+
+// Gets each change once, in the order of the log, from whichever node answers. It leaves a node
+// that hangs or is cut off. For one thread at a time.
+class Watcher {
+ public:
+  // Waits for the next changes. There are none only if Changes::max_wait is over. After a Failure
+  // it goes on where it was, which helps if that is kUnavailable. If the reason is "compacted", the
+  // changes are no longer known: scan again.
+  ChangesResult Next();
+  // The position after the last result, from which another watcher can go on.
+  const std::string& since() const { return request_.since; }
+
+ private:
+  friend class Session;
+  Watcher(Session session, Changes request, std::chrono::milliseconds timeout);
+  ChangesResult Poll(std::chrono::milliseconds wait);
+
+  Session session_;
+  Changes request_;
+  std::chrono::milliseconds timeout_;
 };
 
 class Client {

@@ -25,7 +25,7 @@ constexpr std::string_view kEmptySession = R"(, "session": {})";
 ClientImpl::ClientImpl(Options options)
     : options_(std::move(options)),
       words_{options_.endpoints},
-      core_(options_.endpoints.size()),
+      core_(options_.endpoints.size(), /*accepts_restored=*/true),
       alarm_(
           [this](Time at, std::function<void()> task) {
             thread_.loop()->RunAfter(std::max(Duration{0}, at - net::Now()), std::move(task));

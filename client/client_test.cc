@@ -81,7 +81,7 @@ TEST_F(ClientTest, ASessionIsCarriedFromCallToCallAndFromClientToClient) {
   std::future<ReadResult> read = Start<ReadResult>(&*continued, RywRead{"x"});
   EXPECT_EQ(connection.Receive(),
             Concat(R"({"type": "ryw_read", "key": "x", "last_write_index": 0, )"
-                   R"("prefer_follower": true, )",
+                   R"("prefer_follower": true, "accept_restored": true, )",
                    kSession));
   connection.Reply(R"({"type": "ryw_read_ok", "value": {"b": 1, "a": []}, "served_by": "n1"})");
   const ReadOk ok = std::get<ReadOk>(read.get());

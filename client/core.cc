@@ -41,8 +41,9 @@ void BeginWith(size_t endpoint, std::vector<size_t>* endpoints) {
 }
 
 // Makes `token` the last member of the object at the end of `body`.
-void AddSession(const std::optional<Token>& token, std::string* body) {
+void AddSession(const std::optional<Token>& token, bool accepts_restored, std::string* body) {
   body->pop_back();
+  if (token && accepts_restored) *body += R"(, "accept_restored": true)";
   *body += ", \"session\": ";
   wire::AppendClientSession(token, body);
   body->push_back('}');
@@ -67,6 +68,7 @@ uint64_t ClientCore::Start(Call call, Time now) {
   for (size_t i = 0; call.plan.then_all && i < endpoints_.size(); ++i) {
     if (std::ranges::count(call.plan.endpoints, i) == 0) call.plan.endpoints.push_back(i);
   }
+  if (call.wait.us > 0) call.plan.deadline = call.plan.deadline + call.wait;
   std::optional<Seen> seen;
   if (call.session != nullptr && call.shows_token) seen = call.session->seen();
   const uint64_t number = ++last_call_;
@@ -105,7 +107,7 @@ void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
   BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
   call->judging->Accepted(result.reply->typed.session.value());
   if (!call->judging->is_done()) return Judge(call, now);
-  call->call.session->Unite(call->judging->tokens());
+  call->call.session->Unite(call->judging->tokens(), accepts_restored_);
   call->attempts.reset();
   Begin(call, now);
 }
@@ -113,6 +115,7 @@ void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
 void ClientCore::Begin(Running* call, Time now) {
   if (call->call.is_write) return BeginWrite(call, now);
   call->stage = Stage::kSends;
+  call->call.plan.quiet_until = call->begun_at + call->call.wait;
   call->attempts.emplace(call->call.plan, now);
   Advance(call, now);
 }
@@ -141,7 +144,9 @@ void ClientCore::BeginWrite(Running* call, Time now) {
 
 void ClientCore::Advance(Running* call, Time now) {
   TM_ASSERT(call->attempts);
-  while (const std::optional<size_t> endpoint = call->attempts->Next(now)) Ask(call, *endpoint);
+  while (const std::optional<size_t> endpoint = call->attempts->Next(now)) {
+    Ask(call, *endpoint, now);
+  }
   if (call->attempts->IsOver(now)) return EndAttempts(call, now, /*cancelled=*/false);
   Schedule(call, call->attempts->NextTime());
 }
@@ -152,7 +157,7 @@ void ClientCore::Schedule(Running* call, Time due) {
   schedule_.insert({due, call->number});
 }
 
-void ClientCore::Ask(Running* call, size_t endpoint) {
+void ClientCore::Ask(Running* call, size_t endpoint, Time now) {
   const uint64_t number = ++last_request_;
   requests_[number] = {call->number, endpoint};
   call->requests.push_back(number);
@@ -160,7 +165,7 @@ void ClientCore::Ask(Running* call, size_t endpoint) {
   to.requests.insert(number);
   switch (to.state) {
     case Endpoint::State::kConnected:
-      return Send(number);
+      return Send(number, now);
     case Endpoint::State::kConnecting:
     case Endpoint::State::kDisconnecting:
       return;
@@ -170,31 +175,78 @@ void ClientCore::Ask(Running* call, size_t endpoint) {
   }
 }
 
-void ClientCore::Send(uint64_t number) {
+// If the endpoint is too old for the request, that attempt fails, and the call must be advanced.
+void ClientCore::Send(uint64_t number, Time now) {
   Request& request = requests_.at(number);
   TM_ASSERT(!request.sent);
   TM_ASSERT(!request.unsettled);
   Running& call = calls_.at(request.call);
+  if (call.stage == Stage::kSends && call.call.level > 0) {
+    const size_t endpoint = request.endpoint;
+    const std::optional<uint32_t> known = endpoints_.at(endpoint).knows_level;
+    if (!known) return Hold(number, endpoint);
+    if (*known < call.call.level) {
+      return TakeCallOf(number)->attempts->OnFailure({endpoint, Problem::Kind::kTooOld, ""}, now);
+    }
+  }
   std::string body = Concat("{\"msg_id\": ", number, ", ");
-  AppendMembers(call, &body);
+  AppendMembers(call, now, &body);
   output_.messages.push_back({request.endpoint, std::move(body)});
   call.attempts->OnSent(request.endpoint);
   request.sent = true;
 }
 
-void ClientCore::AppendMembers(const Running& call, std::string* body) {
+void ClientCore::Hold(uint64_t number, size_t endpoint) {
+  Endpoint& to = endpoints_.at(endpoint);
+  if (to.held.empty()) {
+    to.asks_level = ++last_request_;
+    output_.messages.push_back(
+        {endpoint, Concat("{\"msg_id\": ", to.asks_level, R"(, "type": "status"})")});
+  }
+  to.held.insert(number);
+}
+
+// A node that refuses to tell its status refuses the requests that wait for it.
+void ClientCore::TakeLevel(const Reply& reply, Time now) {
+  Endpoint& endpoint = endpoints_.at(reply.endpoint);
+  const auto* const status = std::get_if<server::StatusOk>(&reply.typed.body);
+  if (!IsError(reply.typed)) endpoint.knows_level = status == nullptr ? 0 : status->knows_level;
+  endpoint.asks_level = 0;
+  for (const uint64_t number : std::exchange(endpoint.held, {})) {
+    Running& call = calls_.at(requests_.at(number).call);
+    if (IsError(reply.typed)) {
+      TakeCallOf(number)->attempts->OnReply(reply, now);
+    } else {
+      Send(number, now);
+    }
+    Advance(&call, now);
+  }
+}
+
+// The request has ended, but its call goes on.
+ClientCore::Running* ClientCore::TakeCallOf(uint64_t request) {
+  Running& call = calls_.at(requests_.at(request).call);
+  ForgetRequest(request);
+  std::erase(call.requests, request);
+  return &call;
+}
+
+void ClientCore::AppendMembers(const Running& call, Time now, std::string* body) const {
   switch (call.stage) {
     case Stage::kJudges:
       body->append(call.judging->NextBody(), 1);
-      return AddSession(call.judging->NextToken(), body);
+      return AddSession(call.judging->NextToken(), accepts_restored_, body);
     case Stage::kAwaitsClientId:
     case Stage::kGetsClientId:
       body->append(wire::RequestText(server::WriteRequest{kv::OpenClient{}}), 1);
       return;
     case Stage::kSends:
       if (call.write) ConcatTo(body, "\"once\": ", call.once, ", ");
+      if (const Duration left = call.call.plan.quiet_until - now; left.us > 0) {
+        ConcatTo(body, "\"max_wait_ms\": ", (left.us + 999) / 1000, ", ");
+      }
       body->append(call.call.body, 1);
-      if (call.call.session != nullptr) AddSession(call.token, body);
+      if (call.call.session != nullptr) AddSession(call.token, accepts_restored_, body);
   }
 }
 
@@ -248,7 +300,7 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
   const std::optional<WriteId>& settles = call->call.settles;
   if (settles && result.decided && !IsError(result.reply->typed)) Settle(*settles);
   if (call->call.session != nullptr && call->stage == Stage::kSends && result.decided) {
-    call->call.session->Observe(result.reply->typed, call->token);
+    call->call.session->Observe(result.reply->typed, call->token, accepts_restored_);
   }
   schedule_.erase({call->due, call->number});
   output_.results.push_back({call->number, std::move(result), call->write,
@@ -308,17 +360,21 @@ void ClientCore::Handle(const Event& event, Time now) {
   ContinueWrites(now);
 }
 
-void ClientCore::On(const Connected& event, Time /*now*/) {
+void ClientCore::On(const Connected& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   TM_ASSERT(endpoint.state == Endpoint::State::kConnecting);
   endpoint.state = Endpoint::State::kConnected;
-  for (const uint64_t number : endpoint.requests) Send(number);
+  TM_ASSERT(!endpoint.knows_level);  // so no request fails here
+  for (const uint64_t number : endpoint.requests) Send(number, now);
 }
 
 void ClientCore::On(const Disconnected& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   TM_ASSERT(endpoint.state != Endpoint::State::kDisconnected);
   endpoint.state = Endpoint::State::kDisconnected;
+  endpoint.knows_level.reset();
+  endpoint.held.clear();
+  endpoint.asks_level = 0;
   const std::string complaint = std::exchange(endpoint.complaint, {});
   const std::string& detail = complaint.empty() ? event.detail : complaint;
   const auto not_sent = event.denied ? Problem::Kind::kDenied : Problem::Kind::kUnreachable;
@@ -349,9 +405,13 @@ void ClientCore::On(const LineReceived& event, Time now) {
     return;
   }
   const auto found = requests_.find(*number);
-  if (found == requests_.end() || found->second.endpoint != event.endpoint) return;
+  const bool tells_level = endpoint.asks_level != 0 && *number == endpoint.asks_level;
+  if (!tells_level && (found == requests_.end() || found->second.endpoint != event.endpoint)) {
+    return;
+  }
   std::optional<server::Reply> typed = wire::ReadReply(*body);
   if (!typed) return DisconnectStranger(event);
+  if (tells_level) return TakeLevel({event.endpoint, *std::move(body), *std::move(typed)}, now);
   const Request request = found->second;
   const bool judges = !request.unsettled && calls_.at(request.call).stage == Stage::kJudges;
   if (judges && HasSeenTheState(*typed) && !typed->session) return DisconnectStranger(event);
@@ -439,6 +499,7 @@ void ClientCore::ForgetRequest(uint64_t number) {
   const auto request = requests_.extract(number);
   if (request.empty()) return;
   endpoints_.at(request.mapped().endpoint).requests.erase(number);
+  endpoints_.at(request.mapped().endpoint).held.erase(number);
   const std::optional<WriteId>& write = request.mapped().unsettled;
   if (!write) return;
   const auto unsettled = unsettled_.find(*write);

@@ -60,6 +60,12 @@ struct Call {
   SessionState* session = nullptr;
   bool shows_token = true;   // false: the session only takes in the reply
   std::string problem = {};  // why no message can say this request; then it ends at once
+  // The request goes only to nodes that have said that they know this level. Others would ignore a
+  // part of it, such as the condition of a write.
+  uint32_t level = 0;
+  // How long nodes are asked to wait, all together: each gets what is left as `max_wait_ms`. This
+  // time is added to that of the plan.
+  Duration wait = {};
 };
 struct CallResult {
   uint64_t call = 0;
@@ -96,7 +102,9 @@ class ClientCore {
     bool empty() const;
   };
 
-  explicit ClientCore(size_t endpoints) : endpoints_(endpoints) {}
+  // With `accepts_restored`, sessions go on in a cluster that was restored from a backup of theirs.
+  explicit ClientCore(size_t endpoints, bool accepts_restored = false)
+      : accepts_restored_(accepts_restored), endpoints_(endpoints) {}
 
   // There is one more endpoint from now on, with the next number.
   void AddEndpoint() { endpoints_.emplace_back(); }
@@ -151,6 +159,10 @@ class ClientCore {
     State state = State::kDisconnected;
     std::set<uint64_t> requests = {};  // not answered; not sent before there is a connection
     std::string complaint = {};        // what it said that answers no request
+    // On this connection; the next one may lead to another release.
+    std::optional<uint32_t> knows_level = {};
+    std::set<uint64_t> held = {};  // requests that wait until that is known
+    uint64_t asks_level = 0;       // the number of the `status` that is to tell it
   };
   // A write whose call has ended with an unknown outcome.
   struct UnsettledWrite {
@@ -165,9 +177,12 @@ class ClientCore {
   void Begin(Running* call, Time now);
   void BeginWrite(Running* call, Time now);
   void Advance(Running* call, Time now);
-  void Ask(Running* call, size_t endpoint);
-  void Send(uint64_t number);
-  static void AppendMembers(const Running& call, std::string* body);
+  void Ask(Running* call, size_t endpoint, Time now);
+  void Send(uint64_t number, Time now);
+  void Hold(uint64_t number, size_t endpoint);
+  void TakeLevel(const Reply& reply, Time now);
+  Running* TakeCallOf(uint64_t request);
+  void AppendMembers(const Running& call, Time now, std::string* body) const;
   void EndAttempts(Running* call, Time now, bool cancelled);
   void TakeClientId(Running* call, AttemptsResult result, Time now);
   void Finish(Running* call, AttemptsResult result, Time now);
@@ -187,6 +202,7 @@ class ClientCore {
   void LeaveUnsettled(const Running& call, int sent);
   void Settle(const WriteId& id);
 
+  bool accepts_restored_;
   std::vector<Endpoint> endpoints_;
   Writer writer_;
   std::map<uint64_t, Running> calls_;

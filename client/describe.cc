@@ -72,6 +72,10 @@ std::string DescribeProblems(const AttemptsResult& result, const EndpointWords& 
     phrases.Add(List(names), names.size() == 1 ? " denies" : " deny", " access",
                 InParentheses(detail));
   }
+  for (const auto& [detail, names] : WithProblem(Problem::Kind::kTooOld, result, words)) {
+    phrases.Add(List(names), names.size() == 1 ? " runs" : " run",
+                " a release that does not know this request, and must be upgraded");
+  }
   return phrases.Take();
 }
 
@@ -88,6 +92,9 @@ std::string SummarizeProblems(const AttemptsResult& result, const EndpointWords&
   }
   for (const auto& [detail, names] : WithProblem(Problem::Kind::kSilent, result, words)) {
     phrases.Add(List(names), " did not answer");
+  }
+  for (const auto& [detail, names] : WithProblem(Problem::Kind::kTooOld, result, words)) {
+    phrases.Add(List(names), names.size() == 1 ? " runs" : " run", " an earlier release");
   }
   return phrases.Take();
 }

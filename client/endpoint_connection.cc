@@ -64,7 +64,9 @@ void EndpointConnection::OnLongLine(std::string_view beginning) {
       Concat("the reply is longer than max_reply_bytes, ", options_.max_reply_bytes);
   const std::string_view request = MemberIn(beginning, "\"in_reply_to\": ");
   if (!ready_ || request.empty()) return Close(why);
-  const bool is_read = MemberIn(beginning, "\"type\": ").ends_with("read_ok\"");
+  const std::string_view type = MemberIn(beginning, "\"type\": ");
+  const bool is_read =
+      type.ends_with("read_ok\"") || type == "\"scan_ok\"" || type == "\"changes_ok\"";
   callbacks_.on_line(Concat(R"({"body": {"type": "error", "in_reply_to": )", request,
                             R"(, "code": )", is_read ? 12 : 13, R"(, "text": ")", why, "\"}}"));
 }

@@ -12,10 +12,14 @@ Judging::Judging(std::vector<Token> tokens) : tokens_(std::move(tokens)), unjudg
 }
 
 // A ryw_read needs no quorum. Its index keeps a node that lags from answering with a state that
-// says nothing about the newer tokens.
+// says nothing about the newer tokens. The index of another cluster's token is left out: a restored
+// cluster would take it for something that the session has seen of its parent.
 std::string Judging::NextBody() const {
-  return Concat(R"({"type": "ryw_read", "key": "", "last_write_index": )", tokens_.back().index,
-                "}");
+  uint64_t index = 0;
+  for (const Token& one : tokens_) {
+    if (one.cluster == NextToken().cluster) index = one.index;
+  }
+  return Concat(R"({"type": "ryw_read", "key": "", "last_write_index": )", index, "}");
 }
 
 void Judging::Accepted(const Token& witness) {

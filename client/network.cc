@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "common/net/address.h"
@@ -38,6 +39,12 @@ absl::StatusOr<std::unique_ptr<Network>> Network::Create(
     network->hosts_.push_back(std::make_unique<Host>(&network->context_, *std::move(address)));
   }
   return network;
+}
+
+void Network::Add(net::Address address) {
+  Found found{context_.hosts.size(), net::ToString(address)};
+  hosts_.push_back(std::make_unique<Host>(&context_, std::move(address)));
+  context_.on_event(std::move(found));
 }
 
 }  // namespace tidemark::client

@@ -27,6 +27,8 @@ class Network {
   static absl::StatusOr<std::unique_ptr<Network>> Create(
       const net::IoContext& io, const Options& options, const std::function<void(Event)>& on_event);
 
+  // Adds an endpoint with this address, which leads to a Found event.
+  void Add(net::Address address);
   // Leads to a Connected or a Disconnected event. REQUIRES: the last one has led to the latter.
   void Connect(size_t endpoint) { context_.hosts.at(endpoint)->Connect(endpoint); }
   // Work as those of EndpointLink.

@@ -81,6 +81,12 @@ Certainty CertaintyOf(const server::Reply& reply) {
   return Certainty::kUnknown;  // a code of a later release
 }
 
+bool IsLackOfOneNode(const server::Reply& reply) {
+  const server::Error* const error = ErrorIn(reply);
+  return error != nullptr &&
+         (error->reason == Reason::kCompacted || error->reason == Reason::kBehind);
+}
+
 bool IsForgotten(const server::Reply& reply) {
   const server::Error* const error = ErrorIn(reply);
   return error != nullptr && error->code == ErrorCode::kIndefinite &&

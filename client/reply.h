@@ -38,6 +38,8 @@ enum class Certainty {
   kUnknown,   // it may have taken effect, or may still do so
 };
 Certainty CertaintyOf(const server::Reply& reply);
+// Returns true if this node lacks what a read needs, while another one may have it.
+bool IsLackOfOneNode(const server::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
 bool IsForgotten(const server::Reply& reply);
 

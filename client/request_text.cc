@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/token.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/json/excerpt.h"
@@ -14,6 +15,52 @@
 
 namespace tidemark::client {
 namespace {
+
+// The level that has brought versions, expiry, scans, changes and bounds.
+constexpr uint32_t kStoreLevel = 2;
+
+std::optional<Duration> DurationOf(std::optional<std::chrono::milliseconds> time) {
+  constexpr int64_t kMostMs = INT64_MAX / 1000;  // the node refuses far less
+  if (!time) return std::nullopt;
+  return Duration::Millis(std::clamp<int64_t>(time->count(), -kMostMs, kMostMs));
+}
+
+std::optional<server::IfBehind> ChoiceOf(std::optional<IfBehind> choice) {
+  if (!choice) return std::nullopt;
+  switch (*choice) {
+    case IfBehind::kWait:
+      break;
+    case IfBehind::kRedirect:
+      return server::IfBehind::kRedirect;
+    case IfBehind::kFail:
+      return server::IfBehind::kFail;
+  }
+  return server::IfBehind::kWait;
+}
+
+server::ReadBounds BoundsOf(const auto& read) {
+  return {DurationOf(read.max_staleness), ChoiceOf(read.if_behind)};
+}
+
+template <typename Key>
+std::string TextOrNone(const std::optional<Key>& key) {
+  return key ? Json(*key).text() : "";
+}
+
+bool NeedsStore(const Write& write) { return write.if_index || write.ttl; }
+bool NeedsStore(const Cas& /*cas*/) { return false; }
+bool NeedsStore(const Delete& deletion) { return deletion.if_index.has_value(); }
+bool NeedsStore(const Txn& txn) {
+  return std::any_of(txn.operations.begin(), txn.operations.end(),
+                     [](const Operation& one) { return one.f == "if_index"; });
+}
+bool NeedsStore(const ChangeMember& /*change*/) { return false; }
+bool NeedsStore(const Read& read) { return read.meta; }
+bool NeedsStore(const RywRead& read) { return read.meta || read.max_staleness || read.if_behind; }
+
+uint32_t LevelFor(const auto& request) {
+  return std::visit([](const auto& one) { return NeedsStore(one); }, request) ? kStoreLevel : 0;
+}
 
 kv::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
   using Kind = kv::ChangeMember::Kind;
@@ -37,12 +84,19 @@ struct ToOperation {
   std::string* problem;
 
   kv::Operation operator()(const Write& write) const {
-    return kv::Write{write.key.text(), write.value.text()};
+    kv::Write converted{write.key.text(), write.value.text(), {.index = write.if_index}};
+    if (write.ttl) {
+      converted.ttl_ms = static_cast<uint64_t>(write.ttl->count());
+      if (write.ttl->count() < 1) *problem = "ttl must be at least 1 ms";
+    }
+    return converted;
   }
   kv::Operation operator()(const Cas& cas) const {
     return kv::Cas{cas.key.text(), cas.from.text(), cas.to.text(), cas.create_if_not_exists};
   }
-  kv::Operation operator()(const Delete& deletion) const { return kv::Delete{deletion.key.text()}; }
+  kv::Operation operator()(const Delete& deletion) const {
+    return kv::Delete{deletion.key.text(), {.index = deletion.if_index}};
+  }
   kv::Operation operator()(const Txn& txn) const {
     const auto names = kv::kTxnOpKinds.words().names;
     kv::Txn converted;
@@ -74,17 +128,42 @@ struct ToOperation {
 };
 
 server::RequestBody ToRequest(const Read& read, const SessionState& /*session*/) {
-  return server::ReadRequest{read.key.text()};
+  return server::ReadRequest{read.key.text(), read.meta};
 }
 
 server::RequestBody ToRequest(const RywRead& read, const SessionState& session) {
   const raft::Index index(read.index.value_or(session.last_write_index()));
-  server::RywReadRequest request{read.key.text(), index, read.prefer_follower, {}, read.explain};
-  constexpr int64_t kMostMs = INT64_MAX / 1000;  // the node refuses far less
-  if (read.max_wait) {
-    request.max_wait = Duration::Millis(std::clamp(read.max_wait->count(), -kMostMs, kMostMs));
-  }
-  return request;
+  return server::RywReadRequest{
+      read.key.text(), index,     read.prefer_follower, DurationOf(read.max_wait),
+      read.explain,    read.meta, BoundsOf(read)};
+}
+
+Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
+  const server::ScanRequest request{
+      .scan = {.prefix = TextOrNone(scan.prefix),
+               .start = TextOrNone(scan.start),
+               .end = TextOrNone(scan.end),
+               .after = TextOrNone(scan.after),
+               .limit = count_only ? kv::kDefaultPageLimit : scan.limit,
+               .reverse = scan.reverse,
+               .keys_only = scan.keys_only && !count_only,
+               .count_only = count_only,
+               .meta = scan.meta && !count_only},
+      .last_write_index = raft::Index(session->last_write_index()),
+      .prefer_follower = scan.prefer_follower,
+      .max_wait = DurationOf(scan.max_wait),
+      .bounds = BoundsOf(scan)};
+  return {.body = wire::RequestText(request), .session = session, .level = kStoreLevel};
+}
+
+// A session's text will do, unless it has several tokens. Nodes judge a position as one token.
+std::optional<Token> PositionIn(const std::string& text, std::string* problem) {
+  if (text.empty()) return std::nullopt;
+  const absl::StatusOr<Seen> seen = ParseToken(text);
+  if (seen.ok() && seen->tokens.size() == 1) return seen->tokens.front();
+  *problem = Concat("since must be one token, such as a scan or the last changes gave: ",
+                    seen.ok() ? "this text has several" : std::string(seen.status().message()));
+  return std::nullopt;
 }
 
 // A read at an explicit index sends no session; the session still takes in what its reply shows.
@@ -97,7 +176,7 @@ bool IsByIndexAlone(const ReadRequest& request) {
 }  // namespace
 
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
-  Call call{.is_write = true, .session = session};
+  Call call{.is_write = true, .session = session, .level = LevelFor(request)};
   call.body = wire::RequestText(
       server::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
   return call;
@@ -107,7 +186,31 @@ Call CallOf(const ReadRequest& request, SessionState* session) {
   const auto convert = [session](const auto& read) { return ToRequest(read, *session); };
   return {.body = wire::RequestText(std::visit(convert, request)),
           .session = session,
-          .shows_token = !IsByIndexAlone(request)};
+          .shows_token = !IsByIndexAlone(request),
+          .level = LevelFor(request)};
+}
+
+Call CallOf(const Scan& request, SessionState* session) {
+  return ScanCall(request, /*count_only=*/false, session);
+}
+
+Call CountingCallOf(const Scan& request, SessionState* session) {
+  return ScanCall(request, /*count_only=*/true, session);
+}
+
+Call CallOf(const Changes& request, SessionState* session) {
+  constexpr Duration kLongestWait = Duration::Millis(60'000);  // after which a node answers anyway
+  Call call{.session = session, .level = kStoreLevel};
+  call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kLongestWait);
+  call.body = wire::RequestText(
+      server::ChangesRequest{.watch = {.key = TextOrNone(request.key),
+                                       .prefix = TextOrNone(request.prefix),
+                                       .since = PositionIn(request.since, &call.problem),
+                                       .limit = request.limit,
+                                       .keys_only = request.keys_only},
+                             .last_write_index = raft::Index(session->last_write_index()),
+                             .bounds = BoundsOf(request)});
+  return call;
 }
 
 Call CallOf(const Fate& request, SessionState* session) {

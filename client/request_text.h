@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_CLIENT_REQUEST_TEXT_H_
 #define TIDEMARK_CLIENT_REQUEST_TEXT_H_
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -11,11 +12,20 @@
 
 namespace tidemark::client {
 
+// How long one request of a watcher waits. Only after that, silence shows that its node hangs.
+inline constexpr std::chrono::milliseconds kWatchPoll{2'000};
+// Without a bound, a watcher would take a node that is cut off for a quiet cluster.
+inline constexpr std::chrono::milliseconds kWatchStaleness{5'000};
+
 // Return calls of `session` that only lack their plan. With `wait`, a ChangeMember is answered when
 // it is carried out.
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait = false);
 Call CallOf(const ReadRequest& request, SessionState* session);
 Call CallOf(const Fate& request, SessionState* session);
+Call CallOf(const Scan& request, SessionState* session);
+Call CallOf(const Changes& request, SessionState* session);
+// Counts the keys of a scan, or those of its first part.
+Call CountingCallOf(const Scan& request, SessionState* session);
 
 // Nodes ignore a session in these.
 std::string TextOf(const ListMembers& request);

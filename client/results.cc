@@ -7,9 +7,11 @@
 #include <variant>
 
 #include "client/reply.h"
+#include "client/token.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "protocol/command_fields.h"
+#include "protocol/reply_words.h"
 #include "protocol/requests.h"
 
 namespace tidemark::client {
@@ -47,9 +49,21 @@ std::string TextOf(const AttemptsResult& result, const EndpointWords& words) {
   return problems.empty() ? text : Concat(text, " (", problems, ")");
 }
 
+std::optional<Json> JsonOrNone(const std::string& text) {
+  return text.empty() ? std::nullopt : std::optional(Json::FromText(text));
+}
+
 Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
                   std::string_view without_reply) {
-  if (result.reply) return {KindOf(result.reply->typed), TextOf(result, words)};
+  if (result.reply) {
+    Failure failure{KindOf(result.reply->typed), TextOf(result, words)};
+    if (const server::Error* const error = ErrorIn(result.reply->typed)) {
+      if (error->reason) failure.reason = wire::Spelled(*error->reason);
+      failure.key = JsonOrNone(error->key);
+      failure.mod_index = error->mod_index;
+    }
+    return failure;
+  }
   const bool denied =
       std::any_of(result.problems.begin(), result.problems.end(),
                   [](const Problem& one) { return one.kind == Problem::Kind::kDenied; });
@@ -78,6 +92,25 @@ std::optional<Role> RoleOf(std::optional<MemberRole> role) {
 
 std::string ServerOf(const server::Served& served) {
   return std::visit([](const auto& by) { return by.served_by; }, served);
+}
+
+std::optional<Meta> MetaOf(const std::optional<kv::KeyMeta>& told) {
+  if (!told) return std::nullopt;
+  Meta meta{told->mod_index, std::nullopt};
+  if (told->ttl_ms) meta.ttl = std::chrono::milliseconds(*told->ttl_ms);
+  return meta;
+}
+
+Change::Kind HappeningOf(kv::Change::Kind kind) {
+  switch (kind) {
+    case kv::Change::Kind::kWrite:
+      break;
+    case kv::Change::Kind::kDelete:
+      return Change::Kind::kDelete;
+    case kv::Change::Kind::kExpire:
+      return Change::Kind::kExpire;
+  }
+  return Change::Kind::kWrite;
 }
 
 // Returns the reply that has decided the request, if it is of this type; otherwise null.
@@ -125,16 +158,53 @@ ReadResult ToReadResult(const CallResult& result, const EndpointWords& words) {
   const auto* const error = Answer<server::Error>(attempts);
   if (const auto* read = Answer<server::ReadOk>(attempts)) {
     ok.value = Json::FromText(read->value);
+    ok.meta = MetaOf(read->meta);
   } else if (const auto* ryw = Answer<server::RywReadOk>(attempts)) {
     ok.value = Json::FromText(ryw->value);
     ok.served_by = ServerOf(ryw->served);
+    ok.meta = MetaOf(ryw->meta);
   } else if (error != nullptr && error->code == server::ErrorCode::kKeyMissing) {
     if (error->served) ok.served_by = ServerOf(*error->served);
+    if (error->mod_index) ok.meta = Meta{};
   } else {
     return ToFailure(attempts, words, "");
   }
   if (const wire::Json* why = attempts.reply->body.Find("explain")) {
     ok.explanation = why->Canonical();
+  }
+  return ok;
+}
+
+ScanResult ToScanResult(const CallResult& result, const EndpointWords& words) {
+  const auto* const told = Answer<server::ScanOk>(result.attempts);
+  if (told == nullptr) return ToFailure(result.attempts, words, "");
+  ScanOk ok{{},
+            JsonOrNone(told->page.next),
+            told->since.index,
+            ToText(told->since),
+            ServerOf(told->served)};
+  ok.items.reserve(told->page.items.size());
+  for (const kv::PageItem& item : told->page.items) {
+    ok.items.push_back({Json::FromText(item.key), JsonOrNone(item.value), MetaOf(item.meta)});
+  }
+  return ok;
+}
+
+CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words) {
+  const auto* const told = Answer<server::ScanOk>(result.attempts);
+  if (told == nullptr) return ToFailure(result.attempts, words, "");
+  return Counted{told->page.count, JsonOrNone(told->page.next), told->since.index};
+}
+
+ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words) {
+  if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
+  const auto* const told = Answer<server::ChangesOk>(result.attempts);
+  if (told == nullptr) return ToFailure(result.attempts, words, "");
+  ChangesOk ok{{}, ToText(told->page.since), told->page.complete, ServerOf(told->served)};
+  ok.changes.reserve(told->page.changes.size());
+  for (const kv::Change& change : told->page.changes) {
+    ok.changes.push_back({change.index, HappeningOf(change.kind), Json::FromText(change.key),
+                          JsonOrNone(change.value)});
   }
   return ok;
 }

@@ -2,6 +2,10 @@
 #ifndef TIDEMARK_CLIENT_RESULTS_H_
 #define TIDEMARK_CLIENT_RESULTS_H_
 
+#include <cstdint>
+#include <optional>
+#include <variant>
+
 #include "client/client.h"
 #include "client/core.h"
 #include "client/describe.h"
@@ -13,6 +17,17 @@ ReadResult ToReadResult(const CallResult& result, const EndpointWords& words);
 FateResult ToFateResult(const CallResult& result, const EndpointWords& words);
 MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words);
 TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words);
+ScanResult ToScanResult(const CallResult& result, const EndpointWords& words);
+ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words);
+
+// One part of a count. `next` and `index` are as those of ScanOk.
+struct Counted {
+  uint64_t count = 0;
+  std::optional<Json> next;
+  uint64_t index = 0;
+};
+using CountedResult = std::variant<Counted, Failure>;
+CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words);
 
 }  // namespace tidemark::client
 

@@ -30,8 +30,10 @@ void SessionState::Known::Add(const Seen& seen) {
 }
 
 // Merge relies on the index being larger: two processes cannot give up two tokens for each other.
-void SessionState::Known::GiveUp(const Token& proved, const Token& by) {
-  if (proved.cluster == by.cluster && proved.index < by.index) std::erase(tokens, proved);
+void SessionState::Known::GiveUp(const Token& proved, const Token& by, bool accepts_restored) {
+  if (MaySucceed(by, proved) && (accepts_restored || by.cluster == proved.cluster)) {
+    std::erase(tokens, proved);
+  }
 }
 
 uint64_t SessionState::last_write_index() const {
@@ -50,20 +52,21 @@ std::optional<Seen> SessionState::seen() const {
   return Seen(known_.tokens, known_.last_write_index);
 }
 
-void SessionState::Observe(const server::Reply& reply, const std::optional<Token>& sent) {
+void SessionState::Observe(const server::Reply& reply, const std::optional<Token>& sent,
+                           bool accepts_restored) {
   if (!HasSeenTheState(reply)) return;
   const std::optional<Token>& token = reply.session;
   const std::lock_guard lock(mutex_);
   known_.last_write_index = std::max(known_.last_write_index, CommitIndexIn(reply));
   if (!token) return;
-  if (sent) known_.GiveUp(*sent, *token);
+  if (sent) known_.GiveUp(*sent, *token, accepts_restored);
   known_.Add(std::vector{*token});
 }
 
-void SessionState::Unite(const std::vector<Token>& tokens) {
+void SessionState::Unite(const std::vector<Token>& tokens, bool accepts_restored) {
   const std::lock_guard lock(mutex_);
   known_.Add(tokens);
-  for (const Token& token : tokens) known_.GiveUp(token, tokens.back());
+  for (const Token& token : tokens) known_.GiveUp(token, tokens.back(), accepts_restored);
 }
 
 // Puts aside what is known of the clusters that `other` does not name, and brings back the rest.

@@ -30,9 +30,11 @@ class SessionState {
   // Takes in a reply. Replies may come in any order: what was seen never becomes less. A refusal
   // changes nothing, since a session that is refused must not adopt the history that refused it.
   // `sent` is the token that the request contained, for which the reply's token now stands.
-  void Observe(const server::Reply& reply, const std::optional<Token>& sent);
+  // If the request has accepted a restored cluster, that may be a token of another cluster.
+  void Observe(const server::Reply& reply, const std::optional<Token>& sent,
+               bool accepts_restored = false);
   // Nodes have judged that these tokens, ordered by index, belong to one history.
-  void Unite(const std::vector<Token>& tokens);
+  void Unite(const std::vector<Token>& tokens, bool accepts_restored = false);
 
   // Continues the session with what another one has seen, too. What this one has seen of other
   // clusters is put aside until a token of theirs is taken over. Returns false if that adds
@@ -55,7 +57,7 @@ class SessionState {
     uint64_t index() const;
     void Add(const std::vector<Token>& more);
     void Add(const Seen& seen);
-    void GiveUp(const Token& proved, const Token& by);
+    void GiveUp(const Token& proved, const Token& by, bool accepts_restored);
   };
 
   void TurnTo(const Seen& other);

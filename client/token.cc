@@ -51,6 +51,11 @@ bool AreOfOneTerm(const Token& a, const Token& b) {
   return a.cluster == b.cluster && a.term == b.term && a.stamp == b.stamp;
 }
 
+bool MaySucceed(const Token& later, const Token& earlier) {
+  constexpr uint64_t kSkippedByRestore = uint64_t{1} << 32;
+  return later.index >= earlier.index + (later.cluster == earlier.cluster ? 1 : kSkippedByRestore);
+}
+
 Seen::Seen(std::vector<Token> proofs, uint64_t up_to) {
   TM_ASSERT(!proofs.empty());
   std::sort(proofs.begin(), proofs.end(), [](const Token& a, const Token& b) {

@@ -26,6 +26,10 @@ using Token = kv::Session;
 // the token with the larger index then proves the other one, too.
 bool AreOfOneTerm(const Token& a, const Token& b);
 
+// Whether a session that goes on can have given up `earlier` for `later`: that is a newer token of
+// the same cluster, or may be of one that was restored from it.
+bool MaySucceed(const Token& later, const Token& earlier);
+
 // What a session has seen, for another one that continues it.
 struct Seen {
   Seen(const Token& proof, uint64_t up_to = 0)
