@@ -18,12 +18,11 @@ namespace tidemark::kv {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Session> session) {
-  auto& [cluster, index, term, stamp, accepts_restored] = session;
+  auto& [cluster, index, term, stamp] = session;
   visit.Identity("cluster", cluster);
   visit.Count("index", index, 1);
   visit.Count("term", term, 1);
   visit.Bits("stamp", stamp);
-  if constexpr (!OfClients<Visitor>) DescribeAddedFlag(visit, "accepts_restored", accepts_restored);
 }
 
 // Why a session is refused. No message contains kHolds.

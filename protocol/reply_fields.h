@@ -196,9 +196,12 @@ void Describe(Visitor& visit, Given<Visitor, ChangesOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, BackupOk> ok) {
-  auto& [covers, bytes] = ok;
+  auto& [covers, bytes, checksum, offset, data] = ok;
   visit.Object("covers", covers);
   visit.Count("bytes", bytes);
+  visit.Bits("checksum", checksum);
+  visit.Count("offset", offset);
+  visit.OptionalText("data", data);
 }
 
 template <typename Visitor>

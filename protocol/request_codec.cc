@@ -274,6 +274,8 @@ server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked
   server::ClientRequest request{{std::string(client), msg_id}};
   type.decode(body, &request.body);
   RefuseWhatHasNoEffect(type, body);
+  const Checked accept_restored = body.Field("accept_restored");
+  if (accept_restored.present()) request.accept_restored = accept_restored.Bool();
   const Checked session = body.Field("session");
   if (!session.present() || (type.traits & kTakesSession) == 0) return request;
   request.from.in_session = true;
@@ -328,6 +330,7 @@ std::string RequestLine(const raft::NodeId& node, const server::ClientRequest& r
   message.Integer("msg_id", request.from.request);
   WriteRequestBody(request.body, &message);
   if (request.from.in_session) AppendClientSession(request.session, message.Begin("session"));
+  if (request.accept_restored) message.Bool("accept_restored", true);
   message.Close();
   message.Close();
   return line;

@@ -161,8 +161,14 @@ template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, StatusRequest> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, MembersRequest> /*no fields*/) {}
+
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, BackupRequest> /*no fields*/) {}
+void Describe(Visitor& visit, Given<Visitor, BackupRequest> backup) {
+  auto& [checksum, offset] = backup;
+  DescribeOptional(visit, "checksum", checksum, AsBits{});
+  if (Says(visit, "offset", offset != 0)) visit.Count("offset", offset);
+  if (offset != 0 && !checksum) visit.Refuse("offset", "0 without a checksum");
+}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, EchoRequest> echo) {

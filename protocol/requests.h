@@ -89,8 +89,11 @@ struct ChangesRequest {
   bool operator==(const ChangesRequest&) const = default;
 };
 
-// Asks for a snapshot that includes all writes that were acknowledged before.
+// Asks for a piece of a snapshot's file. Without `checksum` it is the first piece of one that
+// includes all writes that were acknowledged before.
 struct BackupRequest {
+  std::optional<uint64_t> checksum;  // from the reply with the first piece
+  uint64_t offset = 0;
   bool operator==(const BackupRequest&) const = default;
 };
 
@@ -123,6 +126,8 @@ struct ClientRequest {
   // What the client has seen; nullopt if it has seen nothing yet (`"session": {}`) or has no
   // session.
   std::optional<kv::Session> session;
+  // The client can go on with a token of a cluster that was restored from that of its tokens.
+  bool accept_restored = false;
 };
 
 // --- Replies ------------------------------------------------------------------------------------
@@ -260,8 +265,11 @@ struct ChangesOk {
   bool operator==(const ChangesOk&) const = default;
 };
 struct BackupOk {
-  kv::Session covers;  // the state in the snapshot
-  uint64_t bytes = 0;
+  kv::Session covers;     // the state in the snapshot
+  uint64_t bytes = 0;     // of the whole file
+  uint64_t checksum = 0;  // the same; XXH3
+  uint64_t offset = 0;
+  std::string data;  // in Base64
   bool operator==(const BackupOk&) const = default;
 };
 

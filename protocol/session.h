@@ -19,9 +19,6 @@ struct Session {
   LogIndex index = 0;
   uint64_t term = 0;
   uint32_t stamp = 0;
-  // Only in a request: its client goes on with a token of a cluster that was restored from this
-  // one.
-  bool accepts_restored = false;
   bool operator==(const Session&) const = default;
 };
 

@@ -77,10 +77,11 @@ void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
-  auto& [from, body, session] = request;
+  auto& [from, body, session, accept_restored] = request;
   visit.Object("from", from);
   DescribeAlternative(visit, "type", body, kRequests);
   visit.OptionalObject("session", session);
+  DescribeAddedFlag(visit, "accept_restored", accept_restored);
 }
 
 template <typename Visitor>
