@@ -8,7 +8,10 @@
 namespace tidemark::kv {
 
 History::History(const History* base)
-    : base_(base), cluster_(base->cluster_), runs_hash_(base->runs_hash_) {}
+    : base_(base),
+      cluster_(base->cluster_),
+      runs_hash_(base->runs_hash_),
+      parents_hash_(base->parents_hash_) {}
 
 void History::BeginTerm(LogIndex first, uint64_t term, uint32_t stamp) {
   const TermRun* last = Last();
@@ -16,6 +19,28 @@ void History::BeginTerm(LogIndex first, uint64_t term, uint32_t stamp) {
   TM_ASSERT(last == nullptr || term > last->term);
   runs_.push_back(TermRun{first, term, stamp});
   runs_hash_ = HashStep(HashStep(HashStep(runs_hash_, first), term), stamp);
+}
+
+void History::AddParent(const Parent& parent) {
+  TM_ASSERT(base_ == nullptr);
+  parents_.push_back(parent);
+  parents_hash_ = HashStep(HashStep(parents_hash_, parent.cluster), parent.last);
+}
+
+bool History::Skipped(LogIndex index) const {
+  return std::ranges::any_of(parents(), [index](const Parent& parent) {
+    return index > parent.last && index - parent.last <= kSkippedByRestore;
+  });
+}
+
+Session History::Inherit(Session session) const {
+  if (session.cluster == cluster_) return session;
+  const auto parent = std::ranges::find(parents(), session.cluster, &Parent::cluster);
+  if (parent == parents().end()) return session;
+  session.cluster = cluster_;
+  // However far the parent has gone on, its session must not name an entry of a successor.
+  session.index = std::min(session.index, parent->last + kSkippedByRestore);
+  return session;
 }
 
 const std::vector<TermRun>& History::terms() const {
@@ -32,13 +57,15 @@ Session History::At(LogIndex index) const {
 Verdict History::Judge(const Session& session, LogIndex end) const {
   if (session.cluster != cluster_) return Verdict::kOtherCluster;
   if (session.index > end) return Verdict::kFromFuture;
+  if (Skipped(session.index)) return Verdict::kLostHistory;
   const TermRun* run = RunAt(session.index);
   const bool stands = run != nullptr && run->term == session.term && run->stamp == session.stamp;
   return stands ? Verdict::kHolds : Verdict::kLostHistory;
 }
 
 uint64_t History::Hash(uint64_t seed) const {
-  return HashFinish(HashStep(HashStep(seed, runs_hash_), cluster_));
+  // Without parents it must be the hash that earlier releases compute.
+  return HashFinish(HashStep(HashStep(seed, runs_hash_ ^ parents_hash_), cluster_));
 }
 
 const TermRun* History::RunAt(LogIndex index) const {

@@ -12,6 +12,9 @@
 
 namespace tidemark::kv {
 
+// A restore skips so many indexes behind its backup, because the lost history has used them.
+inline constexpr LogIndex kSkippedByRestore = LogIndex{1} << 32;
+
 class History {
  public:
   History() = default;
@@ -23,10 +26,19 @@ class History {
   void BeginTerm(LogIndex first, uint64_t term, uint32_t stamp);
   // A configuration of `cluster` was applied.
   void SetCluster(uint32_t cluster) { cluster_ = cluster; }
+  // This history continues a backup of `parent`. REQUIRES: this is not a fork.
+  void AddParent(const Parent& parent);
 
   uint32_t cluster() const { return cluster_; }
   // All terms in order. REQUIRES: this is not a fork.
   const std::vector<TermRun>& terms() const;
+  // The oldest first. Their terms are among those above.
+  const std::vector<Parent>& parents() const { return base_ ? base_->parents_ : parents_; }
+  // Whether a restore has skipped `index`: who has seen it has seen what is lost.
+  bool Skipped(LogIndex index) const;
+  // Returns what a parent's session claims in the name of this cluster, so that Judge accepts it
+  // exactly if the backup covered it. Any other session is returned as it is.
+  Session Inherit(Session session) const;
   // No term has begun yet, so there are no sessions.
   bool empty() const { return Last() == nullptr; }
   // The session of a client that has seen everything up to `index`, which must have been applied.
@@ -50,6 +62,8 @@ class History {
   uint32_t cluster_ = 0;
   std::vector<TermRun> runs_;
   uint64_t runs_hash_ = 0;
+  std::vector<Parent> parents_;
+  uint64_t parents_hash_ = 0;
 };
 
 }  // namespace tidemark::kv

@@ -69,6 +69,7 @@ absl::Status StateBuilder::Take(const StateHead& head) {
 }
 
 absl::Status StateBuilder::TakeTerms(const StateHead& head) {
+  for (const Parent& parent : head.parents) machine_->history_.AddParent(parent);
   TermRun last;
   for (const TermRun& run : head.terms) {
     if (run.first <= last.first || run.term <= last.term) {

@@ -53,6 +53,7 @@ StateHead StateMachine::Head() const {
   head.limits = limits_;
   head.membership = membership_;
   head.terms = history_.terms();
+  head.parents = history_.parents();
   head.writers = writers_.nodes().size() + writers_.clients().size();
   head.outcomes = writers_.nodes().outcomes() + writers_.clients().outcomes();
   head.keys = data_.size();

@@ -95,6 +95,12 @@ void StateMachine::ConfigureMembers(LogIndex index, std::vector<WantedMember> me
   SetMembership(std::move(membership));
 }
 
+void StateMachine::BecomeParent(LogIndex last) {
+  TM_ASSERT(!copying_ && last >= last_applied_);
+  history_.AddParent({history_.cluster(), last});
+  writers_ = Writers(WriterLimits());
+}
+
 void StateMachine::SetMembership(Membership membership) {
   membership_hash_ = membership == Membership() ? 0 : HashMembership(membership);
   membership_ = std::move(membership);

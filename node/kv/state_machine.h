@@ -51,6 +51,9 @@ class StateMachine {
   // The configuration at `index`, the last one that was passed to Configure, has these members,
   // sorted by name. If it `founds` a cluster, they become its membership.
   void ConfigureMembers(LogIndex index, std::vector<WantedMember> members, bool founds);
+  // This state is a backup's, which ends at `last`, and a new cluster is to go on from it. Makes
+  // its cluster a parent, and forgets all writers.
+  void BecomeParent(LogIndex last);
 
   // The value of `key` (canonical text), or nullopt if the key is missing. Valid until the next
   // call of a non-const function.

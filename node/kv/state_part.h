@@ -22,6 +22,13 @@ struct TermRun {  // consecutive entries of one term
   bool operator==(const TermRun&) const = default;
 };
 
+// A cluster from whose backup this one descends. The backup ended at `last`.
+struct Parent {
+  uint32_t cluster = 0;
+  LogIndex last = 0;
+  bool operator==(const Parent&) const = default;
+};
+
 struct StateHead {
   LogIndex last_applied = 0;
   uint32_t cluster = 0;
@@ -32,6 +39,7 @@ struct StateHead {
   uint64_t outcomes = 0;
   uint64_t keys = 0;
   uint64_t hash = 0;  // StateMachine::Hash of the whole state
+  std::vector<Parent> parents;
   bool operator==(const StateHead&) const = default;
 };
 

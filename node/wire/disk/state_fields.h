@@ -29,8 +29,16 @@ void Describe(Visitor& visit, Given<Visitor, TermRun> run) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Parent> parent) {
+  auto& [cluster, last] = parent;
+  visit.Identity("cluster", cluster);
+  visit.Count("last", last, 1);
+}
+
+template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
-  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash] = head;
+  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash, parents] =
+      head;
   visit.Count("last_applied", last_applied, 0, kAnyNumber);
   visit.IdentityOrNull("cluster", cluster);
   visit.Object("limits", limits);
@@ -40,6 +48,7 @@ void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
   visit.Count("outcomes", outcomes, 0, kAnyNumber);
   visit.Count("keys", keys, 0, kAnyNumber);
   visit.Bits("hash", hash);
+  if (visit.Has("parents", !parents.empty())) visit.List("parents", parents, 1, SIZE_MAX);
 }
 
 template <typename Visitor>
