@@ -152,6 +152,16 @@ void DescribeLimits(CLI::App* app, NodeFlags* flags) {
                   "further ones get error 11 and a time to try again")
       ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
       ->capture_default_str();
+  app->add_option("--max-waiting-changes", flags->max_waiting_changes,
+                  "how many requests for changes may wait; further ones get error 11 and a time to "
+                  "try again")
+      ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
+      ->capture_default_str();
+  app->add_option("--change-history-bytes", flags->change_history_bytes,
+                  "how much memory the latest changes may use; a client that asks for older ones "
+                  "must scan again")
+      ->check(CLI::Range(size_t{1'024}, size_t{1} << 40))
+      ->capture_default_str();
   app->add_option("--max-line-bytes", flags->max_line_bytes,
                   "the longest message that a new cluster accepts from a client. The log records "
                   "this limit and the next three when the cluster is bootstrapped, and they never "
@@ -240,6 +250,8 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.request_timeout = Duration::Millis(flags.request_timeout_ms);
   options.max_open_bytes = flags.max_open_bytes;
   options.max_waiting_reads = flags.max_waiting_reads;
+  options.max_waiting_changes = flags.max_waiting_changes;
+  options.change_history_bytes = flags.change_history_bytes;
   LimitLog(flags.snapshot_log_bytes, &options);
   return options;
 }

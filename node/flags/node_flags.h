@@ -34,6 +34,8 @@ struct NodeFlags {
   int64_t request_timeout_ms = 10'000;
   size_t max_open_bytes = server::Options().max_open_bytes;
   size_t max_waiting_reads = server::Options().max_waiting_reads;
+  size_t max_waiting_changes = server::Options().max_waiting_changes;
+  size_t change_history_bytes = server::Options().change_history_bytes;
   uint64_t max_line_bytes = Limits().line;
   // Defaults: see LimitsOf.
   std::optional<uint64_t> max_key_bytes;

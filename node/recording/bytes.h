@@ -15,7 +15,7 @@ namespace tidemark::recording {
 
 // Returns the version of the messages in recordings of this format. The other fields that came with
 // a format go by that version, too.
-constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : 2; }
+constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : (format == 4 ? 2 : 3); }
 
 class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
  public:

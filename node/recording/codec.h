@@ -23,7 +23,7 @@ namespace tidemark::recording {
 
 // Increase this number whenever a description changes that this folder uses, except by a new
 // alternative or by DescribeAdded (protocol/client_fields.h).
-inline constexpr uint32_t kFormatVersion = 4;
+inline constexpr uint32_t kFormatVersion = 5;
 // Recordings from this format on can be read. A `format` below is that of the file.
 inline constexpr uint32_t kOldestFormat = 3;
 

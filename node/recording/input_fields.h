@@ -58,6 +58,7 @@ constexpr Word WordOf(const PieceWritten*) { return {11, "piece_written"}; }
 constexpr Word WordOf(const SnapshotReceived*) { return {12, "snapshot_installed"}; }
 constexpr Word WordOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
 constexpr Word WordOf(const Stopping*) { return {14, "stopping"}; }
+constexpr Word WordOf(const Draining*) { return {15, "draining"}; }
 inline constexpr Alternatives<Input> kInputs([](const auto* input) { return WordOf(input); });
 
 template <typename Visitor>
@@ -66,6 +67,8 @@ template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, SliceAccepted> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, Stopping> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, Given<Visitor, Draining> /*no fields*/) {}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {

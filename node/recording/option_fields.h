@@ -63,8 +63,9 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Options> options) {
   auto& [raft, bootstrap_delay, bootstrap_after, reads_in_order, follower_wait, request_timeout,
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
-         applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, snapshot_log_bytes,
-         audit_interval, proved_reads, request_catch_up] = options;
+         applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
+         change_history_bytes, snapshot_log_bytes, audit_interval, proved_reads, request_catch_up] =
+      options;
   visit.Object("raft", raft);
   AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
   DescribeOptional(visit, "bootstrap_after", bootstrap_after, AsMicros{});
@@ -82,6 +83,9 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   AsMicros{}(visit, "audit_interval", audit_interval);
   visit.Bool("proved_reads", proved_reads);
   visit.Bool("request_catch_up", request_catch_up);
+  if (!HasVersion(visit, 3)) return;
+  visit.Bits("max_waiting_changes", max_waiting_changes);
+  visit.Bits("change_history_bytes", change_history_bytes);
 }
 
 template <typename Visitor>

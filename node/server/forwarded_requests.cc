@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
 #include "node/kv/command_bytes.h"
+#include "node/server/reads/listing.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/replies.h"
 
@@ -65,8 +66,14 @@ bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
 }  // namespace
 
 ForwardedRequests::ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log,
-                                     ReadIndexPort* read_index)
-    : node_(*node), peers_(*peers), log_(*log), read_index_(*read_index) {}
+                                     ReadIndexPort* read_index, Freshness* freshness,
+                                     const ChangeHistory* history)
+    : node_(*node),
+      peers_(*peers),
+      log_(*log),
+      read_index_(*read_index),
+      freshness_(*freshness),
+      history_(*history) {}
 
 void ForwardedRequests::Asked(const raft::NodeId& from, const Question& question) {
   const Asker asker{from, question.boot_id, question.number};
@@ -186,9 +193,18 @@ void ForwardedRequests::AskedToCatchUp(const Asker& asker, const CatchUpRequest&
 }
 
 void ForwardedRequests::AskedToServe(const Asker& asker, const ForwardRead& ask) {
-  const bool refused = VerdictOn(node_, ask.session) != kv::Verdict::kHolds;
+  const bool refused =
+      VerdictOn(node_, Deciding(node_, ask.session, ask.watch)) != kv::Verdict::kHolds;
+  if (!refused && !IsFreshFor(ask)) return StartRead(asker, ask);
   if (refused || node_.applied() >= ask.need) return ServeOrRefuse(asker, ask);
   StartRead(asker, ask);
+}
+
+// A leader that is cut off does not know that another one leads.
+bool ForwardedRequests::IsFreshFor(const ForwardRead& ask) {
+  if (!ask.max_staleness) return true;
+  freshness_.Expect(*ask.max_staleness);
+  return freshness_.IsFreshAsOf(freshness_.Demanded(*ask.max_staleness));
 }
 
 void ForwardedRequests::StartRead(const Asker& asker, ReadAsk ask) {
@@ -208,7 +224,7 @@ void ForwardedRequests::ForgetGivenUp() {
 }
 
 void ForwardedRequests::ServeOrRefuse(const Asker& asker, const ForwardRead& ask) {
-  const kv::Verdict verdict = VerdictOn(node_, ask.session);
+  const kv::Verdict verdict = VerdictOn(node_, Deciding(node_, ask.session, ask.watch));
   if (verdict != kv::Verdict::kHolds) {
     return Answer(asker, ReadRefused{verdict, node_.applied()});
   }
@@ -218,9 +234,26 @@ void ForwardedRequests::ServeOrRefuse(const Asker& asker, const ForwardRead& ask
     by_need_.emplace(ask.need, std::pair{asker, ask});
     return;
   }
+  // The entry that raises the level is not applied yet. The node asks again.
+  if (ask.needs_level_2() && !node_.has_versions()) return Answer(asker, NotLeader{node_.leader()});
+  if (ask.scan || ask.watch) return ServeListing(asker, ask);
   ReadServed served;
   served.value = node_.state().Get(ask.key);
   served.session = node_.session();
+  if (ask.meta) served.meta = node_.state().MetaOf(ask.key);
+  Answer(asker, std::move(served));
+}
+
+void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask) {
+  size_t work = 0;
+  ReadServed served = ask.scan ? ListKeys(node_, *ask.scan, &work)
+                               : ListChanges(node_, history_, *ask.watch, ask.need, &work);
+  peers_.Spend(work);
+  // An entry is never split, and may have more changes than a message can hold. The node answers
+  // itself when it has caught up.
+  if (ask.watch && AnswerBytes(served) * 3 / 2 > LongestPeerLine(node_.state().limits())) {
+    return Answer(asker, NotLeader{node_.leader()});
+  }
   Answer(asker, std::move(served));
 }
 
@@ -260,12 +293,13 @@ bool ForwardedRequests::Confirmed(uint64_t read_id, raft::Index committed) {
   return true;
 }
 
-void ForwardedRequests::ServeConfirmed(const Asker& asker, const ForwardRead& serve,
+void ForwardedRequests::ServeConfirmed(const Asker& asker, ForwardRead serve,
                                        raft::Index committed) {
   if (serve.need > committed) {
-    return Answer(asker,
-                  ReadRefused{VerdictBeyond(committed, node_.cluster(), serve.session), committed});
+    const Token& token = Deciding(node_, serve.session, serve.watch);
+    return Answer(asker, ReadRefused{VerdictBeyond(committed, node_.cluster(), token), committed});
   }
+  if (serve.max_staleness) serve.need = committed;
   if (node_.applied() >= serve.need) return ServeOrRefuse(asker, serve);
   by_need_.emplace(serve.need, std::pair{asker, serve});
 }

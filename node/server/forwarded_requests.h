@@ -16,13 +16,16 @@
 #include "node/server/outstanding.h"
 #include "node/server/peer_messages.h"
 #include "node/server/ports.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/reads/freshness.h"
 #include "protocol/command.h"
 
 namespace tidemark::server {
 
 class ForwardedRequests {
  public:
-  ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index);
+  ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index,
+                    Freshness* freshness, const ChangeHistory* history);
 
   // Answers the question now or later. A node that does not lead says so; nothing is forwarded
   // twice. A question that is repeated before it is answered (same node, boot id and number) is
@@ -82,14 +85,16 @@ class ForwardedRequests {
   void ForgetWaitingForRoom() { TakeWaitingForRoom(); }
   Write* UnderWay(const raft::Payload& command);
   void AskedToServe(const Asker& asker, const ForwardRead& ask);
+  bool IsFreshFor(const ForwardRead& ask);
   void AskedToCatchUp(const Asker& asker, const CatchUpRequest& ask);
   void HandOver(const Asker& asker, const ForwardTransfer& ask);
   void StartRead(const Asker& asker, ReadAsk ask);
   void ForgetGivenUp();
   // Serves a read after a quorum has confirmed that this node leads and has committed `committed`.
-  void ServeConfirmed(const Asker& asker, const ForwardRead& serve, raft::Index committed);
+  void ServeConfirmed(const Asker& asker, ForwardRead serve, raft::Index committed);
   // Serves a read whose index is applied, or refuses its session.
   void ServeOrRefuse(const Asker& asker, const ForwardRead& ask);
+  void ServeListing(const Asker& asker, const ForwardRead& ask);
   template <typename Result>
   void Answer(const Asker& asker, Result result) {
     waiting_.erase(asker);
@@ -100,6 +105,8 @@ class ForwardedRequests {
   PeerPort& peers_;
   LogPort& log_;
   ReadIndexPort& read_index_;
+  Freshness& freshness_;
+  const ChangeHistory& history_;
 
   // Keyed by the write's id, not by its index in the log: a node that leads twice may have had two
   // entries at one index, and must answer the askers of both. A client may use one id for two

@@ -13,7 +13,7 @@ void CheckState(const Server& server) {
   TM_ASSERT(server.machine().last_applied() <= server.applied().value());
   TM_ASSERT(server.raft().log().base().index <= server.applied());
   const OpenRequests open = server.open_requests();
-  TM_ASSERT((open.all() == 0) == (server.held_bytes() == 0));
+  TM_ASSERT((open.limited() == 0) == (server.held_bytes() == 0));
   // A node that does not trust its state has refused all requests.
   TM_ASSERT(server.sound() || open.all() == 0);
 }

@@ -91,11 +91,13 @@ struct PeerDisconnected {
 // This node is about to stop, and has no more time for the requests of its clients. Each is
 // answered as if its time had passed.
 struct Stopping {};
+// This node will stop when its clients are answered, so no request waits for a change any more.
+struct Draining {};
 
 using Input =
     std::variant<ClientRequest, PeerMessage, PeerConnected, PeerDisconnected, DeadlinePassed,
                  Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes, PieceWritten,
-                 SnapshotReceived, TransferLeadership, Stopping>;
+                 SnapshotReceived, TransferLeadership, Stopping, Draining>;
 
 // --- Output -------------------------------------------------------------------------------------
 

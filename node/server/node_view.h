@@ -12,6 +12,9 @@
 
 namespace tidemark::server {
 
+// From this level on, keys have versions, and nodes know scans, changes and bounds.
+inline constexpr raft::Level kQueryLevel(2);
+
 class NodeView {
  public:
   // All three must outlive this object.
@@ -25,6 +28,10 @@ class NodeView {
   const kv::StateMachine& state() const { return *state_; }
   raft::Index applied() const { return applied_; }
   Time now() const { return now_; }
+  // Whether the state is of kQueryLevel. Only a faulty peer can cause one without a history.
+  bool has_versions() const {
+    return state_->level() >= kQueryLevel.value() && !state_->history().empty();
+  }
 
   const raft::NodeId& self() const { return raft_->self().id; }
   bool leads() const { return raft_->leads(); }

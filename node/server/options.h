@@ -42,6 +42,11 @@ struct Options {
   // The highest number of waiting ryw_reads, and of the bytes that they may take. More are refused.
   size_t max_waiting_reads = 10'000;
   size_t max_waiting_bytes = size_t{16} << 20;
+  // The highest number of requests for changes that wait. Their texts may take max_waiting_bytes
+  // too. They count against no other limit.
+  size_t max_waiting_changes = 16'384;
+  // The memory for the latest changes.
+  size_t change_history_bytes = size_t{16} << 20;
   // A snapshot is taken after this many bytes of applied entries. Zero means never, for a node that
   // cannot store snapshots.
   uint64_t snapshot_log_bytes = 0;

@@ -9,9 +9,11 @@
 #include <utility>
 #include <variant>
 
+#include "common/base/time.h"
 #include "node/raft/messages.h"
 #include "node/raft/types.h"
 #include "protocol/command.h"
+#include "protocol/query.h"
 
 namespace tidemark::server {
 
@@ -28,6 +30,14 @@ struct ForwardRead {
   std::string key;
   raft::Index need;
   std::optional<kv::Session> session;
+  // The rest is sent only in a cluster of level 2.
+  bool meta = false;
+  std::optional<Duration> max_staleness;  // counts back from the question's arrival
+  // One of these may stand in the place of the key. The leader does not wait for a change.
+  std::optional<kv::Scan> scan;
+  std::optional<kv::Watch> watch;
+
+  bool needs_level_2() const { return meta || max_staleness || scan || watch; }
   bool operator==(const ForwardRead&) const = default;
 };
 // Asks the leader to confirm that it leads, and for its commit index (ReadIndex, dissertation
@@ -61,6 +71,13 @@ struct Question {
 struct ReadServed {
   std::optional<std::string> value;    // nullopt if the key is missing
   std::optional<kv::Session> session;  // the state that was read; nullopt if nothing is applied yet
+  // If the question has asked for them:
+  std::optional<kv::KeyMeta> meta;
+  std::optional<kv::Page> page;
+  std::optional<kv::ChangePage> changes;
+  std::optional<raft::Index> compacted;  // instead of `changes`: only those after it are known
+
+  bool needs_level_2() const { return meta || page || changes || compacted; }
   bool operator==(const ReadServed&) const = default;
 };
 struct ReadIndexReply {

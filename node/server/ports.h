@@ -57,6 +57,8 @@ class ReplyPort {
   }
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool said_enough() const { return budget_->spent(); }
+  // Counts work that the size of a reply does not show.
+  void Spend(size_t bytes) { budget_->Spend(bytes); }
 
  private:
   AnswerBudget* const budget_;
@@ -85,6 +87,8 @@ class PeerPort {
   void Send(const raft::NodeId& peer, StateHash hash);
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool said_enough() const { return budget_->spent(); }
+  // Counts work that the size of an answer does not show.
+  void Spend(size_t bytes) { budget_->Spend(bytes); }
 
  private:
   // Not one function that takes a PeerBody: the conversion in the templates above would take the

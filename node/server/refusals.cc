@@ -271,6 +271,53 @@ Error TooManyWaiting(const NodeView& node, raft::Index need, std::optional<Durat
           .retry_after_ms = std::max<int64_t>(1, wait_ms)};
 }
 
+Error TooManyWatchers(const NodeView& node) {
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat("body.max_wait_ms: too many requests for changes wait at ", node.self(),
+                         " (at most ", node.options().max_waiting_changes,
+                         ", --max-waiting-changes, with keys of ", node.options().max_waiting_bytes,
+                         " bytes); nothing was done: try again later, or ask another node"),
+          .reason = Reason::kOverloaded,
+          .retry_after_ms = 1000};
+}
+
+Error Stale(const NodeView& node, Duration bound) {
+  const raft::NodeId& leader = node.leader();
+  std::string why = Concat("it has not caught up with the leader, ", leader, ", in time");
+  if (leader.empty()) why = "it knows no leader";
+  if (node.leads()) why = "it leads, but no majority has confirmed that in time";
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(node.self(), " cannot show that its data is at most ", bound.ToMillis(),
+                         " ms old (max_staleness_ms): ", why,
+                         "; nothing was done: try again, or ask another node"),
+          .reason = Reason::kStale,
+          .leader = leader,
+          .applied_index = node.applied()};
+}
+
+Error Behind(const NodeView& node, raft::Index need) {
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(node.self(), " has applied index ", node.applied().value(),
+                         " and the read needs ", need.value(),
+                         "; if_behind forbids asking the leader, so nothing was done: try again, "
+                         "or ask another node"),
+          .reason = Reason::kBehind,
+          .leader = node.leader(),
+          .applied_index = node.applied(),
+          .need = need};
+}
+
+Error Compacted(const Served& served, raft::Index horizon) {
+  const raft::NodeId& node =
+      std::visit([](const auto& by) -> const raft::NodeId& { return by.served_by; }, served);
+  return {
+      .code = ErrorCode::kPreconditionFailed,
+      .text = Concat("body.since: ", node, " only knows the changes after index ", horizon.value(),
+                     " (--change-history-bytes): scan again, and continue from the position of "
+                     "the first page"),
+      .reason = Reason::kCompacted};
+}
+
 Error RefusedRead(kv::Verdict verdict, const Token& token, raft::Index need,
                   const raft::NodeId& leader, raft::Index committed) {
   Error error{.code = ErrorCode::kPreconditionFailed,

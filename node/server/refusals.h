@@ -45,6 +45,15 @@ Error OfThisTry(Error error, bool has_clients_id);
 // `expected`.
 Error TooManyWaiting(const NodeView& node, raft::Index need, std::optional<Duration> expected);
 
+// The same for a request for changes.
+Error TooManyWatchers(const NodeView& node);
+// The node cannot show that it has all writes that were acknowledged `bound` ago.
+Error Stale(const NodeView& node, Duration bound);
+// The node has not applied `need`, and the read may neither wait any longer nor be redirected.
+Error Behind(const NodeView& node, raft::Index need);
+// The node that has `served` a request for changes only knows those after `horizon`.
+Error Compacted(const Served& served, raft::Index horizon);
+
 // The read's session or last_write_index does not belong to this cluster's history, of which
 // `committed` is known to be committed. `leader` may be empty. REQUIRES: `verdict` is not kHolds.
 Error RefusedRead(kv::Verdict verdict, const Token& token, raft::Index need,

@@ -29,20 +29,22 @@ bool NeedsTrust(const RequestBody& body) {
           [](const ReadRequest&) { return true; }, [](const WriteRequest&) { return true; },
           [](const RywReadRequest&) { return true; }, [](const StatusRequest&) { return false; },
           [](const EchoRequest&) { return false; }, [](const TransferRequest&) { return true; },
-          [](const MembersRequest&) { return true; }},
+          [](const MembersRequest&) { return true; }, [](const ScanRequest&) { return true; },
+          [](const ChangesRequest&) { return true; }, [](const BackupRequest&) { return true; }},
       body);
 }
 
 // Returns whether the request is a write with an id of its client, who may have sent it before.
 bool HasClientsId(const RequestBody& body) {
-  return std::visit(Overloaded{[](const WriteRequest& write) { return write.once.has_value(); },
-                               [](const ReadRequest&) { return false; },
-                               [](const RywReadRequest&) { return false; },
-                               [](const StatusRequest&) { return false; },
-                               [](const EchoRequest&) { return false; },
-                               [](const TransferRequest&) { return false; },
-                               [](const MembersRequest&) { return false; }},
-                    body);
+  return std::visit(
+      Overloaded{
+          [](const WriteRequest& write) { return write.once.has_value(); },
+          [](const ReadRequest&) { return false; }, [](const RywReadRequest&) { return false; },
+          [](const StatusRequest&) { return false; }, [](const EchoRequest&) { return false; },
+          [](const TransferRequest&) { return false; }, [](const MembersRequest&) { return false; },
+          [](const ScanRequest&) { return false; }, [](const ChangesRequest&) { return false; },
+          [](const BackupRequest&) { return false; }},
+      body);
 }
 
 // Empties a vector. Its memory is used again unless that is much.
@@ -120,12 +122,14 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
       storage_(&node_, &consensus_, &out_),
       events_(&out_),
       opening_bits_(start_parameters.secret, start_parameters.identity.boot_id.value()),
+      freshness_(&node_, &others_, &read_index_),
+      history_(options_.change_history_bytes),
       writes_(&node_, &clients_, &others_, &log_, &storage_, &events_, &opening_bits_,
               recovered.writer_number),
       reads_(&node_, &writes_, &clients_, &others_, &read_index_),
-      ryw_reads_(&node_, &clients_, &others_, &read_index_),
+      ryw_reads_(&node_, &clients_, &others_, &read_index_, &freshness_, &history_),
       transfers_(&node_, &clients_, &others_, &log_),
-      forwarded_(&node_, &others_, &log_, &read_index_),
+      forwarded_(&node_, &others_, &log_, &read_index_, &freshness_, &history_),
       snapshots_(&node_, &events_),
       audit_(&node_, &others_, &storage_, &events_) {
   marked_ = static_cast<bool>(recovered.removal.index);
@@ -136,6 +140,7 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
   if (!recovered.snapshot) return;
   node_.set_applied(recovered.snapshot->last_included.index);
   audit_.Replaced(node_.applied(), state_->Hash());
+  history_.BeginAfter(node_.applied().value());
   last_standing_.applied = node_.applied();
 }
 
@@ -165,6 +170,7 @@ void Server::BeginStep(Time now) {
   budget_.BeginStep();
   reads_.BeginStep();
   ryw_reads_.BeginStep();
+  freshness_.BeginStep();
   applied_bytes_ = 0;
   Clear(&out_);
   out_.sequence = sequence_ + 1;  // in case it gets records
@@ -202,7 +208,7 @@ void Server::Handle(ClientRequest& request) {
 }
 
 void Server::Serve(ClientRequest* request, ReadRequest& read) {
-  reads_.Add(std::move(request->from), std::move(read.key), request->session);
+  reads_.Add(std::move(request->from), std::move(read), request->session);
 }
 
 void Server::Serve(ClientRequest* request, WriteRequest& write) {
@@ -229,10 +235,23 @@ void Server::Serve(ClientRequest* request, MembersRequest&) {
   clients_.Reply(std::move(request->from), ListMembers(node_));
 }
 
+void Server::Serve(ClientRequest* request, ScanRequest& scan) {
+  ryw_reads_.Add(std::move(request->from), std::move(scan), request->session);
+}
+
+void Server::Serve(ClientRequest* request, ChangesRequest& changes) {
+  ryw_reads_.Add(std::move(request->from), std::move(changes), request->session);
+}
+
+void Server::Serve(ClientRequest* request, BackupRequest&) {
+  clients_.Reply(std::move(request->from),
+                 Error{.code = ErrorCode::kNotSupported, .text = "this node makes no backups"});
+}
+
 // If no other request is open, one is accepted whatever its size.
 bool Server::Overloads(const ClientRequest& request) const {
   const size_t held = held_bytes();
-  return open_requests().all() >= options_.max_open_requests ||
+  return open_requests().limited() >= options_.max_open_requests ||
          (held > 0 && held + HeldBytes(request) > options_.max_open_bytes);
 }
 
@@ -280,11 +299,13 @@ void Server::Receive(const raft::Header& header, Answer& answer) {
       Overloaded{
           [&](const kv::ApplyResult& applied) { writes_.Answered(number, applied); },
           [&](const CannotAppend& refused) { writes_.CannotAppend(number, refused.obstacle); },
-          [&](const ReadServed& served) { ryw_reads_.Served(number, from, served); },
+          [&](ReadServed& served) { ryw_reads_.Served(number, from, std::move(served)); },
           [&](const ReadRefused& refused) { ryw_reads_.Refused(number, from, refused); },
           [&](const CatchUpReply& reply) { ryw_reads_.CatchUpAnswered(number, from, reply); },
           [&](const ReadIndexReply& confirmed) {
             reads_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
+            freshness_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
+            ryw_reads_.Freshened();
           },
           [&](const TransferRefused&) { transfers_.Refused(number); },
           // The request is repeated when it is due, or when there is another leader.
@@ -325,6 +346,7 @@ void Server::PassDeadlines() {
   if (writes_.deadline() <= now) writes_.PassDeadlines();
   if (reads_.deadline() <= now) reads_.PassDeadlines();
   if (ryw_reads_.deadline() <= now) ryw_reads_.PassDeadlines();
+  if (freshness_.deadline() <= now) freshness_.PassDeadlines();
   if (transfers_.deadline() <= now) transfers_.PassDeadlines();
   if (audit_.deadline() <= now) audit_.PassDeadlines();
   PassBootstrapDeadline();
@@ -334,7 +356,7 @@ void Server::PassDeadlines() {
 // does not, because no write can have happened. With a session it does, because the session must be
 // compared with the cluster's.
 void Server::UpdateBootstrapDeadline() {
-  const bool asked = writes_.size() + reads_.size() + ryw_reads_.in_session() > 0;
+  const bool asked = writes_.size() + reads_.size() + ryw_reads_.need_cluster() > 0;
   const bool wanted = raft_.log().empty() && (asked || options_.bootstrap_after);
   if (!wanted) {
     bootstrap_at_ = Time::Never();
@@ -444,6 +466,7 @@ bool Server::MayApplyMore() const {
 void Server::ServeApplied() {
   if (!sound()) return;
   writes_.Advanced();
+  freshness_.Advanced();
   reads_.Advanced();
   ryw_reads_.Advanced();
   forwarded_.Advanced();
@@ -466,20 +489,36 @@ void Server::Apply(raft::Index index) {
   forwarded_.Applied(*done);
   writes_.Applied(*done);
   if (serving_) reads_.WritesFinished();
+  RecordChanges(done->command.operation);
+}
+
+void Server::RecordChanges(const kv::Operation& operation) {
+  if (!node_.has_versions()) return history_.BeginAfter(node_.applied().value());
+  history_.Add(operation, *state_);
+  Watchers& watchers = ryw_reads_.watchers();
+  if (watchers.HasWaiting()) {
+    for (const auto& change : state_->changed()) watchers.Changed(change.key);
+  }
+  if (!history_.overfull()) return;
+  // A step may apply more than the history holds.
+  ryw_reads_.DecideWoken();
+  history_.Trim();
 }
 
 bool Server::FinishReads() {
   if (confirmed_reads_.empty() && lost_reads_.empty()) return false;
   const auto confirmed = std::exchange(confirmed_reads_, {});
   const auto lost = std::exchange(lost_reads_, {});
-  // Each read belongs to one of three tables. The other two return false.
+  // Each read belongs to one of these. The others return false.
   for (const raft::ConfirmedRead& read : confirmed) {
     reads_.Confirmed(read.id, read.read_index) || ryw_reads_.Confirmed(read.id, read.read_index) ||
-        forwarded_.Confirmed(read.id, read.read_index);
+        forwarded_.Confirmed(read.id, read.read_index) ||
+        freshness_.Confirmed(read.id, read.read_index);
   }
   for (const uint64_t id : lost) {
-    reads_.Lost(id) || ryw_reads_.Lost(id) || forwarded_.Lost(id);
+    reads_.Lost(id) || ryw_reads_.Lost(id) || forwarded_.Lost(id) || freshness_.Lost(id);
   }
+  ryw_reads_.Freshened();
   return true;
 }
 
@@ -491,6 +530,7 @@ bool Server::UpdateLeadership() {
   writes_.LeaderChanged();
   if (options_.bootstrap_after) writes_.OpenAhead();
   reads_.LeaderChanged();
+  freshness_.LeaderChanged();
   ryw_reads_.LeaderChanged();
   transfers_.LeaderChanged();
   return true;
@@ -550,6 +590,8 @@ void Server::Handle(SnapshotReceived& received) {
   TM_ASSERT(applies || !ahead);
   if (!applies) return;
   snapshots_.Abandon(state_.get());
+  ryw_reads_.watchers().WakeAll();
+  history_.BeginAfter(last.value());
   state_ = std::move(received.machine);
   node_.set_state(state_.get());
   node_.set_applied(received.snapshot.last_included.index);
@@ -566,6 +608,8 @@ void Server::Handle(Stopping&) {
   node_.set_stopping();
   writes_.Expire(Time::Never());
   reads_.Expire(Time::Never());
+  ryw_reads_.Drain();
+  ryw_reads_.DecideWoken();
   ryw_reads_.Expire(Time::Never());
   transfers_.Expire(Time::Never());
 }
@@ -592,13 +636,14 @@ void Server::RefuseAll() {
   writes_.Suspend();
   reads_.Suspend();
   ryw_reads_.Suspend();
+  freshness_.Suspend();
   transfers_.Suspend();
   forwarded_.Suspend();
 }
 
 Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
-                  transfers_.deadline(), audit_.deadline(), bootstrap_at_);
+                  freshness_.deadline(), transfers_.deadline(), audit_.deadline(), bootstrap_at_);
 }
 
 }  // namespace tidemark::server

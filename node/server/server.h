@@ -22,6 +22,8 @@
 #include "node/server/node_view.h"
 #include "node/server/options.h"
 #include "node/server/ports.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/reads/freshness.h"
 #include "node/server/reads/pending_reads.h"
 #include "node/server/reads/pending_ryw_reads.h"
 #include "node/server/snapshot_taker.h"
@@ -40,13 +42,16 @@ struct StartParameters {
 
 // How many requests of this node's clients are not answered yet.
 struct OpenRequests {
-  size_t writes = 0;  // opens, fates and txns among them
-  size_t reads = 0;   // linearizable ones
-  size_t ryw_reads = 0;
+  size_t writes = 0;     // opens, fates and txns among them
+  size_t reads = 0;      // linearizable ones
+  size_t ryw_reads = 0;  // scans among them
   size_t transfers = 0;
   size_t changes = 0;  // of the members: they are recorded, and wait for these
+  size_t watches = 0;  // requests for the changes of keys
 
-  size_t all() const { return writes + reads + ryw_reads + transfers + changes; }
+  // Those that count against Options::max_open_requests.
+  size_t limited() const { return writes + reads + ryw_reads + transfers + changes; }
+  size_t all() const { return limited() + watches; }
 };
 
 class Server {
@@ -68,10 +73,15 @@ class Server {
   raft::Index applied() const { return node_.applied(); }
   const raft::NodeId& node_id() const { return raft_.self().id; }
   OpenRequests open_requests() const {
-    return {writes_.size(), reads_.size(), ryw_reads_.size(), transfers_.size(),
-            writes_.waiting_changes()};
+    return {writes_.size(),
+            reads_.size(),
+            ryw_reads_.size(),
+            transfers_.size(),
+            writes_.waiting_changes(),
+            ryw_reads_.watches()};
   }
-  // The approximate memory that these take.
+  const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
+  // The approximate memory that the limited ones take.
   size_t held_bytes() const {
     return writes_.bytes() + reads_.bytes() + ryw_reads_.bytes() + transfers_.bytes();
   }
@@ -104,6 +114,9 @@ class Server {
   void Serve(ClientRequest* request, EchoRequest& echo);
   void Serve(ClientRequest* request, TransferRequest& transfer);
   void Serve(ClientRequest* request, MembersRequest& members);
+  void Serve(ClientRequest* request, ScanRequest& scan);
+  void Serve(ClientRequest* request, ChangesRequest& changes);
+  void Serve(ClientRequest* request, BackupRequest& backup);
   bool Overloads(const ClientRequest& request) const;
   void Handle(PeerMessage& message);
   void Handle(PeerConnected& connected) {
@@ -122,6 +135,7 @@ class Server {
   void Handle(SnapshotReceived& received);
   void Handle(TransferLeadership& transfer);
   void Handle(Stopping&);
+  void Handle(Draining&) { ryw_reads_.Drain(); }
   void Receive(const raft::Header& header, raft::Body& consensus);
   void Receive(const raft::Header& header, Question& question);
   void Receive(const raft::Header& header, Answer& answer);
@@ -142,6 +156,7 @@ class Server {
   bool ApplyCommitted();
   bool MayApplyMore() const;
   void Apply(raft::Index index);
+  void RecordChanges(const kv::Operation& operation);
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();
@@ -177,6 +192,8 @@ class Server {
   EventPort events_;
   OpeningBits opening_bits_;
 
+  Freshness freshness_;
+  ChangeHistory history_;
   PendingWrites writes_;
   PendingReads reads_;
   PendingRywReads ryw_reads_;

@@ -28,6 +28,7 @@ bundled_library(
         ":seen_ids",
         "//common/base",
         "//common/json",
+        "//common/net:clock",
         "//common/text:line_splitter",
         "//common/text:text_file",
         "//node/disk",

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstdio>
 #include <cstring>
 #include <utility>
@@ -16,6 +15,7 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/short_text.h"
+#include "common/net/clock.h"
 #include "node/disk/workers.h"
 #include "node/events/words.h"
 #include "node/storage/files/file_system.h"
@@ -49,7 +49,10 @@ bool NeedsFinishedWrites(const server::RequestBody& body) {
                                [](const server::StatusRequest&) { return true; },
                                [](const server::EchoRequest&) { return true; },
                                [](const server::TransferRequest&) { return true; },
-                               [](const server::MembersRequest&) { return true; }},
+                               [](const server::MembersRequest&) { return true; },
+                               [](const server::ScanRequest&) { return true; },
+                               [](const server::ChangesRequest&) { return true; },
+                               [](const server::BackupRequest&) { return true; }},
                     body);
 }
 
@@ -130,9 +133,7 @@ void StdioDriver::PassDeadline() {
 
 Time StdioDriver::Now() const {
   if (options_.gateway.virtual_clock) return virtual_now_;
-  static const auto start = std::chrono::steady_clock::now();
-  const auto since = std::chrono::steady_clock::now() - start;
-  return Time{std::chrono::duration_cast<std::chrono::microseconds>(since).count()};
+  return net::Now();
 }
 
 void StdioDriver::TakeLine(const TextLine& line) {
@@ -205,7 +206,7 @@ void StdioDriver::Take(const std::string& dest, wire::Refused& refused) {
 // many more.
 bool StdioDriver::HoldsMany() const {
   const server::Server& server = node_->server();
-  const size_t open = server.open_requests().all() + pending_.size();
+  const size_t open = server.open_requests().limited() + pending_.size();
   return open >= options_.server.max_open_requests / 2 ||
          server.held_bytes() >= options_.server.max_open_bytes / 2;
 }

@@ -134,7 +134,8 @@ class StdioDriver : private host::FrontEnd {
   std::optional<HeldInit> held_init_;    // init, if it is not answered yet
   std::optional<uint64_t> incoming_id_;  // of the line being processed
   std::unique_ptr<SeenIds> seen_ids_;    // set with --data-dir auto, once there is a node
-  bool write_pending_ = false;           // pending_ contains a write
+  bool drained_ = false;        // the input has ended, and nobody waits for a change any more
+  bool write_pending_ = false;  // pending_ contains a write
   Time virtual_now_;
   Time deadline_ = Time::Never();
   int64_t next_msg_id_ = 0;  // of the next reply

@@ -16,6 +16,13 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
   const int why = errno;
   StepPending();
   FinishAll();
+  // Those who wait for a change have seen all writes by now, and are told how far the log has come.
+  if (node_ != nullptr && node_->server().open_requests().watches > 0) {
+    pending_.emplace_back(server::Draining{});
+    StepPending();
+    drained_ = true;
+    FinishAll();
+  }
   if (!stopped_) TellUnanswered();
   if (stopped_ || state == LineReader::State::kEnded) return stopped_.value_or(host::kExitOk);
   Log(log::Level::kError,
@@ -45,7 +52,8 @@ bool StdioDriver::WritesGoOn() const {
 void StdioDriver::FinishAll() {
   const bool passes = !options_.gateway.virtual_clock;
   while (!stopped_ && node_ != nullptr) {
-    const bool open = node_->server().open_requests().all() > 0;
+    const server::OpenRequests requests = node_->server().open_requests();
+    const bool open = (drained_ ? requests.all() : requests.limited()) > 0;
     if (!node_->disk_busy() && !(open && passes && Alone())) return;
     AwaitDisk();
   }
@@ -57,8 +65,9 @@ void StdioDriver::TellUnanswered() {
   if (open.all() == 0) return;
   const char* why = Alone() ? "time to pass, which it does on stdin"
                             : "other nodes, whose messages would come on stdin";
-  const std::string changes =
-      open.changes > 0 ? absl::StrCat(", ", open.changes, " changes of the members") : "";
+  std::string changes;
+  if (open.watches > 0) absl::StrAppend(&changes, ", ", open.watches, " requests for changes");
+  if (open.changes > 0) absl::StrAppend(&changes, ", ", open.changes, " changes of the members");
   Log(log::Level::kWarning,
       absl::StrCat(node_->server().node_id(), ": stdin has ended, and ", open.all(),
                    open.all() == 1 ? " request is" : " requests are", " left unanswered (",

@@ -243,7 +243,8 @@ inline std::string Word(const server::Input& input) {
                  [](const server::PeerDisconnected&) -> std::string { return "?"; },
                  [](const server::DeadlinePassed&) -> std::string { return "?"; },
                  [](const server::TransferLeadership&) -> std::string { return "?"; },
-                 [](const server::Stopping&) -> std::string { return "?"; }},
+                 [](const server::Stopping&) -> std::string { return "?"; },
+                 [](const server::Draining&) -> std::string { return "?"; }},
       input);
 }
 

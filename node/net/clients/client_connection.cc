@@ -63,8 +63,9 @@ void ClientConnection::OnOpen() {
                                               : Access::kAdmin;
 }
 
+// The node limits the requests that wait for changes. Here they would hold up all others.
 bool ClientConnection::MustWait() const {
-  return waits_after_failure_ || requests_.count() >= MaxRequests() ||
+  return waits_after_failure_ || requests_.count() - requests_.waiting() >= MaxRequests() ||
          requests_.bytes() >= owner_->options().max_request_bytes ||
          unsent_bytes() >= kMaxUnsentToRead;
 }
@@ -145,8 +146,10 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
                               "\": authenticate with a token or a certificate that has it");
     return Refuse({request->from, Denied(text), text});
   }
-  const size_t number =
-      requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_});
+  const auto* const changes = std::get_if<server::ChangesRequest>(&request->body);
+  const bool waits = changes != nullptr && changes->max_wait > Duration();
+  const size_t number = requests_.Add(
+      {std::move(request->from.client), request->from.request, line.size(), bare_, waits});
   owner_->AddRequest(number_, number, line.size(), std::move(*request));
 }
 

@@ -21,12 +21,14 @@ class RequestTable {
     int64_t msg_id = 0;
     size_t bytes = 0;  // of the line
     bool bare = false;
+    bool waits = false;  // for a change, which may take a minute
   };
 
   // Returns the request's number. It may be used again after Remove.
   size_t Add(Request request) {
     bytes_ += request.bytes;
     ++count_;
+    waiting_ += request.waits ? 1 : 0;
     if (free_numbers_.empty()) {
       requests_.push_back(std::move(request));
       return requests_.size() - 1;
@@ -43,12 +45,14 @@ class RequestTable {
     Request request = std::move(requests_[number]);
     bytes_ -= request.bytes;
     --count_;
+    waiting_ -= request.waits ? 1 : 0;
     free_numbers_.push_back(number);
     if (count_ == 0) FreeMemory();
     return request;
   }
 
   size_t count() const { return count_; }
+  size_t waiting() const { return waiting_; }
   size_t bytes() const { return bytes_; }  // of all lines
 
  private:
@@ -61,6 +65,7 @@ class RequestTable {
   std::vector<Request> requests_;  // by number
   std::vector<size_t> free_numbers_;
   size_t count_ = 0;
+  size_t waiting_ = 0;
   size_t bytes_ = 0;
 };
 

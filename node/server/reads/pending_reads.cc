@@ -21,7 +21,7 @@ PendingReads::PendingReads(const NodeView* node, const PendingWrites* writes, Re
       peers_(*peers),
       read_index_(*read_index) {}
 
-void PendingReads::Add(ClientRef&& from, std::string&& key, const Token& token) {
+void PendingReads::Add(ClientRef&& from, ReadRequest&& request, const Token& token) {
   // Applied entries are committed, so no leader is needed to judge the session against them.
   const kv::Verdict verdict = VerdictOn(node_, token);
   if (verdict != kv::Verdict::kHolds) {
@@ -31,7 +31,8 @@ void PendingReads::Add(ClientRef&& from, std::string&& key, const Token& token) 
   }
   Pending* const read = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
   read->from = std::move(from);
-  read->key = std::move(key);
+  read->key = std::move(request.key);
+  read->meta = request.meta;
   read->token = token;
   bytes_ += read->SizeBytes();
   Ask(read);
@@ -157,10 +158,19 @@ void PendingReads::ServeOrRefuse(Pending* read) {
 void PendingReads::Serve(Pending* pending) {
   TM_ASSERT(node_.applied() >= *pending->read_index);
   const std::unique_ptr<Pending> read = Remove(pending);
+  if (read->meta && !node_.has_versions()) {
+    return clients_.Reply(std::move(read->from), LevelTooLow(node_));
+  }
   const std::optional<std::string_view> value = node_.state().Get(read->key);
   const std::optional<kv::Session> session = node_.SessionFor(read->from);
-  if (!value) return clients_.Reply(std::move(read->from), KeyMissing(read->key), session);
-  const auto ok = [&] { return ReadOk{std::string(*value)}; };
+  if (!value) {
+    Error error = KeyMissing(read->key);
+    if (read->meta) error.mod_index = 0;
+    return clients_.Reply(std::move(read->from), std::move(error), session);
+  }
+  const auto ok = [&] {
+    return ReadOk{std::string(*value), read->meta ? node_.state().MetaOf(read->key) : std::nullopt};
+  };
   clients_.ReplyWith(
       std::move(read->from), [&] { return MakeVariant<ReplyBody>(ok); }, session);
 }

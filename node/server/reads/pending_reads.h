@@ -30,7 +30,7 @@ class PendingReads {
 
   // Call this before the first read of a step.
   void BeginStep() { read_id_of_step_ = 0; }
-  void Add(ClientRef&& from, std::string&& key, const Token& token);
+  void Add(ClientRef&& from, ReadRequest&& request, const Token& token);
 
   // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
   // leadership was lost before that. Returns false if the read does not belong to this table.
@@ -63,6 +63,7 @@ class PendingReads {
   struct Pending : OutstandingRequest {
     ClientRef from;
     std::string key;
+    bool meta = false;
     Token token;
     std::optional<raft::Index> read_index;  // once confirmed; served when this is applied
     raft::HistoryHash read_hash;            // of the entry there, at the leader

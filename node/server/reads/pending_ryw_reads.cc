@@ -17,15 +17,20 @@
 namespace tidemark::server {
 
 PendingRywReads::PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
-                                 ReadIndexPort* read_index)
+                                 ReadIndexPort* read_index, Freshness* freshness,
+                                 const ChangeHistory* history)
     : node_(*node),
       clients_(*clients),
       peers_(*peers),
       read_index_(*read_index),
+      freshness_(*freshness),
+      history_(*history),
       catch_up_requests_(node, peers),
-      proved_(node) {}
+      proved_(node),
+      watchers_(node) {}
 
-void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Token& token) {
+void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Token& token,
+                          std::unique_ptr<Listing> listing) {
   const uint64_t number = peers_.NewNumber();
   const Duration may_wait = request.max_wait.value_or(node_.options().follower_wait);
   Read read{.from = from,
@@ -33,23 +38,59 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
             .token = token,
             .need = NeedOf(request.last_write_index, token, from.in_session),
             .arrived = node_.now(),
-            .wait_until = node_.now() + may_wait};
+            .wait_until = node_.now() + may_wait,
+            .listing = std::move(listing)};
+  if (read.NeedsLevel2()) {
+    const Token& since = read.watches() ? read.listing->watch->since : Token();
+    read.need = NeedOf(read.need, since, read.NeedsCluster());
+    Bound(&read);
+  }
   const RywDecision decision = Decide(read);
   if (AnsweredAtOnce(decision) && !clients_.said_enough()) {
     Explain(decision, &read);
     return Answer(decision, &read);
   }
-  if (Full() && !AnsweredAtOnce(decision)) {
+  if (read.watches() && !MayWatch(read)) return Reply(&read, TooManyWatchers(node_));
+  if (!read.watches() && Full() && !AnsweredAtOnce(decision)) {
     return clients_.Reply(std::move(read.from),
                           TooManyWaiting(node_, read.need, ProspectOf(read).wait));
   }
+  if (!AnsweredAtOnce(decision) && !read.listing) read.mod_index_before = ModIndexOf(read);
   DecideAgain(Enter(number, &read));
+}
+
+// A linearizable read waits as long as a `read`. Others give a question time for one repetition.
+void PendingRywReads::Bound(Read* read) {
+  const std::optional<Duration>& bound = read->request.bounds.max_staleness;
+  if (!bound) return;
+  read->fresh_as_of = freshness_.Demanded(*bound);
+  if (read->request.prefer_follower || node_.leads()) freshness_.Expect(*bound);
+  const std::optional<Duration>& max_wait = read->request.max_wait;
+  if (*bound == Duration() && !max_wait) return;
+  read->patient_until = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
+}
+
+bool PendingRywReads::IsFreshFor(const Read& read) const {
+  return !read.request.bounds.max_staleness || freshness_.IsFreshAsOf(read.fresh_as_of);
+}
+
+const Token& PendingRywReads::Judged(const Read& read) const {
+  return read.listing ? Deciding(node_, read.token, read.listing->watch) : read.token;
 }
 
 PendingRywReads::Pending::Pending(Read* read)
     : Kept{std::move(read->from), std::move(read->request), read->token},
-      Read{kept_from,     kept_request,     kept_token,       read->need,
-           read->arrived, read->wait_until, read->explanation} {}
+      Read{kept_from,
+           kept_request,
+           kept_token,
+           read->need,
+           read->arrived,
+           read->wait_until,
+           read->explanation,
+           std::move(read->listing),
+           read->fresh_as_of,
+           read->patient_until,
+           read->mod_index_before} {}
 
 PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming) {
   Pending* const read =
@@ -59,8 +100,10 @@ PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming
     by_token_.emplace(raft::Index(read->token->index), number);
   }
   by_wait_.emplace(read->wait_until, number);
-  bytes_ += read->SizeBytes();
-  if (read->from.in_session) ++in_session_;
+  if (read->patient_until != Time::Never()) by_wait_.emplace(read->patient_until, number);
+  (read->watches() ? watch_bytes_ : bytes_) += read->SizeBytes();
+  if (read->watches()) ++watches_;
+  if (read->NeedsCluster()) ++need_cluster_;
   return read;
 }
 
@@ -71,22 +114,27 @@ std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read)
   hopeful_.erase({read->need, number});
   postponed_.erase(number);
   by_wait_.erase({read->wait_until, number});
+  by_wait_.erase({read->patient_until, number});
+  by_freshness_.erase({read->fresh_as_of, number});
   if (by_read_id_.erase(read->read_id) > 0) read_index_.Abandon(read->read_id);
-  TM_ASSERT(bytes_ >= read->SizeBytes());
-  bytes_ -= read->SizeBytes();
-  TM_ASSERT(!read->from.in_session || in_session_ > 0);
-  if (read->from.in_session) --in_session_;
+  size_t& bytes = read->watches() ? watch_bytes_ : bytes_;
+  TM_ASSERT(bytes >= read->SizeBytes());
+  bytes -= read->SizeBytes();
+  if (read->watches()) --watches_;
+  TM_ASSERT(!read->NeedsCluster() || need_cluster_ > 0);
+  if (read->NeedsCluster()) --need_cluster_;
   return pending_.Remove(read);
 }
 
 size_t PendingRywReads::Pending::SizeBytes() const {
   constexpr size_t kNodes = 256;  // of the maps that contain the read
-  return sizeof(Pending) + request.key.size() + from.client.size() + kNodes;
+  const size_t texts = from.client.size() + (listing ? listing->TextBytes() : request.key.size());
+  if (watches()) return texts;  // the rest is bounded by their number
+  return sizeof(Pending) + (listing ? sizeof(Listing) : 0) + texts + kNodes;
 }
 
 bool PendingRywReads::Full() const {
-  return pending_.size() >= node_.options().max_waiting_reads ||
-         bytes_ >= node_.options().max_waiting_bytes;
+  return size() >= node_.options().max_waiting_reads || bytes_ >= node_.options().max_waiting_bytes;
 }
 
 Prospect PendingRywReads::ProspectOf(const Read& read) const {
@@ -95,7 +143,7 @@ Prospect PendingRywReads::ProspectOf(const Read& read) const {
 }
 
 RywSituation PendingRywReads::SituationOf(const Read& read) const {
-  RywSituation situation{.refused = VerdictOn(node_, read.token) != kv::Verdict::kHolds,
+  RywSituation situation{.refused = VerdictOn(node_, Judged(read)) != kv::Verdict::kHolds,
                          .leads = node_.leads(),
                          .applied = node_.applied(),
                          .need = read.need,
@@ -107,6 +155,18 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
   situation.proved = token_says_all && read.need > node_.applied() &&
                      node_.options().proved_reads && Proves(node_, *read.token);
   situation.waiting_helps = ProspectOf(read).waiting_helps();
+  if (!read.NeedsLevel2()) return situation;
+  // The log says what may be sent to the leader, and the state what can be answered here.
+  const bool allowed = node_.raft().Allows(kQueryLevel);
+  const bool would_serve = node_.applied() && node_.applied() >= read.need;
+  situation.level_too_low =
+      (!allowed && !node_.log().empty()) || (would_serve && !node_.has_versions());
+  situation.leader_known = situation.leader_known && allowed;
+  situation.proved = situation.proved && !read.listing && node_.has_versions();
+  situation.if_behind = read.request.bounds.if_behind;
+  situation.max_wait_over = read.request.max_wait && situation.wait_over;
+  situation.fresh = IsFreshFor(read);
+  situation.patience_over = node_.now() >= read.patient_until;
   return situation;
 }
 
@@ -127,7 +187,10 @@ void PendingRywReads::DecideAgain(Pending* read) {
   Explain(decision, read);
   if (decision != RywDecision::kWaitForEntries) hopeful_.erase({read->need, read->number});
   postponed_.erase(read->number);
-  if (!AnsweredAtOnce(decision)) return AwaitWhatIsMissing(decision, read);
+  if (!AnsweredAtOnce(decision)) {
+    AwaitWhatIsMissing(decision, read);
+    return AwaitFreshness(read);
+  }
   if (clients_.said_enough()) {
     postponed_.insert(read->number);
     return;
@@ -139,17 +202,28 @@ void PendingRywReads::AnswerPostponed() {
   while (!postponed_.empty() && !clients_.said_enough()) {
     DecideAgain(pending_.Find(*postponed_.begin()));
   }
+  if (watchers_.HasWoken()) DecideWoken();
 }
 
 void PendingRywReads::Answer(RywDecision decision, Read* read) {
   switch (decision) {
     case RywDecision::kRefuse:
-      return Refuse(read, VerdictOn(node_, read->token), node_.leader(), node_.applied());
+      return Refuse(read, VerdictOn(node_, Judged(*read)), node_.leader(), node_.applied());
+    case RywDecision::kRefuseLevel:
+      return Reply(read, LevelTooLow(node_));
+    case RywDecision::kRefuseStale:
+      CountRefused(*read, &counters_.stale);
+      return Reply(read, Stale(node_, *read->request.bounds.max_staleness));
+    case RywDecision::kRefuseBehind:
+      CountRefused(*read, &counters_.behind);
+      return Reply(read, Behind(node_, read->need));
     case RywDecision::kServeAsFollower:
+      CountServed(*read, read->arrived == node_.now() ? &counters_.at_once : &counters_.waited);
       return Serve(read, ServedHere(*read));
     case RywDecision::kServeProved:
       return ServeProved(read);
     case RywDecision::kServeAsLeader:
+      CountServed(*read, &counters_.as_leader);
       return Serve(read, MakeVariant<server::Served>([this] {
                      return ServedByLeader{node_.self(), Reason::kServedByLeader};
                    }));
@@ -158,6 +232,7 @@ void PendingRywReads::Answer(RywDecision decision, Read* read) {
     case RywDecision::kForwardBehind:
     case RywDecision::kForwardPreferred:
     case RywDecision::kWaitForLeader:
+    case RywDecision::kWaitForFreshness:
       break;
   }
   TM_ASSERT(false && "something is missing yet");
@@ -174,7 +249,11 @@ void PendingRywReads::AwaitWhatIsMissing(RywDecision decision, Pending* read) {
     case RywDecision::kForwardPreferred:
       return Forward(read, Reason::kLeaderPreferred);
     case RywDecision::kWaitForLeader:
+    case RywDecision::kWaitForFreshness:
       return;
+    case RywDecision::kRefuseLevel:
+    case RywDecision::kRefuseStale:
+    case RywDecision::kRefuseBehind:
     case RywDecision::kRefuse:
     case RywDecision::kServeAsFollower:
     case RywDecision::kServeProved:
@@ -185,13 +264,13 @@ void PendingRywReads::AwaitWhatIsMissing(RywDecision decision, Pending* read) {
 }
 
 void PendingRywReads::Explain(RywDecision decision, Read* read) const {
-  if (!read->request.explain || decision == RywDecision::kRefuse) return;
+  if (!read->request.explain || !Explained(decision)) return;
   // If the read has waited, the reason for that is the explanation, not that it is served now.
   const bool serves = AnsweredAtOnce(decision);
   if (serves && read->explanation) return;
   const Prospect prospect = ProspectOf(*read);
   const raft::Index last = node_.log().last_index();
-  read->explanation = Explanation{.decision = Explained(decision),
+  read->explanation = Explanation{.decision = *Explained(decision),
                                   .applied_index = node_.applied(),
                                   .need = read->need,
                                   .last_index = last,
@@ -210,31 +289,65 @@ ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
 // Value, check and reported index belong together, because nothing is applied in between.
 void PendingRywReads::Serve(Read* read, server::Served&& served) {
   TM_ASSERT(node_.applied() >= read->need);
-  ReplyValue(read, node_.state().Get(read->request.key), std::move(served),
-             node_.SessionFor(read->from));
+  if (read->listing) return ServeListing(read, std::move(served));
+  if (read->mod_index_before && *read->mod_index_before != ModIndexOf(*read)) {
+    ++counters_.stale_reads_prevented;
+  }
+  const std::string& key = read->request.key;
+  ReplyValue(read, node_.state().Get(key), std::move(served), node_.SessionFor(read->from),
+             read->request.meta ? node_.state().MetaOf(key) : std::nullopt);
 }
 
 void PendingRywReads::ServeProved(Read* read) {
   TM_ASSERT(read->token);
   ServedByFollower served = ServedHere(*read);
   served.proved_index = raft::Index(read->token->index);
-  ReplyValue(read, proved_.Get(*read->token, read->request.key), std::move(served), read->token);
+  const std::string& key = read->request.key;
+  const std::optional<std::string_view> value = proved_.Get(*read->token, key);
+  CountServed(*read, &counters_.proved);
+  CountIfPrevented(*read, value);
+  ReplyValue(read, value, std::move(served), read->token,
+             read->request.meta ? proved_.MetaOf(key) : std::nullopt);
+}
+
+void PendingRywReads::CountServed(const Read& read, uint64_t* way) {
+  if (!read.IsCounted()) return;
+  ++*way;
+  counters_.AddWait(node_.now() - read.arrived);
+}
+
+void PendingRywReads::CountIfPrevented(const Read& read, std::optional<std::string_view> value) {
+  const bool changed_here = read.mod_index_before && *read.mod_index_before != ModIndexOf(read);
+  if (changed_here || value != node_.state().Get(read.request.key)) {
+    ++counters_.stale_reads_prevented;
+  }
+}
+
+kv::LogIndex PendingRywReads::ModIndexOf(const Read& read) const {
+  return node_.state().MetaOf(read.request.key).value_or(kv::KeyMeta()).mod_index;
 }
 
 void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader,
                              raft::Index committed) {
-  Reply(read, RefusedRead(verdict, read->token, read->need, leader, committed));
+  const Token& judged = Judged(*read);
+  Error error = RefusedRead(verdict, judged, read->need, leader, committed);
+  if (&judged != &read->token) error.text.insert(0, "body.since is judged as a session is: ");
+  CountRefused(*read, &counters_.verdicts);
+  Reply(read, std::move(error));
 }
 
 void PendingRywReads::ReplyValue(Read* read, std::optional<std::string_view> value,
-                                 server::Served&& served,
-                                 const std::optional<kv::Session>& session) {
+                                 server::Served&& served, const std::optional<kv::Session>& session,
+                                 const std::optional<kv::KeyMeta>& meta) {
+  const ReadBounds& bounds = read->request.bounds;
   if (!value) {
     Error error = KeyMissing(read->request.key);
     error.served = std::move(served);
+    error.bounds = bounds;
+    if (read->request.meta) error.mod_index = 0;
     return Reply(read, std::move(error), session);
   }
-  const auto ok = [&] { return RywReadOk{std::string(*value), std::move(served)}; };
+  const auto ok = [&] { return RywReadOk{std::string(*value), std::move(served), meta, bounds}; };
   const auto body = [&] { return MakeVariant<ReplyBody>(ok); };
   clients_.ReplyWith(std::move(read->from), body, session, read->explanation);
 }
@@ -271,11 +384,19 @@ void PendingRywReads::AwaitEntries(Pending* read) {
   catch_up_requests_.Want(read->need, forecast_.round_trip());
 }
 
+// This goes on while the leader is asked to serve the read: whichever comes first answers it.
+void PendingRywReads::AwaitFreshness(Pending* read) {
+  if (IsFreshFor(*read) || !(read->request.prefer_follower || node_.leads())) return;
+  by_freshness_.emplace(read->fresh_as_of, read->number);
+  freshness_.Want(read->fresh_as_of);
+  if (read->retry_at == Time::Never()) pending_.ScheduleRetry(read, node_.NextRetry());
+}
+
 // The entries were expected within half a round trip. If they have not arrived after four, they are
 // no longer expected.
 void PendingRywReads::LimitWait(Pending* read) {
   const std::optional<Duration> round_trip = forecast_.round_trip();
-  if (read->patience_set || !round_trip) return;
+  if (read->patience_set || !round_trip || read->request.bounds != ReadBounds()) return;
   read->patience_set = true;
   const Time limit = node_.now() + *round_trip * 4 + Duration::Millis(1);
   if (limit >= read->wait_until) return;
@@ -289,7 +410,16 @@ void PendingRywReads::Forward(Pending* read, Reason reason) {
   if (!MayAsk(*read, Pending::Asked::kServe)) return;
   SetAsked(read, Pending::Asked::kServe);
   read->reason = reason;
-  peers_.Ask(node_.leader(), read->number, ForwardRead{read->request.key, read->need, read->token});
+  read->first_forwarded = std::min(read->first_forwarded, node_.now());
+  ForwardRead ask{read->request.key, read->need, read->token, read->request.meta,
+                  read->request.bounds.max_staleness};
+  if (read->listing) {
+    ask.scan = read->listing->scan;
+    ask.watch = read->listing->watch;
+  }
+  // The bound of changes counts back from the reply. The other half is for the way there and back.
+  if (ask.watch && ask.max_staleness) ask.max_staleness->us /= 2;
+  peers_.Ask(node_.leader(), read->number, std::move(ask));
 }
 
 bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
@@ -300,7 +430,7 @@ bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
   by_read_id_.erase(known);
   if (read->need > committed) {
     const std::unique_ptr<Pending> refused = Remove(read);
-    const kv::Verdict verdict = VerdictBeyond(committed, node_.cluster(), refused->token);
+    const kv::Verdict verdict = VerdictBeyond(committed, node_.cluster(), Judged(*refused));
     Refuse(refused.get(), verdict, node_.self(), committed);
   } else if (read->need <= node_.applied()) {
     DecideAgain(read);
@@ -312,12 +442,20 @@ bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
 // The read is decided again when there is a leader.
 bool PendingRywReads::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
-void PendingRywReads::Served(uint64_t number, const raft::NodeId& leader,
-                             const ReadServed& served) {
+void PendingRywReads::Served(uint64_t number, const raft::NodeId& leader, ReadServed&& served) {
   Pending* const pending = pending_.Find(number);
-  if (pending == nullptr) return;
+  if (pending == nullptr || (pending->listing && !Answers(served, *pending->listing))) return;
   const std::unique_ptr<Pending> read = Remove(pending);
-  ReplyValue(read.get(), served.value, ServedByLeader{leader, read->reason}, served.session);
+  ServedByLeader by{leader, read->reason};
+  CountServed(*read, &counters_.redirected);
+  if (read->listing) {
+    const Duration half{read->request.bounds.max_staleness.value_or(Duration()).us / 2};
+    const bool in_time =
+        half == Duration() || node_.now() - read->first_forwarded <= OnOwnClock(half);
+    return ReplyListing(read.get(), std::move(served), std::move(by), in_time);
+  }
+  if (read->reason == Reason::kFollowerBehind) CountIfPrevented(*read, served.value);
+  ReplyValue(read.get(), served.value, std::move(by), served.session, served.meta);
 }
 
 void PendingRywReads::Refused(uint64_t number, const raft::NodeId& leader,
@@ -343,7 +481,7 @@ void PendingRywReads::CatchUpAnswered(uint64_t number, const raft::NodeId& leade
   for (const uint64_t one : asked_for) {
     Pending* const read = pending_.Find(one);
     if (reply.confirmed && read->need > reply.committed) {
-      const kv::Verdict verdict = VerdictBeyond(reply.committed, reply.cluster, read->token);
+      const kv::Verdict verdict = VerdictBeyond(reply.committed, reply.cluster, Judged(*read));
       Refuse(Remove(read).get(), verdict, leader, reply.committed);
     } else {
       DecideAgain(read);
@@ -380,6 +518,14 @@ void PendingRywReads::Advanced() {
   DecideReached(&by_need_);
   DecideReached(&by_token_);
   DecideHopeful();
+  Freshened();
+  if (watchers_.HasWoken()) DecideWoken();
+}
+
+void PendingRywReads::Freshened() {
+  while (!by_freshness_.empty() && freshness_.IsFreshAsOf(by_freshness_.begin()->first)) {
+    DecideAgain(pending_.Find(by_freshness_.extract(by_freshness_.begin()).value().second));
+  }
 }
 
 // Decides once about each read whose index is applied. If it is not served then, its client prefers
@@ -405,13 +551,26 @@ void PendingRywReads::DecideHopeful() {
 
 void PendingRywReads::Suspend() {
   pending_.ForEach([this](Pending* read) { Reply(Remove(read).get(), Untrusted(node_)); });
+  watchers_.WakeAll();
+  while (watchers_.HasWoken()) clients_.Reply(watchers_.TakeWoken().from, Untrusted(node_));
 }
 
 void PendingRywReads::Expire(Time until) {
   while (Pending* const read = pending_.NextExpired(until)) {
     const std::unique_ptr<Pending> expired = Remove(read);
-    Reply(expired.get(), NoLeader(node_, expired->need));
+    Reply(expired.get(), Overdue(*expired));
   }
+}
+
+Error PendingRywReads::Overdue(const Read& read) {
+  const auto& [bound, if_behind] = read.request.bounds;
+  if (!node_.log().empty() && if_behind == IfBehind::kWait && node_.applied() < read.need) {
+    CountRefused(read, &counters_.behind);
+    return Behind(node_, read.need);
+  }
+  if (bound <= Duration() || IsFreshFor(read)) return NoLeader(node_, read.need);
+  CountRefused(read, &counters_.stale);
+  return Stale(node_, *bound);
 }
 
 void PendingRywReads::PassDeadlines() {
@@ -422,11 +581,13 @@ void PendingRywReads::PassDeadlines() {
     DecideAgain(pending_.Find(number));
   }
   catch_up_requests_.PassDeadlines();
+  watchers_.PassDeadlines();
   while (Pending* const read = pending_.TakeDue(node_.now())) DecideAgain(read);
 }
 
 Time PendingRywReads::deadline() const {
-  const Time first = std::min(pending_.deadline(), catch_up_requests_.deadline());
+  const Time first =
+      std::min({pending_.deadline(), catch_up_requests_.deadline(), watchers_.deadline()});
   return by_wait_.empty() ? first : std::min(first, by_wait_.begin()->first);
 }
 

@@ -1,5 +1,5 @@
-// The read-your-writes reads of this node's clients. Each is decided on arrival; only those that
-// cannot be answered at once are kept here.
+// The read-your-writes reads of this node's clients: of a key, of a page of keys, or of changes.
+// Each is decided on arrival; only those that cannot be answered at once are kept here.
 #ifndef TIDEMARK_NODE_SERVER_READS_PENDING_RYW_READS_H_
 #define TIDEMARK_NODE_SERVER_READS_PENDING_RYW_READS_H_
 
@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "common/base/time.h"
@@ -17,9 +18,14 @@
 #include "node/server/ports.h"
 #include "node/server/reads/catch_up_forecast.h"
 #include "node/server/reads/catch_up_requests.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/reads/freshness.h"
+#include "node/server/reads/listing.h"
 #include "node/server/reads/proof.h"
+#include "node/server/reads/read_counters.h"
 #include "node/server/reads/ryw_decision.h"
 #include "node/server/reads/verdict.h"
+#include "node/server/reads/watchers.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {
@@ -27,11 +33,15 @@ namespace tidemark::server {
 class PendingRywReads {
  public:
   PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
-                  ReadIndexPort* read_index);
+                  ReadIndexPort* read_index, Freshness* freshness, const ChangeHistory* history);
 
   // Call this at the beginning of each step.
   void BeginStep() { proved_.BeginStep(); }
-  void Add(ClientRef&& from, RywReadRequest&& request, const Token& token);
+  // With a `listing`, that is read instead of the request's key.
+  void Add(ClientRef&& from, RywReadRequest&& request, const Token& token,
+           std::unique_ptr<Listing> listing = nullptr);
+  void Add(ClientRef&& from, ScanRequest&& request, const Token& token);
+  void Add(ClientRef&& from, ChangesRequest&& request, const Token& token);
 
   // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
   // leadership was lost before that. Returns false if the read does not belong to this table.
@@ -40,7 +50,7 @@ class PendingRywReads {
   // The leader's answers to question `number`: it has served the read; it has refused the read's
   // session or index, which does not belong to its history; or it says what is committed, which
   // concerns all reads that wait.
-  void Served(uint64_t number, const raft::NodeId& leader, const ReadServed& served);
+  void Served(uint64_t number, const raft::NodeId& leader, ReadServed&& served);
   void Refused(uint64_t number, const raft::NodeId& leader, const ReadRefused& refused);
   void CatchUpAnswered(uint64_t number, const raft::NodeId& leader, const CatchUpReply& reply);
   // The role, the term or the leader has changed: decides about every read again.
@@ -49,9 +59,19 @@ class PendingRywReads {
   void LogChanged();
   // Answers the reads whose index is applied now.
   void Advanced();
+  // Answers the reads for which the node is fresh enough now.
+  void Freshened();
   // Answers the reads that the last step postponed because it had sent enough.
   void AnswerPostponed();
-  bool HasPostponed() const { return !postponed_.empty(); }
+  bool HasPostponed() const { return !postponed_.empty() || watchers_.HasWoken(); }
+
+  // The requests that wait for a change. After some were woken, DecideWoken, AnswerPostponed or
+  // Advanced must be called.
+  Watchers& watchers() { return watchers_; }
+  void DecideWoken();
+  // Wakes them all, and lets none wait for a change from now on.
+  void Drain();
+
   void PassDeadlines();
   // Answers the reads whose time ends up to `until`.
   void Expire(Time until);
@@ -59,10 +79,13 @@ class PendingRywReads {
   void Suspend();
 
   Time deadline() const;
-  size_t size() const { return pending_.size(); }
+  // Requests for changes have their own limits, and are not among these.
+  size_t size() const { return pending_.size() - watches_; }
   size_t bytes() const { return bytes_; }
-  // How many of them are in a session, so that their answer must name the cluster.
-  size_t in_session() const { return in_session_; }
+  size_t watches() const { return watches_ + watchers_.size(); }
+  // How many cannot be answered without a cluster: their answer names it, or has a bound.
+  size_t need_cluster() const { return need_cluster_; }
+  const ReadCounters& counters() const { return counters_; }
 
  private:
   // What deciding and answering a read needs. It only refers to the request, because most reads are
@@ -75,6 +98,21 @@ class PendingRywReads {
     Time arrived;
     Time wait_until;
     std::optional<Explanation> explanation;
+    std::unique_ptr<Listing> listing;
+    Moment fresh_as_of;                  // what its bound demands, if it has one
+    Time patient_until = Time::Never();  // so long it waits for that
+    // If it had to wait: the version that its key had here when it arrived.
+    std::optional<kv::LogIndex> mod_index_before;
+
+    bool watches() const { return listing != nullptr && listing->watch; }
+    // Health checks and the judging of tokens read the key "".
+    bool IsCounted() const { return !watches() && std::string_view(request.key) != R"("")"; }
+    bool NeedsLevel2() const {
+      return listing != nullptr || request.meta || request.bounds != ReadBounds();
+    }
+    bool NeedsCluster() const {
+      return from.in_session || listing != nullptr || request.bounds.max_staleness;
+    }
   };
   // The request of a read that waits.
   struct Kept {
@@ -93,6 +131,7 @@ class PendingRywReads {
     uint64_t read_id = 0;                     // raft's id, if this node leads; otherwise zero
     Reason reason = Reason::kFollowerBehind;  // why it was forwarded
     bool patience_set = false;
+    Time first_forwarded = Time::Never();
 
     size_t SizeBytes() const;
   };
@@ -102,6 +141,11 @@ class PendingRywReads {
   // Removes the read and returns it.
   std::unique_ptr<Pending> Remove(Pending* read);
   bool Full() const;
+  // Notes what the read's bound demands.
+  void Bound(Read* read);
+  bool IsFreshFor(const Read& read) const;
+  // The token by which the read is judged.
+  const Token& Judged(const Read& read) const;
   RywSituation SituationOf(const Read& read) const;
   RywDecision Decide(const Read& read);
   Prospect ProspectOf(const Read& read) const;
@@ -119,13 +163,29 @@ class PendingRywReads {
   void Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader, raft::Index committed);
   // Replies with `value`, or with an error if the key is missing.
   void ReplyValue(Read* read, std::optional<std::string_view> value, server::Served&& served,
-                  const std::optional<kv::Session>& session);
+                  const std::optional<kv::Session>& session,
+                  const std::optional<kv::KeyMeta>& meta);
+  // Count a read that is served, or refused, in this way.
+  void CountServed(const Read& read, uint64_t* way);
+  static void CountRefused(const Read& read, uint64_t* way) { *way += read.IsCounted() ? 1 : 0; }
+  // Counts the read if this node's state at its arrival would not have given `value`.
+  void CountIfPrevented(const Read& read, std::optional<std::string_view> value);
+  kv::LogIndex ModIndexOf(const Read& read) const;
+  Error Overdue(const Read& read);
   void Reply(Read* read, ReplyBody&& body, const std::optional<kv::Session>& session = {});
+
+  // pending_listings.cc
+  void ServeListing(Read* read, server::Served&& served);
+  // `is_fresh`: the bound holds for what was `found` even if it counts back from now.
+  void ReplyListing(Read* read, ReadServed&& found, server::Served&& served, bool is_fresh);
+  void AwaitChange(Read* read, const kv::Session& since);
+  bool MayWatch(const Read& read) const;
 
   // REQUIRES: not AnsweredAtOnce(decision).
   void AwaitWhatIsMissing(RywDecision decision, Pending* read);
   void Confirm(Pending* read);
   void AwaitEntries(Pending* read);
+  void AwaitFreshness(Pending* read);
   void LimitWait(Pending* read);
   void Forward(Pending* read, Reason reason);
   bool MayAsk(const Pending& read, Pending::Asked what) const;
@@ -135,14 +195,19 @@ class PendingRywReads {
   ReplyPort& clients_;
   PeerPort& peers_;
   ReadIndexPort& read_index_;
+  Freshness& freshness_;
+  const ChangeHistory& history_;
 
   Outstanding<Pending> pending_;
   size_t bytes_ = 0;
-  size_t in_session_ = 0;
-  ByIndex by_need_;   // reads whose `need` is not applied yet
-  ByIndex by_token_;  // reads whose session's index is not applied yet
-  ByIndex hopeful_;   // by need: reads that wait for entries, not for the leader's answer
+  size_t need_cluster_ = 0;
+  size_t watches_ = 0;      // how many of them ask for changes
+  size_t watch_bytes_ = 0;  // of their texts
+  ByIndex by_need_;         // reads whose `need` is not applied yet
+  ByIndex by_token_;        // reads whose session's index is not applied yet
+  ByIndex hopeful_;         // by need: reads that wait for entries, not for the leader's answer
   std::set<std::pair<Time, uint64_t>> by_wait_;
+  std::set<std::pair<Moment, uint64_t>> by_freshness_;
   std::set<uint64_t> postponed_;  // could be answered with a value in the next step
   std::map<uint64_t, uint64_t> by_read_id_;
 
@@ -150,6 +215,9 @@ class PendingRywReads {
   CatchUpRequests catch_up_requests_;
   ProvedState proved_;
   raft::LogPosition log_seen_;
+  Watchers watchers_;
+  bool draining_ = false;
+  ReadCounters counters_;
 };
 
 }  // namespace tidemark::server

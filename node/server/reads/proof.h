@@ -35,6 +35,8 @@ class ProvedState {
   // Returns the value of `key` after the entry at session.index, or nullopt if it has none. The
   // result is valid until the next call or step. REQUIRES: Reach(session) has just returned true.
   std::optional<std::string_view> Get(const kv::Session& session, const std::string& key) const;
+  // The same for its version.
+  std::optional<kv::KeyMeta> MetaOf(const std::string& key) const { return machine_->MetaOf(key); }
 
  private:
   void Begin();

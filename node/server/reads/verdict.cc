@@ -11,6 +11,14 @@ kv::Verdict VerdictOn(const NodeView& node, const Token& token) {
   return node.state().history().Judge(*token, node.applied().value());
 }
 
+const Token& Deciding(const NodeView& node, const Token& token,
+                      const std::optional<kv::Watch>& watch) {
+  if (!watch || !watch->since || VerdictOn(node, token) != kv::Verdict::kHolds) return token;
+  const Token& since = watch->since;
+  const bool is_later = !token || since->index > token->index;
+  return is_later || VerdictOn(node, since) != kv::Verdict::kHolds ? since : token;
+}
+
 kv::Verdict VerdictBeyond(raft::Index committed, raft::ClusterId cluster, const Token& token) {
   const bool of_token = token && token->index > committed.value();
   if (of_token && token->cluster != cluster.value()) return kv::Verdict::kOtherCluster;

@@ -7,6 +7,7 @@
 
 #include "node/raft/types.h"
 #include "node/server/node_view.h"
+#include "protocol/query.h"
 #include "protocol/session.h"
 
 namespace tidemark::server {
@@ -16,6 +17,11 @@ using Token = std::optional<kv::Session>;  // nullopt if the client has seen not
 // Judges `token` by the history applied at this node. Returns kHolds too if that does not reach far
 // enough to tell.
 kv::Verdict VerdictOn(const NodeView& node, const Token& token);
+
+// The position of a watch is judged as a session is. Returns the one of the two that decides: one
+// that this node refuses, or else the later one.
+const Token& Deciding(const NodeView& node, const Token& token,
+                      const std::optional<kv::Watch>& watch);
 
 // Judges a read that needs more than `committed`, the commit index of a leader that a quorum has
 // confirmed. `cluster` is that of its committed configuration. Never returns kHolds.

@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -31,6 +32,17 @@ uint8_t FirstVersionOfKind(uint8_t number) {
   const bool is_new = number == WordOf(static_cast<const raft::Ping*>(nullptr)).number ||
                       number == WordOf(static_cast<const raft::Pong*>(nullptr)).number;
   return is_new ? 2 : 1;
+}
+
+// Without these fields the leader would answer another question.
+bool NeedsLevel2(const server::PeerBody& body) {
+  if (const auto* const question = std::get_if<server::Question>(&body)) {
+    const auto* const read = std::get_if<server::ForwardRead>(&question->ask);
+    return read != nullptr && read->needs_level_2();
+  }
+  const auto* const answer = std::get_if<server::Answer>(&body);
+  const auto* const served = answer ? std::get_if<server::ReadServed>(&answer->result) : nullptr;
+  return served != nullptr && served->needs_level_2();
 }
 
 uint64_t Little(std::string_view bytes) {
@@ -72,7 +84,7 @@ absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, uint8_t ver
 }  // namespace
 
 uint8_t FirstVersionOf(const server::PeerBody& body) {
-  return FirstVersionOfKind(WordOfBody(body).number);
+  return NeedsLevel2(body) ? 3 : FirstVersionOfKind(WordOfBody(body).number);
 }
 
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out) {

@@ -24,10 +24,10 @@
 namespace tidemark::wire {
 
 inline constexpr uint8_t kOldestPeerVersion = 1;
-inline constexpr uint8_t kNewestPeerVersion = 2;
+inline constexpr uint8_t kNewestPeerVersion = 3;
 
-// Returns the version from which on there is this kind of message. Where a connection has an older
-// one, the message is not sent.
+// Returns the version from which on there is this kind of message, with the fields that it cannot
+// do without. Where a connection has an older one, the message is not sent.
 uint8_t FirstVersionOf(const server::PeerBody& body);
 
 // Appends one frame, without the fields that `version` lacks. REQUIRES: a supported version that

@@ -4,12 +4,14 @@
 #define TIDEMARK_NODE_WIRE_PEER_QUESTION_FIELDS_H_
 
 #include <cstdint>
+#include <string_view>
 #include <variant>
 
 #include "common/base/described.h"
 #include "node/server/peer_messages.h"
 #include "node/wire/peer/consensus_fields.h"
 #include "protocol/command_fields.h"
+#include "protocol/query_fields.h"
 
 namespace tidemark::server {
 
@@ -29,10 +31,25 @@ void Describe(Visitor& visit, Given<Visitor, ForwardWrite> write) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ForwardRead> read) {
-  auto& [key, need, session] = read;
-  visit.Value("key", key);
+  auto& [key, need, session, meta, max_staleness, scan, watch] = read;
+  if (HasVersion(visit, 3)) {
+    DescribeAdded(visit, "scan", scan, AsObject{});
+    if (!scan) DescribeAdded(visit, "changes", watch, AsObject{});
+  }
+  if (!scan && !watch) visit.Value("key", key);
   visit.Count("need", need);
+  if (watch && watch->since && watch->since->index > need.value()) {
+    visit.Refuse("need", "at least the index of since", need.value());
+  }
   visit.OptionalSession("session", session);
+  if (!HasVersion(visit, 3)) return;
+  DescribeAddedFlag(visit, "meta", meta);
+  DescribeAdded(visit, "max_staleness_us", max_staleness,
+                [](auto& fields, std::string_view name, auto& bound) {
+                  auto us = static_cast<uint64_t>(bound.us);
+                  fields.Count(name, us, 0, uint64_t{AsMillis().high} * 1000);
+                  if constexpr (Visitor::kFills) bound.us = static_cast<int64_t>(us);
+                });
 }
 
 template <typename Visitor>
@@ -92,9 +109,14 @@ constexpr Word WordOf(const TransferRefused*) { return {71, "transfer_refused"};
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ReadServed> served) {
-  auto& [value, session] = served;
+  auto& [value, session, meta, page, changes, compacted] = served;
   visit.OptionalValue("value", value);
   visit.OptionalSession("session", session);
+  if (!HasVersion(visit, 3)) return;
+  kv::DescribeMeta(visit, meta);
+  DescribeAdded(visit, "page", page, AsObject{});
+  DescribeAdded(visit, "changes", changes, AsObject{});
+  DescribeAdded(visit, "compacted", compacted, AsCount{});
 }
 
 template <typename Visitor>

@@ -1,0 +1,185 @@
+#include "node/server/reads/change_history.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "protocol/key_order.h"
+#include "protocol/limits.h"
+
+namespace tidemark::server {
+namespace {
+
+constexpr size_t kLargestChunk = size_t{64} << 10;
+constexpr size_t kLongList = 1'024;
+// So many changes are looked at for one page, in about a millisecond.
+constexpr size_t kMostVisited = 100'000;
+
+bool OnlyAppends(const kv::Operation& operation) {
+  const auto* const txn = std::get_if<kv::Txn>(&operation);
+  const auto writes = [](const kv::TxnOp& op) { return op.kind == kv::TxnOp::Kind::kWrite; };
+  return txn != nullptr && std::none_of(txn->ops.begin(), txn->ops.end(), writes);
+}
+
+bool Selects(const kv::Watch& watch, std::string_view key) {
+  if (!watch.key.empty()) return key == watch.key;
+  return watch.prefix.empty() || kv::HasKeyPrefix(key, watch.prefix);
+}
+
+}  // namespace
+
+size_t ChangeBytes(size_t key_bytes, size_t value_bytes, bool meta) {
+  return key_bytes + value_bytes + (meta ? 168 : 64);
+}
+
+ChangeHistory::ChangeHistory(size_t most_bytes)
+    : most_bytes_(most_bytes), chunk_bytes_(std::min(kLargestChunk, most_bytes / 8)) {}
+
+ChangeHistory::~ChangeHistory() = default;
+
+void ChangeHistory::Add(const kv::Operation& operation, const kv::StateMachine& state) {
+  uint64_t answer_bytes = 0;
+  for (const auto& change : state.changed()) {
+    answer_bytes += AnswerBytesOf(change.key.size(), change.value.size());
+  }
+  const bool has_values = answer_bytes <= state.limits().answer;
+  const bool appended = OnlyAppends(operation);
+  for (const auto& change : state.changed()) {
+    const std::string_view value = has_values ? change.value : std::string_view();
+    Append(state.last_applied(), change.kind, change.key, value, appended);
+  }
+}
+
+void ChangeHistory::Append(kv::LogIndex index, kv::Change::Kind kind, std::string_view key,
+                           std::string_view value, bool appended) {
+  const bool shares = appended && value.size() >= kLongList;
+  const size_t bytes = sizeof(Record) + key.size() + (shares ? 0 : value.size());
+  if (chunks_.empty() || chunks_.back().bytes() + bytes > chunk_bytes_ ||
+      chunks_.back().list_bytes > most_bytes_ / 4) {
+    BeginChunk();
+  }
+  if (!shares && !growing_.empty()) {
+    if (const auto list = growing_.find(key); list != growing_.end()) growing_.erase(list);
+  }
+  Chunk& chunk = chunks_.back();
+  chunk.records.push_back({index, static_cast<uint32_t>(chunk.texts.size()),
+                           static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()),
+                           shares ? ExtendList(key, value) : uint16_t{0},
+                           static_cast<uint8_t>(kind)});
+  chunk.texts.append(key);
+  if (!shares) chunk.texts.append(value);
+  bytes_ += bytes;
+}
+
+void ChangeHistory::BeginChunk() {
+  if (!chunks_.empty()) {
+    // A large change may have left most of it empty.
+    Chunk& last = chunks_.back();
+    if (last.texts.size() < last.texts.capacity() / 2) last.texts.shrink_to_fit();
+    if (last.records.size() < last.records.capacity() / 2) last.records.shrink_to_fit();
+  }
+  chunks_.push_back(std::exchange(spare_, {}));
+  growing_.clear();
+}
+
+uint16_t ChangeHistory::ExtendList(std::string_view key, std::string_view value) {
+  static_assert(kLargestChunk / sizeof(Record) < UINT16_MAX);
+  Chunk& chunk = chunks_.back();
+  auto known = growing_.find(key);
+  if (known == growing_.end()) {
+    chunk.lists.emplace_back();
+    known = growing_.emplace(key, static_cast<uint16_t>(chunk.lists.size())).first;
+  }
+  std::string& list = chunk.lists[known->second - 1];
+  TM_ASSERT(list.size() < value.size());
+  const std::string_view added = value.substr(list.size(), value.size() - list.size() - 1);
+  list.append(added);
+  chunk.list_bytes += added.size();
+  bytes_ += added.size();
+  return known->second;
+}
+
+void ChangeHistory::BeginAfter(kv::LogIndex index) {
+  horizon_ = index;
+  chunks_.clear();
+  bytes_ = 0;
+}
+
+// Some changes of the entry at the horizon may stay. Nobody asks for them.
+void ChangeHistory::Trim() {
+  while (overfull() && chunks_.front().records.back().index < chunks_.back().records.back().index) {
+    Chunk& oldest = chunks_.front();
+    horizon_ = oldest.records.back().index;
+    bytes_ -= oldest.bytes() + oldest.list_bytes;
+    spare_ = {std::move(oldest.records), std::move(oldest.texts)};
+    spare_.records.clear();
+    spare_.texts.clear();
+    chunks_.pop_front();
+  }
+}
+
+std::string_view ChangeHistory::Chunk::KeyOf(const Record& record) const {
+  return {texts.data() + record.at, record.key_bytes};
+}
+
+std::string ChangeHistory::Chunk::ValueOf(const Record& record) const {
+  if (record.list == 0) return texts.substr(record.at + record.key_bytes, record.value_bytes);
+  return lists[record.list - 1].substr(0, record.value_bytes - 1) + ']';
+}
+
+kv::ChangePage ChangeHistory::Page(const kv::Watch& watch, kv::LogIndex after,
+                                   const kv::StateMachine& state, kv::LogIndex applied,
+                                   size_t* visited) const {
+  TM_ASSERT(horizon_ <= after && after <= applied);
+  kv::ChangePage page;
+  const auto end_at = [&](kv::LogIndex index) {
+    page.since = state.history().At(index);
+    page.complete = index == applied;
+    return std::move(page);
+  };
+  const size_t most_visited = *visited + kMostVisited;
+  size_t bytes = 0;
+  kv::LogIndex index = after;  // of `entry`
+  std::vector<Found> entry;
+  const auto is_past = [after](const Record& record) { return record.index <= after; };
+  auto chunk = std::partition_point(chunks_.begin(), chunks_.end(),
+                                    [&](const Chunk& one) { return is_past(one.records.back()); });
+  for (; chunk != chunks_.end(); ++chunk) {
+    const auto end = chunk->records.end();
+    for (auto it = std::partition_point(chunk->records.begin(), end, is_past); it != end; ++it) {
+      if (it->index != index) {
+        if (!AddEntry(entry, watch, state, &page, &bytes)) return end_at(index - 1);
+        if (*visited >= most_visited) return end_at(index);
+        entry.clear();
+        index = it->index;
+      }
+      ++*visited;
+      if (Selects(watch, chunk->KeyOf(*it))) entry.push_back({&*chunk, &*it});
+    }
+  }
+  return end_at(AddEntry(entry, watch, state, &page, &bytes) ? applied : index - 1);
+}
+
+// The first entry of a page is taken whatever its size. Otherwise a watcher could not get past it.
+bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const kv::Watch& watch,
+                             const kv::StateMachine& state, kv::ChangePage* page, size_t* bytes) {
+  if (entry.empty()) return true;
+  for (const auto& [chunk, record] : entry) {
+    *bytes += ChangeBytes(record->key_bytes, watch.keys_only ? 0 : record->value_bytes, watch.meta);
+  }
+  const bool fits =
+      page->changes.size() + entry.size() <= watch.limit && *bytes <= state.limits().answer;
+  if (!fits && !page->changes.empty()) return false;
+  for (const auto& [chunk, record] : entry) {
+    kv::Change& change = page->changes.emplace_back();
+    change.index = record->index;
+    change.kind = static_cast<kv::Change::Kind>(record->kind);
+    change.key = chunk->KeyOf(*record);
+    if (!watch.keys_only) change.value = chunk->ValueOf(*record);
+    if (watch.meta) change.since = state.history().At(record->index);
+  }
+  return true;
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,92 @@
+// The latest changes that this node has applied, bounded in bytes. They are no part of the
+// replicated state: each node has its own, and they begin anew with a snapshot.
+#ifndef TIDEMARK_NODE_SERVER_READS_CHANGE_HISTORY_H_
+#define TIDEMARK_NODE_SERVER_READS_CHANGE_HISTORY_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/kv/state_machine.h"
+#include "protocol/command.h"
+#include "protocol/query.h"
+
+namespace tidemark::server {
+
+// Returns the bytes that a change takes in a reply, as JSON.
+size_t ChangeBytes(size_t key_bytes, size_t value_bytes, bool meta);
+
+class ChangeHistory {
+ public:
+  explicit ChangeHistory(size_t most_bytes);
+  ~ChangeHistory();
+
+  // Records the changes of `operation`, which `state` has just applied.
+  void Add(const kv::Operation& operation, const kv::StateMachine& state);
+  // Forgets everything. The next changes are those after `index`.
+  void BeginAfter(kv::LogIndex index);
+  bool overfull() const { return bytes_ > most_bytes_; }
+  // Forgets the oldest changes until it is not overfull, but never those of the last entry.
+  void Trim();
+
+  // All changes after this index are here.
+  kv::LogIndex horizon() const { return horizon_; }
+  // Returns what `watch` selects after the index `after`, up to `applied`, where `state` is. Adds
+  // the number of changes that it has looked at, which is bounded, to `*visited`. REQUIRES:
+  // horizon() <= after <= applied.
+  kv::ChangePage Page(const kv::Watch& watch, kv::LogIndex after, const kv::StateMachine& state,
+                      kv::LogIndex applied, size_t* visited) const;
+
+ private:
+  struct Record {
+    kv::LogIndex index;
+    uint32_t at;  // of the key in `texts`. The value follows, unless it is in `lists`
+    uint32_t key_bytes;
+    uint32_t value_bytes;  // zero: there is no value
+    uint16_t list;         // its place in `lists`, counted from 1
+    uint8_t kind;
+  };
+  // Memory is taken and given back in chunks, so a write costs no allocation.
+  struct Chunk {
+    std::vector<Record> records;
+    std::string texts;
+    // Long lists without their last bracket. The value after an append is a beginning of the value
+    // after the next one, so they share a text, and an append does not cost a copy of the list.
+    std::vector<std::string> lists;
+    size_t list_bytes = 0;
+
+    size_t bytes() const { return records.size() * sizeof(Record) + texts.size(); }
+    std::string_view KeyOf(const Record& record) const;
+    std::string ValueOf(const Record& record) const;
+  };
+  struct Found {
+    const Chunk* chunk;
+    const Record* record;
+  };
+
+  void Append(kv::LogIndex index, kv::Change::Kind kind, std::string_view key,
+              std::string_view value, bool appended);
+  void BeginChunk();
+  uint16_t ExtendList(std::string_view key, std::string_view value);
+  // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.
+  static bool AddEntry(const std::vector<Found>& entry, const kv::Watch& watch,
+                       const kv::StateMachine& state, kv::ChangePage* page, size_t* bytes);
+
+  const size_t most_bytes_;
+  const size_t chunk_bytes_;
+  kv::LogIndex horizon_ = 0;
+  std::deque<Chunk> chunks_;  // none is empty
+  Chunk spare_;               // the memory of the last one that was forgotten
+  size_t bytes_ = 0;
+  // The keys whose present values are among the `lists` of the last chunk.
+  std::map<std::string, uint16_t, std::less<>> growing_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_CHANGE_HISTORY_H_

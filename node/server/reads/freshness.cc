@@ -1,0 +1,124 @@
+#include "node/server/reads/freshness.h"
+
+#include <algorithm>
+
+namespace tidemark::server {
+namespace {
+
+// How long a node goes on renewing after the last read with a bound.
+constexpr Duration kRenewsFor = Duration::Millis(5'000);
+// It asks four times within the bound, which leaves the rest for the answer, or for a lost one.
+constexpr int64_t kRenewalsPerBound = 4;
+constexpr Duration kShortestRenewal = Duration::Millis(10);
+
+}  // namespace
+
+Freshness::Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_index)
+    : node_(*node), peers_(*peers), reads_(*read_index) {}
+
+Freshness::~Freshness() = default;
+
+Moment Freshness::Demanded(Duration bound) const {
+  if (bound == Duration()) return {node_.now(), step_};
+  return {node_.now() - OnOwnClock(bound), 0};
+}
+
+bool Freshness::IsFreshAsOf(Moment moment) const {
+  return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
+}
+
+bool Freshness::DecidesAlone() const {
+  const raft::Raft& raft = node_.raft();
+  return raft.leads() && raft.peers().empty() && raft.term_has_begun() &&
+         node_.applied() == raft.commit_index();
+}
+
+void Freshness::Want(Moment moment) {
+  const bool under_way = last_asked_ && *last_asked_ >= moment &&
+                         node_.now() < last_asked_->at + node_.retry_interval();
+  if (!under_way && !node_.leader().empty()) Ask();
+}
+
+void Freshness::Expect(Duration bound) {
+  // No earlier question can serve a linearizable read.
+  if (bound == Duration()) return;
+  if (bound > expected_ && node_.now() < expected_until_) return;
+  expected_ = bound;
+  expected_until_ = node_.now() + kRenewsFor;
+  Renew();
+}
+
+void Freshness::Renew() {
+  renew_at_ = Time::Never();
+  if (node_.now() >= expected_until_ || node_.leader().empty() || DecidesAlone()) return;
+  const Duration interval = std::max(Duration{expected_.us / kRenewalsPerBound}, kShortestRenewal);
+  if (!last_asked_ || last_asked_->at + interval <= node_.now()) Ask();
+  renew_at_ = last_asked_->at + interval;
+}
+
+void Freshness::Ask() {
+  const Time given_up = node_.now() - node_.options().request_timeout;
+  while (!asked_.empty() && asked_.begin()->second.moment.at < given_up) ForgetOldest();
+  const uint64_t number = peers_.NewNumber();
+  Asked& asked = asked_[number];
+  last_asked_ = asked.moment = {node_.now(), step_};
+  if (!node_.leads()) return peers_.Ask(node_.leader(), number, ReadIndexRequest{});
+  asked.read_id = reads_.Start();
+  by_read_id_[asked.read_id] = number;
+}
+
+void Freshness::ForgetOldest() {
+  const auto& [number, asked] = *asked_.begin();
+  if (by_read_id_.erase(asked.read_id) > 0) reads_.Abandon(asked.read_id);
+  if (asked.read_index) known_.erase({*asked.read_index, number});
+  asked_.erase(asked_.begin());
+}
+
+bool Freshness::Confirmed(uint64_t read_id, raft::Index read_index) {
+  const auto found = by_read_id_.extract(read_id);
+  if (found) ReadIndexKnown(found.mapped(), read_index, node_.log().HashAt(read_index));
+  return !found.empty();
+}
+
+// The next leader is asked.
+bool Freshness::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
+
+void Freshness::ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash) {
+  const auto found = asked_.find(number);
+  if (found == asked_.end() || found->second.read_index) return;
+  Asked& asked = found->second;
+  asked.read_index = read_index;
+  asked.read_hash = hash;
+  asked.cluster = node_.cluster();
+  known_.emplace(read_index, number);
+  TakeApplied();
+}
+
+void Freshness::TakeApplied() {
+  while (!known_.empty() && known_.begin()->first <= node_.applied()) {
+    const auto [read_index, number] = known_.extract(known_.begin()).value();
+    const Asked& asked = asked_.at(number);
+    // The index is one of another cluster, or of another history.
+    if (asked.cluster != node_.cluster() ||
+        raft::Differ(asked.read_hash, node_.log().HashAt(read_index))) {
+      continue;
+    }
+    fresh_as_of_ = asked.moment;
+    read_index_applied_ = read_index;
+    while (!asked_.empty() && asked_.begin()->first <= number) ForgetOldest();
+  }
+}
+
+void Freshness::LeaderChanged() {
+  last_asked_.reset();
+  Renew();
+}
+
+void Freshness::Suspend() {
+  while (!asked_.empty()) ForgetOldest();
+  last_asked_.reset();
+  expected_until_ = Time();
+  renew_at_ = Time::Never();
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,100 @@
+// Knows how old this node's state is at most (docs/sessions.md, bounded staleness). The node is
+// fresh as of a moment if it asked for a read index then, got a confirmed one, and has applied it.
+#ifndef TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_
+#define TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "common/base/time.h"
+#include "node/raft/types.h"
+#include "node/server/node_view.h"
+#include "node/server/ports.h"
+
+namespace tidemark::server {
+
+// Several steps can have one time, and a write may be acknowledged between them. A question leaves
+// when its step ends, so it comes after all requests of that step.
+struct Moment {
+  Time at;
+  uint64_t step = 0;
+  auto operator<=>(const Moment&) const = default;
+};
+
+// Returns what may pass on this node's clock within `bound`. The clock may be a tenth too slow.
+constexpr Duration OnOwnClock(Duration bound) { return Duration{bound.us - bound.us / 10}; }
+
+class Freshness {
+ public:
+  Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_index);
+  ~Freshness();
+
+  void BeginStep() { ++step_; }
+
+  // Returns as of when the node must be fresh for a read with this bound that arrives now.
+  Moment Demanded(Duration bound) const;
+  bool IsFreshAsOf(Moment moment) const;
+  // The read index by which it is fresh, which is applied.
+  raft::Index read_index() const { return read_index_applied_; }
+
+  // A read waits until IsFreshAsOf(moment). Asks, unless a recent question will do.
+  void Want(Moment moment);
+  // A read with this bound has come. For some seconds the node asks so often that further ones
+  // need not wait.
+  void Expect(Duration bound);
+
+  // As in PendingReads.
+  bool Confirmed(uint64_t read_id, raft::Index read_index);
+  bool Lost(uint64_t read_id);
+  void ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash);
+  void LeaderChanged();
+  // applied() has risen.
+  void Advanced() {
+    if (!known_.empty()) TakeApplied();
+  }
+  void PassDeadlines() { Renew(); }
+  // Asks nothing more, because this node's state can no longer be trusted.
+  void Suspend();
+
+  Time deadline() const { return renew_at_; }
+
+ private:
+  struct Asked {
+    Moment moment;
+    uint64_t read_id = 0;                   // raft's, if this node led; otherwise zero
+    std::optional<raft::Index> read_index;  // once confirmed
+    raft::HistoryHash read_hash;
+    raft::ClusterId cluster;
+  };
+
+  // Whether no write can be acknowledged that this node has not applied.
+  bool DecidesAlone() const;
+  void Ask();
+  void Renew();
+  void TakeApplied();
+  void ForgetOldest();
+
+  const NodeView& node_;
+  PeerPort& peers_;
+  ReadIndexPort& reads_;
+
+  uint64_t step_ = 0;
+  std::optional<Moment> fresh_as_of_;
+  raft::Index read_index_applied_;
+
+  std::map<uint64_t, Asked> asked_;  // by number; all are later than fresh_as_of_
+  std::map<uint64_t, uint64_t> by_read_id_;
+  std::set<std::pair<raft::Index, uint64_t>> known_;  // read indexes that are not applied yet
+  std::optional<Moment> last_asked_;                  // of the present leader
+
+  Duration expected_;  // the smallest bound of recent reads
+  Time expected_until_;
+  Time renew_at_ = Time::Never();
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_

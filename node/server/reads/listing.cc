@@ -1,0 +1,46 @@
+#include "node/server/reads/listing.h"
+
+#include <algorithm>
+
+namespace tidemark::server {
+namespace {
+
+// To look at a key or a change takes about as long as to copy and send so many bytes.
+constexpr size_t kWorkPerVisit = 16;
+// The same for a request for changes that finds none, so that few thousand of them share a step.
+constexpr size_t kWorkPerWatch = 256;
+
+}  // namespace
+
+size_t Listing::TextBytes() const {
+  if (watch) return watch->key.size() + watch->prefix.size();
+  return scan->prefix.size() + scan->start.size() + scan->end.size() + scan->after.size();
+}
+
+bool Answers(const ReadServed& served, const Listing& listing) {
+  if (!served.session) return false;
+  return listing.scan ? served.page.has_value() : served.changes || served.compacted;
+}
+
+ReadServed ListKeys(const NodeView& node, const kv::Scan& scan, size_t* work) {
+  ReadServed served{.session = node.session(), .page = node.state().Scan(scan)};
+  *work = served.page->count * kWorkPerVisit;
+  return served;
+}
+
+ReadServed ListChanges(const NodeView& node, const ChangeHistory& history, const kv::Watch& watch,
+                       raft::Index now, size_t* work) {
+  ReadServed served{.session = node.session()};
+  kv::LogIndex after = watch.from_start ? 0 : std::max(now.value(), history.horizon());
+  if (watch.since) after = watch.since->index;
+  size_t visited = 0;
+  if (after < history.horizon()) {
+    served.compacted = raft::Index(history.horizon());
+  } else {
+    served.changes = history.Page(watch, after, node.state(), node.applied().value(), &visited);
+  }
+  *work = kWorkPerWatch + visited * kWorkPerVisit;
+  return served;
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,40 @@
+// Scans and requests for changes: what they ask for besides what a ryw_read does, and their
+// answers, at the node that the client has asked and at the leader.
+#ifndef TIDEMARK_NODE_SERVER_READS_LISTING_H_
+#define TIDEMARK_NODE_SERVER_READS_LISTING_H_
+
+#include <cstddef>
+#include <optional>
+
+#include "common/base/time.h"
+#include "node/raft/types.h"
+#include "node/server/node_view.h"
+#include "node/server/peer_messages.h"
+#include "node/server/reads/change_history.h"
+#include "protocol/query.h"
+
+namespace tidemark::server {
+
+// It has one of `scan` and `watch`.
+struct Listing {
+  std::optional<kv::Scan> scan;
+  std::optional<kv::Watch> watch;
+  Time until;               // of a watch: so long it waits for a change
+  bool has_waited = false;  // for a change, so it has its place among those that may wait
+
+  size_t TextBytes() const;
+};
+
+// Returns whether `served`, which comes from a peer, is an answer to such a question.
+bool Answers(const ReadServed& served, const Listing& listing);
+
+// These answer from the applied state, which must have index 1. `*work` is what the answer has cost
+// beyond its bytes, in bytes of an AnswerBudget.
+ReadServed ListKeys(const NodeView& node, const kv::Scan& scan, size_t* work);
+// A watch without a position begins after `now`, which is applied, as its position is.
+ReadServed ListChanges(const NodeView& node, const ChangeHistory& history, const kv::Watch& watch,
+                       raft::Index now, size_t* work);
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_LISTING_H_

@@ -1,0 +1,48 @@
+// How this node has answered its clients' ryw_reads and scans since its start, for metrics. Reads
+// of the key "" are left out.
+#ifndef TIDEMARK_NODE_SERVER_READS_READ_COUNTERS_H_
+#define TIDEMARK_NODE_SERVER_READS_READ_COUNTERS_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "common/base/time.h"
+
+namespace tidemark::server {
+
+struct ReadCounters {
+  // Each read that was served is in one of these.
+  uint64_t at_once = 0;     // by this node as a follower, in the step in which the read arrived
+  uint64_t waited = 0;      // by this node as a follower, later
+  uint64_t proved = 0;      // from entries that the session proves to be committed
+  uint64_t redirected = 0;  // by the leader, which is another node
+  uint64_t as_leader = 0;   // by this node as the leader
+
+  // Errors with these reasons.
+  uint64_t stale = 0;
+  uint64_t behind = 0;
+  uint64_t verdicts = 0;
+
+  // The ryw_reads that have waited, were proved or were redirected, and whose key had changed in
+  // that gap: the state that this node had at their arrival would have given an older answer.
+  uint64_t stale_reads_prevented = 0;
+
+  // How long the reads took that were served. waits[i] counts those that took at most
+  // kWaitBoundsUs[i] and are in no earlier element. The last one counts the rest.
+  static constexpr std::array<int64_t, 10> kWaitBoundsUs = {
+      0, 500, 1'000, 2'500, 5'000, 10'000, 25'000, 100'000, 250'000, 1'000'000};
+  std::array<uint64_t, kWaitBoundsUs.size() + 1> waits{};
+  uint64_t waited_us = 0;  // their sum
+
+  void AddWait(Duration wait) {
+    size_t i = 0;
+    while (i < kWaitBoundsUs.size() && wait.us > kWaitBoundsUs[i]) ++i;
+    ++waits[i];
+    waited_us += static_cast<uint64_t>(wait.us);
+  }
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_READ_COUNTERS_H_

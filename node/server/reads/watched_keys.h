@@ -1,0 +1,48 @@
+// Finds the waiting requests for changes that select a key. It is a radix tree of their keys and
+// prefixes, so a write costs O(length of its key), however many requests wait for other keys.
+#ifndef TIDEMARK_NODE_SERVER_READS_WATCHED_KEYS_H_
+#define TIDEMARK_NODE_SERVER_READS_WATCHED_KEYS_H_
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/query.h"
+
+namespace tidemark::server {
+
+class WatchedKeys {
+ public:
+  WatchedKeys();
+  ~WatchedKeys();
+
+  void Add(const kv::Watch& watch, uint64_t number);
+  // REQUIRES: it was added with the same key or prefix.
+  void Remove(const kv::Watch& watch, uint64_t number);
+  // Appends the numbers of those that select `key`.
+  void Find(std::string_view key, std::vector<uint64_t>* numbers) const;
+
+ private:
+  // Except for the root, a node has numbers or several children.
+  struct Node {
+    std::string edge;    // the text from its parent to it
+    std::string firsts;  // the first byte of each child's edge
+    std::vector<std::unique_ptr<Node>> children;
+    std::set<uint64_t> of_prefix;
+    std::set<uint64_t> of_key;
+
+    std::set<uint64_t>& NumbersLike(const kv::Watch& watch) {
+      return watch.key.empty() ? of_prefix : of_key;
+    }
+    bool has_numbers() const { return !of_prefix.empty() || !of_key.empty(); }
+  };
+
+  Node root_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_WATCHED_KEYS_H_

@@ -1,0 +1,76 @@
+// The requests for changes that have found none, and wait for one. They are only kept here. One
+// that is woken is decided and answered like a request that arrives then.
+#ifndef TIDEMARK_NODE_SERVER_READS_WATCHERS_H_
+#define TIDEMARK_NODE_SERVER_READS_WATCHERS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/time.h"
+#include "node/server/node_view.h"
+#include "node/server/reads/listing.h"
+#include "node/server/reads/verdict.h"
+#include "node/server/reads/watched_keys.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+
+// The arguments of PendingRywReads::Add. Its watch has a `since`.
+struct Watcher {
+  ClientRef from;
+  RywReadRequest request;
+  Token token;
+  std::unique_ptr<Listing> listing;
+
+  size_t TextBytes() const { return from.client.size() + listing->TextBytes(); }
+};
+
+class Watchers {
+ public:
+  explicit Watchers(const NodeView* node);
+  ~Watchers();
+
+  // It is woken by a change that it selects, or at `wake_at`, which is in the future.
+  void Add(Watcher&& watcher, Time wake_at);
+  // The entry at applied() has changed `key`.
+  void Changed(std::string_view key);
+  void WakeAll();
+  void PassDeadlines();
+
+  bool HasWoken() const { return !woken_.empty(); }
+  // REQUIRES: HasWoken().
+  Watcher TakeWoken();
+
+  bool HasWaiting() const { return !waiting_.empty(); }
+  Time deadline() const { return by_time_.empty() ? Time::Never() : by_time_.begin()->first; }
+  size_t size() const { return waiting_.size() + woken_.size(); }
+  size_t text_bytes() const { return text_bytes_; }
+
+ private:
+  struct Waiting {
+    Watcher watcher;
+    Time wake_at;
+  };
+
+  // Nothing that it selects has changed up to `quiet`.
+  void Wake(uint64_t number, raft::Index quiet);
+
+  const NodeView& node_;
+  uint64_t next_number_ = 0;
+  std::map<uint64_t, Waiting> waiting_;
+  WatchedKeys by_key_;
+  std::set<std::pair<Time, uint64_t>> by_time_;
+  std::deque<Watcher> woken_;
+  size_t text_bytes_ = 0;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_WATCHERS_H_
