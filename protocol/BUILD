@@ -61,7 +61,6 @@ bundled_library(
 bundled_library(
     name = "codec",
     srcs = [
-        "client_json.h",
         "reply_codec.cc",
         "reply_reader.cc",
         "reply_words.cc",
@@ -69,6 +68,7 @@ bundled_library(
         "txn_codec.cc",
     ],
     hdrs = [
+        "client_json.h",
         "reply_codec.h",
         "reply_fields.h",
         "reply_words.h",

@@ -173,8 +173,10 @@ struct Tls::Shared {
 
 class Tls::Connection final : public Transport {
  public:
-  Connection(std::shared_ptr<const Shared> tls, int fd, bool accepts)
+  Connection(std::shared_ptr<const Shared> tls, int fd, bool accepts,
+             const std::string* refusal = nullptr)
       : tls_(std::move(tls)),
+        refusal_(refusal == nullptr ? &tls_->use.refusal : refusal),
         made_with_(tls_->Get()),
         fd_(fd),
         ssl_(SSL_new(made_with_->context.get())) {
@@ -302,7 +304,7 @@ class Tls::Connection final : public Transport {
     first_byte_checked_ = true;
     if (got <= 0) return {State::kEndOfInput};  // somebody has only checked whether we listen
     if (first == '\x16') return {State::kDone};
-    const std::string& refusal = tls_->use.refusal;
+    const std::string& refusal = *refusal_;
     if (!refusal.empty()) (void)send(fd_, refusal.data(), refusal.size(), MSG_NOSIGNAL);
     problem_ = "it does not speak TLS";
     return {State::kFailed};
@@ -329,6 +331,7 @@ class Tls::Connection final : public Transport {
   }
 
   const std::shared_ptr<const Shared> tls_;
+  const std::string* const refusal_;
   const std::shared_ptr<const Credentials> made_with_;
   int fd_;
   const std::unique_ptr<SSL, Freed<SSL_free>> ssl_;
@@ -365,8 +368,8 @@ std::vector<std::string> Tls::Warnings(std::time_t now) const {
   return warnings;
 }
 
-std::unique_ptr<Transport> Tls::Accept(int fd) const {
-  return std::make_unique<Connection>(shared_, fd, /*accepts=*/true);
+std::unique_ptr<Transport> Tls::Accept(int fd, const std::string* refusal) const {
+  return std::make_unique<Connection>(shared_, fd, /*accepts=*/true, refusal);
 }
 
 std::unique_ptr<Transport> Tls::Connect(int fd, const std::string& host) const {

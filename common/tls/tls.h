@@ -62,7 +62,8 @@ class Tls {
   // Returns what the operator should mend at the time `now`, such as what expires within 30 days.
   std::vector<std::string> Warnings(std::time_t now) const;
   // These are like NewPlainTransport. The transports may outlive this object.
-  std::unique_ptr<Transport> Accept(int fd) const;
+  // A `refusal` takes the place of the one in TlsUse, and must outlive the transport.
+  std::unique_ptr<Transport> Accept(int fd, const std::string* refusal = nullptr) const;
   // If `host` is not empty, the other side's certificate must name this host or address.
   std::unique_ptr<Transport> Connect(int fd, const std::string& host = "") const;
 

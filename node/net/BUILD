@@ -4,23 +4,27 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])
 
-# What clients may do, by their tokens and certificates.
-bundled_library(
-    name = "access",
-    srcs = [
-        "clients/access.cc",
-        "clients/tokens.cc",
-    ],
-    hdrs = [
-        "clients/access.h",
-        "clients/tokens.h",
-    ],
+# What clients may do.
+cc_library(
+    name = "roles",
+    srcs = ["clients/access.cc"],
+    hdrs = ["clients/access.h"],
     deps = [
+        "//common/base",
+        "//protocol",
+    ],
+)
+
+# Which role an access token gives.
+cc_library(
+    name = "access",
+    srcs = ["clients/tokens.cc"],
+    hdrs = ["clients/tokens.h"],
+    deps = [
+        ":roles",
         "//common/base",
         "//common/text:text_file",
         "//common/tls",
-        "//node/server:interface",
-        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -32,6 +36,7 @@ bundled_library(
         "clients/client_connections.cc",
         "clients/client_port.cc",
         "clients/refusal.cc",
+        "clients/served_connection.cc",
     ],
     hdrs = [
         "clients/client_connection.h",
@@ -41,6 +46,7 @@ bundled_library(
         "clients/refusal.h",
         "clients/request_queue.h",
         "clients/request_table.h",
+        "clients/served_connection.h",
     ],
     deps = [
         ":access",
@@ -159,6 +165,8 @@ bundled_library(
         "//node/host:start",
         "//node/log",
         "//node/log:notice",
+        "//node/net/http",
+        "//node/net/http:connection",
         "//node/net/peers/links",
         "//node/raft",
         "//node/raft:types",

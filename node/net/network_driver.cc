@@ -12,6 +12,8 @@
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "node/events/words.h"
+#include "node/net/http/http_connection.h"
+#include "node/net/http/problem.h"
 #include "node/storage/files/file_system.h"
 #include "node/wire/peer/frame.h"
 
@@ -160,6 +162,18 @@ void NetworkDriver::Serve(const Ports& ports) {
              " and for nodes on ", peers.endpoint.ToString()));
   add_others(ports.clients, *clients_, "clients");
   add_others(ports.peers, *peers_, "nodes");
+  ServeHttp(ports.http);
+}
+
+void NetworkDriver::ServeHttp(const std::vector<ListeningSocket>& sockets) {
+  site_ = options_.http;
+  needs_https_ = http::LastResponse(
+      http::Unsupported(400, Concat(options_.id, " accepts connections with TLS only: use https")));
+  for (const ListeningSocket& socket : sockets) {
+    clients_->ListenOn(socket.fd, security_->client_transport(&needs_https_),
+                       http::ProtocolOf(&site_));
+    Log(log::Level::kInfo, Concat(options_.id, " serves HTTP on ", socket.endpoint.ToString()));
+  }
 }
 
 Time NetworkDriver::NextDeadline() const {

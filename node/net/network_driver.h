@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/clients/request_queue.h"
+#include "node/net/http/routes.h"
 #include "node/net/mailbox.h"
 #include "node/net/peers/peer_context.h"
 #include "node/net/peers/peer_port.h"
@@ -43,6 +45,8 @@ struct NetworkOptions {
   std::map<raft::NodeId, Address> cluster;
   Address client_listen;
   Address peer_listen;
+  std::optional<Address> http_listen;
+  http::Site http;
   size_t io_threads = 1;
   // The core thread takes everything at once, so this limits the memory of what it has taken.
   size_t mailbox_bytes = size_t{32} << 20;
@@ -74,6 +78,7 @@ class NetworkDriver final : private host::FrontEnd {
   // Opens the ports and the data directory and starts the threads.
   absl::Status Start();
   void Serve(const Ports& ports);
+  void ServeHttp(const std::vector<ListeningSocket>& sockets);
   // Waits until there is something to do.
   void Wait();
   Time NextDeadline() const;
@@ -111,6 +116,8 @@ class NetworkDriver final : private host::FrontEnd {
   RequestQueue requests_;
   SharedLimits limits_;
   std::unique_ptr<Security> security_;
+  http::Site site_;
+  std::string needs_https_;  // the response to HTTP without TLS, if the node has a certificate
   std::vector<std::unique_ptr<IoThread>> threads_;  // the last one is for urgent messages
   std::unique_ptr<ClientPort> clients_;
   std::unique_ptr<PeerPort> peers_;

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -86,8 +87,8 @@ void WarnOfPeersElsewhere(const NetworkOptions& options, const Endpoint& own, Ev
 
 void WarnOfOpenPorts(const NetworkOptions& options, const Ports& ports, const Warn& warn) {
   const SecurityOptions& security = options.security;
-  const std::string clients = PublicAddress(ports.clients);
-  if (!clients.empty() && security.tokens.empty() && security.clients.ca.empty()) {
+  for (const std::string& clients : {PublicAddress(ports.clients), PublicAddress(ports.http)}) {
+    if (clients.empty() || !security.tokens.empty() || !security.clients.ca.empty()) continue;
     warn(Concat("other machines can reach ", clients, ", and ", options.id,
                 " asks nobody for an access token or a certificate, so every client may do "
                 "everything: use --tokens or --client-ca"));
@@ -117,6 +118,16 @@ absl::StatusOr<Ports> OpenPorts(const NetworkOptions& options, const Security& s
   Ports ports{*clients, *peers};
   CloseExposed([&](auto& one) { return security.CheckExposure(one, peer); }, warn, &ports.clients);
   CloseExposed([&](auto& one) { return security.CheckExposure(client, one); }, warn, &ports.peers);
+  if (const std::optional<Address>& at = options.http_listen) {
+    const auto http = AwaitAndListen(*at, StartLookUp(loop, *at), signals);
+    if (!http.ok()) return http.status();
+    const auto check = [&](const Endpoint& one) { return security.CheckExposure(one, peer); };
+    const absl::Status exposed = check(http->front().endpoint);
+    if (!exposed.ok()) return host::EndsWith(host::kExitUsage, exposed);
+    ports.http = *http;
+    CloseExposed(check, warn, &ports.http);
+    WarnOfLoopbackName("--http-listen", *at, ports.http, warn);
+  }
   WarnOfOpenPorts(options, ports, warn);
   WarnOfLoopbackName("--client-listen", options.client_listen, ports.clients, warn);
   const bool told = WarnOfLoopbackName("--peer-listen", options.peer_listen, ports.peers, warn);

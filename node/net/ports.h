@@ -1,4 +1,4 @@
-// Opens the two ports of a node, and finds what its operator should know about who can reach them.
+// Opens the ports of a node, and finds what its operator should know about who can reach them.
 #ifndef TIDEMARK_NODE_NET_PORTS_H_
 #define TIDEMARK_NODE_NET_PORTS_H_
 
@@ -16,10 +16,11 @@ struct NetworkOptions;
 class Security;
 class Signals;
 
-// Each has at least one socket.
+// Each has at least one socket, if the node is to listen there.
 struct Ports {
   std::vector<ListeningSocket> clients;
   std::vector<ListeningSocket> peers;
+  std::vector<ListeningSocket> http;
 };
 
 // Returns Cancelled if the node is told to stop while a name is looked up. Other errors have an

@@ -108,9 +108,9 @@ void Security::Configure(PeerContext* context) const {
   context->connect = [tls = peers_.get()](int fd) { return tls->Connect(fd); };
 }
 
-TransportFactory Security::client_transport() const {
+TransportFactory Security::client_transport(const std::string* refusal) const {
   if (clients_ == nullptr) return NewPlainTransport;
-  return [tls = clients_.get()](int fd) { return tls->Accept(fd); };
+  return [tls = clients_.get(), refusal](int fd) { return tls->Accept(fd, refusal); };
 }
 
 Security::Reloaded Security::Reload(bool always) {

@@ -42,7 +42,8 @@ class Security {
   // Sets what depends on the security.
   void Configure(ClientOptions* options) const;
   void Configure(PeerContext* context) const;
-  TransportFactory client_transport() const;
+  // See Tls::Accept for `refusal`.
+  TransportFactory client_transport(const std::string* refusal = nullptr) const;
 
   struct Reloaded {
     bool for_clients = false;  // their certificates or tokens were read, and are in use now

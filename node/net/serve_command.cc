@@ -36,11 +36,16 @@ constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
 // This takes a few milliseconds, and the shortest election timeout is 150 ms.
 constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
 
+constexpr uint16_t kHttpPort = 7410;
+
 struct ServeFlags {
   flags::NodeFlags node;
   std::string id;
   std::string client_listen = "127.0.0.1";
   std::string peer_listen = "127.0.0.1";
+  std::string http_listen;
+  std::vector<std::string> http_hosts;
+  int64_t http_max_staleness_ms = 1'000;
   std::string advertise_client;
   std::string advertise_peer;
   std::vector<std::string> cluster;
@@ -87,6 +92,25 @@ void DescribeAddresses(CLI::App* app, ServeFlags* flags) {
       ->type_name("HOST:PORT");
 }
 
+void DescribeHttp(CLI::App* app, ServeFlags* flags) {
+  app->add_option("--http-listen", flags->http_listen,
+                  Concat("where to listen for HTTP, with the TLS and access of clients; the port "
+                         "is ",
+                         kHttpPort, " unless named. Without this the node speaks no HTTP"))
+      ->type_name("HOST:PORT");
+  app->add_option("--http-hosts", flags->http_hosts,
+                  "further names by which clients may call this node over HTTP without TLS, such "
+                  "as that of a load balancer; * allows all. Other names are refused, so that no "
+                  "web page can reach the node under a name of its own")
+      ->delimiter(',')
+      ->type_name("NAME,…");
+  app->add_option("--http-max-staleness-ms", flags->http_max_staleness_ms,
+                  "the staleness bound of a read over HTTP that has a session token and names no "
+                  "bound; 0 makes these reads linearizable")
+      ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
+      ->capture_default_str();
+}
+
 void DescribeSecurity(CLI::App* app, ServeFlags* flags) {
   SecurityOptions* const security = &flags->security;
   const auto file = [app](const char* name, std::string* path, const char* description) {
@@ -119,6 +143,7 @@ void DescribeSecurity(CLI::App* app, ServeFlags* flags) {
 
 void Describe(CLI::App* app, ServeFlags* flags) {
   DescribeAddresses(app, flags);
+  DescribeHttp(app, flags);
   app->add_option("--data-dir", flags->node.data_dir,
                   "keep this node's data in DIR/<id>: everything that it has acknowledged survives "
                   "any crash")
@@ -285,6 +310,39 @@ std::string Advertise(const ServeFlags& flags, NetworkOptions* options) {
                 named(peer), " for nodes and ", named(client), " for clients");
 }
 
+// REQUIRES: the other addresses of `*options` are set.
+Problem ParseHttp(const ServeFlags& flags, NetworkOptions* options) {
+  if (flags.http_listen.empty()) return "";
+  Problem problem =
+      ParseListen("--http-listen", flags.http_listen, kHttpPort, &options->http_listen.emplace());
+  if (!problem.empty()) return problem;
+  http::Site& site = options->http;
+  site.node = flags.id;
+  site.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
+  site.checks_host = flags.security.clients.certificate.empty();
+  site.hosts = {options->http_listen->host, options->client_listen.host,
+                options->cluster.at(flags.id).host};
+  for (const std::string& text : {flags.advertise_client, flags.advertise_peer}) {
+    if (const auto address = ParseAddress(text, kHttpPort); address.ok()) {
+      site.hosts.push_back(address->host);
+    }
+  }
+  for (const std::string& text : flags.http_hosts) {
+    const std::string name(Trimmed(text));
+    Address address;
+    if (name == "*") {
+      site.checks_host = false;
+    } else if (name.find_first_of("*/") != std::string::npos) {
+      return Concat("--http-hosts: \"", OneLine(name, 100), "\" is neither a host's name nor *");
+    } else if (problem = ParseListen("--http-hosts", name, kHttpPort, &address); problem.empty()) {
+      site.hosts.push_back(address.host);
+    } else {
+      return problem;
+    }
+  }
+  return "";
+}
+
 Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   Problem problem = Contradiction(flags);
   if (problem.empty()) problem = ParseCluster(flags, &options->cluster);
@@ -297,6 +355,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   }
   if (problem.empty()) problem = CheckAdvertised("--advertise-client", flags.advertise_client);
   if (problem.empty()) problem = CheckAdvertised("--advertise-peer", flags.advertise_peer);
+  if (problem.empty()) problem = ParseHttp(flags, options);
   if (!problem.empty()) return problem;
   options->id = flags.id;
   options->io_threads = flags.io_threads;
@@ -368,7 +427,7 @@ int Fail(const Problem& problem) {
 }  // namespace
 
 int RunServe(std::vector<std::string> arguments) {
-  CLI::App app("Serves clients and the other nodes of its cluster on two ports.", "node serve");
+  CLI::App app("Serves clients and the other nodes of its cluster over TCP.", "node serve");
   ServeFlags flags;
   ServeDefaults(&flags);
   Describe(&app, &flags);

@@ -45,7 +45,10 @@ Access RequiredFor(const server::RequestBody& request) {
                                [](const server::StatusRequest&) { return Access::kRead; },
                                [](const server::EchoRequest&) { return Access::kRead; },
                                [](const server::TransferRequest&) { return Access::kAdmin; },
-                               [](const server::MembersRequest&) { return Access::kRead; }},
+                               [](const server::MembersRequest&) { return Access::kRead; },
+                               [](const server::ScanRequest&) { return Access::kRead; },
+                               [](const server::ChangesRequest&) { return Access::kRead; },
+                               [](const server::BackupRequest&) { return Access::kAdmin; }},
                     request);
 }
 

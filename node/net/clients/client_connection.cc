@@ -10,7 +10,6 @@
 #include "common/base/overloaded.h"
 #include "common/json/parse.h"
 #include "common/net/clock.h"
-#include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/refusal.h"
 #include "protocol/reply_codec.h"
@@ -18,8 +17,6 @@
 namespace tidemark::net {
 namespace {
 
-// Nothing more is read from a client that has so many bytes to read itself.
-constexpr size_t kMaxUnsentToRead = size_t{256} << 10;
 // Clients may have as many requests open as these bytes of answers, and always one.
 constexpr size_t kOpenAnswerBytes = size_t{1} << 20;
 constexpr int kMaxFailedAuthentications = 3;
@@ -31,59 +28,49 @@ server::Error ErrorOf(server::ErrorCode code, std::string text) {
   return error;
 }
 
-server::Error Denied(std::string text) {
-  server::Error error = ErrorOf(server::ErrorCode::kNotSupported, std::move(text));
-  error.reason = server::Reason::kAccessDenied;
-  return error;
-}
-
-server::Error ShuttingDown(const raft::NodeId& node) {
-  server::Error error =
-      ErrorOf(server::ErrorCode::kUnavailable,
-              Concat(node, " is shutting down: nothing was done; ask another node"));
-  error.reason = server::Reason::kOverloaded;
-  error.retry_after_ms = 0;
-  return error;
-}
-
 std::string Seconds(Duration span) { return Concat(span.ToMillis() / 1'000, " s"); }
 
 }  // namespace
 
-ClientConnection::ClientConnection(ClientConnections* owner, uint64_t number, int fd,
-                                   std::unique_ptr<Transport> transport)
-    : Connection(owner->io(), fd, std::move(transport), RemoteEndpoint(fd).ToString()),
-      owner_(owner),
-      number_(number),
-      opened_at_(Now()),
-      lines_(owner->limits().max_line_bytes()) {}
-
-void ClientConnection::OnOpen() {
-  access_ = owner_->options().authenticates() ? AccessOfCertificate(transport().CertificateUris())
-                                              : Access::kAdmin;
+Protocol LineProtocol() {
+  return {.serve =
+              [](NewConnection accepted) {
+                return std::make_shared<ClientConnection>(std::move(accepted));
+              },
+          .refusal =
+              [](const server::Error& error) {
+                std::string line;
+                wire::AppendRefusal(/*msg_id=*/0, error, &line);
+                return line + "\n";
+              }};
 }
+
+ClientConnection::ClientConnection(NewConnection accepted)
+    : ServedConnection(std::move(accepted)), lines_(owner()->limits().max_line_bytes()) {}
+
+void ClientConnection::OnOpen() { access_ = AccessWithoutToken(); }
 
 bool ClientConnection::MustWait() const {
   return waits_after_failure_ || requests_.count() >= MaxRequests() ||
-         requests_.bytes() >= owner_->options().max_request_bytes ||
+         requests_.bytes() >= owner()->options().max_request_bytes ||
          unsent_bytes() >= kMaxUnsentToRead;
 }
 
 size_t ClientConnection::MaxRequests() const {
-  const ClientOptions& options = owner_->options();
+  const ClientOptions& options = owner()->options();
   if (answer_bytes_ == 0) return std::min(options.first_requests, options.max_requests);
   return std::clamp(kOpenAnswerBytes / answer_bytes_, size_t{1}, options.max_requests);
 }
 
 bool ClientConnection::MayRead() const {
-  return disconnects_ || (!MustWait() && waiting_lines_.empty() && !owner_->core_is_busy());
+  return disconnects() || (!MustWait() && waiting_lines_.empty() && !owner()->core_is_busy());
 }
 
 void ClientConnection::OnBytes(std::string_view bytes) {
-  if (disconnects_) return;
+  if (disconnects()) return;
   TM_ASSERT(waiting_lines_.empty());
   if (!std::exchange(has_sent_, true)) {
-    const Stranger stranger = StrangerWith(bytes, owner_->options().node);
+    const Stranger stranger = StrangerWith(bytes, owner()->options().node);
     if (!stranger.text.empty()) {
       return Disconnect(ErrorOf(server::ErrorCode::kNotSupported, stranger.text), stranger.header);
     }
@@ -95,24 +82,24 @@ void ClientConnection::OnBytes(std::string_view bytes) {
 }
 
 void ClientConnection::HandleLines(std::string_view bytes) {
-  lines_.set_max_bytes(owner_->limits().max_line_bytes());
+  lines_.set_max_bytes(owner()->limits().max_line_bytes());
   bool line_ended = false;
-  size_t left = owner_->options().max_lines_per_turn;
-  while (open() && !disconnects_ && !bytes.empty() && !MustWait() && left > 0) {
+  size_t left = owner()->options().max_lines_per_turn;
+  while (open() && !disconnects() && !bytes.empty() && !MustWait() && left > 0) {
     const std::optional<LineSplitter::Line> line = lines_.Next(&bytes);
     if (!line) break;
     HandleLine(*line);
     line_ended = true;
     --left;
   }
-  if (!disconnects_) waiting_lines_.assign(bytes);
-  owner_->SubmitRequests();
+  if (!disconnects()) waiting_lines_.assign(bytes);
+  owner()->SubmitRequests();
   if (!lines_.within_line()) {
     line_begun_at_ = Time::Never();
   } else if (line_ended || line_begun_at_ == Time::Never()) {
     line_begun_at_ = Now();
   }
-  owner_->UpdateBufferedBytes(this);
+  owner()->UpdateBufferedBytes(this);
 }
 
 void ClientConnection::HandleLine(const LineSplitter::Line& line) {
@@ -120,7 +107,7 @@ void ClientConnection::HandleLine(const LineSplitter::Line& line) {
   if (text.starts_with(wire::kByteOrderMark)) text.remove_prefix(wire::kByteOrderMark.size());
   if (!line.truncated && wire::IsBlank(text)) return;
   wire::ClientLine decoded =
-      wire::DecodeClientLine(text, line.truncated, owner_->gateway_options());
+      wire::DecodeClientLine(text, line.truncated, owner()->gateway_options());
   const auto* const bad = std::get_if<wire::Refused>(&decoded.message);
   if (decoded.bare || bad == nullptr || bad->from) bare_ = decoded.bare;
   std::visit(Overloaded{[&](wire::AuthRequest& auth) { Authenticate(auth); },
@@ -133,8 +120,8 @@ void ClientConnection::HandleLine(const LineSplitter::Line& line) {
 
 void ClientConnection::HandleRequest(std::string_view line, const std::string& dest,
                                      server::ClientRequest* request) {
-  const raft::NodeId& node = owner_->options().node;
-  if (owner_->finishing()) return Refuse({request->from, ShuttingDown(node), ""});
+  const raft::NodeId& node = owner()->options().node;
+  if (owner()->finishing()) return Refuse({request->from, ShuttingDown(), ""});
   if (!dest.empty() && dest != node) {
     std::string text = wire::Misdirected(node, dest);
     return Refuse({request->from, ErrorOf(server::ErrorCode::kMalformed, text), text});
@@ -145,13 +132,13 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
                               "\": authenticate with a token or a certificate that has it");
     return Refuse({request->from, Denied(text), text});
   }
-  const size_t number =
+  const size_t place =
       requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_});
-  owner_->AddRequest(number_, number, line.size(), std::move(*request));
+  owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
 void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
-  const ClientOptions& options = owner_->options();
+  const ClientOptions& options = owner()->options();
   if (options.tokens == nullptr) {
     return Refuse({auth.from, Denied(Concat(options.node, " was started without --tokens")), ""});
   }
@@ -169,22 +156,17 @@ void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
 }
 
 void ClientConnection::RecheckAccess() {
-  if (!open() || !handshake_done() || !owner_->options().authenticates()) return;
-  if (holder_) access_ = owner_->options().tokens->AccessOf(*holder_);
+  if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
+  if (holder_) access_ = owner()->options().tokens->AccessOf(*holder_);
   const bool revoked =
       (holder_ && access_ == Access::kNone) || !transport().CertificateStillValid();
-  if (revoked) {
-    Disconnect(Denied("the token or certificate of this client is not accepted any more"));
-  }
+  if (revoked) Disconnect(Revoked());
 }
 
 void ClientConnection::Refuse(const wire::Refused& refused) {
-  if (!refused.log.empty()) {
-    owner_->CountRefusedLine();
-    owner_->Log(log::Level::kWarning, Concat(remote_address(), ": ", refused.log), "refused");
-  }
+  if (!refused.log.empty()) LogRefused(refused.log);
   if (refused.from) {
-    wire::AppendReply(owner_->options().node, TakeMsgId(bare_), {*refused.from, refused.error},
+    wire::AppendReply(owner()->options().node, TakeMsgId(bare_), {*refused.from, refused.error},
                       /*stock=*/false, out());
   } else {
     wire::AppendRefusal(TakeMsgId(bare_), refused.error, out());
@@ -201,7 +183,8 @@ void ClientConnection::AddReply(server::Reply reply) {
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();
-  wire::AppendReply(owner_->options().node, TakeMsgId(request.bare), reply, /*stock=*/false, out());
+  wire::AppendReply(owner()->options().node, TakeMsgId(request.bare), reply, /*stock=*/false,
+                    out());
   out()->push_back('\n');
   answer_bytes_ = std::max(unsent_bytes() - before, answer_bytes_ - answer_bytes_ / 8);
 }
@@ -216,7 +199,7 @@ void ClientConnection::Continue() {
   if (!open()) return;
   CloseIfDone();
   if (!open()) return;
-  owner_->UpdateBufferedBytes(this);
+  owner()->UpdateBufferedBytes(this);
   ContinueLater();
   ResumeReading();
 }
@@ -224,26 +207,22 @@ void ClientConnection::Continue() {
 // Refused lines are answered at once. If these answers have been sent, nothing else continues.
 void ClientConnection::ContinueLater() {
   if (!open() || waiting_lines_.empty() || MustWait()) return;
-  if (std::exchange(continues_later_, true)) return;
-  owner_->io().loop->Post([self = shared_from_this(), this] {
-    continues_later_ = false;
-    if (open()) Continue();
-  });
+  PostContinue();
 }
 
 void ClientConnection::OnEndOfInput() {
   input_ended_ = true;
   // The last line may lack its newline.
   const std::optional<LineSplitter::Line> last = lines_.Last();
-  if (last && !disconnects_) HandleLine(*last);
+  if (last && !disconnects()) HandleLine(*last);
   line_begun_at_ = Time::Never();
-  owner_->SubmitRequests();
+  owner()->SubmitRequests();
   CloseIfDone();
 }
 
 void ClientConnection::CloseIfDone() {
   const bool answered = requests_.count() == 0 && waiting_lines_.empty();
-  if (!answered || !(input_ended_ || disconnects_ || owner_->finishing())) return;
+  if (!answered || !(input_ended_ || disconnects() || owner()->finishing())) return;
   if (const auto last = std::exchange(last_words_, std::nullopt)) {
     AppendLastWords(last->first, last->second);
   }
@@ -251,43 +230,25 @@ void ClientConnection::CloseIfDone() {
 }
 
 void ClientConnection::CheckTimeouts(Time now) {
-  const ClientOptions& options = owner_->options();
-  if (!handshake_done()) {
-    if (now < opened_at_ + options.handshake_timeout) return;
-    return Close(Concat("its handshake has taken more than ", Seconds(options.handshake_timeout)));
-  }
+  const ClientOptions& options = owner()->options();
+  if (AwaitsHandshake(now)) return;
   // The time does not count in which nothing was read: the rest of the line may have come long ago.
   if (line_begun_at_ != Time::Never() && !MayRead()) line_begun_at_ = now;
   const int64_t extra_seconds = static_cast<int64_t>(lines_.buffered_bytes() >> 16);
   const Duration for_line{options.line_timeout.us + extra_seconds * 1'000'000};
-  if (!disconnects_ && line_begun_at_ != Time::Never() && now >= line_begun_at_ + for_line) {
+  if (!disconnects() && line_begun_at_ != Time::Never() && now >= line_begun_at_ + for_line) {
     return Disconnect(ErrorOf(server::ErrorCode::kMalformed,
                               Concat("a line had no end after ", Seconds(for_line),
                                      ": it was ignored. A message must end with a newline")));
   }
-  if (StaysSlow()) {
-    Close(Concat("it does not read its answers, and ", unsent_bytes(), " bytes wait for it"));
-    if (!disconnects_) owner_->CountDisconnected();
-    return;
-  }
+  if (CloseIfItStaysSlow()) return;
   if (std::exchange(waits_after_failure_, false)) return Continue();
-  owner_->UpdateBufferedBytes(this);
-}
-
-// A client that has asked for a lot needs some time to read it, above all on a slow link. It has to
-// be as fast as a long line must be.
-bool ClientConnection::StaysSlow() {
-  constexpr size_t kLeastBytesPerSecond = size_t{64} << 10;
-  const bool too_much = unsent_bytes() > owner_->limits().max_unread_bytes();
-  const size_t unread = too_much ? unsent_bytes() + UndeliveredBytes(fd()) : 0;
-  const size_t before = std::exchange(too_much_unread_, unread);
-  return too_much && before > 0 && unread + kLeastBytesPerSecond > before;
+  owner()->UpdateBufferedBytes(this);
 }
 
 void ClientConnection::Disconnect(const server::Error& error, std::string_view header) {
-  if (!open() || std::exchange(disconnects_, true)) return;
-  LogDisconnected(error.text);
-  owner_->CountDisconnected();
+  if (!open() || disconnects()) return;
+  NoteDisconnecting(error.text);
   last_words_.emplace(error, header);
   waiting_lines_.clear();
   CloseIfDone();
@@ -298,7 +259,7 @@ void ClientConnection::Drop(const server::Error& error) {
   if (!open()) return;
   if (handshake_done() && unsent_bytes() == 0) AppendLastWords(error, "");
   Close(error.text);
-  if (!disconnects_) owner_->CountDisconnected();
+  if (!disconnects()) owner()->CountDisconnected();
 }
 
 void ClientConnection::AppendLastWords(const server::Error& error, std::string_view header) {
@@ -306,19 +267,6 @@ void ClientConnection::AppendLastWords(const server::Error& error, std::string_v
   wire::AppendRefusal(TakeMsgId(bare_), error, out());
   out()->push_back('\n');
   Flush();
-}
-
-void ClientConnection::LogDisconnected(const std::string& reason) {
-  owner_->Log(log::Level::kWarning,
-              Concat("disconnected the client at ", remote_address(), ": ", reason),
-              was_lost() ? "lost" : "disconnected");
-}
-
-void ClientConnection::CloseSocket(int fd) { owner_->Linger(fd); }
-
-void ClientConnection::OnClosed(const std::string& reason) {
-  if (!reason.empty() && !disconnects_) LogDisconnected(reason);
-  owner_->Remove(this);
 }
 
 }  // namespace tidemark::net

@@ -46,15 +46,16 @@ size_t ClientConnections::ThreadOf(const server::ClientRef& client, size_t threa
   return ConnectionOf(client) % threads;
 }
 
-void ClientConnections::Add(int fd, std::unique_ptr<Transport> transport) {
+void ClientConnections::Add(int fd, std::unique_ptr<Transport> transport,
+                            const Protocol& protocol) {
   const uint64_t number = std::exchange(next_number_, next_number_ + thread_.count);
-  auto connection = std::make_shared<ClientConnection>(this, number, fd, std::move(transport));
+  const auto connection = protocol.serve({this, number, fd, std::move(transport)});
   connections_.emplace(number, connection);
   connection->Start();
 }
 
 void ClientConnections::SendReplies(std::vector<server::Reply> replies) {
-  std::vector<std::shared_ptr<ClientConnection>> answered;
+  std::vector<std::shared_ptr<ServedConnection>> answered;
   for (server::Reply& reply : replies) {
     const auto found = connections_.find(ConnectionOf(reply.to));
     if (found == connections_.end()) continue;
@@ -66,8 +67,8 @@ void ClientConnections::SendReplies(std::vector<server::Reply> replies) {
   for (const auto& connection : answered) connection->Continue();
 }
 
-std::vector<std::shared_ptr<ClientConnection>> ClientConnections::AllConnections() const {
-  std::vector<std::shared_ptr<ClientConnection>> all;
+std::vector<std::shared_ptr<ServedConnection>> ClientConnections::AllConnections() const {
+  std::vector<std::shared_ptr<ServedConnection>> all;
   all.reserve(connections_.size());
   for (const auto& [number, connection] : connections_) all.push_back(connection);
   return all;
@@ -116,7 +117,7 @@ void ClientConnections::Log(log::Level level, std::string text, std::string kind
   core_->Put(LogMessage{{level, std::move(text)}, std::move(kind)});
 }
 
-void ClientConnections::UpdateBufferedBytes(ClientConnection* connection) {
+void ClientConnections::UpdateBufferedBytes(ServedConnection* connection) {
   if (!connection->open()) return;
   CountBufferedBytes(connection, connection->buffered_bytes());
   // Some thread has more than its share then. If it is another one, that thread sees it within a
@@ -127,7 +128,7 @@ void ClientConnections::UpdateBufferedBytes(ClientConnection* connection) {
   }
 }
 
-void ClientConnections::CountBufferedBytes(ClientConnection* connection, size_t now) {
+void ClientConnections::CountBufferedBytes(ServedConnection* connection, size_t now) {
   const size_t before = std::exchange(*connection->counted_bytes(), now);
   if (now == before) return;
   buffered_bytes_ = buffered_bytes_ - before + now;
@@ -140,7 +141,7 @@ void ClientConnections::DisconnectTheLargest() {
         return a.second->buffered_bytes() < b.second->buffered_bytes();
       });
   TM_ASSERT(largest != connections_.end());
-  const std::shared_ptr<ClientConnection> connection = largest->second;
+  const std::shared_ptr<ServedConnection> connection = largest->second;
   server::Error error;
   error.code = server::ErrorCode::kUnavailable;
   error.text = Concat("the clients of ", options_.node, " leave too many answers unread and too ",
@@ -156,7 +157,7 @@ void ClientConnections::Linger(int fd) {
   CloseWhenDelivered(io_.loop, fd, [counts = counts_] { --counts->lingering; });
 }
 
-void ClientConnections::Remove(ClientConnection* connection) {
+void ClientConnections::Remove(ServedConnection* connection) {
   CountBufferedBytes(connection, 0);
   --counts_->connections;
   const size_t removed = connections_.erase(connection->number());

@@ -29,7 +29,7 @@ struct ClientCounts {
 
   std::atomic<size_t> connections = 0;      // open now
   std::atomic<size_t> lingering = 0;        // closed, but their last answers are on their way
-  std::atomic<size_t> buffered_bytes = 0;   // see ClientConnection::buffered_bytes
+  std::atomic<size_t> buffered_bytes = 0;   // see ServedConnection::buffered_bytes
   std::atomic<uint64_t> refused_lines = 0;  // malformed, misdirected
   std::atomic<uint64_t> disconnected = 0;   // clients that were too slow
 };
@@ -47,7 +47,7 @@ class ClientConnections {
                     const SharedLimits* limits, Mailbox* core, ClientCounts* counts);
 
   // Takes ownership of `fd`, a new connection.
-  void Add(int fd, std::unique_ptr<Transport> transport);
+  void Add(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol = LineProtocol());
   // Sends each reply to the connection that the request came from. If that is closed, the reply is
   // dropped.
   void SendReplies(std::vector<server::Reply> replies);
@@ -83,15 +83,15 @@ class ClientConnections {
   // To be called when connection->buffered_bytes() may have changed. If the connections of all
   // threads buffer too much together, and those of this thread more than its share, closes one of
   // the latter, maybe this one.
-  void UpdateBufferedBytes(ClientConnection* connection);
+  void UpdateBufferedBytes(ServedConnection* connection);
   // Takes ownership of `fd`, and closes it when the client has got what was written to it.
   void Linger(int fd);
-  void Remove(ClientConnection* connection);
+  void Remove(ServedConnection* connection);
 
  private:
   // Returns a copy, because a call to a connection may remove it.
-  std::vector<std::shared_ptr<ClientConnection>> AllConnections() const;
-  void CountBufferedBytes(ClientConnection* connection, size_t now);
+  std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
+  void CountBufferedBytes(ServedConnection* connection, size_t now);
   void DisconnectTheLargest();
 
   const IoContext io_;
@@ -101,7 +101,7 @@ class ClientConnections {
   Mailbox* const core_;
   ClientCounts* const counts_;
   wire::GatewayOptions gateway_options_;
-  absl::flat_hash_map<uint64_t, std::shared_ptr<ClientConnection>> connections_;  // by number
+  absl::flat_hash_map<uint64_t, std::shared_ptr<ServedConnection>> connections_;  // by number
   uint64_t next_number_;
   size_t buffered_bytes_ = 0;  // of this thread's connections
   bool finishing_ = false;

@@ -10,8 +10,6 @@
 #include "common/base/concat.h"
 #include "common/net/endpoint.h"
 #include "node/server/sizes.h"
-#include "node/wire/gateway.h"
-#include "protocol/reply_codec.h"
 
 namespace tidemark::net {
 namespace {
@@ -41,6 +39,12 @@ ClientPort::ClientPort(std::vector<IoThread*> threads, int listening_fd,
 }
 
 void ClientPort::ListenOn(int listening_fd) {
+  ListenOn(listening_fd, new_transport_, LineProtocol());
+}
+
+void ClientPort::ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol) {
+  const auto entrance =
+      std::make_shared<const Entrance>(Entrance{std::move(new_transport), std::move(protocol)});
   const auto failed = [this](const std::string& reason) {
     core_->Put(LogMessage{
         {log::Level::kError, Concat("no client's connection can be accepted: ", reason,
@@ -50,21 +54,25 @@ void ClientPort::ListenOn(int listening_fd) {
   };
   listeners_.push_back(std::make_shared<Listener>(
       threads_[0]->loop(), listening_fd,
-      Listener::Callbacks{.accepted = [this](int fd) { Accept(fd); }, .failed = failed}));
+      Listener::Callbacks{.accepted = [this, entrance](int fd) { Accept(fd, entrance); },
+                          .failed = failed}));
   threads_[0]->loop()->Post([listener = listeners_.back()] { listener->Start(); });
 }
 
-void ClientPort::Accept(int fd) {
-  if (counts_.sockets() >= options_.max_connections) return RefuseConnection(fd);
+void ClientPort::Accept(int fd, const std::shared_ptr<const Entrance>& entrance) {
+  if (counts_.sockets() >= options_.max_connections) {
+    return RefuseConnection(fd, entrance->protocol);
+  }
   ++counts_.connections;
   ConfigureSocket(fd, kClientLiveness);
   const size_t index = next_thread_++ % threads_.size();
-  threads_[index]->loop()->Post(
-      [this, index, fd] { connections_[index]->Add(fd, new_transport_(fd)); });
+  threads_[index]->loop()->Post([this, index, fd, entrance] {
+    connections_[index]->Add(fd, entrance->new_transport(fd), entrance->protocol);
+  });
 }
 
 // Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
-void ClientPort::RefuseConnection(int fd) {
+void ClientPort::RefuseConnection(int fd, const Protocol& protocol) {
   server::Error error;
   error.code = server::ErrorCode::kUnavailable;
   error.text = Concat(options_.node, " has as many connections as it accepts (",
@@ -75,10 +83,8 @@ void ClientPort::RefuseConnection(int fd) {
       {log::Level::kWarning,
        Concat("refused a connection of ", RemoteEndpoint(fd).ToString(), ": ", error.text)},
       "too many connections"});
-  std::string line;
-  wire::AppendRefusal(/*msg_id=*/0, error, &line);
-  line.push_back('\n');
-  (void)send(fd, line.data(), line.size(), MSG_NOSIGNAL);
+  const std::string refusal = protocol.refusal(error);
+  (void)send(fd, refusal.data(), refusal.size(), MSG_NOSIGNAL);
   DiscardInput(fd);
   close(fd);
 }

@@ -31,6 +31,8 @@ class ClientPort {
 
   // The same for a further address.
   void ListenOn(int listening_fd);
+  // The same for another protocol. Its connections share all limits with the others.
+  void ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol);
 
   // Send collects replies, and Flush gives them to the I/O threads. Flush waits if these have not
   // encoded the earlier replies yet. It does not wait for clients.
@@ -52,9 +54,13 @@ class ClientPort {
     std::vector<server::Reply> replies;
     size_t bytes = 0;
   };
+  struct Entrance {
+    TransportFactory new_transport;
+    Protocol protocol;
+  };
 
-  void Accept(int fd);
-  void RefuseConnection(int fd);
+  void Accept(int fd, const std::shared_ptr<const Entrance>& entrance);
+  void RefuseConnection(int fd, const Protocol& protocol);
   // Runs `task` in each thread with its connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 

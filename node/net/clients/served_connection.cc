@@ -1,0 +1,96 @@
+#include "node/net/clients/served_connection.h"
+
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "common/net/endpoint.h"
+#include "node/net/clients/client_connections.h"
+
+namespace tidemark::net {
+
+ServedConnection::ServedConnection(NewConnection accepted)
+    : Connection(accepted.owner->io(), accepted.fd, std::move(accepted.transport),
+                 RemoteEndpoint(accepted.fd).ToString()),
+      owner_(accepted.owner),
+      number_(accepted.number),
+      opened_at_(Now()) {}
+
+Access ServedConnection::AccessWithoutToken() const {
+  return owner_->options().authenticates() ? AccessOfCertificate(transport().CertificateUris())
+                                           : Access::kAdmin;
+}
+
+server::Error ServedConnection::ShuttingDown() const {
+  return {.code = server::ErrorCode::kUnavailable,
+          .text = Concat(owner_->options().node,
+                         " is shutting down: nothing was done; ask another node"),
+          .reason = server::Reason::kOverloaded,
+          .retry_after_ms = 0};
+}
+
+server::Error ServedConnection::Denied(std::string text) {
+  return {.code = server::ErrorCode::kNotSupported,
+          .text = std::move(text),
+          .reason = server::Reason::kAccessDenied};
+}
+
+server::Error ServedConnection::Revoked() {
+  return Denied("the token or certificate of this client is not accepted any more");
+}
+
+bool ServedConnection::AwaitsHandshake(Time now) {
+  if (handshake_done()) return false;
+  const Duration limit = owner_->options().handshake_timeout;
+  if (now >= opened_at_ + limit) {
+    Close(Concat("its handshake has taken more than ", limit.ToMillis() / 1'000, " s"));
+  }
+  return true;
+}
+
+// A client that has asked for a lot needs some time to read it, above all on a slow link. It has to
+// be as fast as a long line must be.
+bool ServedConnection::CloseIfItStaysSlow() {
+  constexpr size_t kLeastBytesPerSecond = size_t{64} << 10;
+  const bool too_much = unsent_bytes() > owner_->limits().max_unread_bytes();
+  const size_t unread = too_much ? unsent_bytes() + UndeliveredBytes(fd()) : 0;
+  const size_t before = std::exchange(too_much_unread_, unread);
+  if (!too_much || before == 0 || unread + kLeastBytesPerSecond <= before) return false;
+  Close(Concat("it does not read its answers, and ", unsent_bytes(), " bytes wait for it"));
+  if (!disconnects_) owner_->CountDisconnected();
+  return true;
+}
+
+void ServedConnection::PostContinue() {
+  if (std::exchange(continues_later_, true)) return;
+  io().loop->Post([self = shared_from_this(), this] {
+    continues_later_ = false;
+    if (open()) Continue();
+  });
+}
+
+void ServedConnection::LogRefused(const std::string& problem) {
+  owner_->CountRefusedLine();
+  owner_->Log(log::Level::kWarning, Concat(remote_address(), ": ", problem), "refused");
+}
+
+void ServedConnection::NoteDisconnecting(const std::string& reason) {
+  disconnects_ = true;
+  LogDisconnected(reason);
+  owner_->CountDisconnected();
+}
+
+void ServedConnection::LogDisconnected(const std::string& reason) {
+  owner_->Log(log::Level::kWarning,
+              Concat("disconnected the client at ", remote_address(), ": ", reason),
+              was_lost() ? "lost" : "disconnected");
+}
+
+void ServedConnection::CloseSocket(int fd) { owner_->Linger(fd); }
+
+void ServedConnection::OnClosed(const std::string& reason) {
+  if (!reason.empty() && !disconnects_) LogDisconnected(reason);
+  owner_->Remove(this);
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,99 @@
+// What the connections of clients have in common, whether they speak lines of JSON or HTTP.
+#ifndef TIDEMARK_NODE_NET_CLIENTS_SERVED_CONNECTION_H_
+#define TIDEMARK_NODE_NET_CLIENTS_SERVED_CONNECTION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "common/base/time.h"
+#include "common/net/connection.h"
+#include "node/net/clients/access.h"
+#include "protocol/requests.h"
+
+namespace tidemark::net {
+
+class ClientConnections;
+
+struct NewConnection {
+  ClientConnections* owner = nullptr;  // must outlive the open connection
+  uint64_t number = 0;                 // no other connection has it during the life of the process
+  int fd = -1;
+  std::unique_ptr<Transport> transport;
+};
+
+class ServedConnection : public Connection {
+ public:
+  explicit ServedConnection(NewConnection accepted);
+
+  uint64_t number() const { return number_; }
+
+  // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
+  virtual void AddReply(server::Reply reply) = 0;
+  // Sends the replies, and handles the requests that had to wait for them.
+  virtual void Continue() = 0;
+  // Closes the connection if the client is too slow. To be called once a second.
+  virtual void CheckTimeouts(Time now) = 0;
+  // Closes the connection if the client's token or certificate is not accepted any more.
+  virtual void RecheckAccess() = 0;
+  // Closes the connection at once, to free its memory. Sends `error` if the client reads.
+  virtual void Drop(const server::Error& error) = 0;
+  // Closes the connection when the replies that it has got are sent. No more will come.
+  void Abandon() { CloseWhenSent(); }
+
+  // The memory that this client's slowness costs: an unfinished request, those that wait until
+  // fewer are open, and replies that were not read.
+  virtual size_t buffered_bytes() const = 0;
+  // Where the owner keeps how much of buffered_bytes() it has counted.
+  size_t* counted_bytes() { return &counted_bytes_; }
+
+ protected:
+  // No further request is handled for a client that has so many bytes to read.
+  static constexpr size_t kMaxUnsentToRead = size_t{256} << 10;
+
+  ClientConnections* owner() const { return owner_; }
+  Access AccessWithoutToken() const;
+  server::Error ShuttingDown() const;
+  static server::Error Denied(std::string text);
+  static server::Error Revoked();
+
+  // Returns whether the handshake is not done. Closes the connection if it takes too long.
+  bool AwaitsHandshake(Time now);
+  // Closes the connection, and returns true, if the client has had too much to read since the last
+  // call and has read little of it.
+  bool CloseIfItStaysSlow();
+  // Calls Continue after the thread has served others.
+  void PostContinue();
+  // Counts and logs a request that no client should send.
+  void LogRefused(const std::string& problem);
+  // Counts and logs that the node ends the connection, although that may take some time yet.
+  void NoteDisconnecting(const std::string& reason);
+  bool disconnects() const { return disconnects_; }
+
+ private:
+  void CloseSocket(int fd) final;
+  void OnClosed(const std::string& reason) final;
+  void LogDisconnected(const std::string& reason);
+
+  ClientConnections* const owner_;
+  const uint64_t number_;
+  const Time opened_at_;
+  bool continues_later_ = false;
+  bool disconnects_ = false;
+  // What the client had to read at the last CloseIfItStaysSlow; zero if that was not too much.
+  size_t too_much_unread_ = 0;
+  size_t counted_bytes_ = 0;
+};
+
+// What a port speaks. Both are called by several threads.
+struct Protocol {
+  std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
+  // Returns what is sent to a connection that is not accepted.
+  std::function<std::string(const server::Error&)> refusal;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_CLIENTS_SERVED_CONNECTION_H_

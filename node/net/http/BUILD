@@ -1,0 +1,77 @@
+# The front end for HTTP (docs/http.md).
+
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(default_visibility = ["//:node_users"])
+
+# By itself, because Beast takes the compiler several seconds.
+cc_library(
+    name = "parser",
+    srcs = ["parser.cc"],
+    hdrs = [
+        "parser.h",
+        "request.h",
+    ],
+    visibility = ["//visibility:private"],
+    deps = [
+        "//common/base",
+        "//third_party:beast",
+    ],
+)
+
+genrule(
+    name = "openapi",
+    srcs = ["openapi.json"],
+    outs = ["openapi.inc"],
+    cmd = """(printf 'R"json('; cat $<; echo ')json"') >$@""",
+    visibility = ["//visibility:private"],
+)
+
+# Bytes become requests of the protocol, and replies become bytes. It does no I/O.
+bundled_library(
+    name = "http",
+    srcs = [
+        "conversation.cc",
+        "exchange.cc",
+        "keys.cc",
+        "lists.cc",
+        "openapi.inc",
+        "problem.cc",
+        "reply_json.h",
+        "routes.cc",
+        "store.h",
+        "translation.cc",
+        "url.cc",
+    ],
+    hdrs = [
+        "conversation.h",
+        "exchange.h",
+        "problem.h",
+        "routes.h",
+        "translation.h",
+        "url.h",
+        "words.h",
+    ],
+    deps = [
+        ":parser",
+        "//common/base",
+        "//common/json",
+        "//common/text",
+        "//node/net:roles",
+        "//protocol",
+        "//protocol:codec",
+        "//protocol:session",
+        "//third_party:absl",
+    ],
+)
+
+cc_library(
+    name = "connection",
+    srcs = ["http_connection.cc"],
+    hdrs = ["http_connection.h"],
+    deps = [
+        ":http",
+        "//common/base",
+        "//node/net:clients",
+    ],
+)

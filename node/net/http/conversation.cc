@@ -1,0 +1,344 @@
+#include "node/net/http/conversation.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "node/net/http/url.h"
+#include "node/net/http/words.h"
+#include "protocol/limits.h"
+
+namespace tidemark::http {
+namespace {
+
+constexpr std::string_view kRestOfPath = "{key}";
+
+// A page can only reach a node as its own site through a name that its author controls.
+bool IsKnownHost(const Site& site, std::string_view host) {
+  if (host.starts_with('[')) return true;
+  host = host.substr(0, host.find(':'));
+  if (std::ranges::all_of(host, [](char c) { return c == '.' || (c >= '0' && c <= '9'); })) {
+    return true;
+  }
+  if (host.ends_with('.')) host.remove_suffix(1);
+  return SameWord(host, "localhost") ||
+         std::ranges::any_of(site.hosts, [host](auto& known) { return SameWord(host, known); });
+}
+
+// Proxies may send a whole URL, whose host then counts. Removes that part from `*target`.
+std::optional<std::string_view> HostOf(const Request& request, std::string_view* target) {
+  if (target->starts_with('/')) return request.Find(Header::kHost);
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!SameWord(target->substr(0, scheme.size()), scheme)) continue;
+    target->remove_prefix(scheme.size());
+    const std::string_view host = target->substr(0, target->find_first_of("/?"));
+    target->remove_prefix(host.size());
+    return host;
+  }
+  return request.Find(Header::kHost);
+}
+
+std::optional<Problem> ProblemWithHost(const Site& site, const Request& request,
+                                       std::optional<std::string_view> host) {
+  if (!host && !request.is_1_0) return Malformed("the header Host is missing");
+  if (!host || !site.checks_host || IsKnownHost(site, *host)) return std::nullopt;
+  return Unsupported(421, Concat("Host: ", Excerpt(*host), " is no name of ", site.node,
+                                 ". Use its address, or add the name to --http-hosts"));
+}
+
+std::optional<Problem> ProblemWithContent(const Request& request) {
+  const std::optional<std::string_view> encoding = request.Find(Header::kContentEncoding);
+  if (encoding && !SameWord(*encoding, "identity")) {
+    return Unsupported(415, "Content-Encoding: a body must not be compressed");
+  }
+  // Any page can send a POST of a form's types, but it needs our consent for JSON, as for a PUT.
+  if (request.method == "POST" &&
+      !SameWord(MediaType(request.Find(Header::kContentType).value_or("")), kJson)) {
+    return Unsupported(415, "a POST needs the header Content-Type: application/json");
+  }
+  const std::optional<std::string_view> expect = request.Find(Header::kExpect);
+  if (expect && !SameWord(*expect, "100-continue")) {
+    return Unsupported(417, "Expect: only 100-continue is known");
+  }
+  return std::nullopt;
+}
+
+bool Serves(const Route& route, std::string_view path) {
+  if (!route.path.ends_with(kRestOfPath)) return route.path == path;
+  return path.starts_with(route.path.substr(0, route.path.size() - kRestOfPath.size()));
+}
+
+Problem Denied(int status, std::string text) {
+  Problem problem = Unsupported(status, std::move(text));
+  problem.error.reason = server::Reason::kAccessDenied;
+  return problem;
+}
+
+Problem ProblemOfParser(const Parser::Error& error, uint64_t max_body_bytes) {
+  Problem problem = Malformed(error.text, error.status);
+  if (error.status != 400) problem.error.reason = server::Reason::kTooLarge;
+  if (error.status == 413) problem.error.limit = {Limit::kLine, max_body_bytes};
+  return problem;
+}
+
+// An idle connection keeps little memory.
+void Empty(std::string* text) {
+  constexpr size_t kKeptBytes = 512;
+  text->capacity() > kKeptBytes ? std::string().swap(*text) : text->clear();
+}
+
+}  // namespace
+
+Conversation::Conversation(const Site* site, Channel* channel)
+    : site_(site), channel_(channel), exchange_(site, &parser_.request(), channel) {}
+
+void Conversation::Receive(std::string_view bytes) {
+  if (over_) return;
+  input_.erase(0, std::exchange(read_, 0));
+  input_.append(bytes);
+}
+
+void Conversation::Answer(server::Reply&& reply) {
+  if (exchange_.state_ != State::kAsked) return;  // the exchange was broken off
+  exchange_.state_ = State::kInStep;
+  std::exchange(exchange_.on_reply_, nullptr)(std::move(reply), &exchange_);
+}
+
+void Conversation::Run(const Step& step) {
+  if (exchange_.state_ != State::kSuspended) return;
+  exchange_.state_ = State::kInStep;
+  step(&exchange_);
+}
+
+void Conversation::Finish(Problem why) {
+  if (!finish_) finish_ = std::move(why);
+  exchange_.closes_ = true;
+}
+
+void Conversation::Revoke(Problem why) {
+  Finish(std::move(why));
+  revoked_ = true;
+}
+
+bool Conversation::Advance() {
+  while (!over_) {
+    const State state = exchange_.state_;
+    TM_ASSERT(state != State::kInStep);
+    if (state == State::kEnded) {
+      EndExchange();
+    } else if (state != State::kIdle && exchange_.waits_long_ && (finish_ || input_ended_)) {
+      Break(finish_ ? *finish_ : Malformed("the client has closed its side while it waited"));
+    } else if (revoked_ && exchange_.in_body()) {
+      Break(*finish_);
+    } else if (state == State::kAsked || state == State::kSuspended) {
+      return false;
+    } else if (state == State::kIdle && finish_) {
+      if (parser_.begun() || !unread().empty()) Break(*finish_);
+      over_ = true;
+    } else if (channel_->Congested()) {
+      return true;
+    } else if (state == State::kAwaitsRoom) {
+      exchange_.state_ = State::kInStep;
+      since_ = Time::Never();
+      std::exchange(exchange_.on_room_, nullptr)(&exchange_);
+    } else if (!ReadRequest()) {
+      if (!input_ended_) return false;
+      if (parser_.begun()) Break(Malformed("the input has ended within a request"));
+      over_ = true;
+    }
+  }
+  return false;
+}
+
+bool Conversation::ReadRequest() {
+  std::string_view bytes = unread();
+  const bool had_begun = parser_.begun();
+  const Parser::Found found = parser_.Read(&bytes, channel_->MaxBodyBytes());
+  read_ = input_.size() - bytes.size();
+  if (bytes.empty()) {
+    Empty(&input_);
+    read_ = 0;
+  }
+  if (parser_.begun() != had_begun || found != Parser::Found::kNothing) since_ = Time::Never();
+  switch (found) {
+    case Parser::Found::kNothing:
+      return false;
+    case Parser::Found::kHead:
+      HandleHead();
+      break;
+    case Parser::Found::kRequest:
+      HandleRequest();
+      break;
+    case Parser::Found::kError:
+      channel_->Report(parser_.error().text);
+      Break(ProblemOfParser(parser_.error(), channel_->MaxBodyBytes()));
+      break;
+  }
+  return true;
+}
+
+// A client that waits for consent is refused before it sends its body. It may send it all the same,
+// so the connection ends then.
+void Conversation::HandleHead() {
+  in_body_ = true;
+  const Request& request = parser_.request();
+  if (request.is_1_0 || !request.Find(Header::kExpect)) return;
+  exchange_.Begin();
+  exchange_.closes_ = true;
+  if (Admit() == nullptr) return;
+  exchange_.closes_ = false;
+  exchange_.state_ = State::kIdle;
+  channel_->Output()->append("HTTP/1.1 100 Continue\r\n\r\n");
+}
+
+void Conversation::HandleRequest() {
+  exchange_.Begin();
+  if (const Route* const route = Admit()) route->start(&exchange_);
+  Empty(&parser_.request().body);
+}
+
+const Route* Conversation::Admit() {
+  const Request& request = parser_.request();
+  std::string_view target = request.target;
+  const std::optional<std::string_view> host = HostOf(request, &target);
+  if (const std::optional<Problem> problem = ProblemWithHost(*site_, request, host)) {
+    channel_->Report(problem->error.text);
+    exchange_.Fail(*problem);
+    return nullptr;
+  }
+  const std::string_view path = target.substr(0, target.find('?'));
+  const Route* const route = FindRoute(path);
+  if (route == nullptr || !CheckAccess(*route)) return nullptr;
+  std::optional<Problem> problem = ProblemWithContent(request);
+  if (!problem && route->path.ends_with(kRestOfPath)) {
+    const std::string_view key = path.substr(route->path.size() - kRestOfPath.size());
+    const std::string_view wrong = Unescape(key, Plus::kIsItself, &exchange_.key_);
+    if (!wrong.empty()) problem = Malformed(Concat("the key ", Excerpt(key), ": ", wrong));
+  }
+  if (problem) {
+    exchange_.Fail(*problem);
+    return nullptr;
+  }
+  return ReadParameters(*route, target.substr(std::min(path.size() + 1, target.size()))) ? route
+                                                                                         : nullptr;
+}
+
+const Route* Conversation::FindRoute(std::string_view path) {
+  std::string_view method = parser_.request().method;
+  if (method == "HEAD") method = "GET";
+  for (const Route& route : site_->routes) {
+    if (route.method == method && Serves(route, path)) return &route;
+  }
+  std::string allowed;
+  std::string known;
+  for (const Route& route : site_->routes) {
+    ConcatTo(&known, known.empty() ? "" : ", ", route.method, " ", route.path);
+    if (!Serves(route, path)) continue;
+    ConcatTo(&allowed, allowed.empty() ? "" : ", ", route.method,
+             route.method == "GET" ? ", HEAD" : "");
+  }
+  if (allowed.empty()) {
+    exchange_.Fail(Unsupported(404, Concat("unknown path ", Excerpt(path), "; known: ", known)));
+  } else {
+    ConcatTo(exchange_.headers(), "Allow: ", allowed, "\r\n");
+    exchange_.Fail(
+        Unsupported(405, Concat("this path takes ", allowed, ", not ", Excerpt(method))));
+  }
+  return nullptr;
+}
+
+bool Conversation::CheckAccess(const Route& route) {
+  if (route.access == net::Access::kNone) return true;
+  const Request& request = parser_.request();
+  const std::optional<std::string_view> authorization = request.Find(Header::kAuthorization);
+  const std::optional<net::Access> access = channel_->AccessWith(authorization);
+  // Such a page cannot read the response, but it could tell 200 from 404.
+  const std::string_view site = request.Find(Header::kSecFetchSite).value_or("none");
+  Problem problem;
+  if (site != "none" && site != "same-origin") {
+    problem = Denied(403, "a page of another site must not use a node");
+  } else if (!access) {
+    exchange_.closes_ = true;  // so each guess costs a handshake
+    problem =
+        Denied(401, "the access token is not valid; it is sent as Authorization: Bearer TOKEN");
+  } else if (*access >= route.access) {
+    return true;
+  } else {
+    problem = Denied(*access == net::Access::kNone && !authorization ? 401 : 403,
+                     Concat("this request needs the access \"", NameOf(route.access),
+                            "\", and has \"", NameOf(*access),
+                            "\": send Authorization: Bearer TOKEN, or a certificate that has it"));
+  }
+  channel_->Report(problem.error.text);
+  if (problem.status == 401) exchange_.headers()->append("WWW-Authenticate: Bearer\r\n");
+  exchange_.Fail(problem);
+  return false;
+}
+
+bool Conversation::ReadParameters(const Route& route, std::string_view query) {
+  exchange_.parameters_.clear();
+  while (!query.empty()) {
+    std::string_view value = TakeUntil('&', &query);
+    if (value.empty()) continue;
+    const std::string_view name = TakeUntil('=', &value);
+    const auto known = std::ranges::find(route.parameters, name);
+    std::string problem;
+    if (known == route.parameters.end()) {
+      problem = Concat("unknown parameter ", Excerpt(name), "; known:");
+      for (const std::string_view one : route.parameters) ConcatTo(&problem, " ", one, ",");
+      route.parameters.empty() ? ConcatTo(&problem, " none") : problem.pop_back();
+    } else if (exchange_.Find(name) != nullptr) {
+      problem = Concat("the parameter ", name, " is given twice");
+    } else {
+      Parameter& parameter = exchange_.parameters_.emplace_back(Parameter{*known});
+      const std::string_view wrong = Unescape(value, Plus::kIsSpace, &parameter.value);
+      if (wrong.empty()) continue;
+      problem = Concat(name, ": ", wrong);
+    }
+    exchange_.Fail(Malformed(std::move(problem)));
+    return false;
+  }
+  return true;
+}
+
+void Conversation::Break(const Problem& problem) {
+  if (exchange_.state_ == State::kIdle) exchange_.Begin();
+  exchange_.state_ = State::kInStep;
+  exchange_.closes_ = true;
+  exchange_.headers_.clear();
+  exchange_.Fail(problem);
+  EndExchange();
+}
+
+void Conversation::EndExchange() {
+  exchange_.state_ = State::kIdle;
+  exchange_.body_ = Exchange::Body::kNotBegun;
+  exchange_.on_reply_ = nullptr;
+  exchange_.on_room_ = nullptr;
+  exchange_.parameters_.clear();
+  Empty(&exchange_.key_);
+  Empty(&exchange_.headers_);
+  parser_.Reset();
+  in_body_ = false;
+  since_ = Time::Never();
+  over_ = exchange_.closes_;
+}
+
+bool Conversation::CheckTime(Time now, bool reads) {
+  const bool waits_for_node =
+      exchange_.state_ == State::kAsked || exchange_.state_ == State::kSuspended;
+  if (since_ == Time::Never() || waits_for_node || (is_receiving() && !reads)) since_ = now;
+  if (!is_receiving()) return now < since_ + kIdleTimeout;
+  const auto extra_seconds = static_cast<int64_t>(parser_.request().body.size() >> 16);
+  const Duration limit{kRequestTimeout.us + extra_seconds * 1'000'000};
+  if (now >= since_ + limit) {
+    const std::string text = Concat(in_body_ ? "the body was" : "the headers were",
+                                    " not complete after ", limit.ToMillis() / 1'000, " s");
+    channel_->Report(text);
+    Break(Malformed(text, 408));
+  }
+  return true;
+}
+
+}  // namespace tidemark::http

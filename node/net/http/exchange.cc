@@ -1,0 +1,128 @@
+#include "node/net/http/exchange.h"
+
+#include <charconv>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+
+namespace tidemark::http {
+
+Exchange::Exchange(const Site* site, const Request* request, Channel* channel)
+    : site_(site), request_(request), channel_(channel) {}
+Exchange::~Exchange() = default;
+
+void Exchange::Begin() {
+  TM_ASSERT(state_ == State::kIdle);
+  state_ = State::kInStep;
+  body_ = Body::kNotBegun;
+  sends_events_ = waits_long_ = false;
+  closes_ |= !request_->keep_alive;
+}
+
+void Exchange::Leave(State next) {
+  TM_ASSERT(state_ == State::kInStep);
+  state_ = next;
+}
+
+const std::string* Exchange::Find(std::string_view parameter) const {
+  for (const Parameter& given : parameters_) {
+    if (given.name == parameter) return &given.value;
+  }
+  return nullptr;
+}
+
+void Exchange::WriteHead(int status, std::string_view content_type) {
+  TM_ASSERT(state_ == State::kInStep && !in_body());
+  std::string* const out = channel_->Output();
+  // Without nosniff, a page could run a value as its script.
+  ConcatTo(out, "HTTP/1.1 ", status, " ", TitleOf(status),
+           "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n", headers_);
+  headers_.clear();
+  if (!content_type.empty()) ConcatTo(out, "Content-Type: ", content_type, "\r\n");
+  if (closes_) {
+    out->append("Connection: close\r\n");
+  } else if (request_->is_1_0) {
+    out->append("Connection: keep-alive\r\n");
+  }
+}
+
+void Exchange::Respond(int status, std::string_view content_type, std::string_view body) {
+  std::string* const out = channel_->Output();
+  constexpr size_t kOtherHeaderBytes = 200;
+  if (out->empty()) out->reserve(kOtherHeaderBytes + headers_.size() + body.size());
+  WriteHead(status, content_type);
+  const bool has_body = status != 204 && status != 304;
+  if (has_body) ConcatTo(out, "Content-Length: ", body.size(), "\r\n");
+  out->append("\r\n");
+  if (has_body && request_->method != "HEAD") out->append(body);
+  Leave(State::kEnded);
+}
+
+void Exchange::Fail(const Problem& problem) {
+  if (sends_events_) {
+    Write(Concat("event: problem\ndata: ", JsonOf(problem), "\n\n"));
+    return EndBody();
+  }
+  if (in_body()) return Abort();
+  if (problem.status == 503) {
+    const int64_t ms = problem.error.retry_after_ms.value_or(1'000);
+    ConcatTo(&headers_, "Retry-After: ", (ms + 999) / 1'000, "\r\n");
+  }
+  Respond(problem.status, kProblemJson, JsonOf(problem) + "\n");
+}
+
+void Exchange::Ask(server::ClientRequest request, OnReply then) {
+  Leave(State::kAsked);
+  on_reply_ = std::move(then);
+  channel_->Submit(std::move(request), request_->target.size() + request_->body.size());
+}
+
+void Exchange::WhenSent(Step then) {
+  Leave(State::kAwaitsRoom);
+  on_room_ = std::move(then);
+}
+
+Resume Exchange::Suspend() {
+  Leave(State::kSuspended);
+  return channel_->NewResume();
+}
+
+bool Exchange::BeginBody(std::string_view content_type, std::optional<uint64_t> length) {
+  const bool chunked = !length && !request_->is_1_0;
+  closes_ |= !length && !chunked;
+  WriteHead(200, content_type);
+  std::string* const out = channel_->Output();
+  if (length) ConcatTo(out, "Content-Length: ", *length, "\r\n");
+  out->append(chunked ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n");
+  if (request_->method == "HEAD") {
+    Leave(State::kEnded);
+    return false;
+  }
+  body_ = chunked ? Body::kChunked : Body::kPlain;
+  sends_events_ = content_type == kEventStream;
+  return true;
+}
+
+void Exchange::Write(std::string_view piece) {
+  TM_ASSERT(state_ == State::kInStep && in_body());
+  if (piece.empty()) return;  // an empty chunk would be the last one
+  std::string* const out = channel_->Output();
+  if (body_ == Body::kPlain) return ConcatTo(out, piece);
+  char digits[16];
+  out->append(digits, std::to_chars(digits, digits + sizeof digits, piece.size(), 16).ptr);
+  ConcatTo(out, "\r\n", piece, "\r\n");
+}
+
+void Exchange::EndBody() {
+  TM_ASSERT(in_body());
+  if (body_ == Body::kChunked) channel_->Output()->append("0\r\n\r\n");
+  Leave(State::kEnded);
+}
+
+void Exchange::Abort() {
+  closes_ = true;
+  Leave(State::kEnded);
+}
+
+}  // namespace tidemark::http

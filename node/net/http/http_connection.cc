@@ -1,0 +1,150 @@
+#include "node/net/http/http_connection.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "node/net/clients/client_connections.h"
+#include "node/net/http/conversation.h"
+#include "node/net/http/words.h"
+
+namespace tidemark::http {
+namespace {
+
+// Takes the same time wherever they differ: a proxy sends the tokens of many over one connection.
+bool SameSecret(std::string_view one, std::string_view other) {
+  if (one.size() != other.size()) return false;
+  int difference = 0;
+  for (size_t i = 0; i < one.size(); ++i) difference |= one[i] ^ other[i];
+  return difference == 0;
+}
+
+class HttpConnection final : public net::ServedConnection, private Channel {
+ public:
+  HttpConnection(net::NewConnection accepted, const Site* site)
+      : ServedConnection(std::move(accepted)), conversation_(site, this) {}
+
+  void AddReply(server::Reply reply) override { conversation_.Answer(std::move(reply)); }
+
+  void Continue() override {
+    if (!open()) return;
+    if (owner()->finishing()) conversation_.Finish(ProblemOf(ShuttingDown()));
+    const bool has_more = conversation_.Advance();
+    if (std::exchange(has_asked_, false)) owner()->SubmitRequests();
+    Flush();
+    if (conversation_.over()) CloseWhenSent();
+    if (!open()) return;
+    owner()->UpdateBufferedBytes(this);
+    if (has_more && !Congested()) PostContinue();
+    ResumeReading();
+  }
+
+  void CheckTimeouts(Time now) override {
+    if (AwaitsHandshake(now) || CloseIfItStaysSlow()) return;
+    if (conversation_.CheckTime(now, MayRead())) return Continue();
+    Close(unsent_bytes() == 0 ? "" : "it does not read its answers");
+  }
+
+  void RecheckAccess() override {
+    if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
+    const bool changed =
+        holder_ && owner()->options().tokens->AccessOf(*holder_) != holder_->access;
+    if (changed) holder_.reset();
+    const bool is_valid = transport().CertificateStillValid();
+    // The next request shows its access token anew, but a body that is under way does not.
+    if (is_valid && !(changed && conversation_.is_answering())) return;
+    conversation_.Revoke({401, Revoked()});
+    Continue();
+  }
+
+  void Drop(const server::Error& error) override {
+    if (!open()) return;
+    // An open request may still take effect, which the error would deny.
+    if (handshake_done() && unsent_bytes() == 0 && !conversation_.is_answering()) {
+      out()->append(LastResponse(ProblemOf(error)));
+      Flush();
+    }
+    Close(error.text);
+    owner()->CountDisconnected();
+  }
+
+  size_t buffered_bytes() const override { return conversation_.buffered_bytes() + unsent_bytes(); }
+
+ private:
+  // Connection
+  void OnOpen() override { own_access_ = AccessWithoutToken(); }
+  void OnBytes(std::string_view bytes) override {
+    conversation_.Receive(bytes);
+    Continue();
+  }
+  void OnEndOfInput() override {
+    conversation_.EndInput();
+    Continue();
+  }
+  void OnSent() override {
+    conversation_.NoteSent();
+    Continue();
+  }
+  // It reads during a request too, to see that the client goes away.
+  bool MayRead() const override { return conversation_.wants_input() && !owner()->core_is_busy(); }
+
+  // Channel
+  std::string* Output() override { return out(); }
+  bool Congested() const override { return unsent_bytes() >= kMaxUnsentToRead; }
+  uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
+
+  std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) override {
+    const net::Tokens* const tokens = owner()->options().tokens;
+    if (tokens == nullptr || !authorization) {
+      holder_.reset();
+      return own_access_;
+    }
+    if (!holder_ || !SameSecret(*authorization, authorization_)) {
+      std::string_view token = *authorization;
+      const bool is_bearer = SameWord(TakeUntil(' ', &token), "Bearer");
+      holder_ = is_bearer ? tokens->Check(WithoutSpaces(token)) : std::nullopt;
+      if (!holder_) return std::nullopt;
+      authorization_ = *authorization;
+    }
+    return holder_->access;
+  }
+
+  void Submit(server::ClientRequest request, size_t bytes) override {
+    owner()->AddRequest(number(), /*number=*/0, bytes, std::move(request));
+    has_asked_ = true;
+  }
+
+  Resume NewResume() override {
+    return [loop = io().loop, weak = weak_from_this(), this](Step step) {
+      loop->Post([weak, this, step = std::move(step)] {
+        const std::shared_ptr<Connection> self = weak.lock();
+        if (self == nullptr || !open()) return;
+        conversation_.Run(step);
+        Continue();
+      });
+    };
+  }
+
+  void Report(const std::string& problem) override { LogRefused(problem); }
+
+  Conversation conversation_;
+  net::Access own_access_ = net::Access::kNone;
+  // Of the last request, so that its token is not hashed again and again.
+  std::optional<net::Tokens::Holder> holder_;
+  std::string authorization_;
+  bool has_asked_ = false;
+};
+
+}  // namespace
+
+net::Protocol ProtocolOf(const Site* site) {
+  return {.serve =
+              [site](net::NewConnection accepted) {
+                return std::make_shared<HttpConnection>(std::move(accepted), site);
+              },
+          .refusal = [](const server::Error& error) { return LastResponse(ProblemOf(error)); }};
+}
+
+}  // namespace tidemark::http

@@ -1,0 +1,15 @@
+// The connection of a client that speaks HTTP.
+#ifndef TIDEMARK_NODE_NET_HTTP_HTTP_CONNECTION_H_
+#define TIDEMARK_NODE_NET_HTTP_HTTP_CONNECTION_H_
+
+#include "node/net/clients/served_connection.h"
+#include "node/net/http/routes.h"
+
+namespace tidemark::http {
+
+// For ClientPort::ListenOn. `site` must outlive the connections.
+net::Protocol ProtocolOf(const Site* site);
+
+}  // namespace tidemark::http
+
+#endif  // TIDEMARK_NODE_NET_HTTP_HTTP_CONNECTION_H_

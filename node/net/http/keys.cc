@@ -1,0 +1,257 @@
+// Reads and writes of keys.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "common/json/checked.h"
+#include "node/net/http/reply_json.h"
+#include "node/net/http/store.h"
+#include "node/net/http/translation.h"
+#include "node/net/http/words.h"
+
+namespace tidemark::http {
+namespace {
+
+using server::Reply;
+
+// --- Versions -----------------------------------------------------------------------------------
+
+struct Version {
+  kv::LogIndex index = 0;
+  std::optional<uint32_t> stamp;
+};
+
+void TellVersion(const Version& version, Exchange* exchange) {
+  std::string* const headers = exchange->headers();
+  ConcatTo(headers, "ETag: \"", version.index, version.stamp ? "-" : "");
+  if (version.stamp) AppendHex(*version.stamp, 8, headers);
+  headers->append("\"\r\n");
+}
+
+bool IsETag(std::string_view tag) {
+  if (tag.starts_with("W/")) tag.remove_prefix(2);
+  return tag.starts_with('"') && tag.find('"', 1) == tag.size() - 1;
+}
+
+// Returns nullopt for an ETag that no node gives out, such as a weak one.
+std::optional<Version> VersionIn(std::string_view tag) {
+  if (!IsETag(tag) || tag.starts_with("W/")) return std::nullopt;
+  tag = tag.substr(1, tag.size() - 2);
+  const bool has_stamp = tag.find('-') != std::string_view::npos;
+  const std::string_view index = TakeUntil('-', &tag);
+  if (index.starts_with('0')) return std::nullopt;
+  wire::Problem problem;
+  Version version{
+      wire::Checked(wire::JsonView::Number(index), &problem).Uint(1, wire::kMaxSafeInteger)};
+  if (has_stamp) {
+    version.stamp = static_cast<uint32_t>(wire::Checked(TextView(tag), &problem).Hex(8));
+  }
+  return problem.found() ? std::nullopt : std::optional(version);
+}
+
+enum class Weak { kMatches, kDiffers };
+
+bool ListsVersion(std::string_view tags, const std::optional<kv::KeyMeta>& meta, Weak weak) {
+  if (tags == "*") return true;
+  while (meta && !tags.empty()) {
+    std::string_view tag = WithoutSpaces(TakeUntil(',', &tags));
+    if (weak == Weak::kMatches && tag.starts_with("W/")) tag.remove_prefix(2);
+    const std::optional<Version> version = IsPrintable(tag) ? VersionIn(tag) : std::nullopt;
+    if (version && version->index == meta->mod_index &&
+        version->stamp.value_or(meta->mod_stamp) == meta->mod_stamp) {
+      return true;
+    }
+  }
+  return false;
+}
+
+Problem OtherVersion(std::string text, std::optional<kv::LogIndex> mod_index) {
+  return ProblemOf({.code = server::ErrorCode::kPreconditionFailed,
+                    .text = std::move(text),
+                    .reason = server::Reason::kIndexMismatch,
+                    .mod_index = mod_index});
+}
+
+// `*condition` has what the parameters say, and gets what the headers say.
+std::optional<Problem> ReadCondition(const Request& request, kv::Condition* condition) {
+  const std::optional<std::string_view> match = request.Find(Header::kIfMatch);
+  const std::optional<std::string_view> none_match = request.Find(Header::kIfNoneMatch);
+  if (match.has_value() + none_match.has_value() + !condition->empty() > 1) {
+    return Malformed("a write takes only one of If-Match, If-None-Match and if_index");
+  }
+  if (none_match) {
+    if (*none_match != "*") return Malformed("If-None-Match: a write takes only *");
+    condition->index = 0;
+  } else if (match == "*") {
+    condition->exists = true;
+  } else if (match) {
+    if (!IsETag(*match) || !IsPrintable(*match)) {
+      return Malformed(Concat("If-Match: expected * or one ETag with its quotes, as in ",
+                              "\"12-5be1c09a\", got ", Excerpt(*match)));
+    }
+    const std::optional<Version> version = VersionIn(*match);
+    if (!version) return OtherVersion("If-Match: no key has such an ETag", std::nullopt);
+    condition->index = version->index;
+    condition->stamp = version->stamp;
+  }
+  return std::nullopt;
+}
+
+// --- Reads --------------------------------------------------------------------------------------
+
+void RespondWithValue(std::string value, const std::optional<kv::KeyMeta>& meta,
+                      Exchange* exchange) {
+  if (meta) TellVersion({meta->mod_index, meta->mod_stamp}, exchange);
+  if (meta && meta->ttl_ms) {
+    ConcatTo(exchange->headers(), "Tidemark-Ttl-Ms: ", *meta->ttl_ms, "\r\n");
+  }
+  const std::optional<std::string_view> match = exchange->request().Find(Header::kIfMatch);
+  if (match && !ListsVersion(*match, meta, Weak::kDiffers)) {
+    return exchange->Fail(OtherVersion("If-Match: the key has another version",
+                                       meta ? std::optional(meta->mod_index) : std::nullopt));
+  }
+  const std::optional<std::string_view> known = exchange->request().Find(Header::kIfNoneMatch);
+  if (known && ListsVersion(*known, meta, Weak::kMatches)) return exchange->Respond(304, "", "");
+  RespondWithJson(std::move(value), exchange);
+}
+
+// At level 1 keys have no versions and reads no bounds. A linearizable read is within any bound, so
+// the users of a cluster that is being upgraded need not wait for its last node.
+void ReadAtLevel1(Exchange* exchange) {
+  std::optional<server::ClientRequest> request =
+      Translate(exchange, "read", {{"key", TextView(exchange->key())}});
+  if (!request) return;
+  exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
+    if (RespondIfError(&reply, again)) return;
+    TellSession(reply, again);
+    TellServed(server::ServedByFollower{again->site().node}, again);
+    RespondWithValue(std::move(std::get<server::ReadOk>(reply.body).value), std::nullopt, again);
+  });
+}
+
+void AnswerRead(Reply&& reply, Exchange* exchange) {
+  const auto* const error = std::get_if<server::Error>(&reply.body);
+  if (error != nullptr && error->reason == server::Reason::kLevelTooLow &&
+      !exchange->request().Find(Header::kIfMatch)) {
+    return ReadAtLevel1(exchange);
+  }
+  if (RespondIfError(&reply, exchange)) return;
+  auto& ok = std::get<server::RywReadOk>(reply.body);
+  TellSession(reply, exchange);
+  TellServed(ok.served, exchange);
+  RespondWithValue(std::move(ok.value), ok.meta, exchange);
+}
+
+// --- Writes -------------------------------------------------------------------------------------
+
+template <typename Ok>
+void AnswerWrite(Reply&& reply, Exchange* exchange) {
+  if (RespondIfError(&reply, exchange)) return;
+  const Ok& ok = std::get<Ok>(reply.body);
+  const kv::LogIndex index = ok.commit_index.value();
+  TellSession(reply, exchange, index);
+  if constexpr (std::is_same_v<Ok, server::WriteOk>) {
+    // The token of a retry names a later entry, perhaps of another term.
+    const bool names_write = reply.session && reply.session->index == index;
+    TellVersion({index, names_write ? std::optional(reply.session->stamp) : std::nullopt},
+                exchange);
+  }
+  const auto write = [&ok](ReplyJson& fields) {
+    if constexpr (std::is_same_v<Ok, server::TxnOk>) fields.Rows("txn", ok.ops);
+    fields.Count("commit_index", ok.commit_index);
+  };
+  RespondWithJson(JsonObject(write), exchange);
+}
+
+template <typename Operation, typename Ok>
+void WriteIfConditionHolds(std::optional<server::ClientRequest> request, Exchange* exchange) {
+  if (!request) return;
+  auto& operation = std::get<Operation>(std::get<server::WriteRequest>(request->body).operation);
+  if (const auto problem = ReadCondition(exchange->request(), &operation.condition)) {
+    return exchange->Fail(*problem);
+  }
+  exchange->Ask(*std::move(request), AnswerWrite<Ok>);
+}
+
+// Returns true after it has refused the request, whose sender believes that these have an effect.
+bool RefuseConditions(Exchange* exchange) {
+  const Request& request = exchange->request();
+  if (!request.Find(Header::kIfMatch) && !request.Find(Header::kIfNoneMatch)) return false;
+  exchange->Fail(Malformed(
+      R"(If-Match and If-None-Match are for single keys; a txn has ["if_index", key, index])"));
+  return true;
+}
+
+bool RefuseOtherFields(const wire::JsonView& body, std::string_view known, Exchange* exchange) {
+  for (size_t i = 0; i < body.member_count(); ++i) {
+    const std::string_view name = body.key(i).string_value();
+    if (!known.empty() && name == known) continue;
+    exchange->Fail(Malformed(Concat("unknown field ", Excerpt(name),
+                                    " in the body; known: ", known.empty() ? "none" : known)));
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+void GetKey(Exchange* exchange) {
+  std::optional<server::ClientRequest> request =
+      Translate(exchange, "ryw_read",
+                {{"key", TextView(exchange->key())}, {"meta", wire::JsonView::Bool(true)}});
+  if (request) exchange->Ask(*std::move(request), AnswerRead);
+}
+
+void PutKey(Exchange* exchange) {
+  const std::optional<wire::JsonScan> body =
+      ReadJson(exchange, "the body", exchange->request().body);
+  if (!body) return;
+  WriteIfConditionHolds<kv::Write, server::WriteOk>(
+      Translate(exchange, "write", {{"key", TextView(exchange->key())}, {"value", body->root()}}),
+      exchange);
+}
+
+void DeleteKey(Exchange* exchange) {
+  if (!exchange->request().body.empty()) {
+    return exchange->Fail(Malformed("a DELETE takes no body; If-Match makes it conditional"));
+  }
+  WriteIfConditionHolds<kv::Delete, server::DeleteOk>(
+      Translate(exchange, "delete", {{"key", TextView(exchange->key())}}), exchange);
+}
+
+void PostTxn(Exchange* exchange) {
+  if (RefuseConditions(exchange)) return;
+  const std::optional<wire::JsonScan> body =
+      ReadJson(exchange, "the body", exchange->request().body);
+  if (!body) return;
+  const wire::JsonView& root = body->root();
+  if (root.is_object() && RefuseOtherFields(root, "txn", exchange)) return;
+  const wire::JsonView* const ops = root.Find("txn");
+  std::optional<server::ClientRequest> request =
+      Translate(exchange, "txn", {{"txn", ops == nullptr ? root : *ops}});
+  if (request) exchange->Ask(*std::move(request), AnswerWrite<server::TxnOk>);
+}
+
+void PostClient(Exchange* exchange) {
+  if (RefuseConditions(exchange)) return;
+  if (const std::string& text = exchange->request().body; !text.empty()) {
+    const std::optional<wire::JsonScan> body = ReadJson(exchange, "the body", text);
+    if (!body) return;
+    if (!body->root().is_object())
+      return exchange->Fail(Malformed("the body must be {}, or empty"));
+    if (RefuseOtherFields(body->root(), "", exchange)) return;
+  }
+  std::optional<server::ClientRequest> request = Translate(exchange, "open");
+  if (!request) return;
+  exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
+    if (RespondIfError(&reply, again)) return;
+    const auto& ok = std::get<server::OpenOk>(reply.body);
+    RespondWithJson(JsonObject([&ok](ReplyJson& fields) { Describe(fields, ok); }), again);
+  });
+}
+
+}  // namespace tidemark::http

@@ -1,0 +1,207 @@
+// Scans, and changes as a long poll or as server-sent events.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "node/net/http/reply_json.h"
+#include "node/net/http/store.h"
+#include "node/net/http/translation.h"
+#include "node/net/http/url.h"
+#include "node/net/http/words.h"
+#include "protocol/key_order.h"
+
+namespace tidemark::http {
+namespace {
+
+// Proxies and clients refuse a response with long headers.
+constexpr size_t kLongestLink = 2'000;
+constexpr Duration kDefaultKeepAlive = Duration::Millis(5'000);
+constexpr Duration kShortestKeepAlive = Duration::Millis(100);
+
+// --- Scans --------------------------------------------------------------------------------------
+
+std::string NextUrl(const Exchange& exchange, const std::string& next) {
+  std::string url = "/v1/keys?";
+  for (const auto& [name, value] : exchange.parameters()) {
+    if (name == "after" || name == "after_json") continue;
+    ConcatTo(&url, name, "=");
+    AppendEscaped(value, &url);
+    url.push_back('&');
+  }
+  if (!kv::IsStringKey(next)) {
+    url.append("after_json=");
+    AppendEscaped(next, &url);
+    return url;
+  }
+  const std::optional<wire::JsonScan> key = wire::ScanJson(next, /*max_depth=*/1);
+  TM_ASSERT(key.has_value());
+  url.append("after=");
+  AppendEscaped(key->root().string_value(), &url);
+  return url;
+}
+
+void AnswerScan(bool count_only, server::Reply reply, Exchange* exchange) {
+  if (RespondIfError(&reply, exchange)) return;
+  const auto& ok = std::get<server::ScanOk>(reply.body);
+  TellSession(reply, exchange, ok.since.index);
+  TellServed(ok.served, exchange);
+  const std::string url = ok.page.next.empty() ? "" : NextUrl(*exchange, ok.page.next);
+  if (!url.empty() && url.size() <= kLongestLink) {
+    ConcatTo(exchange->headers(), "Link: <", url, ">; rel=\"next\"\r\n");
+  }
+  const auto write = [&](ReplyJson& fields) {
+    if (!count_only) fields.List("items", ok.page.items);
+    fields.Count("count", ok.page.count);
+    fields.Bool("more", !url.empty());
+    DescribeAddedValue(fields, "next", ok.page.next);
+    fields.Count("index", ok.since.index);
+    fields.Object("since", ok.since);
+    fields.Name("served_by", NodeOf(ok.served));
+    fields.OptionalText("next_url", url);
+  };
+  RespondWithJson(JsonObject(write), exchange);
+}
+
+// --- Changes ------------------------------------------------------------------------------------
+
+void AnswerPoll(server::Reply&& reply, Exchange* exchange) {
+  if (RespondIfError(&reply, exchange)) return;
+  const auto& ok = std::get<server::ChangesOk>(reply.body);
+  TellSession(reply, exchange, ok.page.since.index);
+  TellServed(ok.served, exchange);
+  const auto write = [&ok](ReplyJson& fields) {
+    Describe(fields, ok.page);
+    fields.Name("served_by", NodeOf(ok.served));
+  };
+  RespondWithJson(JsonObject(write), exchange);
+}
+
+bool WantsEvents(const Request& request) {
+  std::string_view types = request.Find(Header::kAccept).value_or("");
+  while (!types.empty()) {
+    if (SameWord(MediaType(TakeUntil(',', &types)), kEventStream)) return true;
+  }
+  return false;
+}
+
+// A stream is one poll after the other, so the node knows nothing of streams, and holds nothing for
+// a client that does not read.
+class EventStream : public std::enable_shared_from_this<EventStream> {
+ public:
+  EventStream(server::ClientRequest request, bool names_wait) : request_(std::move(request)) {
+    server::ChangesRequest& changes = next();
+    keep_alive_ = names_wait ? std::max(changes.max_wait, kShortestKeepAlive) : kDefaultKeepAlive;
+    // The status is known at once, and so is when the stream has caught up.
+    changes.max_wait = Duration();
+    // Each event needs the position of its entry.
+    wants_meta_ = std::exchange(changes.watch.meta, true);
+  }
+
+  void Poll(Exchange* exchange) {
+    exchange->Ask(request_, [self = shared_from_this()](server::Reply&& reply, Exchange* again) {
+      self->Answer(std::move(reply), again);
+    });
+  }
+
+ private:
+  server::ChangesRequest& next() { return std::get<server::ChangesRequest>(request_.body); }
+
+  void Answer(server::Reply reply, Exchange* exchange) {
+    if (RespondIfError(&reply, exchange)) return;
+    auto& ok = std::get<server::ChangesOk>(reply.body);
+    if (!exchange->in_body()) {
+      TellSession(reply, exchange, ok.page.since.index);
+      TellServed(ok.served, exchange);
+      exchange->headers()->append("X-Accel-Buffering: no\r\n");  // or nginx holds the events back
+      if (!exchange->BeginBody(kEventStream)) return;
+    }
+    exchange->MayWaitLong();
+    const bool has_caught_up = next().max_wait == keep_alive_;
+    std::string events = EventsOf(&ok.page.changes);
+    if (ok.page.complete && (events.empty() || !has_caught_up)) {
+      AppendEvent(ok.page.since, {}, &events);
+      next().max_wait = keep_alive_;
+    }
+    exchange->Write(events);
+    next().watch.since = ok.page.since;
+    if (reply.session) request_.session = reply.session;
+    exchange->WhenSent([self = shared_from_this()](Exchange* again) { self->Poll(again); });
+  }
+
+  std::string EventsOf(std::vector<kv::Change>* changes) const {
+    std::string events;
+    std::vector<kv::Change> entry;
+    for (auto at = changes->begin(); at != changes->end();) {
+      TM_ASSERT(at->since.has_value());
+      const kv::Session position = *at->since;
+      entry.clear();
+      for (const kv::LogIndex index = at->index; at != changes->end() && at->index == index; ++at) {
+        if (!wants_meta_) at->since.reset();
+        entry.push_back(std::move(*at));
+      }
+      AppendEvent(position, entry, &events);
+    }
+    return events;
+  }
+
+  // Without changes it is a keep-alive.
+  static void AppendEvent(const kv::Session& position, const std::vector<kv::Change>& changes,
+                          std::string* events) {
+    events->append("id: ");
+    wire::AppendSessionText(position, events);
+    const auto write = [&](ReplyJson& fields) {
+      if (!changes.empty()) fields.List("changes", changes);
+      fields.Object("since", position);
+    };
+    ConcatTo(events, changes.empty() ? "\nevent: keep-alive" : "", "\ndata: ", JsonObject(write),
+             "\n\n");
+  }
+
+  server::ClientRequest request_;
+  Duration keep_alive_;
+  bool wants_meta_ = false;
+};
+
+}  // namespace
+
+void GetKeys(Exchange* exchange) {
+  std::optional<server::ClientRequest> request;
+  if (const std::string* const text = exchange->Find("after_json"); text == nullptr) {
+    request = Translate(exchange, "scan");
+  } else if (exchange->Find("after") != nullptr) {
+    exchange->Fail(Malformed("a scan takes only one of after and after_json"));
+  } else if (const std::optional<wire::JsonScan> after = ReadJson(exchange, "after_json", *text)) {
+    request = Translate(exchange, "scan", {{"after", after->root()}});
+  }
+  if (!request) return;
+  const bool count_only = std::get<server::ScanRequest>(request->body).scan.count_only;
+  exchange->Ask(*std::move(request), [count_only](server::Reply&& reply, Exchange* again) {
+    AnswerScan(count_only, std::move(reply), again);
+  });
+}
+
+void GetChanges(Exchange* exchange) {
+  const std::string_view last_id = exchange->request().Find(Header::kLastEventId).value_or("");
+  if (!last_id.empty() && (!IsPrintable(last_id) || !wire::ParseSessionText(last_id).ok())) {
+    return exchange->Fail(
+        Malformed(Concat("Last-Event-ID: expected the id of an event, got ", Excerpt(last_id))));
+  }
+  std::optional<server::ClientRequest> request =
+      last_id.empty() ? Translate(exchange, "changes")
+                      : Translate(exchange, "changes", {{"since", TextView(last_id)}});
+  if (!request) return;
+  if (WantsEvents(exchange->request())) {
+    const bool names_wait = exchange->Find("max_wait_ms") != nullptr;
+    return std::make_shared<EventStream>(*std::move(request), names_wait)->Poll(exchange);
+  }
+  if (std::get<server::ChangesRequest>(request->body).max_wait.us > 0) exchange->MayWaitLong();
+  exchange->Ask(*std::move(request), AnswerPoll);
+}
+
+}  // namespace tidemark::http

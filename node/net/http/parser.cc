@@ -1,0 +1,169 @@
+#include "node/net/http/parser.h"
+
+// Outside bytes must not end the process, and one of Beast's assertions fails for a valid request:
+// an empty chunked body that arrives byte by byte.
+#define BOOST_DISABLE_ASSERTS
+
+#include <boost/beast/http/basic_parser.hpp>
+#include <optional>
+#include <utility>
+
+#include "common/base/concat.h"
+
+namespace tidemark::http {
+namespace {
+
+namespace beast = boost::beast;
+using Code = beast::error_code;
+
+std::string_view ViewOf(beast::string_view text) { return {text.data(), text.size()}; }
+
+bool SameWord(std::string_view one, std::string_view other) {
+  return one.size() == other.size() &&
+         beast::iequals({one.data(), one.size()}, {other.data(), other.size()});
+}
+
+Parser::Error HeadTooLong(const Request& request) {
+  const bool in_first_line = request.method.empty();
+  return {in_first_line ? 414 : 431,
+          Concat(in_first_line ? "the URL is" : "the URL and the headers are", " longer than ",
+                 kMaxHeadBytes, " bytes")};
+}
+
+}  // namespace
+
+class Parser::Beast final : public beast::http::basic_parser<true> {
+ public:
+  Beast(Request* request, Error* error) : request_(request), error_(error) {}
+
+  bool has_head() const { return has_head_; }
+
+ private:
+  void Refuse(std::string text, Code& code) {
+    *error_ = {400, std::move(text)};
+    code = beast::http::error::bad_value;
+  }
+
+  void on_request_impl(beast::http::verb /*verb*/, beast::string_view method,
+                       beast::string_view target, int version, Code& /*code*/) override {
+    request_->method = ViewOf(method);
+    request_->target = ViewOf(target);
+    request_->is_1_0 = version == 10;
+  }
+
+  void on_field_impl(beast::http::field /*field*/, beast::string_view name_text,
+                     beast::string_view value, Code& code) override {
+    // A trailer must not add a header that a proxy in front of the node has not seen as one.
+    if (has_head_) return;
+    const std::string_view name = ViewOf(name_text);
+    for (size_t i = 0; i < kHeaderNames.size(); ++i) {
+      if (!SameWord(name, kHeaderNames[i])) continue;
+      if (!request_->has[i]) {
+        request_->has[i] = true;
+        request_->headers[i] = ViewOf(value);
+      } else if (static_cast<Header>(i) >= Header::kAccept) {
+        ConcatTo(&request_->headers[i], ", ", ViewOf(value));
+      } else {
+        Refuse(Concat("the header ", kHeaderNames[i], " is given twice"), code);
+      }
+      return;
+    }
+    // Its sender expects an effect. The name consists of printable ASCII.
+    constexpr std::string_view kOurs = "Tidemark-";
+    if (SameWord(name.substr(0, kOurs.size()), kOurs)) {
+      Refuse(Concat("unknown header ", name.substr(0, 60), "; known: ", NameOf(Header::kSession),
+                    ", ", NameOf(Header::kOnce)),
+             code);
+    }
+  }
+
+  void on_header_impl(Code& code) override {
+    has_head_ = true;
+    request_->keep_alive = keep_alive();
+    // Beast takes any other encoding for no body, which would then be read as the next request.
+    const std::optional<std::string_view> encoding = request_->Find(Header::kTransferEncoding);
+    if (encoding && (request_->is_1_0 || !SameWord(*encoding, "chunked"))) {
+      Refuse("Transfer-Encoding: only \"chunked\" is known, and only in HTTP/1.1", code);
+    }
+  }
+
+  size_t on_body_impl(beast::string_view bytes, Code& /*code*/) override {
+    request_->body.append(ViewOf(bytes));
+    return bytes.size();
+  }
+  size_t on_chunk_body_impl(uint64_t /*left*/, beast::string_view bytes, Code& code) override {
+    return on_body_impl(bytes, code);
+  }
+
+  void on_response_impl(int /*status*/, beast::string_view /*reason*/, int /*version*/,
+                        Code& /*code*/) override {}
+  void on_body_init_impl(const boost::optional<uint64_t>& /*length*/, Code& /*code*/) override {}
+  void on_chunk_header_impl(uint64_t /*size*/, beast::string_view /*extensions*/,
+                            Code& /*code*/) override {}
+  void on_finish_impl(Code& /*code*/) override {}
+
+  Request* const request_;
+  Error* const error_;
+  bool has_head_ = false;
+};
+
+struct Parser::State {
+  std::optional<Beast> beast;  // reads one request
+  size_t head_bytes = 0;       // that it has taken
+};
+
+Parser::Parser() : state_(std::make_unique<State>()) {}
+Parser::~Parser() = default;
+
+bool Parser::begun() const { return state_->beast.has_value(); }
+
+Parser::Found Parser::Read(std::string_view* bytes, uint64_t max_body_bytes) {
+  std::optional<Beast>& parser = state_->beast;
+  if (!parser) {
+    // Some clients end a body with a newline that they have not counted.
+    while (bytes->starts_with('\r') || bytes->starts_with('\n')) bytes->remove_prefix(1);
+    if (bytes->empty()) return Found::kNothing;
+    parser.emplace(&request_, &error_);
+    // Beast counts anew with each call, so the limit is kept here.
+    parser->header_limit(2 * kMaxHeadBytes);
+    parser->body_limit(max_body_bytes);
+    state_->head_bytes = 0;
+  }
+  while (!bytes->empty()) {
+    const bool in_head = !parser->has_head();
+    const size_t room = in_head ? kMaxHeadBytes - state_->head_bytes : kMaxHeadBytes;
+    const std::string_view offered = bytes->substr(0, room);
+    Code code;
+    const size_t taken = parser->put(boost::asio::buffer(offered.data(), offered.size()), code);
+    bytes->remove_prefix(taken);
+    if (in_head) state_->head_bytes += taken;
+    if (code == beast::http::error::need_more) {
+      if (offered.size() < room) return Found::kNothing;
+      error_ = in_head ? HeadTooLong(request_) : Error{400, "the line before a chunk has no end"};
+    } else if (code == beast::http::error::body_limit) {
+      error_ = {413, Concat("the body is longer than ", max_body_bytes, " bytes")};
+    } else if (code && error_.status == 0) {
+      error_ = {400, Concat("this is no valid HTTP/1.1: ", code.message())};
+    }
+    if (error_.status != 0) return Found::kError;
+    if (parser->is_done()) return Found::kRequest;
+    if (in_head) return Found::kHead;
+  }
+  return Found::kNothing;
+}
+
+void Parser::Reset() {
+  const auto clear = [](std::string* text) {
+    constexpr size_t kKeptBytes = 512;
+    text->capacity() > kKeptBytes ? std::string().swap(*text) : text->clear();
+  };
+  state_->beast.reset();
+  clear(&request_.method);
+  clear(&request_.target);
+  clear(&request_.body);
+  for (std::string& header : request_.headers) clear(&header);
+  request_.has.reset();
+  request_.is_1_0 = request_.keep_alive = false;
+}
+
+}  // namespace tidemark::http

@@ -1,0 +1,106 @@
+#include "node/net/http/problem.h"
+
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
+#include "node/net/http/reply_json.h"
+
+namespace tidemark::http {
+namespace {
+
+int StatusOf(const server::Error& error) {
+  using server::ErrorCode;
+  using server::Reason;
+  if (error.reason == Reason::kTooLarge) return 413;
+  switch (error.code) {
+    case ErrorCode::kNotSupported:
+      return error.reason == Reason::kAccessDenied ? 403 : 400;
+    case ErrorCode::kUnavailable:
+      return 503;
+    case ErrorCode::kMalformed:
+      return error.reason == Reason::kSeqReused ? 422 : 400;
+    case ErrorCode::kIndefinite:
+      // To ask again does not help with this one.
+      return error.reason == Reason::kOutcomeForgotten ? 409 : 504;
+    case ErrorCode::kAborted:
+      return 409;
+    case ErrorCode::kKeyMissing:
+      return 404;
+    case ErrorCode::kPreconditionFailed:
+      if (error.reason == Reason::kIndexMismatch) return 412;
+      return error.reason == Reason::kCompacted ? 410 : 409;
+  }
+  return 500;
+}
+
+}  // namespace
+
+Problem ProblemOf(server::Error error) {
+  const int status = StatusOf(error);
+  // Headers say how a read was served, and `reason` is to be that of the error alone.
+  error.served.reset();
+  error.bounds = {};
+  return {status, std::move(error)};
+}
+
+Problem Malformed(std::string text, int status) {
+  return {status, {.code = server::ErrorCode::kMalformed, .text = std::move(text)}};
+}
+
+Problem Unsupported(int status, std::string text) {
+  return {status, {.code = server::ErrorCode::kNotSupported, .text = std::move(text)}};
+}
+
+std::string Excerpt(std::string_view bytes) { return Concat("\"", wire::Escaped(bytes, 60), "\""); }
+
+std::string_view TitleOf(int status) {
+  constexpr std::pair<int, std::string_view> kTitles[] = {
+      {200, "OK"},
+      {204, "No Content"},
+      {304, "Not Modified"},
+      {400, "Bad Request"},
+      {401, "Unauthorized"},
+      {403, "Forbidden"},
+      {404, "Not Found"},
+      {405, "Method Not Allowed"},
+      {408, "Request Timeout"},
+      {409, "Conflict"},
+      {410, "Gone"},
+      {412, "Precondition Failed"},
+      {413, "Content Too Large"},
+      {414, "URI Too Long"},
+      {415, "Unsupported Media Type"},
+      {417, "Expectation Failed"},
+      {421, "Misdirected Request"},
+      {422, "Unprocessable Content"},
+      {431, "Request Header Fields Too Large"},
+      {503, "Service Unavailable"},
+      {504, "Gateway Timeout"},
+  };
+  for (const auto& [number, title] : kTitles) {
+    if (number == status) return title;
+  }
+  return "Error";
+}
+
+std::string JsonOf(const Problem& problem) {
+  return JsonObject([&problem](ReplyJson& fields) {
+    const server::Error& error = problem.error;
+    fields.Name("title", TitleOf(problem.status));
+    fields.Count("status", problem.status);
+    fields.Name("effect", error.code == server::ErrorCode::kIndefinite ? "unknown" : "none");
+    Describe(fields, error);
+    fields.Null("reason", error.reason.has_value());
+  });
+}
+
+std::string LastResponse(const Problem& problem) {
+  const std::string body = JsonOf(problem) + "\n";
+  return Concat("HTTP/1.1 ", problem.status, " ", TitleOf(problem.status),
+                "\r\nCache-Control: no-store\r\nConnection: close\r\n",
+                problem.status == 503 ? "Retry-After: 1\r\n" : "", "Content-Type: ", kProblemJson,
+                "\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
+}
+
+}  // namespace tidemark::http

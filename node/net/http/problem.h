@@ -1,0 +1,35 @@
+// Errors as HTTP has them: a status and application/problem+json (RFC 9457).
+#ifndef TIDEMARK_NODE_NET_HTTP_PROBLEM_H_
+#define TIDEMARK_NODE_NET_HTTP_PROBLEM_H_
+
+#include <string>
+#include <string_view>
+
+#include "protocol/requests.h"
+
+namespace tidemark::http {
+
+inline constexpr std::string_view kProblemJson = "application/problem+json";
+
+struct Problem {
+  int status = 400;
+  server::Error error;
+};
+
+// Gives the error the status that users of HTTP expect for it.
+Problem ProblemOf(server::Error error);
+// Errors 12 and 10. Bytes from outside must be quoted in `text` by Excerpt.
+Problem Malformed(std::string text, int status = 400);
+Problem Unsupported(int status, std::string text);
+std::string Excerpt(std::string_view bytes);
+
+// Returns "Not Found" for 404.
+std::string_view TitleOf(int status);
+// One line, without its end.
+std::string JsonOf(const Problem& problem);
+// A whole response, for a connection that is closed before its request is read.
+std::string LastResponse(const Problem& problem);
+
+}  // namespace tidemark::http
+
+#endif  // TIDEMARK_NODE_NET_HTTP_PROBLEM_H_

@@ -1,0 +1,61 @@
+// Writes the JSON of responses. It is that of the line protocol, but session tokens are texts.
+#ifndef TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_
+#define TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/json/object_writer.h"
+#include "protocol/client_json.h"
+#include "protocol/reply_fields.h"
+#include "protocol/session_text.h"
+
+namespace tidemark::http {
+
+class ReplyJson : public wire::ClientJsonWriter {
+ public:
+  using ClientJsonWriter::ClientJsonWriter;
+
+  // RFC 9457 has another name for the text of an error.
+  void Name(std::string_view name, std::string_view text) {
+    object()->String(name == "text" ? "detail" : name, text);
+  }
+  using ClientJsonWriter::Object;
+  void Object(std::string_view name, const kv::Session& token) {
+    std::string* const out = object()->Begin(name);
+    out->push_back('"');
+    wire::AppendSessionText(token, out);
+    out->push_back('"');
+  }
+  template <typename Part>
+  void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/ = 0,
+            size_t /*high*/ = 0) {
+    std::string* const out = object()->Begin(name);
+    std::string_view separator = "[";
+    for (const Part& part : parts) {
+      out->append(std::exchange(separator, ", "));
+      wire::ObjectWriter row(out);
+      ReplyJson fields(&row);
+      Describe(fields, part);
+      row.Close();
+    }
+    out->append(parts.empty() ? "[]" : "]");
+  }
+};
+
+// Returns an object with the fields that `write` gives to a ReplyJson.
+std::string JsonObject(const auto& write) {
+  std::string text;
+  wire::ObjectWriter object(&text);
+  ReplyJson fields(&object);
+  write(fields);
+  object.Close();
+  return text;
+}
+
+}  // namespace tidemark::http
+
+#endif  // TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_

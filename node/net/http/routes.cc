@@ -1,0 +1,75 @@
+#include "node/net/http/routes.h"
+
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "node/net/http/exchange.h"
+#include "node/net/http/reply_json.h"
+#include "node/net/http/store.h"
+#include "node/net/http/translation.h"
+
+namespace tidemark::http {
+namespace {
+
+constexpr std::string_view kOpenApi =
+#include "node/net/http/openapi.inc"
+    ;
+
+template <typename Ok>
+void AskFor(std::string_view type, Exchange* exchange) {
+  std::optional<server::ClientRequest> request = Translate(exchange, type);
+  if (!request) return;
+  exchange->Ask(*std::move(request), [](server::Reply&& reply, Exchange* again) {
+    if (RespondIfError(&reply, again)) return;
+    const Ok& ok = std::get<Ok>(reply.body);
+    RespondWithJson(JsonObject([&ok](ReplyJson& fields) { Describe(fields, ok); }), again);
+  });
+}
+
+}  // namespace
+
+std::vector<Route> StoreRoutes() {
+  using net::Access;
+  return {
+      {"GET",
+       "/v1/keys/{key}",
+       Access::kRead,
+       {"max_staleness_ms", "if_behind", "max_wait_ms", "prefer_follower", "linearizable"},
+       GetKey},
+      {"PUT", "/v1/keys/{key}", Access::kWrite, {"ttl_ms", "if_index"}, PutKey},
+      {"DELETE", "/v1/keys/{key}", Access::kWrite, {"if_index"}, DeleteKey},
+      {"GET",
+       "/v1/keys",
+       Access::kRead,
+       {"prefix", "start", "end", "after", "after_json", "limit", "reverse", "keys_only",
+        "count_only", "meta", "max_staleness_ms", "if_behind", "max_wait_ms", "prefer_follower",
+        "linearizable"},
+       GetKeys},
+      {"GET",
+       "/v1/changes",
+       Access::kRead,
+       {"key", "prefix", "since", "limit", "keys_only", "meta", "max_staleness_ms", "if_behind",
+        "max_wait_ms"},
+       GetChanges},
+      {"POST", "/v1/txn", Access::kWrite, {}, PostTxn},
+      {"POST", "/v1/clients", Access::kWrite, {}, PostClient},
+      {"GET",
+       "/v1/status",
+       Access::kRead,
+       {},
+       [](Exchange* exchange) { AskFor<server::StatusOk>("status", exchange); }},
+      {"GET",
+       "/v1/members",
+       Access::kRead,
+       {},
+       [](Exchange* exchange) { AskFor<server::MembersOk>("members", exchange); }},
+      {"GET",
+       "/v1/openapi.json",
+       Access::kNone,
+       {},
+       [](Exchange* exchange) { exchange->Respond(200, kJson, kOpenApi); }},
+  };
+}
+
+}  // namespace tidemark::http

@@ -1,0 +1,242 @@
+#include "node/net/http/translation.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/checked.h"
+#include "common/json/json.h"
+#include "node/net/http/url.h"
+#include "node/net/http/words.h"
+#include "protocol/request_codec.h"
+#include "protocol/session_text.h"
+
+namespace tidemark::http {
+namespace {
+
+using wire::JsonView;
+
+// What is no number stays a text, so that the decoder says what it has expected.
+JsonView NumberView(std::string_view text) {
+  const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
+  return digits ? JsonView::Number(text) : TextView(text);
+}
+
+JsonView ViewOf(const Parameter& parameter) {
+  const auto& [name, value] = parameter;
+  if (name.ends_with("_ms") || name == "limit" || name == "if_index") return NumberView(value);
+  constexpr std::string_view kFlags[] = {"reverse", "keys_only",       "count_only",
+                                         "meta",    "prefer_follower", "linearizable"};
+  if (std::ranges::find(kFlags, name) != std::end(kFlags)) {
+    if (value == "true" || value == "1" || value.empty()) return JsonView::Bool(true);
+    if (value == "false" || value == "0") return JsonView::Bool(false);
+  }
+  return TextView(value);
+}
+
+size_t QuotedBytes(std::string_view text) {
+  size_t bytes = text.size() + 2;
+  for (const char c : text) {
+    if (c == '"' || c == '\\') bytes += 1;
+    if (static_cast<uint8_t>(c) < ' ') bytes += 5;  // at most
+  }
+  return bytes;
+}
+
+// Log and messages between nodes have room for what a line can hold, and for no more.
+bool FitsIntoALine(Exchange* exchange) {
+  size_t bytes = exchange->request().body.size();
+  if (!exchange->key().empty()) bytes += QuotedBytes(exchange->key());
+  for (const Parameter& parameter : exchange->parameters()) bytes += QuotedBytes(parameter.value);
+  const uint64_t most = exchange->max_line_bytes();
+  if (bytes <= most) return true;
+  Problem problem = Malformed(Concat("key, parameters and body together are longer than ", most,
+                                     " bytes, the limit (", NameOf(Limit::kLine), ")"),
+                              413);
+  problem.error.reason = server::Reason::kTooLarge;
+  problem.error.limit = {Limit::kLine, most};
+  exchange->Fail(problem);
+  return false;
+}
+
+// Takes a token that is certainly valid, in a twentieth of the time of ParseSessionText.
+std::optional<kv::Session> PlainToken(std::string_view text) {
+  const auto take = [&text](auto* number, int base) {
+    const std::string_view part = TakeUntil(':', &text);
+    const bool spelled = base == 16 ? part.size() == 8 && part.find_first_of("ABCDEF") == part.npos
+                                    : !part.empty() && part.size() < 16 && part[0] != '0';
+    const char* const end = part.data() + part.size();
+    return spelled && std::from_chars(part.data(), end, *number, base).ptr == end;
+  };
+  kv::Session token;
+  const bool valid = !text.ends_with(':') && take(&token.cluster, 16) && take(&token.index, 10) &&
+                     take(&token.term, 10) && take(&token.stamp, 16);
+  return valid && text.empty() && token.cluster != 0 ? std::optional(token) : std::nullopt;
+}
+
+struct Seen {
+  bool in_session = false;
+  std::optional<kv::Session> token;
+  uint64_t up_to = 0;
+};
+
+// Returns what is wrong with the header, or an empty text.
+std::string ReadSession(std::string_view text, Seen* seen) {
+  seen->in_session = true;
+  if (text == "new") return "";
+  seen->token = PlainToken(text);
+  if (seen->token) return "";
+  if (!IsPrintable(text)) return Concat("expected a session token or new, got ", Excerpt(text));
+  if (wire::HasSeveralTokens(text)) {
+    return "a request takes one session token: send each of these in a read, oldest first";
+  }
+  const absl::StatusOr<kv::Session> token = wire::ParseSessionText(text, &seen->up_to);
+  if (!token.ok()) return Concat(std::string(token.status().message()), ". To begin one, send new");
+  seen->token = *token;
+  return "";
+}
+
+// Returns false if the text has too few or too many parts.
+bool AddOnce(std::string_view text, wire::JsonViews* views) {
+  const auto colons = std::ranges::count(text, ':');
+  if (!IsPrintable(text) || colons < 2 || colons > 3) return false;
+  views->Add(TextView("once"));
+  JsonView* const begin = views->end();
+  for (const std::string_view name : {"client", "seq", "key", "first_unanswered"}) {
+    if (name == "first_unanswered" && colons == 2) break;
+    const std::string_view part = TakeUntil(':', &text);
+    views->Add(TextView(name));
+    views->Add(name == "key" ? TextView(part) : NumberView(part));
+  }
+  return views->CloseObject(begin);
+}
+
+// Without the header a read is linearizable, whatever bound it names. Otherwise: a client always
+// sends its bound, loses the token of a write, and reads the old value.
+void SetSession(const Seen& seen, bool linearizable, const Site& site,
+                server::ClientRequest* request) {
+  request->session = seen.token;
+  const auto set_bounds = [&](auto& read) {
+    if constexpr (requires { read.bounds; }) {
+      std::optional<Duration>& bound = read.bounds.max_staleness;
+      bound = seen.in_session && !linearizable ? bound.value_or(site.max_staleness) : Duration();
+      read.last_write_index = raft::Index(seen.up_to);
+    }
+  };
+  std::visit(set_bounds, request->body);
+}
+
+}  // namespace
+
+bool IsPrintable(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+}
+
+std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_view type,
+                                               std::initializer_list<Field> fields) {
+  const auto refuse = [exchange](std::string text) {
+    exchange->Fail(Malformed(std::move(text)));
+    return std::nullopt;
+  };
+  if (!FitsIntoALine(exchange)) return std::nullopt;
+  Seen seen;
+  if (const std::optional<std::string_view> text = exchange->request().Find(Header::kSession)) {
+    const std::string wrong = ReadSession(*text, &seen);
+    if (!wrong.empty()) return refuse(Concat(NameOf(Header::kSession), ": ", wrong));
+  }
+
+  constexpr size_t kOtherValues = 20;
+  wire::JsonViews views(2 * (fields.size() + exchange->parameters().size()) + kOtherValues);
+  JsonView* const begin = views.end();
+  for (const auto& [name, value] : fields) {
+    views.Add(TextView(name));
+    views.Add(value);
+  }
+  for (const Parameter& parameter : exchange->parameters()) {
+    if (std::ranges::find(fields, parameter.name, &Field::first) != fields.end()) continue;
+    views.Add(TextView(parameter.name));
+    views.Add(ViewOf(parameter));
+  }
+  // Every request is in a session, so that its reply has a token.
+  views.Add(TextView("session"));
+  views.CloseObject(views.end());
+  const std::optional<std::string_view> once = exchange->request().Find(Header::kOnce);
+  if (once && !AddOnce(*once, &views)) {
+    return refuse(Concat(NameOf(Header::kOnce), ": expected CLIENT:SEQ:KEY[:FIRST_UNANSWERED]"));
+  }
+  const bool distinct = views.CloseObject(begin);
+  TM_ASSERT(distinct);
+
+  wire::Problem problem;
+  const wire::Checked body(views.root(), &problem);
+  const wire::RequestType* const known = wire::FindRequest(type, wire::Source::kClient);
+  TM_ASSERT(known != nullptr);
+  server::ClientRequest request = wire::DecodeClientRequest(*known, body, "", 0);
+  const bool linearizable = body.Field("linearizable").BoolOr(false);
+  if (problem.text.starts_with("once")) problem.text.replace(0, 4, NameOf(Header::kOnce));
+  if (problem.found()) return refuse(std::move(problem.text));
+  if (request.from.in_session) {
+    SetSession(seen, linearizable, exchange->site(), &request);
+    request.accept_restored = true;
+  }
+  return request;
+}
+
+std::optional<wire::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
+                                       std::string_view text) {
+  // In a message between nodes, a value lies as deep as one that came in a line.
+  constexpr int kMaxDepth = wire::ParseLimits().max_depth - 1;
+  wire::BrokenScan broken;
+  std::optional<wire::JsonScan> scan = wire::ScanJson(text, kMaxDepth, &broken);
+  if (scan) return scan;
+  const std::string wrong = broken.what.empty()
+                                ? Concat("arrays and objects are nested deeper than ", kMaxDepth)
+                                : Concat(broken.what, " at byte ", broken.offset);
+  exchange->Fail(Malformed(Concat(what, " is malformed JSON: ", wrong, "; it begins ",
+                                  Excerpt(text), ". A string needs its quotes")));
+  return std::nullopt;
+}
+
+void TellSession(const server::Reply& reply, Exchange* exchange,
+                 std::optional<kv::LogIndex> index) {
+  std::string* const headers = exchange->headers();
+  if (reply.session) {
+    headers->append("Tidemark-Session: ");
+    wire::AppendSessionText(*reply.session, headers);
+    headers->append("\r\n");
+    if (!index) index = reply.session->index;
+  }
+  if (index) ConcatTo(headers, "Tidemark-Index: ", *index, "\r\n");
+}
+
+const raft::NodeId& NodeOf(const server::Served& served) {
+  return std::visit([](const auto& by) -> const raft::NodeId& { return by.served_by; }, served);
+}
+
+void TellServed(const server::Served& served, Exchange* exchange) {
+  std::string* const headers = exchange->headers();
+  headers->append("Tidemark-Served-By: ");
+  AppendEscaped(NodeOf(served), headers);
+  const auto* const follower = std::get_if<server::ServedByFollower>(&served);
+  ConcatTo(headers, "\r\nTidemark-Waited-Ms: ", follower == nullptr ? 0 : follower->waited_ms,
+           "\r\n");
+}
+
+bool RespondIfError(server::Reply* reply, Exchange* exchange) {
+  auto* const error = std::get_if<server::Error>(&reply->body);
+  if (error == nullptr) return false;
+  TellSession(*reply, exchange);
+  if (error->served) TellServed(*error->served, exchange);
+  exchange->Fail(ProblemOf(std::move(*error)));
+  return true;
+}
+
+void RespondWithJson(std::string json, Exchange* exchange) {
+  json.push_back('\n');
+  exchange->Respond(200, kJson, json);
+}
+
+}  // namespace tidemark::http
