@@ -497,7 +497,7 @@ void Server::RecordChanges(const kv::Operation& operation) {
   history_.Add(operation, *state_);
   Watchers& watchers = ryw_reads_.watchers();
   if (watchers.HasWaiting()) {
-    for (const auto& change : state_->changed()) watchers.Changed(change.key);
+    for (const kv::ChangedKey& change : state_->changed()) watchers.Changed(change.key);
   }
   if (!history_.overfull()) return;
   // A step may apply more than the history holds.

@@ -39,14 +39,20 @@ ChangeHistory::ChangeHistory(size_t most_bytes)
 ChangeHistory::~ChangeHistory() = default;
 
 void ChangeHistory::Add(const kv::Operation& operation, const kv::StateMachine& state) {
+  // A plain write spares the look-up.
+  const auto* const write = std::get_if<kv::Write>(&operation);
+  const auto value_of = [&](const kv::ChangedKey& change) -> std::string_view {
+    if (write != nullptr) return write->value;
+    return change.kind == kv::Change::Kind::kWrite ? *state.Get(change.key) : std::string_view();
+  };
   uint64_t answer_bytes = 0;
-  for (const auto& change : state.changed()) {
-    answer_bytes += AnswerBytesOf(change.key.size(), change.value.size());
+  for (const kv::ChangedKey& change : state.changed()) {
+    answer_bytes += AnswerBytesOf(change.key.size(), value_of(change).size());
   }
   const bool has_values = answer_bytes <= state.limits().answer;
   const bool appended = OnlyAppends(operation);
-  for (const auto& change : state.changed()) {
-    const std::string_view value = has_values ? change.value : std::string_view();
+  for (const kv::ChangedKey& change : state.changed()) {
+    const std::string_view value = has_values ? value_of(change) : std::string_view();
     Append(state.last_applied(), change.kind, change.key, value, appended);
   }
 }
