@@ -146,6 +146,7 @@ bundled_tests(
         "//node/raft",
         "//node/raft:types",
         "//node/server/testing:cluster",
+        "//node/server/testing:queries",
         "//node/server/testing:sessions",
         "//protocol",
         "//third_party:absl",

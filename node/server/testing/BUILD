@@ -40,3 +40,12 @@ cc_library(
         "//third_party:gtest_main",
     ],
 )
+
+cc_library(
+    name = "queries",
+    hdrs = ["queries.h"],
+    deps = [
+        ":sessions",
+        "//common/base",
+    ],
+)

@@ -1,0 +1,132 @@
+// Compares the history of changes, and the index of watchers, with simple models.
+#include "node/server/reads/change_history.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/random.h"
+#include "gtest/gtest.h"
+#include "node/server/reads/watched_keys.h"
+#include "protocol/key_order.h"
+
+namespace tidemark::server {
+namespace {
+
+class RecordedChanges : public ::testing::Test {
+ protected:
+  using Kind = kv::TxnOp::Kind;
+  static constexpr size_t kHistoryBytes = 100'000;
+
+  RecordedChanges() {
+    state_.BeginTerm(1, 1, 7);
+    state_.Configure(1, 9, Limits{.answer = 20'000});
+    state_.ReachLevel(2);
+    state_.Apply(2, kv::Command{.operation = kv::OpenWriter{"n1", 1, 1}});
+  }
+
+  void Apply(const kv::Operation& operation) {
+    const kv::LogIndex index = state_.last_applied() + 1;
+    state_.Apply(index, kv::Command{.id = {2, index, index}, .operation = operation});
+    history_.Add(operation, state_);
+    history_.Trim();
+    for (const kv::ChangedKey& one : state_.changed()) {
+      all_.push_back({index, one.kind, one.key, std::string(state_.Get(one.key).value_or(""))});
+    }
+  }
+  kv::ChangePage PageAfter(kv::LogIndex after, const kv::Watch& watch = {}) {
+    size_t visited = 0;
+    return history_.Page(watch, after, state_, state_.last_applied(), &visited);
+  }
+  static std::string TextOf(size_t bytes) { return Concat("\"", std::string(bytes, 'v'), "\""); }
+
+  kv::StateMachine state_;
+  ChangeHistory history_{kHistoryBytes};
+  std::vector<kv::Change> all_;
+};
+
+TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
+  Random random(1);
+  const auto below = [&random](uint64_t bound) { return random.Next() % bound; };
+  for (int round = 0; round < 3'000; ++round) {
+    const std::string key = Concat(below(4));
+    const std::string element = Concat(round, std::string(below(200), '0'));
+    if (state_.Get(key).value_or("").size() > 5'000) {
+      Apply(kv::Delete{key});
+    } else if (below(30) == 0) {
+      Apply(kv::Write{key, Concat("[", TextOf(below(3'000)), "]")});
+    } else if (below(30) == 0) {
+      Apply(kv::Txn{
+          {{Kind::kWrite, key, Concat("[", TextOf(4'000), "]")}, {Kind::kAppend, key, "1"}}});
+    } else {
+      Apply(kv::Txn{{{Kind::kAppend, key, element}, {Kind::kAppend, Concat(below(4)), "1"}}});
+    }
+    if (round % 50 != 0) continue;
+    const kv::Watch watch{.key = below(2) == 0 ? key : "", .limit = 1 + below(9)};
+    kv::LogIndex after = history_.horizon() + below(state_.last_applied() - history_.horizon());
+    std::vector<kv::Change> expected;
+    std::copy_if(all_.begin(), all_.end(), std::back_inserter(expected), [&](const auto& one) {
+      return one.index > after && (watch.key.empty() || one.key == key);
+    });
+    std::vector<kv::Change> got;
+    for (kv::ChangePage page; !page.complete; after = page.since.index) {
+      page = PageAfter(after, watch);
+      got.insert(got.end(), page.changes.begin(), page.changes.end());
+    }
+    ASSERT_TRUE(got == expected) << round;
+  }
+  EXPECT_GT(history_.horizon(), 2'000u);
+}
+
+TEST_F(RecordedChanges, AnAppendDoesNotCostACopyOfItsList) {
+  Apply(kv::Write{"1", Concat("[", TextOf(10'000), "]")});
+  for (int i = 0; i < 1'000; ++i) Apply(kv::Txn{{{Kind::kAppend, "1", "1"}}});
+  EXPECT_EQ(history_.horizon(), 0u);
+}
+
+TEST_F(RecordedChanges, APageIsBoundedAndAnEntryThatIsTooLargeHasNoValues) {
+  Apply(kv::Write{"1", Concat("[", TextOf(15'000), "]")});
+  Apply(kv::Write{"2", Concat("[", TextOf(15'000), "]")});
+  Apply(kv::Txn{{{Kind::kAppend, "1", "1"}, {Kind::kAppend, "2", "1"}}});
+  EXPECT_EQ(PageAfter(0).changes.size(), 1u);
+  EXPECT_EQ(PageAfter(0, {.keys_only = true}).changes.size(), 4u);
+  const auto write = kv::Change::Kind::kWrite;
+  EXPECT_EQ(PageAfter(4).changes, (std::vector<kv::Change>{{5, write, "1"}, {5, write, "2"}}));
+}
+
+TEST(WatchedKeys, FindsWhatALoopFinds) {
+  Random random(2);
+  const auto key = [&random] {
+    std::string text;
+    for (uint64_t i = random.Next() % 5; i > 0; --i) text += random.Next() % 2 == 0 ? '1' : '2';
+    return random.Next() % 4 == 0 ? "1" + text : Concat("\"", text, "\"");
+  };
+  WatchedKeys index;
+  std::map<uint64_t, kv::Watch> watches;
+  for (int round = 0; round < 20'000; ++round) {
+    const uint64_t number = random.Next() % 24;
+    if (const auto known = watches.extract(number)) {
+      index.Remove(known.mapped(), number);
+    } else {
+      const std::string text = number == 0 ? "" : key();
+      const bool is_prefix = number % 2 == 0 && kv::IsStringKey(text);
+      watches[number] = is_prefix ? kv::Watch{.prefix = text} : kv::Watch{.key = text};
+      index.Add(watches[number], number);
+    }
+    const std::string changed = key();
+    std::vector<uint64_t> expected;
+    for (const auto& [one, watch] : watches) {
+      const bool by_prefix = watch.prefix.empty() || kv::HasKeyPrefix(changed, watch.prefix);
+      if (watch.key.empty() ? by_prefix : watch.key == changed) expected.push_back(one);
+    }
+    std::vector<uint64_t> found;
+    index.Find(changed, &found);
+    std::sort(found.begin(), found.end());
+    ASSERT_EQ(found, expected) << round;
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::server

@@ -1,0 +1,317 @@
+// Versions, scans and changes, at any node of a cluster.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/queries.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+using TxnKind = kv::TxnOp::Kind;
+
+class Listings : public Queries {
+ protected:
+  Listings()
+      : Queries({.options = {.raft = {.keep_log_bytes = 0, .max_log_bytes = 1},
+                             .max_open_requests = 8,
+                             .answer_bytes_per_step = 2'000,
+                             .max_waiting_reads = 4,
+                             .max_waiting_changes = 20,
+                             .change_history_bytes = 4'096,
+                             .snapshot_log_bytes = 20'000}}) {}
+
+  static ScanRequest ScanOf(const std::string& prefix) { return {{.prefix = Text(prefix)}}; }
+  // Writes more than the history holds.
+  void Flood(int writes = 50) {
+    for (int i = 0; i < writes; ++i) Set("other", Text(std::string(100, 'o')));
+  }
+  void ExpectCompacted(const ReplyBody& body) {
+    ExpectError(body, ErrorCode::kPreconditionFailed, Reason::kCompacted);
+  }
+};
+
+TEST_F(Listings, EveryWayOfReadingGivesTheVersion) {
+  const kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  const kv::KeyMeta meta{token.index, token.stamp};
+  RywReadRequest read{.key = "x", .prefer_follower = true, .meta = true};
+  const ReplyBody proved = cluster_.AskInSession("n2", read, token).body;
+  ASSERT_TRUE(Follower(proved) != nullptr && Follower(proved)->proved_index);
+  EXPECT_EQ(std::get<RywReadOk>(proved).meta, meta);
+  EXPECT_EQ(std::get<ReadOk>(cluster_.Ask("n2", ReadRequest{"x", true})).meta, meta);
+  EXPECT_EQ(std::get<RywReadOk>(cluster_.Ask("n2", read)).meta, meta);
+  read.prefer_follower = false;
+  EXPECT_EQ(std::get<RywReadOk>(cluster_.Ask("n2", read)).meta, meta);
+  read.key = "y";
+  EXPECT_EQ(AsError(cluster_.Ask("n2", read)).mod_index, 0u);
+  const ReadCounters& counters = cluster_.node("n2").read_counters();
+  EXPECT_EQ((std::vector{counters.proved, counters.at_once, counters.redirected,
+                         counters.stale_reads_prevented, counters.waits[0]}),
+            (std::vector<uint64_t>{1, 1, 2, 1, 2}));
+}
+
+TEST_F(Listings, AScanWaitsWhereAReadIsProved) {
+  const kv::Session token = Set("a", "1");
+  ASSERT_LT(cluster_.node("n2").applied().value(), token.index);
+  const Reply reply = cluster_.AskInSession("n2", ScanOf("a"), token);
+  EXPECT_EQ(Listed(reply.body), R"("a"=1 )");
+  EXPECT_EQ(reply.session, token);
+  EXPECT_EQ(std::get<ScanOk>(reply.body).since, token);
+}
+
+TEST_F(Listings, TheLeaderListsForAFollowerThatIsBehind) {
+  const kv::Session before = Position();
+  StarveN2();
+  const kv::Session token = Set("a", "1");
+  for (const RequestBody& request : {RequestBody(ScanOf("a")), {ChangesOf("a", before)}}) {
+    const Reply reply = cluster_.AskInSession("n2", request, token);
+    EXPECT_EQ(Listed(reply.body), R"("a"=1 )");
+    EXPECT_EQ(reply.session, token);
+  }
+}
+
+TEST_F(Listings, AnAnswerOfAnotherShapeIsIgnored) {
+  cluster_.lose = [this](const PeerMessage& message) {
+    if (Asks<ForwardRead>(message)) pull_ = std::get<Question>(message.body);
+    return Asks<ForwardRead>(message);
+  };
+  const int64_t scan = cluster_.Send("n2", ScanRequest{.prefer_follower = false});
+  cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
+                                     Answer{pull_.boot_id, pull_.number, ReadServed{"1"}}});
+  cluster_.lose = nullptr;
+  EXPECT_EQ(Listed(Await(scan)), "x=0 ");
+}
+
+TEST_F(Listings, CountsAndWokenWatchersShareTheStepsBudget) {
+  kv::Txn txn;
+  for (int i = 0; i < 200; ++i) txn.ops.push_back({TxnKind::kWrite, Concat(i), "1"});
+  cluster_.Ask("n1", WriteRequest{txn});
+  size_t most = 0;
+  size_t all = 0;
+  cluster_.on_output = [&](const Output& out) {
+    most = std::max(most, out.replies.size());
+    all += out.replies.size();
+  };
+  std::vector<Input> counts;
+  for (int i = 0; i < 4; ++i) {
+    counts.emplace_back(ClientRequest{{"c", 1'000 + i}, ScanRequest{{.count_only = true}}});
+  }
+  cluster_.DeliverTogether("n1", counts);
+  EXPECT_EQ(most, 1u);
+  for (int i = 0; i < 20; ++i) cluster_.Send("n2", ChangesOf("a", {}, 5'000));
+  Set("a", Text(std::string(2'000, 'a')));
+  cluster_.Advance(100);
+  EXPECT_EQ(most, 1u);
+  EXPECT_EQ(all, 25u);
+}
+
+TEST_F(Listings, ChangesComeInWholeEntries) {
+  ChangesRequest request = ChangesOf("a", Position());
+  request.watch.limit = 2;
+  Set("a1", "1");
+  Set("b", "1");
+  cluster_.Ask("n1", WriteRequest{kv::Txn{{{TxnKind::kWrite, Text("a2"), "1"},
+                                           {TxnKind::kWrite, Text("a3"), "1"},
+                                           {TxnKind::kAppend, Text("a4"), "1"},
+                                           {TxnKind::kWrite, Text("a2"), "2"}}}});
+  cluster_.Ask("n1", WriteRequest{kv::Delete{Text("a1")}});
+  const kv::Session last = Set("b", "2");
+  for (const char* const expected : {R"("a1"=1 )", R"("a2"=2 "a3"=1 "a4"=[1] )", R"("a1"= )"}) {
+    const ReplyBody reply = cluster_.AskInSession("n2", request, last).body;
+    EXPECT_EQ(Listed(reply), expected) << "the session must not move the position";
+    request.watch.since = ChangesIn(reply).since;
+    EXPECT_EQ(ChangesIn(reply).complete, request.watch.since == last);
+  }
+  EXPECT_EQ(request.watch.since, last);
+}
+
+TEST_F(Listings, AWatcherWaitsForItsKeysOnly) {
+  ChangesRequest of_key{.watch = {.key = Text("a")}, .max_wait = Duration::Millis(50'000)};
+  const int64_t key = cluster_.Send("n2", of_key);
+  const int64_t prefix = cluster_.Send("n2", ChangesOf("a", {}, 50'000));
+  Set("b", "1");
+  Set("ab", "1");
+  EXPECT_EQ(Listed(Await(prefix, 100)), R"("ab"=1 )");
+  cluster_.Advance(20'000);
+  EXPECT_EQ(cluster_.Answer(key), nullptr) << "the request time-out does not end it";
+  Set("a", "2");
+  EXPECT_EQ(Listed(Await(key, 100)), R"("a"=2 )");
+}
+
+TEST_F(Listings, AWatcherIsAnsweredAfterAMinute) {
+  const int64_t began = cluster_.now_ms();
+  EXPECT_EQ(ChangesIn(cluster_.Ask("n2", ChangesOf("a", {}, 3'600'000), 61'000)),
+            (kv::ChangePage{{}, Position(), true}));
+  EXPECT_EQ(cluster_.now_ms() - began, 60'000);
+}
+
+TEST_F(Listings, AnExpiryIsAChange) {
+  cluster_.Ask("n1", WriteRequest{kv::Write{Text("a"), "1", {}, 300}});
+  const kv::ChangePage page = ChangesIn(cluster_.Ask("n3", ChangesOf("a", Position(), 5'000)));
+  ASSERT_EQ(page.changes.size(), 1u);
+  EXPECT_EQ(page.changes[0].kind, kv::Change::Kind::kExpire);
+}
+
+TEST_F(Listings, AQuietKeyIsNotCompacted) {
+  const kv::Session before = Position();
+  const int64_t woken = cluster_.Send("n2", ChangesOf("a", before, 5'000));
+  const int64_t quiet = cluster_.Send("n2", ChangesOf("b", before, 5'000));
+  Flood();
+  const kv::Session last = Set("a", "1");
+  EXPECT_EQ(Listed(Await(woken)), R"("a"=1 )");
+  EXPECT_EQ(ChangesIn(Await(quiet)), (kv::ChangePage{{}, last, true}));
+  ExpectCompacted(cluster_.Ask("n2", ChangesOf("b", before)));
+  ExpectCompacted(cluster_.Ask("n2", ChangesRequest{{.from_start = true}}));
+}
+
+TEST_F(Listings, AWatcherGetsItsChangeFromAStepThatOverrunsTheHistory) {
+  const int64_t watcher = cluster_.Send("n2", ChangesOf("a", Position(), 5'000));
+  StarveN2();
+  Set("a", "1");
+  Flood();
+  cluster_.lose = nullptr;
+  EXPECT_EQ(Listed(Await(watcher)), R"("a"=1 )");
+}
+
+TEST_F(Listings, ASnapshotHidesNoChange) {
+  const int64_t watcher = cluster_.Send("n2", ChangesOf("a", Position(), 20'000));
+  CutOffN2();
+  Set("a", "1");
+  cluster_.Advance(2'000);
+  Flood(200);
+  cluster_.Heal();
+  ExpectCompacted(Await(watcher));
+  EXPECT_TRUE(cluster_.node("n2").raft().snapshot());
+}
+
+TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
+  const kv::Session before = Position();
+  Set("a", "1");
+  for (const bool with_snapshot : {false, true}) {
+    while (with_snapshot && !cluster_.node("n2").raft().snapshot()) Flood(1);
+    cluster_.Advance(100);
+    cluster_.Kill("n2");
+    cluster_.Restart("n2");
+    cluster_.Advance(200);
+    const ReplyBody reply = cluster_.Ask("n2", ChangesOf("a", before));
+    if (with_snapshot) return ExpectCompacted(reply);
+    EXPECT_EQ(Listed(reply), R"("a"=1 )");
+  }
+}
+
+TEST_F(Listings, APositionIsJudgedAsASessionIs) {
+  const kv::Session good = Set("a", "1");
+  const kv::Session later = Set("a", "2");
+  const kv::Session lost{good.cluster, good.index, good.term, good.stamp + 1};
+  const kv::Session future{good.cluster, 1'000, good.term, good.stamp};
+  const kv::Session other{good.cluster + 1, 1'000, good.term, good.stamp};
+  StarveN2();
+  const kv::Session unseen = Set("a", "3");
+  const kv::Session unseen_lost{good.cluster, unseen.index, good.term, good.stamp + 1};
+  for (const char* const node : {"n1", "n2", "n3"}) {
+    SCOPED_TRACE(node);
+    const auto ask = [&](const kv::Session& since, const kv::Session& session) {
+      return cluster_.AskInSession(node, ChangesOf("a", since, 5'000), session);
+    };
+    ExpectRefused(ask(lost, later), Reason::kTokenLostHistory);
+    ExpectRefused(ask(later, lost), Reason::kTokenLostHistory);
+    ExpectRefused(ask(unseen_lost, later), Reason::kTokenLostHistory);
+    ExpectRefused(ask(future, later), Reason::kTokenFromFuture);
+    ExpectRefused(ask(other, later), Reason::kTokenOtherCluster);
+  }
+}
+
+TEST_F(Listings, WatchersHaveALimitOfTheirOwn) {
+  for (int i = 0; i < 20; ++i) EXPECT_FALSE(IsAnsweredAtOnce("n2", ChangesOf("a", {}, 5'000)));
+  ExpectUnavailable(cluster_.Ask("n2", ChangesOf("a", {}, 5'000), 0), Reason::kOverloaded);
+  EXPECT_TRUE(ChangesIn(cluster_.Ask("n2", ChangesOf("a", {}), 0)).complete);
+  const uint64_t index = IndexOf(cluster_.Write("n1", "x", "1"));
+  EXPECT_EQ(ValueOf(cluster_.RywRead("n2", "x", index)), "1");
+}
+
+TEST_F(Listings, WatchersDoNotHoldUpAStop) {
+  const int64_t watcher = cluster_.Send("n2", ChangesOf("a", {}, 50'000));
+  cluster_.DeliverTogether("n2", {Draining{}});
+  EXPECT_TRUE(ChangesIn(Await(watcher, 0)).complete);
+  EXPECT_TRUE(IsAnsweredAtOnce("n2", ChangesOf("a", {}, 50'000)));
+}
+
+TEST_F(Listings, AFollowerThatIsCutOffDoesNotLookQuiet) {
+  const int64_t ending = cluster_.Send("n2", ChangesOf("a", {}, 400, Within(200)));
+  const int64_t lasting = cluster_.Send("n2", ChangesOf("a", {}, 50'000, Within(200)));
+  const int64_t linearizable = cluster_.Send("n2", ChangesOf("a", {}, 400, Within(0)));
+  cluster_.Advance(100);
+  CutOffN2();
+  ExpectUnavailable(Await(ending, 1'000), Reason::kStale);
+  ExpectUnavailable(Await(lasting, 1'000), Reason::kStale);
+  ExpectUnavailable(Await(linearizable), Reason::kNoLeader);
+}
+
+TEST_F(Listings, AWatcherKeepsItsNodeFresh) {
+  const int64_t watcher = cluster_.Send("n2", ChangesOf("a", {}, 20'000, Within(1'000)));
+  cluster_.Advance(19'999);
+  EXPECT_EQ(cluster_.Answer(watcher), nullptr);
+  EXPECT_TRUE(ChangesIn(Await(watcher, 1)).complete);
+}
+
+TEST_F(Listings, AReplyIsCompleteOnlyIfTheBoundHoldsWhenItIsSent) {
+  const auto is_complete = [this](int64_t bound_ms, IfBehind choice) {
+    return ChangesIn(cluster_.Ask("n2", ChangesOf("a", {}, 0, Within(bound_ms, choice)))).complete;
+  };
+  Delay<ReadIndexReply>(200);
+  EXPECT_FALSE(is_complete(100, IfBehind::kWait));
+  EXPECT_TRUE(is_complete(100, IfBehind::kRedirect));
+  cluster_.lose = [](const PeerMessage& message) { return Asks<ReadIndexRequest>(message); };
+  Delay<ReadServed>(60);
+  EXPECT_FALSE(is_complete(100, IfBehind::kRedirect));
+}
+
+TEST_F(Listings, FromNowOnLeavesOutWhatWasAcknowledgedBefore) {
+  Set("a", "1");
+  const int64_t watcher = cluster_.Send("n2", ChangesOf("a", {}, 5'000, Within(0)));
+  cluster_.Advance(200);
+  Set("a", "2");
+  EXPECT_EQ(Listed(Await(watcher)), R"("a"=2 )");
+}
+
+TEST_F(Listings, AWatcherAtAFollowerThatStaysBehindGetsItsChange) {
+  StarveN2();
+  const int64_t watcher = cluster_.Send("n2", ChangesOf("a", Set("b", "1"), 50'000));
+  cluster_.Advance(300);
+  Set("a", "1");
+  EXPECT_EQ(Listed(Await(watcher, 1'000)), R"("a"=1 )");
+}
+
+TEST_F(Listings, ALateAnswerOfTheLeaderHidesNoChange) {
+  const kv::Session before = Position();
+  cluster_.route = [](const PeerMessage& message) {
+    if (Asks<ReadIndexRequest>(message)) return std::vector<Duration>();
+    return std::vector{Duration::Millis(Tells<ReadServed>(message) ? 200 : 0)};
+  };
+  const int64_t watcher =
+      cluster_.Send("n2", ChangesOf("a", before, 5'000, Within(1'000, IfBehind::kRedirect)));
+  cluster_.Advance(50);
+  Set("a", "1");
+  EXPECT_EQ(Listed(Await(watcher)), R"("a"=1 )");
+}
+
+class ListingsAtLevel1 : public Queries {
+ protected:
+  ListingsAtLevel1() : Queries({.options = {.raft = {.newest_level = raft::Level(1)}}}) {}
+};
+
+TEST_F(ListingsAtLevel1, AreRefusedAndNeverSentToTheLeader) {
+  cluster_.on_send = [](const PeerMessage& message) { EXPECT_FALSE(Asks<ForwardRead>(message)); };
+  for (const char* const node : {"n1", "n2"}) {
+    for (const RequestBody& request :
+         std::vector<RequestBody>{ReadRequest{"x", true}, RywReadRequest{.key = "x", .meta = true},
+                                  GetWith(Within(1'000)), GetWith({{}, IfBehind::kRedirect}, 1'000),
+                                  ScanRequest{.prefer_follower = false}, ChangesOf("", {}, 100)}) {
+      ExpectUnavailable(cluster_.Ask(node, request), Reason::kLevelTooLow);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing

@@ -1,0 +1,201 @@
+// Reads with max_staleness and if_behind.
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/queries.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+class Staleness : public Queries {
+ protected:
+  using Queries::Queries;
+
+  void LoseQuestions() {
+    cluster_.lose = [](const PeerMessage& message) {
+      return std::holds_alternative<Question>(message.body);
+    };
+  }
+  void CountQuestions() {
+    cluster_.on_send = [this](const PeerMessage& message) {
+      if (Asks<ReadIndexRequest>(message)) questions_.push_back(std::get<Question>(message.body));
+    };
+  }
+  std::vector<Question> questions_;
+};
+
+TEST_F(Staleness, AFollowerThatIsCutOffServesOnlyWithinTheBound) {
+  ASSERT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000)))), "0");
+  CutOffN2();
+  cluster_.Advance(500);
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000)), 0)), "0");
+  cluster_.Advance(500);
+  ExpectUnavailable(cluster_.Ask("n2", GetWith(Within(1'000)), 501), Reason::kStale);
+  ExpectUnavailable(cluster_.Ask("n2", ScanRequest{.bounds = Within(1'000)}, 501), Reason::kStale);
+  ExpectUnavailable(cluster_.Ask("n2", GetWith(Within(1'000, IfBehind::kFail)), 0), Reason::kStale);
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetOwn(), 0)), "0") << "without a bound";
+  EXPECT_EQ(cluster_.node("n2").read_counters().stale, 3u);
+  cluster_.Heal();
+  cluster_.Advance(200);
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000)))), "0");
+}
+
+TEST_F(Staleness, ALeaderThatIsCutOffDoesToo) {
+  ASSERT_EQ(ValueOf(cluster_.Ask("n1", GetWith(Within(100)))), "0");
+  CutOffLeader();
+  EXPECT_TRUE(IsAnsweredAtOnce("n1", GetWith(Within(100))));
+  cluster_.Advance(100);
+  ASSERT_TRUE(cluster_.node("n1").raft().leads());
+  ExpectUnavailable(cluster_.Ask("n1", GetWith(Within(100))), Reason::kStale);
+}
+
+TEST_F(Staleness, TheLeaderJudgesARedirectedRead) {
+  cluster_.lose = [](const PeerMessage& message) { return In<raft::AppendReply>(message); };
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetOwn(0, false))), "0");
+  const int64_t read = cluster_.Send("n2", GetWith(Within(50, IfBehind::kRedirect)));
+  cluster_.Advance(100);
+  EXPECT_EQ(cluster_.Answer(read), nullptr) << "no majority confirms n1";
+  cluster_.lose = nullptr;
+  EXPECT_EQ(ValueOf(Await(read)), "0");
+}
+
+TEST_F(Staleness, HeartbeatsProveNothing) {
+  LoseQuestions();
+  ExpectUnavailable(cluster_.Ask("n2", GetWith(Within(1'000))), Reason::kStale);
+  EXPECT_EQ(cluster_.node("n2").raft().leader(), "n1");
+}
+
+TEST_F(Staleness, TheAgeCountsFromTheQuestion) {
+  Delay<ReadIndexReply>(240);
+  const RywReadRequest read = GetWith(Within(200, IfBehind::kWait));
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", read)), "0") << "it was asked after this one had come";
+  EXPECT_FALSE(IsAnsweredAtOnce("n2", read));
+}
+
+TEST_F(Staleness, LeavesATenthForASlowClock) {
+  cluster_.Send("n2", GetWith(Within(1'000)));
+  LoseQuestions();
+  cluster_.Advance(890);
+  EXPECT_TRUE(IsAnsweredAtOnce("n2", GetWith(Within(1'000))));
+  cluster_.Advance(20);
+  EXPECT_FALSE(IsAnsweredAtOnce("n2", GetWith(Within(1'000))));
+}
+
+TEST_F(Staleness, AReadIndexCountsOnlyWhenItIsApplied) {
+  StarveN2();
+  cluster_.Write("n1", "x", "1");
+  const int64_t read = cluster_.Send("n2", GetWith(Within(0, IfBehind::kWait)));
+  cluster_.Advance(2'000);
+  EXPECT_EQ(cluster_.Answer(read), nullptr);
+  cluster_.lose = nullptr;
+  EXPECT_EQ(ValueOf(Await(read)), "1");
+  EXPECT_EQ(cluster_.node("n2").read_counters().stale_reads_prevented, 1u);
+}
+
+TEST_F(Staleness, AProofDoesNotReplaceTheBound) {
+  const kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  ASSERT_LT(cluster_.node("n2").applied().value(), token.index);
+  CutOffN2();
+  ExpectUnavailable(cluster_.AskInSession("n2", GetWith(Within(100)), token).body, Reason::kStale);
+  EXPECT_EQ(ValueOf(cluster_.AskInSession("n2", GetOwn(), token).body), "1");
+}
+
+TEST_F(Staleness, ZeroNeedsAQuestionOfItsOwnStep) {
+  const int64_t first = cluster_.Send("n2", GetWith(Within(0)));
+  LoseQuestions();
+  const int64_t second = cluster_.Send("n2", GetWith(Within(0)));
+  EXPECT_EQ(ValueOf(Await(first)), "0");
+  EXPECT_EQ(cluster_.Answer(second), nullptr) << "a write can lie between two steps of one time";
+  cluster_.lose = nullptr;
+  EXPECT_EQ(ValueOf(Await(second)), "0");
+}
+
+TEST_F(Staleness, AReadIndexOfAnotherHistoryCountsForNothing) {
+  CountQuestions();
+  LoseQuestions();
+  const int64_t read = cluster_.Send("n2", GetWith(Within(1'000)));
+  ASSERT_EQ(questions_.size(), 1u);
+  const ReadIndexReply other{cluster_.node("n2").applied(), raft::HistoryHash(1)};
+  cluster_.Deliver("n2", PeerMessage{cluster_.node("n1").raft().HeaderFor("n2"),
+                                     Answer{questions_[0].boot_id, questions_[0].number, other}});
+  ExpectUnavailable(Await(read), Reason::kStale);
+}
+
+TEST_F(Staleness, IsRenewedOnlyWhileSuchReadsCome) {
+  CountQuestions();
+  cluster_.Slow("n1", "n2", Duration::Millis(20));
+  cluster_.Ask("n2", GetOwn());
+  cluster_.Advance(1'000);
+  EXPECT_TRUE(questions_.empty());
+  cluster_.Ask("n2", GetWith(Within(200)));
+  for (int i = 0; i < 100; ++i) {
+    cluster_.Send("n1", Put("1"));
+    cluster_.Advance(i % 10 == 0 ? 700 : 13);
+    ASSERT_TRUE(IsAnsweredAtOnce("n2", GetWith(Within(200)))) << i;
+  }
+  cluster_.Advance(5'000);
+  questions_.clear();
+  cluster_.Advance(5'000);
+  EXPECT_TRUE(questions_.empty());
+}
+
+TEST_F(Staleness, ReadsShareTheirQuestions) {
+  CountQuestions();
+  for (int i = 0; i < 100; ++i) cluster_.Send("n2", GetWith(Within(1'000)));
+  cluster_.Advance(100);
+  EXPECT_EQ(questions_.size(), 1u);
+  EXPECT_EQ(cluster_.node("n2").read_counters().waited, 100u);
+}
+
+TEST_F(Staleness, IfBehindChooses) {
+  StarveN2();
+  const uint64_t index = IndexOf(cluster_.Write("n1", "x", "1"));
+  const auto read = [index](IfBehind choice) { return GetWith({{}, choice}, index); };
+  ExpectUnavailable(cluster_.Ask("n2", read(IfBehind::kFail), 0), Reason::kBehind);
+  const ReplyBody redirected = cluster_.Ask("n2", read(IfBehind::kRedirect), 2);
+  EXPECT_EQ(
+      redirected,
+      ReplyBody(RywReadOk{
+          "1", ServedByLeader{"n1", Reason::kFollowerBehind}, {}, {{}, IfBehind::kRedirect}}));
+  RywReadRequest impatient = read(IfBehind::kWait);
+  impatient.max_wait = Duration::Millis(30);
+  ExpectUnavailable(cluster_.Ask("n2", impatient, 30), Reason::kBehind);
+  ExpectUnavailable(cluster_.Ask("n2", read(IfBehind::kWait), 10'000), Reason::kBehind);
+
+  const int64_t patient = cluster_.Send("n2", read(IfBehind::kWait));
+  cluster_.Advance(1'000);
+  cluster_.lose = nullptr;
+  EXPECT_EQ(ValueOf(Await(patient)), "1");
+  EXPECT_NE(Follower(*cluster_.Answer(patient)), nullptr);
+}
+
+TEST_F(Staleness, FailWaitsForTheLeadersWord) {
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000, IfBehind::kFail)))), "0");
+}
+
+TEST_F(Staleness, AFollowerThatCannotCatchUpRedirects) {
+  StarveN2();
+  cluster_.Write("n1", "x", "1");
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1)), 110)), "1");
+}
+
+class StalenessOfBusyLeader : public Queries {
+ protected:
+  StalenessOfBusyLeader() : Queries({.options = {.applied_bytes_per_step = 1}}) {}
+};
+
+TEST_F(StalenessOfBusyLeader, ItAppliesWhatIsCommittedFirst) {
+  cluster_.lose = [](const PeerMessage& message) { return Asks<ReadIndexRequest>(message); };
+  for (int i = 0; i < 6'000; ++i) cluster_.Send("n1", Put("1"));
+  cluster_.Send("n1", Put("2"));
+  const Server& leader = cluster_.node("n1");
+  ASSERT_TRUE(cluster_.AdvanceUntil(
+      [&] { return leader.raft().commit_index() == leader.raft().log().last_index(); }));
+  ASSERT_GT(leader.raft().commit_index().value(), leader.applied().value() + 3'500);
+  RywReadRequest read = GetWith(Within(0));
+  read.prefer_follower = false;
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", read)), "2");
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing

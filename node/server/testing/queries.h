@@ -1,0 +1,108 @@
+// Scans, changes and reads with bounds, for several tests.
+#ifndef TIDEMARK_NODE_SERVER_TESTING_QUERIES_H_
+#define TIDEMARK_NODE_SERVER_TESTING_QUERIES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "node/server/testing/sessions.h"
+
+namespace tidemark::server::testing {
+
+inline std::string Text(const std::string& text) { return Concat("\"", text, "\""); }
+
+inline ReadBounds Within(int64_t ms, std::optional<IfBehind> if_behind = {}) {
+  return {Duration::Millis(ms), if_behind};
+}
+inline RywReadRequest GetWith(const ReadBounds& bounds, uint64_t index = 0) {
+  return {.key = "x",
+          .last_write_index = raft::Index(index),
+          .prefer_follower = true,
+          .bounds = bounds};
+}
+inline ChangesRequest ChangesOf(const std::string& prefix, std::optional<kv::Session> since,
+                                int64_t wait_ms = 0, const ReadBounds& bounds = {}) {
+  return {.watch = {.prefix = Text(prefix), .since = since},
+          .max_wait = Duration::Millis(wait_ms),
+          .bounds = bounds};
+}
+
+// Returns the page in a reply, which must have one.
+inline kv::ChangePage ChangesIn(const ReplyBody& body) {
+  const auto* const ok = std::get_if<ChangesOk>(&body);
+  EXPECT_NE(ok, nullptr) << AsError(body).text;
+  return ok == nullptr ? kv::ChangePage() : ok->page;
+}
+// Returns such a text as `"a"=1 "b"= `, or that of the error.
+inline std::string Listed(const ReplyBody& body) {
+  std::string text;
+  if (const auto* const scan = std::get_if<ScanOk>(&body)) {
+    for (const kv::PageItem& item : scan->page.items) text += item.key + "=" + item.value + " ";
+  } else if (const auto* const ok = std::get_if<ChangesOk>(&body)) {
+    for (const kv::Change& change : ok->page.changes) text += change.key + "=" + change.value + " ";
+  } else {
+    text = ValueOf(body);
+  }
+  return text;
+}
+
+template <typename Ask>
+bool Asks(const PeerMessage& message) {
+  const auto* const question = std::get_if<Question>(&message.body);
+  return question != nullptr && std::holds_alternative<Ask>(question->ask);
+}
+template <typename Result>
+bool Tells(const PeerMessage& message) {
+  const auto* const answer = std::get_if<Answer>(&message.body);
+  return answer != nullptr && std::holds_alternative<Result>(answer->result);
+}
+
+class Queries : public Sessions {
+ protected:
+  using Sessions::Sessions;
+
+  // Writes the string `key` at n1.
+  kv::Session Set(const std::string& key, const std::string& value) {
+    return *cluster_.AskInSession("n1", WriteRequest{kv::Write{Text(key), value}}).session;
+  }
+  kv::Session Position() { return *cluster_.AskInSession("n1", GetOwn()).session; }
+  // n2 hears from its leader, but gets no entries.
+  void StarveN2() {
+    cluster_.lose = [](const PeerMessage& message) {
+      const auto* const append = In<raft::AppendEntries>(message);
+      return message.header.to.id == "n2" && append != nullptr && !append->entries.empty();
+    };
+  }
+  void CutOffN2() { cluster_.Partition({{"n2"}, {"n1", "n3"}}); }
+  // Such answers take so much longer.
+  template <typename Result>
+  void Delay(int64_t ms) {
+    cluster_.route = [ms](const PeerMessage& message) {
+      return std::vector{Duration::Millis(Tells<Result>(message) ? ms : 0)};
+    };
+  }
+  bool IsAnsweredAtOnce(const raft::NodeId& node, RequestBody body) {
+    return cluster_.Answer(cluster_.Send(node, std::move(body))) != nullptr;
+  }
+  ReplyBody Await(int64_t msg_id, int64_t ms = 30'000) {
+    if (cluster_.AdvanceUntil([&] { return cluster_.Answer(msg_id) != nullptr; }, ms)) {
+      return *cluster_.Answer(msg_id);
+    }
+    return Error{.text = "no answer"};
+  }
+  static void ExpectError(const ReplyBody& body, ErrorCode code, Reason reason) {
+    EXPECT_EQ(AsError(body).code, code) << Listed(body);
+    EXPECT_EQ(AsError(body).reason, reason) << Listed(body);
+  }
+  static void ExpectUnavailable(const ReplyBody& body, Reason reason) {
+    ExpectError(body, ErrorCode::kUnavailable, reason);
+  }
+};
+
+}  // namespace tidemark::server::testing
+
+#endif  // TIDEMARK_NODE_SERVER_TESTING_QUERIES_H_
