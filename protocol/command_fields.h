@@ -74,10 +74,17 @@ inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
 
 // The level that a cluster must have reached before the operation may be in its log
 // (docs/consensus.md, levels).
-constexpr uint32_t LevelOf(const Write*) { return 1; }
+inline uint32_t LevelOf(const Write* write) {
+  return write->condition.empty() && !write->ttl_ms ? 1 : 2;
+}
 constexpr uint32_t LevelOf(const Cas*) { return 1; }
-constexpr uint32_t LevelOf(const Delete*) { return 1; }
-constexpr uint32_t LevelOf(const Txn*) { return 1; }
+inline uint32_t LevelOf(const Delete* deletion) { return deletion->condition.empty() ? 1 : 2; }
+inline uint32_t LevelOf(const Txn* txn) {
+  for (const TxnOp& op : txn->ops) {
+    if (op.kind == TxnOp::Kind::kIfIndex) return 2;
+  }
+  return 1;
+}
 constexpr uint32_t LevelOf(const OpenWriter*) { return 1; }
 constexpr uint32_t LevelOf(const OpenClient*) { return 1; }
 constexpr uint32_t LevelOf(const Fate*) { return 1; }

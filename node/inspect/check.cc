@@ -27,8 +27,11 @@ std::string Hex(uint64_t number, int digits) {
 
 std::string Describe(const storage::LoadedSnapshot& loaded) {
   if (!loaded.snapshot) return "no snapshot";
+  const size_t expiring = loaded.machine->expiring();
   return Concat("snapshot up to entry ", loaded.snapshot->last_included.index.value(), " (",
-                loaded.machine->size(), " keys, ", loaded.snapshot->bytes, " bytes)");
+                loaded.machine->size(), " keys, ",
+                expiring == 0 ? "" : Concat(expiring, " of which expire, "), loaded.snapshot->bytes,
+                " bytes)");
 }
 
 std::string Describe(const storage::FoundLog& log) {

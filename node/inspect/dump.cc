@@ -81,8 +81,9 @@ class Dumper {
   void Show(const std::string& path, const raft::Snapshot* whole, const kv::StatePart& part) {
     const auto* head = std::get_if<kv::StateHead>(&part);
     if (head != nullptr && whole != nullptr) print_(SnapshotLine(path, *whole, *head));
+    if (head != nullptr && head->versions) versions_from_ = head->versions->from;
     const auto* key = std::get_if<kv::KeyPart>(&part);
-    if (key != nullptr && options_.keys) print_(KeyLine(*key));
+    if (key != nullptr && options_.keys) print_(KeyLine(*key, versions_from_));
   }
 
   // `contained` is the index of the snapshot.
@@ -102,7 +103,8 @@ class Dumper {
   const DumpOptions& options_;
   const std::function<void(std::string_view)>& print_;
   Verdict verdict_ = Verdict::kWell;
-  std::set<std::string> said_;  // the problems
+  kv::LogIndex versions_from_ = 0;  // of the snapshot
+  std::set<std::string> said_;      // the problems
 };
 
 }  // namespace

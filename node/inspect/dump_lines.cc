@@ -1,5 +1,7 @@
 #include "node/inspect/dump_lines.h"
 
+#include <algorithm>
+
 #include "common/json/fields.h"
 #include "common/json/object_writer.h"
 #include "node/wire/disk/record_text.h"
@@ -53,10 +55,14 @@ std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
   });
 }
 
-std::string KeyLine(const kv::KeyPart& key) {
+std::string KeyLine(const kv::KeyPart& key, kv::LogIndex versions_from) {
   return Line([&](ObjectWriter* object) {
     object->Value("key", key.key);
     object->Value("value", key.value);
+    const auto& [mod_index, ttl_ms, deadline_ms] = key.version;
+    if (versions_from != 0) object->Integer("mod_index", std::max(mod_index, versions_from));
+    if (ttl_ms != 0) object->Integer("ttl_ms", ttl_ms);
+    if (deadline_ms != 0) object->Integer("deadline_ms", deadline_ms);
   });
 }
 

@@ -65,17 +65,21 @@ bundled_library(
         "blocks.cc",
         "data.cc",
         "item.cc",
+        "ordered_keys.cc",
     ],
     hdrs = [
         "blocks.h",
         "data.h",
+        "deadlines.h",
         "item.h",
+        "ordered_keys.h",
     ],
     visibility = ["//visibility:private"],
     deps = [
         ":command",
         ":hash",
         "//common/base",
+        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -134,6 +138,8 @@ bundled_library(
         "state_builder.cc",
         "state_copy.cc",
         "state_machine.cc",
+        "state_scan.cc",
+        "state_versions.cc",
         "txn_check.cc",
     ],
     hdrs = [

@@ -9,13 +9,19 @@
 
 namespace tidemark::kv {
 
+// No id: for what belongs to no writer.
+inline bool HasNoWriter(const Operation& operation) {
+  return std::holds_alternative<OpenWriter>(operation) || std::holds_alternative<Tick>(operation);
+}
+
 // An id of the client's own: for plain writes.
 inline bool MayHaveClientsId(const Operation& operation) {
   return std::visit(
       Overloaded{[](const Write&) { return true; }, [](const Cas&) { return true; },
                  [](const Delete&) { return true; }, [](const Txn&) { return true; },
                  [](const OpenWriter&) { return false; }, [](const OpenClient&) { return false; },
-                 [](const Fate&) { return false; }, [](const ChangeMember&) { return true; }},
+                 [](const Fate&) { return false; }, [](const ChangeMember&) { return true; },
+                 [](const Tick&) { return false; }},
       operation);
 }
 
@@ -25,7 +31,8 @@ inline bool MayHaveSession(const Operation& operation) {
       Overloaded{[](const Write&) { return true; }, [](const Cas&) { return true; },
                  [](const Delete&) { return true; }, [](const Txn&) { return true; },
                  [](const OpenWriter&) { return false; }, [](const OpenClient&) { return false; },
-                 [](const Fate&) { return true; }, [](const ChangeMember&) { return true; }},
+                 [](const Fate&) { return true; }, [](const ChangeMember&) { return true; },
+                 [](const Tick&) { return false; }},
       operation);
 }
 

@@ -106,29 +106,25 @@ void ReadCommand(ByteReader* in, Command* result) {
   const uint8_t flags = ReadFlags(command.operation, in);
   command.has_clients_id = (flags & kHasClientsId) != 0;
   Describe(fields, command.id);
-  if (std::holds_alternative<OpenWriter>(command.operation) != (command.id.writer == 0)) {
+  if (HasNoWriter(command.operation) != (command.id.writer == 0)) {
     in->Refuse("writer", "zero is the writer where a node opens one, and nowhere else");
   }
   if ((flags & kHasSession) != 0) fields.Object("session", command.session.emplace());
   std::visit([&](auto& operation) { Describe(fields, operation); }, command.operation);
 }
 
-// The level of the operation with this number.
-template <typename... Operations>
-constexpr uint32_t LevelOfKind(uint8_t number, const std::variant<Operations...>* /*operations*/) {
-  uint32_t level = 0;
-  ((level += WordOf(static_cast<const Operations*>(nullptr)).number == number
-                 ? LevelOf(static_cast<const Operations*>(nullptr))
-                 : 0),
-   ...);
-  return level;
+template <typename Kind>
+bool IsOfKind(const SharedBytes& bytes) {
+  TM_ASSERT(!bytes.empty());
+  const Word word = WordOf(static_cast<const Kind*>(nullptr));
+  return static_cast<uint8_t>(bytes.view().front()) == word.number;
 }
 
 }  // namespace
 
 SharedBytes Encode(const Command& command) {
   const Operation& operation = command.operation;
-  TM_ASSERT(std::holds_alternative<OpenWriter>(operation) == (command.id.writer == 0));
+  TM_ASSERT(HasNoWriter(operation) == (command.id.writer == 0));
   TM_ASSERT(!command.has_clients_id || MayHaveClientsId(operation));
   TM_ASSERT(!command.session || MayHaveSession(operation));
   ByteCount count;
@@ -179,19 +175,19 @@ WriteId IdOf(const SharedBytes& bytes) {
   return id;
 }
 
-uint32_t LevelOf(const SharedBytes& bytes) {
-  TM_ASSERT(!bytes.empty());
-  const auto kind = static_cast<uint8_t>(bytes.view().front());
-  const uint32_t level = LevelOfKind(kind, static_cast<const Operation*>(nullptr));
-  TM_ASSERT(level > 0);
-  return level;
+uint32_t LevelOf(const Operation& operation) {
+  return std::visit([](const auto& one) { return LevelOf(&one); }, operation);
 }
 
-bool ChangesMembers(const SharedBytes& bytes) {
-  TM_ASSERT(!bytes.empty());
-  const Word word = WordOf(static_cast<const ChangeMember*>(nullptr));
-  return static_cast<uint8_t>(bytes.view().front()) == word.number;
+uint32_t LevelOf(const SharedBytes& bytes) {
+  const absl::StatusOr<Command> command = Decode(bytes.view());
+  TM_ASSERT(command.ok());
+  return LevelOf(command->operation);
 }
+
+bool ChangesMembers(const SharedBytes& bytes) { return IsOfKind<ChangeMember>(bytes); }
+bool OpensWriter(const SharedBytes& bytes) { return IsOfKind<OpenWriter>(bytes); }
+bool IsTick(const SharedBytes& bytes) { return IsOfKind<Tick>(bytes); }
 
 bool HasClientsId(const SharedBytes& bytes) {
   TM_ASSERT(bytes.size() > kFlagsAt);

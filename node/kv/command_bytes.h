@@ -47,13 +47,13 @@ Command OutlineOf(const SharedBytes& bytes);
 // The command's id, and whether it is a client's own. Neither decodes the command.
 WriteId IdOf(const SharedBytes& bytes);
 bool HasClientsId(const SharedBytes& bytes);
-// The level that a cluster must have reached before the command may be in its log. Does not decode
-// the command.
+// The level that a cluster must have reached before the command may be in its log. Decodes it.
 uint32_t LevelOf(const SharedBytes& bytes);
-// Returns whether the operation is a ChangeMember. Does not decode the command.
+uint32_t LevelOf(const Operation& operation);
+// Whether the operation is a ChangeMember, an OpenWriter, a Tick. They do not decode the command.
 bool ChangesMembers(const SharedBytes& bytes);
-// Returns whether the operation is an OpenWriter.
-inline bool OpensWriter(const SharedBytes& bytes) { return IdOf(bytes).writer == 0; }
+bool OpensWriter(const SharedBytes& bytes);
+bool IsTick(const SharedBytes& bytes);
 
 }  // namespace tidemark::kv
 

@@ -7,7 +7,9 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
+#include "node/kv/deadlines.h"
 #include "node/kv/hash.h"
+#include "node/kv/ordered_keys.h"
 #include "node/kv/slice.h"
 
 namespace tidemark::kv {
@@ -55,44 +57,67 @@ struct Data::Slot {
 class Data::Table : public absl::flat_hash_set<Slot, Slot::Hash, Slot::Equal> {};
 class Data::KeySet : public absl::flat_hash_set<std::string> {};
 
-Data::Data() : tables_(1) {}
-Data::Data(const Data* base) : base_(base), tables_(1), size_(base->size_), hash_(base->hash_) {}
+Data::Data() : tables_(1), ordered_(std::make_unique<OrderedKeys>()) {}
+Data::Data(const Data* base)
+    : base_(base),
+      tables_(1),
+      expiring_(base->expiring_),
+      size_(base->size_),
+      bytes_(base->bytes_),
+      hash_(base->hash_) {}
 Data::Data(Data&&) noexcept = default;
 Data& Data::operator=(Data&&) noexcept = default;
 Data::~Data() = default;
 
 std::optional<std::string_view> Data::Get(std::string_view key) const {
-  const Item* item = Find(key);
-  if (item == nullptr) item = Below(key);
+  const Item* item = ItemOf(key);
   if (item == nullptr) return std::nullopt;
   return item->text();
 }
 
-void Data::Put(std::string_view key, std::string_view text) {
-  Sweep(kSweepPerChange);
-  const size_t table = TableOf(key);
-  const Slot* slot = SlotOf(table, key);
-  if (slot == nullptr || Frozen(table, *slot->item) || !slot->item->Fits(text.size())) {
-    return Store(table, slot, Item::New(&blocks_, key, text, epoch_));
-  }
-  hash_ -= slot->item->Hash();
-  slot->item->Assign(text);
-  hash_ += slot->item->Hash();
+const Item* Data::ItemOf(std::string_view key) const {
+  const Item* item = Find(key);
+  return item != nullptr ? item : Below(key);
 }
 
-void Data::Append(std::string_view key, std::string_view element) {
+const OrderedKeys& Data::ordered() const {
+  TM_ASSERT(base_ == nullptr);
+  return *ordered_;
+}
+
+LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion& version) {
+  Sweep(kSweepPerChange);
+  const uint64_t order = OrderOf(key);
+  const size_t table = TableOfHash(order);
+  const Slot* slot = SlotOf(table, key);
+  if (slot == nullptr || Frozen(table, *slot->item) ||
+      !slot->item->Fits(text.size(), version.expires())) {
+    return Store(table, slot, Item::New(&blocks_, key, text, epoch_, version));
+  }
+  const LogIndex before = slot->item->version().mod_index;
+  Uncount(*slot->item);
+  slot->item->Assign(order, text, version);
+  Count(*slot->item);
+  return before;
+}
+
+LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex mod_index) {
   Sweep(kSweepPerChange);
   const size_t table = TableOf(key);
   const Slot* slot = SlotOf(table, key);
   if (slot == nullptr || Frozen(table, *slot->item) || !slot->item->FitsWith(element)) {
     const Item* list = slot == nullptr ? Below(key) : slot->item;
-    return Store(table, slot,
-                 list == nullptr ? Item::List(&blocks_, key, element, epoch_)
-                                 : Item::Longer(&blocks_, *list, element, epoch_));
+    Item* item = list == nullptr ? Item::List(&blocks_, key, element, epoch_)
+                                 : Item::Longer(&blocks_, *list, element, epoch_);
+    item->SetVersion({.mod_index = mod_index});
+    return Store(table, slot, item);
   }
-  hash_ -= slot->item->Hash();
+  const LogIndex before = slot->item->version().mod_index;
+  Uncount(*slot->item);
+  slot->item->SetVersion({.mod_index = mod_index});
   slot->item->Append(element);
-  hash_ += slot->item->Hash();
+  Count(*slot->item);
+  return before;
 }
 
 bool Data::Erase(std::string_view key) {
@@ -102,16 +127,49 @@ bool Data::Erase(std::string_view key) {
   const bool own = at != tables_[table].end();
   const Item* below = Below(key);
   if (!own && below == nullptr) return false;
-  hash_ -= own ? at->item->Hash() : below->Hash();
+  Uncount(own ? *at->item : *below, own);
   --size_;
   if (below != nullptr) Cover(key);
   if (own) {
     Item* item = at->item;
     tables_[table].erase(at);
+    if (ordered_ != nullptr) ordered_->Remove(*item);
     Drop(table, item);
   }
   return true;
 }
+
+const Item* Data::FirstIn(ExpiryQueue queue) const {
+  const Item* own = deadlines_ == nullptr ? nullptr : deadlines_->After(queue, nullptr);
+  if (base_ == nullptr || base_->deadlines_ == nullptr) return own;
+  const Item*& passed = passed_[static_cast<size_t>(queue)];
+  while (const Item* below = base_->deadlines_->After(queue, passed)) {
+    const bool counts = ItemOf(below->key()) == below;
+    if (counts) return own != nullptr && Deadlines::Before(*own, *below) ? own : below;
+    passed = below;
+  }
+  return own;
+}
+
+void Data::FixDeadline(const Item& item, uint64_t deadline_ms) {
+  const KeyVersion fixed{item.version().mod_index, 0, deadline_ms};
+  const size_t table = TableOf(item.key());
+  const Slot* slot = SlotOf(table, item.key());
+  if (slot == nullptr || Frozen(table, item)) {
+    Store(table, slot, Item::New(&blocks_, item.key(), item.text(), epoch_, fixed));
+    return;
+  }
+  Uncount(item);
+  slot->item->SetVersion(fixed);
+  Count(item);
+}
+
+void Data::BeginLoad() {
+  TM_ASSERT(base_ == nullptr && size_ == 0);
+  ordered_->BeginLoad();
+}
+
+void Data::EndLoad() { ordered_->EndLoad(); }
 
 void Data::BeginCopy() {
   TM_ASSERT(base_ == nullptr);
@@ -136,8 +194,9 @@ bool Data::NextParts(Slice* slice) {
     for (; copy_->given < copy_->items.size(); ++copy_->given) {
       if (slice->full()) return false;
       const auto& [order, item] = copy_->items[copy_->given];
-      slice->Add(KeyPart{item->key(), item->text()}, item->key().size() + item->text().size());
-      copy_->given_hash += HashText(order, item->text());
+      slice->Add(KeyPart{item->key(), item->text(), item->version()},
+                 item->key().size() + item->text().size());
+      copy_->given_hash += HashWithVersion(HashText(order, item->text()), item->version());
     }
   }
   // hash_ is updated by each change, so it does not notice if a text changes by itself.
@@ -151,7 +210,11 @@ void Data::EndCopy() {
 }
 
 size_t Data::TableOf(std::string_view key) const {
-  return tables_.size() == 1 ? 0 : OrderOf(key) >> (64 - kTableBits);
+  return tables_.size() == 1 ? 0 : TableOfHash(OrderOf(key));
+}
+
+size_t Data::TableOfHash(uint64_t order) const {
+  return tables_.size() == 1 ? 0 : order >> (64 - kTableBits);
 }
 
 void Data::Spread() {
@@ -183,16 +246,38 @@ void Data::Cover(std::string_view key) {
   covered_->insert(std::string(key));
 }
 
-void Data::Store(size_t table, const Slot* slot, Item* item) {
+LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
   const Item* former = slot == nullptr ? Below(item->key()) : slot->item;
+  const LogIndex before = former == nullptr ? 0 : former->version().mod_index;
   if (former == nullptr) ++size_;
-  if (former != nullptr) hash_ -= former->Hash();
-  hash_ += item->Hash();
+  if (former != nullptr) Uncount(*former, slot != nullptr);
+  Count(*item);
   if (slot != nullptr) {
-    return Drop(table, std::exchange(slot->item, item));
+    if (ordered_ != nullptr) ordered_->Move(*slot->item, item);
+    Drop(table, std::exchange(slot->item, item));
+    return before;
   }
   tables_[table].insert(Slot{item});
+  if (ordered_ != nullptr) ordered_->Add(item);
   if (tables_.size() == 1 && tables_[0].size() > kFewKeys) Spread();
+  return before;
+}
+
+void Data::Count(const Item& item) {
+  hash_ += item.Hash();
+  bytes_ += item.key().size() + item.text().size();
+  if (!item.expires()) return;
+  ++expiring_;
+  if (deadlines_ == nullptr) deadlines_ = std::make_unique<Deadlines>();
+  deadlines_->Add(item);
+}
+
+void Data::Uncount(const Item& item, bool own) {
+  hash_ -= item.Hash();
+  bytes_ -= item.key().size() + item.text().size();
+  if (!item.expires()) return;
+  --expiring_;
+  if (own) deadlines_->Remove(item);
 }
 
 bool Data::Frozen(size_t table, const Item& item) const {

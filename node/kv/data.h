@@ -1,9 +1,11 @@
 // The keys and their values, with a hash over all of them that each change updates. The keys are
 // spread over many small hash tables that grow one at a time, so no single operation takes long
-// even with millions of keys.
+// even with millions of keys. Beside them stand an index in the order of the keys, and the queues
+// of those that expire.
 #ifndef TIDEMARK_NODE_KV_DATA_H_
 #define TIDEMARK_NODE_KV_DATA_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,6 +19,8 @@
 
 namespace tidemark::kv {
 
+class Deadlines;
+class OrderedKeys;
 class Slice;
 
 class Data {
@@ -31,13 +35,29 @@ class Data {
 
   // The value of `key`, or nullopt if the key is missing. Valid until the next change.
   std::optional<std::string_view> Get(std::string_view key) const;
+  // The same for its item, or nullptr.
+  const Item* ItemOf(std::string_view key) const;
+  // REQUIRES: this is not a fork.
+  const OrderedKeys& ordered() const;
 
-  // `text` must not point into the values that are stored here.
-  void Put(std::string_view key, std::string_view text);
-  // REQUIRES: the key is missing or holds a list.
-  void Append(std::string_view key, std::string_view element);
+  // `text` must not point into the values that are stored here. Both return the mod_index that the
+  // key's item had before, or 0.
+  LogIndex Put(std::string_view key, std::string_view text, const KeyVersion& version = {});
+  // The key does not expire afterwards. REQUIRES: it is missing or holds a list.
+  LogIndex Append(std::string_view key, std::string_view element, LogIndex mod_index = 0);
   // Returns false if the key is missing.
   bool Erase(std::string_view key);
+
+  // The first item of that queue, or nullptr. Valid until the next change.
+  const Item* FirstIn(ExpiryQueue queue) const;
+  // Moves `item`, which FirstIn has returned, from the first queue to the second.
+  void FixDeadline(const Item& item, uint64_t deadline_ms);
+  // How many keys are in both queues.
+  size_t expiring() const { return expiring_; }
+
+  // Between these calls a new Data is filled faster. Only Get and Put of new keys are allowed.
+  void BeginLoad();
+  void EndLoad();
 
   // Begins a copy of the current keys and values, as StateMachine::BeginCopy does. EndCopy ends it,
   // complete or not. REQUIRES: this is not a fork. O(1).
@@ -49,9 +69,11 @@ class Data {
   void EndCopy();
 
   size_t size() const { return size_; }
+  // Of all keys and values.
+  uint64_t bytes() const { return bytes_; }
   // The number of chunks of memory that small items take up; see Blocks.
   size_t chunks() const { return blocks_.chunks(); }
-  // Depends on the keys and values only, not on the changes that led to them.
+  // Depends on the keys, values and versions only, not on the changes that led to them.
   uint64_t hash() const { return hash_; }
 
  private:
@@ -75,6 +97,7 @@ class Data {
   };
 
   size_t TableOf(std::string_view key) const;
+  size_t TableOfHash(uint64_t order) const;
   // Moves the keys from the single first table into kTables tables.
   void Spread();
 
@@ -86,8 +109,12 @@ class Data {
   // From now on base's item for `key` does not count here.
   void Cover(std::string_view key);
 
-  // Puts `item` into its table, replacing the item in `slot` (nullptr: there is none).
-  void Store(size_t table, const Slot* slot, Item* item);
+  // Puts `item` into its table, replacing the item in `slot` (nullptr: there is none). Returns
+  // what Put returns.
+  LogIndex Store(size_t table, const Slot* slot, Item* item);
+  // Add an item to the sums and queues, and take it out. It is `own` unless it is base's.
+  void Count(const Item& item);
+  void Uncount(const Item& item, bool own = true);
   // Whether the copy in progress still needs this item of `table`.
   bool Frozen(size_t table, const Item& item) const;
   // Disposes of an item that was taken out of `table`: keeps it aside if the copy needs it, deletes
@@ -105,8 +132,14 @@ class Data {
   std::vector<Table> tables_;  // by the first bits of the keys' hashes; one table or kTables
   // Keys of base that have been deleted here. They may have been written again: then they are in
   // tables_.
-  std::unique_ptr<KeySet> covered_;  // null: none
+  std::unique_ptr<KeySet> covered_;       // null: none
+  std::unique_ptr<OrderedKeys> ordered_;  // null in a fork
+  std::unique_ptr<Deadlines> deadlines_;  // of the items in tables_; made when needed
+  // In each of base's queues: the last item up to which all have been changed or deleted here.
+  mutable std::array<const Item*, 2> passed_{};
+  size_t expiring_ = 0;
   size_t size_ = 0;
+  uint64_t bytes_ = 0;
   uint64_t hash_ = 0;  // the sum of the items' hashes, so their order does not matter
 
   // The number of copies begun so far. Each item stores the number that was current when it was

@@ -25,6 +25,9 @@ struct Teller {
   Fated operator()(const Fated& /*result*/) const { return Fated{Kind::kCommitted, index}; }
   Fated operator()(const KeyMissing& /*result*/) const { return Refused(Refusal::kKeyMissing); }
   Fated operator()(const CasMismatch& /*result*/) const { return Refused(Refusal::kCasMismatch); }
+  Fated operator()(const IndexMismatch& /*result*/) const {
+    return Refused(Refusal::kIndexMismatch);
+  }
   Fated operator()(const NotAList& /*result*/) const { return Refused(Refusal::kNotAList); }
   Fated operator()(const TooLarge& /*result*/) const { return Refused(Refusal::kTooLarge); }
   Fated operator()(const MemberRefused& /*result*/) const { return Refused(Refusal::kMembership); }

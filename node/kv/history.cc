@@ -29,6 +29,11 @@ Session History::At(LogIndex index) const {
   return Session{cluster_, index, run->term, run->stamp};
 }
 
+uint32_t History::StampAt(LogIndex index) const {
+  const TermRun* run = RunAt(index);
+  return run == nullptr ? 0 : run->stamp;
+}
+
 Verdict History::Judge(const Session& session, LogIndex end) const {
   if (session.cluster != cluster_) return Verdict::kOtherCluster;
   if (session.index > end) return Verdict::kFromFuture;

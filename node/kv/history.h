@@ -32,6 +32,8 @@ class History {
   // The session of a client that has seen everything up to `index`, which must have been applied.
   // REQUIRES: `index` is not before the first entry of the first term. O(log terms).
   Session At(LogIndex index) const;
+  // The stamp of the term of `index`, or 0 if no term had begun there. O(log terms).
+  uint32_t StampAt(LogIndex index) const;
   // Whether `session` belongs to this history. `end` is the last applied index. Compares the
   // cluster first. kFromFuture means that the session's index is beyond `end`; the caller must know
   // whether that is final (it is at a leader that has confirmed its leadership, and at a command's

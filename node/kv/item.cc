@@ -1,5 +1,6 @@
 #include "node/kv/item.h"
 
+#include <cstddef>
 #include <cstring>
 #include <limits>
 #include <new>
@@ -16,18 +17,33 @@ constexpr size_t kSpare = 16;
 // No text gets close to this: the cluster's limits are far lower.
 constexpr size_t kMostBytes = std::numeric_limits<uint32_t>::max();
 
+// Marks the expiry of an item as its ttl_ms. Without it, that is its deadline_ms.
+constexpr uint64_t kNotFixed = uint64_t{1} << 63;
+
+size_t RoomFor(size_t text_bytes, bool expires) {
+  return text_bytes + (expires ? sizeof(uint64_t) : 0);
+}
+
 }  // namespace
 
+uint64_t HashWithVersion(uint64_t hash, const KeyVersion& version) {
+  if (version.mod_index == 0) return hash;
+  hash = HashStep(hash, version.mod_index);
+  return version.expires() ? HashStep(HashStep(hash, version.ttl_ms), version.deadline_ms) : hash;
+}
+
 Item::Item(std::string_view key, size_t room, uint32_t epoch)
-    : key_bytes_(static_cast<uint32_t>(key.size())),
+    : epoch_(epoch),
       room_(static_cast<uint32_t>(room)),
-      epoch_(epoch) {
+      key_bytes_(static_cast<uint32_t>(key.size())) {
+  static_assert(offsetof(Item, text_bytes_) + sizeof text_bytes_ == kHeadBytes);
   std::memcpy(bytes(), key.data(), key.size());
 }
 
-Item* Item::New(Blocks* blocks, std::string_view key, std::string_view text, uint32_t epoch) {
-  Item* item = Take(blocks, key, text.size(), epoch);
-  item->SetText(text);
+Item* Item::New(Blocks* blocks, std::string_view key, std::string_view text, uint32_t epoch,
+                const KeyVersion& version) {
+  Item* item = Take(blocks, key, RoomFor(text.size(), version.expires()), epoch);
+  item->Assign(HashText(0, key), text, version);
   return item;
 }
 
@@ -49,32 +65,57 @@ Item* Item::Longer(Blocks* blocks, const Item& list, std::string_view element, u
 }
 
 void Item::Delete(Blocks* blocks) {
-  const size_t block = sizeof(Item) + key_bytes_ + room_;
+  const size_t block = kHeadBytes + key_bytes_ + room_;
   this->~Item();
   blocks->Give(this, block);
 }
 
 Item* Item::Take(Blocks* blocks, std::string_view key, size_t room, uint32_t epoch) {
   TM_ASSERT(key.size() + room <= kMostBytes);
-  const size_t fixed = sizeof(Item) + key.size();
+  const size_t fixed = kHeadBytes + key.size();
   const size_t block = Blocks::RoundUp(fixed + room);
   return new (blocks->Take(block)) Item(key, block - fixed, epoch);
 }
 
-uint64_t Item::Hash() const { return GrowingTextHash(hash_state_, text_bytes_).Finish(text()); }
-
-bool Item::Fits(size_t text_bytes) const {
-  return text_bytes <= room_ && room_ - text_bytes <= room_ / 2 + kSpare;
+KeyVersion Item::version() const {
+  if (!expires_) return {mod_index_, 0, 0};
+  uint64_t expiry = 0;
+  std::memcpy(&expiry, bytes() + key_bytes_ + room_ - sizeof expiry, sizeof expiry);
+  if ((expiry & kNotFixed) != 0) return {mod_index_, expiry & ~kNotFixed, 0};
+  return {mod_index_, 0, expiry};
 }
 
-void Item::Assign(std::string_view text) {
+void Item::SetVersion(const KeyVersion& version) {
+  mod_index_ = version.mod_index;
+  expires_ = version.expires() ? 1 : 0;
+  if (!expires_) return;
+  TM_ASSERT(RoomFor(text_bytes_, true) <= room_);
+  const uint64_t expiry = version.ttl_ms != 0 ? version.ttl_ms | kNotFixed : version.deadline_ms;
+  std::memcpy(text_begin() + room_ - sizeof expiry, &expiry, sizeof expiry);
+}
+
+uint64_t Item::Hash() const {
+  return HashWithVersion(GrowingTextHash(hash_state_, text_bytes_).Finish(text()), version());
+}
+
+bool Item::Fits(size_t text_bytes, bool expires) const {
+  const size_t needed = RoomFor(text_bytes, expires);
+  return needed <= room_ && room_ - needed <= room_ / 2 + kSpare;
+}
+
+void Item::Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version) {
   TM_ASSERT(text.size() <= room_);
-  SetText(text);
+  std::memcpy(text_begin(), text.data(), text.size());
+  text_bytes_ = static_cast<uint32_t>(text.size());
+  GrowingTextHash hash(key_hash);
+  hash.Grow(text);
+  hash_state_ = hash.state();
+  SetVersion(version);
 }
 
 void Item::Append(std::string_view element) {
   TM_ASSERT(IsList(text()));
-  TM_ASSERT(FitsWith(element));
+  TM_ASSERT(FitsWith(element) && !expires());
   const size_t bytes_after = BytesWith(element);
   GrowingTextHash hash(hash_state_, text_bytes_);
   char* end = text_begin() + text_bytes_ - 1;  // overwrite the closing bracket
@@ -89,14 +130,6 @@ void Item::Append(std::string_view element) {
 size_t Item::BytesWith(std::string_view element) const {
   const bool first = text_bytes_ == 2;
   return text_bytes_ + element.size() + (first ? 0 : 1);
-}
-
-void Item::SetText(std::string_view text) {
-  std::memcpy(text_begin(), text.data(), text.size());
-  text_bytes_ = static_cast<uint32_t>(text.size());
-  GrowingTextHash hash(HashText(0, key()));
-  hash.Grow(this->text());
-  hash_state_ = hash.state();
 }
 
 }  // namespace tidemark::kv

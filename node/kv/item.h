@@ -1,4 +1,4 @@
-// A key and its value (a canonical JSON text) in one block of memory, with a hash of both. With a
+// A key, its value (a canonical JSON text) and its version in one block of memory. With a
 // million keys, items take most of a node's memory.
 #ifndef TIDEMARK_NODE_KV_ITEM_H_
 #define TIDEMARK_NODE_KV_ITEM_H_
@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/kv/blocks.h"
+#include "node/kv/state_part.h"
 
 namespace tidemark::kv {
 
@@ -18,10 +19,22 @@ inline bool IsList(std::string_view text) {
   return text.size() >= 2 && text.front() == '[' && text.back() == ']';
 }
 
+// The hash of an item, given that of its key and text. Below kLevelOfVersions it is the latter.
+uint64_t HashWithVersion(uint64_t hash, const KeyVersion& version);
+
+// Where an item that expires waits for a tick.
+enum class ExpiryQueue {
+  kNew,    // for its deadline to be fixed; by mod_index
+  kFixed,  // to be deleted; by deadline and key
+};
+
 class Item {
  public:
+  static constexpr uint32_t kMostHandle = (uint32_t{1} << 31) - 1;
+
   // Allocates an item from `blocks`. The owner chooses `epoch`.
-  static Item* New(Blocks* blocks, std::string_view key, std::string_view text, uint32_t epoch);
+  static Item* New(Blocks* blocks, std::string_view key, std::string_view text, uint32_t epoch,
+                   const KeyVersion& version = {});
   // List creates a list with one element; Longer creates a copy of `list` with one more. Both leave
   // room for further elements.
   static Item* List(Blocks* blocks, std::string_view key, std::string_view element, uint32_t epoch);
@@ -32,17 +45,24 @@ class Item {
   std::string_view key() const { return {bytes(), key_bytes_}; }
   std::string_view text() const { return {bytes() + key_bytes_, text_bytes_}; }
   uint32_t epoch() const { return epoch_; }
-  // The hash of key and text.
+  bool expires() const { return expires_; }
+  KeyVersion version() const;
+  // REQUIRES: if `version` expires, the item does already, or Fits has said that there is room.
+  void SetVersion(const KeyVersion& version);
+  // Its name in OrderedKeys.
+  uint32_t handle() const { return handle_; }
+  void set_handle(uint32_t handle) { handle_ = handle & kMostHandle; }
+  // The hash of key, text and version.
   uint64_t Hash() const;
 
   // Whether a text of `text_bytes` bytes fits without wasting much room.
-  bool Fits(size_t text_bytes) const;
-  // REQUIRES: Fits(text.size()).
-  void Assign(std::string_view text);
+  bool Fits(size_t text_bytes, bool expires = false) const;
+  // `key_hash` is HashText(0, key()). REQUIRES: Fits(text.size(), version.expires()).
+  void Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version = {});
 
   bool FitsWith(std::string_view element) const { return BytesWith(element) <= room_; }
   // Appends in place, so building a list of n elements costs O(n). REQUIRES: the text is a list,
-  // and FitsWith(element).
+  // FitsWith(element), and !expires().
   void Append(std::string_view element);
 
  private:
@@ -53,19 +73,24 @@ class Item {
   // The size of the list with `element` appended.
   size_t BytesWith(std::string_view element) const;
 
-  const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
-  char* bytes() { return reinterpret_cast<char*>(this + 1); }
+  // The size of the fields below, without the padding behind them.
+  static constexpr size_t kHeadBytes = 36;
+
+  const char* bytes() const { return reinterpret_cast<const char*>(this) + kHeadBytes; }
+  char* bytes() { return reinterpret_cast<char*>(this) + kHeadBytes; }
   char* text_begin() { return bytes() + key_bytes_; }
-  void SetText(std::string_view text);
 
   union {
     uint64_t hash_state_ = 0;  // state of GrowingTextHash
     Item* next_;               // while in an ItemList
   };
+  LogIndex mod_index_ = 0;
+  uint32_t handle_ : 31 = 0;
+  uint32_t expires_ : 1 = 0;  // then the last 8 bytes of the room say when
+  uint32_t epoch_;
+  uint32_t room_;  // for the text
   uint32_t key_bytes_;
   uint32_t text_bytes_ = 0;
-  uint32_t room_;  // for the text
-  uint32_t epoch_;
   // The key and the text follow.
 };
 

@@ -56,7 +56,7 @@ TEST_F(ItemTest, AListThatGrowsIsMovedEverMoreSeldom) {
 TEST_F(ItemTest, AssigningForgetsWhatWasThereBefore) {
   Item* item = New("1", "[1,2,3,4,5,6,7,8,9]");
   ASSERT_TRUE(item->Fits(3));
-  item->Assign("[7]");
+  item->Assign(HashText(0, "1"), "[7]");
   item->Append("8");
   EXPECT_EQ(item->key(), "1");
   EXPECT_EQ(item->text(), "[7,8]");

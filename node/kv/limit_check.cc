@@ -15,7 +15,7 @@ std::optional<TooLarge> BeyondInTxn(const Txn& txn, const Limits& limits) {
   uint64_t answer_bytes = 0;
   for (const TxnOp& op : txn.ops) {
     answer_bytes += AnswerBytesOf(op.key.size(), op.value.size());
-    if (op.kind == TxnOp::Kind::kRead) continue;
+    if (op.kind == TxnOp::Kind::kRead || op.kind == TxnOp::Kind::kIfIndex) continue;
     const uint64_t brackets = op.kind == TxnOp::Kind::kAppend ? kBrackets : 0;
     const auto beyond = BeyondToPut(op.key, op.value.size() + brackets, limits);
     if (beyond) return beyond;
@@ -45,6 +45,7 @@ std::optional<TooLarge> BeyondByItself(const Operation& operation, const Limits&
           [](const OpenClient&) { return Beyond(); },
           [](const Fate&) { return Beyond(); },
           [](const ChangeMember&) { return Beyond(); },
+          [](const Tick&) { return Beyond(); },
       },
       operation);
 }

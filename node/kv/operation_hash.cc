@@ -7,8 +7,17 @@
 namespace tidemark::kv {
 namespace {
 
+// What is absent adds nothing, so operations of level 1 have the hashes that older releases
+// compute.
+uint64_t Fold(uint64_t state, const Condition& condition) {
+  if (condition.index) state = HashStep(HashStep(state, 1), *condition.index);
+  if (condition.stamp) state = HashStep(HashStep(state, 2), *condition.stamp);
+  return condition.exists ? HashStep(state, 3) : state;
+}
+
 uint64_t Fold(uint64_t state, const Write& write) {
-  return HashText(HashText(state, write.key), write.value);
+  state = Fold(HashText(HashText(state, write.key), write.value), write.condition);
+  return write.ttl_ms ? HashStep(HashStep(state, 4), *write.ttl_ms) : state;
 }
 
 uint64_t Fold(uint64_t state, const Cas& cas) {
@@ -16,7 +25,9 @@ uint64_t Fold(uint64_t state, const Cas& cas) {
   return HashStep(state, cas.create_if_not_exists ? 1 : 0);
 }
 
-uint64_t Fold(uint64_t state, const Delete& deletion) { return HashText(state, deletion.key); }
+uint64_t Fold(uint64_t state, const Delete& deletion) {
+  return Fold(HashText(state, deletion.key), deletion.condition);
+}
 
 uint64_t Fold(uint64_t state, const Txn& txn) {
   state = HashStep(state, txn.ops.size());
@@ -46,6 +57,8 @@ uint64_t Fold(uint64_t state, const ChangeMember& change) {
   state = HashText(HashText(state, change.peer_address), change.client_address);
   return HashStep(HashStep(state, change.of), change.force ? 1 : 0);
 }
+
+uint64_t Fold(uint64_t state, const Tick& tick) { return HashStep(state, tick.elapsed_ms); }
 
 }  // namespace
 

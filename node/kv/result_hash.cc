@@ -22,6 +22,10 @@ uint64_t Fold(uint64_t state, const CasMismatch& result) { return HashText(state
 
 uint64_t Fold(uint64_t state, const NotAList& result) { return HashText(state, result.key); }
 
+uint64_t Fold(uint64_t state, const IndexMismatch& result) {
+  return HashStep(HashStep(state, result.mod_index), result.op);
+}
+
 uint64_t Fold(uint64_t state, const TooLarge& result) {
   return HashStep(HashStep(state, static_cast<uint64_t>(result.limit)), result.bytes);
 }

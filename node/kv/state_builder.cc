@@ -21,7 +21,7 @@ bool IsKept(const Result& result) {
           [](const NotAList&) { return true; }, [](const Opened&) { return true; },
           [](const Cancelled&) { return true; }, [](const Fated&) { return true; },
           [](const TooLarge&) { return true; }, [](const MemberRefused&) { return true; },
-          [](const ReadsForgotten&) { return true; },
+          [](const ReadsForgotten&) { return true; }, [](const IndexMismatch&) { return true; },
           [](const SessionRefused& refused) { return refused.verdict != Verdict::kHolds; },
           [](const OpeningVoid&) { return false; }, [](const WriterClosed&) { return false; },
           [](const OutcomeForgotten&) { return false; }, [](const SeqReused&) { return false; }},
@@ -30,8 +30,9 @@ bool IsKept(const Result& result) {
 
 }  // namespace
 
-StateBuilder::StateBuilder(WriterLimits limits)
-    : machine_(std::make_shared<StateMachine>(limits)) {}
+StateBuilder::StateBuilder(WriterLimits limits) : machine_(std::make_shared<StateMachine>(limits)) {
+  machine_->data_.BeginLoad();
+}
 
 absl::Status StateBuilder::Add(const StatePart& part) {
   TM_ASSERT(machine_ != nullptr);
@@ -55,6 +56,7 @@ absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::Finish() {
   if (machine_->Hash() != head_->hash) {
     return Wrong("the state is not the one that its head promises: its hash is another one");
   }
+  machine_->data_.EndLoad();
   return std::move(machine_);
 }
 
@@ -65,6 +67,12 @@ absl::Status StateBuilder::Take(const StateHead& head) {
   machine_->limits_ = head.limits;
   machine_->SetMembership(head.membership);
   machine_->last_applied_ = head.last_applied;
+  machine_->versions_ = head.versions;
+  if (head.versions && (head.versions->from == 0 || head.versions->from > head.last_applied)) {
+    return Wrong(
+        Concat("versions begin at ", head.versions->from, ", which is no entry of the state"));
+  }
+  if (machine_->clock_ms() > kMostClockMs) return Wrong("its clock is further than any can be");
   return TakeTerms(head);
 }
 
@@ -113,8 +121,23 @@ absl::Status StateBuilder::Take(const KeyPart& key) {
   if (machine_->data_.Get(key.key).has_value()) {
     return Wrong(Concat("a key comes twice, of ", key.key.size(), " bytes"));
   }
-  machine_->data_.Put(key.key, key.value);
+  if (const char* problem = Problem(key.version)) {
+    return Wrong(Concat("a key with the mod_index ", key.version.mod_index, ": ", problem));
+  }
+  machine_->data_.Put(key.key, key.value, key.version);
   return absl::OkStatus();
+}
+
+const char* StateBuilder::Problem(const KeyVersion& version) const {
+  if (version == KeyVersion()) return nullptr;
+  if (!head_->versions) return "the state has no versions";
+  if (version.mod_index <= head_->versions->from) return "it is older than the versions";
+  if (version.mod_index > head_->last_applied) return "it lies behind the end of the state";
+  if (version.ttl_ms != 0 && version.deadline_ms != 0) return "its deadline is fixed, and is not";
+  if (version.ttl_ms > kMostTtlMs || version.deadline_ms > machine_->clock_ms() + kMostTtlMs) {
+    return "it lives longer than any key that expires";
+  }
+  return nullptr;
 }
 
 const char* StateBuilder::Problem(const WriterPart& writer) const {

@@ -39,6 +39,7 @@ class StateBuilder {
   // The reason why it cannot be the next part, or nullptr.
   const char* Problem(const WriterPart& writer) const;
   const char* Problem(const OutcomePart& part) const;
+  const char* Problem(const KeyVersion& version) const;
 
   std::shared_ptr<StateMachine> machine_;
   std::optional<StateHead> head_;

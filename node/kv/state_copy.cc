@@ -57,6 +57,7 @@ StateHead StateMachine::Head() const {
   head.outcomes = writers_.nodes().outcomes() + writers_.clients().outcomes();
   head.keys = data_.size();
   head.hash = Hash();
+  head.versions = versions_;
   return head;
 }
 

@@ -23,14 +23,22 @@ StateMachine::StateMachine(const StateMachine* base)
       limits_(base->limits_),
       membership_(base->membership_),
       membership_hash_(base->membership_hash_),
-      last_applied_(base->last_applied_) {
+      last_applied_(base->last_applied_),
+      versions_(base->versions_) {
   TM_ASSERT(base->base_ == nullptr);
 }
 
-ApplyResult StateMachine::Apply(LogIndex index, const Command& command) {
+void StateMachine::Enter(LogIndex index) {
   CheckBase();
-  TM_ASSERT(index > last_applied_);
   last_applied_ = index;
+  if (changes_ > 1) changed_.resize(1);
+  changes_ = 0;
+  tick_work_ = 0;
+}
+
+ApplyResult StateMachine::Apply(LogIndex index, const Command& command) {
+  TM_ASSERT(index > last_applied_);
+  Enter(index);
   const Verdict verdict =
       command.session.has_value() ? history_.Judge(*command.session, index - 1) : Verdict::kHolds;
   ApplyResult applied{Settle(index, command, verdict), std::nullopt};
@@ -66,16 +74,14 @@ std::optional<ApplyResult> StateMachine::Known(const Command& command) const {
 }
 
 void StateMachine::BeginTerm(LogIndex index, uint64_t term, uint32_t stamp) {
-  CheckBase();
   TM_ASSERT(index >= last_applied_);
-  last_applied_ = index;
+  Enter(index);
   history_.BeginTerm(index, term, stamp);
 }
 
 void StateMachine::Configure(LogIndex index, uint32_t cluster, const Limits& limits) {
-  CheckBase();
   TM_ASSERT(index >= last_applied_);
-  last_applied_ = index;
+  Enter(index);
   history_.SetCluster(cluster);
   limits_ = limits;
 }
@@ -126,6 +132,7 @@ uint64_t StateMachine::Hash() const {
   for (const Limit one : {Limit::kLine, Limit::kKey, Limit::kValue, Limit::kAnswer}) {
     state = HashStep(state, limits_.Of(one));
   }
+  if (versions_) state = HashStep(HashStep(state, versions_->from), versions_->clock_ms);
   return HashFinish(HashStep(state, membership_hash_));
 }
 
@@ -139,6 +146,8 @@ Outcome StateMachine::Settle(LogIndex index, const Command& command, Verdict ver
   if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
     return Outcome{index, writers_.Open(index, *opening)};
   }
+  if (const auto* tick = std::get_if<Tick>(&command.operation))
+    return Outcome{index, Execute(*tick)};
   const uint64_t operation_hash = HashOperation(command.operation);
   std::optional<Outcome> known = writers_.Lookup(index, command, operation_hash);
   if (known.has_value()) return *std::move(known);
@@ -169,7 +178,10 @@ Result StateMachine::Execute(LogIndex index, const Command& command) {
 
 Result StateMachine::Execute(const Write& write) {
   if (auto beyond = BeyondToPut(write.key, write.value.size(), limits_)) return *beyond;
-  data_.Put(write.key, write.value);
+  if (!write.condition.empty()) {
+    if (const auto mismatch = Violated(write.key, write.condition)) return *mismatch;
+  }
+  Put(write.key, write.value, write.ttl_ms.value_or(0));
   return Done{};
 }
 
@@ -178,18 +190,23 @@ Result StateMachine::Execute(const Cas& cas) {
   const std::optional<std::string_view> current = data_.Get(cas.key);
   if (!current.has_value() && !cas.create_if_not_exists) return KeyMissing{};
   if (current.has_value() && *current != cas.from) return CasMismatch{Quote(*current)};
-  data_.Put(cas.key, cas.to);
+  Put(cas.key, cas.to);
   return Done{};
 }
 
 Result StateMachine::Execute(const Delete& deletion) {
+  if (!deletion.condition.empty()) {
+    if (const auto mismatch = Violated(deletion.key, deletion.condition)) return *mismatch;
+  }
   if (!data_.Erase(deletion.key)) return KeyMissing{};
+  NoteChange(deletion.key, Change::Kind::kDelete);
   return Done{};
 }
 
 // A transaction is executed completely or not at all. It is checked before any of it is executed,
 // so nothing ever has to be undone, and appends can be made in place.
 Result StateMachine::Execute(const Txn& txn) {
+  if (const auto mismatch = Violated(txn)) return *mismatch;
   const auto get = [this](std::string_view key) { return data_.Get(key); };
   if (std::optional<Result> refusal = WhyImpossible(txn, limits_, get)) return *std::move(refusal);
   TxnDone done{txn.ops};
@@ -203,10 +220,30 @@ void StateMachine::ExecuteOp(TxnOp* op) {
       op->value = data_.Get(op->key).value_or("null");
       return;
     case TxnOp::Kind::kWrite:
-      return data_.Put(op->key, op->value);
+      return Put(op->key, op->value);
     case TxnOp::Kind::kAppend:
-      return data_.Append(op->key, op->value);
+      if (data_.Append(op->key, op->value, versions_ ? last_applied_ : 0) != last_applied_) {
+        NoteChange(op->key, Change::Kind::kWrite);
+      }
+      return;
+    case TxnOp::Kind::kIfIndex:
+      return;
   }
+}
+
+// Below the level of versions none is stored, since snapshots of that level have none.
+void StateMachine::Put(std::string_view key, std::string_view text, uint64_t ttl_ms) {
+  const KeyVersion version = versions_ ? KeyVersion{last_applied_, ttl_ms, 0} : KeyVersion();
+  if (data_.Put(key, text, version) != last_applied_) NoteChange(key, Change::Kind::kWrite);
+}
+
+void StateMachine::NoteChange(std::string_view key, Change::Kind kind) {
+  if (base_ != nullptr || !versions_) return;
+  if (changes_ == changed_.size()) changed_.emplace_back();
+  ChangedKey& change = changed_[changes_++];
+  change.key.clear();
+  change.key.append(key);
+  change.kind = kind;
 }
 
 }  // namespace tidemark::kv

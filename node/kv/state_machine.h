@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,8 +19,15 @@
 #include "protocol/command.h"
 #include "protocol/limits.h"
 #include "protocol/membership.h"
+#include "protocol/query.h"
 
 namespace tidemark::kv {
+
+struct ChangedKey {
+  std::string key;
+  Change::Kind kind = Change::Kind::kWrite;
+  bool operator==(const ChangedKey&) const = default;
+};
 
 class StateMachine {
  public:
@@ -51,14 +59,37 @@ class StateMachine {
   // The configuration at `index`, the last one that was passed to Configure, has these members,
   // sorted by name. If it `founds` a cluster, they become its membership.
   void ConfigureMembers(LogIndex index, std::vector<WantedMember> members, bool founds);
+  // That configuration has this level. A lower one than level() changes nothing.
+  void ReachLevel(uint32_t level);
 
   // The value of `key` (canonical text), or nullopt if the key is missing. Valid until the next
   // call of a non-const function.
   std::optional<std::string_view> Get(std::string_view key) const;
+  // The version of `key`; nullopt if the key is missing, or below kLevelOfVersions.
+  std::optional<KeyMeta> MetaOf(std::string_view key) const;
+  // The first page of what `scan` selects: at least one key if there is any, and otherwise no more
+  // than limits().answer bytes. A count is by pages too. REQUIRES: this is not a fork.
+  Page Scan(const kv::Scan& scan) const;
+  // The keys that the entry at last_applied() has changed, each once, in the order of their first
+  // changes. Empty in a fork, below kLevelOfVersions, and in a state that was just loaded.
+  std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
+  // If that entry is a tick: the size of entries that would have taken as long to apply. Else 0.
+  uint64_t tick_work() const { return tick_work_; }
+
+  uint32_t level() const { return versions_ ? kLevelOfVersions : 1; }
+  // The time of this state, which only ticks move, and how many keys are to expire.
+  uint64_t clock_ms() const { return versions_ ? versions_->clock_ms : 0; }
+  size_t expiring() const { return data_.expiring(); }
+  // The index of the first write whose deadline no tick has fixed yet; 0 if there is none.
+  LogIndex first_without_deadline() const;
+  // How much time a tick must carry to delete a key; nullopt if no deadline is fixed.
+  std::optional<uint64_t> ms_until_due() const;
 
   // The highest index that was passed to any of the above.
   LogIndex last_applied() const { return last_applied_; }
   size_t size() const;
+  // Of all keys and values.
+  uint64_t bytes() const { return data_.bytes(); }
   const Writers& writers() const;
   const History& history() const;
   // Those of the last configuration.
@@ -88,6 +119,8 @@ class StateMachine {
   friend class StateBuilder;
 
   void CheckBase() const;
+  // Begins to apply the entry at `index`.
+  void Enter(LogIndex index);
   // The outcome under that id, or nullptr.
   const Outcomes::Kept* FindKept(const WriteId& id, bool of_client) const;
   StateHead Head() const;
@@ -98,10 +131,21 @@ class StateMachine {
   Result Execute(const Cas& cas);
   Result Execute(const Delete& deletion);
   Result Execute(const Txn& txn);
+  Result Execute(const Tick& tick);
   void SetMembership(Membership membership);
 
   // Executes `op`, which must be possible. A read receives its value.
   void ExecuteOp(TxnOp* op);
+  void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
+  void NoteChange(std::string_view key, Change::Kind kind);
+
+  std::optional<KeyMeta> MetaOf(const Item& item) const;
+  // The first condition that does not hold, if any.
+  std::optional<IndexMismatch> Violated(std::string_view key, const Condition& condition) const;
+  std::optional<IndexMismatch> Violated(const Txn& txn) const;
+  // The two jobs of a tick. They return their share of tick_work().
+  uint64_t FixDeadlines();
+  uint64_t DeleteDueKeys();
 
   const StateMachine* base_ = nullptr;
   LogIndex base_applied_ = 0;  // base's last_applied_ at the time of the fork; it must not change
@@ -112,6 +156,12 @@ class StateMachine {
   SharedValue<Membership> membership_;  // shared with forks, which cost no copy of it
   uint64_t membership_hash_ = 0;        // of membership_; 0 as long as it is empty
   LogIndex last_applied_ = 0;
+  std::optional<Versions> versions_;
+
+  // The first `changes_` are changed(). One more may be kept for its memory.
+  std::vector<ChangedKey> changed_;
+  size_t changes_ = 0;
+  uint64_t tick_work_ = 0;
 
   bool copying_ = false;
   std::optional<StateHead> head_to_copy_;

@@ -22,6 +22,18 @@ struct TermRun {  // consecutive entries of one term
   bool operator==(const TermRun&) const = default;
 };
 
+// The level from which keys have versions and can expire (docs/consensus.md, levels).
+inline constexpr uint32_t kLevelOfVersions = 2;
+// The clock of a state stops here, so that nothing overflows. No correct leader gets that far.
+inline constexpr uint64_t kMostClockMs = uint64_t{1} << 60;
+
+// What a state has from kLevelOfVersions on.
+struct Versions {
+  LogIndex from = 0;      // the entry that has reached that level
+  uint64_t clock_ms = 0;  // the sum of all ticks
+  bool operator==(const Versions&) const = default;
+};
+
 struct StateHead {
   LogIndex last_applied = 0;
   uint32_t cluster = 0;
@@ -32,6 +44,7 @@ struct StateHead {
   uint64_t outcomes = 0;
   uint64_t keys = 0;
   uint64_t hash = 0;  // StateMachine::Hash of the whole state
+  std::optional<Versions> versions;
   bool operator==(const StateHead&) const = default;
 };
 
@@ -52,9 +65,19 @@ struct OutcomePart {
   bool operator==(const OutcomePart&) const = default;
 };
 
+struct KeyVersion {
+  LogIndex mod_index = 0;  // 0: it has not changed since Versions::from
+  // A key that expires has the first until a tick fixes its deadline, and then the second.
+  uint64_t ttl_ms = 0;
+  uint64_t deadline_ms = 0;
+  bool expires() const { return ttl_ms != 0 || deadline_ms != 0; }
+  bool operator==(const KeyVersion&) const = default;
+};
+
 struct KeyPart {
   std::string_view key;
   std::string_view value;
+  KeyVersion version;
   bool operator==(const KeyPart&) const = default;
 };
 

@@ -48,8 +48,10 @@ class Checker {
         return Put(op, ShapeOf(op.value));
       case TxnOp::Kind::kAppend:
         return Append(op);
+      case TxnOp::Kind::kIfIndex:
+        return Count(op, op.value.size());
     }
-    TM_ASSERT(false && "there are three kinds");
+    TM_ASSERT(false && "there are four kinds");
     return std::nullopt;
   }
 

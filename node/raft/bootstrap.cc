@@ -157,7 +157,10 @@ void Raft::CountBootstrapVotes(Time now) {
   for (const Member& member : members) voters.push_back(member.id);
   if (voters != identity_.node_ids || !log_.empty()) return;
   Configuration configuration{ClusterId(random_->NextIdentity32()), {}, options_.limits};
+  configuration.level = options_.newest_level;
   for (const Member& member : members) {
+    configuration.level =
+        std::max(std::min(configuration.level, LevelKnownBy(member)), kFirstLevel);
     configuration.members.push_back(Described(member));
     const bool learns =
         std::binary_search(options_.learners.begin(), options_.learners.end(), member.id);

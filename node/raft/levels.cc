@@ -1,6 +1,6 @@
 // Which kinds of entries and commands a leader may append (docs/consensus.md, levels). A cluster
-// begins with level 1. Its leader raises the level once all members run a program that knows a
-// higher one.
+// begins with the highest level that all its members know. Its leader raises the level once all run
+// a program that knows a higher one.
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -46,13 +46,17 @@ void Raft::Disconnected(const NodeId& peer) {
   ForgetBootstrapVote(peer);
 }
 
-// Whether `node` may become a member: it has to apply what the cluster's level allows. Nodes that
-// say nothing of themselves know the first level.
-bool Raft::KnowsLevel(const Member& node) const {
-  const Level level = log_.configuration()->level;
+// The highest level that `node` is taken to know when it becomes a member. Where nodes have no
+// addresses they send no hellos, and all run the same program.
+Level Raft::LevelKnownBy(const Member& node) const {
   const auto info = peer_infos_.find(node.id);
-  const bool known = info != peer_infos_.end() && info->second.node == node;
-  return level <= (known ? info->second.newest_level : kFirstLevel);
+  if (info != peer_infos_.end() && info->second.node == node) return info->second.newest_level;
+  return node == self() || options_.peer_address.empty() ? options_.newest_level : kFirstLevel;
+}
+
+// Whether `node` may become a member: it has to apply what the cluster's level allows.
+bool Raft::KnowsLevel(const Member& node) const {
+  return log_.configuration()->level <= LevelKnownBy(node);
 }
 
 // Returns the highest level that every member knows, learners included, since they apply the same

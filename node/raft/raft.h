@@ -401,6 +401,7 @@ class Raft {
 
   // levels.cc
   bool AllowsKind(const Entry& entry) const;
+  Level LevelKnownBy(const Member& node) const;
   bool KnowsLevel(const Member& node) const;
   Level LevelOfAll(const Configuration& configuration) const;
   void RaiseLevel();

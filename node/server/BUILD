@@ -57,6 +57,7 @@ bundled_library(
         "writes/own_writer.cc",
         "writes/pending_writes.cc",
         "writes/tail_ids.cc",
+        "writes/ticker.cc",
     ],
     hdrs = [
         "apply.h",
@@ -89,6 +90,7 @@ bundled_library(
         "writes/own_writer.h",
         "writes/pending_writes.h",
         "writes/tail_ids.h",
+        "writes/ticker.h",
     ],
     deps = [
         ":interface",

@@ -55,6 +55,7 @@ std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, raft::Term be
                                       configuration.configuration.limits);
                    machine->ConfigureMembers(index.value(), MembersOf(configuration.configuration),
                                              Founds(configuration));
+                   machine->ReachLevel(configuration.configuration.level.value());
                    return std::nullopt;
                  }},
       entry.body);

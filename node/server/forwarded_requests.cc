@@ -105,6 +105,8 @@ void ForwardedRequests::Suspend() {
 // nodes repeat their requests, and copies are appended faster than they are committed.
 void ForwardedRequests::ProposeFor(const Asker& asker, const ForwardWrite& ask) {
   TM_ASSERT(node_.leads());
+  // No correct node forwards a tick: its time could overlap with that of this leader's ticks.
+  if (kv::IsTick(ask.command)) return;
   // An opening gets no answer: its owner asks until it has applied the entry.
   if (IsKnownOpening(node_, ask.command)) return;
   if (AnswersFromState(asker, ask.command)) return;

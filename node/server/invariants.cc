@@ -24,6 +24,7 @@ bool ComesOfState(Reason reason) {
     case Reason::kNotAList:
     case Reason::kTooLarge:
     case Reason::kMembershipRefused:
+    case Reason::kIndexMismatch:
       return true;
     case Reason::kFollowerBehind:
     case Reason::kLeaderPreferred:
@@ -46,6 +47,10 @@ bool ComesOfState(Reason reason) {
     case Reason::kNoQuorum:
     case Reason::kRemoved:
     case Reason::kAccessDenied:
+    case Reason::kCompacted:
+    case Reason::kStale:
+    case Reason::kBehind:
+    case Reason::kLevelTooLow:
       return false;
   }
   return false;

@@ -71,7 +71,12 @@ std::optional<Obstacle> LogPort::ObstacleToAny() const {
 }
 
 bool LogPort::Allows(const raft::Payload& command) const {
-  return raft_->Allows(raft::Level(kv::LevelOf(command)));
+  // The first spares the decoding.
+  return raft_->Allows(raft::kNewestLevel) || raft_->Allows(raft::Level(kv::LevelOf(command)));
+}
+
+bool LogPort::MayForward(const raft::Payload& command) const {
+  return Allows(command) || raft::Level(kv::LevelOf(command)) == raft::kFirstLevel;
 }
 
 bool LogPort::DiskHasRoomFor(const raft::Payload& command) const {

@@ -99,7 +99,7 @@ class PeerPort {
   uint64_t next_number_ = 1;
 };
 
-// Appends commands to the log. REQUIRES, except for disk_full: this node leads.
+// Appends commands to the log. REQUIRES, except for disk_full and MayForward: this node leads.
 class LogPort {
  public:
   LogPort(const NodeView* node, Consensus* consensus)
@@ -117,6 +117,8 @@ class LogPort {
   // Returns whether `command` adds a name whose removal is still to be carried out. It cannot be
   // appended until then, and nothing says when that is.
   bool AwaitsRemoval(const raft::Payload& command) const;
+  // Returns whether every leader can read `command`, as far as this node's log shows.
+  bool MayForward(const raft::Payload& command) const;
   // REQUIRES: CanAppend(command).
   raft::LogPosition Propose(raft::Payload command) {
     return consensus_->Change()->Propose(std::move(command));

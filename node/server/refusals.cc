@@ -84,10 +84,10 @@ Error TailFull(const NodeView& node) {
 Error MemberTooOld(const NodeView& node) {
   const raft::NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat("the leader, ", leader,
-                               ", does not take this yet, since not all members of the cluster run "
-                               "a release that knows it: nothing was done. Update the older "
-                               "members, and try again"),
+          .text =
+              "the cluster does not take this yet, since not all its members run a release that "
+              "knows it: nothing was done. Update the older members, and try again",
+          .reason = Reason::kLevelTooLow,
           .leader = leader,
           .retry_after_ms = 1000};
 }

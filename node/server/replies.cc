@@ -28,7 +28,8 @@ const std::string& KeyOf(const kv::Operation& operation) {
                                [](const kv::OpenWriter&) -> Key { return *kNone; },
                                [](const kv::OpenClient&) -> Key { return *kNone; },
                                [](const kv::Fate&) -> Key { return *kNone; },
-                               [](const kv::ChangeMember&) -> Key { return *kNone; }},
+                               [](const kv::ChangeMember&) -> Key { return *kNone; },
+                               [](const kv::Tick&) -> Key { return *kNone; }},
                     operation);
 }
 
@@ -37,6 +38,21 @@ Error Mismatch(const kv::Operation& operation, const kv::CasMismatch& mismatch) 
   return {.code = ErrorCode::kPreconditionFailed,
           .text = absl::StrCat("key ", Quote(cas.key), " holds ", mismatch.current, ", not ",
                                Quote(cas.from))};
+}
+
+// REQUIRES: CanComeOf(operation, mismatch).
+Error Mismatch(const kv::Operation& operation, const kv::IndexMismatch& mismatch) {
+  const auto* txn = std::get_if<kv::Txn>(&operation);
+  const std::string& key = txn != nullptr ? txn->ops[mismatch.op].key : KeyOf(operation);
+  const std::string present = mismatch.mod_index == 0
+                                  ? "does not exist"
+                                  : absl::StrCat("has the mod_index ", mismatch.mod_index);
+  return {.code = ErrorCode::kPreconditionFailed,
+          .text = absl::StrCat("the condition does not hold: key ", Quote(key), " ", present,
+                               "; nothing was done"),
+          .reason = Reason::kIndexMismatch,
+          .mod_index = mismatch.mod_index,
+          .key = key};
 }
 
 Error NotAList(const kv::NotAList& result) {
@@ -54,13 +70,18 @@ ReplyBody Impossible() {
 }
 
 ReplyBody DoneReply(const kv::Operation& operation, raft::Index index) {
-  return std::visit(Overloaded{[&](const kv::Write&) -> ReplyBody { return WriteOk{index}; },
+  return std::visit(Overloaded{[&](const kv::Write& write) -> ReplyBody {
+                                 return WriteOk{index, write.condition, write.ttl_ms};
+                               },
                                [&](const kv::Cas&) -> ReplyBody { return CasOk{index}; },
-                               [&](const kv::Delete&) -> ReplyBody { return DeleteOk{index}; },
+                               [&](const kv::Delete& deletion) -> ReplyBody {
+                                 return DeleteOk{index, deletion.condition};
+                               },
                                [](const kv::Txn&) { return Impossible(); },
                                [](const kv::OpenWriter&) { return Impossible(); },
                                [](const kv::OpenClient&) { return Impossible(); },
                                [](const kv::Fate&) { return Impossible(); },
+                               [](const kv::Tick&) { return Impossible(); },
                                [&](const kv::ChangeMember& change) -> ReplyBody {
                                  return ChangeMemberOk{change.kind, index};
                                }},
@@ -92,6 +113,9 @@ ReplyBody WriteReply(const kv::Command& command, const kv::Outcome& outcome) {
           [&](const kv::CasMismatch& mismatch) -> ReplyBody {
             return Mismatch(operation, mismatch);
           },
+          [&](const kv::IndexMismatch& mismatch) -> ReplyBody {
+            return Mismatch(operation, mismatch);
+          },
           [&](const kv::TooLarge& beyond) -> ReplyBody {
             return TooLarge(ErrorCode::kPreconditionFailed, beyond);
           },
@@ -115,7 +139,7 @@ ReplyBody WriteReply(const kv::Command& command, const kv::Outcome& outcome) {
 
 namespace {
 
-enum class Asks { kWrite, kCas, kDelete, kTxn, kWriter, kClient, kFate, kMember };
+enum class Asks { kWrite, kCas, kDelete, kTxn, kWriter, kClient, kFate, kMember, kTick };
 
 Asks WhatIsAsked(const kv::Operation& operation) {
   return std::visit(Overloaded{[](const kv::Write&) { return Asks::kWrite; },
@@ -125,8 +149,17 @@ Asks WhatIsAsked(const kv::Operation& operation) {
                                [](const kv::OpenWriter&) { return Asks::kWriter; },
                                [](const kv::OpenClient&) { return Asks::kClient; },
                                [](const kv::Fate&) { return Asks::kFate; },
-                               [](const kv::ChangeMember&) { return Asks::kMember; }},
+                               [](const kv::ChangeMember&) { return Asks::kMember; },
+                               [](const kv::Tick&) { return Asks::kTick; }},
                     operation);
+}
+
+bool HasCondition(const kv::Operation& operation, uint32_t op) {
+  if (const auto* write = std::get_if<kv::Write>(&operation)) return !write->condition.empty();
+  if (const auto* deletion = std::get_if<kv::Delete>(&operation))
+    return !deletion->condition.empty();
+  const auto* txn = std::get_if<kv::Txn>(&operation);
+  return txn != nullptr && op < txn->ops.size() && txn->ops[op].kind == kv::TxnOp::Kind::kIfIndex;
 }
 
 }  // namespace
@@ -144,6 +177,7 @@ bool CanComeOf(const kv::Operation& operation, const kv::Result& result) {
           [&](const kv::TxnDone&) { return txn; }, [&](const kv::ReadsForgotten&) { return txn; },
           [&](const kv::KeyMissing&) { return cas || deletes; },
           [&](const kv::CasMismatch&) { return cas; }, [&](const kv::NotAList&) { return txn; },
+          [&](const kv::IndexMismatch& mismatch) { return HasCondition(operation, mismatch.op); },
           [&](const kv::TooLarge&) { return puts || txn; },
           [&](const kv::Opened&) { return asks == Asks::kClient; },
           [&](const kv::Fated&) { return asks == Asks::kFate; },
@@ -164,6 +198,7 @@ bool SawTheState(const kv::Result& result) {
           [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return true; },
           [](const kv::Fated&) { return true; }, [](const kv::OpeningVoid&) { return true; },
           [](const kv::WriterClosed&) { return true; },
+          [](const kv::IndexMismatch&) { return true; },
           [](const kv::OutcomeForgotten&) { return false; },
           [](const kv::ReadsForgotten&) { return false; },
           [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },

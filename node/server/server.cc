@@ -309,7 +309,9 @@ StatusOk Server::Status() const {
       .snapshot_index = raft_.snapshot() ? raft_.snapshot()->last_included.index : raft::Index(),
       .diverged = !sound() && !raft_.removed_at(),
       .bootstrap_awaits = raft_.bootstrap_awaits(),
-      .learner = !raft_.HasVote()};
+      .learner = !raft_.HasVote(),
+      .level = state_->history().empty() ? 0 : state_->level(),
+      .knows_level = options_.raft.newest_level.value()};
   if (raft_.leads()) {
     for (const raft::Progress& peer : raft_.peers()) {
       status.peers.push_back(
@@ -369,6 +371,7 @@ void Server::RunUntilQuiet() {
     progress = UpdateLeadership() || progress;
     progress = UpdateMayPropose() || progress;
     progress = UpdateMembership() || progress;
+    progress = ticker_.Advance() || progress;
     snapshots_.Advanced(state_.get());
     audit_.Advanced();
     progress = UpdateServing() || progress;
@@ -459,7 +462,7 @@ void Server::Apply(raft::Index index) {
   snapshots_.Applied(bytes);
   if (!done) return;
   // A short command may read much.
-  applied_bytes_ += AnswerBytes(done->applied);
+  applied_bytes_ += AnswerBytes(done->applied) + state_->tick_work();
   // This is also done while the node serves nothing, because the entry may open its own writer.
   // Nobody gets an answer then: all requests have been refused.
   TM_ASSERT(serving_ == sound());
@@ -598,7 +601,7 @@ void Server::RefuseAll() {
 
 Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
-                  transfers_.deadline(), audit_.deadline(), bootstrap_at_);
+                  transfers_.deadline(), audit_.deadline(), ticker_.deadline(), bootstrap_at_);
 }
 
 }  // namespace tidemark::server

@@ -27,6 +27,7 @@
 #include "node/server/snapshot_taker.h"
 #include "node/server/writes/opening_bits.h"
 #include "node/server/writes/pending_writes.h"
+#include "node/server/writes/ticker.h"
 
 namespace tidemark::server {
 
@@ -184,6 +185,7 @@ class Server {
   ForwardedRequests forwarded_;
   SnapshotTaker snapshots_;
   Audit audit_;
+  Ticker ticker_{&node_, &log_};
 
   bool serving_ = true;  // the value of sound() that the parts know
   // Whether the disk is marked as that of a rolled back, or of a removed, node. One mark is enough:

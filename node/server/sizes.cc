@@ -29,6 +29,7 @@ size_t HeldBytes(const kv::Operation& operation) {
                  [](const kv::OpenWriter& op) { return op.node.size(); },
                  [](const kv::OpenClient&) { return size_t{0}; },
                  [](const kv::Fate&) { return size_t{0}; },
+                 [](const kv::Tick&) { return size_t{0}; },
                  [](const kv::ChangeMember& op) { return op.node.size() + op.by.size(); }},
       operation);
 }

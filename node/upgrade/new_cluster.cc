@@ -26,6 +26,7 @@ NewCluster::NewCluster(const std::vector<raft::NodeId>& names, const Limits& lim
   raft::Configuration& configuration = snapshot_.configuration;
   configuration.cluster = raft::ClusterId(random->NextIdentity32());
   configuration.limits = limits;
+  configuration.level = raft::kNewestLevel;
   std::vector<WantedMember> members;
   for (const raft::NodeId& name : names) {
     configuration.members.emplace_back(
@@ -35,6 +36,7 @@ NewCluster::NewCluster(const std::vector<raft::NodeId>& names, const Limits& lim
   machine_.BeginTerm(1, 1, random->NextIdentity32());
   machine_.Configure(1, configuration.cluster.value(), limits);
   machine_.ConfigureMembers(1, std::move(members), /*founds=*/true);
+  machine_.ReachLevel(configuration.level.value());
 
   const kv::LogIndex writer = std::max<kv::LogIndex>(last.value(), 1) + 1;
   const kv::OpenWriter opening{names.front(), random->NextIdentity(), 1, random->Next()};

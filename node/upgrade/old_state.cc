@@ -206,6 +206,8 @@ size_t State::Transact(const Txn& txn) {
       case TxnOp::Kind::kWrite:
         keys_[op.key] = op.value;
         break;
+      case TxnOp::Kind::kIfIndex:  // no record of that format has one
+        break;
       case TxnOp::Kind::kAppend:
         AppendTo(&keys_[op.key], op.value);
         break;

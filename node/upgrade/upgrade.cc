@@ -58,7 +58,7 @@ class Run {
     }
     if (!current_.empty()) {
       report_->done.push_back(Concat("nothing to do: the directories in ", dir_, " have format ",
-                                     storage::kFormatVersion));
+                                     storage::kOldestFormat, " or later"));
       return absl::OkStatus();
     }
     if (!aside_.empty()) {
@@ -187,9 +187,10 @@ class Run {
   // Somebody has emptied this node's directory, or its first start was interrupted.
   absl::Status HoldEmpty(const std::string& path) {
     if (std::find(current_.begin(), current_.end(), path) != current_.end()) {
-      return Refusal(Concat(path, " has format ", storage::kFormatVersion,
-                            " already, and other nodes of its cluster have format 2. Find out "
-                            "which data is in use, and move the rest out of this directory"));
+      return Refusal(
+          Concat(path, " has format ", storage::kOldestFormat,
+                 " or later already, and other nodes of its cluster have format 2. Find out "
+                 "which data is in use, and move the rest out of this directory"));
     }
     if (files_->Exists(storage::IdentityPath(path)) ||
         !storage::CheckLeftovers(files_, path).ok()) {

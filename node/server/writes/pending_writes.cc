@@ -35,6 +35,7 @@ bool NeedsWholeCommand(const kv::Result& result) {
           [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return false; },
           [](const kv::Fated&) { return false; }, [](const kv::OpeningVoid&) { return false; },
           [](const kv::WriterClosed&) { return true; },
+          [](const kv::IndexMismatch&) { return true; },
           [](const kv::OutcomeForgotten&) { return false; },
           [](const kv::ReadsForgotten&) { return false; },
           [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },
@@ -46,6 +47,12 @@ bool NeedsWholeCommand(const kv::Result& result) {
 std::optional<kv::TooLarge> BeyondByItself(const NodeView& node, const kv::Operation& operation) {
   if (node.state().history().empty()) return std::nullopt;
   return kv::BeyondByItself(operation, node.state().limits());
+}
+
+// Whether this node knows that the cluster does not take `operation` yet.
+bool IsAboveLevel(const NodeView& node, const kv::Operation& operation) {
+  return node.log().configuration() != nullptr &&
+         !node.raft().Allows(raft::Level(kv::LevelOf(operation)));
 }
 
 // Whether the state no longer knows what became of the write with this id of a client. It knows
@@ -84,6 +91,10 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
   if (const auto beyond = BeyondByItself(node_, request.operation)) {
     return clients_.Reply(std::move(from),
                           OfThisTry(TooLarge(ErrorCode::kMalformed, *beyond), has_clients_id));
+  }
+  if (IsAboveLevel(node_, request.operation) && !(has_clients_id && MayBeInALog(*request.once))) {
+    return clients_.Reply(std::move(from),
+                          OfThisTry(NotAppended(node_, Obstacle::kLevel), has_clients_id));
   }
   if (has_clients_id && HasManyOpen(*request.once)) {
     return clients_.Reply(std::move(from),
@@ -181,6 +192,13 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   if (node_.leads()) return ProposeOwn(write);
   const raft::NodeId leader = node_.leader();
   if (leader.empty()) return;
+  // A leader of an older release could not read it, and would close the connection.
+  if (!log_.MayForward(write->payload)) {
+    const bool refuses =
+        node_.log().configuration() != nullptr && MayRefuse(*write, Obstacle::kLevel);
+    return refuses ? Refuse(write, Obstacle::kLevel)
+                   : pending_.ScheduleRetry(write, node_.NextRetry());
+  }
   const size_t size = write->payload.size();
   if (write->bytes_in_window == 0 && !window_.Admit(write->number, size)) {
     write->has_waited = true;

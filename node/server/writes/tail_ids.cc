@@ -28,7 +28,7 @@ void TailIds::Refresh(const NodeView& node) {
   raft::Index at = std::max(seen_.index, node.applied()).Next();
   for (; at <= log.last_index(); at = at.Next()) {
     const auto* command = std::get_if<raft::Payload>(&log.At(at)->body);
-    if (command == nullptr || kv::OpensWriter(*command)) continue;
+    if (command == nullptr || kv::IdOf(*command).writer == 0) continue;
     ids_.emplace_back(at, Id(kv::HasClientsId(*command), kv::IdOf(*command).name()));
     sorted_.insert(ids_.back().second);
   }

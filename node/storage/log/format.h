@@ -12,7 +12,19 @@
 namespace tidemark::storage {
 
 // Of identity, log and snapshots. A change to any of them gets the next number.
-inline constexpr uint32_t kFormatVersion = 8;
+inline constexpr uint32_t kFormatVersion = 9;
+// The oldest that is read as it is. A file that needs nothing newer is written with this number,
+// because an older release may have to read it until the cluster's level rises.
+inline constexpr uint32_t kOldestFormat = 8;
+
+constexpr bool ReadsFormat(uint32_t version) {
+  return version >= kOldestFormat && version <= kFormatVersion;
+}
+
+// The format of a snapshot with this configuration.
+inline uint32_t FormatOf(const raft::Configuration& configuration) {
+  return configuration.level <= raft::kFirstLevel ? kOldestFormat : kFormatVersion;
+}
 
 // The format that `node upgrade` converts (node/upgrade). It writes a node's new directory under
 // its name with the first suffix, and then gives the old one the second.
@@ -23,7 +35,8 @@ inline constexpr std::string_view kUpgradedSuffix = ".format2";
 // FailedPrecondition for a file of format `version`. The message does not name the file.
 inline absl::Status OtherFormat(uint32_t version) {
   return absl::FailedPreconditionError(
-      Concat("it has format ", version, ", and this program reads format ", kFormatVersion, ". ",
+      Concat("it has format ", version, ", and this program reads formats ", kOldestFormat, " to ",
+             kFormatVersion, ". ",
              version == kUpgradableFormat
                  ? "Stop all nodes of its cluster, and convert their directories with `node "
                    "upgrade DIR`, where DIR is the value of --data-dir"

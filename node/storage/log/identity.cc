@@ -51,7 +51,7 @@ absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
   if (GetInteger<uint64_t>(bytes, body.size()) != Checksum(body)) {
     return absl::DataLossError("it does not match its checksum");
   }
-  if (const auto version = GetInteger<uint32_t>(body, kVersionAt); version != kFormatVersion) {
+  if (const auto version = GetInteger<uint32_t>(body, kVersionAt); !ReadsFormat(version)) {
     return OtherFormat(version);
   }
   Identity identity;
@@ -94,7 +94,7 @@ std::string IdentityPath(const std::string& node_dir) { return node_dir + "/iden
 
 std::string EncodeIdentity(const Identity& identity) {
   std::string bytes(kMagic);
-  AppendInteger(kFormatVersion, &bytes);
+  AppendInteger(kOldestFormat, &bytes);
   AppendInteger(static_cast<uint32_t>(identity.node_ids.size()), &bytes);
   AppendInteger(identity.owner.incarnation.value(), &bytes);
   AppendInteger(identity.cluster.value(), &bytes);

@@ -47,7 +47,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   TM_ASSERT(CheckBounds(header).ok());
   std::string bytes(kSegmentHeaderBytes, '\0');
   kMagic.copy(bytes.data(), kMagic.size());
-  PutInteger(kFormatVersion, &bytes[kVersionAt]);
+  PutInteger(kOldestFormat, &bytes[kVersionAt]);
   PutInteger(header.number, &bytes[kNumberAt]);
   PutInteger(header.start, &bytes[kStartAt]);
   PutInteger(header.size, &bytes[kSizeAt]);
@@ -69,7 +69,7 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (GetInteger<uint64_t>(bytes, kChecksumAt) != Checksum(bytes)) {
     return absl::DataLossError("its header does not match its checksum");
   }
-  if (const auto version = GetInteger<uint32_t>(bytes, kVersionAt); version != kFormatVersion) {
+  if (const auto version = GetInteger<uint32_t>(bytes, kVersionAt); !ReadsFormat(version)) {
     return OtherFormat(version);
   }
   const SegmentHeader header = ReadDamagedHeader(bytes);

@@ -63,7 +63,7 @@ std::string EncodeSnapshotHeader(const raft::Snapshot& snapshot) {
   TM_ASSERT(snapshot.last_included.index && snapshot.last_included.term);
   TM_ASSERT(!snapshot.configuration.members.empty());
   std::string header(kMagic);
-  AppendInteger(kFormatVersion, &header);
+  AppendInteger(FormatOf(snapshot.configuration), &header);
   header.append(kContentsAt - kContentsBytesAt, '\0');
   wire::AppendRecord(ToEntry(snapshot), &header);
   const size_t contents_bytes = header.size() - kContentsAt;
@@ -92,7 +92,7 @@ absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header) {
     return absl::DataLossError("its header does not match its checksum");
   }
   const auto version = GetInteger<uint32_t>(header, kVersionAt);
-  if (version != kFormatVersion) return OtherFormat(version);
+  if (!ReadsFormat(version)) return OtherFormat(version);
   return DecodeContents(checked.substr(kContentsAt));
 }
 

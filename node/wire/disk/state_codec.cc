@@ -31,6 +31,7 @@ class PartWriter : public ByteFieldWriter<std::string> {
     if (number) out()->U64(*number);
   }
   void View(std::string_view /*name*/, std::string_view text) { out()->String(text); }
+  static bool GoesOn(bool needed) { return needed; }
 };
 
 class PartReader : public ByteFieldReader {
@@ -47,6 +48,7 @@ class PartReader : public ByteFieldReader {
     if (in()->Bool(name)) number = in()->U64(name);
   }
   void View(std::string_view name, std::string_view& text) { text = in()->View(name); }
+  bool GoesOn(bool /*needed*/) { return in()->left() >= sizeof(uint64_t); }
 };
 
 void SetLength(size_t at, size_t length, std::string* out) {

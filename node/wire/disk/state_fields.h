@@ -29,8 +29,17 @@ void Describe(Visitor& visit, Given<Visitor, TermRun> run) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Versions> versions) {
+  auto& [from, clock_ms] = versions;
+  visit.Count("from", from, 0, kAnyNumber);
+  visit.Count("clock_ms", clock_ms, 0, kAnyNumber);
+}
+
+// What is added here may be present only from level 2 on, since older releases read the others.
+template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
-  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash] = head;
+  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash,
+         versions] = head;
   visit.Count("last_applied", last_applied, 0, kAnyNumber);
   visit.IdentityOrNull("cluster", cluster);
   visit.Object("limits", limits);
@@ -40,6 +49,7 @@ void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
   visit.Count("outcomes", outcomes, 0, kAnyNumber);
   visit.Count("keys", keys, 0, kAnyNumber);
   visit.Bits("hash", hash);
+  DescribeAdded(visit, "versions", versions, AsObject{});
 }
 
 template <typename Visitor>
@@ -64,9 +74,16 @@ void Describe(Visitor& visit, Given<Visitor, OutcomePart> part) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, KeyPart> part) {
-  auto& [key, value] = part;
+  auto& [key, value, version] = part;
+  auto& [mod_index, ttl_ms, deadline_ms] = version;
   visit.View("key", key);
   visit.View("value", value);
+  // There are millions of keys, so the length of the part says which of these it has.
+  if (!visit.GoesOn(version != KeyVersion())) return;
+  visit.Count("mod_index", mod_index, 1, kAnyNumber);
+  if (!visit.GoesOn(version.expires())) return;
+  visit.Count("ttl_ms", ttl_ms, 0, kAnyNumber);
+  visit.Count("deadline_ms", deadline_ms, ttl_ms == 0 ? 1 : 0, kAnyNumber);
 }
 
 }  // namespace tidemark::kv

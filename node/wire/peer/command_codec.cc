@@ -62,9 +62,9 @@ raft::Payload DecodeCommand(const Checked& command) {
   CommandReader fields(command);
   Describe(fields, decoded.id);
   DescribeAlternative(fields, "op", decoded.operation, kv::kOperations);
-  const bool opens = std::holds_alternative<kv::OpenWriter>(decoded.operation);
-  if (opens != (decoded.id.writer == 0)) {
-    command.Field("writer").Refuse(opens ? "0" : "the writer's index");
+  const bool has_no_writer = kv::HasNoWriter(decoded.operation);
+  if (has_no_writer != (decoded.id.writer == 0)) {
+    command.Field("writer").Refuse(has_no_writer ? "0" : "the writer's index");
   }
   DecodeClaims(command, &decoded);
   return command.ok() ? kv::Encode(decoded) : raft::Payload();

@@ -1,0 +1,99 @@
+// The items of a state in the order of their keys (protocol/key_order.h), for scans. Only creations
+// and deletions search it. An item that is moved says so through its handle, in O(1).
+#ifndef TIDEMARK_NODE_KV_ORDERED_KEYS_H_
+#define TIDEMARK_NODE_KV_ORDERED_KEYS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/types/span.h"
+#include "node/kv/item.h"
+#include "protocol/query.h"
+
+namespace tidemark::kv {
+
+// KeyLess, made strict for texts that are not canonical, which only a faulty peer sends.
+bool KeyBefore(std::string_view a, std::string_view b);
+
+class OrderedKeys {
+ public:
+  OrderedKeys() = default;
+  OrderedKeys(const OrderedKeys&) = delete;
+  OrderedKeys& operator=(const OrderedKeys&) = delete;
+
+  // Gives `item` a handle. REQUIRES: its key is not here.
+  void Add(Item* item);
+  // `item` takes the place of `former`, which has the same key.
+  void Move(const Item& former, Item* item);
+  void Remove(const Item& item);
+
+  // Between these calls only Add is allowed, and its items are sorted at the end, which is several
+  // times as fast. REQUIRES: nothing was added before.
+  void BeginLoad() { loading_ = true; }
+  void EndLoad();
+
+  // The first `most` items that `scan` selects, in its direction.
+  std::vector<const Item*> Select(const Scan& scan, size_t most) const;
+  struct Counted {
+    size_t count = 0;
+    const Item* stopped_at = nullptr;  // the last one that was counted, if more follow
+  };
+  // Counts those items without reading them.
+  Counted Count(const Scan& scan, size_t most) const;
+
+ private:
+  // The first bytes of a key decide most comparisons, which then need not read its item.
+  struct Entry {
+    uint64_t high = 0;  // zero: these bytes say nothing about this key
+    uint32_t low = 0;
+    uint32_t handle = 0;
+  };
+  struct Sought {
+    Entry bytes;
+    std::string_view key;
+  };
+  struct BehindPrefix {
+    std::string_view prefix;
+  };
+  struct Less {
+    using is_transparent = void;
+    bool operator()(const Entry& a, const Entry& b) const;
+    bool operator()(const Entry& a, const Sought& b) const;
+    bool operator()(const Sought& a, const Entry& b) const;
+    bool operator()(const Entry& a, const BehindPrefix& b) const;
+    bool operator()(const BehindPrefix& a, const Entry& b) const { return !(*this)(b, a); }
+    const OrderedKeys* keys;
+  };
+  using Tree = absl::btree_set<Entry, Less>;
+
+  union Cell {
+    const Item* item;
+    uint32_t next_free;
+  };
+  static constexpr uint32_t kNoHandle = UINT32_MAX;
+
+  // Has the bytes by which `key` is sorted, from byte `from` on.
+  static Entry EntryOf(std::string_view key, uint32_t handle, size_t from = 0);
+  static Sought Seek(std::string_view key) { return {EntryOf(key, 0), key}; }
+  const Item* ItemOf(const Entry& entry) const { return cells_[entry.handle].item; }
+  // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
+  void Sort(absl::Span<Entry> entries, size_t from) const;
+  std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const Scan& scan) const;
+  // Calls `visit` with at most `most` entries. Returns whether more follow.
+  template <typename Visit>
+  bool Walk(const Scan& scan, size_t most, const Visit& visit) const;
+
+  std::deque<Cell> cells_;  // by handle
+  uint32_t free_ = kNoHandle;
+  Tree tree_{Less{this}};
+  bool loading_ = false;
+};
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_NODE_KV_ORDERED_KEYS_H_

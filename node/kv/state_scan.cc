@@ -1,0 +1,55 @@
+// Makes a page of a scan. Its size bounds the time that this takes.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "node/kv/ordered_keys.h"
+#include "node/kv/state_machine.h"
+
+namespace tidemark::kv {
+namespace {
+
+// Counting so many keys takes about two milliseconds.
+constexpr size_t kMostCounted = 250'000;
+
+// What the JSON of a reply adds to an item's texts, at most.
+constexpr uint64_t kAroundItem = 24;
+constexpr uint64_t kAroundMeta = 80;
+
+// Items lie all over the memory, so they are fetched this far ahead.
+constexpr size_t kItemsAhead = 8;
+
+}  // namespace
+
+Page StateMachine::Scan(const kv::Scan& scan) const {
+  TM_ASSERT(base_ == nullptr && scan.limit > 0);
+  Page page;
+  if (scan.count_only) {
+    const OrderedKeys::Counted counted = data_.ordered().Count(scan, kMostCounted);
+    page.count = counted.count;
+    if (counted.stopped_at != nullptr) page.next = counted.stopped_at->key();
+    return page;
+  }
+  const uint64_t around = kAroundItem + (scan.meta ? kAroundMeta : 0);
+  const size_t most = std::min({scan.limit, kMostPageLimit, limits_.answer / around + 1});
+  // One more tells whether this is the last page.
+  const std::vector<const Item*> items = data_.ordered().Select(scan, most + 1);
+  uint64_t bytes = 0;
+  for (; page.count < std::min(most, items.size()); ++page.count) {
+    __builtin_prefetch(items[std::min(page.count + kItemsAhead, items.size() - 1)]);
+    const Item& item = *items[page.count];
+    bytes += around + item.key().size() + (scan.keys_only ? 0 : item.text().size());
+    if (bytes > limits_.answer && page.count > 0) break;
+  }
+  page.items.reserve(page.count);
+  for (size_t i = 0; i < page.count; ++i) {
+    const Item& item = *items[i];
+    page.items.push_back({std::string(item.key()), std::string(scan.keys_only ? "" : item.text()),
+                          scan.meta ? MetaOf(item) : std::nullopt});
+  }
+  if (page.count < items.size()) page.next = page.items.back().key;
+  return page;
+}
+
+}  // namespace tidemark::kv

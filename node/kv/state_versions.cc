@@ -1,0 +1,144 @@
+// What a state has from level 2 on: the versions of keys, conditions on them, and expiry
+// (docs/consensus.md, versions and expiry).
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <string>
+
+#include "common/base/assert.h"
+#include "node/kv/state_machine.h"
+
+namespace tidemark::kv {
+namespace {
+
+// The most that one tick fixes, and the most that it deletes; but at least one key each. These
+// numbers decide what the state is, so other ones need a new level.
+constexpr size_t kKeysPerTick = 1'000;
+constexpr uint64_t kBytesPerTick = uint64_t{4} << 20;
+// What a change takes in an answer beside its key. The changes of one entry are never split.
+constexpr uint64_t kAroundChange = 160;
+
+// A key takes about as long as an entry of this size.
+constexpr uint64_t kWorkOfKey = 256;
+
+class TickBudget {
+ public:
+  // Returns whether there is room for `item`, and takes it.
+  bool Takes(const Item& item) {
+    const uint64_t bytes = bytes_ + item.key().size() + item.text().size();
+    if (keys_ > 0 && (keys_ == kKeysPerTick || bytes > kBytesPerTick)) return false;
+    ++keys_;
+    bytes_ = bytes;
+    return true;
+  }
+  uint64_t work() const { return keys_ * kWorkOfKey + bytes_; }
+
+ private:
+  size_t keys_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+// The index that a condition of a transaction names; nullopt if a faulty peer has sent no number.
+std::optional<LogIndex> IndexIn(const std::string& text) {
+  LogIndex index = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), index);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return index;
+}
+
+}  // namespace
+
+// The keys that exist keep the mod_index 0 in their items, which stands for this entry. So raising
+// the level takes no time, and it does not matter which replica has loaded them from a snapshot.
+void StateMachine::ReachLevel(uint32_t level) {
+  CheckBase();
+  TM_ASSERT(last_applied_ > 0);
+  if (level >= kLevelOfVersions && !versions_) versions_ = Versions{.from = last_applied_};
+}
+
+std::optional<KeyMeta> StateMachine::MetaOf(std::string_view key) const {
+  CheckBase();
+  const Item* item = data_.ItemOf(key);
+  return item == nullptr ? std::nullopt : MetaOf(*item);
+}
+
+std::optional<KeyMeta> StateMachine::MetaOf(const Item& item) const {
+  if (!versions_) return std::nullopt;
+  const KeyVersion version = item.version();
+  const LogIndex mod_index = std::max(version.mod_index, versions_->from);
+  KeyMeta meta{mod_index, history_.StampAt(mod_index), std::nullopt};
+  if (version.ttl_ms != 0) meta.ttl_ms = version.ttl_ms;
+  // A key lives until the entry that deletes it, so something always remains.
+  if (version.deadline_ms != 0) {
+    meta.ttl_ms = std::max(version.deadline_ms, clock_ms() + 1) - clock_ms();
+  }
+  return meta;
+}
+
+std::optional<IndexMismatch> StateMachine::Violated(std::string_view key,
+                                                    const Condition& condition) const {
+  const KeyMeta meta = MetaOf(key).value_or(KeyMeta());
+  const bool holds = condition.index.value_or(meta.mod_index) == meta.mod_index &&
+                     condition.stamp.value_or(meta.mod_stamp) == meta.mod_stamp &&
+                     (!condition.exists || meta.mod_index != 0);
+  if (holds) return std::nullopt;
+  return IndexMismatch{meta.mod_index, 0};
+}
+
+std::optional<IndexMismatch> StateMachine::Violated(const Txn& txn) const {
+  for (uint32_t at = 0; at < txn.ops.size(); ++at) {
+    const TxnOp& op = txn.ops[at];
+    if (op.kind != TxnOp::Kind::kIfIndex) continue;
+    const LogIndex present = MetaOf(op.key).value_or(KeyMeta()).mod_index;
+    if (IndexIn(op.value) != present) return IndexMismatch{present, at};
+  }
+  return std::nullopt;
+}
+
+// The clock comes first. What it has to catch up on has passed before the new keys were written.
+Result StateMachine::Execute(const Tick& tick) {
+  if (!versions_) return Done{};
+  versions_->clock_ms = std::min(clock_ms() + std::min(tick.elapsed_ms, kMostTtlMs), kMostClockMs);
+  tick_work_ = FixDeadlines();
+  tick_work_ += DeleteDueKeys();
+  return Done{};
+}
+
+uint64_t StateMachine::FixDeadlines() {
+  TickBudget budget;
+  while (const Item* item = data_.FirstIn(ExpiryQueue::kNew)) {
+    if (!budget.Takes(*item)) break;
+    data_.FixDeadline(*item, clock_ms() + item->version().ttl_ms);
+  }
+  return budget.work();
+}
+
+// The clock counts whole milliseconds, and may have been nearly one behind when the deadline was
+// fixed. So it must have passed the deadline, and not only reached it.
+uint64_t StateMachine::DeleteDueKeys() {
+  TickBudget budget;
+  uint64_t answer_bytes = 0;
+  while (const Item* item = data_.FirstIn(ExpiryQueue::kFixed)) {
+    if (item->version().deadline_ms >= clock_ms()) break;
+    const bool is_first = answer_bytes == 0;
+    answer_bytes += item->key().size() + kAroundChange;
+    if ((!is_first && answer_bytes > limits_.answer) || !budget.Takes(*item)) break;
+    const std::string key(item->key());
+    data_.Erase(key);
+    NoteChange(key, Change::Kind::kExpire);
+  }
+  return budget.work();
+}
+
+LogIndex StateMachine::first_without_deadline() const {
+  const Item* item = data_.FirstIn(ExpiryQueue::kNew);
+  return item == nullptr ? 0 : item->version().mod_index;
+}
+
+std::optional<uint64_t> StateMachine::ms_until_due() const {
+  const Item* item = data_.FirstIn(ExpiryQueue::kFixed);
+  if (item == nullptr) return std::nullopt;
+  return std::max(item->version().deadline_ms + 1, clock_ms()) - clock_ms();
+}
+
+}  // namespace tidemark::kv

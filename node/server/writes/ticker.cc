@@ -1,0 +1,69 @@
+#include "node/server/writes/ticker.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "node/kv/command_bytes.h"
+
+namespace tidemark::server {
+namespace {
+
+// Each tick costs every node a sync. A key is late by up to twice the first of these.
+constexpr Duration kLeastTickGap = Duration::Millis(20);
+// What has passed since the last tick is lost with the leader.
+constexpr uint64_t kMostTickGapMs = 1'000;
+// While ticks leave work undone, they come faster, and do not wait for each other.
+constexpr Duration kHurriedTickGap = Duration::Millis(1);
+constexpr size_t kMostHurriedTicks = 16;
+
+}  // namespace
+
+bool Ticker::Advance() {
+  deadline_ = Time::Never();
+  if (!node_.leads() || node_.state().expiring() == 0 || !node_.raft().term_has_begun()) {
+    return false;
+  }
+  while (!unapplied_.empty() && unapplied_.front() <= node_.applied()) {
+    last_applied_ = unapplied_.front();
+    unapplied_.erase(unapplied_.begin());
+  }
+  deadline_ = term_ == node_.raft().term() ? NextTick() : node_.now();
+  if (deadline_ > node_.now()) return false;
+  const bool appended = Append();
+  // If the log has no room, the next tick carries this one's time too.
+  deadline_ = appended ? NextTick() : node_.now() + kLeastTickGap;
+  return appended;
+}
+
+Time Ticker::NextTick() const {
+  const kv::LogIndex unfixed = node_.state().first_without_deadline();
+  const std::optional<uint64_t> until_due = node_.state().ms_until_due();
+  const bool work_is_left = until_due == 0 || (unfixed != 0 && unfixed < last_applied_.value());
+  if (work_is_left && unapplied_.size() < kMostHurriedTicks) return appended_at_ + kHurriedTickGap;
+  // So a leader that is cut off does not fill its log, and the state's clock is that of
+  // counted_to_.
+  if (!unapplied_.empty()) return Time::Never();
+  const uint64_t wait_ms = unfixed != 0 ? 0 : std::min(until_due.value_or(0), kMostTickGapMs);
+  return std::max(counted_to_ + Duration::Millis(static_cast<int64_t>(wait_ms)),
+                  appended_at_ + kLeastTickGap);
+}
+
+// A term's first tick carries nothing: other leaders may have counted the time before it.
+bool Ticker::Append() {
+  const bool is_first = term_ != node_.raft().term();
+  const Time from = is_first ? node_.now() : counted_to_;
+  const int64_t elapsed_ms = (node_.now() - from).ToMillis();
+  const kv::Tick tick{std::min(static_cast<uint64_t>(elapsed_ms), kv::kMostTtlMs)};
+  raft::Payload command = kv::Encode({.operation = tick});
+  if (!log_.CanAppend(command)) return false;
+  if (is_first) unapplied_.clear();
+  unapplied_.push_back(log_.Propose(std::move(command)).index);
+  term_ = node_.raft().term();
+  appended_at_ = node_.now();
+  counted_to_ = from + Duration::Millis(elapsed_ms);
+  return true;
+}
+
+}  // namespace tidemark::server
