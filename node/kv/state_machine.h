@@ -61,6 +61,9 @@ class StateMachine {
   void ConfigureMembers(LogIndex index, std::vector<WantedMember> members, bool founds);
   // That configuration has this level. A lower one than level() changes nothing.
   void ReachLevel(uint32_t level);
+  // This state is a backup's, which ends at `last`, and a new cluster is to go on from it. Makes
+  // its cluster a parent, and forgets all writers.
+  void BecomeParent(LogIndex last);
 
   // The value of `key` (canonical text), or nullopt if the key is missing. Valid until the next
   // call of a non-const function.

@@ -29,6 +29,13 @@ void Describe(Visitor& visit, Given<Visitor, TermRun> run) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Parent> parent) {
+  auto& [cluster, last] = parent;
+  visit.Identity("cluster", cluster);
+  visit.Count("last", last, 1);
+}
+
+template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Versions> versions) {
   auto& [from, clock_ms] = versions;
   visit.Count("from", from, 0, kAnyNumber);
@@ -38,8 +45,8 @@ void Describe(Visitor& visit, Given<Visitor, Versions> versions) {
 // What is added here may be present only from level 2 on, since older releases read the others.
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
-  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash,
-         versions] = head;
+  auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash, versions,
+         parents] = head;
   visit.Count("last_applied", last_applied, 0, kAnyNumber);
   visit.IdentityOrNull("cluster", cluster);
   visit.Object("limits", limits);
@@ -50,6 +57,7 @@ void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
   visit.Count("keys", keys, 0, kAnyNumber);
   visit.Bits("hash", hash);
   DescribeAdded(visit, "versions", versions, AsObject{});
+  if (visit.Has("parents", !parents.empty())) visit.List("parents", parents, 1, SIZE_MAX);
 }
 
 template <typename Visitor>
