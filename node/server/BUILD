@@ -63,6 +63,7 @@ bundled_library(
         "writes/own_writer.cc",
         "writes/pending_writes.cc",
         "writes/tail_ids.cc",
+        "writes/ticker.cc",
     ],
     hdrs = [
         "apply.h",
@@ -101,6 +102,7 @@ bundled_library(
         "writes/own_writer.h",
         "writes/pending_writes.h",
         "writes/tail_ids.h",
+        "writes/ticker.h",
     ],
     deps = [
         ":interface",
