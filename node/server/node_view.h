@@ -13,7 +13,7 @@
 namespace tidemark::server {
 
 // From this level on, keys have versions, and nodes know scans, changes and bounds.
-inline constexpr raft::Level kQueryLevel(2);
+inline constexpr raft::Level kQueryLevel(kv::kLevelOfVersions);
 
 class NodeView {
  public:

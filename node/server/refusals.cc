@@ -281,6 +281,18 @@ Error TooManyWatchers(const NodeView& node) {
           .retry_after_ms = 1000};
 }
 
+Error LevelTooLow(const NodeView& node) {
+  return {
+      .code = ErrorCode::kUnavailable,
+      .text = Concat(node.self(),
+                     " does not take this yet: scan, changes, meta, max_staleness_ms and "
+                     "if_behind need a cluster of level 2, in which all members run a release "
+                     "that knows them; nothing was done. Update the older members, and try again"),
+      .reason = Reason::kLevelTooLow,
+      .leader = node.leader(),
+      .retry_after_ms = 1000};
+}
+
 Error Stale(const NodeView& node, Duration bound) {
   const raft::NodeId& leader = node.leader();
   std::string why = Concat("it has not caught up with the leader, ", leader, ", in time");

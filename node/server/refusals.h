@@ -47,6 +47,8 @@ Error TooManyWaiting(const NodeView& node, raft::Index need, std::optional<Durat
 
 // The same for a request for changes.
 Error TooManyWatchers(const NodeView& node);
+// The read asks for something that the cluster does not know yet (docs/consensus.md, levels).
+Error LevelTooLow(const NodeView& node);
 // The node cannot show that it has all writes that were acknowledged `bound` ago.
 Error Stale(const NodeView& node, Duration bound);
 // The node has not applied `need`, and the read may neither wait any longer nor be redirected.
