@@ -206,8 +206,6 @@ size_t State::Transact(const Txn& txn) {
       case TxnOp::Kind::kWrite:
         keys_[op.key] = op.value;
         break;
-      case TxnOp::Kind::kIfIndex:  // no record of that format has one
-        break;
       case TxnOp::Kind::kAppend:
         AppendTo(&keys_[op.key], op.value);
         break;
