@@ -129,6 +129,13 @@ class Nodes {
     return answer_;
   }
 
+  // Gives n1 a request that waits. This is not measured.
+  void Leave(std::string_view line) {
+    measured_ = nodes_.size();
+    Step(0, std::get<ClientRequest>(wire::Decode(line, /*truncated=*/false, {}).message));
+  }
+  size_t watches() const { return nodes_[0]->open_requests().watches; }
+
   // Everybody hears of what is committed.
   void Rest() {
     for (int i = 0; i < 100; ++i) {
@@ -186,6 +193,7 @@ struct Operation {
   size_t nodes = 1;
   size_t at = 0;  // which of them is asked
   std::string_view body;
+  size_t watches = 0;  // so many requests wait for changes of similar keys and prefixes
 };
 
 constexpr std::string_view kWrite =
@@ -195,6 +203,7 @@ constexpr Operation kOperations[] = {
      R"("type":"ryw_read","key":"some key","last_write_index":4,"prefer_follower":true)"},
     {"read", "a leader that is alone", 1, 0, R"("type":"read","key":"some key")"},
     {"write", "a leader that is alone", 1, 0, kWrite},
+    {"watched_write", "the same, and 10,000 wait", 1, 0, kWrite, 10'000},
     {"replicated_write", "the leader of three", 3, 0, kWrite},
 };
 
@@ -223,11 +232,16 @@ void Measure(const Operation& operation, bool counts_instructions) {
   Cost warm_up;
   for (int i = 0; i < 10; ++i) nodes.Ask(0, Line(kWrite), &warm_up);
   nodes.Rest();
+  for (size_t i = 0; i < operation.watches; ++i) {
+    nodes.Leave(Line(Concat(R"("type":"changes","max_wait_ms":60000,")", i % 2 ? "key" : "prefix",
+                            R"(":")", std::string_view("some key").substr(0, i % 9), i, "\"")));
+  }
   const std::string line = Line(operation.body);
   const std::string answer = nodes.Ask(operation.at, line, &warm_up);
   TM_ASSERT(answer.find("_ok") != std::string::npos);
   Cost cost;
   for (int i = 0; i < kCount; ++i) nodes.Ask(operation.at, line, &cost);
+  TM_ASSERT(nodes.watches() == operation.watches);
   const auto of_one = [](auto sum) { return static_cast<double>(sum) / kCount; };
   std::printf("%-17s %-29s %7.2f %7.2f %8.0f %8.0f\n", std::string(operation.name).c_str(),
               std::string(operation.what).c_str(), of_one(cost.step_allocations),

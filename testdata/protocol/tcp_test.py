@@ -75,6 +75,15 @@ class Connection(unittest.TestCase):
         self.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([json.loads(line)["body"]["type"] for line in self.lines], ["echo_ok"] * 3)
 
+    def test_waiting_for_changes_holds_up_neither_the_connection_nor_a_stop(self):
+        self.serve()
+        since = self.ask(type="scan")["since"]
+        watch = {"type": "changes", "msg_id": 2, "key": "x", "since": since, "max_wait_ms": 60000}
+        self.socket.sendall((json.dumps(watch) + "\n").encode() * 2000)
+        self.assertEqual(self.ask(type="write", key="y", value=1)["type"], "write_ok")
+        self.cluster.processes["n1"].send_signal(signal.SIGTERM)
+        self.assertEqual([json.loads(line)["changes"] for line in self.lines], [[]] * 2000)
+
     def test_too_little_access_has_a_reason(self):
         self.serve("read")
         self.assert_denied(self.ask(type="status"))

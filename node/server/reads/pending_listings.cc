@@ -14,6 +14,8 @@ constexpr Duration kLongestWaitForChanges = Duration::Millis(60'000);
 // node renewing its freshness, and tells the watcher of a node that is cut off.
 constexpr Duration kSoonestCheck = Duration::Millis(500);
 constexpr Duration kLatestCheck = Duration::Millis(4'000);
+// In bytes of the AnswerBudget. One write may wake thousands that go on to wait for a read index.
+constexpr size_t kWorkPerWoken = 256;
 
 }  // namespace
 
@@ -90,6 +92,7 @@ bool PendingRywReads::MayWatch(const Read& read) const {
 
 void PendingRywReads::DecideWoken() {
   while (watchers_.HasWoken() && !clients_.said_enough()) {
+    clients_.Spend(kWorkPerWoken);
     Watcher woken = watchers_.TakeWoken();
     Add(std::move(woken.from), std::move(woken.request), woken.token, std::move(woken.listing));
   }

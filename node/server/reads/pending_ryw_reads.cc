@@ -66,7 +66,8 @@ void PendingRywReads::Bound(Read* read) {
   read->fresh_as_of = freshness_.Demanded(*bound);
   if (read->request.prefer_follower || node_.leads()) freshness_.Expect(*bound);
   const std::optional<Duration>& max_wait = read->request.max_wait;
-  if (*bound == Duration() && !max_wait) return;
+  if (*bound == Duration() && !max_wait && read->request.bounds.if_behind != IfBehind::kFail)
+    return;
   read->patient_until = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
 }
 

@@ -171,6 +171,9 @@ TEST_F(Staleness, IfBehindChooses) {
 
 TEST_F(Staleness, FailWaitsForTheLeadersWord) {
   EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000, IfBehind::kFail)))), "0");
+  StarveN2();
+  cluster_.Write("n1", "x", "1");
+  ExpectUnavailable(cluster_.Ask("n2", GetWith(Within(0, IfBehind::kFail)), 500), Reason::kStale);
 }
 
 TEST_F(Staleness, AFollowerThatCannotCatchUpRedirects) {

@@ -34,12 +34,15 @@ std::string LineOf(const server::PeerMessage& message, uint8_t version) {
   return Concat(absl::BytesToHexString(frame), " ", JsonOf(message));
 }
 
-std::string LineOfKind(const PeerKind& kind, uint8_t version) {
+// Returns the line of a random message whose JSON contains `text`.
+std::string LineWith(std::string_view text, uint8_t version) {
   Random random(1);
-  for (;;) {
+  for (int i = 0; i < 100'000; ++i) {
     const server::PeerMessage message = RandomPeerMessage(&random);
-    if (WordOfBody(message.body).number == kind.word.number) return LineOf(message, version);
+    const bool fits = FirstVersionOf(message.body) <= version;
+    if (fits && JsonOf(message).find(text) != std::string::npos) return LineOf(message, version);
   }
+  return "none was drawn";
 }
 
 std::string BytesOf(std::string_view hex) {
@@ -76,8 +79,33 @@ TEST_P(RecordedFrames, MeanWhatTheyMeant) {
     if (FirstVersionOf(body) > version()) continue;
     EXPECT_TRUE(kinds.count(kind.word.number) != 0)
         << path() << " has no " << kind.word.name << ". This is one:\n"
-        << LineOfKind(kind, version());
+        << LineWith(Concat("\"type\": \"", kind.word.name, "\""), version());
   }
+}
+
+TEST(RecordedFramesOfVersion3, HaveWhatCameWithLevel2) {
+  std::ifstream lines("testdata/frames/version_3.txt");
+  std::string all;
+  std::getline(lines, all, '\0');
+  for (const char* const text :
+       {R"("scan": {"prefix")", R"("scan": {"start")", R"("changes": {"key")",
+        R"("changes": {"changes": [{)", R"("page": {"items": [{)", "compacted", "max_staleness_us",
+        "mod_stamp", "elapsed_ms", "if_stamp", "index_mismatch"}) {
+    EXPECT_NE(all.find(text), std::string::npos) << "This is one:\n" << LineWith(text, 3);
+  }
+}
+
+// An older leader would ignore them, and answer another question.
+TEST(RecordedFramesOfVersion3, AreNeededForTheFieldsOfLevel2) {
+  using server::ForwardRead;
+  EXPECT_EQ(FirstVersionOf(server::Question{1, 1, ForwardRead{"1"}}), 1);
+  for (const ForwardRead& read :
+       {ForwardRead{.key = "1", .meta = true}, ForwardRead{.key = "1", .max_staleness = Duration()},
+        ForwardRead{.scan = kv::Scan()}, ForwardRead{.watch = kv::Watch()}}) {
+    EXPECT_EQ(FirstVersionOf(server::Question{1, 1, read}), 3);
+  }
+  EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{"1"}}), 1);
+  EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{.page = kv::Page()}}), 3);
 }
 
 INSTANTIATE_TEST_SUITE_P(Versions, RecordedFrames,

@@ -1,0 +1,7 @@
+load("//harness:golden.bzl", "golden_suite")
+
+# Scans, changes and bounded staleness (docs/watching.md).
+golden_suite(
+    srcs = glob(["*.jsonl"]),
+    together = True,
+)
