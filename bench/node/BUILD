@@ -29,6 +29,20 @@ cc_binary(
     ],
 )
 
+# bazel run --config=opt //bench/node:store_benchmark
+cc_binary(
+    name = "store_benchmark",
+    testonly = True,
+    srcs = ["store_benchmark.cc"],
+    deps = [
+        "//common/base",
+        "//node/kv",
+        "//node/kv:store",
+        "//protocol",
+        "//third_party:benchmark_main",
+    ],
+)
+
 # What one request costs: the top of the file says how to run it.
 cc_binary(
     name = "server_benchmark",

@@ -42,6 +42,7 @@ std::unique_ptr<kv::StateMachine> FilledMachine() {
   auto machine = std::make_unique<kv::StateMachine>();
   machine->BeginTerm(1, 1, 0xabc);
   machine->Configure(1, 0xc1, Limits());
+  machine->ReachLevel(kv::kLevelOfVersions);
   machine->Apply(2, {{0, 0, 0}, kv::OpenWriter{"n1", 11, 1}});
   for (uint64_t i = 0; i < kKeys; ++i) {
     std::string key = std::to_string(10'000'000'000'000 + i);
@@ -54,6 +55,7 @@ raft::Snapshot Take(kv::StateMachine* machine, SnapshotStore* store) {
   raft::Snapshot snapshot;
   snapshot.last_included = {raft::Term(1), raft::Index(kKeys + 2)};
   snapshot.configuration = {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}};
+  snapshot.configuration.level = raft::kNewestLevel;
   TM_ASSERT(store->Begin(snapshot).ok());
   std::vector<kv::StatePart> parts;
   std::string bytes;

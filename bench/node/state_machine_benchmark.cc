@@ -1,4 +1,6 @@
-// Measures StateMachine::Apply with 100,000 keys.
+// Measures the state machine with 100,000 keys. store_benchmark.cc has scans and expiry.
+#include <malloc.h>
+
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -20,6 +22,7 @@ class Bench {
  public:
   Bench() {
     machine_.Apply(++index_, Command{{}, OpenWriter{"n1", 7, 1}});
+    machine_.ReachLevel(kLevelOfVersions);
     for (uint64_t i = 0; i < kKeys; ++i) {
       Command command{{}, Write{Key(i), "12345678"}};
       Apply(&command, 0);
@@ -62,6 +65,46 @@ void ApplyWrite(benchmark::State& state) {
 }
 // The argument is the number of outcomes that the writer keeps.
 BENCHMARK(ApplyWrite)->Arg(1)->Arg(1000)->Arg(60'000);
+
+// Values of many sizes, so that most writes move their item.
+void ApplyResizingWrite(benchmark::State& state) {
+  Bench bench;
+  std::vector<Command> commands = bench.Writes();
+  size_t next = 0;
+  for (auto _ : state) {
+    Command& command = commands[next++ % commands.size()];
+    std::get<Write>(command.operation).value.assign(next % 3 * 60 + 1, '1');
+    bench.Apply(&command, 1);
+  }
+}
+BENCHMARK(ApplyResizingWrite);
+
+void PointRead(benchmark::State& state) {
+  Bench bench;
+  const std::vector<Command> commands = bench.Writes();
+  size_t next = 0;
+  for (auto _ : state) {
+    const std::string& key = std::get<Write>(commands[next++ % commands.size()].operation).key;
+    benchmark::DoNotOptimize(bench.machine().Get(key)->front());
+  }
+}
+BENCHMARK(PointRead);
+
+// Creates a million more keys in random order, and reports the memory that each takes.
+void CreateKey(benchmark::State& state) {
+  const auto allocated = [] {
+    return static_cast<double>(mallinfo2().uordblks + mallinfo2().hblkhd);
+  };
+  Bench bench;
+  Random random(1);
+  const double before = allocated();
+  for (auto _ : state) {
+    Command command{{}, Write{Bench::Key(random.Next()), std::string(random.Next() % 8 + 1, '1')}};
+    bench.Apply(&command, 1);
+  }
+  state.counters["bytes_per_key"] = {allocated() - before, benchmark::Counter::kAvgIterations};
+}
+BENCHMARK(CreateKey)->Iterations(1'000'000);
 
 void ApplyAppend(benchmark::State& state) {
   Bench bench;

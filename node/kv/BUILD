@@ -192,6 +192,17 @@ cc_library(
 )
 
 cc_library(
+    name = "store",
+    testonly = True,
+    hdrs = ["testing/store.h"],
+    deps = [
+        ":kv",
+        "//common/base",
+        "//protocol",
+    ],
+)
+
+cc_library(
     name = "txn_ops",
     testonly = True,
     hdrs = ["testing/txn_ops.h"],
@@ -219,6 +230,7 @@ bundled_tests(
         ":history",
         ":kv",
         ":outcomes",
+        ":store",
         ":twin",
         ":txn_ops",
         ":writers",

@@ -95,9 +95,10 @@ TEST(CommandBytes, AreRefusedWithFieldAndOffset) {
   for (const auto& [bytes, error] : std::vector<std::pair<std::string, std::string>>{
            {"", "kind at byte 0: it takes 1 bytes, 0 are left"},
            {"\1", "flags at byte 1: it takes 1 bytes, 0 are left"},
-           {Concat("\x9\0"s, kId),
+           {Concat("\xa\0"s, kId),
             "kind at byte 1: expected 1 (write) or 2 (cas) or 3 (delete) or 4 (txn) or "
-            "5 (open_writer) or 6 (open_client) or 7 (fate) or 8 (change_member), got 9"},
+            "5 (open_writer) or 6 (open_client) or 7 (fate) or 8 (change_member) or 9 (tick), got "
+            "10"},
            {Concat("\3\4"s, kId, "\1\0\0\0001"s), "flags at byte 2: expected 0 to 3, got 4"},
            {Concat("\6\0"s, kNoId, kBits),
             "writer at byte 34: zero is the writer where a node opens one, and nowhere else"},
@@ -116,8 +117,8 @@ TEST(CommandBytes, AreRefusedWithFieldAndOffset) {
             "flags at byte 2: no opening of a writer has a session"},
            {Concat("\4\0"s, kId, "\377\377\377\377"),
             "txn at byte 38: there is no room for 4294967295"},
-           {Concat("\4\0"s, kId, "\1\0\0\0\4\0\0\0\0\0\0\0\0"s),
-            "txn.kind at byte 39: expected 1 (r) or 2 (w) or 3 (append), got 4"},
+           {Concat("\4\0"s, kId, "\1\0\0\0\5\0\0\0\0\0\0\0\0"s),
+            "txn.kind at byte 39: expected 1 (r) or 2 (w) or 3 (append) or 4 (if_index), got 5"},
            {Concat("\2\0"s, kId, "\0\0\0\0\0\0\0\0\0\0\0\0\2"s),
             "create_if_not_exists at byte 47: expected 0 or 1, got 2"},
            {Concat("\3\0"s, kId, "\1\0\0\0001x"s), "the end at byte 39: 1 bytes too many"},

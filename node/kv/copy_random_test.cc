@@ -27,6 +27,7 @@ struct CopyCounts {
   int dropped = 0;
   int closed = 0;
   int keys = 0;
+  int expiring = 0;
 };
 
 void Count(const StatePart& part, CopyCounts* counts) {
@@ -37,6 +38,8 @@ void Count(const StatePart& part, CopyCounts* counts) {
   }
   counts->outcomes += std::holds_alternative<OutcomePart>(part) ? 1 : 0;
   counts->keys += std::holds_alternative<KeyPart>(part) ? 1 : 0;
+  if (const auto* key = std::get_if<KeyPart>(&part))
+    counts->expiring += key->version.expires() ? 1 : 0;
 }
 
 void ExpectEqualParts(StateMachine* a, StateMachine* b) {
@@ -121,6 +124,7 @@ class Copied {
     ASSERT_EQ(restored->last_applied(), then->last_applied());
     ASSERT_EQ(restored->Hash(), then->Hash());
     ASSERT_EQ(restored->size(), then->size());
+    ASSERT_EQ(restored->Scan({.meta = true}), then->Scan({.meta = true}));
     ExpectEqualParts(then.get(), restored.get());
     GoOn(frozen, restored.get());
     // A restored machine must be usable like the original, so sometimes continue with it.
@@ -150,6 +154,7 @@ TEST(CopyRandomTest, WhatIsBuiltFromACopyIsWhatTheMachineWasThen) {
   EXPECT_GT(counts.dropped, 1000);
   EXPECT_GT(counts.closed, 1000);
   EXPECT_GT(counts.keys, 1000);
+  EXPECT_GT(counts.expiring, 200);
 }
 
 }  // namespace

@@ -18,6 +18,8 @@ namespace {
 // The visible state of a machine.
 struct Seen {
   std::vector<std::string> values;
+  std::vector<std::optional<KeyMeta>> metas;
+  size_t expiring = 0;
   size_t size = 0;
   uint64_t hash = 0;
   size_t outcomes = 0;
@@ -29,7 +31,9 @@ Seen Look(const StateMachine& machine, const Drawer& drawer) {
   for (const std::string& key : drawer.keys()) {
     const std::optional<std::string_view> value = machine.Get(key);
     seen.values.push_back(std::string(value.value_or("(missing)")));
+    seen.metas.push_back(machine.MetaOf(key));
   }
+  seen.expiring = machine.expiring();
   seen.size = machine.size();
   seen.hash = machine.Hash();
   seen.outcomes = machine.writers().nodes().outcomes() + machine.writers().clients().outcomes();
@@ -39,6 +43,7 @@ Seen Look(const StateMachine& machine, const Drawer& drawer) {
 // How often a fork lost something that its base still had: those are the cases that can go wrong.
 struct ForkCounts {
   int keys = 0;
+  int expired = 0;
   int writers = 0;
   int outcomes = 0;
   int sessions_refused = 0;
@@ -82,6 +87,8 @@ void RunAhead(const std::vector<Step>& steps, LogIndex first, const Drawer& draw
   for (size_t i = 0; i < steps.size(); ++i) {
     ASSERT_EQ(Take(first + i, steps[i], machine), ahead[i].first) << "at " << first + i;
     ASSERT_EQ(Look(*machine, drawer), ahead[i].second) << "at " << first + i;
+    for (const ChangedKey& one : machine->changed())
+      counts->expired += one.kind == Change::Kind::kExpire ? 1 : 0;
   }
 }
 
@@ -102,6 +109,7 @@ TEST(ForkRandomTest, AForkGoesWhereTheMachineWillGo) {
     }
   }
   EXPECT_GT(counts.keys, 200);
+  EXPECT_GT(counts.expired, 200);
   EXPECT_GT(counts.writers, 200);
   EXPECT_GT(counts.outcomes, 200);
   EXPECT_GT(counts.sessions_refused, 200);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -32,9 +33,12 @@ class ResultCounts {
     ++counts_[applied.session.has_value() ? "session" : "no session"];
   }
 
+  void Add(Change::Kind kind) { ++counts_["change " + std::to_string(static_cast<int>(kind))]; }
+
   void ExpectAllOften() const {
-    // 3 verdicts (without kHolds), 4 kinds of fates, 9 reasons, and with or without a session.
-    const size_t all = std::variant_size_v<Result> + 3 + 4 + 9 + 2;
+    // 3 verdicts (without kHolds), 4 kinds of fates, 10 reasons, with or without a session, 3
+    // changes.
+    const size_t all = std::variant_size_v<Result> + 3 + 4 + 10 + 2 + 3;
     EXPECT_EQ(counts_.size(), all) << "everything that can come must have come";
     for (const auto& [name, count] : counts_) EXPECT_GT(count, 50) << name;
   }
@@ -48,6 +52,14 @@ void ExpectSameData(const StateMachine& machine, const Twin& twin) {
   for (const auto& [key, value] : twin.data()) {
     ASSERT_EQ(machine.Get(key), value) << key;
   }
+}
+
+void ExpectSameVersions(const StateMachine& machine, const Twin& twin, const Drawer& drawer) {
+  for (const std::string& key : drawer.keys())
+    ASSERT_EQ(machine.MetaOf(key), twin.MetaOf(key)) << key;
+  std::vector<std::pair<std::string, Change::Kind>> changed;
+  for (const ChangedKey& one : machine.changed()) changed.emplace_back(one.key, one.kind);
+  ASSERT_EQ(changed, twin.changed());
 }
 
 void ExpectWithin(const WriterSet& set, size_t max_writers, const WriterLimits& limits) {
@@ -69,6 +81,8 @@ void RunAgainstTwin(uint64_t seed, ResultCounts* counts) {
     Take(index, step, &second);
     ASSERT_EQ(machine.membership(), twin.membership()) << "at " << index;
     ASSERT_EQ(machine.Hash(), second.Hash()) << "at " << index;
+    ASSERT_NO_FATAL_FAILURE(ExpectSameVersions(machine, twin, drawer)) << "at " << index;
+    for (const ChangedKey& one : machine.changed()) counts->Add(one.kind);
     ExpectWithin(machine.writers().nodes(), limits.max_writers, limits);
     ExpectWithin(machine.writers().clients(), limits.max_clients, limits);
     if (std::holds_alternative<Command>(step)) counts->Add(applied);

@@ -1,6 +1,7 @@
 // Levels (docs/consensus.md): a leader raises the level of its cluster once all members know the
 // next one, and appends nothing that the cluster's level does not allow.
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -102,6 +103,33 @@ TEST_F(Levels, AllowWhatTheyHaveReached) {
   EXPECT_TRUE(n1_.raft().Allows(Level(2)));
   EXPECT_FALSE(n1_.raft().Allows(Level(3)));
 }
+
+// --- A new cluster -------------------------------------------------------------------------------
+
+// The level of the cluster that n1 founds, which knows level 3. The others have said `hellos`.
+uint32_t FoundedLevel(const std::string& address, const std::vector<PeerInfo>& hellos) {
+  Options options = Knowing(3);
+  options.peer_address = address;
+  Played n1(Restored{}, options);
+  n1.Do([&](Raft* raft, Time now) {
+    for (const PeerInfo& hello : hellos) raft->Connected(hello);
+    raft->Bootstrap(now);
+  });
+  n1.Persist();
+  for (const Member& voter : {kN2, kN3}) {
+    n1.Hear(voter, Vote{Term(1), Ballot::kBootstrap, Term(1), true}, ClusterId());
+  }
+  EXPECT_EQ(n1.raft().log().last_index(), Index(1));
+  return n1.raft().log().configuration()->level.value();
+}
+
+TEST(FoundedLevels, AreTheLowestOfTheMembers) {
+  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(4)}, {kN3, "", "", Level(4)}}), 3u);
+  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(2)}, {kN3, "", "", Level(3)}}), 2u);
+  EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(3)}}), 1u) << "n3 has said nothing";
+}
+
+TEST(FoundedLevels, AreTheFoundersWhereThereAreNoHellos) { EXPECT_EQ(FoundedLevel("", {}), 3u); }
 
 // --- Learners ------------------------------------------------------------------------------------
 

@@ -24,8 +24,10 @@ Step Drawer::Draw(LogIndex index) {
   }
   if (OneIn(80)) {
     cluster_ = static_cast<uint32_t>(Below(3));
-    return Configured{cluster_, SomeLimits(), SomeMembers(), OneIn(3)};
+    if (!OneIn(4)) level_ = 2;
+    return Configured{cluster_, SomeLimits(), SomeMembers(), OneIn(3), level_};
   }
+  if (level_ == 2 && OneIn(8)) return Command{{}, Tick{Below(12)}};
   if (!sent_.empty() && OneIn(5)) return Again(index);
   sent_.push_back(ACommand(index));
   return sent_.back();
@@ -68,7 +70,31 @@ Operation Drawer::AnOperation(LogIndex index, const WriteId& own) {
   if (OneIn(10)) return OpenClient{Bits(index)};
   if (OneIn(4)) return Fate{AName(own)};
   if (OneIn(12)) return AMemberChange(index);
-  return OnData();
+  return level_ == 2 && OneIn(2) ? OnVersions(index) : OnData();
+}
+
+Operation Drawer::OnVersions(LogIndex index) {
+  const std::string key = Key();
+  if (OneIn(6)) return Delete{key, ACondition(key)};
+  if (OneIn(5)) {
+    Txn txn = ATxn();
+    const auto at = static_cast<std::ptrdiff_t>(Below(txn.ops.size() + 1));
+    txn.ops.insert(txn.ops.begin() + at,
+                   {TxnOp::Kind::kIfIndex, key, std::to_string(OneIn(3) ? 0 : written_[key])});
+    return txn;
+  }
+  Write write{key, AValue(), OneIn(3) ? ACondition(key) : Condition(), std::nullopt};
+  if (!OneIn(4)) write.ttl_ms = Below(10) + 1;
+  written_[key] = index;
+  return write;
+}
+
+Condition Drawer::ACondition(const std::string& key) {
+  if (OneIn(4)) return {.exists = true};
+  Condition condition{.index = OneIn(3) ? 0 : written_[key]};
+  if (condition.index != 0 && OneIn(2))
+    condition.stamp = terms_[*condition.index].stamp ^ (OneIn(3) ? 1 : 0);
+  return condition;
 }
 
 Operation Drawer::OnData() {

@@ -4,6 +4,7 @@
 #define TIDEMARK_NODE_KV_TESTING_DRAWER_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <variant>
 #include <vector>
@@ -26,6 +27,7 @@ struct Configured {
   Limits limits;
   std::vector<WantedMember> members;
   bool founds = false;
+  uint32_t level = 1;
 };
 using Step = std::variant<Command, TermBegins, Configured>;
 
@@ -65,6 +67,9 @@ class Drawer {
   std::string Key() { return std::to_string(Below(keys_)); }
   std::string AValue();
   Txn ATxn();
+  // An operation with a condition or a lifetime.
+  Operation OnVersions(LogIndex index);
+  Condition ACondition(const std::string& key);
 
   Random random_;
   uint64_t keys_ = 1;
@@ -76,6 +81,8 @@ class Drawer {
   // The correct terms so far, by index. Index 0 stands for no term.
   std::vector<TermBegins> terms_{{}};
   uint32_t cluster_ = 0;
+  uint32_t level_ = 1;
+  std::map<std::string, LogIndex> written_;  // where OnVersions has drawn a write of each key last
 };
 
 // Applies `step` to `machine`, a StateMachine or its Twin. Returns an empty ApplyResult if `step`
@@ -91,6 +98,7 @@ ApplyResult Take(LogIndex index, const Step& step, Machine* machine) {
                  [&](const Configured& configured) {
                    machine->Configure(index, configured.cluster, configured.limits);
                    machine->ConfigureMembers(index, configured.members, configured.founds);
+                   machine->ReachLevel(configured.level);
                    return ApplyResult();
                  }},
       step);

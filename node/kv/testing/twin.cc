@@ -43,12 +43,16 @@ Result Do(const Delete& deletion, Data* data) {
   return Done{};
 }
 
+bool Writes(const TxnOp& op) {
+  return op.kind == TxnOp::Kind::kWrite || op.kind == TxnOp::Kind::kAppend;
+}
+
 Result Do(const Txn& txn, const Limits& limits, Data* data) {
   TxnDone done{txn.ops};
   uint64_t answer = 0;
   for (TxnOp& op : done.ops) {
     const bool exists = data->count(op.key) > 0;
-    if (op.kind != TxnOp::Kind::kRead && op.key.size() > limits.key) {
+    if (Writes(op) && op.key.size() > limits.key) {
       return TooLarge{Limit::kKey, limits.key};
     }
     if (op.kind == TxnOp::Kind::kRead) op.value = exists ? data->at(op.key) : "null";
@@ -59,7 +63,7 @@ Result Do(const Txn& txn, const Limits& limits, Data* data) {
       const std::string inner = list.substr(1, list.size() - 2);
       (*data)[op.key] = "[" + inner + (inner.empty() ? "" : ",") + op.value + "]";
     }
-    if (op.kind != TxnOp::Kind::kRead && data->at(op.key).size() > limits.value) {
+    if (Writes(op) && data->at(op.key).size() > limits.value) {
       return TooLarge{Limit::kValue, limits.value};
     }
     answer += AnswerBytesOf(op.key.size(), op.value.size());
@@ -74,15 +78,16 @@ Result DoAllOrNothing(const Operation& operation, const Limits& limits, Data* da
     TM_ASSERT(false && "an opening and a fate change no data");
     return Done{};
   };
-  Result result = std::visit(Overloaded{[&](const Write& one) { return Do(one, limits, &copy); },
-                                        [&](const Cas& one) { return Do(one, limits, &copy); },
-                                        [&](const Delete& one) { return Do(one, &copy); },
-                                        [&](const Txn& one) { return Do(one, limits, &copy); },
-                                        [&](const OpenWriter&) { return elsewhere(); },
-                                        [&](const OpenClient&) { return elsewhere(); },
-                                        [&](const Fate&) { return elsewhere(); },
-                                        [&](const ChangeMember&) { return elsewhere(); }},
-                             operation);
+  Result result = std::visit(
+      Overloaded{[&](const Write& one) { return Do(one, limits, &copy); },
+                 [&](const Cas& one) { return Do(one, limits, &copy); },
+                 [&](const Delete& one) { return Do(one, &copy); },
+                 [&](const Txn& one) { return Do(one, limits, &copy); },
+                 [&](const OpenWriter&) { return elsewhere(); },
+                 [&](const OpenClient&) { return elsewhere(); },
+                 [&](const Fate&) { return elsewhere(); }, [&](const Tick&) { return elsewhere(); },
+                 [&](const ChangeMember&) { return elsewhere(); }},
+      operation);
   const bool all =
       !std::holds_alternative<NotAList>(result) && !std::holds_alternative<TooLarge>(result);
   if (all) *data = copy;
@@ -118,6 +123,7 @@ Fated Tell(const Outcome& outcome) {
                  [](const Cancelled&) { return Fated{Fated::Kind::kCancelled}; },
                  [&](const KeyMissing&) { return refused(Fated::Refusal::kKeyMissing); },
                  [&](const CasMismatch&) { return refused(Fated::Refusal::kCasMismatch); },
+                 [&](const IndexMismatch&) { return refused(Fated::Refusal::kIndexMismatch); },
                  [&](const NotAList&) { return refused(Fated::Refusal::kNotAList); },
                  [&](const TooLarge&) { return refused(Fated::Refusal::kTooLarge); },
                  [&](const MemberRefused&) { return refused(Fated::Refusal::kMembership); },
@@ -170,6 +176,90 @@ void Twin::ConfigureMembers(LogIndex index, const std::vector<WantedMember>& mem
   }
 }
 
+void Twin::ReachLevel(uint32_t level) {
+  if (level < 2 || has_versions_) return;
+  has_versions_ = true;
+  for (const auto& [key, value] : data_) versions_[key] = {places_.size() - 1, {}, {}};
+}
+
+std::optional<KeyMeta> Twin::MetaOf(const std::string& key) const {
+  if (versions_.count(key) == 0) return std::nullopt;
+  const Version& version = versions_.at(key);
+  KeyMeta meta{version.mod_index, places_[version.mod_index].stamp, version.ttl_ms};
+  if (version.fixed_at_ms) {
+    const uint64_t passed = clock_ms_ - *version.fixed_at_ms;
+    meta.ttl_ms = passed < *version.ttl_ms ? *version.ttl_ms - passed : 1;
+  }
+  return meta;
+}
+
+std::optional<IndexMismatch> Twin::Mismatch(const Operation& operation) const {
+  std::vector<std::pair<std::string, Condition>> conditions;
+  if (const auto* one = std::get_if<Write>(&operation)) conditions = {{one->key, one->condition}};
+  if (const auto* one = std::get_if<Delete>(&operation)) conditions = {{one->key, one->condition}};
+  if (const auto* txn = std::get_if<Txn>(&operation)) {
+    for (const TxnOp& op : txn->ops) {
+      conditions.emplace_back(op.key, Condition());
+      if (op.kind == TxnOp::Kind::kIfIndex) conditions.back().second.index = std::stoull(op.value);
+    }
+  }
+  for (uint32_t at = 0; at < conditions.size(); ++at) {
+    const auto& [key, condition] = conditions[at];
+    const std::optional<KeyMeta> meta = MetaOf(key);
+    const IndexMismatch mismatch{meta ? meta->mod_index : 0, at};
+    if (condition.exists && !meta) return mismatch;
+    if (condition.index && *condition.index != mismatch.mod_index) return mismatch;
+    if (condition.stamp && *condition.stamp != meta->mod_stamp) return mismatch;
+  }
+  return std::nullopt;
+}
+
+Result Twin::ChangeKeys(LogIndex index, const Operation& operation) {
+  const auto* write = std::get_if<Write>(&operation);
+  const bool too_large =
+      write != nullptr && TooLargeToPut(write->key, write->value, cluster_limits_);
+  if (const auto mismatch = Mismatch(operation); mismatch && !too_large) return *mismatch;
+  const Result result = DoAllOrNothing(operation, cluster_limits_, &data_);
+  if (const auto* done = std::get_if<TxnDone>(&result)) {
+    for (const TxnOp& op : done->ops) {
+      if (Writes(op)) Changed(op.key, Change::Kind::kWrite, {index, {}, {}});
+    }
+  }
+  if (!std::holds_alternative<Done>(result)) return result;
+  if (write != nullptr) Changed(write->key, Change::Kind::kWrite, {index, write->ttl_ms, {}});
+  if (const auto* cas = std::get_if<Cas>(&operation))
+    Changed(cas->key, Change::Kind::kWrite, {index, {}, {}});
+  if (const auto* one = std::get_if<Delete>(&operation))
+    Changed(one->key, Change::Kind::kDelete, {});
+  return result;
+}
+
+void Twin::Changed(const std::string& key, Change::Kind kind, const Version& version) {
+  if (!has_versions_) return;
+  versions_[key] = version;
+  if (kind != Change::Kind::kWrite) versions_.erase(key);
+  if (std::count(changed_.begin(), changed_.end(), std::pair(key, kind)) == 0)
+    changed_.emplace_back(key, kind);
+}
+
+// For keys that are digits, and fewer than a tick may deal with.
+void Twin::Pass(uint64_t ms) {
+  if (has_versions_) clock_ms_ += ms;
+  std::vector<std::pair<uint64_t, std::string>> due;
+  for (auto& [key, version] : versions_) {
+    if (!version.ttl_ms) continue;
+    if (!version.fixed_at_ms) version.fixed_at_ms = clock_ms_;
+    const uint64_t deadline = *version.fixed_at_ms + *version.ttl_ms;
+    if (deadline < clock_ms_) due.emplace_back(deadline, key);
+  }
+  std::sort(due.begin(), due.end());
+  due.resize(std::min(due.size(), std::max<size_t>(1, cluster_limits_.answer / 161)));
+  for (const auto& [deadline, key] : due) {
+    data_.erase(key);
+    Changed(key, Change::Kind::kExpire, {});
+  }
+}
+
 Membership Twin::membership() const {
   Membership membership{membership_changed_at_, {}};
   for (const auto& [node, member] : members_) membership.members.push_back(member);
@@ -177,7 +267,7 @@ Membership Twin::membership() const {
 }
 
 // Makes the change, and takes it back if that has led to something impossible.
-Result Twin::Change(LogIndex index, const ChangeMember& change) {
+Result Twin::ChangeMembers(LogIndex index, const ChangeMember& change) {
   using Kind = ChangeMember::Kind;
   using Why = MemberRefused::Why;
   if (change.of != 0 && change.of != membership_changed_at_) {
@@ -218,6 +308,7 @@ Result Twin::Change(LogIndex index, const ChangeMember& change) {
 }
 
 void Twin::Reach(LogIndex index) {
+  changed_.clear();
   if (places_.empty()) places_.emplace_back();
   while (places_.size() <= index) places_.push_back(places_.back());
 }
@@ -234,6 +325,10 @@ Verdict Twin::Judge(const Session& session, LogIndex end) const {
 Outcome Twin::Answer(LogIndex index, const Command& command, Verdict verdict) {
   if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
     return Outcome{index, Open(index, *opening)};
+  }
+  if (const auto* tick = std::get_if<Tick>(&command.operation)) {
+    Pass(tick->elapsed_ms);
+    return Outcome{index, Done{}};
   }
   const std::optional<Outcome> known = Known(index, command);
   if (known.has_value()) return *known;
@@ -297,9 +392,9 @@ Result Twin::Execute(LogIndex index, const Command& command) {
     return Decide(index, command.id.name(), fate->of);
   }
   if (const auto* change = std::get_if<ChangeMember>(&command.operation)) {
-    return Change(index, *change);
+    return ChangeMembers(index, *change);
   }
-  return DoAllOrNothing(command.operation, cluster_limits_, &data_);
+  return ChangeKeys(index, command.operation);
 }
 
 Fated Twin::Decide(LogIndex index, const WriteName& own, const ToldName& told) {

@@ -9,12 +9,14 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/kv/writers.h"
 #include "protocol/command.h"
 #include "protocol/limits.h"
 #include "protocol/membership.h"
+#include "protocol/query.h"
 
 namespace tidemark::kv {
 
@@ -27,9 +29,13 @@ class Twin {
   void BeginTerm(LogIndex index, uint64_t term, uint32_t stamp);
   void Configure(LogIndex index, uint32_t cluster, const Limits& limits);
   void ConfigureMembers(LogIndex index, const std::vector<WantedMember>& members, bool founds);
+  void ReachLevel(uint32_t level);
+  std::optional<KeyMeta> MetaOf(const std::string& key) const;
 
   const std::map<std::string, std::string>& data() const { return data_; }
   Membership membership() const;
+  // What the last entry has changed.
+  const std::vector<std::pair<std::string, Change::Kind>>& changed() const { return changed_; }
 
  private:
   struct Kept {
@@ -53,6 +59,12 @@ class Twin {
     uint32_t stamp = 0;
   };
 
+  struct Version {
+    LogIndex mod_index = 0;
+    std::optional<uint64_t> ttl_ms;
+    std::optional<uint64_t> fixed_at_ms;  // the clock after the first tick behind mod_index
+  };
+
   void Reach(LogIndex index);
   Verdict Judge(const Session& session, LogIndex end) const;
   Outcome Answer(LogIndex index, const Command& command, Verdict verdict);
@@ -61,7 +73,11 @@ class Twin {
   // The outcome if `command` must not be executed, otherwise nullopt.
   std::optional<Outcome> Known(LogIndex index, const Command& command);
   Result Execute(LogIndex index, const Command& command);
-  Result Change(LogIndex index, const ChangeMember& change);
+  Result ChangeMembers(LogIndex index, const ChangeMember& change);
+  Result ChangeKeys(LogIndex index, const Operation& operation);
+  std::optional<IndexMismatch> Mismatch(const Operation& operation) const;
+  void Changed(const std::string& key, Change::Kind kind, const Version& version);
+  void Pass(uint64_t ms);
   Fated Decide(LogIndex index, const WriteName& own, const ToldName& told);
   void Keep(const WriteName& name, const Kept& kept);
   void MakeRoom(const WriteName& name);
@@ -77,6 +93,10 @@ class Twin {
 
   WriterLimits limits_;
   std::map<std::string, std::string> data_;
+  bool has_versions_ = false;
+  std::map<std::string, Version> versions_;
+  uint64_t clock_ms_ = 0;
+  std::vector<std::pair<std::string, Change::Kind>> changed_;
   std::vector<TwinWriter> writers_;  // of both kinds, in the order of their openings
   std::vector<Place> places_;        // by index
   uint32_t cluster_ = 0;

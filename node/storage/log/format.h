@@ -35,8 +35,7 @@ inline constexpr std::string_view kUpgradedSuffix = ".format2";
 // FailedPrecondition for a file of format `version`. The message does not name the file.
 inline absl::Status OtherFormat(uint32_t version) {
   return absl::FailedPreconditionError(
-      Concat("it has format ", version, ", and this program reads formats ", kOldestFormat, " to ",
-             kFormatVersion, ". ",
+      Concat("it has format ", version, ", and this program reads format ", kFormatVersion, ". ",
              version == kUpgradableFormat
                  ? "Stop all nodes of its cluster, and convert their directories with `node "
                    "upgrade DIR`, where DIR is the value of --data-dir"

@@ -111,6 +111,10 @@ std::vector<kv::StatePart> AllParts() {
       kv::WriterPart{true, 5, {.bits = 6}, false, 0},
       kv::WriterPart{false, 6, {"n1", 7, 8, UINT64_MAX}, true, UINT64_MAX},
       kv::KeyPart{"", ""},
+      kv::KeyPart{"1", "2", {3, 0, 0}},
+      kv::KeyPart{"1", "2", {3, 4, 0}},
+      kv::KeyPart{"1", "2", {3, 0, 5}},
+      kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77}},
       kv::KeyPart{"\"k\"", "[1,2]"},
   };
   for (const kv::Result& result : AllResults()) {

@@ -1,0 +1,135 @@
+// The versions of keys, and conditions on them.
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/kv/command_bytes.h"
+#include "node/kv/testing/store.h"
+
+namespace tidemark::kv {
+namespace {
+
+using OpKind = TxnOp::Kind;
+
+TEST(KeyVersions, AreTheIndexOfTheLastChange) {
+  Store store;
+  store.Do(Write{"a", "[]"});
+  EXPECT_EQ(store->MetaOf("a"), (KeyMeta{3, Store::kStamp, {}}));
+  store->BeginTerm(4, 2, 0x99);
+  store.Do(Cas{"a", "1", "2"});
+  EXPECT_EQ(store->MetaOf("a"), (KeyMeta{3, Store::kStamp, {}})) << "the cas has failed";
+  store.Do(Txn{{{OpKind::kAppend, "a", "1"}}});
+  EXPECT_EQ(store->MetaOf("a"), (KeyMeta{6, 0x99, {}}));
+  store.Do(Delete{"a"});
+  EXPECT_EQ(store->MetaOf("a"), std::nullopt);
+}
+
+TEST(KeyVersions, DecideConditions) {
+  Store store;
+  EXPECT_EQ(store.Do(Write{"a", "1", {.index = 0}}), Result(Done{}));
+  EXPECT_EQ(store.Do(Write{"a", "2", {.index = 0}}), Result(IndexMismatch{3}));
+  EXPECT_EQ(store.Do(Write{"a", "2", {.index = 3, .stamp = 1}}), Result(IndexMismatch{3}));
+  EXPECT_EQ(store.Do(Delete{"a", {.index = 2}}), Result(IndexMismatch{3}));
+  EXPECT_EQ(store.Do(Write{"b", "2", {.exists = true}}), Result(IndexMismatch{0}));
+  EXPECT_EQ(store->Get("a"), "1");
+  EXPECT_EQ(store.Do(Delete{"a", {.index = 3, .stamp = Store::kStamp}}), Result(Done{}));
+  EXPECT_EQ(store.Do(Delete{"a", {.index = 3}}), Result(IndexMismatch{0}));
+  EXPECT_EQ(store.Do(Delete{"a", {.index = 0}}), Result(KeyMissing{}));
+}
+
+TEST(KeyVersions, OfATransactionsConditionAreThoseBeforeIt) {
+  Store store;
+  store.Do(Write{"a", "1"});
+  const Txn txn{
+      {{OpKind::kWrite, "a", "2"}, {OpKind::kIfIndex, "a", "3"}, {OpKind::kWrite, "a", "4"}}};
+  EXPECT_EQ(store.Do(txn), Result(TxnDone{txn.ops}));
+  EXPECT_EQ(store->changed().size(), 1u);
+  EXPECT_EQ(store.Do(txn), Result(IndexMismatch{4, 1}));
+  EXPECT_TRUE(store->changed().empty());
+  EXPECT_EQ(store.Do(Txn{{{OpKind::kIfIndex, "a", "4x"}}}), Result(IndexMismatch{4, 0}));
+}
+
+TEST(KeyVersions, AnIdBelongsToOneCondition) {
+  Store store;
+  const Command first = store.Next(Write{"a", "1"});
+  store.Apply(first);
+  EXPECT_EQ(store.Apply({first.id, Write{"a", "1", {.index = 0}}}), Result(SeqReused{}));
+  EXPECT_EQ(store.Apply({first.id, Write{"a", "1", {}, 5}}), Result(SeqReused{}));
+}
+
+// One replica has applied the writes, and the other has loaded them from a snapshot of level 1.
+TEST(KeyVersions, BeginWithTheEntryThatRaisesTheLevel) {
+  Store applied(1);
+  Store loaded(1);
+  for (Store* store : {&applied, &loaded}) store->Do(Write{"a", "1"});
+  loaded.Reload();
+  for (Store* store : {&applied, &loaded}) {
+    store->Do(Write{"b", "1"});
+    EXPECT_EQ((*store)->MetaOf("b"), std::nullopt);
+    EXPECT_TRUE((*store)->changed().empty());
+    store->Raise();
+    store->Raise();
+    EXPECT_EQ((*store)->MetaOf("a"), (KeyMeta{5, Store::kStamp, {}}));
+    EXPECT_EQ((*store)->MetaOf("b"), (KeyMeta{5, Store::kStamp, {}}));
+  }
+  EXPECT_EQ(applied->Hash(), loaded->Hash());
+  loaded.Reload();
+  EXPECT_EQ(loaded.Do(Write{"a", "2", {.index = 5}}), Result(Done{}));
+}
+
+// Release 3293cd5b has computed this number. Its nodes compare their hashes with ours.
+TEST(KeyVersions, AreNotInTheHashOfLevel1) {
+  Store store(1);
+  store.Do(Write{"a", "[]"});
+  store.Do(Txn{{{OpKind::kAppend, "a", "1"}, {OpKind::kWrite, "b", "2"}}});
+  store.Apply({{2, 5, 0}, Write{"c", "3"}});
+  store.Apply({{2, 6, 0}, Delete{"b"}});
+  EXPECT_EQ(store->Hash(), 0xf4a602e9c7bf624fu);
+}
+
+TEST(KeyVersions, AreInTheHashOfLevel2) {
+  std::vector<Store> stores(2);
+  for (size_t i = 0; i < 2; ++i) {
+    stores[i].Do(Write{i == 0 ? "a" : "b", "1"});
+    stores[i].Do(Write{i == 0 ? "b" : "a", "1"});
+    stores[i].Do(Delete{"c"});
+  }
+  EXPECT_NE(stores[0]->Hash(), stores[1]->Hash());
+}
+
+TEST(KeyVersions, NeedLevel2InTheLog) {
+  const auto level = [](const Operation& operation) {
+    return LevelOf(Encode({{1, 1}, operation}));
+  };
+  EXPECT_EQ(level(Write{"a", "1"}), 1u);
+  EXPECT_EQ(level(Delete{"a"}), 1u);
+  EXPECT_EQ(level(Txn{{{OpKind::kWrite, "a", "1"}}}), 1u);
+  EXPECT_EQ(level(Write{"a", "1", {.index = 0}}), 2u);
+  EXPECT_EQ(level(Write{"a", "1", {}, 1}), 2u);
+  EXPECT_EQ(level(Delete{"a", {.exists = true}}), 2u);
+  EXPECT_EQ(level(Txn{{{OpKind::kWrite, "a", "1"}, {OpKind::kIfIndex, "a", "1"}}}), 2u);
+  EXPECT_EQ(LevelOf(Encode({{}, Tick{1}})), 2u);
+}
+
+TEST(KeyVersions, ThatNoStateHasAreRefusedInASnapshot) {
+  const auto problem = [](std::optional<Versions> versions, const KeyVersion& version) {
+    StateBuilder builder;
+    absl::Status status =
+        builder.Add(StateHead{.last_applied = 9, .keys = 1, .versions = versions});
+    if (status.ok()) status = builder.Add(KeyPart{"a", "1", version});
+    const std::string message(status.message());
+    return message.substr(message.find(": ") == std::string::npos ? 0 : message.find(": ") + 2);
+  };
+  EXPECT_EQ(problem(Versions{3, 0}, {9, 0, 5}), "");
+  EXPECT_EQ(problem(std::nullopt, {4}), "the state has no versions");
+  EXPECT_EQ(problem(Versions{10, 0}, {}), "versions begin at 10, which is no entry of the state");
+  EXPECT_EQ(problem(Versions{3, UINT64_MAX}, {}), "its clock is further than any can be");
+  EXPECT_EQ(problem(Versions{3, 0}, {3}), "it is older than the versions");
+  EXPECT_EQ(problem(Versions{3, 0}, {10}), "it lies behind the end of the state");
+  EXPECT_EQ(problem(Versions{3, 0}, {4, 1, 1}), "its deadline is fixed, and is not");
+  EXPECT_EQ(problem(Versions{3, 0}, {4, 0, UINT64_MAX}),
+            "it lives longer than any key that expires");
+}
+
+}  // namespace
+}  // namespace tidemark::kv

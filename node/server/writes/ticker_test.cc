@@ -1,0 +1,207 @@
+// Keys expire through the ticks of leaders, and never early (docs/consensus.md, expiry).
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/kv/command_bytes.h"
+#include "node/server/testing/sessions.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+RequestBody PutFor(uint64_t ttl_ms, const std::string& key = "x") {
+  return WriteRequest{kv::Write{key, "1", {}, ttl_ms}, {}};
+}
+
+class Ticks : public Sessions {
+ protected:
+  using Sessions::Sessions;
+
+  bool Has(const raft::NodeId& node) const {
+    return cluster_.node(node).machine().Get("x").has_value();
+  }
+  // Returns the time at which x has gone from the state of `node`.
+  int64_t AwaitExpiry(const raft::NodeId& node) {
+    EXPECT_TRUE(cluster_.AdvanceUntil([&] { return !Has(node); }));
+    return cluster_.now_ms();
+  }
+  // What the ticks in the log of `node` carry, behind the entry at `after`.
+  std::vector<uint64_t> TicksOf(const raft::NodeId& node, raft::Index after = raft::Index()) const {
+    std::vector<uint64_t> ticks;
+    for (raft::Index at = after.Next(); at <= Log(node).last_index(); at = at.Next()) {
+      const auto* command = std::get_if<raft::Payload>(&Log(node).At(at)->body);
+      if (command == nullptr || !kv::IsTick(*command)) continue;
+      ticks.push_back(std::get<kv::Tick>(kv::CommandIn(*command).operation).elapsed_ms);
+    }
+    return ticks;
+  }
+};
+
+TEST_F(Ticks, ExistOnlyWhileKeysCanExpire) {
+  cluster_.Advance(3'000);
+  EXPECT_EQ(TicksOf("n1").size(), 0u);
+  cluster_.Ask("n2", PutFor(2'500));
+  cluster_.Advance(10'000);
+  EXPECT_EQ(TicksOf("n1"), (std::vector<uint64_t>{0, 1'000, 1'000, 501}));
+  EXPECT_FALSE(Has("n3"));
+}
+
+TEST_F(Ticks, DoNotCountTheTimeBeforeAWrite) {
+  cluster_.Ask("n1", PutFor(60'000, "y"));
+  cluster_.Advance(900);
+  const int64_t sent = cluster_.now_ms();
+  cluster_.Ask("n1", PutFor(300));
+  const int64_t lived = AwaitExpiry("n1") - sent;
+  EXPECT_GE(lived, 300);
+  EXPECT_LE(lived, 350);
+}
+
+TEST_F(Ticks, OfANewTermBeginWithNothingAndKeepWhatHasPassed) {
+  const int64_t sent = cluster_.now_ms();
+  cluster_.Ask("n1", PutFor(5'000));
+  cluster_.Advance(3'100);
+  const raft::Index before = Log("n1").last_index();
+  cluster_.Kill("n1");
+  const raft::NodeId successor = AwaitSuccessor();
+  const int64_t elected = cluster_.now_ms();
+  const int64_t expired = AwaitExpiry(successor);
+  EXPECT_EQ(TicksOf(successor, before).at(0), 0u);
+  EXPECT_GE(expired - sent, 5'000);
+  EXPECT_LE(expired - elected, 2'050) << "an election does not renew";
+}
+
+// The other leader has counted the time in between.
+TEST_F(Ticks, OfALeaderThatReturnsBeginWithNothingAgain) {
+  const int64_t sent = cluster_.now_ms();
+  cluster_.Ask("n1", PutFor(5'000));
+  cluster_.Advance(100);
+  cluster_.Ask("n1", TransferRequest{"n2"});
+  cluster_.Advance(3'100);
+  cluster_.Ask("n2", TransferRequest{"n1"});
+  EXPECT_GE(AwaitExpiry("n1") - sent, 5'000);
+}
+
+TEST_F(Ticks, OfALeaderThatIsCutOffRevokeNothing) {
+  cluster_.Ask("n1", PutFor(100));
+  cluster_.Advance(50);
+  const raft::Index before = Log("n1").last_index();
+  CutOffLeader();
+  cluster_.Advance(120);
+  EXPECT_EQ(TicksOf("n1", before).size(), 1u) << "the next waits for this one";
+  EXPECT_TRUE(Has("n1")) << "no read looks at a clock";
+  const raft::NodeId successor = AwaitSuccessor();
+  cluster_.Ask(successor, PutFor(60'000));
+  cluster_.Heal();
+  cluster_.Advance(2'000);
+  for (const char* node : {"n1", "n2", "n3"}) EXPECT_TRUE(Has(node)) << node;
+}
+
+TEST_F(Ticks, ThatAreForwardedAreDropped) {
+  cluster_.Ask("n1", PutFor(60'000));
+  cluster_.Advance(50);
+  cluster_.Deliver("n1",
+                   PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
+                               Question{1, 1, ForwardWrite{kv::Encode({{}, kv::Tick{99'000}})}}});
+  cluster_.Advance(50);
+  EXPECT_TRUE(Has("n1"));
+}
+
+TEST_F(Ticks, AreBoundedInRate) {
+  for (int i = 0; i < 200; ++i) {
+    cluster_.Send("n1", PutFor(60'000));
+    cluster_.Advance(1);
+  }
+  EXPECT_LE(TicksOf("n1").size(), 11u);
+}
+
+TEST_F(Ticks, HurryWhileWorkIsLeft) {
+  std::vector<Input> writes;
+  for (int i = 0; i < 5'000; ++i) {
+    writes.emplace_back(ClientRequest{{"c9", 1'000 + i}, PutFor(500, std::to_string(i)), {}});
+  }
+  cluster_.DeliverTogether("n1", std::move(writes));
+  cluster_.Advance(500);
+  EXPECT_EQ(cluster_.node("n1").machine().expiring(), 5'000u);
+  cluster_.Advance(60);
+  EXPECT_EQ(cluster_.node("n1").machine().expiring(), 0u);
+}
+
+// Steps fall between the milliseconds.
+class TicksOffTheBeat : public Ticks {
+ protected:
+  TicksOffTheBeat() : Ticks(Cluster::Setup{.delay = Duration{10'450}}) {}
+};
+
+TEST_F(TicksOffTheBeat, LoseNoFractionsOfMilliseconds) {
+  cluster_.Ask("n1", PutFor(20'000));
+  const int64_t written = cluster_.now_ms();
+  while (Has("n1")) cluster_.Ask("n1", PutFor(60'000, "y"));
+  EXPECT_GE(cluster_.now_ms() - written, 20'000);
+  EXPECT_LE(cluster_.now_ms() - written, 20'100);
+}
+
+// A follower that catches up must not delete all keys in one step.
+class TicksInShortSteps : public Ticks {
+ protected:
+  TicksInShortSteps() : Ticks(Cluster::Setup{.options = {.applied_bytes_per_step = 100'000}}) {}
+};
+
+TEST_F(TicksInShortSteps, CountWithTheirKeys) {
+  for (int i = 0; i < 3'000; ++i) cluster_.Send("n1", PutFor(500, std::to_string(i)));
+  cluster_.Advance(300);
+  cluster_.Partition({{"n1", "n2"}, {"n3"}});
+  cluster_.Advance(400);
+  const kv::StateMachine& n3 = cluster_.node("n3").machine();
+  size_t left = n3.expiring();
+  ASSERT_EQ(left, 3'000u);
+  cluster_.on_output = [&](const Output&) {
+    EXPECT_LE(left - n3.expiring(), 1'400u);
+    left = n3.expiring();
+  };
+  cluster_.Heal();
+  cluster_.Advance(1'000);
+  cluster_.on_output = nullptr;
+  EXPECT_EQ(left, 0u);
+}
+
+// Its nodes stand for those of an older release, which could not read the new commands.
+class AtLevel1 : public Sessions {
+ protected:
+  AtLevel1() : Sessions(Cluster::Setup{.options = {.raft = {.newest_level = raft::Level(1)}}}) {}
+};
+
+TEST_F(AtLevel1, NewWritesAreRefusedAndGoNowhere) {
+  const raft::Index last = Log("n1").last_index();
+  cluster_.on_send = [](const PeerMessage& message) {
+    EXPECT_FALSE(std::holds_alternative<Question>(message.body));
+  };
+  const kv::Txn txn{{{kv::TxnOp::Kind::kIfIndex, "x", "0"}}};
+  for (const RequestBody& request :
+       {PutFor(5), RequestBody(WriteRequest{kv::Delete{"x", {.index = 3}}, {}}),
+        RequestBody(WriteRequest{txn, {}})}) {
+    for (const char* node : {"n1", "n2"}) {
+      const ReplyBody reply = cluster_.Ask(node, request);
+      EXPECT_EQ(AsError(reply).code, ErrorCode::kUnavailable);
+      EXPECT_EQ(AsError(reply).reason, Reason::kLevelTooLow);
+    }
+  }
+  EXPECT_EQ(Log("n1").last_index(), last);
+}
+
+TEST_F(AtLevel1, ANodeWithoutALogForwardsNoNewWrite) {
+  const Client client = Open("n1");
+  cluster_.Kill("n3");
+  cluster_.Restart("n3", /*wipe=*/true);
+  cluster_.on_send = [](const PeerMessage& message) {
+    EXPECT_FALSE(std::holds_alternative<Question>(message.body));
+  };
+  const ReplyBody reply =
+      cluster_.Ask("n3", WriteRequest{kv::Write{"x", "1", {}, 5}, client.Id(1)});
+  EXPECT_EQ(AsError(reply).reason, Reason::kLevelTooLow);
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing
