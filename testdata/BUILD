@@ -5,6 +5,7 @@ TOPICS = [
     "bad_input",
     "bootstrap",
     "election",
+    "expiry",
     "forwarding",
     "kv",
     "once",
@@ -18,6 +19,7 @@ TOPICS = [
     "sessions",
     "status",
     "stock",
+    "versions",
 ]
 
 cc_test(

@@ -279,6 +279,7 @@ void StdioDriver::StartNode(const wire::InitRequest& init) {
                                             Now(), front_end);
   node_->Begin(Now());
   AfterStep();
+  if (!stopped_) LetLevelRise();
 }
 
 void StdioDriver::AnswerInit(bool now_or_never) {

@@ -75,6 +75,7 @@ class StdioDriver : private host::FrontEnd {
   [[gnu::cold]] void RefuseMisdirected(const std::string& dest, const server::ClientRef* from);
 
   void StartNode(const wire::InitRequest& init);
+  void LetLevelRise();
   // Answers init if it is time to, or (`now_or_never`) in any case.
   void AnswerInit(bool now_or_never);
   absl::StatusOr<std::string> DataDirectory(const wire::InitRequest& init);

@@ -1,4 +1,5 @@
-// How the driver finishes pending requests: before it answers a read, and at the end of the input.
+// How the driver finishes what is pending: after the start, before it answers a read, and at the
+// end of the input.
 #include <cerrno>
 #include <cstring>
 #include <string>
@@ -32,6 +33,23 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
 }
 
 bool StdioDriver::Alone() const { return node_->server().raft().alone(); }
+
+// If the directory is of an older release, all members are taken to have been started with this
+// program. No hellos say so on stdin. A node that is alone raises the level before its first
+// request.
+void StdioDriver::LetLevelRise() {
+  const raft::Raft& raft = node_->server().raft();
+  const raft::Level newest = options_.server.raft.newest_level;
+  const raft::Configuration* configuration = raft.log().configuration();
+  if (configuration == nullptr || configuration->level >= newest) return;
+  for (const raft::ConfiguredMember& member : configuration->members) {
+    if (member.node.id == raft.self().id) continue;
+    pending_.emplace_back(
+        server::PeerConnected{{member.node, member.peer_address, member.client_address, newest}});
+  }
+  StepPending();
+  while (!stopped_ && Alone() && node_->disk_busy()) AwaitDisk();
+}
 
 void StdioDriver::FinishWrites() {
   const bool open = write_pending_ || node_->server().open_requests().writes > 0;

@@ -109,6 +109,46 @@ class RollingUpgrade(InFolder):
 
         wait_for(leads, f"{name} does not lead")
 
+    def send_the_release_a_snapshot(self, cluster, clients, released, sender, receiver):
+        """The receiver loses its data, so its state can only come from the sender's snapshot."""
+        self.lead(cluster, sender)
+        before = cluster.ask(sender, type="status")["applied_index"]
+        while cluster.ask(sender, type="status")["snapshot_index"] <= before:
+            self.let_clients_work(clients)
+        self.assertEqual(cluster.stop(receiver), 0)
+        shutil.rmtree(self.data / receiver)
+        cluster.program = released
+        cluster.start(receiver)
+        cluster.program = NODE
+        wait_for(lambda: not (status := cluster.ask(receiver, type="status")).get("learner")
+                 and status["role"] == "follower" and status["snapshot_index"] > before,
+                 f"{receiver} does not get its data and its vote back")
+
+    def expect_new_requests_refused(self, cluster, name):
+        status = cluster.ask(name, type="status")
+        self.assertEqual((status["level"], status["knows_level"]), (1, 2))
+        for request in ({"type": "write", "key": "lock", "value": 1, "if_index": 0, "ttl_ms": 5},
+                        {"type": "read", "key": "old", "meta": True}, {"type": "scan"}):
+            self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
+
+    def expect_new_requests_served(self, cluster):
+        # The nodes have loaded their snapshots at different moments, and must agree all the same.
+        versions = {cluster.call(name, type="read", key="old", meta=True)["mod_index"]
+                    for name in THREE}
+        self.assertEqual(len(versions), 1, versions)
+        since = cluster.call("n1", type="scan", prefix="old")["since"]
+        written = cluster.call("n2", type="write", key="old", value=2, if_index=versions.pop(),
+                               ttl_ms=50)
+        self.assertEqual(written["type"], "write_ok", written)
+        cluster.call("n2", type="write", key="lease", value=1, ttl_ms=3_600_000)
+        kinds = []
+        while len(kinds) < 2:
+            reply = cluster.call("n3", type="changes", key="old", since=since, max_wait_ms=10_000)
+            self.assertTrue(reply["changes"], "the key does not expire")
+            since = reply["since"]
+            kinds += [change["kind"] for change in reply["changes"]]
+        self.assertEqual(kinds, ["write", "expire"])
+
     def upgrade(self, released, order):
         # Snapshots are frequent, so that a node that was away is sent one.
         with Served(released, self.folder, THREE, "--snapshot-log-bytes", "65536") as cluster:
@@ -118,6 +158,7 @@ class RollingUpgrade(InFolder):
                 self.addCleanup(client.stops.set)
                 client.start()
             self.let_clients_work(clients)
+            cluster.call("n1", type="write", key="old", value=1)
             self.lead(cluster, "n1")
             cluster.program = NODE
             for name in order:
@@ -126,16 +167,23 @@ class RollingUpgrade(InFolder):
                 cluster.start(name)
                 self.await_applied(cluster, name)
                 self.let_clients_work(clients)
+                if name == order[0]:
+                    self.send_the_release_a_snapshot(cluster, clients, released, name, order[-1])
                 # A node of the release follows a new one, and the other way round.
                 if name != order[-1]:
                     for leader in (name, order[-1]):
                         self.lead(cluster, leader)
                         self.let_clients_work(clients)
+                        self.expect_new_requests_refused(cluster, name)
+            self.expect_new_requests_served(cluster)
+            self.let_clients_work(clients)
             for client in clients:
                 client.stops.set()
                 client.join(PATIENCE_S)
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
+            self.assertEqual(cluster.stop("n1"), 0)
+            self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
         print(sum(client.acknowledged for client in clients), "appends,",
               sum(client.retries for client in clients), "retries")
 
@@ -147,6 +195,7 @@ class RollingUpgrade(InFolder):
         for name in THREE:
             self.await_applied(cluster, name)
             self.assertFalse(cluster.ask(name, type="status").get("diverged"))
+            self.assertIn("ttl_ms", cluster.call(name, type="read", key="lease", meta=True))
             for client in clients:
                 read = cluster.call(name, type="ryw_read", key=client.key, last_write_index=0,
                                     session=client.session)

@@ -20,6 +20,14 @@ class Directories(InFolder):
             self.assertEqual(cluster.call(name, type="write", key="new", value=name,
                                           session=known["session"])["type"], "write_ok")
 
+    def expect_versions(self, cluster, known):
+        """The level rises, and all old keys have the index of that entry at every node."""
+        old = [key for key, *value in known["keys"] if value]
+        indexes = {cluster.call(name, type="read", key=key, meta=True)["mod_index"]
+                   for name in cluster.names for key in old}
+        self.assertEqual(len(indexes), 1, indexes)
+        self.assertGreater(indexes.pop(), known["commit_index"])
+
     def expect_use(self, sample, names):
         known = self.unpack(sample)
         checked = self.run_program(NODE, "check", "data")
@@ -32,9 +40,17 @@ class Directories(InFolder):
             with Piped(NODE, self.folder, names) as cluster:
                 cluster.start_all()
                 self.expect_everything(cluster, known)
+                self.expect_versions(cluster, known)
 
     def test_of_a_single_node(self):
         self.expect_use("3293cd5b/single", ["n1"])
+
+    def test_a_single_node_takes_new_requests_at_once(self):
+        self.unpack("3293cd5b/single")
+        with Piped(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all()
+            reply = cluster.ask("n1", type="write", key="lock", value=1, if_index=0, ttl_ms=9000)
+            self.assertEqual(reply["type"], "write_ok", reply)
 
     def test_of_a_cluster(self):
         self.expect_use("3293cd5b/cluster", THREE)

@@ -72,6 +72,7 @@ std::vector<kv::Result> AllResults() {
       kv::OutcomeForgotten{},
       kv::ReadsForgotten{},
       kv::SeqReused{},
+      kv::IndexMismatch{kMaxCount, UINT32_MAX},
       kv::Cancelled{},
       kv::TooLarge{Limit::kLine, 1},
       kv::TooLarge{Limit::kKey, 2},
@@ -84,7 +85,7 @@ std::vector<kv::Result> AllResults() {
   results.emplace_back(kv::Fated{Fate::kCommitted, kMaxCount});
   results.emplace_back(kv::Fated{Fate::kCancelled});
   results.emplace_back(kv::Fated{Fate::kUnknown});
-  for (int refusal = 1; refusal < 9; ++refusal) {
+  for (int refusal = 1; refusal < 10; ++refusal) {
     results.emplace_back(kv::Fated{Fate::kRefused, 0, static_cast<kv::Fated::Refusal>(refusal)});
   }
   return results;

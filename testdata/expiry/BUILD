@@ -1,0 +1,7 @@
+load("//harness:golden.bzl", "golden_suite")
+
+# Keys that expire through the ticks of the leader.
+golden_suite(
+    srcs = glob(["*.jsonl"]),
+    together = True,
+)
