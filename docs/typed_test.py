@@ -71,7 +71,7 @@ def free_ports():
     """Returns a replacement for DEMO_PORTS, so that a demo that runs on this machine is left alone."""
     for hundreds in random.sample(range(100, 320), 50):
         try:
-            for port in 11, 12, 21, 22, 31, 32:
+            for port in 10, 11, 12, 20, 21, 22, 30, 31, 32:
                 with socket.socket() as probe:
                     probe.bind(("127.0.0.1", hundreds * 100 + port))
         except OSError:
