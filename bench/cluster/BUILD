@@ -54,6 +54,17 @@ sh_binary(
 )
 
 sh_binary(
+    name = "http_beside_etcd",
+    srcs = ["http_beside_etcd.py"],
+    data = [
+        "beside_etcd.py",
+        "nodes.py",
+        ":load",
+        "//node",
+    ],
+)
+
+sh_binary(
     name = "typical_work",
     srcs = ["typical_work.py"],
     data = [
