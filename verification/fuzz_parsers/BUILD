@@ -6,10 +6,24 @@ package(
 )
 
 cc_library(
+    name = "http",
+    srcs = ["http.cc"],
+    hdrs = ["http.h"],
+    deps = [
+        "//common/base",
+        "//common/json",
+        "//node/net/http",
+        "//node/net/http/testing:played_channel",
+        "//protocol:codec",
+    ],
+)
+
+cc_library(
     name = "parsers",
     srcs = ["parsers.cc"],
     hdrs = ["parsers.h"],
     deps = [
+        ":http",
         "//common/base",
         "//common/json",
         "//harness/recording:input_text",

@@ -23,7 +23,7 @@ const Parser& ChosenParser() {
     for (const Parser& parser : tidemark::fuzz_parsers::Parsers()) {
       if (name != nullptr && parser.name == name) return &parser;
     }
-    std::fputs("Set PARSER to frames, lines, hellos or tokens.\n", stderr);
+    std::fputs("Set PARSER to frames, lines, http, hellos or tokens.\n", stderr);
     std::exit(2);
   }();
   return *chosen;

@@ -19,6 +19,7 @@
 #include "node/wire/testing/sealed_frame.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
+#include "verification/fuzz_parsers/http.h"
 
 namespace tidemark::fuzz_parsers {
 namespace {
@@ -228,7 +229,7 @@ const std::vector<Parser>& Parsers() {
   static const auto* const parsers = new std::vector<Parser>{
       {"frames", AcceptsFrame, ValidFrames},        {"lines", AcceptsLine, ValidLines},
       {"recorded", AcceptsRecorded, ValidRecorded}, {"hellos", AcceptsHello, ValidHellos},
-      {"tokens", AcceptsTokens, ValidTokens},
+      {"tokens", AcceptsTokens, ValidTokens},       {"http", AcceptsHttp, ValidHttp},
   };
   return *parsers;
 }

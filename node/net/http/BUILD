@@ -1,6 +1,6 @@
 # The front end for HTTP (docs/http.md).
 
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])
 
@@ -73,5 +73,33 @@ cc_library(
         ":http",
         "//common/base",
         "//node/net:clients",
+    ],
+)
+
+[sh_test(
+    name = name,
+    size = "medium",
+    srcs = ["//node/net/http/testing:run.sh"],
+    args = ["$(location %s.py)" % name],
+    data = [
+        name + ".py",
+        "//:tools/certs",
+        "//:tools/token",
+        "//node",
+        "//node/net/http/testing:nodes.py",
+    ],
+) for name in [
+    "connections_test",
+    "routes_test",
+]]
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    deps = [
+        ":http",
+        "//common/base",
+        "//node/net/http/testing:played_channel",
+        "//third_party:gtest_main",
     ],
 )

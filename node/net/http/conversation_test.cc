@@ -1,0 +1,199 @@
+// Tests what real nodes do not show at will: the passing of time, clients that do not read, and
+// rare replies. routes_test.py has the rest.
+#include "node/net/http/conversation.h"
+
+#include <string>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/net/http/testing/played_channel.h"
+
+namespace tidemark::http {
+namespace {
+
+using server::ErrorCode;
+using server::Reason;
+using ::testing::AllOf;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+constexpr std::string_view kHost = " HTTP/1.1\r\nHost: localhost\r\n";
+constexpr kv::Session kToken{0x9f3a1c20, 12, 2, 0x5be1c09a};
+
+class ConversationTest : public ::testing::Test {
+ protected:
+  void Ask(std::string_view line, std::string_view headers = "") {
+    client_.Send(Concat(line, kHost, headers, "\r\n"));
+  }
+  void Put() { client_.Send(Concat("PUT /v1/keys/x", kHost, "Content-Length: 1\r\n\r\n1")); }
+  bool CheckAt(int64_t seconds, bool reads = true) {
+    return client_.conversation.CheckTime(Time{seconds * 1'000'000}, reads);
+  }
+  void AnswerWithAChange(kv::LogIndex index) {
+    kv::Session at = kToken;
+    at.index = index;
+    client_.Answer(server::ChangesOk{{{{index, kv::Change::Kind::kWrite, "1", "2", at}}, at, true},
+                                     server::ServedByLeader{"n1"}},
+                   at);
+  }
+
+  Site site_{.node = "n1"};
+  PlayedChannel client_{&site_};
+};
+
+TEST_F(ConversationTest, HeadersThatTrickleGet408) {
+  client_.Send("GET /v1/status HTTP/1.1\r\n");
+  for (int second = 0; second <= 10; ++second) {
+    EXPECT_EQ(client_.output, "");
+    client_.Send("X-More: 1\r\n");
+    EXPECT_TRUE(CheckAt(second));
+  }
+  EXPECT_THAT(client_.output, AllOf(StartsWith("HTTP/1.1 408"), HasSubstr("the headers")));
+  EXPECT_TRUE(client_.conversation.over());
+}
+
+TEST_F(ConversationTest, ALongBodyHasMoreTimeButNotForEver) {
+  Ask("PUT /v1/keys/x", "Content-Length: 900000\r\n");
+  CheckAt(0);
+  client_.Send(std::string(5 << 16, ' '));
+  CheckAt(14);
+  EXPECT_EQ(client_.output, "");
+  CheckAt(15);
+  EXPECT_THAT(client_.output, AllOf(StartsWith("HTTP/1.1 408"), HasSubstr("the body")));
+  EXPECT_TRUE(client_.asked.empty());
+}
+
+TEST_F(ConversationTest, TimeInWhichTheNodeDoesNotReadIsNotTheClients) {
+  client_.Send("GET /v1/sta");
+  CheckAt(0);
+  CheckAt(30, /*reads=*/false);
+  CheckAt(31);
+  EXPECT_EQ(client_.output, "");
+}
+
+TEST_F(ConversationTest, OnlyAConnectionWithoutARequestIsIdle) {
+  Ask("GET /v1/changes?max_wait_ms=60000");
+  EXPECT_TRUE(CheckAt(0));
+  EXPECT_TRUE(CheckAt(500));
+  AnswerWithAChange(13);
+  EXPECT_TRUE(CheckAt(501));
+  client_.Send("\r\n");
+  EXPECT_TRUE(CheckAt(620));
+  EXPECT_FALSE(CheckAt(621));
+}
+
+TEST_F(ConversationTest, AStreamPausesWhileItsClientDoesNotRead) {
+  client_.most_unsent = 1;
+  Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
+  AnswerWithAChange(13);
+  EXPECT_EQ(client_.asked.size(), 1u);
+  client_.Take();
+  client_.conversation.Advance();
+  ASSERT_EQ(client_.asked.size(), 2u);
+  EXPECT_EQ(std::get<server::ChangesRequest>(client_.asked[1].body).watch.since->index, 13u);
+  AnswerWithAChange(14);
+  EXPECT_TRUE(CheckAt(0));
+  EXPECT_FALSE(CheckAt(120));
+}
+
+TEST_F(ConversationTest, AStreamThatFallsBehindEndsWithItsProblem) {
+  Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
+  AnswerWithAChange(13);
+  client_.Take();
+  client_.Answer(server::Error{ErrorCode::kPreconditionFailed, "gone", {}, Reason::kCompacted});
+  EXPECT_THAT(client_.output, AllOf(HasSubstr("event: problem\ndata: {"), HasSubstr("410"),
+                                    EndsWith("\n\n\r\n0\r\n\r\n")));
+}
+
+TEST_F(ConversationTest, PipelinedRequestsWaitForAClientThatDoesNotRead) {
+  client_.most_unsent = 1;
+  Ask("GET /v1/openapi.json");
+  Put();
+  EXPECT_TRUE(client_.asked.empty());
+  client_.Take();
+  client_.conversation.Advance();
+  EXPECT_EQ(client_.asked.size(), 1u);
+}
+
+// 503 would say that it had no effect.
+TEST_F(ConversationTest, AStopLetsAnOpenWriteHaveItsAnswer) {
+  Put();
+  Put();
+  client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
+  client_.conversation.Advance();
+  EXPECT_EQ(client_.output, "");
+  client_.Answer(server::WriteOk{raft::Index(12)}, kToken);
+  EXPECT_THAT(client_.output, AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("Connection: close")));
+  EXPECT_EQ(client_.asked.size(), 1u);
+  EXPECT_TRUE(client_.conversation.over());
+}
+
+TEST_F(ConversationTest, AnOpenOutcomeIsUnknown) {
+  Put();
+  client_.Answer(server::Error{ErrorCode::kIndefinite, "late", {}, Reason::kTimedOut});
+  EXPECT_THAT(client_.Take(),
+              AllOf(StartsWith("HTTP/1.1 504"), HasSubstr(R"("effect": "unknown")")));
+  Put();
+  client_.Answer(server::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  EXPECT_THAT(client_.Take(), AllOf(StartsWith("HTTP/1.1 503"), HasSubstr("Retry-After: 1\r"),
+                                    HasSubstr(R"("effect": "none")")));
+}
+
+TEST_F(ConversationTest, OnlyAReadWithTheHeaderMayBeStale) {
+  site_.max_staleness = Duration::Millis(250);
+  const auto bound = [this](std::string_view query, std::string_view headers) {
+    Ask(Concat("GET /v1/keys/x", query), headers);
+    client_.Answer(server::Error{ErrorCode::kKeyMissing, "missing"});
+    const auto& read = std::get<server::RywReadRequest>(client_.asked.back().body);
+    return read.bounds.max_staleness.value().ToMillis();
+  };
+  constexpr std::string_view kNew = "Tidemark-Session: new\r\n";
+  EXPECT_EQ(bound("", ""), 0);
+  EXPECT_EQ(bound("?max_staleness_ms=5000", ""), 0);
+  EXPECT_EQ(bound("", kNew), 250);
+  EXPECT_EQ(bound("?max_staleness_ms=5000", kNew), 5'000);
+  EXPECT_EQ(bound("?linearizable", kNew), 0);
+  EXPECT_EQ(bound("", "Tidemark-Session: 9f3a1c20:12-15:2:5be1c09a\r\n"), 250);
+  EXPECT_EQ(client_.asked.back().session, kToken);
+  EXPECT_EQ(std::get<server::RywReadRequest>(client_.asked.back().body).last_write_index.value(),
+            15u);
+}
+
+TEST_F(ConversationTest, AtLevel1AReadIsLinearizableAndKeepsItsSession) {
+  Ask("GET /v1/keys/x?max_staleness_ms=9", "Tidemark-Session: 9f3a1c20:12:2:5be1c09a\r\n");
+  client_.Answer(server::Error{ErrorCode::kUnavailable, "low", {}, Reason::kLevelTooLow});
+  ASSERT_EQ(client_.asked.size(), 2u);
+  EXPECT_EQ(client_.asked[1].body, server::RequestBody(server::ReadRequest{"\"x\""}));
+  EXPECT_EQ(client_.asked[1].session, kToken);
+  client_.Answer(server::ReadOk{"7"}, kToken);
+  EXPECT_THAT(client_.output,
+              AllOf(StartsWith("HTTP/1.1 200"), Not(HasSubstr("ETag")), EndsWith("\r\n7\n")));
+}
+
+TEST_F(ConversationTest, AnEmptyChunkedBodyMayComeByteByByte) {
+  Ask("GET /v1/status", "Transfer-Encoding: chunked\r\n");
+  for (const char byte : std::string_view("0\r\n\r\n")) client_.Send({&byte, 1});
+  EXPECT_EQ(client_.asked.size(), 1u);
+}
+
+TEST_F(ConversationTest, ARevokedClientDoesNotGetTheRestOfABody) {
+  Resume resume;
+  site_.routes.push_back({"GET", "/file", net::Access::kAdmin, {}, [&resume](Exchange* exchange) {
+                            if (!exchange->BeginBody("text/plain")) return;
+                            exchange->Write("first");
+                            resume = exchange->Suspend();
+                          }});
+  Ask("GET /file");
+  client_.conversation.Revoke(Unsupported(401, "revoked"));
+  client_.conversation.Advance();
+  resume([](Exchange* exchange) { exchange->EndBody(); });
+  EXPECT_THAT(client_.output, EndsWith("5\r\nfirst\r\n"));
+  EXPECT_TRUE(client_.conversation.over());
+}
+
+}  // namespace
+}  // namespace tidemark::http

@@ -1,0 +1,238 @@
+"""The routes of docs/http.md, at real nodes. nodes.py holds every response against openapi.json."""
+import json
+import re
+import unittest
+import urllib.parse
+
+from nodes import Cluster, Events, wait_for
+
+JSON = {"Content-Type": "application/json"}
+NEW = {"Tidemark-Session": "new"}
+OTHER_CLUSTER = "00000001:1:1:00000001"
+
+
+def quoted(key):
+    return urllib.parse.quote(key, safe="")
+
+
+class Routes(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # How soon a busy machine renews its knowledge is not the subject here.
+        cls.cluster = Cluster(3, "--http-max-staleness-ms", "60000", "--follower-wait-ms", "60000")
+        cls.addClassCleanup(cls.cluster.close)
+        (cls.leader,) = cls.cluster.with_role("leader")
+        cls.node, cls.other = cls.cluster.with_role("follower")
+
+    def assert_problem(self, response, status, code, reason=None, detail=""):
+        problem = response.json
+        self.assertEqual((response.status, problem["status"], problem["code"], problem["reason"], problem["effect"]),
+                         (status, status, code, reason, "none"), problem)
+        self.assertIn(detail, problem["detail"])
+
+    def events(self, node, query, headers=None):
+        stream = Events(node, query, headers)
+        self.addCleanup(stream.close)
+        return stream
+
+    def test_a_write_is_read_at_every_node_with_its_token_and_without(self):
+        for value in range(30):
+            written = self.leader.put("ryw", value)
+            self.assertEqual(written.headers["Tidemark-Index"], str(written.json["commit_index"]))
+            self.assertEqual(self.node.get("/v1/keys/ryw", written.session).json, value)
+            self.assertEqual(self.other.get("/v1/keys/ryw").json, value)
+
+    def test_a_follower_serves_a_session_itself(self):
+        written = self.leader.put("own", {"b": [1.50, None], "a": "ü"})
+        read = self.node.get("/v1/keys/own?if_behind=wait", written.session)
+        self.assertEqual(read.body.decode(), '{"a":"ü","b":[1.5,null]}\n')
+        self.assertEqual(read.headers["Tidemark-Served-By"], self.node.get("/v1/status").json["node_id"])
+        self.assertEqual(read.headers["ETag"], written.headers["ETag"])
+        self.assertGreaterEqual(int(read.headers["Tidemark-Index"]), written.json["commit_index"])
+        self.assertGreaterEqual(int(read.headers["Tidemark-Waited-Ms"]), 0)
+        led = self.node.get("/v1/keys/own?prefer_follower=false", written.session)
+        self.assertEqual(led.headers["Tidemark-Served-By"], self.leader.get("/v1/status").json["node_id"])
+
+    def test_a_missing_key_is_404_with_a_token(self):
+        self.node.put("gone", 1)
+        deleted = self.node.ask("DELETE", "/v1/keys/gone")
+        self.assertEqual(deleted.status, 200)
+        for response in self.other.get("/v1/keys/gone", deleted.session), self.node.ask("DELETE", "/v1/keys/gone"):
+            self.assert_problem(response, 404, 20)
+            self.assertIn("Tidemark-Session", response.headers)
+
+    def test_any_string_is_a_key(self):
+        keys = ["odd/" + key for key in ("a/../b//", "+ %", "\r\nSet-Cookie: x", '"\\\0', "ü😀", "?#&=")]
+        for key in keys:
+            self.assertEqual(self.node.put(quoted(key), key).status, 200)
+        self.assertEqual(self.node.get("/v1/keys/odd/a/../b//").json, keys[0])
+        self.assertEqual(self.node.get("/v1/keys/odd/+%20%25").json, keys[1])
+        found, url = [], "/v1/keys?prefix=odd/&limit=1"
+        while url:
+            page = self.node.get(url)
+            found += [(item["key"], item["value"]) for item in page.json["items"]]
+            url = page.json.get("next_url")
+            self.assertEqual(page.headers["Link"], url and f'<{url}>; rel="next"')
+        self.assertEqual(found, [(key, key) for key in sorted(keys)])
+
+    def test_conditions(self):
+        self.assert_problem(self.node.put("c", 0, {"If-Match": "*"}), 412, 22, "index_mismatch")
+        first = self.node.put("c", 1, {"If-None-Match": "*"})
+        tag, index = first.headers["ETag"], first.json["commit_index"]
+        self.assertRegex(tag, rf'^"{index}-[0-9a-f]{{8}}"$')
+        taken = self.node.put("c", 2, {"If-None-Match": "*"})
+        self.assert_problem(taken, 412, 22, "index_mismatch")
+        self.assertEqual(taken.json["mod_index"], index)
+        self.assertIn("Tidemark-Session", taken.headers)
+        other_stamp = f'"{index}-{int(tag[-9:-1], 16) ^ 1:08x}"'
+        for wrong in other_stamp, f'"{index + 1}"', "W/" + tag, '"0"', '""', '"cake"':
+            self.assert_problem(self.node.put("c", 2, {"If-Match": wrong}), 412, 22, "index_mismatch")
+            self.assert_problem(self.node.ask("DELETE", "/v1/keys/c", None, {"If-Match": wrong}), 412, 22, "index_mismatch")
+        self.assertEqual(self.node.get("/v1/keys/c").json, 1)
+        for known in tag, "*", f'"x", W/{tag}':
+            unchanged = self.node.get("/v1/keys/c", {"If-None-Match": known})
+            self.assertEqual((unchanged.status, unchanged.body, unchanged.headers["ETag"]), (304, b"", tag))
+        self.assertEqual(self.node.get("/v1/keys/c", {"If-None-Match": other_stamp, "If-Match": tag}).status, 200)
+        self.assertEqual(self.node.get("/v1/keys/c", {"If-Match": other_stamp}).status, 412)
+        second = self.node.put("c", 2, {"If-Match": tag})
+        third = self.node.put(f"c?if_index={second.json['commit_index']}", 3)
+        self.assertEqual(self.node.put("c", 4, {"If-Match": tag}).status, 412)
+        self.assertEqual(self.node.ask("DELETE", "/v1/keys/c", None, {"If-Match": third.headers["ETag"]}).status, 200)
+
+    def test_expiry(self):
+        self.node.put("long?ttl_ms=600000", 1)
+        self.assertTrue(0 < int(self.node.get("/v1/keys/long").headers["Tidemark-Ttl-Ms"]) <= 600000)
+        since = self.node.put("short?ttl_ms=1", 1).headers["Tidemark-Session"]
+        changes = self.node.get(f"/v1/changes?key=short&since={since}&max_wait_ms=60000").json["changes"]
+        self.assertEqual([change["kind"] for change in changes], ["expire"])
+
+    def test_transactions_and_scans_over_keys_that_are_no_strings(self):
+        done = self.node.ask("POST", "/v1/txn", {"txn": [["if_index", 1, 0], ["w", 1, "a"], ["w", [2], "b"], ["r", 1, None]]})
+        self.assertEqual(done.json["txn"][-1], ["r", 1, "a"])
+        self.assert_problem(self.node.ask("POST", "/v1/txn", [["if_index", 1, 0]]), 412, 22, "index_mismatch")
+        self.assert_problem(self.node.ask("POST", "/v1/txn", [["append", 1, 0]]), 409, 22, "not_a_list")
+        last = self.other.get("/v1/keys?reverse&limit=1&keys_only=true", done.session)
+        self.assertEqual(last.json["items"], [{"key": [2]}])
+        self.assertEqual(self.other.get(last.json["next_url"], last.session).json["items"], [{"key": 1}])
+
+    def test_ranges_and_counts(self):
+        index = self.node.ask("POST", "/v1/txn", [["w", f"r {i}", i] for i in range(5)]).json["commit_index"]
+        items = self.node.get("/v1/keys?start=r+1&end=r+3&meta=1").json["items"]
+        self.assertEqual([(item["value"], item["mod_index"]) for item in items], [(1, index), (2, index)])
+        counted = self.node.get("/v1/keys?prefix=r+&count_only").json
+        self.assertEqual((counted["count"], counted["more"], "items" in counted), (5, False, False))
+
+    def test_a_repeated_write_happens_once(self):
+        client = self.node.ask("POST", "/v1/clients", b"", JSON).json
+        once = {"Tidemark-Once": f"{client['client']}:1:{client['key']}"}
+        first, again = (node.ask("POST", "/v1/txn", [["append", "once", 1]], once) for node in (self.node, self.other))
+        self.assertEqual(first.json, again.json)
+        self.assertEqual(self.node.get("/v1/keys/once").json, [1])
+        self.assert_problem(self.node.put("once", 2, once), 422, 12, "seq_reused")
+        once = {"Tidemark-Once": f"{client['client']}:2:{client['key']}:2"}
+        self.node.put("once", 3, once)
+        tag = self.other.put("once", 3, once).headers["ETag"]
+        self.assertEqual(self.node.put("once", 4, {"If-Match": tag}).status, 200)
+        forgotten = self.node.put("once", 5, {"Tidemark-Once": f"{client['client']}:3:{'0' * 16}"})
+        self.assertEqual((forgotten.status, forgotten.json["effect"]), (409, "unknown"))
+
+    def test_a_token_of_another_cluster_is_refused_and_gets_none(self):
+        session = {"Tidemark-Session": OTHER_CLUSTER}
+        for response in (self.node.get("/v1/keys/v", session), self.node.put("v", 1, session),
+                         self.node.get("/v1/keys", session), self.node.get("/v1/changes?since=" + OTHER_CLUSTER)):
+            self.assert_problem(response, 409, 22, "token_other_cluster")
+            self.assertNotIn("Tidemark-Session", response.headers)
+        self.assertEqual(self.node.get("/v1/keys/v").status, 404)
+
+    def test_a_long_poll_waits_for_its_change(self):
+        since = self.node.get("/v1/keys?prefix=poll/").json["since"]
+        waiting = self.other.connect()
+        self.addCleanup(waiting.close)
+        waiting.request("GET", f"/v1/changes?prefix=poll/&since={since}&max_wait_ms=60000", headers=NEW)
+        self.node.put("elsewhere", 1)
+        index = self.node.put("poll/a", 1).json["commit_index"]
+        got = json.load(waiting.getresponse())
+        self.assertEqual(got["changes"], [{"index": index, "kind": "write", "key": "poll/a", "value": 1}])
+        self.assertEqual(self.node.get(f"/v1/changes?prefix=poll/&meta&since={got['since']}").json["changes"], [])
+
+    def test_events_are_whole_entries_and_resume_at_another_node(self):
+        stream = self.events(self.node, "prefix=sse/")
+        start = stream.next()
+        self.assertEqual(start["event"], "keep-alive")
+        self.leader.ask("POST", "/v1/txn", [["w", "sse/a", "line\n\nevent: x"], ["w", "sse/b", 2]])
+        self.leader.ask("DELETE", "/v1/keys/sse/a")
+        both, deletion = stream.next_but_keep_alives(), stream.next_but_keep_alives()
+        self.assertEqual([change["value"] for change in both["data"]["changes"]], ["line\n\nevent: x", 2])
+        self.assertEqual([change["kind"] for change in deletion["data"]["changes"]], ["delete"])
+        resumed = self.events(self.other, f"prefix=sse/&since={start['id']}", {"Last-Event-ID": both["id"]})
+        self.assertEqual(resumed.next(), deletion)
+        from_start = self.events(self.other, f"prefix=sse/&limit=1&since={start['id']}")
+        self.assertEqual([from_start.next(), from_start.next()], [both, deletion])
+
+    def test_keep_alives_move_the_position_of_a_quiet_stream(self):
+        stream = self.events(self.node, "prefix=quiet/&max_wait_ms=100", NEW)
+        index = self.leader.put("loud", 1).json["commit_index"]
+        wait_for(lambda: int(stream.next()["id"].split(":")[1]) >= index)
+        self.assertEqual(stream.next()["event"], "keep-alive")
+
+    def test_members(self):
+        self.assertEqual([member["node"] for member in self.node.get("/v1/members").json["members"]], ["n1", "n2", "n3"])
+
+    def test_bad_input_is_named_and_writes_nothing(self):
+        key = "/v1/keys/bad"
+        for detail, method, target, body, headers in [
+                ("malformed JSON", "PUT", key, b"bare", {}),
+                ("malformed JSON", "PUT", key, b"", {}),
+                ("malformed JSON", "PUT", key, b'"\xff"', {}),
+                ("malformed JSON", "PUT", key, b'1, "ttl_ms": 1', {}),
+                ("nested deeper", "PUT", key, b"[" * 128 + b"]" * 128, {}),
+                ("two hexadecimal", "PUT", key + "%2", 1, {}),
+                ("two hexadecimal", "PUT", key + "%-1", 1, {}),
+                ("not UTF-8", "PUT", key + "%ED%A0%80", 1, {}),
+                ("prefix: this is not UTF-8", "GET", "/v1/keys?prefix=%C3", None, {}),
+                ('"ttl"', "PUT", key + "?ttl=5", 1, {}),
+                ("ttl_ms is given twice", "PUT", key + "?ttl_ms=5&ttl_ms=6", 1, {}),
+                *(("ttl_ms: expected", "PUT", f"{key}?ttl_ms={ms}", 1, {}) for ms in ("0", "", "-1", "1e3", "9" * 30)),
+                *(("Tidemark-Session: ", "PUT", key, 1, {"Tidemark-Session": text})
+                  for text in ("", "{}", "\xff:1:1:1", OTHER_CLUSTER + ":", "00000000:1:1:00000001", f"2+{OTHER_CLUSTER}+{OTHER_CLUSTER}")),
+                *(("Tidemark-Once", "PUT", key, 1, {"Tidemark-Once": text}) for text in ("1:2", "1:x:" + "0" * 16, "1:1:zz")),
+                ("Tidemark-Once", "GET", key, None, {"Tidemark-Once": "1:1:" + "0" * 16}),
+                ("Tidemark-Sesion", "PUT", key, 1, {"Tidemark-Sesion": "new"}),
+                ("If-Match", "PUT", key, 1, {"If-Match": "12"}),
+                ("If-Match", "PUT", key, 1, {"If-Match": '"1", "2"'}),
+                ("If-None-Match", "PUT", key, 1, {"If-None-Match": '"1"'}),
+                ("only one of", "PUT", key + "?if_index=0", 1, {"If-None-Match": "*"}),
+                ("If-Match", "POST", "/v1/txn", [["w", "bad", 1]], {"If-Match": "*"}),
+                ('"ttl_ms"', "POST", "/v1/txn", {"txn": [["w", "bad", 1]], "ttl_ms": 1}, {}),
+                ("txn[1]", "POST", "/v1/txn", [["w", "bad", 1], ["x", 1, 1]], {}),
+                ("no body", "DELETE", key, 1, {}),
+                ("limit: ", "GET", "/v1/keys?limit=0", None, {}),
+                ("end: ", "GET", "/v1/keys?start=b&end=a", None, {}),
+                ("reverse: ", "GET", "/v1/keys?reverse=yes", None, {}),
+                ("if_behind: ", "GET", key + "?if_behind=hope", None, {}),
+                ("since: ", "GET", "/v1/changes?since=12", None, {}),
+                ("Last-Event-ID", "GET", "/v1/changes", None, {"Last-Event-ID": "12"})]:
+            with self.subTest(target=target, body=body, headers=headers):
+                self.assert_problem(self.node.ask(method, target, body, headers), 400, 12, detail=detail)
+        self.assertEqual(self.node.get("/v1/keys?prefix=bad").json["items"], [])
+
+    def test_the_deepest_value_reaches_all_nodes(self):
+        deep = b"[" * 127 + b"]" * 127
+        self.assertEqual(self.other.get("/v1/keys/deep", self.node.put("deep", deep).session).body, deep + b"\n")
+
+    def test_the_description_has_exactly_the_routes_and_their_parameters(self):
+        description = self.node.description
+        operations = {(method.upper(), path): operation for path, methods in description.document["paths"].items()
+                      for method, operation in methods.items()}
+        unknown = self.node.get("/v2")
+        self.assert_problem(unknown, 404, 10)
+        self.assertCountEqual(operations, re.findall(r"([A-Z]+) (/[^,]*)", unknown.json["detail"].partition("known: ")[2]))
+        for (method, path), operation in operations.items():
+            parameters = map(description.resolved, operation.get("parameters", []))
+            described = [parameter["name"] for parameter in parameters if parameter["in"] == "query"]
+            refused = self.node.ask(method, path + "?unheard_of", None, JSON).json["detail"]
+            self.assertCountEqual(described or ["none"], refused.partition("; known: ")[2].split(", "), path)
+
+
+if __name__ == "__main__":
+    unittest.main()

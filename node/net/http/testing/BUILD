@@ -1,0 +1,13 @@
+package(default_visibility = ["//:node_users"])
+
+cc_library(
+    name = "played_channel",
+    testonly = True,
+    hdrs = ["played_channel.h"],
+    deps = ["//node/net/http"],
+)
+
+exports_files([
+    "nodes.py",
+    "run.sh",
+])

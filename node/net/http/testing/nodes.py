@@ -1,0 +1,222 @@
+"""Clusters of `node serve` with HTTP on the loopback interface, and a client that holds each response against openapi.json."""
+import dataclasses
+import http.client
+import json
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from typing import Any
+
+NODE = os.environ.get("NODE_PROGRAM", "node/node")
+PATIENCE = 120  # seconds; only a test that fails waits so long
+TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
+OF_EVERY_RESPONSE = {"cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
+
+
+def free_ports(count: int) -> list[int]:
+    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    ports = [one.getsockname()[1] for one in sockets]
+    for one in sockets:
+        one.close()
+    return ports
+
+
+def wait_for(condition: Callable[[], Any]) -> Any:
+    deadline = time.monotonic() + PATIENCE
+    while not (result := condition()):
+        assert time.monotonic() < deadline, "the condition did not come true"
+        time.sleep(0.02)
+    return result
+
+
+@dataclasses.dataclass
+class Response:
+    status: int
+    headers: http.client.HTTPMessage
+    body: bytes
+
+    @property
+    def json(self) -> Any:
+        return json.loads(self.body)
+
+    @property
+    def session(self) -> dict[str, str]:
+        """The header that goes on with its session."""
+        return {"Tidemark-Session": self.headers["Tidemark-Session"]}
+
+
+class Description:
+    """Is stricter than a client should be: a field or a header that is not described is an error."""
+
+    def __init__(self, document: dict):
+        self.document = document
+
+    def resolved(self, part: dict) -> dict:
+        if "$ref" not in part:
+            return part
+        kind, name = part["$ref"].split("/")[-2:]
+        return self.document["components"][kind][name]
+
+    def check_value(self, value: Any, schema: dict) -> None:
+        schema = self.resolved(schema)
+        if names := schema.get("type"):
+            assert type(value) in [TYPES[name] for name in ([names] if isinstance(names, str) else names)], (value, schema)
+        assert value in schema.get("enum", [value]), (value, schema)
+        if "properties" in schema:
+            assert set(schema["required"]) <= set(value) <= set(schema["properties"]), (value, schema)
+            for name, field in value.items():
+                self.check_value(field, schema["properties"][name])
+        for item in value if "items" in schema else []:
+            self.check_value(item, schema["items"])
+
+    def check(self, method: str, target: str, response: Response) -> None:
+        path = "/v1/keys/{key}" if target.startswith("/v1/keys/") else target.partition("?")[0]
+        operation = self.document["paths"].get(path, {}).get("get" if method == "HEAD" else method.lower())
+        responses = operation["responses"] if operation else {}
+        assert str(response.status) in responses or response.status >= 400, response
+        described = self.resolved(responses.get(str(response.status), {"$ref": "responses/Problem"}))
+        assert response.headers["Cache-Control"] == "no-store"
+        if path.startswith("/v1/"):
+            known = OF_EVERY_RESPONSE | {name.lower() for name in described.get("headers", {})}
+            assert {name.lower() for name in response.headers} <= known, response.headers.items()
+        if response.body:
+            kind = response.headers.get_content_type()
+            schema = described["content"][kind].get("schema", {})
+            if kind.endswith("json"):
+                self.check_value(response.json, schema)
+
+
+class Node:
+    def __init__(self, command: list[str], port: int, log: pathlib.Path):
+        self.port, self.log = port, log
+        self.tls: ssl.SSLContext | None = None
+        self.description: Description | None = None
+        with log.open("w") as file:
+            self.process = subprocess.Popen(command, stderr=file)
+
+    def listens(self) -> bool:
+        assert self.process.poll() is None, self.log.read_text()
+        return "serves HTTP on" in self.log.read_text()
+
+    def connect(self, tls: ssl.SSLContext | None = None) -> http.client.HTTPConnection:
+        if tls or self.tls:
+            return http.client.HTTPSConnection("localhost", self.port, timeout=PATIENCE, context=tls or self.tls)
+        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE)
+
+    def socket(self) -> socket.socket:
+        return socket.create_connection(("127.0.0.1", self.port), timeout=PATIENCE)
+
+    def ask(self, method: str, target: str, body: Any = None, headers: dict[str, str] | None = None,
+            over: http.client.HTTPConnection | None = None) -> Response:
+        """A body that is not bytes is sent as JSON."""
+        if body is not None and not isinstance(body, bytes):
+            body, headers = json.dumps(body).encode(), {"Content-Type": "application/json", **(headers or {})}
+        connection = over or self.connect()
+        try:
+            connection.request(method, target, body, headers or {})
+            got = connection.getresponse()
+            response = Response(got.status, got.headers, got.read())
+        finally:
+            if not over:
+                connection.close()
+        if self.description:
+            self.description.check(method, target, response)
+        return response
+
+    def get(self, target: str, headers: dict[str, str] | None = None) -> Response:
+        return self.ask("GET", target, None, headers)
+
+    def put(self, key: str, value: Any, headers: dict[str, str] | None = None) -> Response:
+        return self.ask("PUT", "/v1/keys/" + key, value, headers)
+
+
+class Cluster:
+    """With `secure`, it has TLS, `tokens` by role, and certificates in `dir`/certs."""
+
+    def __init__(self, size: int, *flags: str, secure: bool = False):
+        self.scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
+        self.dir = pathlib.Path(self.scratch.name)
+        self.nodes: list[Node] = []
+        try:
+            self.start([f"n{i + 1}" for i in range(size)], list(flags), secure)
+        except BaseException:
+            self.close()
+            raise
+
+    def start(self, names: list[str], flags: list[str], secure: bool) -> None:
+        ports = iter(free_ports(3 * len(names)))
+        peers = {name: f"127.0.0.1:{next(ports)}" for name in names}
+        self.tokens = {}
+        if secure:
+            subprocess.run(["tools/certs", self.dir / "certs", *names], check=True, capture_output=True)
+            for role in "read", "write", "admin":
+                token = subprocess.check_output(["tools/token", self.dir / "tokens", role, role], text=True)
+                self.tokens[role] = {"Authorization": "Bearer " + token.strip()}
+        for name in names:
+            port = next(ports)
+            command = [NODE, "serve", "--id", name, "--cluster", ",".join(map("=".join, peers.items())), "--bootstrap",
+                       "--in-memory", "--peer-listen", peers[name], "--client-listen", f"127.0.0.1:{next(ports)}",
+                       "--http-listen", f"127.0.0.1:{port}", *flags]
+            if len(names) > 1:  # a busy machine is not to change the leader
+                command += ["--election-timeout-ms", "2000", "4000", "--request-timeout-ms", "60000"]
+            if secure:
+                certs = f"{self.dir}/certs"
+                command += ["--client-cert", f"{certs}/{name}-client.pem", "--client-key", f"{certs}/{name}-client.key",
+                            "--client-ca", f"{certs}/client-ca.pem", "--tokens", f"{self.dir}/tokens"]
+            self.nodes.append(Node(command, port, self.dir / f"{name}.log"))
+        for node in self.nodes:
+            node.tls = self.tls() if secure else None
+            wait_for(node.listens)
+            node.description = Description(node.get("/v1/openapi.json").json)
+        for node in self.nodes:
+            wait_for(lambda node=node: node.get("/v1/keys/none", self.tokens.get("read")).status == 404)
+
+    def tls(self, role: str | None = None) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self.dir / "certs/client-ca.pem")
+        if role:
+            context.load_cert_chain(self.dir / f"certs/{role}.pem", self.dir / f"certs/{role}.key")
+        return context
+
+    def with_role(self, role: str) -> list[Node]:
+        return [node for node in self.nodes if node.get("/v1/status", self.tokens.get("read")).json["role"] == role]
+
+    def close(self) -> None:
+        for node in self.nodes:
+            node.process.kill()
+            node.process.wait()
+        self.scratch.cleanup()
+
+
+class Events:
+    """A stream of server-sent events."""
+
+    def __init__(self, node: Node, query: str, headers: dict[str, str] | None = None):
+        self.connection = node.connect()
+        self.connection.request("GET", "/v1/changes?" + query, headers={"Accept": "text/event-stream", **(headers or {})})
+        self.response = self.connection.getresponse()
+        assert self.response.status == 200, self.response.read()
+        assert self.response.headers["Content-Type"] == "text/event-stream"
+
+    def next(self) -> dict | None:
+        """Returns None at the end of the stream."""
+        event = {"event": "message"}
+        while (line := self.response.readline().decode()) != "\n":
+            if not line:
+                return None
+            name, _, value = line.rstrip("\n").partition(": ")
+            event[name] = json.loads(value) if name == "data" else value
+        return event
+
+    def next_but_keep_alives(self) -> dict | None:
+        while (event := self.next()) and event["event"] == "keep-alive":
+            pass
+        return event
+
+    def close(self) -> None:
+        self.response.close()
+        self.connection.close()

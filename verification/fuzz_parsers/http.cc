@@ -1,0 +1,141 @@
+#include "verification/fuzz_parsers/http.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/json/scan.h"
+#include "node/net/http/testing/played_channel.h"
+#include "node/net/http/translation.h"
+#include "node/net/http/words.h"
+#include "protocol/request_codec.h"
+
+namespace tidemark::fuzz_parsers {
+namespace {
+
+constexpr kv::Session kState{0x9f3a1c20, 12, 2, 0x5be1c09a};
+
+// The line protocol takes the same request, so its keys and values are canonical, and its numbers
+// within their ranges.
+std::string CheckedLine(server::ClientRequest request) {
+  request.from.client = "c1";
+  const std::string line = wire::RequestLine("n1", request);
+  const std::optional<wire::JsonScan> scan = wire::ScanJson(line, /*max_depth=*/200);
+  TM_ASSERT(scan.has_value());
+  wire::Problem problem;
+  const wire::Checked body(*scan->root().Find("body"), &problem);
+  const server::ClientRequest again = wire::DecodeClientRequest(
+      *wire::FindRequest(body.Field("type").Text(), wire::Source::kClient), body, "c1", 0);
+  TM_ASSERT(!problem.found() && again.body == request.body && again.session == request.session);
+  return line;
+}
+
+// The reply repeats the client's keys, to see that they stay text.
+server::ReplyBody ReplyTo(const server::RequestBody& request, bool fails) {
+  const server::Served served = server::ServedByLeader{"n\r\n1"};
+  const raft::Index index(kState.index);
+  if (fails) return server::Error{server::ErrorCode::kUnavailable, "no leader"};
+  if (const auto* read = std::get_if<server::RywReadRequest>(&request)) {
+    return server::RywReadOk{read->key, served, kv::KeyMeta{kState.index, kState.stamp, 5}};
+  }
+  if (const auto* scan = std::get_if<server::ScanRequest>(&request)) {
+    return server::ScanOk{{{}, 0, std::max(scan->scan.after, scan->scan.prefix)}, kState, served};
+  }
+  if (const auto* changes = std::get_if<server::ChangesRequest>(&request)) {
+    const std::string key = std::max<std::string>(changes->watch.key, "\"\"");
+    return server::ChangesOk{{{{12, kv::Change::Kind::kWrite, key, key, kState}}, kState}, served};
+  }
+  const auto* const write = std::get_if<server::WriteRequest>(&request);
+  if (write == nullptr) return server::Error{server::ErrorCode::kUnavailable, "removed"};
+  if (const auto* txn = std::get_if<kv::Txn>(&write->operation)) {
+    return server::TxnOk{txn->ops, index};
+  }
+  if (std::holds_alternative<kv::Write>(write->operation)) return server::WriteOk{index};
+  if (std::holds_alternative<kv::Delete>(write->operation)) return server::DeleteOk{index};
+  return server::OpenOk{3, 4};
+}
+
+// Each head consists of printable lines, and each body is as long as its head says, and is JSON.
+void CheckResponses(std::string_view output) {
+  while (!output.empty()) {
+    TM_ASSERT(output.starts_with("HTTP/1.1 "));
+    std::optional<size_t> length;
+    bool is_stream = false;
+    for (std::string_view line; (line = http::TakeUntil('\n', &output)) != "\r";) {
+      TM_ASSERT(line.ends_with('\r') && http::IsPrintable(line.substr(0, line.size() - 1)));
+      is_stream |= line == "Content-Type: text/event-stream\r";
+      if (http::TakeUntil(':', &line) == "Content-Length") length = std::stoul(std::string(line));
+    }
+    if (output.empty() || output.starts_with("HTTP/1.1 ")) continue;  // HEAD, 100, 304
+    if (is_stream) return;
+    TM_ASSERT(length && *length <= output.size());
+    TM_ASSERT(wire::ScanJson(output.substr(0, *length), /*max_depth=*/200).has_value());
+    output.remove_prefix(*length);
+  }
+}
+
+// Returns the requests that reach the node if the input comes in pieces of this size.
+std::vector<std::string> Converse(std::string_view input, size_t piece) {
+  static const auto* const site = new http::Site{.node = "n1"};
+  http::PlayedChannel client(site);
+  client.max_body_bytes = 256;
+  std::vector<std::string> lines;
+  for (; !input.empty(); input.remove_prefix(std::min(piece, input.size()))) {
+    client.Send(input.substr(0, piece));
+    while (lines.size() < client.asked.size()) {
+      const server::ClientRequest request = client.asked[lines.size()];
+      lines.push_back(CheckedLine(request));
+      // An error ends a stream.
+      client.Answer(ReplyTo(request.body, /*fails=*/lines.size() % 3 == 0), kState);
+    }
+  }
+  client.conversation.EndInput();
+  client.conversation.Advance();
+  TM_ASSERT(client.conversation.over());
+  CheckResponses(client.output);
+  return lines;
+}
+
+std::string Message(std::string_view line, std::string_view headers = "",
+                    std::string_view body = "") {
+  return Concat(line, " HTTP/1.1\r\nHost: [::1]\r\n", headers,
+                body.empty() ? "" : Concat("Content-Length: ", body.size(), "\r\n"), "\r\n", body);
+}
+
+}  // namespace
+
+bool AcceptsHttp(std::string_view input) {
+  const std::vector<std::string> whole = Converse(input, input.size());
+  TM_ASSERT(Converse(input, 1 + input.size() % 23) == whole);
+  return !whole.empty();
+}
+
+std::vector<std::string> ValidHttp() {
+  constexpr std::string_view kSession = "Tidemark-Session: 9f3a1c20:12:2:5be1c09a\r\n";
+  constexpr std::string_view kJson = "Content-Type: application/json; charset=utf-8\r\n";
+  return {
+      Message("GET /v1/keys/a/%C3%BC%0D%0A%22?max_staleness_ms=10&if_behind=wait", kSession),
+      Message("GET /v1/keys/x?linearizable", "If-None-Match: W/\"1\", \"12-5be1c09a\"\r\n"),
+      Message("HEAD http://localhost/v1/keys/x", "Tidemark-Session: 9f3a1c20:1-5:2:5be1c09a\r\n"),
+      Message("PUT /v1/keys/x?ttl_ms=5", "If-Match: \"12-5be1c09a\"\r\nExpect: 100-continue\r\n",
+              R"({"b": [1.5, null], "a": "\u00e4"})"),
+      Message("PUT /v1/keys/x", "Transfer-Encoding: chunked\r\n") +
+          "2;a=b\r\n\"a\r\n1\r\n\"\r\n0\r\nA: b\r\n\r\n",
+      Message("DELETE /v1/keys/x?if_index=3", "Tidemark-Once: 3:2:ce54df8f78199f01:1\r\n"),
+      Message("GET /v1/keys?prefix=a+%0A%3E&limit=5&reverse=1&meta", "Tidemark-Session: new\r\n"),
+      Message("GET /v1/keys?start=a&end=b&after_json=[1,%22%5Cn%22]&count_only=false"),
+      Message("GET /v1/changes?key=%0A&since=9f3a1c20:12:2:5be1c09a&max_wait_ms=9", kSession),
+      Message("GET /v1/changes?prefix=a",
+              "Accept: text/event-stream\r\nLast-Event-ID: 9f3a1c20:12:2:5be1c09a\r\n"),
+      Message("POST /v1/txn", kJson, R"({"txn": [["if_index", 1, 0], ["append", [], "x"]]})"),
+      Message("POST /v1/clients", kJson, "{}") + Message("GET /v1/members"),
+      "GET /v1/status HTTP/1.0\r\nAuthorization: read\r\nConnection: keep-alive\r\n\r\n",
+  };
+}
+
+}  // namespace tidemark::fuzz_parsers
