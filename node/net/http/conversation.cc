@@ -99,6 +99,15 @@ void Conversation::Receive(std::string_view bytes) {
   input_.append(bytes);
 }
 
+size_t Conversation::buffered_bytes() const {
+  const Request& request = parser_.request();
+  size_t head = request.method.size() + request.target.size();
+  for (const std::string& header : request.headers) head += header.size();
+  // All threads share the sum, which is not to change with each ordinary request.
+  constexpr size_t kOrdinaryHead = 2'048;
+  return input_.size() + request.body.size() + (head > kOrdinaryHead ? head : 0);
+}
+
 void Conversation::Answer(server::Reply&& reply) {
   if (exchange_.state_ != State::kAsked) return;  // the exchange was broken off
   exchange_.state_ = State::kInStep;

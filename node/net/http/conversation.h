@@ -56,7 +56,7 @@ class Conversation {
   // Whether a request has arrived whose response is not complete.
   bool is_answering() const { return exchange_.state_ != Exchange::State::kIdle; }
   bool wants_input() const { return over_ || unread().size() <= kMaxHeadBytes; }
-  size_t buffered_bytes() const { return input_.size() + parser_.request().body.size(); }
+  size_t buffered_bytes() const;
 
  private:
   using State = Exchange::State;
