@@ -15,6 +15,12 @@ cc_library(
     ],
 )
 
+cc_library(
+    name = "clock",
+    hdrs = ["clock.h"],
+    deps = ["//common/base"],
+)
+
 bundled_library(
     name = "sockets",
     srcs = [
@@ -55,7 +61,6 @@ bundled_library(
         "listener.cc",
     ],
     hdrs = [
-        "clock.h",
         "connection.h",
         "io_thread.h",
         "lingering_socket.h",
@@ -63,6 +68,7 @@ bundled_library(
         "outgoing.h",
     ],
     deps = [
+        ":clock",
         ":event_loop",
         ":sockets",
         "//common/base",
