@@ -13,6 +13,7 @@ namespace tidemark::net {
 namespace {
 
 constexpr Duration kLongestLinger = Duration::Millis(30'000);
+constexpr Duration kLongestPause = Duration::Millis(2'000);
 // The system does not say when everything is acknowledged, so it is asked.
 constexpr Duration kFirstLook = Duration::Millis(2);
 constexpr Duration kRarestLook = Duration::Millis(50);
@@ -20,8 +21,8 @@ constexpr Duration kRarestLook = Duration::Millis(50);
 class LingeringSocket final : public ReadyHandler,
                               public std::enable_shared_from_this<LingeringSocket> {
  public:
-  LingeringSocket(EventLoop* loop, int fd, std::function<void()> closed)
-      : loop_(loop), socket_(loop, fd), closed_(std::move(closed)) {}
+  LingeringSocket(EventLoop* loop, int fd, std::function<void()> closed, bool still_writes)
+      : loop_(loop), socket_(loop, fd), closed_(std::move(closed)), still_writes_(still_writes) {}
   // If the process ends first, the system goes on sending unless more input comes.
   ~LingeringSocket() override {
     if (socket_.fd() >= 0) DiscardInput(socket_.fd());
@@ -29,7 +30,8 @@ class LingeringSocket final : public ReadyHandler,
 
   void Look(Duration next) {
     constexpr size_t kFin = 1;  // the end of the output counts as a byte
-    if (UndeliveredBytes(socket_.fd()) > kFin && Now() < ends_at_) {
+    const bool writes = still_writes_ && Now() < heard_at_ + kLongestPause;
+    if ((writes || UndeliveredBytes(socket_.fd()) > kFin) && Now() < ends_at_) {
       return loop_->RunAfter(
           next, [self = shared_from_this(), next] { self->Look(std::min(next * 2, kRarestLook)); });
     }
@@ -40,7 +42,10 @@ class LingeringSocket final : public ReadyHandler,
 
   // A client may write all its requests before it reads an answer.
   void OnReadable() override {
-    if (socket_.fd() >= 0 && DiscardInput(socket_.fd())) socket_.AwaitReadable(shared_from_this());
+    if (socket_.fd() < 0) return;
+    heard_at_ = Now();
+    if (DiscardInput(socket_.fd())) return socket_.AwaitReadable(shared_from_this());
+    still_writes_ = false;
   }
   void OnWritable() override {}
 
@@ -49,13 +54,15 @@ class LingeringSocket final : public ReadyHandler,
   Descriptor socket_;
   const std::function<void()> closed_;
   const Time ends_at_ = Now() + kLongestLinger;
+  bool still_writes_;
+  Time heard_at_ = Now();
 };
 
 }  // namespace
 
-void CloseWhenDelivered(EventLoop* loop, int fd, std::function<void()> closed) {
+void CloseWhenDelivered(EventLoop* loop, int fd, std::function<void()> closed, bool still_writes) {
   (void)shutdown(fd, SHUT_WR);
-  const auto socket = std::make_shared<LingeringSocket>(loop, fd, std::move(closed));
+  const auto socket = std::make_shared<LingeringSocket>(loop, fd, std::move(closed), still_writes);
   socket->Look(kFirstLook);
   socket->OnReadable();
 }

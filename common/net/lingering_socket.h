@@ -13,7 +13,11 @@ namespace tidemark::net {
 
 // Takes ownership of `fd`. Calls `closed` when it is closed, perhaps at once, and after half a
 // minute at the latest. For the loop's thread only.
-void CloseWhenDelivered(EventLoop* loop, int fd, std::function<void()> closed);
+//
+// If the other side `still_writes`, the socket also stays until that ends its output or has paused
+// for two seconds. Otherwise it would see its write fail, and never read what it was told.
+void CloseWhenDelivered(EventLoop* loop, int fd, std::function<void()> closed,
+                        bool still_writes = false);
 
 }  // namespace tidemark::net
 

@@ -152,9 +152,10 @@ void ClientConnections::DisconnectTheLargest() {
   connection->Drop(error);
 }
 
-void ClientConnections::Linger(int fd) {
+void ClientConnections::Linger(int fd, bool still_writes) {
   ++counts_->lingering;
-  CloseWhenDelivered(io_.loop, fd, [counts = counts_] { --counts->lingering; });
+  CloseWhenDelivered(
+      io_.loop, fd, [counts = counts_] { --counts->lingering; }, still_writes);
 }
 
 void ClientConnections::Remove(ServedConnection* connection) {

@@ -85,7 +85,7 @@ class ClientConnections {
   // the latter, maybe this one.
   void UpdateBufferedBytes(ServedConnection* connection);
   // Takes ownership of `fd`, and closes it when the client has got what was written to it.
-  void Linger(int fd);
+  void Linger(int fd, bool still_writes);
   void Remove(ServedConnection* connection);
 
  private:

@@ -86,7 +86,7 @@ void ServedConnection::LogDisconnected(const std::string& reason) {
               was_lost() ? "lost" : "disconnected");
 }
 
-void ServedConnection::CloseSocket(int fd) { owner_->Linger(fd); }
+void ServedConnection::CloseSocket(int fd) { owner_->Linger(fd, StillWrites()); }
 
 void ServedConnection::OnClosed(const std::string& reason) {
   if (!reason.empty() && !disconnects_) LogDisconnected(reason);

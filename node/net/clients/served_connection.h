@@ -71,6 +71,8 @@ class ServedConnection : public Connection {
   // Counts and logs that the node ends the connection, although that may take some time yet.
   void NoteDisconnecting(const std::string& reason);
   bool disconnects() const { return disconnects_; }
+  // Whether the client may be in the middle of a write, before whose end it reads nothing.
+  virtual bool StillWrites() const { return false; }
 
  private:
   void CloseSocket(int fd) final;

@@ -127,7 +127,7 @@ class Framing(WithCluster):
         value = b'"' + b"v" * (2**20 - 5) + b'"'
         self.assertEqual(self.node.put("k", value).status, 200)
         self.assertEqual(self.node.get("/v1/keys/k").body, value + b"\n")
-        for key, body in ("kk", value), ("k", value * 3):
+        for key, body in ("kk", value), ("k", value * 30):
             refused = self.node.put(key, body)
             self.assertEqual((refused.status, refused.json["limit"]), (413, "max_line_bytes"))
 

@@ -195,7 +195,8 @@ void Conversation::HandleHead() {
   if (request.is_1_0 || !request.Find(Header::kExpect)) return;
   exchange_.Begin();
   exchange_.closes_ = true;
-  if (Admit() == nullptr) return;
+  ended_within_request_ = Admit() == nullptr;
+  if (ended_within_request_) return;
   exchange_.closes_ = false;
   exchange_.state_ = State::kIdle;
   channel_->Output()->append("HTTP/1.1 100 Continue\r\n\r\n");
@@ -312,7 +313,8 @@ bool Conversation::ReadParameters(const Route& route, std::string_view query) {
 }
 
 void Conversation::Break(const Problem& problem) {
-  if (exchange_.state_ == State::kIdle) exchange_.Begin();
+  ended_within_request_ = exchange_.state_ == State::kIdle;
+  if (ended_within_request_) exchange_.Begin();
   exchange_.state_ = State::kInStep;
   exchange_.closes_ = true;
   exchange_.headers_.clear();

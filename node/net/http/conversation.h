@@ -53,6 +53,7 @@ class Conversation {
 
   // Whether the connection is to be closed when the output is sent.
   bool over() const { return over_; }
+  bool ended_within_request() const { return ended_within_request_; }
   // Whether a request has arrived whose response is not complete.
   bool is_answering() const { return exchange_.state_ != Exchange::State::kIdle; }
   bool wants_input() const { return over_ || unread().size() <= kMaxHeadBytes; }
@@ -87,6 +88,7 @@ class Conversation {
   std::optional<Problem> finish_;
   bool revoked_ = false;
   bool over_ = false;
+  bool ended_within_request_ = false;
   Time since_ = Time::Never();  // the first CheckTime since the client has made progress
 };
 

@@ -90,6 +90,8 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   // It reads during a request too, to see that the client goes away.
   bool MayRead() const override { return conversation_.wants_input() && !owner()->core_is_busy(); }
 
+  bool StillWrites() const override { return conversation_.ended_within_request(); }
+
   // Channel
   std::string* Output() override { return out(); }
   bool Congested() const override { return unsent_bytes() >= kMaxUnsentToRead; }

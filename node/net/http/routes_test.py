@@ -181,11 +181,11 @@ class Routes(unittest.TestCase):
     def test_bad_input_is_named_and_writes_nothing(self):
         key = "/v1/keys/bad"
         for detail, method, target, body, headers in [
-                ("malformed JSON", "PUT", key, b"bare", {}),
+                ("needs its quotes", "PUT", key, b"bare", {}),
                 ("malformed JSON", "PUT", key, b"", {}),
                 ("malformed JSON", "PUT", key, b'"\xff"', {}),
                 ("malformed JSON", "PUT", key, b'1, "ttl_ms": 1', {}),
-                ("nested deeper", "PUT", key, b"[" * 128 + b"]" * 128, {}),
+                ("nested too deep", "PUT", key, b"[" * 128 + b"]" * 128, {}),
                 ("two hexadecimal", "PUT", key + "%2", 1, {}),
                 ("two hexadecimal", "PUT", key + "%-1", 1, {}),
                 ("not UTF-8", "PUT", key + "%ED%A0%80", 1, {}),

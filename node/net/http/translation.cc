@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <variant>
 
+#include "absl/strings/ascii.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/json/checked.h"
@@ -192,11 +193,10 @@ std::optional<wire::JsonScan> ReadJson(Exchange* exchange, std::string_view what
   wire::BrokenScan broken;
   std::optional<wire::JsonScan> scan = wire::ScanJson(text, kMaxDepth, &broken);
   if (scan) return scan;
-  const std::string wrong = broken.what.empty()
-                                ? Concat("arrays and objects are nested deeper than ", kMaxDepth)
-                                : Concat(broken.what, " at byte ", broken.offset);
-  exchange->Fail(Malformed(Concat(what, " is malformed JSON: ", wrong, "; it begins ",
-                                  Excerpt(text), ". A string needs its quotes")));
+  const bool is_word = !text.empty() && absl::ascii_isalpha(static_cast<uint8_t>(text[0]));
+  exchange->Fail(Malformed(Concat(what, " is malformed JSON: ", broken.what, " at byte ",
+                                  broken.offset, "; it begins ", Excerpt(text),
+                                  is_word ? ". A string needs its quotes" : "")));
   return std::nullopt;
 }
 
