@@ -29,7 +29,8 @@ namespace {
 // From best to worst; the numbers are the program's exit status.
 enum class CheckVerdict : int { kKept = 0, kBroken = 1, kUnreadable = 2 };
 
-constexpr std::string_view kChecks[] = {"indexes", "values", "lists", "witness", "search"};
+constexpr std::string_view kChecks[] = {"indexes", "values", "lists",
+                                        "witness", "search", "versions"};
 
 constexpr size_t kMostDrawn = 12;  // operations of a violation
 
@@ -43,8 +44,8 @@ struct CheckArguments {
 check::CheckOptions ToCheck(const CheckArguments& arguments) {
   check::CheckOptions options;
   options.steps = arguments.budget;
-  bool* const switches[] = {&options.indexes, &options.values, &options.lists, &options.witness,
-                            &options.search};
+  bool* const switches[] = {&options.indexes, &options.values, &options.lists,
+                            &options.witness, &options.search, &options.versions};
   for (size_t i = 0; i < std::size(kChecks); ++i) {
     const auto& chosen = arguments.checks;
     *switches[i] =
@@ -55,12 +56,12 @@ check::CheckOptions ToCheck(const CheckArguments& arguments) {
 
 // A line for each function that occurs: "    read: 12 ok, 1 failed".
 std::string CountsText(const check::History& history) {
-  size_t counts[6][3] = {};
+  size_t counts[check::kFunctions][3] = {};
   for (const check::Operation& op : history.operations()) {
     ++counts[static_cast<size_t>(op.function)][static_cast<size_t>(op.outcome)];
   }
   std::string text;
-  for (size_t f = 0; f < 6; ++f) {
+  for (size_t f = 0; f < check::kFunctions; ++f) {
     std::string line;
     for (size_t o = 0; o < 3; ++o) {
       if (counts[f][o] == 0) continue;
@@ -155,10 +156,11 @@ void AddCheckCommand(CLI::App* app, int* exit_status) {
       ->check(AtLeast(1));
   check
       ->add_option("--checks", arguments->checks,
-                   "Which of indexes, values, lists, witness, search to run [all that apply]")
+                   "Which of indexes, values, lists, witness, search, versions to run [all that "
+                   "apply]")
       ->delimiter(',')
       ->allow_extra_args(false)  // what comes after it is a file
-      ->check(CLI::IsMember({"indexes", "values", "lists", "witness", "search"}));
+      ->check(CLI::IsMember({"indexes", "values", "lists", "witness", "search", "versions"}));
   check
       ->add_option("--report", arguments->report,
                    "Draw the first history with a violation as a page for a browser")

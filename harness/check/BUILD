@@ -26,12 +26,14 @@ bundled_library(
     name = "common",
     srcs = [
         "findings.cc",
+        "key_range.cc",
         "list_text.cc",
         "state.cc",
         "written.cc",
     ],
     hdrs = [
         "findings.h",
+        "key_range.h",
         "list_text.h",
         "operation.h",
         "state.h",
@@ -40,10 +42,12 @@ bundled_library(
     visibility = [
         "//harness/check:__subpackages__",
         "//verification/log:__pkg__",
+        "//verification/simulation:__pkg__",
     ],
     deps = [
         ":history",
         "//common/base",
+        "//common/json",
         "//third_party:absl",
     ],
 )
@@ -66,12 +70,18 @@ bundled_library(
         "timeline.h",
         "unplaced.cc",
         "unplaced.h",
+        "versions/key_log.cc",
+        "versions/key_log.h",
+        "versions/listings.cc",
+        "versions/listings.h",
+        "versions/versions.cc",
         "witness.cc",
     ],
     hdrs = [
         "report.h",
         "search.h",
         "sessions.h",
+        "versions/versions.h",
         "witness.h",
     ],
     deps = [

@@ -51,6 +51,36 @@ std::string CasText(const History& history, const Operation& operation) {
   return Concat(text, ", found ", ValueText(history, operation.value));
 }
 
+std::string ListingText(const History& history, const Operation& operation) {
+  const Details& details = history.details(operation);
+  std::string text = Beginning(history, operation);
+  const auto add = [&](std::string_view word, TextId key) {
+    if (key != kMissing) ConcatTo(&text, word, ValueText(history, key));
+  };
+  add(" prefix ", details.prefix);
+  add(" from ", details.start);
+  add(" below ", details.end);
+  add(" after ", details.after);
+  if (details.reverse) text += " in reverse";
+  if (details.since) ConcatTo(&text, " since ", *details.since);
+  if (operation.outcome != Outcome::kOk) return text;
+  const uint64_t count = details.count.value_or(details.items.size());
+  return Concat(text, " -> ", count, operation.function == Function::kScan ? " key" : " change",
+                count == 1 ? "" : "s");
+}
+
+std::string DetailsText(const History& history, const Operation& operation) {
+  const Details& details = history.details(operation);
+  std::string text;
+  for (const KeyIndex& condition : details.conditions) {
+    ConcatTo(&text, ", if ", OneLine(history.Text(condition.key)), " has index ", condition.index);
+  }
+  if (details.ttl != 0) ConcatTo(&text, ", ttl ", details.ttl);
+  if (details.max_staleness) ConcatTo(&text, ", max_staleness ", *details.max_staleness);
+  if (details.found) ConcatTo(&text, ", found mod_index ", details.found->index);
+  return text;
+}
+
 std::string WhatText(const History& history, const Operation& operation) {
   std::string beginning = Beginning(history, operation);
   switch (operation.function) {
@@ -66,6 +96,9 @@ std::string WhatText(const History& history, const Operation& operation) {
       return beginning;
     case Function::kTxn:
       return TxnText(history, operation);
+    case Function::kScan:
+    case Function::kChanges:
+      return ListingText(history, operation);
   }
   return "?";
 }
@@ -73,7 +106,9 @@ std::string WhatText(const History& history, const Operation& operation) {
 }  // namespace
 
 std::string_view FunctionName(Function function) {
-  constexpr std::string_view kNames[] = {"read", "ryw_read", "write", "cas", "delete", "txn"};
+  constexpr std::string_view kNames[] = {"read",   "ryw_read", "write", "cas",
+                                         "delete", "txn",      "scan",  "changes"};
+  static_assert(std::size(kNames) == kFunctions);
   return kNames[static_cast<size_t>(function)];
 }
 
@@ -98,7 +133,8 @@ std::string KeyText(const History& history, TextId key) {
 
 std::string Describe(const History& history, size_t operation) {
   const Operation& op = history.operations()[operation];
-  std::string text = Concat("#", operation, " (session ", op.session, ": ", WhatText(history, op));
+  std::string text = Concat("#", operation, " (session ", op.session, ": ", WhatText(history, op),
+                            DetailsText(history, op));
   if (op.node != kMissing) ConcatTo(&text, " at ", OneLine(history.Text(op.node)));
   ConcatTo(&text, "; ", OutcomeName(op.outcome));
   if (op.index != 0) ConcatTo(&text, ", index ", op.index);

@@ -45,6 +45,8 @@ class Seen {
     if (keys_.contains(op.key) || op.function == Function::kTxn) return Effect(op);
     if (op.function == Function::kDelete) return Take(op, &missing_[op.key]);
     if (Effect(op)) return true;
+    // It may have replaced a value, and then expired.
+    if (history_.details(op).ttl != 0 && values_.contains(KeyValue(op.key, kMissing))) return true;
     return (op.function == Function::kWrite || Creates(op)) && MakesUp(op);
   }
 
@@ -145,7 +147,7 @@ class Seen {
 };
 
 bool TakesPart(const Operation& op, Seen* seen) {
-  if (op.function == Function::kRywRead) return false;
+  if (op.function == Function::kRywRead || IsListing(op)) return false;
   if (Ok(op)) return true;
   if (op.outcome == Outcome::kFailed) return op.observed && op.function != Function::kTxn;
   return IsUpdate(op) && seen->Needed(op);

@@ -23,11 +23,20 @@ uint32_t History::AddTxn(Transaction transaction) {
   return static_cast<uint32_t>(transactions_.size());
 }
 
+Details* History::MutableDetails(Operation* operation) {
+  if (operation->details == 0) {
+    operation->details = static_cast<uint32_t>(details_.size());
+    details_.emplace_back();
+  }
+  return &details_[operation->details];
+}
+
 void History::Clear() {
   ids_.clear();
   texts_.assign(1, "");
   operations_.clear();
   transactions_.clear();
+  details_.assign(1, {});
   left_out_.clear();
 }
 

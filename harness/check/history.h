@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,7 +28,10 @@ enum class Function : uint8_t {
   kCas,
   kDelete,
   kTxn,
+  kScan,
+  kChanges,
 };
+constexpr size_t kFunctions = static_cast<size_t>(Function::kChanges) + 1;
 
 enum class Outcome : uint8_t {
   kOk,
@@ -49,12 +53,13 @@ struct Operation {
   // Such a failure counts as a read.
   bool observed = false;
   bool found_nothing = false;  // an observed failure of a cas: there was no such key
-  TextId key = kMissing;       // of all except kTxn
+  TextId key = kMissing;       // of all except kTxn and kScan
   TextId value = kMissing;     // read: the value read; write: the value written; cas: the new value
   TextId from = kMissing;      // cas: the expected value
   bool create_if_not_exists = false;  // cas
   uint32_t txn = 0;                   // kTxn: stands for History::txn(txn - 1)
   TextId node = kMissing;             // the node that was asked; only for descriptions
+  uint32_t details = 0;               // see History::details
   // The log index for which the answer holds: a write's own position, or the state that a read saw.
   // 0 if unknown. For an indeterminate write: its position, if that is known from elsewhere.
   uint64_t index = 0;
@@ -75,6 +80,45 @@ struct TxnStep {
 };
 using Transaction = std::vector<TxnStep>;
 
+// A key and the index of its last change; 0: it is missing.
+struct KeyIndex {
+  TextId key = kMissing;
+  uint64_t index = 0;
+  bool operator==(const KeyIndex&) const = default;
+};
+
+// A key on a page of a scan, or a change.
+struct Item {
+  enum class Kind : uint8_t { kWrite, kDelete, kExpire };
+  Kind kind = Kind::kWrite;
+  TextId key = kMissing;
+  TextId value = kMissing;  // kMissing: not told
+  uint64_t index = 0;       // of the change; on a page the key's mod_index, or 0 if it is not told
+  bool operator==(const Item&) const = default;
+};
+
+// What only some operations have. Spans of time are in the unit of the history's clock.
+struct Details {
+  std::vector<KeyIndex> conditions;
+  std::optional<KeyIndex> found;  // by a read, or by an update whose condition failed
+  int64_t ttl = 0;                // 0: the value does not expire
+  std::optional<int64_t> max_staleness;
+
+  TextId prefix = kMissing;
+  std::vector<Item> items;
+  // Of a scan. Its page ends with `next`, or else with its range.
+  TextId start = kMissing;
+  TextId end = kMissing;
+  TextId after = kMissing;
+  TextId next = kMissing;
+  bool reverse = false;
+  std::optional<uint64_t> count;  // in place of the items
+  // Of changes. They reach from `since` to the operation's index.
+  std::optional<uint64_t> since;
+  bool complete = true;
+  bool operator==(const Details&) const = default;
+};
+
 // Operations in the order of their invocations (those of one session in the order in which they
 // happened), and the texts that they refer to.
 class History {
@@ -93,6 +137,12 @@ class History {
   std::vector<Operation>& operations() { return operations_; }
   const Transaction& txn(size_t i) const { return transactions_[i]; }
   Transaction& txn(size_t i) { return transactions_[i]; }
+  // Those of an operation without any are empty.
+  const Details& details(const Operation& operation) const { return details_[operation.details]; }
+  // Gives the operation details of its own if it has none. The pointer is valid until the next
+  // call.
+  Details* MutableDetails(Operation* operation);
+  bool has_details() const { return details_.size() > 1; }
   size_t texts() const { return texts_.size(); }
 
   // The number of events in the file that belong to no client, by process. Nobody checks them.
@@ -107,6 +157,7 @@ class History {
   std::vector<std::string> texts_;
   std::vector<Operation> operations_;
   std::vector<Transaction> transactions_;
+  std::vector<Details> details_;
   std::map<std::string, size_t> left_out_;
 };
 

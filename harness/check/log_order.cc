@@ -79,7 +79,10 @@ void LogOrder::Replay(uint32_t operation) {
     // Its answer said that it happened, so later operations are checked as if it had.
     if (Ok(op) && WritesValue(op)) Set(op.key, model_.Of(op.key, op.value), operation);
   } else if (*left != held.state) {
+    const uint32_t writer = held.operation;
     Set(op.key, *left, operation);
+    // The read has shown an expiry. It may be stale, so its time says nothing about the version.
+    if (IsRead(op)) versions_.back().operation = writer;
   }
 }
 

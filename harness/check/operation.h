@@ -18,8 +18,20 @@ inline bool ObservedFailure(const Operation& op) {
 inline bool IsRead(const Operation& op) {
   return op.function == Function::kRead || op.function == Function::kRywRead;
 }
+inline bool IsListing(const Operation& op) {
+  return op.function == Function::kScan || op.function == Function::kChanges;
+}
 // An operation that may change a key.
-inline bool IsUpdate(const Operation& op) { return !IsRead(op); }
+inline bool IsUpdate(const Operation& op) { return !IsRead(op) && !IsListing(op); }
+// Returns whether the answer of `op` reaches as far as the state of the node that gave it.
+inline bool ShowsState(const History& history, const Operation& op) {
+  return ObservedFailure(op) || (!IsUpdate(op) && Ok(op) && history.details(op).complete);
+}
+// Returns the first time at which what `op` writes may have expired; kNever if it does not expire.
+inline int64_t LivesUntil(const History& history, const Operation& op) {
+  const int64_t ttl = history.details(op).ttl;
+  return ttl == 0 || op.invoked >= kNever - ttl ? kNever : op.invoked + ttl;
+}
 // An operation that writes `value` to `key`.
 inline bool WritesValue(const Operation& op) {
   return op.function == Function::kWrite || op.function == Function::kCas;

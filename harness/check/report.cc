@@ -5,9 +5,13 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/concat.h"
+#include "harness/check/describe.h"
 #include "harness/check/operation.h"
 #include "harness/check/search.h"
 #include "harness/check/sessions.h"
+#include "harness/check/state.h"
+#include "harness/check/versions/versions.h"
 #include "harness/check/witness.h"
 
 namespace tidemark::check {
@@ -28,21 +32,35 @@ class Report {
   Report(const History& history, const CheckOptions& options, std::vector<std::string_view>* ran)
       : history_(history), options_(options), ran_(ran) {
     sessions_ = Any(history, [](const Operation& op) {
-      return op.function == Function::kRywRead || op.need != 0;
+      return op.function == Function::kRywRead || IsListing(op) || op.need != 0;
     });
   }
 
   std::vector<Violation> Make() {
+    // It comes first because its words fit best if a key has expired early.
+    if (options_.versions && HasVersions()) Add("versions", CheckVersions(history_));
     if (options_.indexes && sessions_) Add("indexes", CheckSessionIndexes(history_));
     if (options_.values) Add("values", CheckSessionValues(history_));
     if (options_.lists && HasTransactions()) Add("lists", CheckLists(history_));
-    if (!Witnessed() && options_.search) Search();
+    if (CanBeOrdered() && !Witnessed() && options_.search) Search();
     return std::move(violations_);
   }
 
  private:
   bool HasTransactions() const {
     return Any(history_, [](const Operation& op) { return op.function == Function::kTxn; });
+  }
+
+  bool HasVersions() const { return history_.has_details() || Any(history_, IsListing); }
+
+  bool CanBeOrdered() {
+    if (!history_.has_details() || !(options_.witness || options_.search)) return true;
+    const std::optional<TextId> key = Model(history_).ExpiringList();
+    if (!key) return true;
+    violations_.push_back(
+        {"unknown", Concat("no order was looked for, because ", KeyText(history_, *key),
+                           " is a list that both expires and is appended to")});
+    return false;
   }
 
   // Runs the witness. Returns whether its result is final, so that no search is needed.

@@ -17,6 +17,7 @@ struct CheckOptions {
   bool lists = true;            // CheckLists
   bool witness = true;          // CheckWitness
   bool search = true;           // SearchOrder
+  bool versions = true;         // CheckVersions
   uint64_t steps = 10'000'000;  // the limit for the search
 };
 

@@ -35,7 +35,7 @@ class IndexChecker {
     for (size_t i = 0; i < operations.size(); ++i) {
       const Operation& op = operations[i];
       if (op.index == 0) continue;
-      if ((IsRead(op) && Ok(op)) || ObservedFailure(op)) Read(i, op);
+      if (ShowsState(history_, op)) Read(i, op);
       if (IsUpdate(op) && Ok(op)) Write(i, op);
     }
     return std::move(findings_).Take();

@@ -29,6 +29,27 @@ Model::Model(const History& history) : history_(history), list_keys_(ListKeys(hi
   for (TextId id = 1; id < history.texts() && null_ == kMissing; ++id) {
     if (history.Text(id) == "null") null_ = id;
   }
+  if (!history.has_details()) return;
+  for (const Operation& op : history.operations()) {
+    const int64_t until = LivesUntil(history, op);
+    if (until == kNever || op.outcome == Outcome::kFailed) continue;
+    int64_t& first = lives_until_.try_emplace({op.key, Of(op.key, op.value)}, until).first->second;
+    first = std::min(first, until);
+  }
+}
+
+std::optional<TextId> Model::ExpiringList() const {
+  std::optional<TextId> first;
+  for (const auto& [held, until] : lives_until_) {
+    if ((held.second & kListBit) != 0) first = std::min(held.first, first.value_or(held.first));
+  }
+  return first;
+}
+
+bool Model::MayHaveExpired(TextId key, State state, const Operation& op) const {
+  if (lives_until_.empty()) return false;
+  const auto found = lives_until_.find({key, state});
+  return found != lives_until_.end() && found->second <= op.returned;
 }
 
 State Model::Of(TextId key, TextId value) const {
@@ -45,6 +66,14 @@ std::optional<State> Model::Append(State state, TextId element) const {
 }
 
 std::optional<State> Model::Apply(const Operation& op, State state) const {
+  const std::optional<State> left = ApplyUnexpired(op, state);
+  const bool settled = left && !(Indeterminate(op) && *left == state);
+  if (settled || !MayHaveExpired(op.key, state, op)) return left;
+  const std::optional<State> after_expiry = ApplyUnexpired(op, kNothing);
+  return left && after_expiry == kNothing ? left : after_expiry;
+}
+
+std::optional<State> Model::ApplyUnexpired(const Operation& op, State state) const {
   const bool may_fail = Indeterminate(op);
   const auto state_if = [state](bool possible) {
     return possible ? std::optional(state) : std::nullopt;
@@ -71,9 +100,10 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
   for (const TxnStep& step : history_.txn(op.txn - 1)) {
     auto changed = std::find_if(changes.begin(), changes.end(),
                                 [&](const auto& change) { return change.first == step.key; });
+    const bool untouched = changed == changes.end();
     State read_only = kNothing;
     State* state = &read_only;
-    if (changed != changes.end()) {
+    if (!untouched) {
       state = &changed->second;
     } else if (step.kind == TxnStep::Kind::kRead) {
       read_only = held(step.key);
@@ -81,6 +111,11 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
       state = &changes.emplace_back(step.key, held(step.key)).second;
     }
     if (Step(step, Ok(op), state)) continue;
+    if (untouched && MayHaveExpired(step.key, *state, op)) {
+      if (state == &read_only) state = &changes.emplace_back(step.key, kNothing).second;
+      *state = kNothing;
+      if (Step(step, Ok(op), state)) continue;
+    }
     if (!Indeterminate(op)) return std::nullopt;
     return Changes();  // either all of its steps happened or none
   }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
@@ -33,7 +34,8 @@ class Model {
 
   // Returns the state after `op`, which must not be a txn, if the key held `state` before. Returns
   // nullopt if `op` cannot have ended as it did in that state. An indeterminate operation does
-  // whatever the state allows.
+  // whatever the state allows. A value expires only when an answer needs that, which leaves the
+  // most room for later ones.
   std::optional<State> Apply(const Operation& op, State state) const;
 
   // Returns the new states of the keys that a transaction changes. `held` returns what a key held
@@ -41,7 +43,13 @@ class Model {
   using Changes = absl::InlinedVector<std::pair<TextId, State>, 4>;
   std::optional<Changes> ApplyTxn(const Operation& op, absl::FunctionRef<State(TextId)> held) const;
 
+  // Returns a key on which it cannot be told whether an append found a list or came after its
+  // expiry; nullopt if there is none.
+  std::optional<TextId> ExpiringList() const;
+
  private:
+  std::optional<State> ApplyUnexpired(const Operation& op, State state) const;
+  bool MayHaveExpired(TextId key, State state, const Operation& op) const;
   // Applies a step of a transaction. Returns false if the step cannot have ended as it did.
   bool Step(const TxnStep& step, bool reads_known, State* state) const;
   bool ReadsAs(TextId key, TextId value, State state) const;
@@ -50,6 +58,7 @@ class Model {
 
   const History& history_;
   const absl::flat_hash_set<TextId> list_keys_;
+  absl::flat_hash_map<std::pair<TextId, State>, int64_t> lives_until_;  // of values that expire
   TextId null_ = kMissing;  // the id of "null", which a transaction reads from a missing key
 };
 

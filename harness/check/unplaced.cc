@@ -41,6 +41,7 @@ void Unplaced::Add(uint32_t operation, const Operation& op) {
   }
   const TextId made = op.function == Function::kDelete ? kMissing : op.value;
   makers_.emplace(std::pair(op.key, model_.Of(op.key, made)), operation);
+  if (history_.details(op).ttl != 0) makers_.emplace(std::pair(op.key, kNothing), operation);
   changers_.emplace(op.key, operation);
 }
 

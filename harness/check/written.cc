@@ -43,7 +43,15 @@ Written::Written(const History& history) {
     if (WritesValue(op) && !to_nothing) AddWrite(op.key, op.value, number, op);
     if (op.function == Function::kTxn && op.txn != 0) AddTxn(history.txn(op.txn - 1), number, op);
     const bool deletes = op.function == Function::kDelete || to_nothing;
-    if (deletes && op.outcome != Outcome::kFailed) AddDelete(op);
+    if (op.outcome == Outcome::kFailed) continue;
+    if (deletes) deletes_[op.key].emplace_back(op.invoked, Ok(op) ? op.returned : kNever);
+    const int64_t expires = LivesUntil(history, op);
+    if (expires != kNever) deletes_[op.key].emplace_back(expires, kNever);
+  }
+  for (auto& [key, times] : deletes_) {
+    std::sort(times.begin(), times.end());
+    int64_t latest = INT64_MIN;
+    for (auto& [invoked, returned] : times) returned = latest = std::max(latest, returned);
   }
 }
 
@@ -81,12 +89,6 @@ void Written::AddTxn(const Transaction& txn, uint32_t operation, const Operation
   for (const TxnStep& step : txn) {
     if (step.kind == TxnStep::Kind::kWrite) AddWrite(step.key, step.value, operation, op);
   }
-}
-
-void Written::AddDelete(const Operation& op) {
-  auto& of_key = deletes_[op.key];
-  const int64_t latest = of_key.empty() ? INT64_MIN : of_key.back().second;
-  of_key.emplace_back(op.invoked, std::max(latest, Ok(op) ? op.returned : kNever));
 }
 
 }  // namespace tidemark::check

@@ -34,13 +34,13 @@ class Written {
 
   // Of the deletes of `key` and the writes of "no value" that may have happened and were invoked at
   // `by` or before, returns the latest return. Returns kNever if one may still happen, and
-  // INT64_MIN if there are none.
+  // INT64_MIN if there are none. An expiry is a delete that begins when the lifetime is over, and
+  // never returns.
   int64_t LatestDelete(TextId key, int64_t by) const;
 
  private:
   void AddWrite(TextId key, TextId value, uint32_t operation, const Operation& op);
   void AddTxn(const Transaction& txn, uint32_t operation, const Operation& op);
-  void AddDelete(const Operation& op);
 
   absl::flat_hash_map<uint64_t, Write> writes_;  // by KeyValue
   // For each key, ordered by time of invocation: that time, and the latest return up to then.

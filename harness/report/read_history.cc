@@ -46,6 +46,13 @@ std::string WhatText(const History& history, size_t number) {
 }
 
 std::vector<std::string> KeysIn(const History& history, const check::Operation& operation) {
+  if (operation.function == Function::kScan || operation.function == Function::kChanges) {
+    std::vector<std::string> listed;
+    for (const check::Item& item : history.details(operation).items) {
+      listed.push_back(check::KeyText(history, item.key));
+    }
+    return listed;
+  }
   if (operation.function != Function::kTxn || operation.txn == 0) {
     return {check::KeyText(history, operation.key)};
   }
@@ -77,8 +84,10 @@ Operation Convert(const History& history, size_t number, const Clock& clock) {
   // The answer is part of these words.
   operation.asked = WhatText(history, number);
   operation.keys = KeysIn(history, from);
-  operation.writes = from.function != Function::kRead && from.function != Function::kRywRead;
-  operation.need = from.need;
+  operation.writes = from.function == Function::kWrite || from.function == Function::kCas ||
+                     from.function == Function::kDelete || from.function == Function::kTxn;
+  // Changes that are not complete need not reach the session.
+  operation.need = history.details(from).complete ? from.need : 0;
   operation.index = from.index;
   return operation;
 }

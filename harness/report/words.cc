@@ -16,6 +16,10 @@ std::string ValueAt(const Json& object, std::string_view key) {
   return value == nullptr ? "nothing" : Shortened(value->Canonical());
 }
 
+std::string Counted(uint64_t count, std::string_view thing) {
+  return Concat(count, " ", thing, count == 1 ? "" : "s");
+}
+
 uint64_t SessionIndex(const Json& body) {
   const Json* const session = body.Find("session");
   return session == nullptr ? 0 : NumberAt(*session, "index");
@@ -42,6 +46,7 @@ std::string AskedText(const Json& body) {
     return Concat("cas ", key, " from ", ValueAt(body, "from"), " to ", ValueAt(body, "to"));
   }
   if (type == "txn") return Concat("txn ", ValueAt(body, "txn"));
+  if (body.Find("prefix") != nullptr) return Concat(type, " prefix ", ValueAt(body, "prefix"));
   return key.empty() ? type : Concat(type, " ", key);
 }
 
@@ -49,6 +54,10 @@ std::string AnsweredText(const Json& body) {
   if (TextAt(body, "type") == "error") {
     return Shortened(Concat("error ", NumberAt(body, "code"), ": ", TextAt(body, "text")), 100);
   }
+  if (const Json* const changes = body.Find("changes"); changes != nullptr && changes->is_array()) {
+    return Counted(changes->items().size(), "change");
+  }
+  if (TextAt(body, "type") == "scan_ok") return Counted(NumberAt(body, "count"), "key");
   if (body.Find("value") != nullptr) return ValueAt(body, "value");
   return body.Find("txn") == nullptr ? "ok" : ValueAt(body, "txn");
 }
@@ -73,7 +82,8 @@ uint64_t NeedOf(const Json& request) {
 }
 
 uint64_t IndexOf(const Json& answer) {
-  return std::max({SessionIndex(answer), NumberAt(answer, "commit_index"),
+  const uint64_t of_page = TextAt(answer, "type") == "scan_ok" ? NumberAt(answer, "index") : 0;
+  return std::max({SessionIndex(answer), of_page, NumberAt(answer, "commit_index"),
                    NumberAt(answer, "follower_applied_index")});
 }
 

@@ -19,6 +19,8 @@ cc_library(
 bundled_library(
     name = "jsonl",
     srcs = [
+        "details.cc",
+        "details.h",
         "json_fields.cc",
         "json_fields.h",
         "jsonl.cc",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/json/excerpt.h"
 
 namespace tidemark::check {
@@ -49,7 +50,7 @@ TextId JsonFields::Text(std::string_view name) {
   return json == nullptr ? kMissing : history_->Intern(json->Canonical());
 }
 
-Transaction JsonFields::Steps(std::string_view name) {
+Transaction JsonFields::Steps(std::string_view name, std::vector<KeyIndex>* conditions) {
   Transaction steps;
   const Json* json = Take(name);
   if (json == nullptr || !json->is_array()) {
@@ -59,6 +60,8 @@ Transaction JsonFields::Steps(std::string_view name) {
   for (const Json& item : json->items()) {
     if (const std::optional<TxnStep> step = Step(item)) {
       steps.push_back(*step);
+    } else if (const std::optional<KeyIndex> condition = Condition(item)) {
+      conditions->push_back(*condition);
     } else {
       Wrong(name, R"(a list of ["r", key, value], ["w", key, value] and ["append", key, value])",
             &item);
@@ -81,6 +84,28 @@ std::optional<TxnStep> JsonFields::Step(const Json& json) {
   const bool nothing = kind == "r" && value.is_null();
   if (!nothing) step.value = history_->Intern(value.Canonical());
   return step;
+}
+
+std::optional<KeyIndex> JsonFields::Condition(const Json& json) {
+  if (!json.is_array() || json.items().size() != 3) return std::nullopt;
+  const std::vector<Json>& parts = json.items();
+  if (parts[0] != Json::String("if_index") || !parts[2].is_number()) return std::nullopt;
+  const std::optional<uint64_t> index = parts[2].AsUint64();
+  if (!index) return std::nullopt;
+  return KeyIndex{history_->Intern(parts[1].Canonical()), *index};
+}
+
+void JsonFields::Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read) {
+  const Json* json = Take(name);
+  if (json == nullptr || !json->is_array()) return Wrong(name, "a list of objects", json);
+  for (const Json& item : json->items()) {
+    if (!item.is_object()) return Wrong(name, "a list of objects", &item);
+    JsonFields fields(item, history_);
+    read(&fields);
+    const absl::Status status = fields.Finish();
+    if (status.ok() || !status_.ok()) continue;
+    status_ = absl::InvalidArgumentError(Concat("in \"", name, "\": ", MessageOf(status)));
+  }
 }
 
 void JsonFields::Wrong(std::string_view name, std::string_view expected, const Json* came) {

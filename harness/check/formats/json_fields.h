@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "common/json/json.h"
 #include "harness/check/history.h"
@@ -19,7 +20,8 @@ class JsonFields {
  public:
   JsonFields(const wire::Json& object, History* history) : object_(object), history_(history) {}
 
-  bool Has(std::string_view name) const { return object_.Find(name) != nullptr; }
+  const wire::Json* Peek(std::string_view name) const { return object_.Find(name); }
+  bool Has(std::string_view name) const { return Peek(name) != nullptr; }
 
   int64_t Integer(std::string_view name, int64_t least, int64_t most);
   // Returns `otherwise` if the member is missing.
@@ -29,7 +31,10 @@ class JsonFields {
   size_t OneOf(std::string_view name, const std::vector<std::string_view>& names);
   // Returns any JSON value as its canonical text; kMissing if the member is missing.
   TextId Text(std::string_view name);
-  Transaction Steps(std::string_view name);
+  // Adds the steps that are conditions to `conditions`, and returns the others.
+  Transaction Steps(std::string_view name, std::vector<KeyIndex>* conditions);
+  // Calls `read` for each object in a list.
+  void Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
 
   // Remembers an error about a member, unless there is an earlier one.
   void Wrong(std::string_view name, std::string_view expected, const wire::Json* came);
@@ -39,6 +44,7 @@ class JsonFields {
  private:
   const wire::Json* Take(std::string_view name);
   std::optional<TxnStep> Step(const wire::Json& json);
+  std::optional<KeyIndex> Condition(const wire::Json& json);
 
   const wire::Json& object_;
   History* const history_;

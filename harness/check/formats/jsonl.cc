@@ -9,6 +9,7 @@
 #include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "harness/check/describe.h"
+#include "harness/check/formats/details.h"
 #include "harness/check/formats/json_fields.h"
 #include "harness/check/formats/json_records.h"
 #include "harness/check/formats/sort.h"
@@ -23,7 +24,8 @@ const std::vector<std::string_view>& FunctionNames() {
   static const auto* const kNames = new std::vector<std::string_view>{
       FunctionName(Function::kRead),   FunctionName(Function::kRywRead),
       FunctionName(Function::kWrite),  FunctionName(Function::kCas),
-      FunctionName(Function::kDelete), FunctionName(Function::kTxn)};
+      FunctionName(Function::kDelete), FunctionName(Function::kTxn),
+      FunctionName(Function::kScan),   FunctionName(Function::kChanges)};
   return *kNames;
 }
 const std::vector<std::string_view>& OutcomeNames() {
@@ -34,13 +36,14 @@ const std::vector<std::string_view>& OutcomeNames() {
 }
 
 // Reads the members that depend on the operation's function.
-void ParseSubject(JsonFields* fields, History* history, Operation* op) {
+void ParseSubject(JsonFields* fields, History* history, Operation* op, Details* details) {
+  if (op->function == Function::kScan) return;
   if (op->function == Function::kTxn) {
-    op->txn = history->AddTxn(fields->Steps("txn"));
+    op->txn = history->AddTxn(fields->Steps("txn", &details->conditions));
     return;
   }
   op->key = fields->Text("key");
-  if (op->function == Function::kDelete) return;
+  if (op->function == Function::kDelete || op->function == Function::kChanges) return;
   op->value = fields->Text("value");
   if (op->function == Function::kWrite && op->value == kMissing) {
     fields->Wrong("value", "a value", nullptr);
@@ -54,7 +57,7 @@ void ParseSubject(JsonFields* fields, History* history, Operation* op) {
 // Reads what is known about the state that the operation met.
 void ParseView(JsonFields* fields, Operation* op) {
   op->carried = fields->BoolOr("carried", true);
-  op->observed = fields->BoolOr("observed", false);
+  op->observed = !IsListing(*op) && fields->BoolOr("observed", false);
   op->found_nothing = fields->BoolOr("found_nothing", false);
   const bool possible = ObservedFailure(*op) && op->function == Function::kCas;
   const Json came = Json::Bool(true);
@@ -85,11 +88,14 @@ absl::Status ParseOperation(const Json& object, History* history) {
   op.node = fields.Text("node");
   op.function = static_cast<Function>(fields.OneOf("f", FunctionNames()));
   op.outcome = static_cast<Outcome>(fields.OneOf("outcome", OutcomeNames()));
-  ParseSubject(&fields, history, &op);
+  Details details;
+  ParseSubject(&fields, history, &op, &details);
   op.index = fields.IntegerOr("index", 0, kMostIndex, 0);
   op.need = fields.IntegerOr("need", 0, kMostIndex, 0);
   ParseView(&fields, &op);
   ParseTimes(&fields, &op);
+  ParseDetails(&fields, history, &op, &details);
+  if (details != Details()) *history->MutableDetails(&op) = std::move(details);
   history->Add(op);
   return fields.Finish();
 }
@@ -101,14 +107,19 @@ void AppendText(const History& history, std::string_view name, TextId id, std::s
   if (id != kMissing) AppendMember(name, history.Text(id), out);
 }
 
-void AppendSteps(const History& history, const Transaction& txn, std::string* out) {
+void AppendSteps(const History& history, const Transaction& txn,
+                 const std::vector<KeyIndex>& conditions, std::string* out) {
   constexpr std::string_view kKinds[] = {"r", "w", "append"};
   out->append(", \"txn\": [");
+  for (const KeyIndex& condition : conditions) {
+    ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"if_index\", ", history.Text(condition.key),
+             ", ", condition.index, "]");
+  }
   for (size_t i = 0; i < txn.size(); ++i) {
     const std::string_view value =
         txn[i].value == kMissing ? "null" : std::string_view(history.Text(txn[i].value));
-    ConcatTo(out, i == 0 ? "" : ", ", "[\"", kKinds[static_cast<size_t>(txn[i].kind)], "\", ",
-             history.Text(txn[i].key), ", ", value, "]");
+    ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"", kKinds[static_cast<size_t>(txn[i].kind)],
+             "\", ", history.Text(txn[i].key), ", ", value, "]");
   }
   out->push_back(']');
 }
@@ -122,8 +133,10 @@ void AppendOperation(const History& history, const Operation& op, std::string* o
   AppendText(history, "from", op.from, out);
   if (op.create_if_not_exists) AppendMember("create_if_not_exists", "true", out);
   if (op.function == Function::kTxn) {
-    AppendSteps(history, op.txn == 0 ? Transaction() : history.txn(op.txn - 1), out);
+    AppendSteps(history, op.txn == 0 ? Transaction() : history.txn(op.txn - 1),
+                history.details(op).conditions, out);
   }
+  AppendDetails(history, op, out);
   ConcatTo(out, ", \"outcome\": \"", OutcomeName(op.outcome), "\"");
   if (op.index != 0) AppendMember("index", Concat(op.index), out);
   if (op.need != 0) AppendMember("need", Concat(op.need), out);

@@ -6,7 +6,7 @@
 //   {"session": 1, "f": "write", "key": "x", "value": 3, "outcome": "ok", "invoked": 0,
 //    "returned": 12, "index": 7}
 //
-//   f         "read", "ryw_read", "write", "cas", "delete" or "txn"
+//   f         "read", "ryw_read", "write", "cas", "delete", "txn", "scan" or "changes"
 //   outcome   "ok", "failed" (definitely) or "indeterminate"
 //   session   an integer from 0 to 2^63-1; required. Its operations must not overlap
 //   invoked, returned   integers on one clock; without `returned` if the operation did not return
@@ -20,6 +20,8 @@
 //   carried   false if the session remembers nothing of this answer; true if missing
 //   observed  true for a failure that did evaluate the state; false if missing
 //   found_nothing   with "observed": true if a cas found no such key; false if missing
+//
+// docs/histories.md has the members about versions, expiry, staleness, scans and changes.
 #ifndef TIDEMARK_HARNESS_CHECK_FORMATS_JSONL_H_
 #define TIDEMARK_HARNESS_CHECK_FORMATS_JSONL_H_
 

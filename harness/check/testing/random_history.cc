@@ -160,6 +160,9 @@ class Player {
         return FailVisibly(op, kMissing);
       case Function::kTxn:
         return TakeTxn(op);
+      case Function::kScan:
+      case Function::kChanges:
+        return;  // never drawn
     }
   }
   void TakeCas(Operation* op, TextId now) {

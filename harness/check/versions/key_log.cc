@@ -1,0 +1,187 @@
+#include "harness/check/versions/key_log.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "common/base/concat.h"
+#include "harness/check/describe.h"
+#include "harness/check/operation.h"
+
+namespace tidemark::check {
+namespace {
+
+bool MayBeEqual(TextId a, TextId b) { return a == kMissing || b == kMissing || a == b; }
+
+// Returns whether `reader` may see this in the state that `update` leaves, or after its expiry.
+bool Leaves(const KeyUpdate& update, const Sight& sight, const Operation& reader) {
+  if (!sight.present) {
+    return update.kind == Item::Kind::kDelete ||
+           (update.lives_until != kNever && reader.returned >= update.lives_until);
+  }
+  return update.kind == Item::Kind::kWrite && MayBeEqual(update.value, sight.value) &&
+         (sight.mod_index == 0 || update.index == 0 || sight.mod_index == update.index);
+}
+
+}  // namespace
+
+KeyLog::KeyLog(const History& history) : history_(history) {
+  const std::vector<Operation>& operations = history.operations();
+  for (uint32_t i = 0; i < operations.size(); ++i) {
+    const Operation& op = operations[i];
+    if (IsUpdate(op) && op.outcome != Outcome::kFailed) AddUpdates(i, op);
+  }
+}
+
+void KeyLog::AddUpdates(uint32_t operation, const Operation& op) {
+  std::map<TextId, TextId> values;  // by key: the last one that it writes
+  if (op.function != Function::kTxn) {
+    values[op.key] = op.value;
+  } else if (op.txn != 0) {
+    for (const TxnStep& step : history_.txn(op.txn - 1)) {
+      if (step.kind == TxnStep::Kind::kWrite) values[step.key] = step.value;
+      if (step.kind == TxnStep::Kind::kAppend) values[step.key] = kMissing;
+    }
+  }
+  for (const auto& [key, value] : values) {
+    KeyUpdate update;
+    update.kind = op.function == Function::kDelete ? Item::Kind::kDelete : Item::Kind::kWrite;
+    update.index = op.index;
+    update.operation = operation;
+    update.value = value;
+    update.lives_until = LivesUntil(history_, op);
+    if (Ok(op) && op.index != 0) {
+      Of(key).placed[op.index] = update;
+    } else {
+      Of(key).open.push_back(update);
+    }
+  }
+}
+
+KeyUpdates& KeyLog::Of(TextId key) {
+  KeyUpdates*& updates = by_key_[key];
+  if (updates == nullptr) {
+    updates = &by_rank_[RankOf(history_.Text(key))];
+    updates->key = key;
+  }
+  return *updates;
+}
+
+bool KeyLog::MayLie(const KeyUpdate& open, uint64_t after, uint64_t high,
+                    const Operation& reader) const {
+  return history_.operations()[open.operation].invoked <= reader.returned &&
+         (open.index == 0 || (open.index > after && open.index <= high));
+}
+
+Fit KeyLog::Learn(uint32_t operation, const Item& change) {
+  const Operation& watcher = history_.operations()[operation];
+  KeyUpdates& updates = Of(change.key);
+  const KeyUpdate& last = std::prev(updates.placed.upper_bound(change.index))->second;
+  const auto is_it = [&](const KeyUpdate& update) {
+    return update.kind == change.kind && MayBeEqual(update.value, change.value);
+  };
+  if (last.index == change.index) {
+    if (!is_it(last)) return {Fit::Kind::kWrong, &last};
+    const bool early = change.kind == Item::Kind::kExpire && watcher.returned < last.lives_until;
+    return early ? Fit{Fit::Kind::kExpiredEarly, &last} : Fit();
+  }
+  if (change.kind == Item::Kind::kExpire) return LearnExpiry(watcher, change.index, &updates);
+  const auto may_be_it = [&](const KeyUpdate& open) {
+    return is_it(open) && MayLie(open, change.index - 1, change.index, watcher);
+  };
+  const auto first = std::find_if(updates.open.begin(), updates.open.end(), may_be_it);
+  if (first == updates.open.end()) return {Fit::Kind::kWrong, &last};
+  KeyUpdate& learned = updates.placed[change.index] = *first;
+  learned.index = change.index;
+  if (change.value != kMissing) learned.value = change.value;
+  // If it can be one of several, only what is true of all is known, and each may still happen.
+  bool only = true;
+  for (auto other = std::next(first); other != updates.open.end(); ++other) {
+    if (!may_be_it(*other)) continue;
+    only = false;
+    learned.value = change.value;
+    learned.lives_until = std::min(learned.lives_until, other->lives_until);
+  }
+  if (only) updates.open.erase(first);
+  return {};
+}
+
+Fit KeyLog::LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates) {
+  const KeyUpdate& last = std::prev(updates->placed.upper_bound(index))->second;
+  KeyUpdate expiry;
+  const auto consider = [&](const KeyUpdate& write) {
+    if (write.kind != Item::Kind::kWrite || write.lives_until >= expiry.lives_until) return;
+    expiry.lives_until = write.lives_until;
+    expiry.operation = write.operation;
+  };
+  consider(last);
+  for (const KeyUpdate& open : updates->open) {
+    if (MayLie(open, last.index, index, watcher)) consider(open);
+  }
+  if (expiry.lives_until == kNever) return {Fit::Kind::kWrong, &last};
+  expiry.kind = Item::Kind::kExpire;
+  expiry.index = index;
+  const KeyUpdate& placed = updates->placed[index] = expiry;
+  return watcher.returned < placed.lives_until ? Fit{Fit::Kind::kExpiredEarly, &placed} : Fit();
+}
+
+Fit KeyLog::Judge(uint32_t operation, TextId key, const Sight& sight, uint64_t low,
+                  uint64_t high) const {
+  const Operation& reader = history_.operations()[operation];
+  const auto found = by_key_.find(key);
+  const KeyUpdates& updates = found == by_key_.end() ? unwritten_ : *found->second;
+  const auto first = std::prev(updates.placed.upper_bound(low));
+  Fit misfit = {Fit::Kind::kWrong, &first->second};
+  for (auto at = first; at != updates.placed.end() && at->first <= high; ++at) {
+    const KeyUpdate& update = at->second;
+    if (at != first && Before(history_, operation, update.operation)) break;
+    if (Leaves(update, sight, reader) && sight.mod_index <= update.index) return {};
+    if (!sight.present && update.lives_until != kNever) {
+      misfit = {Fit::Kind::kExpiredEarly, &update};
+    }
+  }
+  if (sight.mod_index != 0 && (sight.mod_index <= first->first || sight.mod_index > high)) {
+    return misfit;
+  }
+  const bool explained =
+      std::any_of(updates.open.begin(), updates.open.end(), [&](const KeyUpdate& open) {
+        return MayLie(open, first->first, high, reader) && Leaves(open, sight, reader);
+      });
+  return explained ? Fit() : misfit;
+}
+
+Fit KeyLog::See(uint32_t operation, TextId key, const Sight& sight, uint64_t index) {
+  const Fit fit = Judge(operation, key, sight, index, index);
+  const auto found = by_key_.find(key);
+  if (!fit.fits() || found == by_key_.end() || !found->second->open.empty()) return fit;
+  KeyUpdate& update = std::prev(found->second->placed.upper_bound(index))->second;
+  if (update.kind != Item::Kind::kWrite) return fit;
+  if (sight.present) {
+    if (index > update.last_seen.index) update.last_seen = {index, operation};
+  } else if (!update.first_missed || index < update.first_missed->index) {
+    update.first_missed = {index, operation};
+  }
+  return fit;
+}
+
+std::vector<const KeyUpdates*> KeyLog::In(const KeyRange& range) const {
+  std::vector<const KeyUpdates*> keys;
+  for (auto at = by_rank_.lower_bound(range.low()); at != by_rank_.end(); ++at) {
+    if (!range.HasRank(at->first)) break;
+    keys.push_back(&at->second);
+  }
+  return keys;
+}
+
+std::string KeyLog::UpdateText(const KeyUpdate& update) const {
+  if (update.index == 0) return "nobody had written it";
+  const std::string write = Describe(history_, update.operation);
+  if (update.kind != Item::Kind::kExpire) return Concat("its last change was ", write);
+  return Concat("what ", write, " wrote had expired at index ", update.index);
+}
+
+std::string KeyLog::EarlyText(const KeyUpdate& update) const {
+  return Concat(", although ", Describe(history_, update.operation), " may not expire before time ",
+                update.lives_until);
+}
+
+}  // namespace tidemark::check

@@ -1,0 +1,166 @@
+#include "harness/check/versions/listings.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "harness/check/describe.h"
+#include "harness/check/operation.h"
+
+namespace tidemark::check {
+namespace {
+
+// Returns the keys about which the answer says something.
+KeyRange RangeOf(const History& history, const Operation& op) {
+  const Details& details = history.details(op);
+  KeyRange range;
+  const auto keep = [&](void (KeyRange::*how)(std::string_view), TextId key) {
+    if (key != kMissing) (range.*how)(history.Text(key));
+  };
+  keep(&KeyRange::KeepFrom, op.key);
+  keep(&KeyRange::KeepUpTo, op.key);
+  keep(&KeyRange::KeepPrefix, details.prefix);
+  keep(&KeyRange::KeepFrom, details.start);
+  keep(&KeyRange::KeepBelow, details.end);
+  keep(details.reverse ? &KeyRange::KeepBelow : &KeyRange::KeepAbove, details.after);
+  keep(details.reverse ? &KeyRange::KeepFrom : &KeyRange::KeepUpTo, details.next);
+  return range;
+}
+
+std::string ChangeText(const History& history, const Item& change) {
+  constexpr std::string_view kWords[] = {"a write of ", "a delete of ", "the expiry of "};
+  return Concat(kWords[static_cast<size_t>(change.kind)], KeyText(history, change.key),
+                change.value == kMissing ? "" : " = " + ValueText(history, change.value),
+                " at index ", change.index);
+}
+
+void CheckCount(const History& history, uint32_t operation, const KeyLog& log, Findings* findings) {
+  const Operation& op = history.operations()[operation];
+  uint64_t least = 0;
+  uint64_t most = 0;
+  for (const KeyUpdates* updates : log.In(RangeOf(history, op))) {
+    const auto may_be = [&](bool present) {
+      return log.Judge(operation, updates->key, {.present = present}, op.index, op.index).fits();
+    };
+    least += may_be(false) ? 0 : 1;
+    most += may_be(true) ? 1 : 0;
+  }
+  const uint64_t count = *history.details(op).count;
+  if (count >= least && count <= most) return;
+  findings->Add("scans", [&] {
+    return Concat(Describe(history, operation), " counted ", count,
+                  ", but at its index there were ", count < least ? "at least " : "at most ",
+                  count < least ? least : most);
+  });
+}
+
+// Returns whether the expiry of `write`, which only reads have shown, lies within the answer.
+bool ExpiredWithin(const KeyUpdate& write, uint64_t since, uint64_t until) {
+  return write.first_missed && write.first_missed->index <= until &&
+         std::max(write.index, write.last_seen.index) >= since;
+}
+
+}  // namespace
+
+void LearnChanges(const History& history, KeyLog* log, Findings* findings) {
+  std::vector<std::pair<const Item*, uint32_t>> told;
+  for (uint32_t i = 0; i < history.operations().size(); ++i) {
+    const Operation& op = history.operations()[i];
+    if (op.function != Function::kChanges || !Ok(op)) continue;
+    for (const Item& change : history.details(op).items) told.emplace_back(&change, i);
+  }
+  std::stable_sort(told.begin(), told.end(),
+                   [](const auto& a, const auto& b) { return a.first->index < b.first->index; });
+  for (const auto& one : told) {
+    const Item& change = *one.first;
+    const Fit fit = log->Learn(one.second, change);
+    if (fit.fits()) continue;
+    findings->Add(change.kind == Item::Kind::kExpire ? "expiry" : "changes", [&] {
+      return Concat(Describe(history, one.second), " was told of ", ChangeText(history, change),
+                    fit.kind == Fit::Kind::kExpiredEarly
+                        ? log->EarlyText(*fit.update)
+                        : ", which cannot have happened: " + log->UpdateText(*fit.update));
+    });
+  }
+}
+
+void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings* findings) {
+  const Operation& op = history.operations()[operation];
+  const Details& page = history.details(op);
+  if (page.count) return CheckCount(history, operation, *log, findings);
+  const auto report = [&](std::string_view check, const auto&... words) {
+    findings->Add(check, [&] { return Concat(Describe(history, operation), words...); });
+  };
+  const KeyRange range = RangeOf(history, op);
+  std::set<TextId> listed;
+  std::string before;
+  for (const Item& item : page.items) {
+    std::string rank = RankOf(history.Text(item.key));
+    if (!range.HasRank(rank)) {
+      return report("scans", " lists ", KeyText(history, item.key), ", which is not in its range");
+    }
+    if (!listed.empty() && (page.reverse ? rank >= before : rank <= before)) {
+      return report("scans", " lists ", KeyText(history, item.key), " twice or out of order");
+    }
+    listed.insert(item.key);
+    before = std::move(rank);
+    const Fit fit = log->See(operation, item.key, {true, item.value, item.index}, op.index);
+    if (fit.fits()) continue;
+    return report(fit.update->kind == Item::Kind::kExpire ? "expiry" : "scans", " lists ",
+                  KeyText(history, item.key),
+                  " as it was not at that index: ", log->UpdateText(*fit.update));
+  }
+  for (const KeyUpdates* updates : log->In(range)) {
+    if (listed.contains(updates->key)) continue;
+    const Fit fit = log->See(operation, updates->key, {}, op.index);
+    if (fit.fits()) continue;
+    const bool early = fit.kind == Fit::Kind::kExpiredEarly;
+    return report(early ? "expiry" : "scans", " leaves out ", KeyText(history, updates->key),
+                  early ? log->EarlyText(*fit.update) : ": " + log->UpdateText(*fit.update));
+  }
+}
+
+void CheckChanges(const History& history, uint32_t operation, const KeyLog& log,
+                  Findings* findings) {
+  const Operation& op = history.operations()[operation];
+  const Details& answer = history.details(op);
+  const auto report = [&](const auto&... words) {
+    findings->Add("changes", [&] { return Concat(Describe(history, operation), words...); });
+  };
+  // Without a position in the request, the node chose where to begin.
+  const uint64_t since =
+      answer.since.value_or(answer.items.empty() ? op.index : answer.items.front().index - 1);
+  if (op.index < since) return report(" moves its position back, so changes will come twice");
+  const KeyRange range = RangeOf(history, op);
+  std::set<std::pair<uint64_t, TextId>> listed;
+  uint64_t before = 0;
+  for (const Item& change : answer.items) {
+    const char* wrong = nullptr;
+    if (change.index > op.index) wrong = " beyond its new position, so it will come again";
+    if (change.index <= since) wrong = ", which its position had passed already";
+    if (change.index < before) wrong = " after a later change";
+    if (!listed.emplace(change.index, change.key).second) wrong = " twice";
+    if (!range.HasRank(RankOf(history.Text(change.key)))) wrong = ", which it did not ask for";
+    if (wrong != nullptr) return report(" was told of ", ChangeText(history, change), wrong);
+    before = change.index;
+  }
+  for (const KeyUpdates* updates : log.In(range)) {
+    auto at = std::prev(updates->placed.upper_bound(since));
+    for (; at != updates->placed.end() && at->first <= op.index; ++at) {
+      const KeyUpdate& update = at->second;
+      if (update.index > since && !listed.contains({update.index, updates->key})) {
+        return report(" has a gap: it lacks ",
+                      ChangeText(history, {update.kind, updates->key, update.value, update.index}));
+      }
+      if (!ExpiredWithin(update, since, op.index)) continue;
+      return report(" has a gap: it lacks the expiry of ", KeyText(history, updates->key),
+                    ", which was gone for ", Describe(history, update.first_missed->operation));
+    }
+  }
+}
+
+}  // namespace tidemark::check

@@ -1,0 +1,169 @@
+#include "harness/check/versions/versions.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "harness/check/describe.h"
+#include "harness/check/findings.h"
+#include "harness/check/operation.h"
+#include "harness/check/versions/key_log.h"
+#include "harness/check/versions/listings.h"
+
+namespace tidemark::check {
+namespace {
+
+Sight SightOf(const KeyIndex& version) { return {version.index != 0, kMissing, version.index}; }
+
+class VersionChecker {
+ public:
+  explicit VersionChecker(const History& history) : history_(history), log_(history) {
+    for (uint32_t i = 0; i < history.operations().size(); ++i) {
+      const Operation& op = history.operations()[i];
+      if (!IsUpdate(op) || !Ok(op)) continue;
+      Shown& then = acknowledged_[op.returned];
+      if (op.index > then.index) then = {op.index, i};
+    }
+    Shown highest;
+    for (auto& [time, then] : acknowledged_) {
+      if (then.index > highest.index) highest = then;
+      then = highest;
+    }
+  }
+
+  std::vector<Violation> Run() {
+    const std::vector<Operation>& operations = history_.operations();
+    LearnChanges(history_, &log_, &findings_);
+    for (uint32_t i = 0; i < operations.size(); ++i) Take(i, operations[i]);
+    // Only now is it known which expiries the reads have shown.
+    CheckNoneComesBack();
+    for (uint32_t i = 0; i < operations.size(); ++i) {
+      if (operations[i].function != Function::kChanges || !Ok(operations[i])) continue;
+      CheckChanges(history_, i, log_, &findings_);
+    }
+    return std::move(findings_).Take();
+  }
+
+ private:
+  void Take(uint32_t i, const Operation& op) {
+    if (IsUpdate(op)) {
+      if (Ok(op) && op.index != 0) CheckConditions(i, op);
+      if (op.outcome == Outcome::kFailed && history_.details(op).found) CheckRefusal(i, op);
+      return;
+    }
+    if (op.index != 0 && ShowsState(history_, op)) CheckAge(i, op);
+    if (op.function == Function::kScan && Ok(op)) CheckPage(history_, i, &log_, &findings_);
+    if (const std::optional<TextId> told = ToldValue(op)) CheckRead(i, op, *told);
+  }
+
+  // Returns the highest index of the updates that were acknowledged more than `age` before `op`.
+  Shown AcknowledgedBefore(const Operation& op, int64_t age) const {
+    if (op.invoked < INT64_MIN + age) return {};
+    const auto after = acknowledged_.lower_bound(op.invoked - age);
+    return after == acknowledged_.begin() ? Shown() : std::prev(after)->second;
+  }
+  Shown MustInclude(const Operation& op) const {
+    const std::optional<int64_t> age =
+        op.function == Function::kRead ? 0 : history_.details(op).max_staleness;
+    return age ? AcknowledgedBefore(op, *age) : Shown();
+  }
+
+  void CheckAge(uint32_t i, const Operation& op) {
+    const Shown due = MustInclude(op);
+    if (op.function != Function::kRead && op.index < due.index) ReportStale(i, due);
+  }
+
+  void CheckRead(uint32_t i, const Operation& op, TextId value) {
+    const std::optional<KeyIndex>& found = history_.details(op).found;
+    const Sight sight = {value != kMissing, value, found ? found->index : 0};
+    if (found && sight.present != (found->index != 0)) {
+      return Report("versions", i, " has a mod_index that contradicts its value: 0 means missing");
+    }
+    const Shown due = MustInclude(op);
+    const Fit fit = op.index != 0
+                        ? log_.See(i, op.key, sight, op.index)
+                        : log_.Judge(i, op.key, sight, std::max(op.need, due.index), kAnyIndex);
+    if (fit.fits()) return;
+    if (fit.kind == Fit::Kind::kExpiredEarly) {
+      return Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
+    }
+    const bool bounded = op.index == 0 && history_.details(op).max_staleness;
+    if (bounded && log_.Judge(i, op.key, sight, op.need, kAnyIndex).fits()) {
+      return ReportStale(i, due);
+    }
+    // Any other wrong value is for the witness and the search.
+    if (fit.update->kind == Item::Kind::kExpire) {
+      Report("expiry", i, " found the key again: ", log_.UpdateText(*fit.update));
+    } else if (found) {
+      Report("versions", i,
+             " names a version that the key did not have then: ", log_.UpdateText(*fit.update));
+    }
+  }
+
+  void CheckConditions(uint32_t i, const Operation& op) {
+    for (const KeyIndex& condition : history_.details(op).conditions) {
+      const Fit fit = log_.See(i, condition.key, SightOf(condition), op.index - 1);
+      if (fit.kind == Fit::Kind::kExpiredEarly) {
+        Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
+      } else if (!fit.fits()) {
+        Report("versions", i, " took effect although ", KeyText(history_, condition.key),
+               " did not have the mod_index ", condition.index, ": ", log_.UpdateText(*fit.update));
+      }
+    }
+  }
+
+  void CheckRefusal(uint32_t i, const Operation& op) {
+    const Details& details = history_.details(op);
+    const KeyIndex& found = *details.found;
+    const bool justified = std::any_of(
+        details.conditions.begin(), details.conditions.end(), [&](const KeyIndex& asked) {
+          return asked.key == found.key && asked.index != found.index;
+        });
+    if (!justified) return Report("versions", i, " was refused although its condition held");
+    const Fit fit =
+        log_.Judge(i, found.key, SightOf(found), AcknowledgedBefore(op, 0).index, kAnyIndex);
+    if (fit.kind == Fit::Kind::kExpiredEarly) {
+      Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
+    } else if (!fit.fits()) {
+      Report("versions", i, " was refused for a version that the key did not have meanwhile: ",
+             log_.UpdateText(*fit.update));
+    }
+  }
+
+  void CheckNoneComesBack() {
+    for (const KeyUpdates* updates : log_.In(KeyRange())) {
+      for (const auto& [index, write] : updates->placed) {
+        if (!write.first_missed || write.last_seen.index < write.first_missed->index) continue;
+        Report("expiry", write.last_seen.operation, " found ", KeyText(history_, updates->key),
+               " again, which had expired for ", Describe(history_, write.first_missed->operation));
+      }
+    }
+  }
+
+  void ReportStale(uint32_t i, const Shown& due) {
+    Report("bounded staleness", i, " does not include ", Describe(history_, due.operation),
+           ", which was acknowledged longer ago than its bound");
+  }
+  template <typename... Words>
+  void Report(std::string_view check, uint32_t i, const Words&... words) {
+    findings_.Add(check, [&] { return Concat(Describe(history_, i), words...); });
+  }
+
+  const History& history_;
+  KeyLog log_;
+  std::map<int64_t, Shown> acknowledged_;  // by time: the highest index up to then
+  Findings findings_;
+};
+
+}  // namespace
+
+std::vector<Violation> CheckVersions(const History& history) {
+  return VersionChecker(history).Run();
+}
+
+}  // namespace tidemark::check
