@@ -49,6 +49,7 @@ struct SimulateArguments {
   Settings settings;
   uint64_t seeds = 1;
   std::string faults = "all";
+  std::string workload;  // empty: drawn
   std::string without_faults;
   std::string without_operations;
   std::string reseed;
@@ -182,6 +183,8 @@ class Campaign {
             "checked: %d session reads (%d at followers, %d of them proved), %d linearizable "
             "reads, %d tokens (%d made-up ones sent)\n"
             "%d writes under clients' own ids, %d repetitions; %d fates, %d of them cancellations\n"
+            "%d pages of scans, %d changes, %d expiries, %d answers with a bound on staleness, %d "
+            "failed conditions\n"
             "played: %s\n",
             done_, futures_, failed_.size(), sums_.undecided, sums_.lost, simulated, seconds,
             simulated / seconds, jobs, sums_.events, sums_.messages, sums_.elections,
@@ -190,7 +193,9 @@ class Campaign {
             sums_.clients.follower_reads, sums_.clients.proved_reads,
             sums_.clients.linearizable_reads, sums_.clients.tokens, sums_.clients.forged,
             sums_.clients.once_writes, sums_.clients.repetitions, sums_.clients.fates,
-            sums_.clients.cancellations, simulation::PlayedText(sums_.played))
+            sums_.clients.cancellations, sums_.clients.pages, sums_.clients.changes,
+            sums_.clients.expiries, sums_.clients.bounded, sums_.clients.mismatches,
+            simulation::PlayedText(sums_.played))
             .c_str());
     if (arguments_.seeds == 1) {
       std::printf("trace hash %016llx\n", static_cast<unsigned long long>(last_.trace_hash));
@@ -258,6 +263,8 @@ int Simulate(SimulateArguments* arguments) {
   absl::StatusOr<uint32_t> faults = simulation::ParseFaults(arguments->faults);
   if (!faults.ok()) return FailSimulate(kUsage, Concat("--faults: ", MessageOf(faults.status())));
   settings.faults = *faults;
+  if (arguments->workload == "registers") settings.workload = simulation::Workload::kRegisters;
+  if (arguments->workload == "store") settings.workload = simulation::Workload::kStore;
   settings.liveness = !arguments->no_liveness;
   auto without_faults = simulation::ParseRanges(arguments->without_faults);
   if (!without_faults.ok()) {
@@ -290,6 +297,11 @@ void AddWhatIsSimulated(CLI::App* simulate, SimulateArguments* arguments) {
       ->check(CLI::Range(0, 7));
   simulate->add_option("--faults", arguments->faults,
                        Concat("all, none, or some of: ", simulation::FaultNames(), " [all]"));
+  simulate
+      ->add_option("--workload", arguments->workload,
+                   "registers, or store, which adds versions, expiry, scans, changes and bounds on "
+                   "staleness [drawn from the seed]")
+      ->check(CLI::IsMember({"registers", "store"}));
   simulate
       ->add_option("--operations-per-second", settings->operations_per_second,
                    "How many operations all clients together begin in a simulated second [100]")

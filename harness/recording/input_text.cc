@@ -63,6 +63,9 @@ std::string InputText(const raft::NodeId& node, const server::Input& input) {
             return Concat("it is to hand over its leadership",
                           transfer.to.empty() ? "" : Concat(" to ", transfer.to));
           },
+          [](const server::Draining&) {
+            return std::string("it is going to stop, and lets no request wait for a change");
+          },
           [](const server::Stopping&) {
             return std::string("it is about to stop, and answers all open requests");
           }},

@@ -105,6 +105,9 @@ std::vector<std::string> ValidLines() {
   constexpr std::string_view kReadInASession =
       R"("type": "ryw_read", "key": "x", "last_write_index": 0, "explain": true, "session": )"
       R"({"cluster": "9f3a1c20", "index": 12, "term": 2, "stamp": "5be1c09a"})";
+  constexpr std::string_view kChanges =
+      R"("type": "changes", "prefix": "a/", "max_wait_ms": 5, "limit": 2, "meta": true, "since": )"
+      R"({"cluster": "9f3a1c20", "index": 12, "term": 2, "stamp": "5be1c09a"})";
   constexpr std::string_view kRequests[] = {
       R"("type": "echo", "echo": [1, {"a": "\u00e4\n"}, null, -1.5e3])",
       R"("type": "status")",
@@ -118,6 +121,17 @@ std::vector<std::string> ValidLines() {
       R"("type": "txn", "txn": [["r", 1, null], ["w", 2, 3], ["append", 4, 5]])",
       R"("type": "ryw_read", "key": "x", "last_write_index": 10, "max_wait_ms": 5)",
       kReadInASession,
+      R"("type": "read", "key": "x", "meta": true)",
+      R"("type": "write", "key": "x", "value": 1, "if_index": 7, "if_stamp": "5be1c09a")",
+      R"("type": "write", "key": "x", "value": 1, "if_index": 0, "ttl_ms": 30000)",
+      R"("type": "delete", "key": "x", "if_exists": true)",
+      R"("type": "txn", "txn": [["if_index", "x", 7], ["w", "x", 3]])",
+      R"("type": "ryw_read", "key": 1, "session": {}, "max_staleness_ms": 9, "if_behind": "fail")",
+      R"("type": "scan", "prefix": "a\n", "after": "a\nb", "limit": 5, "reverse": true)",
+      R"("type": "scan", "start": "a", "end": 5, "keys_only": true, "meta": true, "session": {})",
+      R"("type": "scan", "count_only": true, "linearizable": true)",
+      R"("type": "changes", "key": [1], "since": {}, "keys_only": true, "max_staleness_ms": 0)",
+      kChanges,
       R"("type": "fate", "write_id": {"writer": 2, "seq": 2, "tag": "91b8e089dca16839"})",
       R"("type": "members")",
       R"("type": "add_member", "node": "n4", "role": "learner", "peer": "h:1", "client": "h:2")",

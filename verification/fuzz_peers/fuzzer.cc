@@ -86,6 +86,8 @@ void Fuzzer::BeginCluster() {
   options_.max_open_requests = static_cast<size_t>(random_.Between(5, 500));
   options_.max_waiting_reads = static_cast<size_t>(random_.Between(1, 50));
   options_.max_waiting_bytes = static_cast<size_t>(random_.Between(100, 100'000));
+  options_.max_waiting_changes = static_cast<size_t>(random_.Between(1, 50));
+  options_.change_history_bytes = static_cast<size_t>(random_.Between(1, 100'000));
   options_.max_open_bytes = static_cast<size_t>(random_.Between(1'000, 1'000'000));
   options_.answer_bytes_per_step = static_cast<size_t>(random_.Between(1, 100'000));
   options_.snapshot_log_bytes = Chance(20) ? 0 : static_cast<uint64_t>(random_.Between(1, 10'000));

@@ -105,6 +105,7 @@ class Fuzzer {
   void Hear(const server::PeerMessage& message);
   void Hear(size_t peer, const raft::Body& body);
   void Hear(size_t peer, const server::Question& question);
+  server::ReadServed Serve(const server::ForwardRead& read);
   void Hear(size_t peer, const server::Answer& answer);
   void Hear(size_t peer, const server::StateHash& told);
   void Hear(size_t peer, const raft::RequestVote& ask);

@@ -82,6 +82,7 @@ void Fuzzer::FoundByPeer() {
   std::vector<raft::Member> members = {self_, peers_[0], peers_[1]};
   std::sort(members.begin(), members.end());
   raft::Configuration configuration{cluster_, {members.begin(), members.end()}};
+  if (Chance(80)) configuration.level = raft::kNewestLevel;
   raft::ConfigurationEntry entry{std::move(configuration), raft::Stamp(random_.NextIdentity32())};
   log_->Append(std::make_shared<const raft::Entry>(
       raft::Entry{{lead_term_, raft::Index(1)}, std::move(entry)}));
@@ -116,6 +117,9 @@ raft::Payload Fuzzer::PeersCommand() {
         {{},
          kv::OpenWriter{owner.id, owner.incarnation.value(), random_.Next() >> 16, writer_key_}});
   }
+  if (Chance(5))
+    return kv::Encode(
+        {{}, kv::Tick{Chance(2) ? kv::kMostTtlMs : static_cast<uint64_t>(Below(1'000))}});
   const uint64_t seq = Chance(95) ? next_seq_++ : std::max<uint64_t>(1, next_seq_ - 1);
   const uint64_t first = seq - std::min<uint64_t>(seq, static_cast<uint64_t>(Below(10)));
   return kv::Encode({{writer_, seq, first, writer_key_}, requests_.Update()});
@@ -244,10 +248,20 @@ void Fuzzer::Ask() {
     case 1:
       question.ask = server::ForwardWrite{PeersCommand()};
       break;
-    case 2:
-      question.ask = server::ForwardRead{
-          std::to_string(Below(20)), raft::Index(applied + static_cast<uint64_t>(Below(6))), {}};
+    case 2: {
+      server::ForwardRead read{.need = raft::Index(applied + static_cast<uint64_t>(Below(6)))};
+      if (Chance(30)) read.max_staleness = Duration::Millis(Below(500));
+      if (Chance(20)) {
+        read.scan = requests_.Scan();
+      } else if (Chance(20)) {
+        read.watch = requests_.Watch();
+      } else {
+        read.key = std::to_string(Below(20));
+        read.meta = Chance(30);
+      }
+      question.ask = std::move(read);
       break;
+    }
     default:
       if (Chance(50)) {
         question.ask =

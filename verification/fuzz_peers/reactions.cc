@@ -200,9 +200,26 @@ void Fuzzer::Hear(size_t peer, const server::Question& question) {
   } else if (Chance(20)) {
     answer.result = server::ReadRefused{kv::Verdict::kFromFuture, committed};
   } else {
-    answer.result = server::ReadServed{"1", {}};
+    answer.result = Serve(std::get<server::ForwardRead>(question.ask));
   }
   Post(peer, std::move(answer));
+}
+
+// The answer may be of another kind than the question, and its position of no history.
+server::ReadServed Fuzzer::Serve(const server::ForwardRead& read) {
+  if (!(read.scan || read.watch) == Chance(95)) return {"1", {}};
+  const uint64_t index = log_->committed().value() + static_cast<uint64_t>(Below(3));
+  const kv::Session position{cluster_.value(), std::max<uint64_t>(index, 1), lead_term_.value(), 1};
+  server::ReadServed served{.session = position};
+  if (read.scan.has_value() == Chance(95)) {
+    served.page = kv::Page{{{"1", "2"}}, 1};
+  } else if (Chance(10)) {
+    served.compacted = raft::Index(position.index);
+  } else {
+    served.changes = kv::ChangePage{{}, position, Chance(80)};
+    if (Chance(50)) served.changes->changes.push_back({position.index, {}, "1", "2"});
+  }
+  return served;
 }
 
 void Fuzzer::Hear(size_t /*peer*/, const server::Answer& /*answer*/) {}

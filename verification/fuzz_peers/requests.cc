@@ -19,7 +19,45 @@ void Remember(std::deque<T>* all, T one) {
 
 }  // namespace
 
-std::string Requests::Key() { return std::to_string(Below(20)); }
+std::string Requests::Key() {
+  return Below(4) == 0 ? absl::StrCat("\"k", Below(20), "\"") : std::to_string(Below(20));
+}
+
+kv::Condition Requests::Condition() {
+  if (Below(4) != 0) return {};
+  if (Below(4) == 0) return {.exists = true};
+  const std::optional<kv::Session> token = Token();
+  if (!token) return {.index = 0};
+  return {token->index, Below(2) == 0 ? std::optional(token->stamp) : std::nullopt};
+}
+
+server::ReadBounds Requests::Bounds() {
+  server::ReadBounds bounds;
+  if (Below(3) == 0) bounds.max_staleness = Duration::Millis(Below(3) * Below(500));
+  if (Below(3) == 0) bounds.if_behind = static_cast<server::IfBehind>(Below(3));
+  return bounds;
+}
+
+kv::Scan Requests::Scan() {
+  kv::Scan scan;
+  if (Below(2) == 0) (Below(2) == 0 ? scan.prefix : scan.start) = R"("k1")";
+  if (Below(3) == 0) scan.after = Key();
+  scan.limit = static_cast<uint64_t>(1 + Below(10));
+  scan.reverse = Below(2) == 0;
+  scan.count_only = Below(5) == 0;
+  scan.meta = !scan.count_only && Below(2) == 0;
+  return scan;
+}
+
+kv::Watch Requests::Watch() {
+  kv::Watch watch;
+  if (Below(2) == 0) (Below(2) == 0 ? watch.prefix : watch.key) = R"("k1")";
+  watch.since = Token();
+  watch.from_start = !watch.since && Below(2) == 0;
+  watch.limit = static_cast<uint64_t>(1 + Below(10));
+  watch.meta = Below(2) == 0;
+  return watch;
+}
 
 std::string Requests::Value() {
   if (Below(50) == 0) return absl::StrCat("\"", std::string(Below(8'000), 'v'), "\"");
@@ -29,7 +67,7 @@ std::string Requests::Value() {
 kv::Txn Requests::Transaction() {
   kv::Txn txn;
   for (int64_t i = Below(4); i >= 0; --i) {
-    const auto kind = static_cast<kv::TxnOp::Kind>(Below(3));
+    const auto kind = static_cast<kv::TxnOp::Kind>(Below(Below(4) == 0 ? 4 : 3));
     // Appends use their own keys, because other keys have no lists.
     const bool appends = kind == kv::TxnOp::Kind::kAppend;
     txn.ops.push_back({kind, appends ? std::to_string(100 + Below(400)) : Key(),
@@ -56,11 +94,13 @@ kv::Operation Requests::Update() {
     case 0:
       return kv::Cas{Key(), Value(), Value(), Below(2) == 0};
     case 1:
-      return kv::Delete{Key()};
+      return kv::Delete{Key(), Condition()};
     case 2:
       return Transaction();
+    case 3:
+      return kv::Write{Key(), Value(), Condition(), 1 + Below(2'000)};
     default:
-      return kv::Write{Key(), Value()};
+      return kv::Write{Key(), Value(), Condition()};
   }
 }
 
@@ -89,6 +129,16 @@ server::RequestBody Requests::OwnRead(uint64_t applied) {
                               Below(4) == 0};
   if (Below(3) == 0) read.last_write_index = raft::Index(static_cast<uint64_t>(Below(5)));
   if (Below(2) == 0) read.max_wait = Duration::Millis(Below(500));
+  read.bounds = Bounds();
+  if (Below(4) == 0) {
+    return server::ScanRequest{Scan(),        read.last_write_index, read.prefer_follower,
+                               read.max_wait, read.explain,          read.bounds};
+  }
+  if (Below(3) == 0) {
+    return server::ChangesRequest{Watch(), read.last_write_index,
+                                  read.max_wait.value_or(Duration()), read.bounds};
+  }
+  read.meta = Below(3) == 0;
   return read;
 }
 
@@ -107,7 +157,7 @@ server::ClientRequest Requests::Next(uint64_t applied) {
   if (in_session) request.session = Token();
   switch (Below(10)) {
     case 0:
-      request.body = server::ReadRequest{Key()};
+      request.body = server::ReadRequest{Key(), Below(3) == 0};
       break;
     case 1:
     case 2:

@@ -24,6 +24,8 @@ class Requests {
   // Draws a write, cas, delete or txn.
   kv::Operation Update();
   kv::ChangeMember MemberChange();
+  kv::Scan Scan();
+  kv::Watch Watch();
   // Forgets everything, because a new cluster has begun.
   void Forget();
 
@@ -33,6 +35,8 @@ class Requests {
   kv::Txn Transaction();
   server::RequestBody Write();
   server::RequestBody OwnRead(uint64_t applied);
+  kv::Condition Condition();
+  server::ReadBounds Bounds();
   std::optional<kv::Session> Token();
   int64_t Below(int64_t limit) { return random_->Between(0, limit - 1); }
 

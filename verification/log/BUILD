@@ -7,6 +7,7 @@ bundled_library(
     srcs = [
         "history_tree.cc",
         "ledger.cc",
+        "ledger_versions.cc",
         "past.cc",
         "raft_laws.cc",
         "wanted_members.cc",

@@ -22,9 +22,12 @@ std::string WithElement(const std::optional<std::string>& list, const std::strin
 
 const Ledger::Entry& Ledger::Commit(const raft::EntryRef& entry) {
   past_.Add(*entry);
-  entries_.emplace_back();
+  const uint64_t clock_ms = entries_.empty() ? 0 : entries_.back().clock_ms;
+  entries_.emplace_back().clock_ms = clock_ms;
   if (const auto* configuration = ConfigurationIn(*entry)) {
     sizes_ = configuration->configuration.limits;
+    const bool has_versions = configuration->configuration.level > raft::kFirstLevel;
+    if (has_versions && versions_from_ == 0) versions_from_ = entries_.size();
     wanted_members_.Configure(entries_.size(), *configuration);
   }
   const auto* body = std::get_if<raft::Payload>(&entry->body);
@@ -34,6 +37,8 @@ const Ledger::Entry& Ledger::Commit(const raft::EntryRef& entry) {
   const kv::Command& command = *entries_.back().command;
   if (const auto* opening = std::get_if<kv::OpenWriter>(&command.operation)) {
     Open(entries_.size(), *opening);
+  } else if (const auto* tick = std::get_if<kv::Tick>(&command.operation)) {
+    Pass(*tick);
   } else if (IsFirst(command)) {
     Execute(command, &entries_.back());
   }
@@ -123,17 +128,9 @@ kv::Fated::Refusal Ledger::RefusedFor(const kv::Session& session) const {
 
 kv::Fated::Refusal Ledger::Do(const kv::Operation& operation, Entry* entry) {
   using Refusal = kv::Fated::Refusal;
-  return std::visit(Overloaded{[&](const kv::Write& write) {
-                                 if (TooLarge(write.key, write.value)) return Refusal::kTooLarge;
-                                 Put(write.key, write.value);
-                                 return Refusal::kNone;
-                               },
+  return std::visit(Overloaded{[&](const kv::Write& write) { return Do(write); },
                                [&](const kv::Cas& cas) { return Do(cas); },
-                               [&](const kv::Delete& deletion) {
-                                 if (!Current(deletion.key)) return Refusal::kKeyMissing;
-                                 Put(deletion.key, std::nullopt);
-                                 return Refusal::kNone;
-                               },
+                               [&](const kv::Delete& deletion) { return Do(deletion); },
                                [&](const kv::Txn& txn) { return ExecuteTxn(txn, &entry->read); },
                                [&](const kv::Fate& fate) {
                                  Decide(fate.of);
@@ -147,6 +144,10 @@ kv::Fated::Refusal Ledger::Do(const kv::Operation& operation, Entry* entry) {
                                  const bool done = wanted_members_.Change(entries_.size(), change);
                                  return done ? Refusal::kNone : Refusal::kMembership;
                                },
+                               [](const kv::Tick&) {
+                                 TM_ASSERT(false && "it has no id: Commit sees to it");
+                                 return Refusal::kNone;
+                               },
                                [](const kv::OpenWriter&) {
                                  TM_ASSERT(false && "it has no id: Commit sees to it");
                                  return Refusal::kNone;
@@ -159,6 +160,22 @@ void Ledger::OpenClient(const kv::OpenClient& opening) {
   writer.of_client = true;
   writer.bits = opening.bits;
   ForgetOldest(/*of_client=*/true);
+}
+
+kv::Fated::Refusal Ledger::Do(const kv::Write& write) {
+  using Refusal = kv::Fated::Refusal;
+  if (TooLarge(write.key, write.value)) return Refusal::kTooLarge;
+  if (!Holds(write.condition, VersionsOf(write.key).back())) return Refusal::kIndexMismatch;
+  Put(write.key, write.value, write.ttl_ms.value_or(0));
+  return Refusal::kNone;
+}
+
+kv::Fated::Refusal Ledger::Do(const kv::Delete& deletion) {
+  using Refusal = kv::Fated::Refusal;
+  if (!Holds(deletion.condition, VersionsOf(deletion.key).back())) return Refusal::kIndexMismatch;
+  if (!Current(deletion.key)) return Refusal::kKeyMissing;
+  Put(deletion.key, std::nullopt);
+  return Refusal::kNone;
 }
 
 kv::Fated::Refusal Ledger::Do(const kv::Cas& cas) {
@@ -207,6 +224,10 @@ bool Ledger::TooLarge(const std::string& key, const std::string& value) const {
 
 kv::Fated::Refusal Ledger::ExecuteTxn(const kv::Txn& txn, std::vector<kv::TxnOp>* read) {
   using Refusal = kv::Fated::Refusal;
+  for (const kv::TxnOp& op : txn.ops) {
+    if (op.kind != kv::TxnOp::Kind::kIfIndex) continue;
+    if (op.value != Concat(ModIndexOf(VersionsOf(op.key).back()))) return Refusal::kIndexMismatch;
+  }
   uint64_t answer = 0;
   std::map<std::string, std::optional<std::string>> changed;
   const auto current = [&](const std::string& key) {
@@ -222,7 +243,7 @@ kv::Fated::Refusal Ledger::ExecuteTxn(const kv::Txn& txn, std::vector<kv::TxnOp>
       if (now && !IsList(*now)) return Refusal::kNotAList;
       changed[op.key] = WithElement(now, op.value);
     }
-    const bool puts = op.kind != kv::TxnOp::Kind::kRead;
+    const bool puts = op.kind == kv::TxnOp::Kind::kWrite || op.kind == kv::TxnOp::Kind::kAppend;
     if (puts && TooLarge(op.key, *changed[op.key])) return Refusal::kTooLarge;
     answer += AnswerBytesOf(op.key.size(), op.value.size());
     if (answer > sizes_.answer) return Refusal::kTooLarge;
@@ -236,10 +257,17 @@ const std::optional<std::string>& Ledger::Current(const std::string& key) const 
   return VersionsOf(key).back().value;
 }
 
-void Ledger::Put(const std::string& key, std::optional<std::string> value) {
+void Ledger::Put(const std::string& key, std::optional<std::string> value, uint64_t ttl_ms) {
   std::vector<Version>& versions = versions_[key];
-  if (versions.empty()) versions.emplace_back();
-  versions.push_back({entries_.size(), std::move(value)});
+  if (versions.empty()) {
+    versions.emplace_back();
+    by_rank_[RankOf(key)] = key;
+  }
+  entries_.back().changes.push_back(
+      {key, value ? kv::Change::Kind::kWrite : kv::Change::Kind::kDelete});
+  versions.push_back({entries_.size(), std::move(value), ttl_ms});
+  expiring_.erase(key);
+  if (ttl_ms != 0) expiring_.insert(key);
 }
 
 const std::vector<Ledger::Version>& Ledger::VersionsOf(const std::string& key) const {
@@ -248,12 +276,12 @@ const std::vector<Ledger::Version>& Ledger::VersionsOf(const std::string& key) c
   return found == versions_.end() ? *kNever : found->second;
 }
 
-const std::optional<std::string>& Ledger::ValueAt(const std::string& key, uint64_t index) const {
+const Ledger::Version& Ledger::VersionAt(const std::string& key, uint64_t index) const {
   const std::vector<Version>& versions = VersionsOf(key);
   auto after = std::upper_bound(versions.begin(), versions.end(), index,
                                 [](uint64_t i, const Version& v) { return i < v.since; });
   TM_ASSERT(after != versions.begin());
-  return std::prev(after)->value;
+  return *std::prev(after);
 }
 
 }  // namespace tidemark::check

@@ -52,6 +52,7 @@ struct Flags {
   int64_t rate = 0;
   bool storm = false;
   bool calm = false;
+  bool store = false;
 };
 
 // Returns what is wrong with the name, or an empty text.
@@ -86,6 +87,8 @@ void Define(CLI::App* app, Flags* flags) {
   app->add_option("--faults", flags->faults, simulation::FaultNames());
   app->add_flag("--storm", flags->storm,
                 "In every seed, let short faults follow each other closely");
+  app->add_flag("--store", flags->store,
+                "Let clients also scan, watch, and use versions, expiry and bounds");
   app->add_flag("--calm", flags->calm,
                 "Run without faults, and check that every request is answered");
 }
@@ -109,6 +112,9 @@ simulation::Batch BatchFor(const Mutant& mutant, const Flags& flags) {
   const auto rate = static_cast<int64_t>(settings.operations_per_second);
   settings.operations_per_second = static_cast<int>(given(flags.rate, mutant.rate, rate));
   settings.storm = flags.storm || mutant.storm;
+  using simulation::Workload;
+  const Workload usual = flags.control ? Workload::kDrawn : Workload::kRegisters;
+  settings.workload = flags.store || mutant.store ? Workload::kStore : usual;
   settings.max_events = kMaxEvents;
   const bool calm = flags.calm || mutant.calm;
   settings.liveness = !calm;

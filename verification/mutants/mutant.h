@@ -25,6 +25,7 @@ struct Mutant {
   int64_t rate = 0;
   bool calm = false;
   bool storm = false;
+  bool store = false;  // Workload::kStore; otherwise kRegisters
 };
 
 // Returns all mutants, table by table.

@@ -31,6 +31,7 @@ enum class EventKind : uint8_t {
   kConnection,  // something happens to the connections of `node`; `what`: its note
   kSlowDown,    // links or disks become slow for good
   kPhase,       // faults end, healing is judged, …
+  kUpgrade,     // the next node gets the new program, or the leader learns that all have it
 };
 
 struct Event {

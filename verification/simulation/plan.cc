@@ -139,6 +139,25 @@ std::vector<ActKind> DrawActs(uint32_t faults, int nodes, Random* random) {
   return acts;
 }
 
+// Uses random numbers of its own. Where disks go back, all clients are programs.
+void DrawStore(const Settings& settings, Plan* plan) {
+  Random random = Chance(settings.seed, 30, 0);
+  const bool drawn = Toss(&random, 50) && settings.workload == Workload::kDrawn;
+  if (plan->rewinds || !(drawn || settings.workload == Workload::kStore)) return;
+  StorePlan& store = plan->store.emplace();
+  store.percent = static_cast<int>(random.Between(20, 80));
+  store.expiring_percent = static_cast<int>(random.Between(5, 90));
+  store.keys = random.Between(2, 8);
+  if ((settings.faults & kLimits) != 0 && Toss(&random, 40)) {
+    plan->options.change_history_bytes = static_cast<size_t>(random.Between(1, 4'000));
+  }
+  if ((settings.faults & kLimits) != 0 && Toss(&random, 10)) {
+    plan->options.max_waiting_changes = static_cast<size_t>(random.Between(1, 3));
+  }
+  const bool may_restart = (settings.faults & kCrash) != 0 && !plan->slow && !plan->addresses;
+  if (may_restart && Toss(&random, 15)) store.upgrade_us = random.Between(500'000, 4'000'000);
+}
+
 }  // namespace
 
 Random Chance(uint64_t seed, uint64_t kind, uint64_t ordinal) {
@@ -175,6 +194,7 @@ Plan DrawPlan(const Settings& settings) {
   DrawHabits(settings, &plan);
   DrawSnapshots(settings, &plan.options);
   DrawMix(settings, &plan);
+  DrawStore(settings, &plan);
   plan.options.raft.limits.line = storage::LongestLineFor({plan.segment_bytes});
   return plan;
 }

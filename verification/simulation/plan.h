@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_PLAN_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_PLAN_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -38,6 +39,15 @@ struct ProgramPlan {
   Duration patience;        // until the next node is asked as well
   int late_permille = 0;    // of the replies hold their connection up
   int change_permille = 0;  // of the calls promote or demote a member
+};
+
+// The requests of Workload::kStore.
+struct StorePlan {
+  int percent = 0;           // of the clients' operations
+  int expiring_percent = 0;  // of those that are writes
+  int64_t keys = 1;          // how many are in use at a time
+  // The cluster begins at level 1, and its nodes are updated from then on.
+  std::optional<int64_t> upgrade_us;
 };
 
 // What becomes slow, and stays so.
@@ -122,6 +132,9 @@ struct Plan {
   std::optional<SlowPlan> slow;
   bool addresses = false;  // nodes find each other by the rules of node/net/peers/links
   int spares = 0;          // machines after the `nodes`, for second processes of a name
+  std::optional<StorePlan> store;
+
+  bool Has(ActKind kind) const { return std::find(acts.begin(), acts.end(), kind) != acts.end(); }
 };
 
 // Draws the plan for the seed of `settings`.

@@ -60,6 +60,13 @@ struct Reseed {
 // Returns the position of the fault's bit.
 constexpr size_t Place(Fault fault) { return static_cast<size_t>(std::countr_zero(+fault)); }
 
+// What clients ask for.
+enum class Workload : uint8_t {
+  kDrawn,      // one of the others, by the seed
+  kRegisters,  // reads, writes, cas, deletes and transactions
+  kStore,      // also versions, conditions, expiry, scans, changes and bounds on staleness
+};
+
 struct Settings {
   uint64_t seed = 1;
   int64_t sim_seconds = 60;
@@ -79,6 +86,7 @@ struct Settings {
   std::vector<bool> without_operations;
   // Ordered by time. They turn a run into a future of its seed (futures.h).
   std::vector<Reseed> reseeds;
+  Workload workload = Workload::kDrawn;
 };
 
 }  // namespace tidemark::simulation

@@ -35,7 +35,7 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads*
       chance_(Chance(settings_.seed, 5, 0)),
       network_(plan_.network, plan_.nodes + plan_.spares, settings_.seed),
       ledger_(plan_.writers),
-      clients_(settings_, plan_, &ledger_, &laws_),
+      clients_(settings_, plan_, &ledger_, &laws_, &true_time_),
       onlooker_({machines_, events_, post_, network_, clients_, now_us_}),
       histories_(plan_.writers) {
   TM_ASSERT(plan_.nodes + plan_.spares <= kMaxNodes);
@@ -46,6 +46,7 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads*
     machine.id = absl::StrCat("n", i + 1);
     machine.is_spare = machine.gave_up = i >= plan_.nodes;
     if (i < plan_.founders) machine.host_number = i;
+    if (plan_.store && plan_.store->upgrade_us) machine.newest_level = raft::kFirstLevel;
   }
   if (plan_.addresses) {
     connections_ = std::make_unique<Connections>(
@@ -66,6 +67,9 @@ Result Simulation::Run() {
     events_.Push(std::max(plan_.act_interval.us, launched_us), EventKind::kAct, 0, 0);
   }
   if (plan_.slow) events_.Push(plan_.slow->from_us, EventKind::kSlowDown, 0, 0);
+  if (plan_.store && plan_.store->upgrade_us) {
+    events_.Push(*plan_.store->upgrade_us, EventKind::kUpgrade, 0, 0);
+  }
   if (settings_.operations == 0) events_.Push(FaultsEndUs(), EventKind::kPhase, 0, kFaultsEnd);
   while (!Over()) {
     if (events_.next_us() > now_us_) EndMoment();
@@ -199,6 +203,8 @@ void Simulation::Dispatch(const Event& event) {
       return PassProgram(event);
     case EventKind::kSlowDown:
       return SlowDown();
+    case EventKind::kUpgrade:
+      return Upgrade();
     case EventKind::kPhase:
       if (phase_ == Phase::kFaults) return EndFaults();
       if (event.what == kFaultsEnd) return;
@@ -218,7 +224,7 @@ void Simulation::Deliver(int node, uint32_t place) {
 }
 
 void Simulation::TakeAnswer(const Answer& answer) {
-  clients_.Answered(clients_.attempt(answer.ordinal), answer.reply);
+  clients_.Answered(clients_.attempt(answer.ordinal), answer.reply, answer.sent_us);
 }
 
 void Simulation::PassWake(const Event& event) {

@@ -88,6 +88,7 @@ class Simulation {
  private:
   struct Answer {
     uint32_t ordinal = 0;
+    int64_t sent_us = 0;
     server::Reply reply;
   };
   struct Act {
@@ -292,6 +293,9 @@ class Simulation {
   void TendSpares();
   void JudgeSpares();
 
+  // upgrade.cc: a cluster that begins at level 1
+  void Upgrade();
+
   // slowness.cc: links and disks that stay slow
   void SlowDown();
   bool MustKeepLeader() const;
@@ -364,6 +368,7 @@ class Simulation {
   Recorder* const recorder_;
   Crossroads* const crossroads_;
   int64_t now_us_ = 0;
+  TrueTime true_time_{now_us_};
   bool done_ = false;
   EventQueue events_;
   Random chance_;  // for identities, disks and the choices of clients

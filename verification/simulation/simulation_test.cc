@@ -44,6 +44,7 @@ TEST(Simulation, RepeatsToTheBit) {
 
 TEST(Simulation, DoesRealWork) {
   Settings settings;
+  settings.workload = Workload::kRegisters;
   settings.nodes = 5;
   settings.faults = kNoFaults;
   settings.sim_seconds = 20;
@@ -57,6 +58,26 @@ TEST(Simulation, DoesRealWork) {
   EXPECT_GT(result.clients.follower_reads, 100u);
   EXPECT_GT(result.clients.linearizable_reads, 150u);
   EXPECT_GT(result.committed, 500u);
+}
+
+// Without faults, expiries and changes must also come in time.
+TEST(Simulation, ClientsScanWatchAndLetKeysExpire) {
+  const Result sums = RunSome(
+      {.sim_seconds = 5, .faults = kNoFaults, .liveness = false, .workload = Workload::kStore}, 10,
+      [](const Plan&) { return true; });
+  EXPECT_GT(sums.clients.pages, 100u);
+  EXPECT_GT(sums.clients.changes, 100u);
+  EXPECT_GT(sums.clients.expiries, 50u);
+  EXPECT_GT(sums.clients.bounded, 100u);
+  EXPECT_GT(sums.clients.mismatches, 20u);
+}
+
+TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
+  const Result sums = RunSome({.sim_seconds = 10, .faults = kCrash}, 5, [](const Plan& plan) {
+    return plan.store && plan.store->upgrade_us;
+  });
+  EXPECT_TRUE(sums.reached.told[NumberOf(server::Reason::kLevelTooLow)]);
+  EXPECT_GT(sums.clients.pages, 20u);
 }
 
 TEST(Simulation, FaultsHappenAndElectionsFollow) {

@@ -136,6 +136,7 @@ bool IsExpected(const StepPlace& place) {
 bool IsToldByFrontEnd(size_t told) {
   return told == NumberOf(server::ErrorCode::kNotSupported) ||
          told == NumberOf(server::ErrorCode::kMalformed) ||
+         told == NumberOf(server::Reason::kAccessDenied) ||
          told == NumberOf(server::Reason::kNotInitialized) ||
          told == NumberOf(server::Reason::kAlreadyInitialized);
 }

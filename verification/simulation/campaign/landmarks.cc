@@ -570,6 +570,7 @@ std::vector<Landmark> AllOf() {
   add(kOfRollbacks);
   add(kOfTransfers);
   add(kOfMembers);
+  add(StoreLandmarks());
   return all;
 }
 

@@ -33,6 +33,8 @@ struct Landmark {
 
 // Returns all landmarks in the order of their numbers. At most kMostLandmarks.
 absl::Span<const Landmark> Landmarks();
+// The last of them (store_landmarks.cc).
+absl::Span<const Landmark> StoreLandmarks();
 
 }  // namespace tidemark::simulation
 

@@ -85,6 +85,9 @@ const server::Served* ServedIn(const server::ReplyBody& body) {
                                [](const server::Error& error) -> Served {
                                  return error.served ? &*error.served : nullptr;
                                },
+                               [](const server::ScanOk& ok) -> Served { return &ok.served; },
+                               [](const server::ChangesOk& ok) -> Served { return &ok.served; },
+                               [](const server::BackupOk&) -> Served { return nullptr; },
                                [](const server::ReadOk&) -> Served { return nullptr; },
                                [](const server::WriteOk&) -> Served { return nullptr; },
                                [](const server::CasOk&) -> Served { return nullptr; },

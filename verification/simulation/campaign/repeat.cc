@@ -23,6 +23,10 @@ std::string RepeatCommand(const Settings& settings) {
   if (settings.faults != usual.faults) {
     ConcatTo(&command, " --faults=", FormatFaults(settings.faults));
   }
+  if (settings.workload != usual.workload) {
+    command +=
+        settings.workload == Workload::kStore ? " --workload=store" : " --workload=registers";
+  }
   if (settings.storm) command += " --storm";
   if (!settings.liveness) command += " --no-liveness";
   if (!settings.reseeds.empty()) {

@@ -40,6 +40,11 @@ void VisitCounts(ResultType& result, Visit visit) {
   visit(result.clients.fates);
   visit(result.clients.cancellations);
   visit(result.clients.forged);
+  visit(result.clients.pages);
+  visit(result.clients.changes);
+  visit(result.clients.expiries);
+  visit(result.clients.bounded);
+  visit(result.clients.mismatches);
   visit(result.programs.invoked);
   visit(result.programs.together);
   visit(result.programs.served);

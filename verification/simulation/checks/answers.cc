@@ -28,6 +28,9 @@ std::optional<uint64_t> CommitIndexIn(const server::ReplyBody& body) {
                  [](const server::MembersOk&) { return Index(); },
                  [](const server::ReadOk&) { return Index(); },
                  [](const server::RywReadOk&) { return Index(); },
+                 [](const server::ScanOk&) { return Index(); },
+                 [](const server::ChangesOk&) { return Index(); },
+                 [](const server::BackupOk&) { return Index(); },
                  [](const server::OpenOk&) { return Index(); },
                  [](const server::FateOk&) { return Index(); },
                  [](const server::EchoOk&) { return Index(); },
@@ -36,7 +39,12 @@ std::optional<uint64_t> CommitIndexIn(const server::ReplyBody& body) {
       body);
 }
 
-void Clients::Answered(const Attempt& attempt, const server::Reply& reply) {
+uint64_t Clients::Least(const Call& call) {
+  if (!call.in_session) return call.need;
+  return call.token ? call.token->index : 1;
+}
+
+void Clients::Answered(const Attempt& attempt, const server::Reply& reply, int64_t sent_us) {
   Call* const call = attempt.call;
   if (call->opens) return Opened(call, reply.body);
   if (call->guess) return Guessed(call, reply.body);
@@ -48,6 +56,9 @@ void Clients::Answered(const Attempt& attempt, const server::Reply& reply) {
   if (error != nullptr) CheckCalm(*call, *error);
   if (call->forged) return ForgedAnswered(call, reply);
   if (attempt.asks_fate && error == nullptr) return FateTold(attempt, reply.body);
+  if (error != nullptr && RefusesSession(*error) && ExtrasOf(*call).since_may_be_refused) {
+    return Finish(call, Outcome::kFailed, 0);
+  }
   const auto misfits = [&] { Fail(*call, "answers fit", "got a reply of the wrong type"); };
   std::visit(Overloaded{[&](const server::Error& refusal) { Failed(attempt, reply, refusal); },
                         [&](const server::TxnOk& ok) { TxnDone(call, ok); },
@@ -59,6 +70,9 @@ void Clients::Answered(const Attempt& attempt, const server::Reply& reply) {
                           SessionReadSaw(call, &ok.value, ok.served, reply.session);
                         },
                         [&](const server::ChangeMemberOk& ok) { MembersChanged(call, ok); },
+                        [&](const server::ScanOk& ok) { PageSeen(call, ok, reply); },
+                        [&](const server::ChangesOk& ok) { ChangesSeen(call, ok, reply, sent_us); },
+                        [&](const server::BackupOk&) { misfits(); },
                         [&](const server::TransferOk&) { misfits(); },
                         [&](const server::MembersOk&) { misfits(); },
                         [&](const server::OpenOk&) { misfits(); },
@@ -66,6 +80,8 @@ void Clients::Answered(const Attempt& attempt, const server::Reply& reply) {
                         [&](const server::EchoOk&) { misfits(); },
                         [&](const server::StatusOk&) { misfits(); }},
              reply.body);
+  const bool reads = call->function == Function::kRead || call->function == Function::kRywRead;
+  if (reads && call->extras != nullptr && !laws_->violation()) CheckStoreRead(*call, reply);
 }
 
 // If the client has stopped waiting, nobody uses the writer that was opened.
@@ -145,6 +161,7 @@ void Clients::TxnDone(Call* call, const server::TxnOk& reply) {
   if (entry.read != reply.ops) {
     Fail(*call, "strict serializability", "read something else than the state at its index");
   }
+  // Conditions are no steps, but they stand behind the reads.
   check::Transaction& steps = history_.txn(Recorded(*call).txn - 1);
   for (size_t i = 0; i < steps.size() && i < reply.ops.size(); ++i) {
     if (steps[i].kind != check::TxnStep::Kind::kRead) continue;
@@ -225,8 +242,7 @@ void Clients::FollowerServed(Call* call, const std::string* value,
                         ", which the follower has not applied and no token proves"));
     }
   }
-  const uint64_t least = call->in_session ? (call->token ? call->token->index : 1) : call->need;
-  CheckStateAt(*call, value, index, least, "read-your-writes");
+  CheckStateAt(*call, value, index, Least(*call), "read-your-writes");
   Session& session = MemoryOf(*call);
   session.tidemark = std::max(session.tidemark, index);
   Finish(call, Outcome::kOk, index);
@@ -266,7 +282,7 @@ void Clients::CheckRefusal(const Call& call, bool missing) {
 // request may time out.
 void Clients::CheckCalm(const Call& call, const server::Error& error) {
   using server::Reason;
-  if (settings_.faults != kNoFaults || settings_.liveness) return;
+  if (!IsCalm()) return;
   const bool without_cause =
       error.code == server::ErrorCode::kIndefinite || error.reason == Reason::kNoLeader ||
       error.reason == Reason::kNotBootstrapped || error.reason == Reason::kTimedOut;
@@ -309,17 +325,20 @@ void Clients::CheckCode(const Attempt& attempt, const server::Error& error) {
                              ", but got the error: ", error.text));
   }
   const bool writes = Writes(call.function);
+  const bool lists = call.function == Function::kScan || call.function == Function::kChanges;
   const bool cas = error.code == ErrorCode::kPreconditionFailed;
   const bool too_large =
       error.code == ErrorCode::kMalformed && error.reason == server::Reason::kTooLarge;
   const bool fits = error.code == ErrorCode::kUnavailable ||
                     (writes && error.code == ErrorCode::kIndefinite) ||
-                    (!attempt.asks_fate && error.code == ErrorCode::kKeyMissing) ||
+                    (!attempt.asks_fate && !lists && error.code == ErrorCode::kKeyMissing) ||
+                    (cas && error.reason == server::Reason::kCompacted) ||
                     (writes && !attempt.asks_fate && (cas || too_large)) ||
                     (call.fate_asked && error.code == ErrorCode::kAborted);
   const bool overloaded =
       error.reason == server::Reason::kOverloaded || error.reason == server::Reason::kNoRoom;
-  if (!fits || overloaded != error.retry_after_ms.has_value() || !NamesItsLimit(error)) {
+  if (!fits || overloaded != error.retry_after_ms.has_value() || !NamesItsLimit(error) ||
+      !FitsExtras(call, error)) {
     Fail(call, "error codes",
          absl::StrCat("got an error that does not fit: ", static_cast<int>(error.code), ", ",
                       error.text));
@@ -375,6 +394,9 @@ void Clients::RefusedForGood(const Attempt& attempt, const server::Error& error)
   const bool missing = error.code == ErrorCode::kKeyMissing;
   const bool refused = error.code == ErrorCode::kPreconditionFailed && !error.reason;
   if (Writes(call->function) && (missing || refused)) CheckRefusal(*call, missing);
+  if (error.reason == server::Reason::kIndexMismatch && call->extras != nullptr) {
+    CheckMismatch(*call, error);
+  }
   call->failed = true;
   if (call->executed_at != 0) {
     Fail(*call, "definite errors",

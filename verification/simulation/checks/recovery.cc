@@ -150,6 +150,11 @@ void Simulation::JudgeEnd() {
                             machine.server->applied().value(),
                             " differs from that of a healthy majority which it can reach"));
   }
+  // Ticks count as progress, so the run has gone on for as long as they came.
+  if (!ledger_.expiring().empty()) {
+    laws_.Fail("expiry", absl::StrCat("key ", *ledger_.expiring().begin(),
+                                      " never expires, although a majority is healthy"));
+  }
   const Machine* first = nullptr;
   for (const Machine& machine : machines_) {
     if (!healed_[static_cast<size_t>(machine.number)] || !IsWanted(machine)) continue;

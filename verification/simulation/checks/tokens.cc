@@ -24,7 +24,8 @@ bool SawTheState(const server::ReplyBody& body) {
   if (error == nullptr || error->code == ErrorCode::kKeyMissing) return true;
   if (error->code != ErrorCode::kPreconditionFailed) return false;
   return !error->reason || error->reason == Reason::kNotAList ||
-         error->reason == Reason::kTooLarge || error->reason == Reason::kMembershipRefused;
+         error->reason == Reason::kIndexMismatch || error->reason == Reason::kTooLarge ||
+         error->reason == Reason::kMembershipRefused;
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -17,6 +18,20 @@ namespace tidemark::simulation {
 
 // Keys from this number on hold lists; probes write to keys below it.
 inline constexpr int64_t kListKeys = 1'000'000;
+
+// What a call of Workload::kStore asks for.
+struct Extras {
+  kv::Condition condition;
+  std::optional<uint64_t> ttl_ms;
+  int64_t jumped_us = 0;  // TrueTime's, when it was invoked
+  std::string other_key;  // of a txn
+  bool meta = false;
+  server::ReadBounds bounds;
+  kv::Scan scan;
+  kv::Watch watch;
+  Duration waits;                     // for a change
+  bool since_may_be_refused = false;  // it is made up, or of a history that was replaced
+};
 
 struct Call {
   check::Function function = check::Function::kRead;
@@ -39,6 +54,7 @@ struct Call {
   size_t large = 0;  // how many bytes the written value has in addition to its number
   int64_t invoked_us = 0;
   size_t in_history = 0;
+  std::unique_ptr<Extras> extras;  // null if it has none
 
   std::optional<kv::WriteId> once;
   // The name of a write, as soon as its client knows it.
@@ -55,6 +71,11 @@ struct Call {
   bool failed = false;       // the client was told that it did not happen and never will
   uint64_t executed_at = 0;  // the index at which it takes effect
 };
+
+inline const Extras& ExtrasOf(const Call& call) {
+  static const Extras* const kNone = new Extras();
+  return call.extras != nullptr ? *call.extras : *kNone;
+}
 
 // One request of a call. The call may be repeated at another node, or its fate may be asked for.
 struct Attempt {

@@ -40,7 +40,9 @@ uint32_t OrdinalIn(const kv::Operation& operation) {
 
 }  // namespace
 
-bool Writes(Function function) { return function >= Function::kWrite; }
+bool Writes(Function function) {
+  return function >= Function::kWrite && function <= Function::kTxn;
+}
 
 const std::string* ValueWrittenBy(const kv::Operation& operation) {
   using Value = const std::string*;
@@ -52,6 +54,7 @@ const std::string* ValueWrittenBy(const kv::Operation& operation) {
                  [](const kv::ChangeMember& change) -> Value { return &change.client_address; },
                  [](const kv::OpenWriter&) -> Value { return nullptr; },
                  [](const kv::OpenClient&) -> Value { return nullptr; },
+                 [](const kv::Tick&) -> Value { return nullptr; },
                  [](const kv::Fate&) -> Value { return nullptr; }},
       operation);
 }
@@ -64,13 +67,14 @@ std::string Describe(const Call& call) {
   if (call.order) {
     return Concat("an operator's request ", call.ordinal, " by session c", call.session + 1);
   }
-  return Concat(check::FunctionName(call.function), " ", call.ordinal, " of key ", call.key,
-                " by session c", call.session + 1);
+  const bool lists = call.function == Function::kScan || call.function == Function::kChanges;
+  return Concat(check::FunctionName(call.function), " ", call.ordinal,
+                lists ? "" : " of key " + call.key, " by session c", call.session + 1);
 }
 
 Clients::Clients(const Settings& settings, const Plan& plan, const check::Ledger* ledger,
-                 check::RaftLaws* laws)
-    : settings_(settings), plan_(plan), ledger_(ledger), laws_(laws) {
+                 check::RaftLaws* laws, const TrueTime* time)
+    : settings_(settings), plan_(plan), ledger_(ledger), laws_(laws), time_(*time) {
   // The sessions for probes, one for each node, those for directed operations and those of
   // operators come after the drawn ones.
   sessions_.resize(static_cast<size_t>(FirstOperator() + kOperators));
@@ -175,9 +179,13 @@ Attempt* Clients::Invoke(uint32_t ordinal, int64_t now_us) {
   const int node = static_cast<int>(random.Between(0, plan_.nodes - 1));
   DrawGuess(call);
   if (call->guess) return Try(call, ordinal, node, now_us);
-  DrawFunction(&random, call);
-  DrawKey(&random, call, now_us);
+  if (!DrawStore(call, std::nullopt)) {
+    DrawFunction(&random, call);
+    DrawKey(&random, call, now_us);
+  }
   DrawForgery(&random, call);
+  // Otherwise it would not be clear which of the two a verdict is about.
+  if (call->forged && ExtrasOf(*call).since_may_be_refused) call->extras->watch.since.reset();
   DrawId(call);
   if (!call->opens) Record(call);
   call->maybe_handed_in = 1;
@@ -195,7 +203,7 @@ Attempt* Clients::Direct(uint32_t ordinal, int node, bool reads, int64_t now_us)
     Call* const call = Begin(ordinal, at, now_us);
     call->function = reads ? (random.Between(0, 2) == 0 ? Function::kRywRead : Function::kRead)
                            : (random.Between(0, 2) == 0 ? Function::kTxn : Function::kWrite);
-    DrawKey(&random, call, now_us);
+    if (!DrawStore(call, reads)) DrawKey(&random, call, now_us);
     DrawId(call);
     if (!call->opens) Record(call);
     call->maybe_handed_in = 1;
@@ -222,6 +230,10 @@ Call* Clients::WrittenBy(const check::Ledger::Entry& entry) {
 }
 
 void Clients::Committed(uint64_t index, const check::Ledger::Entry& entry) {
+  committed_us_.resize(std::max(committed_us_.size(), index), time_.now_us);
+  for (const auto& [key, kind] : entry.changes) {
+    if (kind == kv::Change::Kind::kExpire) CheckExpiry(index, key);
+  }
   if (!entry.took_effect) return;
   Call* const call = WrittenBy(entry);
   if (call == nullptr) return;
@@ -257,6 +269,12 @@ void Clients::Fail(const Call& call, const char* check, const std::string& text)
   laws_->Fail(check, absl::StrCat(Describe(call), " ", text));
 }
 
+// Lifetimes and bounds need the true time. Otherwise only the order matters.
+int64_t Clients::NextMoment() {
+  moment_ = std::max(moment_ + 1, plan_.store ? time_.now_us : 0);
+  return moment_;
+}
+
 void Clients::Finish(Call* call, Outcome outcome, uint64_t index) {
   Session& session = SessionOf(*call);
   call->finished = true;
@@ -269,7 +287,7 @@ void Clients::Finish(Call* call, Outcome outcome, uint64_t index) {
   if (call->opens || call->guess || call->order) return;
   check::Operation& recorded = Recorded(*call);
   recorded.outcome = outcome;
-  if (outcome != Outcome::kIndeterminate) recorded.returned = ++moment_;
+  if (outcome != Outcome::kIndeterminate) recorded.returned = NextMoment();
   if (index != 0) recorded.index = index;
   if (outcome == Outcome::kOk) {
     ++counters_.ok;
@@ -285,6 +303,7 @@ void Clients::Finish(Call* call, Outcome outcome, uint64_t index) {
 // about it any more. A call whose token this log does not have is given up.
 void Clients::HistoryReplaced(uint64_t common) {
   acknowledged_ = std::min(acknowledged_, common);
+  committed_us_.resize(common);
   for (auto at = known_deletes_.begin(); at != known_deletes_.end();) {
     const auto next = std::next(at);
     if (*at > common) known_deletes_.erase(at);
@@ -293,7 +312,8 @@ void Clients::HistoryReplaced(uint64_t common) {
   for (Call& call : calls_) {
     const bool lost = call.token && !ledger_->past().Holds(*call.token);
     const bool unrecorded = call.opens || call.guess || call.order;
-    if (lost || call.failed || call.forged || unrecorded) GiveUp(&call);
+    const bool watches = call.function == Function::kChanges;
+    if (lost || watches || call.failed || call.forged || unrecorded) GiveUp(&call);
     call.former = call.finished;
     call.need = std::min(call.need, common);
     call.floor = std::min(call.floor, common);

@@ -20,6 +20,7 @@
 #include "verification/log/ledger.h"
 #include "verification/log/raft_laws.h"
 #include "verification/simulation/clients/call.h"
+#include "verification/simulation/machines/clock.h"
 #include "verification/simulation/plan.h"
 
 namespace tidemark::simulation {
@@ -45,11 +46,16 @@ class Clients {
     uint64_t together = 0;  // begun while their session, or its writer, had other calls under way
     uint64_t large = 0;     // large values
     uint64_t guesses = 0;   // guessed names that were answered
+    uint64_t pages = 0;     // of scans
+    uint64_t changes = 0;   // that watchers were told
+    uint64_t expiries = 0;
+    uint64_t bounded = 0;     // answers with a bound on their staleness
+    uint64_t mismatches = 0;  // conditions that failed
   };
 
   // `laws` collects the violations.
   Clients(const Settings& settings, const Plan& plan, const check::Ledger* ledger,
-          check::RaftLaws* laws);
+          check::RaftLaws* laws, const TrueTime* time);
 
   // Draws operation `ordinal`: a new one, or another attempt at one that has no answer. Returns
   // null if every session is waiting.
@@ -78,7 +84,7 @@ class Clients {
   // To be called when `entry` was committed at `index`.
   void Committed(uint64_t index, const check::Ledger::Entry& entry);
   // To be called when the answer to `attempt` has reached the client.
-  void Answered(const Attempt& attempt, const server::Reply& reply);
+  void Answered(const Attempt& attempt, const server::Reply& reply, int64_t sent_us);
   // To be called when the log was replaced by the one that the ledger has now. Both have the same
   // entries up to `common`. Sessions keep what they were told and repeat the calls that have no
   // answer. REQUIRES: no answer is under way.
@@ -133,6 +139,8 @@ class Clients {
 
   static constexpr int kDirectedSessions = 12;
   static constexpr int kOperators = 4;
+  // Without faults, no key expires and no watcher hears of a change later than this.
+  static constexpr int64_t kCalmDelayUs = 200'000;
 
   // clients.cc
   void DrawHabits();
@@ -150,6 +158,9 @@ class Clients {
   Call* WrittenBy(const check::Ledger::Entry& entry);
   check::Operation& Recorded(const Call& call) { return history_.operations()[call.in_history]; }
   void Fail(const Call& call, const char* check, const std::string& text);
+  int64_t NextMoment();
+  // Returns whether there are no faults, not even at the end of the run.
+  bool IsCalm() const { return settings_.faults == kNoFaults && !settings_.liveness; }
 
   // requests.cc
   Call* Begin(uint32_t ordinal, int session, int64_t now_us);
@@ -165,12 +176,27 @@ class Clients {
   server::RequestBody TxnOf(const Call& call) const;
   server::RequestBody BodyOf(const Call& call) const;
 
+  // store_requests.cc
+  // Returns whether it has drawn the call's function and key. `reads` may say of which kind.
+  bool DrawStore(Call* call, std::optional<bool> reads);
+  std::string DrawStoreKey(Random* random) const;
+  void DrawStoreRead(Random* random, Call* call);
+  void DrawScan(Random* random, Extras* extras) const;
+  void DrawWatch(Random* random, Call* call) const;
+  void NotePosition(const kv::Session& position);
+  void DrawStoreWrite(Random* random, Call* call);
+  kv::Condition DrawCondition(Random* random, const Call& call) const;
+  static kv::Txn StoreTxnOf(const Call& call);
+  void RecordExtras(const Call& call, check::Operation* operation);
+
   // operators.cc
   static server::RequestBody OrderOf(const Call& call);
   void MembersChanged(Call* call, const server::ChangeMemberOk& ok);
   void Advised(Call* call, const server::ReplyBody& body);
 
   // answers.cc
+  // Returns the lowest index at which the call may be served.
+  static uint64_t Least(const Call& call);
   void Opened(Call* call, const server::ReplyBody& body);
   void Guessed(Call* call, const server::ReplyBody& body);
   void Written(Call* call, uint64_t index);
@@ -194,6 +220,32 @@ class Clients {
   void CheckRefusal(const Call& call, bool missing);
   void CheckCalm(const Call& call, const server::Error& error);
 
+  // versions.cc
+  void CheckExpiry(uint64_t index, const std::string& key);
+  // Returns the index that an answer must reach to be within the call's bound at that time.
+  uint64_t FreshIndex(const Call& call, int64_t as_of_us) const;
+  void CheckFresh(const Call& call, uint64_t index, int64_t as_of_us);
+  void CheckStoreRead(const Call& call, const server::Reply& reply);
+  void CheckMeta(const Call& call, const std::optional<std::string>& value, const kv::KeyMeta& meta,
+                 uint64_t index);
+  void RecordFound(const Call& call, uint64_t mod_index);
+  void CheckMismatch(const Call& call, const server::Error& error);
+  bool FitsExtras(const Call& call, const server::Error& error) const;
+
+  // listings.cc
+  // Returns whether the answer can be looked at further.
+  bool CheckListed(const Call& call, check::Function function, const server::ReadBounds& bounds,
+                   const kv::Session& position);
+  void CheckPresent(Call* call, const kv::Session& position, const server::Reply& reply,
+                    int64_t as_of_us);
+  void PageSeen(Call* call, const server::ScanOk& ok, const server::Reply& reply);
+  void ChangesSeen(Call* call, const server::ChangesOk& ok, const server::Reply& reply,
+                   int64_t sent_us);
+  void CheckChanges(const Call& call, const kv::ChangePage& page);
+  void CheckWait(const Call& call, const kv::ChangePage& page, int64_t sent_us);
+  void RecordItem(kv::Change::Kind kind, const std::string& key, const std::string& value,
+                  uint64_t index, check::Details* details);
+
   // tokens.cc
   void CheckSession(const Attempt& attempt, const server::Reply& reply);
   void Raise(const Call& call, const server::Reply& reply);
@@ -213,6 +265,7 @@ class Clients {
   const Plan& plan_;
   const check::Ledger* const ledger_;
   check::RaftLaws* const laws_;
+  const TrueTime& time_;
   std::vector<Session> sessions_;
   std::deque<Call> calls_;
   std::deque<Attempt> attempts_;
@@ -222,7 +275,9 @@ class Clients {
   absl::flat_hash_set<uint64_t> known_deletes_;  // indexes of deletes whose calls are known
   std::optional<kv::Session> stranger_;          // see MeetStranger
   uint64_t acknowledged_ = 0;                    // the highest index that any client was told of
-  int64_t moment_ = 0;  // counts the clients' actions, so that no two have the same time
+  int64_t moment_ = 0;                 // of the clients' last action; no two have the same time
+  std::vector<int64_t> committed_us_;  // when each entry was committed; the first has index 1
+  std::deque<kv::Session> positions_;  // the latest that scans and changes have returned
   check::History history_;
   Counters counters_;
 };

@@ -168,8 +168,9 @@ void Clients::Record(Call* call) {
   check::Operation operation;
   operation.session = static_cast<uint32_t>(call->session);
   operation.function = call->function;
-  operation.need = call->function == Function::kRywRead && !call->forged ? call->need : 0;
-  operation.invoked = ++moment_;
+  const bool needs = !Writes(call->function) && call->function != Function::kRead;
+  operation.need = needs && !call->forged ? call->need : 0;
+  operation.invoked = NextMoment();
   operation.returned = check::kNever;
   if (call->function == Function::kTxn) {
     RecordTxn(*call, &operation);
@@ -185,6 +186,7 @@ void Clients::Record(Call* call) {
     operation.from = history_.Intern(call->from);
     operation.create_if_not_exists = call->ordinal % 2 == 0;
   }
+  if (call->extras != nullptr) RecordExtras(*call, &operation);
   call->in_history = history_.operations().size();
   history_.Add(operation);
 }
@@ -193,6 +195,7 @@ void Clients::RecordTxn(const Call& call, check::Operation* operation) {
   const auto txn = std::get<kv::Txn>(std::get<server::WriteRequest>(TxnOf(call)).operation);
   check::Transaction steps;
   for (const kv::TxnOp& op : txn.ops) {
+    if (op.kind == kv::TxnOp::Kind::kIfIndex) continue;
     check::TxnStep step;
     step.kind = static_cast<check::TxnStep::Kind>(op.kind);
     step.key = history_.Intern(op.key);
@@ -204,6 +207,7 @@ void Clients::RecordTxn(const Call& call, check::Operation* operation) {
 
 // The transaction reads a register, then reads the list and appends to it.
 server::RequestBody Clients::TxnOf(const Call& call) const {
+  if (call.extras != nullptr) return server::WriteRequest{StoreTxnOf(call), call.once};
   using Op = kv::TxnOp::Kind;
   int64_t number = 0;
   TM_ASSERT(absl::SimpleAtoi(call.key, &number));
@@ -216,22 +220,30 @@ server::RequestBody Clients::TxnOf(const Call& call) const {
 server::RequestBody Clients::BodyOf(const Call& call) const {
   if (call.order) return OrderOf(call);
   const std::string value = ValueOf(call);
+  const Extras& extras = ExtrasOf(call);
+  // With a token, a bare index adds nothing, but some requests have both.
+  const raft::Index need(!call.in_session || call.ordinal % 8 == 0 ? call.need : 0);
+  const bool prefer_follower = call.ordinal % 4 != 0;
+  const bool explain = call.ordinal % 31 == 1;
   switch (call.function) {
     case Function::kRead:
-      return server::ReadRequest{call.key};
-    case Function::kRywRead: {
-      // With a token, a bare index adds nothing, but some requests have both.
-      const bool bare = !call.in_session || call.ordinal % 8 == 0;
-      return server::RywReadRequest{call.key, raft::Index(bare ? call.need : 0),
-                                    call.ordinal % 4 != 0, MaxWaitOf(call), call.ordinal % 31 == 1};
-    }
+      return server::ReadRequest{call.key, extras.meta};
+    case Function::kRywRead:
+      return server::RywReadRequest{call.key, need,        prefer_follower, MaxWaitOf(call),
+                                    explain,  extras.meta, extras.bounds};
+    case Function::kScan:
+      return server::ScanRequest{extras.scan,     need,    prefer_follower,
+                                 MaxWaitOf(call), explain, extras.bounds};
+    case Function::kChanges:
+      return server::ChangesRequest{extras.watch, need, extras.waits, extras.bounds};
     case Function::kWrite:
-      return server::WriteRequest{kv::Write{call.key, value}, call.once};
+      return server::WriteRequest{kv::Write{call.key, value, extras.condition, extras.ttl_ms},
+                                  call.once};
     case Function::kCas:
       return server::WriteRequest{kv::Cas{call.key, call.from, value, call.ordinal % 2 == 0},
                                   call.once};
     case Function::kDelete:
-      return server::WriteRequest{kv::Delete{call.key}, call.once};
+      return server::WriteRequest{kv::Delete{call.key, extras.condition}, call.once};
     case Function::kTxn:
       return TxnOf(call);
   }

@@ -235,9 +235,12 @@ void Simulation::DoPause(Machine* machine, int64_t span_us) {
 void Simulation::DoClock(Machine* machine, ActKind kind, Random* random) {
   const bool jumps = kind == ActKind::kClockJump;
   if (jumps) {
-    machine->clock.Jump(now_us_, Duration{DrawActSpan(random, 5'000)});
+    const Duration ahead{DrawActSpan(random, 5'000)};
+    machine->clock.Jump(now_us_, ahead);
+    true_time_.jumped_us += ahead.us;
   } else {
-    machine->clock.SetRate(now_us_, random->Between(900, 1100));
+    machine->clock.SetRate(now_us_, random->Between(kSlowestClock, kFastestClock));
+    true_time_.rates_differ = true;
   }
   Tell(absl::StrCat("the clock of ", machine->id, jumps ? " jumps ahead" : " changes its rate"));
   PlanWake(machine);

@@ -9,6 +9,17 @@
 
 namespace tidemark::simulation {
 
+// The rates of clocks, in thousandths of the right one.
+constexpr int64_t kSlowestClock = 900;
+constexpr int64_t kFastestClock = 1'100;
+
+// The time that no machine knows, and how wrong their clocks have been so far.
+struct TrueTime {
+  const int64_t& now_us;
+  int64_t jumped_us = 0;  // all jumps together
+  bool rates_differ = false;
+};
+
 class Clock {
  public:
   // Returns what the clock shows at the true time `now_us`.

@@ -29,7 +29,8 @@ struct Machine {
   SimulatedDisk disk;
   std::unique_ptr<host::Ports> ports;  // what the node runs on while it is up
   std::unique_ptr<host::NodeHost> host;
-  const server::Server* server = nullptr;  // owned by `host`
+  const server::Server* server = nullptr;         // owned by `host`
+  raft::Level newest_level = raft::kNewestLevel;  // that its program knows
   uint32_t boot_id = 0;  // counts the starts; events planned for an earlier one are void
   bool joins = false;    // its disk was new when there was a cluster, so it may not bootstrap one
 

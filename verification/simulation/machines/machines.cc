@@ -91,6 +91,7 @@ void Simulation::Start(Machine* machine) {
   machine->ports = std::make_unique<MachinePorts>(this, machine);
   server::Options options = plan_.options;
   options.raft.may_bootstrap = options.raft.may_bootstrap && !machine->joins;
+  options.raft.newest_level = machine->newest_level;
   if (connections_ != nullptr) {
     options.raft.peer_address = options.raft.client_address = AddressOf(machine->host_number);
   }
@@ -295,7 +296,7 @@ void Simulation::Reply(Machine* machine, server::Reply&& reply) {
   }
   Random random = Chance(settings_.seed, 7, ordinal);
   if (phase_ == Phase::kFaults && network_.LosesClients(&random)) return;
-  const uint32_t place = answers_.Put({ordinal, std::move(reply)});
+  const uint32_t place = answers_.Put({ordinal, now_us_, std::move(reply)});
   events_.Push(now_us_ + network_.ClientDelay(&random).us, EventKind::kReply, 0, place);
 }
 

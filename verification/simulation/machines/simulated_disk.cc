@@ -298,7 +298,8 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                         [](const server::Room&) {}, [](const server::DeadlinePassed&) {},
                         [](const server::ClientRequest&) {}, [](const server::PeerMessage&) {},
                         [](const server::PeerConnected&) {}, [](const server::PeerDisconnected&) {},
-                        [](const server::TransferLeadership&) {}, [](const server::Stopping&) {}},
+                        [](const server::TransferLeadership&) {}, [](const server::Stopping&) {},
+                        [](const server::Draining&) {}},
              news);
 }
 

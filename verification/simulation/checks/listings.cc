@@ -1,0 +1,214 @@
+// Compares the pages of scans, and changes, with what the log produces.
+#include <algorithm>
+#include <tuple>
+
+#include "common/base/concat.h"
+#include "verification/simulation/clients/clients.h"
+#include "verification/simulation/units.h"
+
+namespace tidemark::simulation {
+namespace {
+
+// More than a page counts for a key besides its texts.
+constexpr uint64_t kMostAroundItem = 128;
+
+check::KeyRange RangeOf(const kv::Scan& scan) {
+  check::KeyRange range;
+  if (!scan.prefix.empty()) range.KeepPrefix(scan.prefix);
+  if (!scan.start.empty()) range.KeepFrom(scan.start);
+  if (!scan.end.empty()) range.KeepBelow(scan.end);
+  if (!scan.after.empty()) scan.reverse ? range.KeepBelow(scan.after) : range.KeepAbove(scan.after);
+  return range;
+}
+
+// Returns what is wrong with the page, or an empty text.
+std::string FaultOfPage(const check::Ledger& ledger, const kv::Scan& scan, uint64_t index,
+                        const kv::Page& page, uint64_t most_bytes) {
+  std::vector<std::string> keys = ledger.KeysAt(RangeOf(scan), index);
+  if (scan.reverse) std::reverse(keys.begin(), keys.end());
+  const std::string of_all = Concat(page.count, " of ", keys.size(), " keys");
+  if (scan.count_only) return page == kv::Page{.count = keys.size()} ? "" : "counts " + of_all;
+  const size_t count = page.items.size();
+  if (page.count != count || count > std::min(keys.size(), scan.limit)) return "has " + of_all;
+  if (count == 0 && !keys.empty()) return "has " + of_all;
+  const auto item_of = [&](const std::string& key) {
+    const check::Ledger::Version& version = ledger.VersionAt(key, index);
+    kv::PageItem item{key, scan.keys_only ? "" : *version.value};
+    if (scan.meta) item.meta = ledger.MetaAt(version, index);
+    return item;
+  };
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < count; ++i) {
+    if (page.items[i].key != keys[i]) return Concat("has ", page.items[i].key, " for ", keys[i]);
+    if (page.items[i] != item_of(keys[i])) return Concat("has another version of ", keys[i]);
+    bytes += keys[i].size() + page.items[i].value.size();
+  }
+  if (count > 1 && bytes > most_bytes) return "exceeds the largest answer";
+  if (count == keys.size()) return page.next.empty() ? "" : "is the last one, but names a next";
+  if (page.next != keys[count - 1]) return Concat("has ", of_all, ", but no right `next`");
+  bytes += keys[count].size() + item_of(keys[count]).value.size() + (count + 1) * kMostAroundItem;
+  return count == scan.limit || bytes > most_bytes ? "" : Concat("has only ", of_all);
+}
+
+// Returns the changes that `watch` selects after index `after` and up to `last`.
+std::vector<kv::Change> ChangesIn(const check::Ledger& ledger, const kv::Watch& watch,
+                                  uint64_t after, uint64_t last, uint64_t most_bytes) {
+  check::KeyRange range;
+  if (!watch.prefix.empty()) range.KeepPrefix(watch.prefix);
+  std::vector<kv::Change> changes;
+  for (uint64_t index = after + 1; index <= last; ++index) {
+    const size_t first = changes.size();
+    uint64_t bytes = 0;
+    for (const auto& [key, kind] : ledger.at(index).changes) {
+      const std::optional<std::string>& value = ledger.ValueAt(key, index);
+      bytes += AnswerBytesOf(key.size(), value ? value->size() : 0);
+      if (watch.key.empty() ? !range.HasRank(check::RankOf(key)) : key != watch.key) continue;
+      changes.push_back({index, kind, key, value.value_or("")});
+    }
+    if (!watch.keys_only && bytes <= most_bytes) continue;
+    for (size_t i = first; i < changes.size(); ++i) changes[i].value.clear();
+  }
+  return changes;
+}
+
+std::string ChangeText(const kv::Change& change) {
+  constexpr const char* kWords[] = {"a write of ", "a delete of ", "the expiry of "};
+  return Concat(kWords[static_cast<size_t>(change.kind)], change.key, " at index ", change.index,
+                " with ", change.value.size(), " bytes");
+}
+
+// The changes of one entry may come in any order.
+std::string FaultOfChanges(std::vector<kv::Change> told, std::vector<kv::Change> right) {
+  const auto by_index = [](const kv::Change& a, const kv::Change& b) { return a.index < b.index; };
+  if (!std::is_sorted(told.begin(), told.end(), by_index)) return "are not in the log's order";
+  for (std::vector<kv::Change>* changes : {&told, &right}) {
+    for (kv::Change& change : *changes) change.since.reset();
+    std::sort(changes->begin(), changes->end(), [](const kv::Change& a, const kv::Change& b) {
+      return std::tie(a.index, a.key) < std::tie(b.index, b.key);
+    });
+  }
+  const auto [wrong, due] = std::mismatch(told.begin(), told.end(), right.begin(), right.end());
+  if (wrong == told.end()) return due == right.end() ? "" : "lack " + ChangeText(*due);
+  return Concat("have ", ChangeText(*wrong), " where the log has ",
+                due == right.end() ? "no more" : ChangeText(*due));
+}
+
+}  // namespace
+
+bool Clients::CheckListed(const Call& call, check::Function function,
+                          const server::ReadBounds& bounds, const kv::Session& position) {
+  if (call.function != function || bounds != call.extras->bounds) {
+    Fail(call, "answers fit", "got a reply of the wrong type, or with other bounds");
+  } else if (!ledger_->past().Held(position)) {
+    Fail(call, "sessions are true",
+         Concat("was given a position at index ", position.index, " that is not in the log"));
+  }
+  return !laws_->violation();
+}
+
+// The answer claims to be the state of the node that gave it.
+void Clients::CheckPresent(Call* call, const kv::Session& position, const server::Reply& reply,
+                           int64_t as_of_us) {
+  if (position.index < Least(*call) || reply.session.value_or(position) != position) {
+    return Fail(*call, "read-your-writes",
+                Concat("was served at index ", position.index, " but needed ", Least(*call),
+                       ", or its session names another state"));
+  }
+  CheckFresh(*call, position.index, as_of_us);
+  Session& session = MemoryOf(*call);
+  session.tidemark = std::max(session.tidemark, position.index);
+}
+
+void Clients::PageSeen(Call* call, const server::ScanOk& ok, const server::Reply& reply) {
+  if (!CheckListed(*call, check::Function::kScan, ok.bounds, ok.since)) return;
+  ++counters_.pages;
+  const kv::Scan& scan = call->extras->scan;
+  const std::string fault =
+      FaultOfPage(*ledger_, scan, ok.since.index, ok.page, plan_.options.raft.limits.answer);
+  if (!fault.empty()) {
+    return Fail(*call, "scans", Concat("got a page at index ", ok.since.index, " that ", fault));
+  }
+  CheckPresent(call, ok.since, reply, call->invoked_us);
+  check::Details& details = *history_.MutableDetails(&Recorded(*call));
+  if (scan.count_only) details.count = ok.page.count;
+  if (!ok.page.next.empty()) details.next = history_.Intern(ok.page.next);
+  for (const kv::PageItem& item : ok.page.items) {
+    RecordItem(kv::Change::Kind::kWrite, item.key, item.value,
+               item.meta && !plan_.store->upgrade_us ? item.meta->mod_index : 0, &details);
+  }
+  NotePosition(ok.since);
+  Finish(call, check::Outcome::kOk, ok.since.index);
+}
+
+void Clients::ChangesSeen(Call* call, const server::ChangesOk& ok, const server::Reply& reply,
+                          int64_t sent_us) {
+  const kv::ChangePage& page = ok.page;
+  if (!CheckListed(*call, check::Function::kChanges, ok.bounds, page.since)) return;
+  const std::optional<kv::Session>& since = call->extras->watch.since;
+  if (since && !ledger_->past().Held(*since)) {
+    return Fail(*call, "made-up tokens are refused", "was answered for a position of no history");
+  }
+  counters_.changes += page.changes.size();
+  CheckChanges(*call, page);
+  CheckWait(*call, page, sent_us);
+  // A bound counts back from the reply, except that none can be linearizable as of its reply.
+  const bool linearizable = ok.bounds.max_staleness == Duration();
+  if (page.complete) {
+    CheckPresent(call, page.since, reply, linearizable ? call->invoked_us : sent_us);
+  }
+  check::Details& details = *history_.MutableDetails(&Recorded(*call));
+  details.complete = page.complete;
+  for (const kv::Change& change : page.changes) {
+    RecordItem(change.kind, change.key, change.value, change.index, &details);
+  }
+  NotePosition(page.since);
+  Finish(call, check::Outcome::kOk, page.since.index);
+}
+
+void Clients::CheckChanges(const Call& call, const kv::ChangePage& page) {
+  const kv::Watch& watch = call.extras->watch;
+  const uint64_t last = page.since.index;
+  uint64_t after = watch.since ? watch.since->index : 0;
+  if (!watch.since && !watch.from_start) {
+    // The node chose where the present is, but the session has seen its own past.
+    after = std::max(page.changes.empty() ? last : page.changes.front().index - 1, Least(call));
+  }
+  const auto fail = [&](const std::string& text) {
+    Fail(call, "changes", Concat("got changes from index ", after, " to ", last, " that ", text));
+  };
+  if (last < after) return fail("move its position back");
+  const std::string fault = FaultOfChanges(
+      page.changes, ChangesIn(*ledger_, watch, after, last, plan_.options.raft.limits.answer));
+  if (!fault.empty()) return fail(fault);
+  if (page.changes.size() > watch.limit && page.changes[0].index != page.changes.back().index) {
+    return fail("exceed its limit");
+  }
+  for (const kv::Change& change : page.changes) {
+    const bool right =
+        change.since && change.since->index == change.index && ledger_->past().Held(*change.since);
+    if (watch.meta ? !right : change.since.has_value()) return fail("have a wrong position");
+  }
+}
+
+// A watcher waits until there is a change, and no longer.
+void Clients::CheckWait(const Call& call, const kv::ChangePage& page, int64_t sent_us) {
+  if (laws_->violation()) return;
+  const int64_t waited_us = sent_us - call.invoked_us;
+  if (page.changes.empty()) {
+    const bool clocks_are_right = !time_.rates_differ && time_.jumped_us == 0;
+    if (!page.complete || !clocks_are_right || waited_us >= call.extras->waits.us) return;
+    return Fail(call, "changes", Concat("was told after ", waited_us / kMs, " ms of no change"));
+  }
+  const int64_t changed_us = committed_us_[page.changes.front().index - 1];
+  if (IsCalm() && changed_us > call.invoked_us && sent_us - changed_us > kCalmDelayUs) {
+    Fail(call, "calm", Concat("was told of a change ", (sent_us - changed_us) / kMs, " ms late"));
+  }
+}
+
+void Clients::RecordItem(kv::Change::Kind kind, const std::string& key, const std::string& value,
+                         uint64_t index, check::Details* details) {
+  details->items.push_back({static_cast<check::Item::Kind>(kind), history_.Intern(key),
+                            value.empty() ? check::kMissing : history_.Intern(value), index});
+}
+
+}  // namespace tidemark::simulation

@@ -1,0 +1,203 @@
+// Draws the requests that use versions, expiry, scans, changes and bounds on staleness. They have
+// keys and random numbers of their own, so a run without them is not changed by them.
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "verification/simulation/chance.h"
+#include "verification/simulation/clients/clients.h"
+
+namespace tidemark::simulation {
+namespace {
+
+using check::Function;
+
+// As the other keys, these change over time.
+constexpr int64_t kStoreKeyLifeUs = 5'000'000;
+// Their order by bytes is not that of their escaped texts, and some begin with others.
+constexpr std::string_view kKeyEndings[] = {"a", "b", R"(a\n)", "a!", "", "a/b", R"(a\")", "ä"};
+constexpr size_t kKeptPositions = 64;
+
+template <typename T, size_t kSize>
+T OneOf(const T (&all)[kSize], Random* random) {
+  return all[random->Between(0, kSize - 1)];
+}
+
+std::string StoreKey(int64_t now_us, std::string_view ending) {
+  return Concat("\"s", now_us / kStoreKeyLifeUs, "/", ending, "\"");
+}
+
+std::string DrawPrefix(int64_t now_us, Random* random) {
+  if (Toss(random, 30)) return R"("s")";
+  return StoreKey(now_us, OneOf({"", "", "a", R"(a\n)", "c"}, random));
+}
+
+server::ReadBounds DrawBounds(Random* random) {
+  server::ReadBounds bounds;
+  if (Toss(random, 60)) {
+    bounds.max_staleness = Duration::Millis(OneOf({0, 1, 10, 50, 100, 300, 1'000}, random));
+  }
+  if (Toss(random, 40)) bounds.if_behind = static_cast<server::IfBehind>(random->Between(0, 2));
+  return bounds;
+}
+
+}  // namespace
+
+std::string Clients::DrawStoreKey(Random* random) const {
+  return StoreKey(time_.now_us, kKeyEndings[random->Between(0, plan_.store->keys - 1)]);
+}
+
+bool Clients::DrawStore(Call* call, std::optional<bool> reads) {
+  if (!plan_.store) return false;
+  Random random = Chance(settings_.seed, 31, call->ordinal);
+  if (!Toss(&random, plan_.store->percent)) return false;
+  call->extras = std::make_unique<Extras>();
+  call->extras->jumped_us = time_.jumped_us;
+  call->key = DrawStoreKey(&random);
+  if (reads.value_or(Toss(&random, 60))) {
+    DrawStoreRead(&random, call);
+  } else {
+    DrawStoreWrite(&random, call);
+  }
+  return true;
+}
+
+void Clients::DrawStoreRead(Random* random, Call* call) {
+  Extras& extras = *call->extras;
+  call->function = OneOf({Function::kRead, Function::kRywRead, Function::kRywRead, Function::kScan,
+                          Function::kScan, Function::kChanges, Function::kChanges},
+                         random);
+  extras.meta = Toss(random, 50);
+  if (call->function == Function::kRead) return;
+  extras.bounds = DrawBounds(random);
+  if (call->function == Function::kScan) DrawScan(random, &extras);
+  if (call->function == Function::kChanges) DrawWatch(random, call);
+}
+
+void Clients::DrawScan(Random* random, Extras* extras) const {
+  kv::Scan& scan = extras->scan;
+  if (Toss(random, 50)) {
+    scan.prefix = DrawPrefix(time_.now_us, random);
+  } else if (Toss(random, 80) || plan_.Has(ActKind::kOddState)) {
+    // A corrupted state has a key before these.
+    scan.start = DrawStoreKey(random);
+    const std::string end = DrawStoreKey(random);
+    if (check::RankOf(end) > check::RankOf(scan.start)) scan.end = end;
+  }
+  if (Toss(random, 30)) scan.after = DrawStoreKey(random);
+  scan.limit = OneOf({1, 2, 3, 5, 1'000}, random);
+  scan.reverse = Toss(random, 30);
+  scan.count_only = Toss(random, 15);
+  scan.keys_only = !scan.count_only && Toss(random, 20);
+  scan.meta = !scan.count_only && extras->meta;
+}
+
+// Most watchers go on from a position that some client was told lately.
+void Clients::DrawWatch(Random* random, Call* call) const {
+  Extras& extras = *call->extras;
+  kv::Watch& watch = extras.watch;
+  if (Toss(random, 30)) {
+    watch.key = call->key;
+  } else if (Toss(random, 80)) {
+    watch.prefix = DrawPrefix(time_.now_us, random);
+  }
+  watch.limit = OneOf({1, 2, 5, 1'000}, random);
+  watch.keys_only = Toss(random, 20);
+  watch.meta = extras.meta;
+  extras.waits = Duration::Millis(OneOf({0, 0, 5, 100, 700, 2'000}, random));
+  if (positions_.empty() || Toss(random, 15)) {
+    watch.from_start = Toss(random, 30);
+    return;
+  }
+  const int64_t back = Toss(random, 50) ? 0 : random->Between(0, std::ssize(positions_) - 1);
+  watch.since = positions_.rbegin()[back];
+  if (Toss(random, 2)) watch.since->stamp ^= 1;
+  if (Toss(random, 1)) watch.since->index += 1'000'000;
+  extras.since_may_be_refused = !ledger_->past().Holds(*watch.since);
+}
+
+void Clients::NotePosition(const kv::Session& position) {
+  positions_.push_back(position);
+  if (positions_.size() > kKeptPositions) positions_.pop_front();
+}
+
+void Clients::DrawStoreWrite(Random* random, Call* call) {
+  Extras& extras = *call->extras;
+  call->function = OneOf({Function::kWrite, Function::kWrite, Function::kWrite, Function::kWrite,
+                          Function::kCas, Function::kDelete, Function::kTxn},
+                         random);
+  if (call->function == Function::kCas) {
+    call->from = ledger_->VersionsOf(call->key).back().value.value_or("0");
+    return;
+  }
+  if (Toss(random, 40)) extras.condition = DrawCondition(random, *call);
+  if (call->function == Function::kTxn) extras.other_key = DrawStoreKey(random);
+  if (call->function == Function::kWrite && Toss(random, plan_.store->expiring_percent)) {
+    extras.ttl_ms = random->Between(1, OneOf({5, 50, 300, 3'000}, random));
+  }
+}
+
+// The clients look at the ledger, because otherwise few conditions would hold.
+kv::Condition Clients::DrawCondition(Random* random, const Call& call) const {
+  const std::vector<check::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
+  const bool outdated = versions.size() > 1 && Toss(random, 20);
+  kv::Condition condition;
+  condition.index = Toss(random, 25) ? 0 : ledger_->ModIndexOf(versions.rbegin()[outdated ? 1 : 0]);
+  if (call.function == Function::kTxn) return condition;
+  if (Toss(random, 10)) return {.exists = true};
+  if (*condition.index != 0 && Toss(random, 30)) {
+    condition.stamp = ledger_->past().At(*condition.index).stamp ^ (Toss(random, 20) ? 1 : 0);
+  }
+  return condition;
+}
+
+// It changes its key twice, and perhaps another one.
+kv::Txn Clients::StoreTxnOf(const Call& call) {
+  using Op = kv::TxnOp::Kind;
+  const Extras& extras = *call.extras;
+  kv::Txn txn{{{Op::kRead, call.key, ""},
+               {Op::kWrite, call.key, Concat("-", call.ordinal)},
+               {Op::kWrite, extras.other_key, Concat(call.ordinal)},
+               {Op::kWrite, call.key, Concat(call.ordinal)}}};
+  // It is judged by the state before the transaction, wherever it stands.
+  if (extras.condition.index) {
+    txn.ops.insert(txn.ops.begin() + 2, {Op::kIfIndex, call.key, Concat(*extras.condition.index)});
+  }
+  return txn;
+}
+
+// The history has no clocks that drift, and no level that is raised.
+void Clients::RecordExtras(const Call& call, check::Operation* operation) {
+  const Extras& extras = *call.extras;
+  check::Details& details = *history_.MutableDetails(operation);
+  const auto text = [this](const std::string& key) {
+    return key.empty() ? check::kMissing : history_.Intern(key);
+  };
+  if (extras.condition.index && !plan_.store->upgrade_us) {
+    details.conditions.push_back({text(call.key), *extras.condition.index});
+  }
+  if (extras.ttl_ms) {
+    const int64_t rate = plan_.Has(ActKind::kClockRate) ? kFastestClock : 1'000;
+    const int64_t ttl_us = static_cast<int64_t>(*extras.ttl_ms) * 1'000'000 / rate;
+    details.ttl = plan_.Has(ActKind::kClockJump) ? 1 : ttl_us;
+  }
+  if (extras.bounds.max_staleness) details.max_staleness = extras.bounds.max_staleness->us;
+  if (call.function == Function::kScan) {
+    operation->key = check::kMissing;
+    details.prefix = text(extras.scan.prefix);
+    details.start = text(extras.scan.start);
+    details.end = text(extras.scan.end);
+    details.after = text(extras.scan.after);
+    details.reverse = extras.scan.reverse;
+  } else if (call.function == Function::kChanges) {
+    operation->key = text(extras.watch.key);
+    details.prefix = text(extras.watch.prefix);
+    if (extras.watch.since) details.since = extras.watch.since->index;
+    if (extras.watch.from_start) details.since = 0;
+  }
+}
+
+}  // namespace tidemark::simulation

@@ -1,0 +1,30 @@
+// A cluster that begins at level 1. Its nodes are updated one after the other while clients work,
+// and then its leader raises the level.
+#include "absl/strings/str_cat.h"
+#include "verification/simulation/simulation.h"
+#include "verification/simulation/units.h"
+
+namespace tidemark::simulation {
+
+void Simulation::Upgrade() {
+  if (phase_ != Phase::kFaults) return;
+  events_.Push(now_us_ + 300 * kMs, EventKind::kUpgrade, 0, 0);
+  // A founder without hellos takes all others to run its own program.
+  if (laws_.configuration() == nullptr) return;
+  for (Machine& machine : machines_) {
+    if (machine.newest_level == raft::kNewestLevel) continue;
+    machine.newest_level = raft::kNewestLevel;
+    Tell(absl::StrCat(machine.id, " gets the new program"));
+    if (machine.up()) return Restart(&machine);
+  }
+  const int leader = Leader();
+  if (leader < 0 || laws_.configuration()->level == raft::kNewestLevel) return;
+  // Only a hello tells a peer's level.
+  for (const Machine& peer : machines_) {
+    if (!peer.up() || peer.number == leader || peer.is_second_cluster) continue;
+    Feed(&machines_[static_cast<size_t>(leader)],
+         server::PeerConnected{{.node = peer.member(), .newest_level = peer.newest_level}});
+  }
+}
+
+}  // namespace tidemark::simulation
