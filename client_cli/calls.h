@@ -17,7 +17,8 @@ namespace tidemark::cli {
 
 class Calls final : public Background {
  public:
-  Calls(NodeLinks* nodes, size_t count) : nodes_(nodes), core_(count) {}
+  Calls(NodeLinks* nodes, size_t count)
+      : nodes_(nodes), core_(count, /*accepts_restored=*/nodes->is_remote()) {}
 
   // There is one more node from now on.
   void AddNode() { core_.AddEndpoint(); }
@@ -26,6 +27,7 @@ class Calls final : public Background {
   // Returns nullopt as long as the call is in progress. Each result is returned once.
   std::optional<client::CallResult> TakeResult(uint64_t call);
   std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }
+  NodeLinks* nodes() { return nodes_; }
   const client::ClientCore& core() const { return core_; }
 
   Time Now() const override { return nodes_->Now(); }

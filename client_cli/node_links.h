@@ -11,6 +11,7 @@
 
 #include "client/core.h"
 #include "common/base/time.h"
+#include "common/net/address.h"
 
 namespace tidemark::cli {
 
@@ -22,6 +23,11 @@ class NodeLinks {
   // See Background.
   virtual void AddTo(std::vector<pollfd>* fds) const = 0;
   virtual Time NextDue() const = 0;
+
+  // Whether others run the nodes. Then there may be more of them, and they may have been restored.
+  virtual bool is_remote() const { return false; }
+  // Adds an endpoint, which leads to a Found event. REQUIRES: is_remote().
+  virtual void AddAddress(net::Address /*address*/) {}
 
   // Does the work that is due, and returns the events since the last call.
   virtual std::vector<client::Event> TakeEvents() = 0;

@@ -52,13 +52,14 @@ absl::StatusOr<std::optional<Seen>> ReadSession(const std::string& path) {
 }
 
 // Returns false if the session has begun anew between `before` and `after`. In one that goes on,
-// the index never falls, and a token is given up only for a newer one of its cluster.
+// the index never falls, and a token is given up only for a newer one of its cluster, or of one
+// that was restored from it.
 bool Continues(const std::optional<Seen>& before, const std::optional<Seen>& after) {
   if (!before) return true;
   if (!after || after->index < before->index) return false;
   return std::all_of(before->tokens.begin(), before->tokens.end(), [&](const client::Token& old) {
     return std::any_of(after->tokens.begin(), after->tokens.end(), [&](const client::Token& one) {
-      return one == old || (one.cluster == old.cluster && one.index > old.index);
+      return one == old || client::MaySucceed(one, old);
     });
   });
 }

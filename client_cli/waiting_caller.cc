@@ -37,16 +37,16 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
   }
 }
 
-bool WaitingCaller::PauseUntil(Time time) {
+bool WaitingCaller::WaitFor(int fd, Time time) {
   while (true) {
-    switch (pump_->Wait(-1, time)) {
+    switch (pump_->Wait(fd, time)) {
       case Pump::Woken::kInterrupted:
       case Pump::Woken::kEnding:
         return false;
       case Pump::Woken::kDeadline:
+      case Pump::Woken::kReadable:
         return true;
       case Pump::Woken::kBackground:
-      case Pump::Woken::kReadable:
       case Pump::Woken::kResumed:
         break;
     }

@@ -29,16 +29,26 @@ class WaitingCaller final : public Caller {
   // There is one more node from now on.
   void AddNode() { calls_->AddNode(); }
 
+  // See NodeLinks.
+  bool is_remote() const { return calls_->nodes()->is_remote(); }
+  void AddAddress(net::Address address) { calls_->nodes()->AddAddress(std::move(address)); }
+
+  // Ends a call now. It must still be awaited.
+  void Cancel(uint64_t call) { calls_->Cancel(call); }
+  // Lets the calls go on until `fd` is readable. Returns false if the user interrupts before.
+  bool AwaitReadable(int fd) { return WaitFor(fd, Time::Never()); }
+
   Time Now() const override { return calls_->Now(); }
   uint64_t Start(client::Call call) override { return calls_->Start(std::move(call)); }
   client::CallResult Await(uint64_t call) override;
-  bool PauseUntil(Time time) override;
+  bool PauseUntil(Time time) override { return WaitFor(-1, time); }
   std::vector<client::LateReply> TakeLateReplies() override { return calls_->TakeLateReplies(); }
   std::optional<client::WriteId> FindWrite(uint64_t writer, uint64_t seq) const override {
     return calls_->core().FindWrite(writer, seq);
   }
 
  private:
+  bool WaitFor(int fd, Time time);
   void ReportSlow(uint64_t call);
 
   Calls* const calls_;

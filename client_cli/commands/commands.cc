@@ -1,15 +1,14 @@
 #include "client_cli/commands/commands.h"
 
-#include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
-#include <system_error>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "client/writer.h"
+#include "client_cli/commands/arguments.h"
 #include "client_cli/commands/help.h"
+#include "client_cli/commands/key_commands.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/net/address.h"
@@ -21,127 +20,26 @@ constexpr uint64_t kMaxWaitMs = 86'400'000;  // a day, the most that nodes accep
 // Messages on a link keep their order, so it stays slow for this long after `heal`.
 constexpr uint64_t kMaxLagMs = 5'000;
 
-// The arguments of a command, taken one by one. The first error is remembered and returned by
-// Finish, so a parser needs no checks in between.
-class Arguments {
- public:
-  Arguments(const CommandHelp& help, std::vector<Word> words)
-      : help_(help), words_(std::move(words)) {}
-
-  bool empty() const { return words_.empty(); }
-  const Word* Peek() const { return words_.empty() ? nullptr : &words_.front(); }
-
-  // Takes the option `name` from any position. A quoted word is a value, not an option.
-  bool TakeFlag(std::string_view name) {
-    auto flag = std::find(words_.begin(), words_.end(), Word{std::string(name)});
-    if (flag == words_.end()) return false;
-    words_.erase(flag);
-    return true;
-  }
-
-  // Takes `name` and the word after it, which must be a number up to `max`.
-  std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view what,
-                                           uint64_t max) {
-    auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
-    if (option == words_.end()) return std::nullopt;
-    if (option + 1 == words_.end()) {
-      Complain(Concat("there must be a number after ", name));
-      return std::nullopt;
-    }
-    const uint64_t number = ToNumber((option + 1)->text, what, max);
-    words_.erase(option, option + 2);
-    return number;
-  }
-
-  // An argument that begins with -- and was not taken is a typing error, not a value.
-  void RefuseOtherOptions() {
-    for (const Word& word : words_) {
-      if (!word.single && word.text.substr(0, 2) == "--") {
-        Complain(
-            Concat("unknown option ", word.text, " (flags of client_cli come before the command)"));
-      }
-    }
-  }
-
-  // Takes a name or another text that cannot be empty. It may be in quotes.
-  std::string Text(std::string_view what) {
-    if (words_.empty()) {
-      Complain(Concat(what, " is missing"));
-      return "";
-    }
-    const bool quoted = !words_.front().single && words_.front().text.starts_with('"');
-    std::string text = quoted ? TakeJson(what).string_value() : TakeWord().text;
-    if (text.empty()) Complain(Concat(what, " must not be empty"));
-    return text;
-  }
-
-  client::Json Value(std::string_view what) {
-    return client::Json::FromText(TakeJson(what).Canonical());
-  }
-
-  uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex) {
-    return ToNumber(Text(what), kind, max);
-  }
-
-  void Complain(std::string what) {
-    if (wrong_.empty()) wrong_ = std::move(what);
-  }
-
-  absl::StatusOr<Command> Finish(Command command) {
-    if (!words_.empty()) {
-      Complain(Concat("unexpected argument ", words_.front().text,
-                      " (a value with blanks needs quotes)"));
-    }
-    if (wrong_.empty()) return command;
-    return absl::InvalidArgumentError(Concat(wrong_, "; usage: ", help_.usage));
-  }
-
- private:
-  Word TakeWord() {
-    Word word = std::move(words_.front());
-    words_.erase(words_.begin());
-    return word;
-  }
-
-  // Returns an empty string after an error.
-  wire::Json TakeJson(std::string_view what) {
-    if (words_.empty()) {
-      Complain(Concat(what, " is missing"));
-      return wire::Json::String("");
-    }
-    absl::StatusOr<wire::Json> json = ToJson(TakeWord());
-    if (json.ok()) return *std::move(json);
-    Complain(MessageOf(json.status()));
-    return wire::Json::String("");
-  }
-
-  uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max) {
-    uint64_t number = 0;
-    const char* end = text.data() + text.size();
-    auto [read, error] = std::from_chars(text.data(), end, number);
-    if (error != std::errc() || read != end || number > max) {
-      const std::string most = max == client::kMaxIndex ? "2^53-1" : Concat(max);
-      Complain(Concat(what, " must be a whole number from 0 to ", most, ", not ", text));
-    }
-    return number;
-  }
-
-  const CommandHelp& help_;
-  std::vector<Word> words_;
-  std::string wrong_;
-};
-
 using Parser = absl::StatusOr<Command> (*)(Arguments& arguments);
+
+std::optional<uint64_t> TakeIfIndex(Arguments* arguments) {
+  return arguments->TakeNumberOption("--if-index", "an index", client::kMaxIndex);
+}
 
 absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
   Write write;
+  arguments.KeepAsValues(2, {"--ttl", "--if-index"});
+  write.if_index = TakeIfIndex(&arguments);
+  write.ttl = arguments.TakeTimeOption("--ttl");
+  if (write.ttl && write.ttl->count() == 0) arguments.Complain("--ttl must be at least 1ms");
   write.key = arguments.Value("the key");
   write.value = arguments.Value("the value");
   return arguments.Finish(client::WriteRequest(std::move(write)));
 }
 
 absl::StatusOr<Command> ParseRead(Arguments& arguments) {
-  return arguments.Finish(client::ReadRequest(Read{arguments.Value("the key")}));
+  const bool meta = arguments.size() > 1 && arguments.TakeFlag("--meta");  // alone, it is the key
+  return arguments.Finish(client::ReadRequest(Read{arguments.Value("the key"), meta}));
 }
 
 absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
@@ -151,6 +49,9 @@ absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
   read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
   const auto max_wait = arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs);
   if (max_wait) read.max_wait = std::chrono::milliseconds(*max_wait);
+  read.meta = arguments.TakeFlag("--meta");
+  read.max_staleness = arguments.TakeTimeOption("--max-staleness");
+  read.if_behind = TakeIfBehind(&arguments);
   arguments.RefuseOtherOptions();
   read.key = arguments.Value("the key");
   return arguments.Finish(client::ReadRequest(std::move(read)));
@@ -167,12 +68,19 @@ absl::StatusOr<Command> ParseCas(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
-  return arguments.Finish(client::WriteRequest(Delete{arguments.Value("the key")}));
+  arguments.KeepAsValues(1, {"--if-index"});
+  const std::optional<uint64_t> if_index = TakeIfIndex(&arguments);
+  return arguments.Finish(client::WriteRequest(Delete{arguments.Value("the key"), if_index}));
 }
 
 client::Operation TakeOperation(Arguments* arguments) {
   client::Operation operation;
   operation.f = arguments->Text("r, w or append");
+  if (operation.f == "if_index") {
+    operation.key = arguments->Value("the key");
+    operation.value = arguments->Number("the index", "an index");
+    return operation;
+  }
   if (operation.f != "r" && operation.f != "w" && operation.f != "append") {
     arguments->Complain(Concat("an operation must be r, w or append, not ", operation.f));
   }
@@ -222,6 +130,8 @@ absl::StatusOr<Command> ParseStatus(Arguments& arguments) {
   if (!arguments.empty()) status.node = arguments.Text("the node");
   return arguments.Finish(std::move(status));
 }
+
+absl::StatusOr<Command> ParseHealth(Arguments& arguments) { return arguments.Finish(ShowHealth{}); }
 
 // Takes HOST:PORT if there is another argument. A port that is left out is `default_port`.
 std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
@@ -381,7 +291,9 @@ Parser ParserOf(std::string_view name) {
       {"heal", ParseHeal},       {"help", ParseHelp},       {"exit", ParseExit},
       {"session", ParseSession}, {"members", ParseMembers}, {"transfer", ParseTransfer},
       {"record", ParseRecord},   {"diagram", ParseDiagram}, {"lag", ParseLag},
-      {"hold", ParseHold},
+      {"hold", ParseHold},       {"keys", ParseKeys},       {"scan", ParseScan},
+      {"count", ParseCount},     {"watch", ParseWatch},     {"export", ParseExport},
+      {"import", ParseImport},   {"health", ParseHealth},
   };
   return parsers.at(name);
 }

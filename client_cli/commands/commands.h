@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_COMMANDS_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_COMMANDS_H_
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -33,6 +34,34 @@ struct Fate {
   bool operator==(const Fate&) const = default;
 };
 
+// --- Commands about many keys, which take several requests ---
+
+struct ListKeys {
+  client::Scan scan;
+  std::optional<uint64_t> limit = {};  // of all pages together
+  bool operator==(const ListKeys&) const = default;
+};
+struct CountKeys {
+  client::Scan scan;
+  bool operator==(const CountKeys&) const = default;
+};
+struct WatchKeys {
+  client::Changes changes;
+  // It ends after so many changes, or after this time.
+  std::optional<uint64_t> limit = {};
+  std::optional<std::chrono::milliseconds> time = {};
+  bool operator==(const WatchKeys&) const = default;
+};
+struct Export {
+  std::string file;  // empty: stdout
+  std::optional<std::string> prefix = {};
+  bool operator==(const Export&) const = default;
+};
+struct Import {
+  std::string file;  // empty: stdin
+  bool operator==(const Import&) const = default;
+};
+
 // --- Commands that the client carries out itself ---
 
 struct Use {
@@ -42,6 +71,9 @@ struct Use {
 struct ShowStatus {
   std::string node;  // empty: all nodes
   bool operator==(const ShowStatus&) const = default;
+};
+struct ShowHealth {
+  bool operator==(const ShowHealth&) const = default;
 };
 struct ShowMembers {
   bool wait = false;  // until no change goes on
@@ -114,7 +146,8 @@ struct Nothing {  // an empty line or a comment
 using Command =
     std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
                  ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
-                 Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit>;
+                 Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
+                 CountKeys, WatchKeys, Export, Import, ShowHealth>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

@@ -49,7 +49,8 @@ std::string_view ReasonOf(const client::AttemptsResult& attempts) {
   };
   if (has(Kind::kSilent)) return "no_answer";
   if (has(Kind::kDenied)) return "denied";
-  return has(Kind::kDisconnected) ? "disconnected" : "unreachable";
+  if (has(Kind::kDisconnected)) return "disconnected";
+  return has(Kind::kTooOld) ? "too_old" : "unreachable";
 }
 
 Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,

@@ -77,7 +77,7 @@ class Delivery {
 };
 
 // Codes for programs that say why there is no answer: "no_answer", "denied", "disconnected",
-// "unreachable", "interrupted".
+// "too_old", "unreachable", "interrupted".
 std::string_view ReasonOf(const client::AttemptsResult& attempts);
 
 }  // namespace tidemark::cli

@@ -61,13 +61,19 @@ const std::vector<CommandHelp>& AllCommands() {
        "  does not answer, the client sends the same write to the next one; it still takes\n"
        "  effect only once. If no node reports the outcome, the client asks for it, as fate\n"
        "  does. cas, delete and txn work in the same way. Examples:\n"
-       "    write x new    write x \"a b\"    write 1 2    write x {\"a\": [1, null]}\n"},
+       "    write x new    write x \"a b\"    write 1 2    write x {\"a\": [1, null]}\n"
+       "  After the value:\n"
+       "    --ttl TIME     delete the key after this time (500ms, 30s, 5m, 2h, 7d), never\n"
+       "                   earlier. A write without it ends the expiry\n"
+       "    --if-index N   write only if the key was last changed at this index, which\n"
+       "                   get --meta shows; 0: only if it does not exist\n"},
       {"read",
        {},
        "read KEY",
        "Read the newest value (linearizable)",
        "  The leader first asks a majority whether it still leads, so a read takes a round of\n"
-       "  messages and fails without a majority. get needs neither.\n"},
+       "  messages and fails without a majority. get needs neither.\n"
+       "    --meta         as for get\n"},
       {"get",
        {"ryw"},
        "get KEY [--leader] [--explain] …",
@@ -79,20 +85,71 @@ const std::vector<CommandHelp>& AllCommands() {
        "    --explain      show how the node has decided that\n"
        "    --index N      use this index, without the session's token\n"
        "    --max-wait MS  how long the node may wait for missing entries before it forwards\n"
-       "                   the read (100)\n"},
+       "                   the read (100)\n"
+       "    --meta         show the index of the key's last change, and when it expires\n"
+       "    --max-staleness TIME\n"
+       "                   also see all writes that were acknowledged longer ago, or fail;\n"
+       "                   with 0 the read is linearizable\n"
+       "    --if-behind wait|redirect|fail\n"
+       "                   what a follower does that lacks entries\n"},
+      {"keys",
+       {},
+       "keys [PREFIX] [--limit N] …",
+       "List the keys that begin with PREFIX, or all",
+       "  It takes the options of scan.\n"},
+      {"scan",
+       {},
+       "scan [PREFIX] [--limit N] …",
+       "List keys with their values",
+       "  Strings come first, in the order of their bytes. Like get, it shows what this session\n"
+       "  has seen, or something newer. A long list comes in pages, and no later page is older.\n"
+       "    --start KEY    in place of a prefix: from this key on\n"
+       "    --end KEY      in place of a prefix: the keys before this one\n"
+       "    --after KEY    go on behind this key\n"
+       "    --limit N      at most so many keys\n"
+       "    --reverse      the last key first\n"
+       "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
+      {"count",
+       {},
+       "count [PREFIX] …",
+       "Count the keys that begin with PREFIX, or all",
+       "  Very many keys are counted in parts, between which they may change.\n"
+       "    --start KEY, --end KEY, --after KEY: as for scan\n"
+       "    --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
+      {"watch",
+       {},
+       "watch [PREFIX] [--since TOKEN] …",
+       "Show changes as they happen, until Ctrl-C",
+       "  Each write, deletion and expiry comes once, in the order of the log. If a node fails or\n"
+       "  is cut off, the next one goes on. Nodes remember only the latest changes: if they no\n"
+       "  longer have the next one, the command fails with `compacted`.\n"
+       "    --key KEY      in place of a prefix: this key alone\n"
+       "    --since TOKEN  begin where a session, a scan or another watch was, and not now\n"
+       "    --limit N      end after so many changes, and the rest of that transaction\n"
+       "    --for TIME     end after this time\n"
+       "    --keys-only    leave out the values\n"
+       "    --max-staleness TIME  leave a node that may be so far behind (6s)\n"
+       "    --if-behind CHOICE    as for get\n"},
       {"cas",
        {},
        "cas KEY FROM TO [--create]",
        "Write TO if the value is FROM",
        "    --create     write TO also if the key does not exist\n"},
-      {"delete", {"del"}, "delete KEY", "Delete a key; error 20 if it does not exist", ""},
+      {"delete",
+       {"del"},
+       "delete KEY",
+       "Delete a key; error 20 if it does not exist",
+       "    --if-index N   only if the key was last changed at this index\n"},
       {"txn",
        {},
        "txn r KEY | w KEY VALUE | append …",
        "Execute several operations at once: r, w and append",
        "  They succeed or fail together, at one place in the log. Write them as words or as JSON:\n"
        "    txn r x w y 1 append z 2\n"
-       "    txn [[\"r\", \"x\", null], [\"w\", \"y\", 1], [\"append\", \"z\", 2]]\n"},
+       "    txn [[\"r\", \"x\", null], [\"w\", \"y\", 1], [\"append\", \"z\", 2]]\n"
+       "  With if_index KEY N, they are executed only if that key was last changed at index N,\n"
+       "  or, for 0, does not exist:\n"
+       "    txn if_index lock 17 w x 1\n"},
       {"fate",
        {},
        "fate WRITER SEQ [TAG]",
@@ -101,6 +158,20 @@ const std::vector<CommandHelp>& AllCommands() {
        "  write_id. You can leave out the tag for writes of this session. The answer is final:\n"
        "  the write was committed or refused; or it had not arrived and is now cancelled, so\n"
        "  that you can safely repeat it; or the outcome is no longer known.\n"},
+      {"export",
+       {},
+       "export [FILE] [--prefix PREFIX]",
+       "Write keys to a file or to stdout, as JSON Lines",
+       "  A line is {\"key\": …, \"value\": …}, with \"ttl_ms\" if the key expires. The export has "
+       "all\n"
+       "  writes that were acknowledged before it began, but is not the state at one moment.\n"
+       "  FILE is replaced when the export is complete.\n"},
+      {"import",
+       {},
+       "import [FILE]",
+       "Write the keys that export has put into a file",
+       "  Without a file, a single command reads stdin. Keys that exist are overwritten, and\n"
+       "  lifetimes count from now. At a bad line the import ends, and says how far it got.\n"},
       {"use", {}, "use NODE", "Send requests to this node from now on", ""},
       {"status",
        {},
@@ -108,7 +179,15 @@ const std::vector<CommandHelp>& AllCommands() {
        "Show role, term and indexes of all nodes, or of one",
        "  last: the last index in the log; commit: the last one known to be committed;\n"
        "  applied: the last one that reads at this node see. The leader's row shows how far\n"
-       "  each follower's log is known to reach.\n"},
+       "  each follower's log is known to reach. Members that are not among the endpoints are\n"
+       "  named too.\n"},
+      {"health",
+       {},
+       "health",
+       "Check all members, and whether one may be stopped",
+       "  A member is ready if it answers a linearizable read. The command takes at most two\n"
+       "  seconds, and fails unless all members are ready. Members that are not among the\n"
+       "  endpoints are asked at their addresses, which are endpoints from then on.\n"},
       {"members",
        {},
        "members [CHANGE NODE …]",

@@ -1,5 +1,6 @@
 // Carries out the commands of a session and prints their results. Requests are in
-// shell_requests.cc, questions for the status in shell_status.cc, faults in shell_cluster.cc.
+// shell_requests.cc and shell_keys.cc, questions about the nodes in shell_status.cc and
+// shell_health.cc, faults in shell_cluster.cc, files of keys in export/.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 
@@ -18,6 +19,7 @@
 #include "client_cli/commands/delivery.h"
 #include "client_cli/commands/members_wait.h"
 #include "client_cli/exit_status.h"
+#include "client_cli/output/health.h"
 #include "client_cli/output/printer.h"
 #include "client_cli/output/render.h"
 #include "client_cli/terminal/input.h"
@@ -26,6 +28,9 @@
 
 namespace tidemark::cli {
 
+class Importer;
+class ProgressBar;
+
 struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
   bool terminal = false;     // a user can read news at once
@@ -33,7 +38,7 @@ struct ShellOptions {
   bool one_command = false;  // no further command follows that would use the session
   bool watched = false;      // a user sees stderr
   Duration patience;         // how long to wait for an answer, and after a write for its fate
-  std::optional<Duration> change_timeout;   // for the end of a change of the members
+  std::optional<Duration> change_timeout;   // for the end of a change of the members; for health
   std::optional<Duration> request_timeout;  // within which nodes answer every request, if known
   // Called when the session has taken in an answer that came after its command had ended.
   std::function<void()> on_late_answer = [] {};
@@ -63,13 +68,35 @@ class Shell final : public Host, private Reporter {
   std::string Prompt() const override;
   std::vector<std::string> TakeNews() override;
   const std::vector<std::string>& nodes() const override { return cluster_->nodes(); }
+  std::optional<KeyPage> KeysWith(const std::string& prefix) override;
 
  private:
+  struct Page {
+    const server::ScanOk& ok;
+    const wire::Json& body;
+    const Asked& asked;
+  };
+  // May change the request for the next page, which has no `after` if there is none. Returns false
+  // if it wants no more.
+  using PageHandler = std::function<bool(const Page& page, client::Scan* next)>;
+  // What all endpoints have answered.
+  struct Round {
+    std::vector<Probe> probes;
+    bool reached = false;  // one at least
+    bool interrupted = false;
+  };
+
   bool Execute(const absl::StatusOr<Command>& command);
   void Do(const Nothing&) {}
   void Do(const client::WriteRequest& request);
   void Do(const client::ReadRequest& request);
   void Do(const Fate& fate);
+  void Do(const ListKeys& list);
+  void Do(const CountKeys& command);
+  void Do(const WatchKeys& watch);
+  void Do(const Export& command);
+  void Do(const Import& command);
+  void Do(const ShowHealth& health);
   void Do(const Use& use);
   void Do(const ShowStatus& status);
   void Do(const ShowMembers& members);
@@ -112,6 +139,22 @@ class Shell final : public Host, private Reporter {
   void ReportReply(const Asked& asked, const client::Reply& reply) override;
   void ReportFailure(std::string_view reason, const std::string& text,
                      const std::optional<client::WriteId>& unsettled) override;
+
+  // Returns false if a request has failed, which is reported in place of `bar`.
+  bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler,
+                   ProgressBar* bar = nullptr);
+  // Returns whether the user may want to go on from `request->since`.
+  bool Follow(const WatchKeys& watch, client::Changes* request);
+  client::AttemptsResult Poll(const client::Changes& request, std::optional<size_t> answered);
+  void ReportTrouble(const client::AttemptsResult& attempts);
+  void PrintChanges(const std::vector<kv::Change>& changes, const wire::Json& body);
+  void ImportFrom(int fd, Importer* importer);
+
+  Round AskAll(Time deadline, bool reads);
+  // Adds endpoints for the members that have none.
+  void ReachMembers(const std::vector<Probe>& probes, Time deadline);
+  // Returns a row for each member that has none. `rows` are those of all endpoints.
+  std::vector<NodeStatus> OtherMembers(const std::vector<NodeStatus>& rows);
 
   void TakeOver(const client::Seen& other);
   void PrintSession(std::string_view first = "", Printer::Members more = {});

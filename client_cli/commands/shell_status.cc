@@ -38,7 +38,13 @@ void Shell::Do(const ShowStatus& status) {
                        : RenderOwn({TypeMember("no_status"), TextMember("node", row.node),
                                     TextMember("text", row.instead)}));
   }
-  if (options_.format == OutputFormat::kJson) return;
+  const std::vector<NodeStatus> others =
+      status.node.empty() ? OtherMembers(rows) : std::vector<NodeStatus>();
+  if (options_.format == OutputFormat::kJson) {  // programs count on one line for each endpoint
+    for (const NodeStatus& other : others) out_.Remark(Concat(other.node, " is ", other.instead));
+    return;
+  }
+  rows.insert(rows.end(), others.begin(), others.end());
   out_.PrintLine(RenderStatus(rows));
   const std::string partition = cluster_->partition();
   if (!partition.empty()) out_.PrintLine(Concat("partition: ", partition));

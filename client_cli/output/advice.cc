@@ -23,6 +23,11 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kMembershipRefused, "`members` shows the present ones"},
     {Reason::kNoQuorum, "here that is the flag --force"},
     {Reason::kRemoved, "`use` continues with another node"},
+    {Reason::kIndexMismatch, "`get KEY --meta` shows the present value"},
+    {Reason::kCompacted,
+     "the changes are compacted: `scan` shows the present state, and `watch` without --since "
+     "begins now"},
+    {Reason::kLevelTooLow, "`status` shows the nodes' versions"},
     {Reason::kNotBootstrapped,
      "a new cluster cannot start until all of its nodes run and reach each other: use `restart` "
      "and `heal`"},

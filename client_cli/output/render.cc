@@ -8,6 +8,7 @@
 #include "client/reply.h"
 #include "client_cli/output/advice.h"
 #include "client_cli/output/explanation.h"
+#include "client_cli/output/keys.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 #include "protocol/reply_words.h"
@@ -17,13 +18,6 @@ namespace tidemark::cli {
 namespace {
 
 using wire::Json;
-
-// Renders a key or a value.
-std::string Shown(std::string_view canonical) {
-  std::string spaced;
-  wire::AppendSpacedText(canonical, &spaced);
-  return OneLineOfJson(spaced);
-}
 
 // A user may have typed what is not UTF-8, which JSON does not allow.
 Json InUtf8(const Json& value) {
@@ -104,12 +98,17 @@ std::string WithServer(std::string_view value, const Asked& asked, const server:
                     std::visit([&](const auto& one) { return ServedBy(asked, one); }, served));
 }
 
+std::string WithMeta(std::string_view value, const std::optional<kv::KeyMeta>& meta) {
+  return meta ? WithOrigin(Shown(value), RenderMeta(*meta)) : Shown(value);
+}
+
 std::string Render(const Asked& asked, const server::ReadOk& ok) {
-  return WithOrigin(Shown(ok.value), Concat("linearizable, asked ", asked.node, ", ", Took(asked)));
+  return WithOrigin(WithMeta(ok.value, ok.meta),
+                    Concat("linearizable, asked ", asked.node, ", ", Took(asked)));
 }
 
 std::string Render(const Asked& asked, const server::RywReadOk& ok) {
-  return WithServer(Shown(ok.value), asked, ok.served);
+  return WithServer(WithMeta(ok.value, ok.meta), asked, ok.served);
 }
 
 // --- Writes ---
@@ -136,6 +135,8 @@ std::string RenderOperation(const kv::TxnOp& operation) {
       return Concat("w ", Shown(operation.key), " ", Shown(operation.value));
     case kv::TxnOp::Kind::kAppend:
       return Concat("append ", Shown(operation.key), " ", Shown(operation.value));
+    case kv::TxnOp::Kind::kIfIndex:
+      return Concat("if_index ", Shown(operation.key), " ", Shown(operation.value));
   }
   return "";
 }
@@ -236,6 +237,9 @@ std::string Unexpected(const Asked& asked) { return "an unexpected answer " + By
 std::string Render(const Asked& asked, const server::EchoOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const server::OpenOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const server::StatusOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const server::ScanOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const server::ChangesOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const server::BackupOk&) { return Unexpected(asked); }
 
 // --- Status ---
 
@@ -302,8 +306,12 @@ std::string RenderReply(const Asked& asked, const server::Reply& reply) {
 }
 
 std::string RenderBare(const Asked& asked, const server::Reply& reply, const std::string& token) {
-  if (const auto* read = std::get_if<server::ReadOk>(&reply.body)) return Shown(read->value);
-  if (const auto* read = std::get_if<server::RywReadOk>(&reply.body)) return Shown(read->value);
+  if (const auto* read = std::get_if<server::ReadOk>(&reply.body)) {
+    return RenderBareValue(read->value, read->meta);
+  }
+  if (const auto* read = std::get_if<server::RywReadOk>(&reply.body)) {
+    return RenderBareValue(read->value, read->meta);
+  }
   if (const auto* txn = std::get_if<server::TxnOk>(&reply.body); txn != nullptr && HasRead(*txn)) {
     std::string operations;
     wire::AppendTxnOps(txn->ops, &operations);
@@ -314,6 +322,12 @@ std::string RenderBare(const Asked& asked, const server::Reply& reply, const std
   if (const auto* ok = std::get_if<server::TransferOk>(&reply.body)) return OneLine(ok->leader);
   return client::CommitIndexIn(reply) > 0 ? token : RenderReply(asked, reply);
 }
+
+std::string RenderServed(std::string_view text, const Asked& asked, const server::Served& served) {
+  return WithServer(text, asked, served);
+}
+
+std::string RenderTable(const std::vector<Row>& rows) { return InRows(rows); }
 
 std::string RenderRole(std::optional<MemberRole> role) {
   if (!role) return "none";

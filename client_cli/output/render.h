@@ -19,6 +19,12 @@ namespace tidemark::cli {
 // Renders the answer to any request, including errors.
 std::string RenderReply(const Asked& asked, const server::Reply& reply);
 
+// Returns `text`, and behind it who has served the read.
+std::string RenderServed(std::string_view text, const Asked& asked, const server::Served& served);
+
+// Returns a line for each row, aligned in columns.
+std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
+
 // One node's row of `status`: its reply, or the reason why there is none.
 struct NodeStatus {
   std::string node;

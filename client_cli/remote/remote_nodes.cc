@@ -62,6 +62,10 @@ std::vector<client::Event> RemoteNodes::TakeEvents() {
   return std::exchange(events_, {});
 }
 
+void RemoteNodes::AddAddress(net::Address address) {
+  thread_.loop()->Post([this, address = std::move(address)] { network_->Add(address); });
+}
+
 void RemoteNodes::Connect(size_t endpoint) {
   thread_.loop()->Post([this, endpoint] { network_->Connect(endpoint); });
 }

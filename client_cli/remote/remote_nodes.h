@@ -30,6 +30,8 @@ class RemoteNodes final : public NodeLinks {
   Time Now() const override;
   void AddTo(std::vector<pollfd>* fds) const override;
   Time NextDue() const override { return Time::Never(); }
+  bool is_remote() const override { return true; }
+  void AddAddress(net::Address address) override;
   std::vector<client::Event> TakeEvents() override;
   void Connect(size_t endpoint) override;
   void Disconnect(size_t endpoint) override;

@@ -1,8 +1,12 @@
 #include "client_cli/terminal/completion.h"
 
 #include <algorithm>
+#include <initializer_list>
 
 #include "client_cli/commands/help.h"
+#include "client_cli/commands/words.h"
+#include "client_cli/output/keys.h"
+#include "common/text/character.h"
 
 namespace tidemark::cli {
 namespace {
@@ -26,8 +30,23 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
     words.insert(words.end(), nodes.begin(), nodes.end());
     return words;
   }
-  if (command == "ryw" || command == "get") {
-    return {"--leader", "--explain", "--index", "--max-wait"};
+  if (command == "get") {
+    return {"--leader", "--explain",       "--index",    "--max-wait",
+            "--meta",   "--max-staleness", "--if-behind"};
+  }
+  if (command == "read") return {"--meta"};
+  if (command == "write") return {"--ttl", "--if-index"};
+  if (command == "delete") return {"--if-index"};
+  if (command == "export") return {"--prefix"};
+  if (command == "keys" || command == "scan" || command == "count") {
+    std::vector<std::string> words = {"--start",  "--end",           "--after",
+                                      "--leader", "--max-staleness", "--if-behind"};
+    if (command != "count") words.insert(words.end(), {"--limit", "--reverse", "--meta"});
+    return words;
+  }
+  if (command == "watch") {
+    return {"--key",       "--since",         "--limit",    "--for",
+            "--keys-only", "--max-staleness", "--if-behind"};
   }
   if (command == "hold") {
     std::vector<std::string> words = nodes;
@@ -41,7 +60,69 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
   return {};
 }
 
+// Resolves an alias.
+std::string_view NameOfCommand(std::string_view typed) {
+  const CommandHelp* const help = FindCommand(typed);
+  return help == nullptr ? "" : help->name;
+}
+
+bool IsAmong(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::find(words.begin(), words.end(), word) != words.end();
+}
+
+// Returns how many bytes at the beginning of `text` can stand in a word without quotes.
+size_t PlainBytes(std::string_view text) {
+  if (text.find_first_of("\"'{[#") == 0 || text.starts_with("--")) return 0;
+  for (std::string_view rest = text; !rest.empty();) {
+    const size_t before = text.size() - rest.size();
+    const Character next = TakeCharacter(&rest);
+    if (!next.plain || next.code == ' ') return before;
+  }
+  return text.size();
+}
+
+// Returns the word that means this string, and not a number, for example.
+std::string WordFor(const std::string& key) {
+  const wire::Json string = wire::Json::String(key);
+  const bool plain = !key.empty() && PlainBytes(key) == key.size();
+  return plain && !wire::ParseJson(key).ok() ? key : Shown(string.Canonical());
+}
+
 }  // namespace
+
+std::optional<std::string> KeyBefore(std::string_view line_before_cursor) {
+  const size_t begin = line_before_cursor.find_last_of(" \t") + 1;
+  std::string typed(line_before_cursor.substr(begin));
+  const absl::StatusOr<std::vector<Word>> words = SplitWords(line_before_cursor.substr(0, begin));
+  if (!words.ok() || words->empty() || typed.starts_with('-') || PlainBytes(typed) < typed.size()) {
+    return std::nullopt;
+  }
+  const std::string_view command = NameOfCommand(words->front().text);
+  const std::string& last = words->back().text;
+  if (command == "txn" && IsAmong(last, {"r", "w", "append", "if_index"})) return typed;
+  const bool takes_prefix = IsAmong(command, {"keys", "scan", "count", "watch"});
+  if (takes_prefix && IsAmong(last, {"--start", "--end", "--after", "--key"})) return typed;
+  if (command == "export" && last == "--prefix") return typed;
+  const bool is_first = std::all_of(words->begin() + 1, words->end(), [](const Word& one) {
+    return IsAmong(one.text, {"--leader", "--explain", "--meta", "--reverse", "--keys-only"});
+  });
+  if (is_first && (takes_prefix || IsAmong(command, {"get", "read", "write", "delete", "cas"}))) {
+    return typed;
+  }
+  return std::nullopt;
+}
+
+KeyCompletion CompleteKey(const std::string& typed, const KeyPage& page) {
+  if (page.keys.size() == 1 && !page.more) return {WordFor(page.keys.front()) + " ", {}};
+  // The keys of later pages may have less in common.
+  const std::string common = page.more ? typed : CommonBeginning(page.keys);
+  const size_t plain = PlainBytes(common);
+  if (plain > typed.size()) return {common.substr(0, plain), {}};
+  KeyCompletion completion{typed, {}};
+  for (const std::string& key : page.keys) completion.shown.push_back(WordFor(key));
+  if (page.more) completion.shown.emplace_back("…");
+  return completion;
+}
 
 std::string_view WordBefore(std::string_view line_before_cursor) {
   const size_t blank = line_before_cursor.find_last_of(" \t|");
@@ -56,7 +137,8 @@ std::vector<std::string> Completions(std::string_view line_before_cursor,
   const std::string_view line = line_before_cursor.substr(begin);
   const size_t blank = line.find_first_of(" \t");
   std::vector<std::string> candidates =
-      blank == std::string_view::npos ? CommandNames() : ArgumentsOf(line.substr(0, blank), nodes);
+      blank == std::string_view::npos ? CommandNames()
+                                      : ArgumentsOf(NameOfCommand(line.substr(0, blank)), nodes);
   const std::string_view word = WordBefore(line);
   std::erase_if(candidates, [&](const std::string& candidate) {
     return std::string_view(candidate).substr(0, word.size()) != word;

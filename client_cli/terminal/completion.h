@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_COMPLETION_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_COMPLETION_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,22 @@ std::string_view WordBefore(std::string_view line_before_cursor);
 // line, and after a command its arguments, which may be nodes, commands or options.
 std::vector<std::string> Completions(std::string_view line_before_cursor,
                                      const std::vector<std::string>& nodes);
+
+// The first keys that begin with some text.
+struct KeyPage {
+  std::vector<std::string> keys;
+  bool more = false;
+};
+
+// Returns the current word if it is the beginning of a key, without quotes.
+std::optional<std::string> KeyBefore(std::string_view line_before_cursor);
+
+struct KeyCompletion {
+  std::string word;                // replaces what was typed
+  std::vector<std::string> shown;  // the choices as they are to be typed, if the word stays
+};
+// REQUIRES: the page has a key.
+KeyCompletion CompleteKey(const std::string& typed, const KeyPage& page);
 
 // Returns the longest common prefix of `texts`; empty if there are none.
 std::string CommonBeginning(const std::vector<std::string>& texts);

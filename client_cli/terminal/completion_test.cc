@@ -38,7 +38,7 @@ TEST(Completions, OfNodes) {
 TEST(Completions, OfWhatElseACommandTakes) {
   EXPECT_EQ(Completions("session r", Nodes()), Texts{"reset"});
   EXPECT_EQ(Completions("get x --e", Nodes()), Texts{"--explain"});
-  EXPECT_EQ(Completions("ryw x --", Nodes()).size(), 4u);
+  EXPECT_EQ(Completions("ryw x --", Nodes()).size(), 7u);
   EXPECT_EQ(Completions("members re", Nodes()), (Texts{"remove", "replace"}));
   EXPECT_EQ(Completions("members remove n", Nodes()), Nodes());
 }

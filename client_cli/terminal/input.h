@@ -6,9 +6,11 @@
 
 #include <cstddef>
 #include <deque>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "client_cli/terminal/completion.h"
 #include "client_cli/terminal/pump.h"
 #include "common/text/text_file.h"
 
@@ -28,6 +30,8 @@ class Host {
   // Returns the events since the last call that the user should see, one line each.
   virtual std::vector<std::string> TakeNews() = 0;
   virtual const std::vector<std::string>& nodes() const = 0;
+  // Asks the cluster. Returns nullopt if that does not answer soon.
+  virtual std::optional<KeyPage> KeysWith(const std::string& /*prefix*/) { return std::nullopt; }
 };
 
 class LineSource {

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <clocale>
 #include <cstdio>
@@ -50,6 +51,14 @@ void AppendToHistory(const std::string& path, const std::string& line) {
   history(one.get(), &event, H_SAVE_FP, file.get());
 }
 
+unsigned char ShowChoices(const std::vector<std::string>& choices) {
+  constexpr size_t kLongest = 200;
+  std::string line = "\n";
+  for (const std::string& one : choices) ConcatTo(&line, OneLine(one, kLongest), "  ");
+  std::printf("%s\n", line.c_str());
+  return CC_REDISPLAY;
+}
+
 }  // namespace
 
 TerminalInput::TerminalInput(Pump* pump, std::string history_file)
@@ -68,7 +77,7 @@ TerminalInput::TerminalInput(Pump* pump, std::string history_file)
   // While a command runs, the terminal would drop all but the first 4 KiB of a line.
   el_set(edit, EL_SETTY, "-x", "-icanon", nullptr);
   // el_set would copy these two texts and never free the copies.
-  el_wset(edit, EL_ADDFN, L"tidemark-complete", L"Complete a command or a node", TabHook);
+  el_wset(edit, EL_ADDFN, L"tidemark-complete", L"Complete a command, a node or a key", TabHook);
   el_set(edit, EL_BIND, "^I", "tidemark-complete", nullptr);
   el_set(edit, EL_BIND, "^R", "em-inc-search-prev", nullptr);
   LoadHistory();
@@ -205,18 +214,25 @@ unsigned char TerminalInput::Complete() {
   const std::string_view before(info->buffer, static_cast<size_t>(info->cursor - info->buffer));
   const bool in_quotes = !SplitWords(before).ok();
   if (in_quotes) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
+  if (const std::optional<std::string> key = KeyBefore(before)) return CompleteKey(*key);
   const std::vector<std::string> found = Completions(before, host_->nodes());
   if (found.empty()) return CC_ERROR;
   const size_t typed = WordBefore(before).size();
   std::string rest = CommonBeginning(found).substr(typed);
   if (found.size() == 1) rest += ' ';
-  if (rest.empty()) {
-    std::string line = "\n";
-    for (const std::string& one : found) ConcatTo(&line, OneLine(one), "  ");
-    std::printf("%s\n", line.c_str());
-    return CC_REDISPLAY;
-  }
+  if (rest.empty()) return ShowChoices(found);
   return el_insertstr(edit_.get(), rest.c_str()) == 0 ? CC_REFRESH : CC_ERROR;
+}
+
+unsigned char TerminalInput::CompleteKey(const std::string& typed) {
+  const std::optional<KeyPage> page = host_->KeysWith(typed);
+  if (!page || page->keys.empty()) return CC_ERROR;
+  const KeyCompletion completion = cli::CompleteKey(typed, *page);
+  if (!completion.shown.empty()) return ShowChoices(completion.shown);
+  const auto characters =
+      std::count_if(typed.begin(), typed.end(), [](char c) { return (c & 0xc0) != 0x80; });
+  el_deletestr(edit_.get(), static_cast<int>(characters));
+  return el_insertstr(edit_.get(), completion.word.c_str()) == 0 ? CC_REFRESH : CC_ERROR;
 }
 
 std::string HistoryFile() {

@@ -37,6 +37,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
   bool ReadKeys();
   void ShowNews();
   unsigned char Complete();
+  unsigned char CompleteKey(const std::string& typed);
   Input TakeLine(const char* text, int length);
   void LoadHistory();
   void Remember(const std::string& line);

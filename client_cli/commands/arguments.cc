@@ -1,0 +1,159 @@
+#include "client_cli/commands/arguments.h"
+
+#include <algorithm>
+#include <charconv>
+#include <system_error>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+
+namespace tidemark::cli {
+namespace {
+
+// Returns nullopt unless `text` is a whole number of milliseconds, with a unit.
+std::optional<std::chrono::milliseconds> ParseTime(std::string text) {
+  const bool days = text.ends_with('d') && text.find_first_not_of("0123456789.") + 1 == text.size();
+  if (days) text.back() = 'h';
+  absl::Duration time;
+  if (!absl::ParseDuration(text, &time) || time < absl::ZeroDuration()) return std::nullopt;
+  if (days) time *= 24;
+  const int64_t ms = absl::ToInt64Milliseconds(time);
+  if (absl::Milliseconds(ms) != time || ms > wire::kMaxSafeInteger) return std::nullopt;
+  return std::chrono::milliseconds(ms);
+}
+
+}  // namespace
+
+void Arguments::KeepAsValues(size_t count, std::initializer_list<std::string_view> options) {
+  if (words_.size() < count) return;
+  for (size_t i = count; i < words_.size(); i += 2) {
+    if (std::find(options.begin(), options.end(), words_[i].text) == options.end()) return;
+  }
+  for (size_t i = 0; i < count; ++i) words_[i].single |= words_[i].text.starts_with("--");
+}
+
+bool Arguments::TakeFlag(std::string_view name) {
+  auto flag = std::find(words_.begin(), words_.end(), Word{std::string(name)});
+  if (flag == words_.end()) return false;
+  words_.erase(flag);
+  return true;
+}
+
+std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_view what) {
+  auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
+  if (option == words_.end()) return std::nullopt;
+  if (option + 1 == words_.end()) {
+    Complain(Concat("there must be ", what, " after ", name));
+    return std::nullopt;
+  }
+  Word value = std::move(*(option + 1));
+  words_.erase(option, option + 2);
+  return value;
+}
+
+std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name, std::string_view what,
+                                                    uint64_t max) {
+  const std::optional<Word> word = TakeOption(name, "a number");
+  if (!word) return std::nullopt;
+  return ToNumber(word->text, what, max);
+}
+
+std::optional<std::chrono::milliseconds> Arguments::TakeTimeOption(std::string_view name) {
+  const std::optional<Word> word = TakeOption(name, "a time");
+  if (!word) return std::nullopt;
+  const std::optional<std::chrono::milliseconds> time = ParseTime(word->text);
+  if (!time) {
+    Complain(Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ",
+                    word->text));
+  }
+  return time;
+}
+
+std::optional<client::Json> Arguments::TakeKeyOption(std::string_view name) {
+  const std::optional<Word> word = TakeOption(name, "a key");
+  if (!word) return std::nullopt;
+  return client::Json::FromText(ToValue(*word).Canonical());
+}
+
+std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std::string_view what) {
+  std::optional<Word> word = TakeOption(name, what);
+  if (!word) return std::nullopt;
+  return ToText(*std::move(word));
+}
+
+void Arguments::RefuseOtherOptions() {
+  for (const Word& word : words_) {
+    if (!word.single && word.text.substr(0, 2) == "--") {
+      Complain(
+          Concat("unknown option ", word.text, " (flags of client_cli come before the command)"));
+    }
+  }
+}
+
+std::string Arguments::Text(std::string_view what) {
+  if (words_.empty()) {
+    Complain(Concat(what, " is missing"));
+    return "";
+  }
+  std::string text = ToText(TakeWord());
+  if (text.empty()) Complain(Concat(what, " must not be empty"));
+  return text;
+}
+
+std::string Arguments::Prefix() { return ToText(TakeWord()); }
+
+client::Json Arguments::Value(std::string_view what) {
+  if (!words_.empty()) return client::Json::FromText(ToValue(TakeWord()).Canonical());
+  Complain(Concat(what, " is missing"));
+  return "";
+}
+
+uint64_t Arguments::Number(std::string_view what, std::string_view kind, uint64_t max) {
+  return ToNumber(Text(what), kind, max);
+}
+
+void Arguments::Complain(std::string what) {
+  if (wrong_.empty()) wrong_ = std::move(what);
+}
+
+absl::StatusOr<Command> Arguments::Finish(Command command) {
+  if (!words_.empty()) {
+    Complain(
+        Concat("unexpected argument ", words_.front().text, " (a value with blanks needs quotes)"));
+  }
+  if (wrong_.empty()) return command;
+  return absl::InvalidArgumentError(Concat(wrong_, "; usage: ", help_.usage));
+}
+
+Word Arguments::TakeWord() {
+  Word word = std::move(words_.front());
+  words_.erase(words_.begin());
+  return word;
+}
+
+std::string Arguments::ToText(Word word) {
+  const bool quoted = !word.single && word.text.starts_with('"');
+  return quoted ? ToValue(word).string_value() : std::move(word.text);
+}
+
+wire::Json Arguments::ToValue(const Word& word) {
+  absl::StatusOr<wire::Json> json = ToJson(word);
+  if (json.ok()) return *std::move(json);
+  Complain(MessageOf(json.status()));
+  return wire::Json::String("");
+}
+
+uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max) {
+  uint64_t number = 0;
+  const char* end = text.data() + text.size();
+  auto [read, error] = std::from_chars(text.data(), end, number);
+  if (error != std::errc() || read != end || number > max) {
+    const std::string most = max == client::kMaxIndex ? "2^53-1" : Concat(max);
+    Complain(Concat(what, " must be a whole number from 0 to ", most, ", not ", text));
+  }
+  return number;
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,219 @@
+// The shell: lists, counts and watches keys.
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "client_cli/commands/shell.h"
+#include "client_cli/output/keys.h"
+#include "client_cli/output/progress_bar.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+using std::chrono::milliseconds;
+
+void AddLine(const std::string& line, std::string* lines) {
+  ConcatTo(lines, lines->empty() ? "" : "\n", line);
+}
+
+bool HasReader() { return std::ferror(stdout) == 0; }
+
+// Whether the same request may succeed later.
+bool IsPassing(const client::AttemptsResult& attempts) {
+  if (!attempts.reply) return ReasonOf(attempts) != "denied" && ReasonOf(attempts) != "too_old";
+  const server::Error* const error = client::ErrorIn(attempts.reply->typed);
+  return error != nullptr && (error->code == server::ErrorCode::kUnavailable ||
+                              error->code == server::ErrorCode::kIndefinite);
+}
+
+}  // namespace
+
+// The session takes in each page, so the next one is not older, whichever node serves it.
+bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handler,
+                        ProgressBar* bar) {
+  std::optional<size_t> answered;
+  do {
+    const uint64_t need = session_->index();
+    client::Call call = PlannedRead(
+        counts ? client::CountingCallOf(scan, session_) : client::CallOf(scan, session_),
+        options_.patience);
+    if (answered && call.plan.endpoints.size() > 1) call.plan.endpoints = EndpointsFrom(*answered);
+    call.plan.repeat = answered.has_value();  // an election does not end a list that has begun
+    expects_silence_ = bar != nullptr;
+    const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+    expects_silence_ = false;
+    const auto* const ok = ReplyAs<server::ScanOk>(attempts);
+    if (ok == nullptr) {
+      if (bar != nullptr) bar->Erase();
+      Report(attempts, need);
+      return false;
+    }
+    options_.on_answer();
+    answered = attempts.reply->endpoint;
+    scan.after.reset();
+    if (!ok->page.next.empty()) scan.after = client::Json::FromText(ok->page.next);
+    const Asked asked{nodes()[*answered], need, attempts.took.ToMillis()};
+    if (!handler({*ok, attempts.reply->body, asked}, &scan)) break;
+  } while (scan.after);
+  return true;
+}
+
+void Shell::Do(const ListKeys& list) {
+  constexpr uint64_t kPage = 10'000;
+  const uint64_t limit = list.limit.value_or(UINT64_MAX);
+  const bool bare = options_.format == OutputFormat::kBare;
+  client::Scan scan = list.scan;
+  scan.limit = std::min(kPage, limit);
+  uint64_t count = 0;
+  ForEachPage(scan, /*counts=*/false, [&](const Page& page, client::Scan* next) {
+    count += page.ok.page.items.size();
+    next->limit = std::min(kPage, limit - std::min(count, limit));
+    const bool goes_on = next->after && count < limit;
+    std::string lines;
+    if (options_.format == OutputFormat::kJson) {
+      lines = page.body.Spaced();
+    } else {
+      for (const kv::PageItem& item : page.ok.page.items) AddLine(RenderItem(item, bare), &lines);
+    }
+    if (options_.format == OutputFormat::kText && !goes_on) {
+      const std::string sum = SoManyKeys(count) + (next->after ? ", and more follow" : "");
+      AddLine(RenderServed(sum, page.asked, page.ok.served), &lines);
+    }
+    if (!lines.empty()) out_.PrintLine(lines);
+    return goes_on && HasReader();
+  });
+}
+
+void Shell::Do(const CountKeys& command) {
+  uint64_t count = 0;
+  std::optional<uint64_t> first_index;
+  ForEachPage(command.scan, /*counts=*/true, [&](const Page& part, client::Scan* next) {
+    count += part.ok.page.count;
+    const uint64_t index = part.ok.since.index;
+    if (!first_index) first_index = index;
+    if (next->after) return true;
+    std::string text = Concat(count);
+    if (options_.format == OutputFormat::kText) {
+      text = RenderServed(text, part.asked, part.ok.served);
+      if (index != first_index)
+        ConcatTo(&text, "; counted in parts from index ", *first_index, " on");
+    }
+    out_.Print(text, {TypeMember("count_ok"),
+                      {"count", wire::Json::Number(count)},
+                      {"first_index", wire::Json::Number(*first_index)},
+                      {"index", wire::Json::Number(index)}});
+    return false;
+  });
+}
+
+std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
+  constexpr Duration kLongest = Duration::Millis(900);  // before anything is said about a long wait
+  const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
+  const client::AttemptsResult attempts =
+      caller_->Run(PlannedRead(client::CallOf(scan, session_), kLongest)).attempts;
+  const auto* const ok = ReplyAs<server::ScanOk>(attempts);
+  if (ok == nullptr) return std::nullopt;
+  options_.on_answer();
+  KeyPage page{.more = !ok->page.next.empty()};
+  for (const kv::PageItem& item : ok->page.items) {
+    if (auto key = client::Json::FromText(item.key).AsString())
+      page.keys.push_back(*std::move(key));
+  }
+  return page;
+}
+
+// --- Watching ---
+
+void Shell::Do(const WatchKeys& watch) {
+  client::Changes request = watch.changes;
+  if (!request.max_staleness) {  // far nodes need more, and the user has more patience with them
+    request.max_staleness =
+        std::max(client::kWatchStaleness, milliseconds(options_.patience.ToMillis() / 2));
+  }
+  expects_silence_ = true;
+  const bool resumable = Follow(watch, &request);
+  expects_silence_ = false;
+  if (resumable) out_.Remark(Concat("to go on from here: --since ", request.since));
+}
+
+// The first request does not wait. It fixes the position, which "from now on" would not do across a
+// failover.
+bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
+  const Time begun = caller_->Now();
+  const uint64_t limit = watch.limit.value_or(UINT64_MAX);
+  std::optional<size_t> answered;
+  bool troubled = false;
+  for (uint64_t count = 0; count < limit && HasReader();) {
+    const milliseconds left = watch.time.value_or(milliseconds::max()) -
+                              milliseconds((caller_->Now() - begun).ToMillis());
+    if (answered && left.count() <= 0) break;
+    request->max_wait = answered ? std::min(client::kWatchPoll, left) : milliseconds(0);
+    request->limit = std::min(kv::kDefaultPageLimit, limit - count);
+    const client::AttemptsResult attempts = Poll(*request, answered);
+    if (attempts.cancelled && answered) {
+      if (options_.terminal) out_.PrintLine("");  // the cursor stands after the echoed ^C
+      break;
+    }
+    const auto* const ok = ReplyAs<server::ChangesOk>(attempts);
+    if (ok == nullptr && (!answered || !IsPassing(attempts))) {
+      Report(attempts, 0);
+      return false;
+    }
+    if (ok == nullptr) {
+      if (!std::exchange(troubled, true)) ReportTrouble(attempts);
+      if (caller_->PauseUntil(caller_->Now() + Duration::Millis(200))) continue;
+      break;
+    }
+    options_.on_answer();
+    request->since = client::ToText(ok->page.since);
+    const std::string node = nodes()[attempts.reply->endpoint];
+    if (!answered) {
+      const std::string& from = watch.changes.since.empty() ? request->since : watch.changes.since;
+      out_.Remark(
+          Concat("watching at ", node, " since ", from, options_.terminal ? " (Ctrl-C ends)" : ""));
+    } else if (std::exchange(troubled, false) || answered != attempts.reply->endpoint) {
+      out_.Remark(Concat("watching at ", node, " now"));
+    }
+    answered = attempts.reply->endpoint;
+    count += ok->page.changes.size();
+    PrintChanges(ok->page.changes, attempts.reply->body);
+    PrintNews();
+  }
+  if (troubled) out_.Worsen(kFailed);  // the last changes may be missing
+  return answered && HasReader();
+}
+
+// Unlike other reads, this one leaves the node in use.
+client::AttemptsResult Shell::Poll(const client::Changes& request, std::optional<size_t> answered) {
+  constexpr Duration kSilence = Duration::Millis(2'000);
+  client::Call call = Planned(client::CallOf(request, session_),
+                              EndpointsFrom(answered.value_or(in_use_)), options_.patience);
+  call.plan.patience = kSilence;
+  call.plan.repeat = answered.has_value();
+  return caller_->Run(std::move(call)).attempts;
+}
+
+void Shell::ReportTrouble(const client::AttemptsResult& attempts) {
+  out_.Remark(Concat("no node can tell the next changes: ",
+                     attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
+                                    : client::DescribeProblems(attempts, cluster_->words()),
+                     "; still trying"));
+}
+
+void Shell::PrintChanges(const std::vector<kv::Change>& changes, const wire::Json& body) {
+  if (changes.empty()) return;
+  if (options_.format == OutputFormat::kJson) return out_.PrintLine(body.Spaced());
+  std::string lines;
+  for (const kv::Change& change : changes) {
+    AddLine(RenderChange(change, options_.format == OutputFormat::kBare), &lines);
+  }
+  out_.PrintLine(lines);
+}
+
+}  // namespace tidemark::cli

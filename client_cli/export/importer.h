@@ -1,0 +1,82 @@
+// Writes the keys of an import, many at a time, and knows how far it has got.
+#ifndef TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
+#define TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/describe.h"
+#include "client/session_state.h"
+#include "client_cli/caller.h"
+#include "client_cli/exit_status.h"
+#include "common/text/text_file.h"
+
+namespace tidemark::cli {
+
+class Importer {
+ public:
+  // `patience`: how long one write may take. All pointers must outlive this object.
+  Importer(Caller* caller, client::SessionState* session, const client::EndpointWords* words,
+           std::vector<size_t> endpoints, Duration patience)
+      : caller_(caller),
+        session_(session),
+        words_(*words),
+        endpoints_(std::move(endpoints)),
+        patience_(patience) {}
+
+  // Starts the write of this line, unless the import has failed.
+  void Take(const TextLine& line);
+  // The lines after those that were taken cannot be read.
+  void Stop(std::string reason, std::string why);
+  // Waits for all writes.
+  void Finish();
+
+  bool failed() const { return failure_.line != 0; }
+  uint64_t imported() const { return before_ + after_; }
+  ExitStatus status() const;
+  // These require that it has failed, and is finished.
+  size_t failed_line() const { return failure_.line; }
+  const std::string& reason() const { return failure_.reason; }
+  // Says what is wrong, and which keys are imported.
+  std::string Describe() const;
+
+ private:
+  struct Pending {
+    uint64_t call = 0;
+    size_t line = 0;
+    std::string key;
+    size_t bytes = 0;
+  };
+  struct Failure {
+    size_t line = 0;
+    std::string reason;  // a short code for programs
+    std::string text;
+  };
+
+  void AwaitOldest();
+  void Fail(Failure failure);
+
+  Caller* const caller_;
+  client::SessionState* const session_;
+  const client::EndpointWords& words_;
+  std::vector<size_t> endpoints_;
+  const Duration patience_;
+  std::deque<Pending> pending_;
+  std::set<std::string> pending_keys_;
+  size_t pending_bytes_ = 0;
+  size_t last_line_ = 0;
+  Failure failure_;       // of the first line that has one
+  uint64_t before_ = 0;   // writes of earlier lines
+  uint64_t after_ = 0;    // writes of later lines, which were under way by then
+  uint64_t unknown_ = 0;  // writes that may have taken effect
+  bool unreachable_ = false;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_

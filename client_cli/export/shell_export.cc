@@ -1,0 +1,132 @@
+// The shell: moves keys to and from files.
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <string>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "client_cli/commands/shell.h"
+#include "client_cli/export/export_file.h"
+#include "client_cli/export/importer.h"
+#include "client_cli/export/key_line.h"
+#include "client_cli/output/keys.h"
+#include "client_cli/output/progress_bar.h"
+#include "common/base/concat.h"
+#include "protocol/limits.h"
+
+namespace tidemark::cli {
+namespace {
+
+// Returns 0 if that is not known.
+uint64_t BytesOfFile(int fd) {
+  struct stat file = {};
+  return fstat(fd, &file) == 0 && S_ISREG(file.st_mode) ? static_cast<uint64_t>(file.st_size) : 0;
+}
+
+}  // namespace
+
+void Shell::Do(const Export& command) {
+  ExportFile file(command.file);
+  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
+  // With a bound of zero, each page has all writes that were acknowledged.
+  const client::Scan scan{.prefix = command.prefix,
+                          .limit = 10'000,
+                          .meta = true,
+                          .max_staleness = std::chrono::milliseconds(0)};
+  const bool shows_bar = options_.watched && !(command.file.empty() && isatty(STDOUT_FILENO) != 0);
+  uint64_t total = 0;
+  const auto add = [&total](const Page& part, client::Scan* /*next*/) {
+    total += part.ok.page.count;
+    return true;
+  };
+  if (shows_bar && !ForEachPage(scan, /*counts=*/true, add)) return;
+  ProgressBar bar(shows_bar, total);
+  uint64_t count = 0;
+  const auto write = [&](const Page& page, client::Scan* /*next*/) {
+    std::string lines;
+    for (const kv::PageItem& item : page.ok.page.items) ConcatTo(&lines, ToKeyLine(item), "\n");
+    file.Write(lines);
+    count += page.ok.page.items.size();
+    bar.Show(count, SoManyKeys(count), caller_->Now());
+    return file.status().ok();
+  };
+  if (!ForEachPage(scan, /*counts=*/false, write, &bar)) return;
+  bar.Erase();
+  file.Complete();
+  if (command.file.empty()) return;  // the client reports at its end if stdout has failed
+  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
+  const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
+  if (options_.format == OutputFormat::kBare) return out_.Remark(text);
+  out_.Print(text, {TypeMember("export_ok"), {"count", wire::Json::Number(count)}});
+}
+
+void Shell::Do(const Import& command) {
+  const bool from_stdin = command.file.empty();
+  if (from_stdin && !options_.one_command) {
+    return out_.Fail("syntax", "the commands come from stdin, so import needs a file");
+  }
+  const std::string name = from_stdin ? "stdin" : command.file;
+  const int fd = from_stdin ? STDIN_FILENO : open(name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (fd < 0) {
+    return out_.Fail("cannot_read", Concat("cannot read ", name, ": ", std::strerror(errno)));
+  }
+  const absl::Cleanup closes = [fd, from_stdin] {
+    if (!from_stdin) close(fd);
+  };
+  Importer importer(caller_, session_, &cluster_->words(), EndpointsFrom(in_use_),
+                    options_.patience);
+  ImportFrom(fd, &importer);
+  has_changed_ |= importer.imported() > 0;
+  options_.on_answer();
+  out_.Worsen(importer.status());
+  const wire::Json::Member count = {"count", wire::Json::Number(importer.imported())};
+  if (importer.failed()) {
+    const uint64_t line = importer.failed_line();
+    return out_.Complain(importer.reason(),
+                         Concat(name, ", line ", line, ": ", importer.Describe()),
+                         {{"file_line", wire::Json::Number(line)}, count});
+  }
+  const std::string text = Concat("imported ", SoManyKeys(importer.imported()));
+  const std::optional<client::Seen> seen = session_->seen();
+  const std::string token = seen ? client::ToText(*seen) : "";
+  if (options_.format != OutputFormat::kBare) {
+    return out_.Print(text, {TypeMember("import_ok"), count, TextMember("token", token)});
+  }
+  out_.Remark(text);
+  out_.PrintLine(token);
+}
+
+void Shell::ImportFrom(int fd, Importer* importer) {
+  ProgressBar bar(options_.watched && isatty(fd) == 0, BytesOfFile(fd));
+  TextStream stream(2 * kMostLimits.line);
+  const TextStream::Handler take = [importer](const TextLine& line) { importer->Take(line); };
+  std::vector<char> bytes(size_t{1} << 16);
+  expects_silence_ = true;
+  for (uint64_t done = 0; !importer->failed();) {
+    if (!caller_->AwaitReadable(fd)) {
+      importer->Stop("interrupted", "interrupted");
+      break;
+    }
+    const ssize_t got = fd == STDIN_FILENO ? ReadStdinNow(bytes.data(), bytes.size())
+                                           : read(fd, bytes.data(), bytes.size());
+    if (got == 0) {
+      stream.End(take);
+      break;
+    }
+    if (got > 0) {
+      stream.Take({bytes.data(), static_cast<size_t>(got)}, take);
+      done += static_cast<uint64_t>(got);
+      bar.Show(done, SoManyKeys(importer->imported()), caller_->Now());
+    } else if (errno != EINTR && errno != EAGAIN) {
+      importer->Stop("cannot_read", Concat("cannot read it: ", std::strerror(errno)));
+    }
+  }
+  importer->Finish();
+  expects_silence_ = false;
+}
+
+}  // namespace tidemark::cli

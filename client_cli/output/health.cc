@@ -1,0 +1,147 @@
+#include "client_cli/output/health.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "client_cli/output/render.h"
+#include "common/base/concat.h"
+#include "common/net/address.h"
+#include "common/text/one_line.h"
+#include "common/text/trimmed.h"
+
+namespace tidemark::cli {
+namespace {
+
+bool IsAddressOf(const server::MemberState& member, const std::string& endpoint) {
+  const auto address = net::ParseAddress(Trimmed(endpoint), net::kClientPort);
+  return address.ok() && net::ToString(*address) == member.client_address;
+}
+
+bool IsOfAnotherCluster(const Probe& probe, const Probe* informed) {
+  return informed != nullptr && probe.status && probe.status->commit_index &&
+         probe.status->cluster != informed->status->cluster;
+}
+
+// A status says more than a read that was not answered.
+std::string ProblemOf(const Probe& probe, const Probe* informed) {
+  if (!probe.status) return probe.problem.empty() ? "it has not told its status" : probe.problem;
+  const server::StatusOk& status = *probe.status;
+  if (IsOfAnotherCluster(probe, informed)) return "it belongs to another cluster";
+  if (status.diverged) return "its state differs from the others'";
+  if (informed == nullptr && !status.commit_index) {
+    return "there is no cluster yet: all nodes must run, and at the first start have --bootstrap";
+  }
+  if (status.unlisted) return "the cluster does not count it: it has yet to join or to catch up";
+  if (probe.problem.empty()) return "";
+  return status.leader.empty() ? "it knows no leader" : probe.problem;
+}
+
+std::string_view StateOf(const Health& health) {
+  if (health.healthy) return "healthy";
+  return health.serves ? "degraded" : "unavailable";
+}
+
+std::string Verdict(const Health& health) {
+  if (health.voters == 0) return "no node has told who the members are";
+  const std::string count = Concat(health.ready_voters, " of ", health.voters,
+                                   health.voters == 1 ? " voter is" : " voters are", " ready; ");
+  if (health.may_stop()) return count + "one node may be stopped now";
+  return Concat(count, "do not stop a voter now",
+                health.changing ? ", while the members change"
+                : health.serves ? ", because no majority would be left"
+                                : "");
+}
+
+}  // namespace
+
+const Probe* BestInformed(const std::vector<Probe>& probes) {
+  const auto rank = [](const Probe& one) {
+    return std::pair(one.members->changed_at, one.status->applied_index);
+  };
+  const Probe* best = nullptr;
+  for (const Probe& probe : probes) {
+    if (!probe.status || !probe.members || probe.members->members.empty()) continue;
+    if (best == nullptr || (!IsOfAnotherCluster(probe, best) && rank(probe) > rank(*best))) {
+      best = &probe;
+    }
+  }
+  return best;
+}
+
+const Probe* ProbeOf(const server::MemberState& member, const std::vector<Probe>& probes) {
+  const Probe* const informed = BestInformed(probes);
+  const Probe* silent = nullptr;
+  for (const Probe& probe : probes) {
+    if (probe.status) {
+      if (probe.name == member.node && !IsOfAnotherCluster(probe, informed)) return &probe;
+    } else if (probe.name == member.node || IsAddressOf(member, probe.name)) {
+      silent = &probe;
+    }
+  }
+  return silent;
+}
+
+Health JudgeHealth(const std::vector<Probe>& probes) {
+  Health health;
+  const Probe* const informed = BestInformed(probes);
+  std::set<std::string> told;
+  if (informed != nullptr) {
+    health.healthy = true;
+    health.changing = informed->members->changing;
+    for (const server::MemberState& member : informed->members->members) {
+      const Probe* const probe = ProbeOf(member, probes);
+      const std::string problem =
+          probe == nullptr ? "no endpoint leads to it" : ProblemOf(*probe, informed);
+      health.nodes.push_back({member.node, member.role, problem});
+      if (probe != nullptr) told.insert(probe->name);
+      const bool ready = problem.empty();
+      if (ready && probe->status->role == server::Role::kLeader) health.leader = member.node;
+      health.serves |= ready;
+      health.healthy &= ready;
+      if (member.role != MemberRole::kVoter) continue;
+      ++health.voters;
+      if (ready) ++health.ready_voters;
+    }
+  }
+  for (const Probe& probe : probes) {
+    const bool foreign = IsOfAnotherCluster(probe, informed);
+    if (foreign) health.healthy = false;
+    if (!foreign && !told.insert(probe.name).second) continue;
+    const std::string problem = ProblemOf(probe, informed);
+    health.nodes.push_back(
+        {probe.name, std::nullopt, problem.empty() ? "it is no member" : problem});
+  }
+  return health;
+}
+
+std::string RenderHealth(const Health& health) {
+  std::vector<std::vector<std::string>> rows;
+  for (const Health::Node& node : health.nodes) {
+    const std::string ready = node.name == health.leader ? "ready, leads" : "ready";
+    rows.push_back({node.name, node.role ? RenderRole(node.role) : "-",
+                    node.problem.empty() ? ready : "not ready: " + node.problem});
+  }
+  return Concat(RenderTable(rows), "\n", StateOf(health), ": ", Verdict(health));
+}
+
+std::vector<wire::Json::Member> HealthAsJson(const Health& health) {
+  using wire::Json;
+  std::vector<Json> nodes;
+  for (const Health::Node& node : health.nodes) {
+    std::vector<Json::Member> row = {{"node", Json::String(OneLine(node.name))},
+                                     {"role", Json::String(RenderRole(node.role))},
+                                     {"ready", Json::Bool(node.problem.empty())}};
+    if (!node.problem.empty()) row.emplace_back("text", Json::String(OneLine(node.problem)));
+    nodes.push_back(Json::Object(std::move(row)));
+  }
+  return {{"type", Json::String("health")},
+          {"state", Json::String(std::string(StateOf(health)))},
+          {"may_stop", Json::Bool(health.may_stop())},
+          {"voters", Json::Number(uint64_t{health.voters})},
+          {"ready_voters", Json::Number(uint64_t{health.ready_voters})},
+          {"leader", health.leader.empty() ? Json() : Json::String(health.leader)},
+          {"nodes", Json::Array(std::move(nodes))}};
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,52 @@
+// Judges from the answers of the nodes whether a cluster is healthy.
+#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
+#define TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/json/json.h"
+#include "protocol/requests.h"
+
+namespace tidemark::cli {
+
+// What an endpoint has answered.
+struct Probe {
+  std::string name;  // of its node, or else its address
+  std::optional<server::StatusOk> status = {};
+  std::optional<server::MembersOk> members = {};
+  std::string problem = {};  // why it has not served a linearizable read; empty if it has
+};
+
+// Returns the newest list of members in the cluster of the first node that has one; may be null.
+const Probe* BestInformed(const std::vector<Probe>& probes);
+// Returns the endpoint that leads to this member, or is meant to; null if there is none.
+const Probe* ProbeOf(const server::MemberState& member, const std::vector<Probe>& probes);
+
+struct Health {
+  struct Node {
+    std::string name;
+    std::optional<MemberRole> role;  // nullopt: it is no member
+    std::string problem;             // empty: it is ready
+  };
+  std::vector<Node> nodes;
+  std::string leader;
+  size_t voters = 0;
+  size_t ready_voters = 0;
+  bool serves = false;    // some member is ready
+  bool healthy = false;   // all members are, and no endpoint leads to another cluster
+  bool changing = false;  // the members
+
+  // Whether a majority is left without any one more node.
+  bool may_stop() const { return !changing && ready_voters > voters / 2 + 1; }
+};
+Health JudgeHealth(const std::vector<Probe>& probes);
+
+std::string RenderHealth(const Health& health);
+std::vector<wire::Json::Member> HealthAsJson(const Health& health);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_

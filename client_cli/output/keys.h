@@ -1,0 +1,31 @@
+// Renders keys, values and what has happened to them, so that they cannot control a terminal.
+#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_KEYS_H_
+#define TIDEMARK_CLIENT_CLI_OUTPUT_KEYS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/query.h"
+
+namespace tidemark::cli {
+
+// Renders a key or a value.
+std::string Shown(std::string_view canonical);
+
+// Returns, for example, "mod_index 7, expires in 28.5 s".
+std::string RenderMeta(const kv::KeyMeta& meta);
+// For a program: {"value": 1, "mod_index": 7, "ttl_ms": 28500}, or without `meta` the value alone.
+std::string RenderBareValue(std::string_view value, const std::optional<kv::KeyMeta>& meta);
+
+// These return one line. `bare`: for a program, with tabs between the fields.
+std::string RenderItem(const kv::PageItem& item, bool bare);
+std::string RenderChange(const kv::Change& change, bool bare);
+
+// Returns "1 key" or "2 keys".
+std::string SoManyKeys(uint64_t count);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_KEYS_H_
