@@ -50,8 +50,9 @@ ClientConnection::ClientConnection(NewConnection accepted)
 
 void ClientConnection::OnOpen() { access_ = AccessWithoutToken(); }
 
+// The node limits the requests that wait for changes. Here they would hold up all others.
 bool ClientConnection::MustWait() const {
-  return waits_after_failure_ || requests_.count() >= MaxRequests() ||
+  return waits_after_failure_ || requests_.count() - requests_.waiting() >= MaxRequests() ||
          requests_.bytes() >= owner()->options().max_request_bytes ||
          unsent_bytes() >= kMaxUnsentToRead;
 }
@@ -132,8 +133,10 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
                               "\": authenticate with a token or a certificate that has it");
     return Refuse({request->from, Denied(text), text});
   }
-  const size_t place =
-      requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_});
+  const auto* const changes = std::get_if<server::ChangesRequest>(&request->body);
+  const bool waits = changes != nullptr && changes->max_wait > Duration();
+  const size_t place = requests_.Add(
+      {std::move(request->from.client), request->from.request, line.size(), bare_, waits});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
