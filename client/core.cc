@@ -201,7 +201,7 @@ void ClientCore::Hold(uint64_t number, size_t endpoint) {
   if (to.held.empty()) {
     to.asks_level = ++last_request_;
     output_.messages.push_back(
-        {endpoint, Concat("{\"msg_id\": ", to.asks_level, R"(, "type": "status"})")});
+        {endpoint, Concat("{\"msg_id\": ", to.asks_level, R"(, "type": "status", "meta": true})")});
   }
   to.held.insert(number);
 }

@@ -158,7 +158,11 @@ void Describe(Visitor& visit, Given<Visitor, ChangesRequest> request) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, StatusRequest> /*no fields*/) {}
+void Describe(Visitor& visit, Given<Visitor, StatusRequest> status) {
+  auto& [meta] = status;
+  DescribeAddedFlag(visit, "meta", meta);
+}
+
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, MembersRequest> /*no fields*/) {}
 

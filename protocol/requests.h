@@ -108,6 +108,7 @@ struct MembersRequest {
 };
 
 struct StatusRequest {
+  bool meta = false;  // asks for the levels, which golden transcripts of earlier releases lack
   bool operator==(const StatusRequest&) const = default;
 };
 

@@ -219,8 +219,10 @@ void Server::Serve(ClientRequest* request, RywReadRequest& read) {
   ryw_reads_.Add(std::move(request->from), std::move(read), request->session);
 }
 
-void Server::Serve(ClientRequest* request, StatusRequest&) {
-  clients_.Reply(std::move(request->from), Status());
+void Server::Serve(ClientRequest* request, StatusRequest& asked) {
+  StatusOk status = Status();
+  if (!asked.meta) status.level = status.knows_level = 0;
+  clients_.Reply(std::move(request->from), std::move(status));
 }
 
 void Server::Serve(ClientRequest* request, EchoRequest& echo) {

@@ -111,7 +111,7 @@ class Server {
   void Serve(ClientRequest* request, ReadRequest& read);
   void Serve(ClientRequest* request, WriteRequest& write);
   void Serve(ClientRequest* request, RywReadRequest& read);
-  void Serve(ClientRequest* request, StatusRequest& status);
+  void Serve(ClientRequest* request, StatusRequest& asked);
   void Serve(ClientRequest* request, EchoRequest& echo);
   void Serve(ClientRequest* request, TransferRequest& transfer);
   void Serve(ClientRequest* request, MembersRequest& members);

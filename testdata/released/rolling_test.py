@@ -125,7 +125,7 @@ class RollingUpgrade(InFolder):
                  f"{receiver} does not get its data and its vote back")
 
     def expect_new_requests_refused(self, cluster, name):
-        status = cluster.ask(name, type="status")
+        status = cluster.ask(name, type="status", meta=True)
         self.assertEqual((status["level"], status["knows_level"]), (1, 2))
         for request in ({"type": "write", "key": "lock", "value": 1, "if_index": 0, "ttl_ms": 5},
                         {"type": "read", "key": "old", "meta": True}, {"type": "scan"}):

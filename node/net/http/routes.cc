@@ -20,6 +20,7 @@ template <typename Ok>
 void AskFor(std::string_view type, Exchange* exchange) {
   std::optional<server::ClientRequest> request = Translate(exchange, type);
   if (!request) return;
+  if (auto* const status = std::get_if<server::StatusRequest>(&request->body)) status->meta = true;
   exchange->Ask(*std::move(request), [](server::Reply&& reply, Exchange* again) {
     if (RespondIfError(&reply, again)) return;
     const Ok& ok = std::get<Ok>(reply.body);
