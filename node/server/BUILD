@@ -46,6 +46,8 @@ bundled_library(
         "reads/change_history.cc",
         "reads/freshness.cc",
         "reads/listing.cc",
+        "reads/pending_bounds.cc",
+        "reads/pending_counts.cc",
         "reads/pending_listings.cc",
         "reads/pending_reads.cc",
         "reads/pending_ryw_reads.cc",

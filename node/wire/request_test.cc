@@ -111,6 +111,20 @@ TEST(Request, ReadsRywReads) {
                 server::RywReadRequest{"1", raft::Index(1), true, std::nullopt, false});
 }
 
+TEST(Request, MakesAScanOrChangesLinearizableUnlessItSaysWhatItNeeds) {
+  const server::ReadBounds linearizable{.max_staleness = Duration()};
+  ExpectRequest(R"("type": "scan")", server::ScanRequest{.bounds = linearizable});
+  ExpectRequest(R"("type": "scan", "last_write_index": 0)", server::ScanRequest{});
+  ExpectRequest(R"("type": "scan", "last_write_index": 0, "linearizable": true)",
+                server::ScanRequest{.bounds = linearizable});
+  ExpectRequest(R"("type": "scan", "max_staleness_ms": 5, "if_behind": "fail")",
+                server::ScanRequest{.bounds = {Duration::Millis(5), server::IfBehind::kFail}});
+  ExpectRequest(R"("type": "changes", "max_wait_ms": 7)",
+                server::ChangesRequest{.max_wait = Duration::Millis(7), .bounds = linearizable});
+  ExpectRequest(R"("type": "changes", "since": "9f3a1c20:12:2:5be1c09a")",
+                server::ChangesRequest{{.since = kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}}});
+}
+
 struct RefusedBody {
   std::string body;
   std::string error;

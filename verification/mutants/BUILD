@@ -87,6 +87,8 @@ switched_sources(
         "//node/server:reads/change_history.cc",
         "//node/server:reads/freshness.cc",
         "//node/server:reads/listing.cc",
+        "//node/server:reads/pending_bounds.cc",
+        "//node/server:reads/pending_counts.cc",
         "//node/server:reads/pending_listings.cc",
         "//node/server:reads/watched_keys.cc",
         "//node/server:reads/watchers.cc",

@@ -5,7 +5,7 @@
 namespace tidemark::server {
 namespace {
 
-Time At(int64_t ms) { return Time{ms * 1000}; }
+Time AtMs(int64_t ms) { return Time{ms * 1000}; }
 raft::Index I(uint64_t index) { return raft::Index(index); }
 
 TEST(CatchUpForecast, KnowsNothingAtFirstAndHasItTried) {
@@ -29,8 +29,8 @@ TEST(CatchUpForecast, FarBehindTheLeaderIsFaster) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
   forecast.Told(I(10'000));
-  forecast.Advanced(At(0), I(100));
-  forecast.Advanced(At(100), I(200));  // 1,000 a second
+  forecast.Advanced(AtMs(0), I(100));
+  forecast.Advanced(AtMs(100), I(200));  // 1,000 a second
   EXPECT_EQ(forecast.entries_per_second(), 1000);
   EXPECT_TRUE(forecast.Predict(I(200), I(202)).waiting_helps());
   EXPECT_FALSE(forecast.Predict(I(200), I(203)).waiting_helps());
@@ -42,7 +42,7 @@ TEST(CatchUpForecast, AnIdleNodeIsNotASlowOne) {
   forecast.RoundTrip(Duration::Millis(4));
   for (int i = 1; i < 10; ++i) {
     forecast.Told(I(static_cast<uint64_t>(i)));
-    forecast.Advanced(At(i * 1000), I(static_cast<uint64_t>(i)));
+    forecast.Advanced(AtMs(i * 1000), I(static_cast<uint64_t>(i)));
   }
   EXPECT_FALSE(forecast.entries_per_second());
 }
@@ -50,9 +50,9 @@ TEST(CatchUpForecast, AnIdleNodeIsNotASlowOne) {
 TEST(CatchUpForecast, StepsOfOneMomentAreOne) {
   CatchUpForecast forecast;
   forecast.Told(I(1000));
-  forecast.Advanced(At(0), I(100));
-  forecast.Advanced(At(0), I(200));
-  forecast.Advanced(At(100), I(300));
+  forecast.Advanced(AtMs(0), I(100));
+  forecast.Advanced(AtMs(0), I(200));
+  forecast.Advanced(AtMs(100), I(300));
   EXPECT_EQ(forecast.entries_per_second(), 2000);
 }
 
@@ -70,8 +70,8 @@ TEST(CatchUpForecast, TheFarthestNeedIsFar) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
   forecast.Told(I(10));
-  forecast.Advanced(At(0), I(1));
-  forecast.Advanced(At(100'000), I(2));
+  forecast.Advanced(AtMs(0), I(1));
+  forecast.Advanced(AtMs(100'000), I(2));
   EXPECT_EQ(forecast.entries_per_second(), 1);
   EXPECT_FALSE(forecast.Predict(I(2), I((uint64_t{1} << 53) - 1)).waiting_helps());
 }

@@ -296,6 +296,17 @@ TEST_F(Listings, ALateAnswerOfTheLeaderHidesNoChange) {
   EXPECT_EQ(Listed(Await(watcher)), R"("a"=1 )");
 }
 
+class ListingsWithoutWaiting : public Queries {
+ protected:
+  ListingsWithoutWaiting() : Queries({.options = {.follower_wait = Duration()}}) {}
+};
+
+TEST_F(ListingsWithoutWaiting, AWatcherWhoseTimeEndsLeavesNoDeadlineInThePast) {
+  for (const char* const node : {"n1", "n2"}) {
+    EXPECT_TRUE(ChangesIn(cluster_.Ask(node, ChangesOf("a", {}, 100, Within(0)))).complete);
+  }
+}
+
 class ListingsAtLevel1 : public Queries {
  protected:
   ListingsAtLevel1() : Queries({.options = {.raft = {.newest_level = raft::Level(1)}}}) {}

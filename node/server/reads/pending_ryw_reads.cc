@@ -59,22 +59,6 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
   DecideAgain(Enter(number, &read));
 }
 
-// A linearizable read waits as long as a `read`. Others give a question time for one repetition.
-void PendingRywReads::Bound(Read* read) {
-  const std::optional<Duration>& bound = read->request.bounds.max_staleness;
-  if (!bound) return;
-  read->fresh_as_of = freshness_.Demanded(*bound);
-  if (read->request.prefer_follower || node_.leads()) freshness_.Expect(*bound);
-  const std::optional<Duration>& max_wait = read->request.max_wait;
-  if (*bound == Duration() && !max_wait && read->request.bounds.if_behind != IfBehind::kFail)
-    return;
-  read->patient_until = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
-}
-
-bool PendingRywReads::IsFreshFor(const Read& read) const {
-  return !read.request.bounds.max_staleness || freshness_.IsFreshAsOf(read.fresh_as_of);
-}
-
 const Token& PendingRywReads::Judged(const Read& read) const {
   return read.listing ? Deciding(node_, read.token, read.listing->watch) : read.token;
 }
@@ -100,7 +84,8 @@ PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming
   if (read->token && read->token->index > node_.applied().value()) {
     by_token_.emplace(raft::Index(read->token->index), number);
   }
-  by_wait_.emplace(read->wait_until, number);
+  // A woken watcher arrives after the step has passed its deadlines.
+  if (read->wait_until > node_.now()) by_wait_.emplace(read->wait_until, number);
   if (read->patient_until != Time::Never()) by_wait_.emplace(read->patient_until, number);
   (read->watches() ? watch_bytes_ : bytes_) += read->SizeBytes();
   if (read->watches()) ++watches_;
@@ -311,23 +296,6 @@ void PendingRywReads::ServeProved(Read* read) {
              read->request.meta ? proved_.MetaOf(key) : std::nullopt);
 }
 
-void PendingRywReads::CountServed(const Read& read, uint64_t* way) {
-  if (!read.IsCounted()) return;
-  ++*way;
-  counters_.AddWait(node_.now() - read.arrived);
-}
-
-void PendingRywReads::CountIfPrevented(const Read& read, std::optional<std::string_view> value) {
-  const bool changed_here = read.mod_index_before && *read.mod_index_before != ModIndexOf(read);
-  if (changed_here || value != node_.state().Get(read.request.key)) {
-    ++counters_.stale_reads_prevented;
-  }
-}
-
-kv::LogIndex PendingRywReads::ModIndexOf(const Read& read) const {
-  return node_.state().MetaOf(read.request.key).value_or(kv::KeyMeta()).mod_index;
-}
-
 void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader,
                              raft::Index committed) {
   const Token& judged = Judged(*read);
@@ -383,14 +351,6 @@ void PendingRywReads::AwaitEntries(Pending* read) {
   if (!MayAsk(*read, Pending::Asked::kCatchUpRequest)) return;
   SetAsked(read, Pending::Asked::kCatchUpRequest);
   catch_up_requests_.Want(read->need, forecast_.round_trip());
-}
-
-// This goes on while the leader is asked to serve the read: whichever comes first answers it.
-void PendingRywReads::AwaitFreshness(Pending* read) {
-  if (IsFreshFor(*read) || !(read->request.prefer_follower || node_.leads())) return;
-  by_freshness_.emplace(read->fresh_as_of, read->number);
-  freshness_.Want(read->fresh_as_of);
-  if (read->retry_at == Time::Never()) pending_.ScheduleRetry(read, node_.NextRetry());
 }
 
 // The entries were expected within half a round trip. If they have not arrived after four, they are
@@ -523,12 +483,6 @@ void PendingRywReads::Advanced() {
   if (watchers_.HasWoken()) DecideWoken();
 }
 
-void PendingRywReads::Freshened() {
-  while (!by_freshness_.empty() && freshness_.IsFreshAsOf(by_freshness_.begin()->first)) {
-    DecideAgain(pending_.Find(by_freshness_.extract(by_freshness_.begin()).value().second));
-  }
-}
-
 // Decides once about each read whose index is applied. If it is not served then, its client prefers
 // the leader, and the read waits for an answer of that, or for a leader (LeaderChanged).
 void PendingRywReads::DecideReached(ByIndex* reads) {
@@ -561,17 +515,6 @@ void PendingRywReads::Expire(Time until) {
     const std::unique_ptr<Pending> expired = Remove(read);
     Reply(expired.get(), Overdue(*expired));
   }
-}
-
-Error PendingRywReads::Overdue(const Read& read) {
-  const auto& [bound, if_behind] = read.request.bounds;
-  if (!node_.log().empty() && if_behind == IfBehind::kWait && node_.applied() < read.need) {
-    CountRefused(read, &counters_.behind);
-    return Behind(node_, read.need);
-  }
-  if (bound <= Duration() || IsFreshFor(read)) return NoLeader(node_, read.need);
-  CountRefused(read, &counters_.stale);
-  return Stale(node_, *bound);
 }
 
 void PendingRywReads::PassDeadlines() {

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/byte_fields.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "gtest/gtest.h"
@@ -105,7 +106,12 @@ TEST(Frame, CutAnywhereIsRefused) {
     ASSERT_TRUE(DecodeFrame(frame).ok());
     for (size_t size = 0; size < frame.size(); ++size) {
       ASSERT_FALSE(DecodeFrame(frame.substr(0, size)).ok());
-      // This is also true if the sender has computed the right checksum.
+      // This is also true if the sender has computed the right checksum, unless it has left out
+      // fields that take no room when they are absent.
+      if (frame.compare(size, sizeof kPresenceMark, std::string(sizeof kPresenceMark, '\xff')) ==
+          0) {
+        continue;
+      }
       ASSERT_FALSE(size >= kFrameHeadBytes && DecodeFrame(Sealed(frame.substr(0, size))).ok());
     }
   }
@@ -186,18 +192,20 @@ TEST(Frame, HasTheseNumbersForGood) {
             "1 max_line_bytes, 2 max_key_bytes, 3 max_value_bytes, 4 max_answer_bytes");
   EXPECT_EQ(NumbersOf(kv::kVerdicts),
             "2 token_other_cluster, 3 token_lost_history, 4 token_from_future");
-  EXPECT_EQ(NumbersOf(kv::kTxnOpKinds), "1 r, 2 w, 3 append");
+  EXPECT_EQ(NumbersOf(kv::kTxnOpKinds), "1 r, 2 w, 3 append, 4 if_index");
   EXPECT_EQ(NumbersOf(kv::kMemberChanges), "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
   EXPECT_EQ(NumbersOf(kv::kFates), "1 committed, 2 refused, 3 cancelled, 4 unknown");
   EXPECT_EQ(NumbersOf(kv::kRefusals),
             "2 key_missing, 3 cas_mismatch, 4 not_a_list, 5 token_other_cluster, "
-            "6 token_lost_history, 7 token_from_future, 8 too_large, 9 membership_refused");
+            "6 token_lost_history, 7 token_from_future, 8 too_large, 9 membership_refused, "
+            "10 index_mismatch");
   EXPECT_EQ(NumbersOf(kv::kMemberRefusals),
             "1 is_member, 2 no_member, 3 last_voter, 4 changed_since, 5 too_many");
   EXPECT_EQ(NumbersOf(kv::kResults),
             "1 done, 2 txn_done, 3 key_missing, 4 cas_mismatch, 5 not_a_list, 6 opened, "
             "7 opening_void, 8 writer_closed, 9 outcome_forgotten, 10 seq_reused, 11 cancelled, "
-            "12 session_refused, 13 fated, 14 too_large, 15 member_refused, 16 reads_forgotten");
+            "12 session_refused, 13 fated, 14 too_large, 15 member_refused, 16 reads_forgotten, "
+            "17 index_mismatch");
 }
 
 // --- Errors -------------------------------------------------------------------------------------
@@ -244,7 +252,7 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
 TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
   std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{raft::Term(4)})});
   frame[5] = 9;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 2, got 9");
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 3, got 9");
   frame[5] = 1;
   frame[4] = 0;
   EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 1, got 0");

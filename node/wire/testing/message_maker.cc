@@ -80,7 +80,8 @@ void MessageMaker::Command(std::string_view /*name*/, raft::Payload& payload) {
   Draw(command.operation, [this](kv::Operation& operation) {
     DescribeAlternative(*this, "op", operation, kv::kOperations);
   });
-  if (std::holds_alternative<kv::OpenWriter>(command.operation)) {
+  if (std::holds_alternative<kv::OpenWriter>(command.operation) ||
+      std::holds_alternative<kv::Tick>(command.operation)) {
     command.id = {};
   } else if (command.id.writer == 0) {
     command.id.writer = 1;

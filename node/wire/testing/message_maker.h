@@ -108,6 +108,11 @@ class MessageMaker {
   template <typename Part>
   void Rows(std::string_view name, std::vector<Part>& parts) {
     List(name, parts, 0, 0);
+    if constexpr (std::is_same_v<Part, kv::TxnOp>) {
+      for (kv::TxnOp& op : parts) {
+        if (op.kind == kv::TxnOp::Kind::kIfIndex) op.value = std::to_string(Below(1000));
+      }
+    }
   }
   template <typename Plain, typename Named>
   void Either(std::string_view plain, std::string_view named, std::variant<Plain, Named>& either) {

@@ -1,0 +1,51 @@
+// What PendingRywReads does for reads with a bound on their staleness only.
+#include <optional>
+
+#include "node/server/reads/pending_ryw_reads.h"
+#include "node/server/refusals.h"
+
+namespace tidemark::server {
+
+// A linearizable read waits as long as a `read`, unless it asks for less. Others give a question
+// time for one repetition.
+void PendingRywReads::Bound(Read* read) {
+  const std::optional<Duration>& bound = read->request.bounds.max_staleness;
+  if (!bound) return;
+  read->fresh_as_of = freshness_.Demanded(*bound);
+  if (read->request.prefer_follower || node_.leads()) freshness_.Expect(*bound);
+  const std::optional<Duration>& max_wait = read->request.max_wait;
+  if (*bound == Duration() && !max_wait && read->request.bounds.if_behind != IfBehind::kFail)
+    return;
+  read->patient_until = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
+}
+
+bool PendingRywReads::IsFreshFor(const Read& read) const {
+  return !read.request.bounds.max_staleness || freshness_.IsFreshAsOf(read.fresh_as_of);
+}
+
+// This goes on while the leader is asked to serve the read: whichever comes first answers it.
+void PendingRywReads::AwaitFreshness(Pending* read) {
+  if (IsFreshFor(*read) || !(read->request.prefer_follower || node_.leads())) return;
+  by_freshness_.emplace(read->fresh_as_of, read->number);
+  freshness_.Want(read->fresh_as_of);
+  if (read->retry_at == Time::Never()) pending_.ScheduleRetry(read, node_.NextRetry());
+}
+
+void PendingRywReads::Freshened() {
+  while (!by_freshness_.empty() && freshness_.IsFreshAsOf(by_freshness_.begin()->first)) {
+    DecideAgain(pending_.Find(by_freshness_.extract(by_freshness_.begin()).value().second));
+  }
+}
+
+Error PendingRywReads::Overdue(const Read& read) {
+  const auto& [bound, if_behind] = read.request.bounds;
+  if (!node_.log().empty() && if_behind == IfBehind::kWait && node_.applied() < read.need) {
+    CountRefused(read, &counters_.behind);
+    return Behind(node_, read.need);
+  }
+  if (bound <= Duration() || IsFreshFor(read)) return NoLeader(node_, read.need);
+  CountRefused(read, &counters_.stale);
+  return Stale(node_, *bound);
+}
+
+}  // namespace tidemark::server
