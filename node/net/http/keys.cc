@@ -126,9 +126,9 @@ void ReadAtLevel1(Exchange* exchange) {
       Translate(exchange, "read", {{"key", TextView(exchange->key())}});
   if (!request) return;
   exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
+    if (reply.session) TellServed(server::ServedByFollower{again->site().node}, again);
     if (RespondIfError(&reply, again)) return;
     TellSession(reply, again);
-    TellServed(server::ServedByFollower{again->site().node}, again);
     RespondWithValue(std::move(std::get<server::ReadOk>(reply.body).value), std::nullopt, again);
   });
 }

@@ -43,9 +43,9 @@ class Routes(unittest.TestCase):
             self.assertEqual(self.other.get("/v1/keys/ryw").json, value)
 
     def test_a_follower_serves_a_session_itself(self):
-        written = self.leader.put("own", {"b": [1.50, None], "a": "ü"})
+        written = self.leader.put("own", b'\n{\r\n\t"b": [1.50, null],\n  "a": "\\u00fc"\n}\n')
         read = self.node.get("/v1/keys/own?if_behind=wait", written.session)
-        self.assertEqual(read.body.decode(), '{"a":"ü","b":[1.5,null]}\n')
+        self.assertEqual(read.body.decode(), '{"a":"ü","b":[1.50,null]}\n')
         self.assertEqual(read.headers["Tidemark-Served-By"], self.node.get("/v1/status").json["node_id"])
         self.assertEqual(read.headers["ETag"], written.headers["ETag"])
         self.assertGreaterEqual(int(read.headers["Tidemark-Index"]), written.json["commit_index"])
