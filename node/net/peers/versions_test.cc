@@ -111,7 +111,7 @@ TEST(Releases, WithoutACommonVersionNameEachOther) {
   newest.versions = {kNextVersion, kNextVersion};
   Pair pair(newest, kOld);
   const std::string reason =
-      "n1 supports version 3 of the protocol between nodes, and n2 versions 1 to 2: update the";
+      "n1 supports version 4 of the protocol between nodes, and n2 versions 1 to 3: update the";
   EXPECT_TRUE(pair.n1.Says(reason)) << "n2 refuses, and n1 repeats why";
   EXPECT_TRUE(pair.n2.Says(reason));
 }
@@ -132,10 +132,10 @@ TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
   const server::PeerMessage message{{{"n1", raft::Incarnation(1)}, {"n2", {}}, {}}, kNotice};
   std::string frame;
   CodecOfNextRelease().append(message, kNextVersion, &frame);
-  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 2, got 3");
+  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 3, got 4");
   frame[5] = wire::kNewestPeerVersion;
   EXPECT_EQ(wire::DecodeFrame(wire::Sealed(frame)).status().message(),
-            "kind: expected one of version 2, got 127");
+            "kind: expected one of version 3, got 127");
 }
 
 }  // namespace
