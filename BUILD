@@ -45,6 +45,7 @@ package_group(
 exports_files(
     [
         "CONTRIBUTING.md",
+        "LICENSE",
         "README.md",
     ] + glob(["tools/*"]),
     visibility = ["//:__subpackages__"],
@@ -53,5 +54,8 @@ exports_files(
 filegroup(
     name = "tool_files",
     srcs = glob(["tools/*"]),
-    visibility = ["//docs:__pkg__"],
+    visibility = [
+        "//docs:__pkg__",
+        "//packaging:__pkg__",
+    ],
 )

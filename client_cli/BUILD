@@ -16,6 +16,7 @@ cc_binary(
     deps = [
         ":flags",
         ":sessions",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
@@ -38,7 +39,10 @@ cc_library(
     hdrs = ["flags.h"],
     deps = [
         ":calls",
+        "//common/base",
+        "//common/process:names",
         "//common/process:program",
+        "//protocol",
         "//third_party:cli11",
     ],
 )
@@ -125,6 +129,7 @@ bundled_library(
         "//common/json",
         "//common/net:address",
         "//common/net:sockets",
+        "//common/process:names",
         "//common/text",
         "//third_party:absl",
     ],
@@ -201,6 +206,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//common/text:atomic_file",
         "//common/text:whole_file",
         "//third_party:absl",
@@ -228,6 +234,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//third_party:absl",
     ],
 )

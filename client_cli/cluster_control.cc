@@ -3,14 +3,15 @@
 #include <algorithm>
 
 #include "common/base/concat.h"
+#include "common/process/names.h"
 
 namespace tidemark::cli {
 namespace {
 
 absl::Status NotHere(std::string_view command) {
-  return absl::UnimplementedError(
-      Concat("`", command,
-             "` works only in a cluster that client_cli has started itself, without --connect"));
+  return absl::UnimplementedError(Concat("`", command, "` works only in a cluster that ",
+                                         NameOf(Program::kClient),
+                                         " has started itself, without --connect"));
 }
 
 }  // namespace

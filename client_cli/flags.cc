@@ -2,15 +2,20 @@
 
 #include "CLI/CLI.hpp"
 #include "client_cli/exit_status.h"
+#include "common/base/concat.h"
 #include "common/process/command_line.h"
+#include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/variables.h"
+#include "protocol/version.h"
 
 namespace tidemark::cli {
 namespace {
 
+// The name of the program stands between these two.
+constexpr char kBeforeName[] = "With a command after the flags, the client executes it and exits: ";
 constexpr char kFooter[] =
-    "With a command after the flags, the client executes it and exits: client_cli --connect\n"
+    " --connect\n"
     "db1:7411,db2:7411 get x. Without one, it reads commands from stdin, one on each line; at a\n"
     "terminal it shows a prompt, where `help` explains them. If stdout is not a terminal, a\n"
     "single command prints only the value that was read, the session's token after a write, or\n"
@@ -111,7 +116,8 @@ void Describe(CLI::App* app, Flags* flags) {
   DescribeLocalCluster(app, flags);
   DescribeSession(app, flags);
   app->prefix_command();
-  app->footer(kFooter);
+  app->footer(Concat(kBeforeName, NameOf(Program::kClient), kFooter));
+  app->set_version_flag("--version", Concat("tidemark ", wire::kVersion));
 }
 
 // Without a CA the client would not use TLS at all, and would send its token unencrypted.
@@ -146,7 +152,8 @@ void Finish(const CLI::App& app, Flags* flags) {
 }  // namespace
 
 std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
-  CLI::App app("A client for Tidemark clusters that reads its own writes", "client_cli");
+  CLI::App app("A client for Tidemark clusters that reads its own writes",
+               NameOf(Program::kClient));
   Flags flags;
   Describe(&app, &flags);
   GuardValues(&app);

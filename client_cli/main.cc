@@ -5,17 +5,20 @@
 #include "client_cli/flags.h"
 #include "client_cli/local/local_session.h"
 #include "client_cli/remote/remote_session.h"
+#include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
 #include "common/process/workspace_path.h"
 
 int main(int argc, char** argv) {
   using namespace tidemark::cli;
-  tidemark::BeginProgram("client_cli");
+  tidemark::NameThisProgram(tidemark::Program::kClient);
+  const char* const name = tidemark::NameOf(tidemark::Program::kClient);
+  tidemark::BeginProgram(name);
   tidemark::ReturnToTypingFolder();
   int status = 0;
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
     status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
   }
-  return tidemark::FinishStdout("client_cli", status);
+  return tidemark::FinishStdout(name, status);
 }

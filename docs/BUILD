@@ -13,6 +13,18 @@ exports_files(
     ],
 )
 
+filegroup(
+    name = "manual",
+    srcs = glob([
+        "*.md",
+        "*.png",
+    ]),
+    visibility = [
+        "//node/watch:__pkg__",
+        "//packaging:__pkg__",
+    ],
+)
+
 cc_library(
     name = "page",
     testonly = True,

@@ -8,6 +8,7 @@ cc_binary(
     data = ["//node"],  # the node that it replays against by default
     deps = [
         ":commands",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
@@ -57,6 +58,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/process:counts",
+        "//common/process:names",
         "//common/process:processors",
         "//common/process:program",
         "//common/process:workspace_path",
@@ -74,6 +76,7 @@ bundled_library(
         "//harness/transcript:files",
         "//harness/transcript:player",
         "//node/storage/files",
+        "//protocol",
         "//third_party:absl",
         "//third_party:cli11",
         "//verification/explore:explorer",

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/process/command_line.h"
+#include "common/process/names.h"
 #include "common/process/program.h"
 #include "harness/check_command.h"
 #include "harness/explore_command.h"
@@ -16,16 +17,18 @@
 #include "harness/session_commands.h"
 #include "harness/simulate_command.h"
 #include "harness/transcript_commands.h"
+#include "protocol/version.h"
 
 namespace tidemark {
 
 int RunCommand(int argc, char** argv) {
   constexpr int kWrongArguments = 2;
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) {
-    std::fprintf(stderr, "harness: %s\n", wrong.c_str());
+    std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), wrong.c_str());
     return kWrongArguments;
   }
-  CLI::App app("Tidemark's test harness");
+  CLI::App app("Tidemark's test harness", NameOf(Program::kHarness));
+  app.set_version_flag("--version", "tidemark " + std::string(wire::kVersion));
   app.require_subcommand(1);
   app.set_help_all_flag("--help-all", "Print the help of all commands");
   int exit_status = 0;

@@ -1,12 +1,15 @@
 // The harness: replays transcripts against real nodes, simulates whole clusters, explores every
 // execution of small ones, checks histories of clients, and draws what happened.
+#include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
 #include "common/process/workspace_path.h"
 #include "harness/commands.h"
 
 int main(int argc, char** argv) {
-  tidemark::BeginProgram("harness");
+  tidemark::NameThisProgram(tidemark::Program::kHarness);
+  const char* const name = tidemark::NameOf(tidemark::Program::kHarness);
+  tidemark::BeginProgram(name);
   tidemark::ReturnToTypingFolder();
-  return tidemark::FinishStdout("harness", tidemark::RunCommand(argc, argv));
+  return tidemark::FinishStdout(name, tidemark::RunCommand(argc, argv));
 }

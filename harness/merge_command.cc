@@ -46,14 +46,14 @@ void AddMergeCommand(CLI::App* app, int* exit_status) {
   CLI::App* merge = app->add_subcommand(
       "merge",
       "Print the recordings of several nodes as one transcript, in which no message arrives before "
-      "it was sent. `harness report` draws it");
+      "it was sent. The command `report` draws it");
   merge
       ->add_option("recording", arguments->paths,
-                   "One for each node, of harness record or of node --record")
+                   "One for each node, of `record` or of the node's --record")
       ->required()
       ->type_name("FILE…");
   merge->add_flag("--requests", arguments->requests,
-                  "Print only what clients have sent, as a transcript for harness replay --update");
+                  "Print only what clients have sent, as a transcript for `replay --update`");
   merge->callback([arguments, exit_status] { *exit_status = Merge(*arguments); });
 }
 

@@ -35,7 +35,7 @@ void AddRecordCommand(CLI::App* app, int* exit_status) {
   CLI::App* record = app->add_subcommand(
       "record",
       "Run a Maelstrom node of any kind, and write down the lines that it receives and sends, with "
-      "their times. For the node and its parent nothing changes: `harness record -- node --flag`");
+      "their times. For the node and its parent nothing changes: `record -- PROGRAM --flag`");
   record
       ->add_option("--out", arguments->out,
                    "The file, or DIR/ for a file with the node's name [the folder that "

@@ -79,8 +79,7 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
   CLI::App* command = app->add_subcommand(
       "report", "Draw a run as a page for a browser, which shows nodes, messages and faults");
   command
-      ->add_option("path", arguments->path,
-                   "A transcript, for example of harness simulate, or a history")
+      ->add_option("path", arguments->path, "A transcript, for example of `simulate`, or a history")
       ->required()
       ->type_name("FILE");
   command

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/terminal.h"
@@ -35,7 +36,7 @@ struct ReviewArguments {
 void Print(const std::string& text) { std::fputs(text.c_str(), stdout); }
 
 int FailReview(const std::string& what) {
-  std::fprintf(stderr, "harness: %s\n", ManyLines(what).c_str());
+  std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), ManyLines(what).c_str());
   return kWrongUse;
 }
 

@@ -330,7 +330,7 @@ void AddWhatIsWritten(CLI::App* simulate, SimulateArguments* arguments) {
       ->type_name("FILE");
   simulate
       ->add_option("--history", arguments->history,
-                   "Write what the clients of the first seed saw to this file, for harness check")
+                   "Write what the clients of the first seed saw to this file, for `check`")
       ->type_name("FILE");
   simulate
       ->add_option("--futures", arguments->futures,

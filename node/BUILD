@@ -7,8 +7,10 @@ cc_binary(
     visibility = ["//visibility:public"],
     deps = [
         "//common/base",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
+        "//node/credentials",
         "//node/flags",
         "//node/host:start",
         "//node/inspect:commands",

@@ -15,9 +15,11 @@
 #include "common/base/last_words.h"
 #include "common/base/time.h"
 #include "common/process/command_line.h"
+#include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
 #include "common/process/variables.h"
+#include "node/credentials/commands.h"
 #include "node/flags/node_flags.h"
 #include "node/host/exit_status.h"
 #include "node/inspect/commands.h"
@@ -152,7 +154,7 @@ stdio::StdioOptions ToOptions(const Flags& flags, bool seed_given) {
 }
 
 int FailUsage(const std::string& wrong) {
-  SayLast(Concat("tidemark error: ", wrong, "\n"));
+  SayLast(Concat(NodePrefix(), " error: ", wrong, "\n"));
   return host::kExitUsage;
 }
 
@@ -165,14 +167,17 @@ int Main(int argc, char** argv) {
   CLI::App app(
       "Tidemark: a node of a replicated key-value store, whose clients read their own writes from "
       "any node.\n"
-      "It speaks Maelstrom's protocol on stdin and stdout, with one JSON message on each line.");
+      "It speaks Maelstrom's protocol on stdin and stdout, with one JSON message on each line.",
+      NameOf(Program::kNode));
   Flags flags;
   Describe(&app, &flags);
+  const credentials::Commands credentials(&app);
   const inspect::Commands commands(&app);
   const upgrade::Command upgrade(&app);
-  const CLI::App* const serve = app.add_subcommand("serve",
-                                                   "serve clients and other nodes over TCP instead "
-                                                   "of stdin and stdout: see `node serve --help`");
+  const CLI::App* const serve =
+      app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
+                                         "of stdin and stdout: see `",
+                                         NameOf(Program::kNode), " serve --help`"));
   std::vector<std::string> warnings = UnknownVariables(VariablesOf::kNode);
   GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
@@ -180,11 +185,12 @@ int Main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;  // --help, --version
     app.exit(error);
-    return FinishStdout("tidemark", asked ? host::kExitOk : host::kExitUsage);
+    return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
   }
   std::optional<int> done = commands.Run(storage::PosixFileSystem());
+  if (!done) done = credentials.Run();
   if (!done) done = upgrade.Run(storage::PosixFileSystem());
-  if (done) return FinishStdout("tidemark", *done);
+  if (done) return FinishStdout(NodePrefix(), *done);
   const bool data_dir_given = app.count("--data-dir") > 0;
   ApplyMaelstrom(app, &flags);
   const std::string wrong =
@@ -207,6 +213,8 @@ int Main(int argc, char** argv) {
 }  // namespace tidemark
 
 int main(int argc, char** argv) {
-  tidemark::BeginProgram("tidemark error");
+  tidemark::NameThisProgram(tidemark::Program::kNode);
+  static const auto& prefix = *new std::string(tidemark::NodePrefix() + " error");
+  tidemark::BeginProgram(prefix.c_str());
   return tidemark::Main(argc, argv);
 }

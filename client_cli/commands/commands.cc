@@ -13,6 +13,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/net/address.h"
+#include "common/process/names.h"
 
 namespace tidemark::cli {
 namespace {
@@ -57,8 +58,8 @@ class Arguments {
   void RefuseOtherOptions() {
     for (const Word& word : words_) {
       if (!word.single && word.text.substr(0, 2) == "--") {
-        Complain(
-            Concat("unknown option ", word.text, " (flags of client_cli come before the command)"));
+        Complain(Concat("unknown option ", word.text, " (flags of ", NameOf(Program::kClient),
+                        " come before the command)"));
       }
     }
   }

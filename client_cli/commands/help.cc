@@ -182,8 +182,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "Write this session to a new file, as a test to replay",
        "  The file is a transcript of the whole session, from its first command to its last, with\n"
        "  the nodes' answers and with all faults. The client must have been started with\n"
-       "  --replayable. Replay the file with:\n"
-       "    bazel run //harness -- replay FILE\n"
+       "  --replayable. Replay the file with the harness, installed or in a checkout:\n"
+       "    tidemark-harness replay FILE    bazel run //harness -- replay FILE\n"
        "  It passes as long as the nodes answer in the same way. docs/transcripts.md explains "
        "it.\n"},
       {"diagram",

@@ -29,7 +29,7 @@ absl::StatusOr<std::string> FindHarness() {
   if (std::optional<std::string> found = FindOwnProgram("harness")) return *std::move(found);
   return absl::NotFoundError(
       "`record` and `diagram` need the harness: build it with `bazel build //harness`, or copy "
-      "tidemark-harness from `tools/release` to the folder of client_cli");
+      "tidemark-harness from `tools/release` to the folder of this program");
 }
 
 absl::StatusOr<std::string> SessionQuoter::Quote(std::string_view lines) {

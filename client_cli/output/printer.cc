@@ -7,6 +7,7 @@
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::cli {
@@ -20,7 +21,7 @@ Json::Member TextMember(std::string name, std::string text) {
 }
 
 void PrintError(std::string_view text) {
-  std::fprintf(stderr, "client_cli: %s\n", ManyLines(text).c_str());
+  std::fprintf(stderr, "%s: %s\n", NameOf(Program::kClient), ManyLines(text).c_str());
 }
 
 void Printer::Print(std::string_view text, Members own) const {

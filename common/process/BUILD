@@ -29,6 +29,13 @@ cc_library(
 )
 
 cc_library(
+    name = "names",
+    srcs = ["names.cc"],
+    hdrs = ["names.h"],
+    deps = ["//common/text"],
+)
+
+cc_library(
     name = "typed_values",
     srcs = ["typed_values.cc"],
     hdrs = ["typed_values.h"],
@@ -43,6 +50,7 @@ cc_library(
     srcs = ["workspace_path.cc"],
     hdrs = ["workspace_path.h"],
     deps = [
+        ":names",
         "//common/base",
         "//common/text",
     ],

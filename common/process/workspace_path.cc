@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "common/text/shell_word.h"
 
 namespace tidemark {
@@ -40,7 +41,7 @@ std::string HarnessCommand() {
   if (const char* command = std::getenv("HARNESS_COMMAND")) return command;
   const bool under_bazel =
       std::getenv("BUILD_WORKSPACE_DIRECTORY") != nullptr || std::getenv("TEST_SRCDIR") != nullptr;
-  return under_bazel ? "bazel run //harness --" : "harness";
+  return under_bazel ? "bazel run //harness --" : NameOf(Program::kHarness);
 }
 
 std::string UpdateCommand(const std::string& options, const std::string& transcript) {

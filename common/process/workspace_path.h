@@ -23,7 +23,7 @@ std::string TranscriptPath(const std::string& path);
 // GOLDEN_TEST, because a test may belong to another repository and have a node of its own.
 
 // Returns how the user starts this program: "bazel run //harness --" under Bazel, otherwise
-// "harness".
+// its name.
 std::string HarnessCommand();
 // Returns how the user updates a transcript. `options`: those to repeat; empty or beginning with a
 // space.

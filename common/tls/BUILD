@@ -32,6 +32,21 @@ bundled_library(
     ],
 )
 
+cc_library(
+    name = "issuer",
+    srcs = [
+        "issuer.cc",
+        "openssl.h",
+    ],
+    hdrs = ["issuer.h"],
+    deps = [
+        ":tls",
+        "//common/base",
+        "//third_party:absl",
+        "//third_party:openssl",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",

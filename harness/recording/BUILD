@@ -74,6 +74,7 @@ bundled_library(
         ":message_text",
         "//common/base",
         "//common/json",
+        "//common/process:names",
         "//common/text",
         "//common/text:line_splitter",
         "//node/storage/log",

@@ -14,6 +14,7 @@
 #include "common/json/from_node.h"
 #include "common/json/json.h"
 #include "common/json/object_writer.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "harness/recording/message_text.h"
 #include "node/storage/log/identity.h"
@@ -115,8 +116,8 @@ void LineFile::Write(std::string_view text) {
     if (written > 0) {
       text.remove_prefix(static_cast<size_t>(written));
     } else if (errno != EINTR) {
-      SayLast(Concat("harness record: cannot write ", path_, ": ", std::strerror(errno),
-                     ". The node goes on without it\n"));
+      SayLast(Concat(NameOf(Program::kHarness), " record: cannot write ", path_, ": ",
+                     std::strerror(errno), ". The node goes on without it\n"));
       close(std::exchange(fd_, -1));
     }
   }

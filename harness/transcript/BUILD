@@ -54,6 +54,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//common/process:processors",
         "//common/text",
         "//common/text:text_file",

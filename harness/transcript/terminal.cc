@@ -9,6 +9,7 @@
 #include <cstdlib>
 
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/lines.h"
 
@@ -42,7 +43,8 @@ char ReadKey() {
 }
 
 void Complain(std::string_view command, std::string_view what) {
-  std::fprintf(stderr, "%s\n", OneLine(Concat("harness ", command, ": ", what)).c_str());
+  std::fprintf(stderr, "%s\n",
+               OneLine(Concat(NameOf(Program::kHarness), " ", command, ": ", what)).c_str());
 }
 
 void PrintJsonLines(std::string_view text) {

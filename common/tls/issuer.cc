@@ -1,0 +1,153 @@
+#include "common/tls/issuer.h"
+
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/tls/openssl.h"
+
+namespace tidemark::net {
+namespace {
+
+// As in openssl.h. Only this file needs them.
+#define TIDEMARK_OPENSSL(name) constinit OpenSslFunction<decltype(::name)> name(#name)
+TIDEMARK_OPENSSL(ASN1_INTEGER_set_uint64);
+TIDEMARK_OPENSSL(BIO_ctrl);
+TIDEMARK_OPENSSL(BIO_s_mem);
+TIDEMARK_OPENSSL(EVP_PKEY_Q_keygen);
+TIDEMARK_OPENSSL(EVP_PKEY_free);
+TIDEMARK_OPENSSL(EVP_sha256);
+TIDEMARK_OPENSSL(PEM_read_bio_PrivateKey);
+TIDEMARK_OPENSSL(PEM_read_bio_X509);
+TIDEMARK_OPENSSL(PEM_write_bio_PrivateKey);
+TIDEMARK_OPENSSL(PEM_write_bio_X509);
+TIDEMARK_OPENSSL(RAND_bytes);
+TIDEMARK_OPENSSL(X509V3_EXT_nconf_nid);
+TIDEMARK_OPENSSL(X509V3_set_ctx);
+TIDEMARK_OPENSSL(X509_EXTENSION_free);
+TIDEMARK_OPENSSL(X509_NAME_add_entry_by_NID);
+TIDEMARK_OPENSSL(X509_add_ext);
+TIDEMARK_OPENSSL(X509_check_private_key);
+TIDEMARK_OPENSSL(X509_free);
+TIDEMARK_OPENSSL(X509_get_serialNumber);
+TIDEMARK_OPENSSL(X509_getm_notAfter);
+TIDEMARK_OPENSSL(X509_getm_notBefore);
+TIDEMARK_OPENSSL(X509_gmtime_adj);
+TIDEMARK_OPENSSL(X509_new);
+TIDEMARK_OPENSSL(X509_set_issuer_name);
+TIDEMARK_OPENSSL(X509_set_pubkey);
+TIDEMARK_OPENSSL(X509_set_version);
+TIDEMARK_OPENSSL(X509_sign);
+#undef TIDEMARK_OPENSSL
+
+using Buffer = std::unique_ptr<BIO, Freed<BIO_free>>;
+using Key = std::unique_ptr<EVP_PKEY, Freed<EVP_PKEY_free>>;
+using Certificate = std::unique_ptr<X509, Freed<X509_free>>;
+using Extensions = std::vector<std::pair<int, std::string>>;
+
+constexpr int64_t kDay = int64_t{24} * 60 * 60;
+// The clock of another machine may be behind.
+constexpr int64_t kValidBefore = int64_t{60} * 60;
+
+absl::Status Failure(std::string_view what) {
+  const char* const reason = ERR_reason_error_string(ERR_peek_error());
+  ERR_clear_error();
+  return absl::InvalidArgumentError(
+      Concat(what, " (OpenSSL: ", reason != nullptr ? reason : "no reason", ")"));
+}
+
+Buffer Reading(const std::string& text) {
+  return Buffer(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+std::string TextIn(BIO* buffer) {
+  char* text = nullptr;
+  const auto size = BIO_ctrl(buffer, BIO_CTRL_INFO, 0, &text);
+  return {text, static_cast<size_t>(size)};
+}
+
+Key ReadKey(const std::string& text) {
+  // Without this, OpenSSL would ask at the terminal.
+  const auto no_password = [](char*, int, int, void*) { return -1; };
+  return Key(PEM_read_bio_PrivateKey(Reading(text).get(), nullptr, no_password, nullptr));
+}
+
+// If `issuer` is null, the certificate is its own.
+absl::StatusOr<std::string> Sign(const std::string& name, EVP_PKEY* key, int64_t days,
+                                 const Extensions& extensions, X509* issuer, EVP_PKEY* issuer_key) {
+  const Certificate owned(X509_new());
+  X509* const made = owned.get();
+  if (issuer == nullptr) issuer = made;
+  uint64_t serial = 0;
+  bool ok = made != nullptr &&
+            RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) > 0 &&
+            X509_set_version(made, X509_VERSION_3) > 0 &&
+            ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial | 1) > 0 &&
+            X509_NAME_add_entry_by_NID(X509_get_subject_name(made), NID_commonName, MBSTRING_UTF8,
+                                       reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1,
+                                       0) > 0 &&
+            X509_set_issuer_name(made, X509_get_subject_name(issuer)) > 0 &&
+            X509_gmtime_adj(X509_getm_notBefore(made), -kValidBefore) != nullptr &&
+            X509_gmtime_adj(X509_getm_notAfter(made), days * kDay) != nullptr &&
+            X509_set_pubkey(made, key) > 0;
+  X509V3_CTX context = {};
+  X509V3_set_ctx(&context, issuer, made, nullptr, nullptr, 0);
+  for (const auto& [kind, value] : extensions) {
+    if (!ok) break;
+    const std::unique_ptr<X509_EXTENSION, Freed<X509_EXTENSION_free>> extension(
+        X509V3_EXT_nconf_nid(nullptr, &context, kind, value.c_str()));
+    ok = extension != nullptr && X509_add_ext(made, extension.get(), -1) > 0;
+  }
+  const Buffer text(BIO_new(BIO_s_mem()));
+  ok = ok && X509_sign(made, issuer_key, EVP_sha256()) > 0 &&
+       PEM_write_bio_X509(text.get(), made) > 0;
+  if (!ok) return Failure("the certificate cannot be made");
+  return TextIn(text.get());
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> NewKey() {
+  const Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+  const Buffer text(BIO_new(BIO_s_mem()));
+  if (key == nullptr ||
+      PEM_write_bio_PrivateKey(text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) <= 0) {
+    return Failure("no key can be made");
+  }
+  return TextIn(text.get());
+}
+
+absl::StatusOr<std::string> NewAuthority(const std::string& name, const std::string& key) {
+  const Key own = ReadKey(key);
+  if (own == nullptr) return Failure("its key is damaged or encrypted");
+  return Sign(name, own.get(), 3'650,
+              {{NID_basic_constraints, "critical,CA:TRUE"},
+               {NID_key_usage, "critical,keyCertSign,cRLSign"},
+               {NID_subject_key_identifier, "hash"}},
+              nullptr, own.get());
+}
+
+absl::StatusOr<std::string> Issue(const Authority& authority, const Subject& subject) {
+  const Key own = ReadKey(subject.key);
+  if (own == nullptr) return Failure("its key is damaged or encrypted");
+  const Key issuer_key = ReadKey(authority.key);
+  if (issuer_key == nullptr) return Failure("the key of its CA is damaged or encrypted");
+  const Certificate issuer(
+      PEM_read_bio_X509(Reading(authority.certificate).get(), nullptr, nullptr, nullptr));
+  if (issuer == nullptr || X509_check_private_key(issuer.get(), issuer_key.get()) <= 0) {
+    return Failure("the certificate of its CA is damaged, or belongs to another key");
+  }
+  return Sign(subject.name, own.get(), 365,
+              {{NID_ext_key_usage, subject.usages},
+               {NID_subject_alt_name, subject.alternative_names},
+               {NID_subject_key_identifier, "hash"},
+               {NID_authority_key_identifier, "keyid"}},
+              issuer.get(), issuer_key.get());
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,35 @@
+// Makes keys and certificates, for those who have no CA.
+#ifndef TIDEMARK_COMMON_TLS_ISSUER_H_
+#define TIDEMARK_COMMON_TLS_ISSUER_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+
+namespace tidemark::net {
+
+// Keys and certificates are texts in PEM format.
+struct Authority {
+  std::string certificate;
+  std::string key;
+};
+
+struct Subject {
+  std::string name;
+  std::string key;
+  // In the words of OpenSSL's configuration.
+  std::string usages;             // "serverAuth,clientAuth"
+  std::string alternative_names;  // "DNS:db1,IP:10.0.0.1"
+};
+
+absl::StatusOr<std::string> NewKey();
+
+// Returns the certificate of a new CA, which is valid for ten years.
+absl::StatusOr<std::string> NewAuthority(const std::string& name, const std::string& key);
+
+// Returns a certificate that is valid for a year.
+absl::StatusOr<std::string> Issue(const Authority& authority, const Subject& subject);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_COMMON_TLS_ISSUER_H_

@@ -1,0 +1,40 @@
+# `node certs` and `node token`: what TLS and access need, on a machine without a checkout.
+
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(default_visibility = ["//:node_users"])
+
+bundled_library(
+    name = "credentials",
+    srcs = [
+        "commands.cc",
+        "files.cc",
+        "files.h",
+    ],
+    hdrs = ["commands.h"],
+    deps = [
+        "//common/base",
+        "//common/base:status_text",
+        "//common/process:names",
+        "//common/process:typed_values",
+        "//common/text",
+        "//common/text:atomic_file",
+        "//common/text:whole_file",
+        "//common/tls",
+        "//common/tls:issuer",
+        "//node/host:start",
+        "//node/net:access",
+        "//third_party:absl",
+        "//third_party:cli11",
+    ],
+)
+
+sh_test(
+    name = "credentials_test",
+    size = "small",
+    srcs = ["credentials_test.py"],
+    data = [
+        "//:tools/certs",
+        "//node",
+    ],
+)

@@ -1,0 +1,64 @@
+#include "node/credentials/commands.h"
+
+#include <cstdio>
+
+#include "common/base/status_text.h"
+#include "common/process/names.h"
+#include "common/process/typed_values.h"
+#include "common/text/one_line.h"
+#include "node/credentials/files.h"
+#include "node/host/exit_status.h"
+
+namespace tidemark::credentials {
+namespace {
+
+// Returns what is wrong with the path of something that is to be created.
+std::string ProblemWithPath(const std::string& path) {
+  if (path.empty()) return "is empty";
+  const PathDoubt doubt = DoubtAbout(path);
+  return doubt.refused ? doubt.text : "";
+}
+
+}  // namespace
+
+Commands::Commands(CLI::App* app)
+    : certs_(app->add_subcommand(
+          "certs",
+          "create two CAs, and certificates for nodes and clients that are valid for a year. Call "
+          "it again to add a node or to renew: CAs and keys stay")),
+      token_(app->add_subcommand("token",
+                                 "create an access token, print it, and add its hash to the file "
+                                 "for --tokens. It replaces an earlier one with the same id")) {
+  certs_->add_option("DIR", path_, "a new or empty directory, or one that this command has made")
+      ->required()
+      ->check(ProblemWithPath);
+  certs_
+      ->add_option("NODE", nodes_,
+                   "a node's id, and the names or addresses at which clients reach it besides "
+                   "localhost: n1=db1,10.0.0.1")
+      ->required();
+  token_->add_option("FILE", path_, "the file for --tokens; it is created if necessary")
+      ->required()
+      ->check(ProblemWithPath);
+  token_->add_option("ID", id_, "a name for its holder")->required();
+  token_->add_option("ACCESS", access_, "what its holder may do")
+      ->required()
+      ->check(CLI::IsMember({"read", "write", "admin"}));
+}
+
+std::optional<int> Commands::Run() const {
+  if (!certs_->parsed() && !token_->parsed()) return std::nullopt;
+  absl::StatusOr<std::string> result =
+      absl::InvalidArgumentError("certs and token are two commands: give one at a time");
+  if (!token_->parsed()) result = WriteCertificates(path_, nodes_);
+  if (!certs_->parsed()) result = AddToken(path_, id_, access_);
+  if (result.ok()) {
+    std::puts(OneLine(*result).c_str());
+    return host::kExitOk;
+  }
+  std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(),
+               OneLine(MessageOf(result.status())).c_str());
+  return absl::IsInvalidArgument(result.status()) ? host::kExitUsage : 1;
+}
+
+}  // namespace tidemark::credentials

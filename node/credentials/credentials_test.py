@@ -1,0 +1,96 @@
+#!/usr/bin/env python3
+"""Tries `node certs` and `node token`. The program openssl judges the certificates."""
+import hashlib
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+TOP = pathlib.Path.cwd()
+
+
+class Credentials(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
+
+    def run_here(self, *command, status=0):
+        done = subprocess.run(command, cwd=self.dir, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done)
+        return done.stderr if status else done.stdout
+
+    def node(self, *words, status=0):
+        return self.run_here(TOP / "node/node", *words, status=status)
+
+    def verify(self, name, ca, *options, status=0):
+        self.run_here("openssl", "verify", "-x509_strict", "-CAfile", f"c/{ca}.pem", *options, f"c/{name}.pem", status=status)
+
+    def files(self):
+        return {str(path.relative_to(self.dir)): path.read_bytes() for path in self.dir.rglob("*") if path.is_file()}
+
+    def test_certificates_have_their_names_and_usages(self):
+        self.node("certs", "c", "n1=db1", "n2=db2.example.com,10.0.0.2,[fd00::2]", "n3")
+        self.verify("n1-client", "client-ca", "-verify_hostname", "db1", "-purpose", "sslserver")
+        self.verify("n1-client", "client-ca", "-verify_hostname", "db2.example.com", status=2)
+        self.verify("n3-client", "client-ca", "-verify_hostname", "localhost")
+        for address in "127.0.0.1", "10.0.0.2", "fd00::2":
+            self.verify("n2-client", "client-ca", "-verify_ip", address)
+        for purpose in "sslserver", "sslclient":
+            self.verify("n1", "peer-ca", "-purpose", purpose)
+        self.verify("admin", "client-ca", "-purpose", "sslclient")
+        self.verify("admin", "client-ca", "-purpose", "sslserver", status=2)
+        self.verify("admin", "peer-ca", status=2)
+        for name, uri in ("n2", "node/n2"), ("read", "access/read"):
+            self.assertIn(f"URI:tidemark:{uri}\n", self.run_here("openssl", "x509", "-in", f"c/{name}.pem", "-text"))
+        self.assertEqual({key.stat().st_mode & 0o777 for key in self.dir.glob("c/*.key")}, {0o600})
+
+    def test_it_renews_what_the_script_has_made_and_keeps_cas_and_keys(self):
+        self.run_here(TOP / "tools/certs", "c", "n1=db1", "n2=db2")
+        before = self.files()
+        self.node("certs", "c", "n1=db9", "n4")
+        self.verify("n1-client", "client-ca", "-verify_hostname", "db9")
+        self.verify("n4", "peer-ca")
+        changed = {name for name, text in self.files().items() if before.get(name, text) != text}
+        self.assertEqual(changed, {f"c/{name}.pem" for name in ("n1", "n1-client", "read", "write", "admin")})
+
+    def test_wrong_arguments_write_nothing(self):
+        (self.dir / "other").mkdir()
+        (self.dir / "other/notes").write_text("my notes\n")
+        before = self.files()
+        for words, complaint in [
+            (["certs", "c", "n1", "admin"], "take the place of others"),
+            (["certs", "c", "../n1"], "cannot name a node's files"),
+            (["certs", "c", "n1", "n1"], "named twice"),
+            (["certs", "c", "n1=db1:7411"], "without a port"),
+            (["certs", "c", "n1=10.0.0.256"], "neither the name nor the address"),
+            (["certs", "other", "n1"], "name a new directory"),
+            (["certs", "~/c", "n1"], "~"),
+            (["token", "tokens", "a.b", "read"], "no id for a token"),
+            (["token", "tokens", "a", "root"], "read,write,admin"),
+            (["token", "other/notes", "a", "read"], "other/notes, line 1"),
+        ]:
+            with self.subTest(words=words):
+                self.assertIn(complaint, self.node(*words, status=2))
+                self.assertEqual(self.files(), before)
+
+    def test_a_ca_is_not_replaced_if_its_key_is_wrong(self):
+        self.node("certs", "c", "n1")
+        (self.dir / "c/peer-ca.key").write_bytes((self.dir / "c/n1.key").read_bytes())
+        before = self.files()
+        self.assertIn("belongs to another key", self.node("certs", "c", "n1", status=2))
+        self.assertEqual(self.files(), before)
+
+    def test_the_file_gets_only_the_hash_of_a_token(self):
+        file = self.dir / "tokens"
+        first = self.node("token", "tokens", "shop", "write")
+        self.assertEqual(file.stat().st_mode & 0o777, 0o600)
+        file.write_text(file.read_text().rstrip())  # as some editors save it
+        second = self.node("token", "tokens", "monitor", "read")
+        self.assertRegex(first, r"\Ashop\.[0-9a-f]{64}\n\Z")
+        hashes = [hashlib.sha256(token.strip().split(".")[1].encode()).hexdigest() for token in (first, second)]
+        self.assertNotEqual(*hashes)
+        self.assertEqual(file.read_text(), f"shop write {hashes[0]}\nmonitor read {hashes[1]}\n")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,209 @@
+#include "node/credentials/files.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdint>
+#include <filesystem>
+#include <set>
+#include <string_view>
+#include <system_error>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/text/atomic_file.h"
+#include "common/text/one_line.h"
+#include "common/text/whole_file.h"
+#include "common/tls/issuer.h"
+#include "common/tls/sha256.h"
+#include "node/net/clients/tokens.h"
+
+namespace tidemark::credentials {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::array<std::string_view, 3> kRoles = {"read", "write", "admin"};
+// A common name has 64 bytes, and "-client" is appended.
+constexpr size_t kLongestNodeName = 57;
+
+absl::Status SystemFailure(int error, std::string_view what) {
+  return absl::UnavailableError(Concat(what, ": ", std::generic_category().message(error)));
+}
+
+absl::Status Refusal(std::string_view text, std::string_view why) {
+  return absl::InvalidArgumentError(Concat("\"", OneLine(text, 100), "\" ", why));
+}
+
+bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+bool ConsistsOf(std::string_view text, std::string_view besides_alphanumerics) {
+  return !text.empty() && std::ranges::all_of(text, [&](char c) {
+    return absl::ascii_isalnum(c) || besides_alphanumerics.find(c) != std::string_view::npos;
+  });
+}
+
+// A new file is for its owner alone.
+absl::Status WriteSecret(const std::string& path, int flag, std::string_view text) {
+  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | flag, 0600);
+  if (fd < 0) return SystemFailure(errno, Concat("cannot write ", path));
+  const off_t before = lseek(fd, 0, SEEK_END);
+  errno = ENOSPC;  // a short write names no reason
+  const bool ok =
+      std::cmp_equal(write(fd, text.data(), text.size()), text.size()) && fsync(fd) == 0;
+  const int error = errno;
+  // Half a line would make the whole file unusable.
+  if (!ok && before > 0) std::ignore = ftruncate(fd, before);
+  if (!ok && before == 0 && flag == O_EXCL) unlink(path.c_str());
+  close(fd);
+  return ok ? absl::OkStatus() : SystemFailure(error, Concat("cannot write ", path));
+}
+
+// A new certificate must fit the old key, because a node that runs may read one file before the
+// other is there.
+absl::StatusOr<std::string> KeyOf(const std::string& stem) {
+  const std::string path = stem + ".key";
+  if (Exists(path)) return ReadWholeFile(path);
+  absl::StatusOr<std::string> key = net::NewKey();
+  if (!key.ok()) return key;
+  if (absl::Status status = WriteSecret(path, O_EXCL, *key); !status.ok()) return status;
+  return key;
+}
+
+absl::Status Save(const std::string& path, const absl::StatusOr<std::string>& certificate) {
+  if (certificate.ok()) return WriteFileAtomically(path, *certificate);
+  return absl::InvalidArgumentError(Concat(path, ": ", MessageOf(certificate.status())));
+}
+
+absl::StatusOr<net::Authority> AuthorityIn(const std::string& directory, const std::string& name) {
+  const std::string stem = Concat(directory, "/", name);
+  const std::string path = stem + ".pem";
+  const bool exists = Exists(path);
+  const absl::StatusOr<std::string> key = exists ? ReadWholeFile(stem + ".key") : KeyOf(stem);
+  if (!key.ok()) return key.status();
+  if (!exists) {
+    if (absl::Status status = Save(path, net::NewAuthority(name, *key)); !status.ok())
+      return status;
+  }
+  const absl::StatusOr<std::string> certificate = ReadWholeFile(path);
+  if (!certificate.ok()) return certificate.status();
+  return net::Authority{*certificate, *key};
+}
+
+absl::StatusOr<std::string> AlternativeNames(const std::string& hosts) {
+  std::string names = "DNS:localhost,IP:127.0.0.1,IP:::1";
+  for (std::string host : std::vector<std::string>(absl::StrSplit(hosts, ',', absl::SkipEmpty()))) {
+    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+    in6_addr address = {};
+    const bool is_address = inet_pton(AF_INET, host.c_str(), &address) == 1 ||
+                            inet_pton(AF_INET6, host.c_str(), &address) == 1;
+    const bool is_name =
+        ConsistsOf(host, ".-_*") && host.find_first_not_of("0123456789.") != std::string::npos;
+    if (!is_address && !is_name) {
+      return Refusal(host, "is neither the name nor the address of a host; give it without a port");
+    }
+    ConcatTo(&names, is_address ? ",IP:" : ",DNS:", host);
+  }
+  return names;
+}
+
+struct Wanted {
+  bool for_peers = false;
+  net::Subject subject;
+};
+
+absl::StatusOr<std::vector<Wanted>> Plan(const std::vector<std::string>& nodes) {
+  std::vector<Wanted> wanted;
+  std::set<std::string> named;
+  for (const std::string& node : nodes) {
+    const std::string id = node.substr(0, node.find('='));
+    if (!ConsistsOf(id, "._-") || id.size() > kLongestNodeName) {
+      return Refusal(id, Concat("cannot name a node's files: use up to ", kLongestNodeName,
+                                " letters, digits, dots, dashes and underscores"));
+    }
+    if (id.ends_with("-client") || id == "peer-ca" || id == "client-ca" ||
+        std::ranges::count(kRoles, id) > 0) {
+      return Refusal(id, "cannot name a node's files: they would take the place of others");
+    }
+    if (!named.insert(id).second) return Refusal(id, "is named twice: write NODE=HOST,HOST");
+    const absl::StatusOr<std::string> names =
+        AlternativeNames(node.substr(std::min(id.size() + 1, node.size())));
+    if (!names.ok()) return names.status();
+    wanted.push_back({true, {id, "", "serverAuth,clientAuth", "URI:tidemark:node/" + id}});
+    wanted.push_back({false, {id + "-client", "", "serverAuth", *names}});
+  }
+  for (const std::string_view role : kRoles) {
+    wanted.push_back(
+        {false, {std::string(role), "", "clientAuth", Concat("URI:tidemark:access/", role)}});
+  }
+  return wanted;
+}
+
+absl::Status Prepare(const std::string& directory) {
+  if (Exists(directory + "/peer-ca.key") || mkdir(directory.c_str(), 0700) == 0) {
+    return absl::OkStatus();
+  }
+  if (errno != EEXIST) return SystemFailure(errno, Concat("cannot create ", directory));
+  std::error_code error;
+  if (fs::is_directory(directory, error) && fs::is_empty(directory, error)) return absl::OkStatus();
+  return Refusal(directory,
+                 "exists, and has no peer-ca.key that can be read: name a new directory, or the "
+                 "one with the keys of the CAs");
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
+                                              const std::vector<std::string>& nodes) {
+  absl::StatusOr<std::vector<Wanted>> plan = Plan(nodes);
+  if (!plan.ok()) return plan.status();
+  if (absl::Status status = Prepare(directory); !status.ok()) return status;
+  const absl::StatusOr<net::Authority> peers = AuthorityIn(directory, "peer-ca");
+  if (!peers.ok()) return peers.status();
+  const absl::StatusOr<net::Authority> clients = AuthorityIn(directory, "client-ca");
+  if (!clients.ok()) return clients.status();
+  for (auto& [for_peers, subject] : *plan) {
+    const std::string stem = Concat(directory, "/", subject.name);
+    absl::StatusOr<std::string> key = KeyOf(stem);
+    if (!key.ok()) return key;
+    subject.key = *std::move(key);
+    const absl::Status status =
+        Save(stem + ".pem", net::Issue(for_peers ? *peers : *clients, subject));
+    if (!status.ok()) return status;
+  }
+  return Concat("wrote ", plan->size(), " certificates to ", directory,
+                "; they are valid for a year");
+}
+
+absl::StatusOr<std::string> AddToken(const std::string& file, const std::string& id,
+                                     const std::string& access) {
+  if (!ConsistsOf(id, "-_@+")) {
+    return Refusal(id, "is no id for a token: use letters, digits and -_@+");
+  }
+  std::string line;
+  if (Exists(file)) {
+    const absl::StatusOr<std::string> text = ReadWholeFile(file);
+    if (!text.ok()) return text;
+    if (const auto known = net::Tokens::Load(file); !known.ok()) return known.status();
+    // An editor may have left the last line without its end.
+    if (!text->empty() && !text->ends_with('\n')) line = "\n";
+  }
+  std::array<uint64_t, 4> bits = {};
+  if (getentropy(bits.data(), sizeof bits) != 0) return SystemFailure(errno, "no random numbers");
+  std::string secret;
+  for (const uint64_t word : bits) AppendHex(word, 16, &secret);
+  ConcatTo(&line, id, " ", access, " ", net::Sha256(secret), "\n");
+  if (absl::Status status = WriteSecret(file, O_APPEND, line); !status.ok()) return status;
+  return Concat(id, ".", secret);
+}
+
+}  // namespace tidemark::credentials

@@ -1,0 +1,23 @@
+# What tools/package and tools/install put around the programs.
+
+exports_files(
+    ["alerts.yml"],
+    visibility = ["//node/watch:__pkg__"],
+)
+
+FILES = glob(["**"]) + [
+    "//:LICENSE",
+    "//:README.md",
+    "//:tool_files",
+    "//client_cli",
+    "//docs:manual",
+    "//harness",
+    "//node",
+]
+
+sh_test(
+    name = "package_test",
+    size = "medium",
+    srcs = ["package_test.py"],
+    data = FILES,
+)

@@ -1,0 +1,86 @@
+# Alert rules for Prometheus. docs/monitor.md has a section for each. They expect one job for each cluster.
+groups:
+  - name: tidemark
+    rules:
+      - alert: TidemarkNodeDown
+        expr: up{job=~"tidemark.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          manual: docs/monitor.md#tidemarknodedown
+
+      - alert: TidemarkNoLeader
+        expr: tidemark_has_leader == 0 unless tidemark_removed == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader"
+          manual: docs/monitor.md#tidemarknoleader
+
+      - alert: TidemarkFrequentElections
+        expr: sum by (job) (increase(tidemark_elections_won_total[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has had {{ printf "%.0f" $value }} elections in 15 minutes'
+          manual: docs/monitor.md#tidemarkfrequentelections
+
+      # A busy follower is always some entries behind. This one lacks what was committed half a minute ago.
+      - alert: TidemarkFollowerLags
+        expr: tidemark_peer_match_index < on (job, instance) group_left () tidemark_commit_index offset 30s
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} is more than 30 seconds behind its leader {{ $labels.instance }}"
+          manual: docs/monitor.md#tidemarkfollowerlags
+
+      - alert: TidemarkDiskFull
+        expr: tidemark_disk_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          manual: docs/monitor.md#tidemarkdiskfull
+
+      - alert: TidemarkDiskAlmostFull
+        expr: >-
+          tidemark_disk_free_bytes < 0.1 * tidemark_disk_size_bytes
+          or tidemark_disk_free_bytes < 2 * tidemark_state_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ humanize1024 $value }}B of disk left"
+          manual: docs/monitor.md#tidemarkdiskalmostfull
+
+      - alert: TidemarkSlowDisk
+        expr: >-
+          histogram_quantile(0.99, rate(tidemark_sync_seconds_bucket[5m])) > 0.5
+          or tidemark_sync_pending_seconds > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} takes {{ humanizeDuration $value }} for a sync"
+          manual: docs/monitor.md#tidemarkslowdisk
+
+      - alert: TidemarkStateDiverged
+        expr: tidemark_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The state of {{ $labels.instance }} may differ from that of the others, so it serves nothing"
+          manual: docs/monitor.md#tidemarkstatediverged
+
+      - alert: TidemarkRequestsFail
+        expr: >-
+          sum by (job, instance) (rate(tidemark_requests_total{type!="probe", outcome=~"unavailable|indefinite"}[5m]))
+          / sum by (job, instance) (rate(tidemark_requests_total{type!="probe"}[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve {{ humanizePercentage $value }} of its requests"
+          manual: docs/monitor.md#tidemarkrequestsfail
+
+      - alert: TidemarkCertificateExpires
+        expr: tidemark_certificate_remaining_seconds / 86400 < 21
+        labels: {severity: warning}
+        annotations:
+          summary: 'A certificate for the {{ $labels.port }} of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
+          manual: docs/monitor.md#tidemarkcertificateexpires

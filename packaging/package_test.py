@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""Runs tools/package and tools/install with the programs that Bazel has built, and tries what they make."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+TOP = pathlib.Path.cwd()
+NAMES = "tidemark", "tidemark-node", "tidemark-harness"
+
+
+def files_in(tree):
+    return {str(path.relative_to(tree)) for path in tree.rglob("*") if path.is_file()}
+
+
+class Packages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.dir = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
+        cls.prefix = cls.dir / "my prefix"
+        # Nothing of the checkout or of Bazel is to be found by it.
+        cls.environment = {"PATH": f"{cls.prefix}/bin:/usr/sbin:/usr/bin:/bin", "HOME": str(cls.dir), "TMPDIR": str(cls.dir),
+                           "LANG": "C.UTF-8", "SOURCE_DATE_EPOCH": "1700000000", "DEBEMAIL": "nobody@example.org"}
+        for tool, place in ("install", cls.prefix), ("package", cls.dir / "dist"):
+            subprocess.run([TOP / "tools" / tool, "--programs", TOP, place], env=cls.environment, check=True)
+
+    def call(self, *command, typed="", status=0):
+        done = subprocess.run(command, cwd=self.dir, env=self.environment, input=typed, text=True, check=False,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout
+
+    def need(self, program):
+        if not shutil.which(program, path=self.environment["PATH"]):
+            self.skipTest(f"{program} is not installed")
+
+    def package(self):
+        self.need("dpkg-deb")
+        (package,) = self.dir.glob("dist/*.deb")
+        return package
+
+    def test_the_programs_have_one_version(self):
+        (version,) = {self.call(name, "--version") for name in NAMES}
+        self.assertRegex(version, r"\Atidemark \d+\.\d+\.\d+\n\Z")
+
+    def test_they_find_each_other(self):
+        said = self.call("tidemark", "--replayable", typed="write x new\nuse n2\nget x\nrecord session.jsonl\n")
+        self.assertRegex(said, r'"new" +served by')
+        self.assertIn("1 passed, 0 failed", self.call("tidemark-harness", "replay", "session.jsonl"))
+        self.assertIn("tidemark-harness replay first.jsonl", self.call("tidemark-harness", "new", "first"))
+
+    def test_messages_have_the_name_by_which_a_program_was_started(self):
+        (self.dir / "kv").symlink_to(self.prefix / "bin/tidemark")
+        for command, status, text in [
+            (["./kv", "--help"], 0, "Usage: kv "),
+            (["tidemark", "--connect", "::1", "get", "x"], 2, "tidemark: "),
+            (["tidemark-node", "serve"], 2, "tidemark-node error: --id is missing"),
+            (["tidemark-node", "check", "nothing"], 3, "tidemark-node error: "),
+            (["tidemark-harness", "replay", "nothing.jsonl"], 2, "tidemark-harness replay: "),
+        ]:
+            with self.subTest(command=command):
+                self.assertIn(text, self.call(*command, status=status))
+        for name in NAMES:
+            page = (self.prefix / f"share/man/man1/{name}.1").read_text()
+            self.assertEqual(re.findall(r".*(?:client_cli|tools/|(?:\(ga|^)(?:node|harness) ).*", page, re.MULTILINE), [])
+
+    def test_the_man_pages_have_every_flag(self):
+        for name, *words in [["tidemark"], ["tidemark-node"], ["tidemark-node", "serve"], ["tidemark-harness", "replay"]]:
+            page = (self.prefix / f"share/man/man1/{name}.1").read_text().replace("\\-", "-")
+            flags = re.findall(r"^  (--[a-z-]+)", self.call(name, *words, "--help"), re.MULTILINE)
+            self.assertGreater(len(flags), 10)
+            for flag in flags:
+                self.assertRegex(page, rf"\.TP\n\\fB{flag}\\fR.*\n[^.\n]")
+        self.assertIn(".SS\nget KEY", (self.prefix / "share/man/man1/tidemark.1").read_text())
+
+    COMPLETIONS = (
+        ("tidemark-node se", ["serve"]),
+        ("tidemark-node serve --peer-l", ["--peer-listen"]),
+        ("tidemark-node serve --id check --readmit a", ["ask", "auto"]),
+        ("tidemark-node dump --k", ["--keys"]),
+        ("tidemark --session get --json tr", ["transfer"]),
+        ("tidemark get x --ex", ["--explain"]),
+        ("tidemark-harness replay --upd", ["--update"]),
+    )
+
+    def test_bash_completes(self):
+        script = '. "$1"; shift; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); "_$1"; echo "${COMPREPLY[@]}"'
+        for line, offered in self.COMPLETIONS:
+            file = self.prefix / "share/bash-completion/completions" / line.split()[0]
+            self.assertEqual(sorted(self.call("bash", "-c", script, "-", file, *line.split()).split()), offered, line)
+
+    def test_zsh_completes(self):
+        self.need("zsh")
+        script = """compadd() { shift; echo ${(M)@:#$PREFIX*} }; compset() { false }
+                    file=$1; shift; words=("$@") CURRENT=$# PREFIX=$@[-1]; () { . $file }"""
+        for line, offered in self.COMPLETIONS:
+            file = self.prefix / f"share/zsh/site-functions/_{line.split()[0]}"
+            self.assertEqual(sorted(self.call("zsh", "-fc", script, "-", file, *line.split()).split()), offered, line)
+
+    def test_fish_completes(self):
+        self.need("fish")
+        for line, offered in self.COMPLETIONS[:2] + self.COMPLETIONS[-2:]:
+            file = self.prefix / f"share/fish/vendor_completions.d/{line.split()[0]}.fish"
+            said = self.call("fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]", file, line)
+            self.assertLessEqual(set(offered), {offer.split("\t")[0] for offer in said.splitlines()}, line)
+
+    def test_systemd_accepts_the_unit_and_finds_it_hardened(self):
+        self.need("systemd-analyze")
+        unit = self.prefix / "lib/systemd/system/tidemark.service"
+        self.assertNotIn("tidemark.service", self.call("systemd-analyze", "verify", unit))
+        self.call("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+
+    def test_the_archive_has_what_is_installed(self):
+        (archive,) = self.dir.glob("dist/*.tar.gz")
+        (self.dir / "local").mkdir()
+        self.call("tar", "-C", "local", "--strip-components=1", "-xf", archive)
+        self.assertEqual(files_in(self.dir / "local"), files_in(self.prefix))
+        self.assertIn("ExecStart=/usr/local/bin/", (self.dir / "local/lib/systemd/system/tidemark.service").read_text())
+
+    def test_the_package_names_its_libraries(self):
+        self.assertRegex(self.call("dpkg-deb", "--field", self.package(), "Depends"), r"libc6 \(>= 2\.\d+\), libedit2, .*libssl3")
+
+    def test_lintian_finds_no_error(self):
+        self.need("lintian")
+        self.call("lintian", "--fail-on=error", self.package())
+
+    def test_a_node_that_runs_is_replaced(self):
+        with subprocess.Popen([self.prefix / "bin/tidemark-node"], stdin=subprocess.PIPE) as node:
+            self.call(TOP / "tools/install", "--programs", TOP, self.prefix)
+            self.assertIsNone(node.poll())
+
+    def test_wrong_arguments_install_nothing(self):
+        (self.dir / "file").touch()
+        for words, status, text in [
+            (["file/below"], 1, "cannot write to"),
+            (["~/place"], 1, "has not expanded"),
+            (["--programs", "nowhere", "place"], 1, "nowhere has no tidemark"),
+            (["one", "two"], 2, "--programs"),
+            (["--prefix=place"], 2, "--programs"),
+        ]:
+            for tool in "install", "package":
+                with self.subTest(tool=tool, words=words):
+                    self.assertIn(text, self.call(TOP / "tools" / tool, *words, status=status))
+                    self.assertEqual(files_in(self.dir / "place"), set())
+
+
+if __name__ == "__main__":
+    unittest.main()
