@@ -12,6 +12,9 @@
 
 namespace tidemark::kv {
 
+// A restore skips so many indexes behind its backup, because the lost history has used them.
+inline constexpr LogIndex kSkippedByRestore = LogIndex{1} << 32;
+
 class History {
  public:
   History() = default;
@@ -23,15 +26,26 @@ class History {
   void BeginTerm(LogIndex first, uint64_t term, uint32_t stamp);
   // A configuration of `cluster` was applied.
   void SetCluster(uint32_t cluster) { cluster_ = cluster; }
+  // This history continues a backup of `parent`. REQUIRES: this is not a fork.
+  void AddParent(const Parent& parent);
 
   uint32_t cluster() const { return cluster_; }
   // All terms in order. REQUIRES: this is not a fork.
   const std::vector<TermRun>& terms() const;
+  // The oldest first. Their terms are among those above.
+  const std::vector<Parent>& parents() const { return base_ ? base_->parents_ : parents_; }
+  // Whether a restore has skipped `index`: who has seen it has seen what is lost.
+  bool Skipped(LogIndex index) const;
+  // Returns what a parent's session claims in the name of this cluster, so that Judge accepts it
+  // exactly if the backup covered it. Any other session is returned as it is.
+  Session Inherit(Session session) const;
   // No term has begun yet, so there are no sessions.
   bool empty() const { return Last() == nullptr; }
   // The session of a client that has seen everything up to `index`, which must have been applied.
   // REQUIRES: `index` is not before the first entry of the first term. O(log terms).
   Session At(LogIndex index) const;
+  // The stamp of the term of `index`, or 0 if no term had begun there. O(log terms).
+  uint32_t StampAt(LogIndex index) const;
   // Whether `session` belongs to this history. `end` is the last applied index. Compares the
   // cluster first. kFromFuture means that the session's index is beyond `end`; the caller must know
   // whether that is final (it is at a leader that has confirmed its leadership, and at a command's
@@ -50,6 +64,8 @@ class History {
   uint32_t cluster_ = 0;
   std::vector<TermRun> runs_;
   uint64_t runs_hash_ = 0;
+  std::vector<Parent> parents_;
+  uint64_t parents_hash_ = 0;
 };
 
 }  // namespace tidemark::kv
