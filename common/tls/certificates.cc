@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <limits>
 #include <new>
 #include <string_view>
 
@@ -203,17 +204,29 @@ bool Trust::IsRevoked(STACK_OF(X509) * chain) const {
   return false;
 }
 
-// While a CA or a list is replaced, the file has the old one too.
+bool Trust::IsInUse(const X509* ca, std::time_t now) const {
+  const bool renewed = std::any_of(cas_.begin(), cas_.end(), [ca](const X509* other) {
+    return X509_NAME_cmp(X509_get_subject_name(ca), X509_get_subject_name(other)) == 0 &&
+           EndOf(other) > EndOf(ca);
+  });
+  const bool left_over = cas_.size() > 1 && EndOf(ca) < now - kWarnsBefore;
+  return !renewed && !left_over;
+}
+
+std::time_t Trust::FirstEnd(std::time_t now) const {
+  std::time_t first = std::numeric_limits<std::time_t>::max();
+  for (const X509* const ca : cas_) {
+    if (IsInUse(ca, now)) first = std::min(first, EndOf(ca));
+  }
+  return first;
+}
+
+// While a list is replaced, the file has the old one too.
 void Trust::Warn(std::time_t now, std::vector<std::string>* warnings) const {
   if (!skipped_.empty())
     warnings->push_back(Concat("a part of ", file_, " is not used: ", skipped_));
   for (const X509* const ca : cas_) {
-    const bool renewed = std::any_of(cas_.begin(), cas_.end(), [ca](const X509* other) {
-      return X509_NAME_cmp(X509_get_subject_name(ca), X509_get_subject_name(other)) == 0 &&
-             EndOf(other) > EndOf(ca);
-    });
-    const bool left_over = cas_.size() > 1 && EndOf(ca) < now - kWarnsBefore;
-    if (!renewed && !left_over) WarnOfEnd(Concat("a CA in ", file_), EndOf(ca), now, warnings);
+    if (IsInUse(ca, now)) WarnOfEnd(Concat("a CA in ", file_), EndOf(ca), now, warnings);
   }
   const auto is_current = [now](const X509_CRL* list) {
     const ASN1_TIME* const next = X509_CRL_get0_nextUpdate(list);
@@ -279,6 +292,13 @@ void Identity::Warn(std::time_t now, std::vector<std::string>* warnings) const {
     WarnOfEnd(Concat("the certificate of a CA in ", file_), EndOf(sk_X509_value(cas, i)), now,
               warnings);
   }
+}
+
+std::time_t Identity::FirstEnd() const {
+  std::time_t first = EndOf(certificate());
+  STACK_OF(X509)* const cas = chain();
+  for (int i = 0; i < sk_X509_num(cas); ++i) first = std::min(first, EndOf(sk_X509_value(cas, i)));
+  return first;
 }
 
 std::vector<std::string> UrisOf(const X509* certificate) {

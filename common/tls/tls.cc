@@ -2,8 +2,10 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <limits>
 #include <mutex>
 #include <new>
 #include <optional>
@@ -366,6 +368,13 @@ std::vector<std::string> Tls::Warnings(std::time_t now) const {
   }
   if (!flaw.empty()) warnings.push_back(std::move(flaw));
   return warnings;
+}
+
+std::time_t Tls::FirstEnd(std::time_t now) const {
+  const std::shared_ptr<const Credentials> used = shared_->Get();
+  constexpr std::time_t kNever = std::numeric_limits<std::time_t>::max();
+  return std::min(used->own != nullptr ? used->own->FirstEnd() : kNever,
+                  used->trust != nullptr ? used->trust->FirstEnd(now) : kNever);
 }
 
 std::unique_ptr<Transport> Tls::Accept(int fd, const std::string* refusal) const {

@@ -61,6 +61,9 @@ class Tls {
   Reloaded Reload(bool always);
   // Returns what the operator should mend at the time `now`, such as what expires within 30 days.
   std::vector<std::string> Warnings(std::time_t now) const;
+  // Returns when the first of the certificates expires about which Warnings would warn. REQUIRES:
+  // there is a certificate or a CA.
+  std::time_t FirstEnd(std::time_t now) const;
   // These are like NewPlainTransport. The transports may outlive this object.
   // A `refusal` takes the place of the one in TlsUse, and must outlive the transport.
   std::unique_ptr<Transport> Accept(int fd, const std::string* refusal = nullptr) const;

@@ -14,6 +14,7 @@ bundled_library(
     hdrs = ["words.h"],
     deps = [
         "//common/base",
+        "//common/process:names",
         "//node/log:notice",
         "//node/raft:types",
         "//node/server:interface",

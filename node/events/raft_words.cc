@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/process/names.h"
 #include "node/log/notice.h"
 
 namespace tidemark::events {
@@ -163,7 +164,8 @@ struct RaftWords {
   Notice operator()(const raft::RefusedOtherEntry& e) const {
     return Error("refused ", Text(e.at), " from ", e.from, ": ", me,
                  " has another one there. One of the two has lost or forged history; stop both, "
-                 "keep copies of their directories and compare them (node dump)");
+                 "keep copies of their directories and compare them (",
+                 NameOf(Program::kNode), " dump)");
   }
   Notice operator()(const raft::RefusedSnapshot& e) const {
     return Error("refused a snapshot that ends in term ", e.last_included.value(),
@@ -249,7 +251,8 @@ struct RaftWords {
     return Error(me, " leads, and was sent a snapshot of committed entries up to index ",
                  e.index.value(),
                  " that its log does not have: one of the two was forged or lost; compare the "
-                 "nodes' logs (node dump) before you go on");
+                 "nodes' logs (",
+                 NameOf(Program::kNode), " dump) before you go on");
   }
   Notice operator()(const raft::RaisesLevel& e) const {
     return Info("all members run a release that knows level ", e.level.value(), ": ", me,

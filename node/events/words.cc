@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/overloaded.h"
+#include "common/process/names.h"
 #include "node/events/raft_words.h"
 
 namespace tidemark::events {
@@ -40,8 +41,11 @@ struct Words {
             absl::StrCat("the snapshot at index ", e.last_included.value(), " that ", me,
                          " was sent is damaged (", e.problem,
                          "): it was dropped, and its leader sends it again. If this goes on, let "
-                         "another node lead, which sends its own (client_cli transfer). Then stop "
-                         "the former leader and check its directory (node check)")};
+                         "another node lead, which sends its own (",
+                         NameOf(Program::kClient),
+                         " transfer). Then stop "
+                         "the former leader and check its directory (",
+                         NameOf(Program::kNode), " check)")};
   }
   Notice operator()(const server::OpeningForgotten& e) const {
     return {
@@ -72,7 +76,8 @@ struct Words {
                          ", and no majority agrees on one: ", me,
                          " serves nothing until a majority does. Start the nodes that are down; if "
                          "that does not help, keep copies of all directories and look for what "
-                         "differs (node dump)")};
+                         "differs (",
+                         NameOf(Program::kNode), " dump)")};
   }
   Notice operator()(const server::MajorityOfStates& e) const {
     return {Level::kWarning, absl::StrCat("a majority has the same state as ", me, " at index ",

@@ -80,11 +80,12 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40))
       ->capture_default_str();
   flags->forces =
-      app->add_option("--force-new-cluster", flags->force_new_cluster,
-                      "create a new cluster from the data of this node alone, if the majority of "
-                      "cluster CLUSTER_ID is lost for ever or a backup was restored. `node check` "
-                      "prints the id. This happens once: afterwards the directory belongs to the "
-                      "new cluster, and the flag does nothing")
+      app->add_option(
+             "--force-new-cluster", flags->force_new_cluster,
+             "create a new cluster from the data of this node alone, if the majority of "
+             "cluster CLUSTER_ID is lost for ever or a backup was restored. The command `check` "
+             "prints the id. This happens once: afterwards the directory belongs to the "
+             "new cluster, and the flag does nothing")
           ->type_name("CLUSTER_ID")
           ->expected(0, 1)
           ->check(CheckClusterId);
@@ -191,10 +192,11 @@ void DescribeLog(CLI::App* app, NodeFlags* flags) {
 }
 
 void DescribeRecording(CLI::App* app, NodeFlags* flags) {
-  app->add_option("--record", flags->recording.path,
-                  "record everything that determines what this node does, in FILE.1, FILE.2 and so "
-                  "on: `harness rerun FILE` does the same again. In a directory, the files have "
-                  "the node's name. They contain its clients' data and secrets")
+  app->add_option(
+         "--record", flags->recording.path,
+         "record everything that determines what this node does, in FILE.1, FILE.2 and so "
+         "on: the harness's `rerun FILE` does the same again. In a directory, the files have "
+         "the node's name. They contain its clients' data and secrets")
       ->type_name("FILE|DIR/");
   app->add_option("--record-bytes", flags->recording.max_bytes,
                   "how large a recording may become. Then its oldest file is removed, an eighth of "

@@ -23,6 +23,7 @@ bundled_library(
     deps = [
         "//common/base",
         "//common/json",
+        "//common/process:names",
         "//node/kv",
         "//node/kv:command",
         "//node/raft:types",
@@ -49,6 +50,7 @@ cc_library(
     deps = [
         ":inspect",
         "//common/base",
+        "//common/process:names",
         "//common/text",
         "//node/storage/files",
         "//third_party:absl",

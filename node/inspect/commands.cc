@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "node/inspect/check.h"
 #include "node/inspect/node_directories.h"
@@ -17,11 +18,11 @@ namespace {
 void PrintJson(std::string_view line) { std::puts(OneLineOfJson(line).c_str()); }
 
 void Complain(std::string_view line) {
-  std::fprintf(stderr, "tidemark error: %s\n", OneLine(line).c_str());
+  std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(), OneLine(line).c_str());
 }
 
 void Warn(std::string_view line) {
-  std::fprintf(stderr, "tidemark warning: %s\n", OneLine(line).c_str());
+  std::fprintf(stderr, "%s warning: %s\n", NodePrefix().c_str(), OneLine(line).c_str());
 }
 
 Verdict Check(storage::FileSystem* file_system, const std::string& directory) {

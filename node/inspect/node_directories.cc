@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/segment.h"
 #include "node/storage/rolled_back.h"
@@ -47,8 +48,8 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
   FoundDirectories found;
   for (const std::string& name : *names) {
     if (name.ends_with(storage::kUpgradedSuffix)) {
-      found.notes.push_back(Concat(dir, "/", name,
-                                   " was kept by `node upgrade`, and no node uses it: delete it "
+      found.notes.push_back(Concat(dir, "/", name, " was kept by `", NameOf(Program::kNode),
+                                   " upgrade`, and no node uses it: delete it "
                                    "when you no longer need it"));
     } else if (IsNodeDirectory(file_system, dir, name)) {
       found.nodes.push_back(dir + "/" + name);

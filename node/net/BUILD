@@ -36,6 +36,7 @@ bundled_library(
         "clients/client_connections.cc",
         "clients/client_port.cc",
         "clients/refusal.cc",
+        "clients/request_counts.cc",
         "clients/served_connection.cc",
     ],
     hdrs = [
@@ -44,6 +45,7 @@ bundled_library(
         "clients/client_options.h",
         "clients/client_port.h",
         "clients/refusal.h",
+        "clients/request_counts.h",
         "clients/request_queue.h",
         "clients/request_table.h",
         "clients/served_connection.h",
@@ -156,6 +158,7 @@ bundled_library(
         "//common/net:address",
         "//common/net:connection",
         "//common/net:sockets",
+        "//common/process:names",
         "//common/process:processors",
         "//common/process:standard_streams",
         "//common/text",

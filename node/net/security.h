@@ -45,6 +45,10 @@ class Security {
   // See Tls::Accept for `refusal`.
   TransportFactory client_transport(const std::string* refusal = nullptr) const;
 
+  // Null for a port without TLS.
+  const Tls* tls_for_clients() const { return clients_.get(); }
+  const Tls* tls_for_peers() const { return peers_.get(); }
+
   struct Reloaded {
     bool for_clients = false;  // their certificates or tokens were read, and are in use now
     bool for_peers = false;    // likewise the certificates of nodes

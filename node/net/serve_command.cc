@@ -13,6 +13,7 @@
 #include "common/base/last_words.h"
 #include "common/net/address.h"
 #include "common/net/clock.h"
+#include "common/process/names.h"
 #include "common/process/processors.h"
 #include "common/process/standard_streams.h"
 #include "common/text/one_line.h"
@@ -126,7 +127,7 @@ void DescribeSecurity(CLI::App* app, ServeFlags* flags) {
        "the CA of the clients' certificates. These contain what a client may do: "
        "URI:tidemark:access/read, write or admin");
   file("--tokens", &security->tokens,
-       "tokens with which clients can authenticate (tools/token creates them)");
+       "tokens with which clients can authenticate (the command `token` creates them)");
   file("--peer-cert", &security->peers.certificate,
        "this node's certificate for the other nodes. It must contain URI:tidemark:node/<id>");
   file("--peer-key", &security->peers.key, "the key of --peer-cert");
@@ -420,14 +421,15 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads) {
 }
 
 int Fail(const Problem& problem) {
-  SayLast(Concat("tidemark error: ", OneLine(problem), "\n"));
+  SayLast(Concat(NodePrefix(), " error: ", OneLine(problem), "\n"));
   return host::kExitUsage;
 }
 
 }  // namespace
 
 int RunServe(std::vector<std::string> arguments) {
-  CLI::App app("Serves clients and the other nodes of its cluster over TCP.", "node serve");
+  CLI::App app("Serves clients and the other nodes of its cluster over TCP.",
+               Concat(NameOf(Program::kNode), " serve"));
   ServeFlags flags;
   ServeDefaults(&flags);
   Describe(&app, &flags);
@@ -437,11 +439,11 @@ int RunServe(std::vector<std::string> arguments) {
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;  // --help
     app.exit(error);
-    return FinishStdout("tidemark", asked ? host::kExitOk : host::kExitUsage);
+    return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
   }
   if (settings.prints()) {
     std::fputs(settings.Text().c_str(), stdout);
-    return FinishStdout("tidemark", host::kExitOk);
+    return FinishStdout(NodePrefix(), host::kExitOk);
   }
   NetworkOptions options;
   if (const Problem problem = ToOptions(flags, &options); !problem.empty()) return Fail(problem);

@@ -25,6 +25,7 @@ bundled_library(
     visibility = ["//:node_users"],
     deps = [
         "//common/base",
+        "//common/process:names",
         "//node/kv",
         "//node/raft:types",
         "//node/server:interface",

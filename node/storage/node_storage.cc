@@ -7,6 +7,7 @@
 
 #include "absl/strings/cord.h"
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/log/read_log.h"
@@ -31,8 +32,8 @@ absl::Status CheckNoUpgrade(const FileSystem& file_system, const std::string& no
   const std::string draft = Concat(node_dir, kUpgradingSuffix);
   if (!file_system.Exists(draft)) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      Concat(draft,
-             " is part of an upgrade that is not finished. Run `node upgrade DIR` again, where DIR "
+      Concat(draft, " is part of an upgrade that is not finished. Run `", NameOf(Program::kNode),
+             " upgrade DIR` again, where DIR "
              "is the value of --data-dir"));
 }
 

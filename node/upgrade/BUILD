@@ -53,6 +53,7 @@ cc_library(
     deps = [
         ":upgrade",
         "//common/base",
+        "//common/process:names",
         "//common/text",
         "//node/host:start",
         "//node/inspect:commands",

@@ -4,6 +4,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/random.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "node/host/node_start.h"
 #include "node/inspect/commands.h"
@@ -29,8 +30,8 @@ Command::Command(CLI::App* app)
   const auto add = [this](const char* flag, Limit limit, std::optional<uint64_t>* value) {
     command_
         ->add_option(flag, *value,
-                     "this limit of the new cluster, which never changes (default: that of `node "
-                     "--help`, or more if the data needs it)")
+                     "this limit of the new cluster, which never changes (default: that of the "
+                     "node's --help, or more if the data needs it)")
         ->check(CLI::Range(kLeastLimits.Of(limit), kMostLimits.Of(limit)));
   };
   add("--max-line-bytes", Limit::kLine, &options_.max_line_bytes);
@@ -45,11 +46,12 @@ std::optional<int> Command::Run(storage::FileSystem* files) const {
   Report report;
   const absl::Status status = Upgrade(files, dir_, options_, &random, &report);
   for (const std::string& line : report.warnings) {
-    std::fprintf(stderr, "tidemark warning: %s\n", OneLine(line).c_str());
+    std::fprintf(stderr, "%s warning: %s\n", NodePrefix().c_str(), OneLine(line).c_str());
   }
   for (const std::string& line : report.done) std::printf("%s\n", OneLine(line).c_str());
   if (status.ok()) return inspect::kExitWell;
-  std::fprintf(stderr, "tidemark error: %s\n", OneLine(std::string(status.message())).c_str());
+  std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(),
+               OneLine(std::string(status.message())).c_str());
   return storage::IsInUse(status) ? inspect::kExitInUse : inspect::kExitDamaged;
 }
 

@@ -132,8 +132,8 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
                               "\": authenticate with a token or a certificate that has it");
     return Refuse({request->from, Denied(text), text});
   }
-  const size_t place =
-      requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_});
+  const size_t place = requests_.Add({std::move(request->from.client), request->from.request,
+                                      line.size(), bare_, CountedTypeOf(request->body)});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
@@ -180,6 +180,7 @@ std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
 
 void ClientConnection::AddReply(server::Reply reply) {
   RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
+  owner()->answered()->Add(request.type, reply.body);
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();

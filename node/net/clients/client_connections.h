@@ -13,6 +13,7 @@
 #include "common/net/connection.h"
 #include "node/net/clients/client_connection.h"
 #include "node/net/clients/client_options.h"
+#include "node/net/clients/request_counts.h"
 #include "node/net/mailbox.h"
 #include "node/server/io.h"
 #include "protocol/requests.h"
@@ -77,6 +78,7 @@ class ClientConnections {
   // request's in the connection's RequestTable, and `bytes` the length of its line.
   void AddRequest(uint64_t connection, size_t number, size_t bytes, server::ClientRequest request);
   void SubmitRequests();
+  RequestCounts* answered() { return &answered_; }  // any thread may read it
   void CountRefusedLine() { ++counts_->refused_lines; }
   void CountDisconnected() { ++counts_->disconnected; }
   void Log(log::Level level, std::string text, std::string kind);
@@ -107,6 +109,7 @@ class ClientConnections {
   bool finishing_ = false;
   std::vector<server::Input> requests_;  // not submitted yet
   size_t request_bytes_ = 0;
+  RequestCounts answered_;
 };
 
 }  // namespace tidemark::net

@@ -113,6 +113,12 @@ void ClientPort::Flush() {
   }
 }
 
+uint64_t ClientPort::Answered(RequestType type, RequestOutcome outcome) const {
+  uint64_t all = 0;
+  for (const auto& of_thread : connections_) all += of_thread->answered()->Get(type, outcome);
+  return all;
+}
+
 void ClientPort::RunInEachThread(const std::function<void(ClientConnections*)>& task) {
   for (size_t i = 0; i < threads_.size(); ++i) {
     threads_[i]->loop()->Post([task, connections = connections_[i].get()] { task(connections); });

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -48,6 +49,8 @@ class ClientPort {
   void Finish();
   void Abandon();
   const ClientCounts& counts() const { return counts_; }
+  uint64_t Answered(RequestType type, RequestOutcome outcome) const;
+  size_t max_connections() const { return options_.max_connections; }
 
  private:
   struct Outbox {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/assert.h"
+#include "node/net/clients/request_counts.h"
 
 namespace tidemark::net {
 
@@ -21,6 +22,7 @@ class RequestTable {
     int64_t msg_id = 0;
     size_t bytes = 0;  // of the line
     bool bare = false;
+    RequestType type = RequestType::kEcho;
   };
 
   // Returns the request's number. It may be used again after Remove.

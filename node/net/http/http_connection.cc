@@ -26,7 +26,10 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   HttpConnection(net::NewConnection accepted, const Site* site)
       : ServedConnection(std::move(accepted)), conversation_(site, this) {}
 
-  void AddReply(server::Reply reply) override { conversation_.Answer(std::move(reply)); }
+  void AddReply(server::Reply reply) override {
+    owner()->answered()->Add(asked_type_, reply.body);
+    conversation_.Answer(std::move(reply));
+  }
 
   void Continue() override {
     if (!open()) return;
@@ -112,6 +115,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   }
 
   void Submit(server::ClientRequest request, size_t bytes) override {
+    asked_type_ = net::CountedTypeOf(request.body);
     owner()->AddRequest(number(), /*number=*/0, bytes, std::move(request));
     has_asked_ = true;
   }
@@ -135,6 +139,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   std::optional<net::Tokens::Holder> holder_;
   std::string authorization_;
   bool has_asked_ = false;
+  net::RequestType asked_type_ = net::RequestType::kEcho;
 };
 
 }  // namespace

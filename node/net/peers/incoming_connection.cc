@@ -104,6 +104,11 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
     return false;
   }
   if (*length == 0 || bytes->size() < *length) return false;
+  if (const std::optional<std::string_view> note = wire::NoteIn(bytes->substr(0, *length))) {
+    PassOn(*note);
+    bytes->remove_prefix(*length);
+    return true;
+  }
   absl::StatusOr<server::PeerMessage> message = context_->frames.decode(bytes->substr(0, *length));
   bytes->remove_prefix(*length);
   if (!message.ok()) {
@@ -119,6 +124,17 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
   return true;
 }
 
+// The mailbox has no limit for errands, and a note may be lost.
+void IncomingConnection::PassOn(std::string_view note) {
+  constexpr size_t kLongestNote = size_t{64} << 10;
+  constexpr int kMostNotesPerSecond = 16;
+  if (!context_->on_note || note.size() > kLongestNote || notes_ == kMostNotesPerSecond) return;
+  ++notes_;
+  context_->core->Put([context = context_, from = peer_->id, text = std::string(note)] {
+    context->on_note(from, text);
+  });
+}
+
 void IncomingConnection::RecheckCertificate() {
   if (handshake_done() && !transport().CertificateStillValid()) {
     Close("its certificate is not accepted any more");
@@ -126,6 +142,7 @@ void IncomingConnection::RecheckCertificate() {
 }
 
 void IncomingConnection::CheckTimeouts(Time now) {
+  notes_ = 0;
   if (!peer_ && now >= opened_at_ + context_->handshake_timeout) {
     Close("it has not said hello in time");
   }

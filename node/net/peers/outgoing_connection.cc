@@ -76,6 +76,13 @@ void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, 
   Flush();
 }
 
+void OutgoingConnection::SendNote(std::string_view text, uint8_t version) {
+  TM_ASSERT(answered_);
+  if (unsent_bytes() >= kAheadInSystem) return;
+  wire::AppendNote(text, version, out());
+  Flush();
+}
+
 bool OutgoingConnection::SendNow(const server::PeerMessage& message, uint8_t version) {
   if (unsent_bytes() > context_->options.max_unsent_bytes) return false;
   context_->frames.append(message, version, out());

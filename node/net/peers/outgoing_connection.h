@@ -26,6 +26,8 @@ class OutgoingConnection final : public Connection {
   // Messages of consensus are sent at once. Questions and answers wait while the peer has much to
   // read. REQUIRES: the peer has said hello.
   void Send(const std::vector<server::PeerMessage>& messages, uint8_t version);
+  // Drops the note while the peer has much to read. REQUIRES the same.
+  void SendNote(std::string_view text, uint8_t version);
 
  private:
   void OnOpen() override { AppendHello(call_.hello, out()); }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -83,6 +84,9 @@ struct PeerContext {
   TransportFactory connect;   // for outgoing ones
   bool certificates = false;  // nodes show each other certificates
   std::string shared_uri;     // see MayBeOf
+
+  // Is called by the core thread with each note (wire/peer/frame.h). May be null.
+  std::function<void(const raft::NodeId& from, const std::string& text)> on_note;
 
   // PeerPort sets these, the last two from its LinkOptions.
   PeerEvents* events = nullptr;

@@ -156,6 +156,19 @@ void PeerPort::Flush() {
   }
 }
 
+void PeerPort::SendNote(raft::Header header, std::string text) {
+  // It goes the way of any message that is not urgent.
+  const std::optional<Route> route = links_->RouteOf({std::move(header), server::StateHash()});
+  if (!route || route->version < wire::kFirstVersionWithNotes) return;
+  // An errand may just have closed the connection.
+  const auto outbox = outboxes_.find(route->id);
+  if (outbox == outboxes_.end()) return;
+  outbox->second.thread->loop()->Post(
+      [dialer = outbox->second.dialer, version = route->version, text = std::move(text)] {
+        if (const auto connection = dialer->connection()) connection->SendNote(text, version);
+      });
+}
+
 void PeerPort::ResumeReading() {
   for (const auto& all : incoming_) {
     all->loop()->Post([incoming = all.get()] { incoming->ResumeReading(); });

@@ -49,6 +49,8 @@ class PeerPort final : private PeerEvents {
   // no connection is dropped.
   void Send(server::PeerMessage message);
   void Flush();
+  // Sends a note (wire/peer/frame.h) to `header.to`, if that node is connected and knows notes.
+  void SendNote(raft::Header header, std::string text);
 
   // To be called when a mailbox was full and has been emptied.
   void ResumeReading();

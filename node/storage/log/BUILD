@@ -25,6 +25,7 @@ bundled_library(
     ],
     deps = [
         "//common/base",
+        "//common/process:names",
         "//node/raft:types",
         "//node/storage/files",
         "//third_party:absl",

@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/process/names.h"
 #include "node/raft/types.h"
 
 namespace tidemark::storage {
@@ -34,13 +35,13 @@ inline constexpr std::string_view kUpgradedSuffix = ".format2";
 
 // FailedPrecondition for a file of format `version`. The message does not name the file.
 inline absl::Status OtherFormat(uint32_t version) {
-  return absl::FailedPreconditionError(
-      Concat("it has format ", version, ", and this program reads formats ", kOldestFormat, " to ",
-             kFormatVersion, ". ",
-             version == kUpgradableFormat
-                 ? "Stop all nodes of its cluster, and convert their directories with `node "
-                   "upgrade DIR`, where DIR is the value of --data-dir"
-                 : "Start the program that wrote it"));
+  return absl::FailedPreconditionError(Concat(
+      "it has format ", version, ", and this program reads formats ", kOldestFormat, " to ",
+      kFormatVersion, ". ",
+      version == kUpgradableFormat
+          ? Concat("Stop all nodes of its cluster, and convert their directories with `",
+                   NameOf(Program::kNode), " upgrade DIR`, where DIR is the value of --data-dir")
+          : "Start the program that wrote it"));
 }
 
 // FailedPrecondition if this program does not know the level of the cluster that `configuration` is

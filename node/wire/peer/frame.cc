@@ -22,6 +22,7 @@ namespace {
 constexpr size_t kLengthBytes = 4;
 constexpr size_t kChecksumAt = kLengthBytes + 2;  // after the kind and the version
 constexpr size_t kBodyAt = kChecksumAt + 8;
+constexpr uint8_t kKindOfNotes = 255;
 
 bool IsSpoken(uint8_t version) {
   return version >= kOldestPeerVersion && version <= kNewestPeerVersion;
@@ -50,6 +51,17 @@ uint64_t ChecksumOf(std::string_view frame) {
   TM_ASSERT(frame.size() >= kBodyAt);
   return XXH3_64bits_withSeed(frame.data() + kBodyAt, frame.size() - kBodyAt,
                               Little(frame.substr(0, kChecksumAt)));
+}
+
+// Fills in the head of the frame that is at the end of `out`.
+void Seal(size_t begin, uint8_t kind, uint8_t version, std::string* out) {
+  const size_t length = out->size() - begin;
+  TM_ASSERT(length <= std::numeric_limits<uint32_t>::max());
+  char* frame = out->data() + begin;
+  SetLittle(length, frame, kLengthBytes);
+  frame[kLengthBytes] = static_cast<char>(kind);
+  frame[kLengthBytes + 1] = static_cast<char>(version);
+  SetLittle(ChecksumOf({frame, length}), frame + kChecksumAt, kBodyAt - kChecksumAt);
 }
 
 absl::Status Wrong(std::string_view field, std::string_view expected, uint64_t got) {
@@ -86,13 +98,21 @@ void AppendFrame(const server::PeerMessage& message, uint8_t version, std::strin
   MessageByteWriter<std::string> fields(&body, version);
   Describe(fields, message.header);
   DescribeBody(fields, message.body);
-  const size_t length = out->size() - begin;
-  TM_ASSERT(length <= std::numeric_limits<uint32_t>::max());
-  char* frame = out->data() + begin;
-  SetLittle(length, frame, kLengthBytes);
-  frame[kLengthBytes] = static_cast<char>(WordOfBody(message.body).number);
-  frame[kLengthBytes + 1] = static_cast<char>(version);
-  SetLittle(ChecksumOf({frame, length}), frame + kChecksumAt, kBodyAt - kChecksumAt);
+  Seal(begin, WordOfBody(message.body).number, version, out);
+}
+
+void AppendNote(std::string_view text, uint8_t version, std::string* out) {
+  const size_t begin = out->size();
+  out->append(kBodyAt, '\0').append(text);
+  Seal(begin, kKindOfNotes, version, out);
+}
+
+std::optional<std::string_view> NoteIn(std::string_view frame) {
+  const bool is_note =
+      frame.size() >= kBodyAt && static_cast<uint8_t>(frame[kLengthBytes]) == kKindOfNotes &&
+      static_cast<uint8_t>(frame[kLengthBytes + 1]) >= kFirstVersionWithNotes &&
+      Little(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) == ChecksumOf(frame);
+  return is_note ? std::optional(frame.substr(kBodyAt)) : std::nullopt;
 }
 
 absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes) {

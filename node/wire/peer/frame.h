@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -43,6 +44,13 @@ absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes);
 // invalid, or if its kind or version is unknown. Errors name the field, what is expected and what
 // is there.
 absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame);
+
+// A note is a frame from one front end to another, which the cores do not see (node/watch). Its
+// kind is 255, and its body is any text.
+inline constexpr uint8_t kFirstVersionWithNotes = 3;
+void AppendNote(std::string_view text, uint8_t version, std::string* out);
+// Returns nullopt unless `frame` is an intact note. DecodeFrame refuses all notes.
+std::optional<std::string_view> NoteIn(std::string_view frame);
 
 }  // namespace tidemark::wire
 
