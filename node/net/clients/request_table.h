@@ -22,6 +22,7 @@ class RequestTable {
     int64_t msg_id = 0;
     size_t bytes = 0;  // of the line
     bool bare = false;
+    bool waits = false;  // for a change, which may take a minute
     RequestType type = RequestType::kEcho;
   };
 
@@ -29,6 +30,7 @@ class RequestTable {
   size_t Add(Request request) {
     bytes_ += request.bytes;
     ++count_;
+    waiting_ += request.waits ? 1 : 0;
     if (free_numbers_.empty()) {
       requests_.push_back(std::move(request));
       return requests_.size() - 1;
@@ -45,12 +47,14 @@ class RequestTable {
     Request request = std::move(requests_[number]);
     bytes_ -= request.bytes;
     --count_;
+    waiting_ -= request.waits ? 1 : 0;
     free_numbers_.push_back(number);
     if (count_ == 0) FreeMemory();
     return request;
   }
 
   size_t count() const { return count_; }
+  size_t waiting() const { return waiting_; }
   size_t bytes() const { return bytes_; }  // of all lines
 
  private:
@@ -63,6 +67,7 @@ class RequestTable {
   std::vector<Request> requests_;  // by number
   std::vector<size_t> free_numbers_;
   size_t count_ = 0;
+  size_t waiting_ = 0;
   size_t bytes_ = 0;
 };
 
