@@ -20,6 +20,7 @@ filegroup(
         "*.png",
     ]),
     visibility = [
+        "//bench/cluster:__pkg__",
         "//node/watch:__pkg__",
         "//packaging:__pkg__",
     ],

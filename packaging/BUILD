@@ -21,3 +21,10 @@ sh_test(
     srcs = ["package_test.py"],
     data = FILES,
 )
+
+sh_test(
+    name = "manual_test",
+    size = "medium",
+    srcs = ["manual_test.py"],
+    data = FILES + ["//node/watch:testing"],
+)

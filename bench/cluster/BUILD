@@ -54,6 +54,17 @@ sh_binary(
 )
 
 sh_binary(
+    name = "watching",
+    srcs = ["watching.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//docs:manual",
+        "//node/watch:testing",
+    ],
+)
+
+sh_binary(
     name = "typical_work",
     srcs = ["typical_work.py"],
     data = [

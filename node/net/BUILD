@@ -176,6 +176,7 @@ bundled_library(
         "//node/server",
         "//node/server:interface",
         "//node/storage/files",
+        "//node/watch",
         "//node/wire/peer:frame",
         "//protocol",
         "//third_party:absl",

@@ -15,6 +15,7 @@
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"
 #include "node/storage/files/file_system.h"
+#include "node/watch/service_manager.h"
 #include "node/wire/peer/frame.h"
 
 namespace tidemark::net {
@@ -27,6 +28,8 @@ constexpr Duration kGiveUpTimeout = Duration::Millis(500);
 constexpr std::chrono::seconds kExitTimeout(5);
 constexpr int kShutdownPollMs = 10;
 constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
+constexpr char kBootstrapAdvice[] =
+    "If this is to be a new cluster, start each of its nodes once with --bootstrap";
 
 std::vector<raft::NodeId> NamesIn(const std::map<raft::NodeId, Address>& nodes) {
   std::vector<raft::NodeId> names;
@@ -48,7 +51,8 @@ LinkOptions LinkOptionsOf(const NetworkOptions& options) {
 // Says for whom a node without data waits, and why.
 std::string AwaitedLeader(const NetworkOptions& options) {
   if (!options.start.join) {
-    return "does not bootstrap a cluster: it waits for the leader of an existing one";
+    return Concat("does not bootstrap a cluster: it waits for the leader of an existing one. ",
+                  kBootstrapAdvice);
   }
   std::string cluster;
   AppendHex(options.start.join->value(), 8, &cluster);
@@ -75,6 +79,8 @@ NetworkDriver::~NetworkDriver() {
 
 host::ExitStatus NetworkDriver::Run() {
   absl::Status status = Start();
+  // Not later: a cluster's first node would wait for the others, which are started after it.
+  if (status.ok() && phase_ == Phase::kRunning) NotifySystemd("READY=1");
   while (status.ok() && phase_ != Phase::kStopped) {
     Wait();
     HandleSignals();
@@ -114,8 +120,9 @@ absl::Status NetworkDriver::Start() {
   log_->set_node(options_.id);
   Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
   const bool is_empty = storage->recovered.log.empty() && !storage->recovered.snapshot;
-  const bool bootstraps = options_.server.raft.may_bootstrap && !start->had_data();
-  if (is_empty && !bootstraps) {
+  const bool had_data = start->had_data();
+  bootstraps_ = options_.server.raft.may_bootstrap && !had_data;
+  if (is_empty && !bootstraps_) {
     Log(log::Level::kInfo, Concat(options_.id, " has no data and ", AwaitedLeader(options_)));
   }
   const disk::Runs runs =
@@ -124,7 +131,8 @@ absl::Status NetworkDriver::Start() {
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end);
   started_at_ = Now();
-  if (is_empty && bootstraps) missing_report_at_ = started_at_ + kMissingReportInterval;
+  if (is_empty && !options_.start.join && !had_data)
+    missing_report_at_ = started_at_ + kMissingReportInterval;
   Serve(*ports);
   node_->Begin(Now());
   if (node_->status().ok()) UpdateLinks();
@@ -142,6 +150,9 @@ void NetworkDriver::Serve(const Ports& ports) {
   context.limits = &limits_;
   context.core = &mailbox_;
   context.urgent = &urgent_mailbox_;
+  context.on_note = [this](const raft::NodeId& from, const std::string& text) {
+    watch_->HandleNote(from, text);
+  };
   security_->Configure(&context);
   peers_ = std::make_unique<PeerPort>(PeerThreads{threads, threads_.back().get()}, peers.fd,
                                       std::move(context), LinkOptionsOf(options_));
@@ -149,6 +160,10 @@ void NetworkDriver::Serve(const Ports& ports) {
   security_->Configure(&clients_options);
   clients_ = std::make_unique<ClientPort>(threads, clients.fd, clients_options, &limits_,
                                           security_->client_transport(), &client_mailbox_);
+  const std::string& directory = options_.start.directory;
+  watch_ = std::make_unique<watch::Watch>(
+      watch::Parts{node_.get(), &observer_, clients_.get(), peers_.get(), security_.get(),
+                   &mailbox_, directory.empty() ? "" : Concat(directory, "/", options_.id)});
   threads_[0]->RunEverySecond([this] { ReloadSecurity(/*always=*/false); });
   const auto add_others = [this](const std::vector<ListeningSocket>& all, auto& port, auto whom) {
     for (size_t i = 1; i < all.size(); ++i) {
@@ -167,6 +182,7 @@ void NetworkDriver::Serve(const Ports& ports) {
 
 void NetworkDriver::ServeHttp(const std::vector<ListeningSocket>& sockets) {
   site_ = options_.http;
+  watch_->AddRoutes(&site_.routes);
   needs_https_ = http::LastResponse(
       http::Unsupported(400, Concat(options_.id, " accepts connections with TLS only: use https")));
   for (const ListeningSocket& socket : sockets) {
@@ -206,6 +222,7 @@ void NetworkDriver::HandleSignals() {
     }
     if (phase_ != Phase::kRunning) continue;
     Log(log::Level::kInfo, Concat(options_.id, " is told to stop"));
+    NotifySystemd("STOPPING=1");
     // A disk that hangs could keep a thread for longer.
     Signals::ExitAfter(kExitTimeout);
     clients_->StopListening();
@@ -262,6 +279,7 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
   Flush();
   const Duration step = Now() - begun_at;
   step_times_.Add(step);
+  observer_.Stepped(node_->server().raft(), begun_at, begun_at + step);
   requests_.StepTook(step);
   if (step * 10 > options_.server.raft.election_timeout_min) {
     log_->Tell(Now(),
@@ -282,10 +300,17 @@ void NetworkDriver::SendReply(server::Reply&& reply) {
   if (auto* status = std::get_if<server::StatusOk>(&reply.body)) {
     status->rejected_messages += clients_->counts().refused_lines;
   }
+  // Only this front end has the flag.
+  auto* const error = std::get_if<server::Error>(&reply.body);
+  if (error != nullptr && error->code == server::ErrorCode::kUnavailable &&
+      node_->server().raft().unbootstrapped() && !options_.start.join && !node_->had_data()) {
+    ConcatTo(&error->text, ". ", kBootstrapAdvice);
+  }
   clients_->Send(std::move(reply));
 }
 
 void NetworkDriver::Tell(const server::Event& event) {
+  observer_.Tell(event);
   log_->Tell(Now(), events::WordsFor(options_.id, event), events::KindOf(event));
 }
 
@@ -324,6 +349,13 @@ void NetworkDriver::ReportMissingPeers(Time now) {
     missing_report_at_ = Time::Never();
     return;
   }
+  if (!bootstraps_) {
+    missing_report_at_ = Time::Never();
+    if (node_->server().raft().cluster()) return;
+    return Log(log::Level::kWarning,
+               Concat(options_.id, " has no data, and no leader has called it. ", kBootstrapAdvice,
+                      "; otherwise add it to the members"));
+  }
   missing_report_at_ = now + kMissingReportInterval;
   const std::string missing = peers_->links().DescribeMissing(now);
   if (missing.empty()) return;
@@ -331,6 +363,11 @@ void NetworkDriver::ReportMissingPeers(Time now) {
       Concat(options_.id, " has waited for ", (now - started_at_).ToMillis() / 1'000,
              " s to bootstrap the cluster, and lacks ", missing,
              ": start all nodes in --cluster with --bootstrap, and check their addresses"));
+}
+
+void NetworkDriver::NotifySystemd(std::string_view state) {
+  const absl::Status status = watch::NotifyServiceManager(state);
+  if (!status.ok()) Log(log::Level::kWarning, std::string(status.message()));
 }
 
 void NetworkDriver::Enter(Phase phase, Duration timeout) {

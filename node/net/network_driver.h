@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -35,6 +36,8 @@
 #include "node/net/step_times.h"
 #include "node/server/events.h"
 #include "node/server/options.h"
+#include "node/watch/observer.h"
+#include "node/watch/watch.h"
 
 namespace tidemark::net {
 
@@ -97,6 +100,7 @@ class NetworkDriver final : private host::FrontEnd {
   void DeliverLastAnswers();
   // Tells the operator which nodes a bootstrap still lacks.
   void ReportMissingPeers(Time now);
+  void NotifySystemd(std::string_view state);
   // Runs in the first I/O thread, because it reads files.
   void ReloadSecurity(bool always);
 
@@ -123,9 +127,12 @@ class NetworkDriver final : private host::FrontEnd {
   std::unique_ptr<PeerPort> peers_;
   std::unique_ptr<host::LocalNode> node_;
   StepTimes step_times_;
+  watch::Observer observer_;
+  std::unique_ptr<watch::Watch> watch_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
   Time started_at_;
   Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
+  bool bootstraps_ = false;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();
 };

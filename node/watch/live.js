@@ -1,0 +1,283 @@
+// Shows the metrics of all members, which the node that serves this page collects (watch.h).
+// Text from a node only ever becomes textContent.
+
+/** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */
+/** @typedef {{node: string, silent_ms: number, metrics: string}} Member */
+
+const POLL_MS = 1000;
+const SILENT_MS = 2500; // a round trip may take a second
+const WINDOW_S = 5;
+const POINTS = 61;
+
+const READS = { type: "read|ryw_read|scan", outcome: "ok|key_missing" };
+const WRITES = { type: "write|cas|delete|txn", outcome: "ok" };
+const ERRORS = { type: "(?!probe).*", outcome: "unavailable|indefinite" };
+const SERVED = {
+  at_once: "itself, at once",
+  proved: "itself, proved by the session token",
+  waited: "itself, after waiting",
+  as_leader: "itself, as the leader",
+  redirected: "the leader",
+};
+
+/** The samples of one node at one time. Those that are zero are missing. */
+class Metrics {
+  /** @param {string} text in Prometheus' format */
+  constructor(text) {
+    /** @type {Sample[]} */
+    this.samples = [...text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(([, name, labels = "", value]) => ({
+      name,
+      labels: Object.fromEntries(
+        [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, label, escaped]) => [label, escaped.replace(/\\(.)/g, "$1")]),
+      ),
+      value: Number(value),
+    }));
+    this.time = this.sum("uptime_seconds");
+  }
+
+  /** @param {string} name */
+  all(name) {
+    return this.samples.filter((sample) => sample.name === `tidemark_${name}`);
+  }
+
+  /**
+   * @param {string} name
+   * @param {Record<string, string>} patterns that the labels must match
+   */
+  sum(name, patterns = {}) {
+    const wanted = Object.entries(patterns);
+    const fits = (/** @type {Sample} */ { labels }) => wanted.every(([label, one]) => RegExp(`^(?:${one})$`).test(labels[label]));
+    return total(this.all(name).filter(fits).map(({ value }) => value));
+  }
+
+  get role() {
+    return this.all("role")[0]?.labels.role ?? "";
+  }
+}
+
+/** The latest metrics of one node. Rates go by its own clock, so late answers do not distort them. */
+class Recent {
+  /** @type {Metrics[]} */
+  seen = [];
+
+  /** @param {Metrics} metrics */
+  add(metrics) {
+    if (metrics.time < (this.seen[0]?.time ?? 0)) this.seen = []; // it was restarted
+    if (metrics.time > (this.last?.time ?? 0)) this.seen.push(metrics);
+    while (this.seen.length > 2 && metrics.time - this.seen[1].time >= WINDOW_S) this.seen.shift();
+  }
+
+  get last() {
+    return this.seen.at(-1);
+  }
+
+  /** @param {(metrics: Metrics) => number} counter */
+  rise(counter) {
+    return this.last ? Math.max(0, counter(this.last) - counter(this.seen[0])) : 0;
+  }
+
+  /** @param {Record<string, string>} patterns of requests */
+  rate(patterns) {
+    const seconds = this.rise((metrics) => metrics.time);
+    return seconds > 0 ? this.rise((metrics) => metrics.sum("requests_total", patterns)) / seconds : 0;
+  }
+
+  /** @param {number} share of the session reads */
+  wait(share) {
+    const buckets = "session_read_wait_seconds_bucket";
+    const within = (/** @type {string} */ le) => this.rise((one) => one.all(buckets).find(({ labels }) => labels.le === le)?.value ?? 0);
+    const bounds = this.last?.all(buckets).map(({ labels }) => labels.le) ?? [];
+    const bound = bounds.find((le) => within(le) >= share * within("+Inf"));
+    if (bound === "+Inf") return "over 1 s";
+    return Number(bound) === 0 ? "none" : `≤ ${number(Number(bound) * 1000)} ms`;
+  }
+}
+
+/** @param {number[]} values */
+const total = (values) => values.reduce((sum, value) => sum + value, 0);
+/** @param {number} value */
+const number = (value) => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
+
+/** @param {number} bytes */
+function size(bytes) {
+  const power = Math.min(3, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
+  return `${number(bytes / 1024 ** power)} ${["bytes", "KiB", "MiB", "GiB"][power]}`;
+}
+
+/**
+ * @param {string} selector
+ * @param {ParentNode} within
+ */
+const find = (selector, within = document) => /** @type {HTMLElement} */ (within.querySelector(selector));
+
+/**
+ * Leaves an unchanged text alone, so that it can be selected.
+ * @param {string} selector
+ * @param {string} text
+ * @param {ParentNode} within
+ */
+function say(selector, text, within = document) {
+  const element = find(selector, within);
+  if (element.textContent !== text) element.textContent = text;
+  element.hidden = text === "";
+}
+
+/** @type {Map<string, {recent: Recent, card: HTMLElement}>} */
+let nodes = new Map();
+/** @type {{reads: number, writes: number}[]} */
+const rates = [];
+let token = "";
+
+/**
+ * @param {Member} member
+ * @param {Metrics | undefined} metrics
+ */
+function troubleOf(member, metrics) {
+  if (member.silent_ms >= SILENT_MS) return `No answer for ${Math.round(member.silent_ms / 1000)} s`;
+  if (!metrics) return "";
+  if (metrics.sum("removed")) return "It was removed from the cluster";
+  if (metrics.sum("diverged")) return "Its state may differ, so it serves nothing";
+  if (metrics.sum("disk_full")) return "Its disk is full";
+  if (!metrics.all("info")[0]?.labels.cluster_id) return "It has no cluster yet. A new one needs --bootstrap at all nodes";
+  return metrics.sum("has_leader") ? "" : "It knows no leader";
+}
+
+/**
+ * @param {HTMLElement} card
+ * @param {Recent} recent
+ */
+function drawShares(card, recent) {
+  const shares = Object.entries(SERVED).map(([served, text]) => ({
+    served,
+    text,
+    count: recent.rise((metrics) => metrics.sum("session_reads_total", { served })),
+  }));
+  const inSession = total(shares.map(({ count }) => count));
+  const linearizable = recent.rise((metrics) => metrics.sum("requests_total", { ...READS, type: "read" }));
+  shares.push({ served: "linearizable", text: "itself, confirmed by a majority", count: linearizable });
+  find(".bar", card).replaceChildren();
+  find(".shares", card).replaceChildren();
+  for (const { served, text, count } of shares.filter((share) => share.count > 0)) {
+    const part = find(".bar", card).appendChild(document.createElement("span"));
+    const line = find(".shares", card).appendChild(document.createElement("li"));
+    const percent = (100 * count) / (inSession + linearizable);
+    part.style.flexGrow = String(count);
+    line.textContent = `${percent < 1 ? "< 1" : Math.round(percent)} % ${text}`;
+    for (const element of [part, line]) element.style.setProperty("--share", `var(--${served})`);
+  }
+  const idle = linearizable > 0 ? "" : "No reads";
+  say(".wait", inSession > 0 ? `Wait: median ${recent.wait(0.5)}, 99 % ${recent.wait(0.99)}` : idle, card);
+}
+
+/**
+ * @param {Member} member
+ * @param {{recent: Recent, card: HTMLElement}} node
+ * @param {Metrics | undefined} leader
+ */
+function drawNode(member, { recent, card }, leader) {
+  const metrics = recent.last;
+  const ofPeer = (/** @type {string} */ name) => leader?.all(name).find(({ labels }) => labels.peer === member.node);
+  const isKnown = leader && (leader === metrics || ofPeer("peer_silence_seconds") || ofPeer("peer_match_index"));
+  say(".name", member.node, card);
+  say(".role", metrics?.role ?? "unknown", card);
+  find(".role", card).dataset.role = metrics?.role;
+  say(".trouble", troubleOf(member, metrics), card);
+  say(".term", metrics ? number(metrics.sum("term")) : "–", card);
+  say(".applied", metrics ? number(metrics.sum("applied_index")) : "–", card);
+  say(".lag", isKnown ? number(ofPeer("peer_lag_entries")?.value ?? 0) : "–", card);
+  for (const [field, requests] of Object.entries({ reads: READS, writes: WRITES, errors: ERRORS })) {
+    say(`.${field}`, recent.seen.length > 1 ? number(recent.rate(requests)) : "–", card);
+  }
+  drawShares(card, recent);
+  if (!metrics) say(".wait", "", card);
+}
+
+/** @param {Recent[]} all that answer */
+function drawTotals(all) {
+  rates.push({ reads: total(all.map((one) => one.rate(READS))), writes: total(all.map((one) => one.rate(WRITES))) });
+  if (rates.length > POINTS) rates.shift();
+  for (const kind of /** @type {const} */ (["reads", "writes"])) {
+    const values = rates.map((rate) => rate[kind]);
+    const top = Math.max(1, ...values);
+    say(`#${kind}`, number(values[values.length - 1]));
+    const points = values.map((value, i) => `${POINTS - values.length + i},${20 - (20 * value) / top}`);
+    find(`#${kind}-line`).setAttribute("points", points.join(" "));
+  }
+  say("#prevented", number(total(all.map((one) => one.last?.sum("stale_reads_prevented_total") ?? 0))));
+}
+
+/** @param {{node: string, members: Member[]}} cluster */
+function draw({ node: self, members }) {
+  const before = nodes;
+  nodes = new Map();
+  const shown = members.map((member) => {
+    const template = /** @type {HTMLTemplateElement} */ (find("#node"));
+    const node = before.get(member.node) ?? { recent: new Recent(), card: find("article", document.importNode(template.content, true)) };
+    if (member.silent_ms >= SILENT_MS) node.recent = new Recent();
+    else if (member.metrics) node.recent.add(new Metrics(member.metrics));
+    nodes.set(member.node, node);
+    return { member, node };
+  });
+  const latest = shown.flatMap(({ node }) => node.recent.last ?? []);
+  // One that is cut off may not know yet that it was replaced.
+  const [leader] = latest.filter(({ role }) => role === "leader").sort((a, b) => b.sum("term") - a.sum("term"));
+  for (const { member, node } of shown) drawNode(member, node, leader);
+  if (JSON.stringify([...before.keys()]) !== JSON.stringify([...nodes.keys()])) {
+    find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
+  }
+  drawTotals(shown.map(({ node }) => node.recent));
+  const own = nodes.get(self)?.recent.last;
+  const { cluster_id: cluster = "", version = "" } = own?.all("info")[0]?.labels ?? {};
+  say("#about", `${cluster ? `cluster ${cluster}` : "no cluster"}, seen from ${self}, release ${version}`);
+  say("#keys", number((leader ?? own)?.sum("keys") ?? 0));
+  say("#bytes", size((leader ?? own)?.sum("state_bytes") ?? 0));
+}
+
+/** Resolves when the user has entered an access token. */
+async function askForToken() {
+  const input = /** @type {HTMLInputElement} */ (find("#token"));
+  find("main").hidden = true;
+  find("#login").hidden = false;
+  input.focus();
+  await new Promise((resolve) => find("#login").addEventListener("submit", resolve, { once: true }));
+  // Nothing else can be in a header.
+  token = input.value.trim().replace(/[^!-~]/g, "?");
+  input.value = "";
+  find("#login").hidden = true;
+}
+
+/** Returns how many milliseconds to wait before the next call. */
+async function refresh() {
+  const response = await fetch("live.json", {
+    headers: token ? { Authorization: `Bearer ${token}` } : {},
+    signal: AbortSignal.timeout(5 * POLL_MS),
+  });
+  if (response.status === 401 || response.status === 403) {
+    say("#problem", token ? "The node does not accept this access token." : "");
+    await askForToken();
+    return 0;
+  }
+  if (!response.ok) throw Error(`status ${response.status}`);
+  draw(await response.json());
+  say("#problem", "");
+  find("main").hidden = false;
+  find("main").classList.remove("old");
+  // The first answer only makes the node ask the others.
+  return rates.length === 1 ? POLL_MS / 3 : POLL_MS;
+}
+
+async function run() {
+  find("#login").addEventListener("submit", (event) => event.preventDefault());
+  for (;;) {
+    let pause = POLL_MS;
+    try {
+      if (!document.hidden) pause = await refresh();
+    } catch (error) {
+      say("#problem", `This node does not answer (${error instanceof Error ? error.message : error}). The page keeps trying.`);
+      find("main").classList.add("old");
+    }
+    await new Promise((resolve) => setTimeout(resolve, pause));
+  }
+}
+
+run();

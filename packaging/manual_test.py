@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""Runs the blocks of docs/install.md and docs/monitor.md, with three folders and loopback addresses for the machines.
+
+The package, its unit's command and the programs are real. sudo, apt and systemctl have stand-ins, and tools/package
+is given the programs that Bazel has built.
+"""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, "node/watch/testing")
+from watched import PATIENCE, ask, own_address, wait_for
+
+TOP = pathlib.Path.cwd()
+PATH = "/usr/sbin:/usr/bin:/bin"
+STAND_INS = r"""
+set -euo pipefail
+sudo() { "$@"; }
+apt() { [ "$1" = install ] && dpkg-deb --extract "$2" "$ROOT" && mkdir "$ROOT/run"; }
+install() { command install "${@/#tidemark/$(id -g)}"; }
+systemctl() { [ "$*" = 'enable --now tidemark' ] && echo '<start>' && read -r; }
+tools/package() { "$TOP/tools/package" --programs "$TOP" "$@"; }
+"""
+
+
+def blocks(page):
+    """Returns the language and the text of each block."""
+    return re.findall(r"^```(\w+)\n(.*?)^```", (TOP / "docs" / page).read_text(), re.MULTILINE | re.DOTALL)
+
+
+class Manual(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
+        self.network = own_address().rpartition(".")[0]
+        self.exports = ""
+
+    def at(self, machine, text):
+        """Returns the text with the addresses of this test, and the paths of the machine."""
+        text = re.sub(r"(?<![\w.])/(etc|usr|run|var)/", lambda found: f"{self.dir}/{machine}{found[0]}", text)
+        return text.replace("10.0.0.", self.network + ".")
+
+    def start(self, *command, **variables):
+        process = subprocess.Popen(command, cwd=self.dir, env={"PATH": PATH, **variables})
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+
+    def start_service(self, machine):
+        root = self.dir / machine
+        unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / "usr/lib/systemd/system/tidemark.service").read_text()), re.MULTILINE))
+        variables = dict(line.split("=") for line in pathlib.Path(unit["EnvironmentFile"].lstrip("-")).read_text().split())
+        (root / "var/lib" / unit["StateDirectory"]).mkdir(parents=True)
+        self.assertEqual(unit["Type"], "notify")
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.bind("")
+            systemd.settimeout(PATIENCE)
+            self.start(*shlex.split(unit["ExecStart"]), **variables, NOTIFY_SOCKET="@" + systemd.getsockname()[1:].decode())
+            self.assertEqual(systemd.recv(100), b"READY=1")
+
+    def type(self, machine, block):
+        root = self.dir / machine
+        environment = {"PATH": f"{root}/usr/bin:{PATH}", "ROOT": root, "TOP": TOP, "TMPDIR": self.dir, "LANG": "C.UTF-8"}
+        script = STAND_INS + self.at(machine, self.exports + block)
+        self.exports += "".join(re.findall(r"^export .*\n", block, re.MULTILINE))
+        said = ""
+        with subprocess.Popen(["bash", "-c", script], cwd=self.dir, env=environment, text=True, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE) as shell:
+            for line in shell.stdout:
+                said += line
+                if line == "<start>\n":
+                    self.start_service(machine)
+                    print(file=shell.stdin, flush=True)
+        self.assertEqual(shell.returncode, 0, block + said)
+        return said
+
+    def test_install_and_monitor(self):
+        build, install, credentials, configure, use = (text for _, text in blocks("install.md"))
+        self.type("own", build)
+        for machine in "own", "n1", "n2", "n3":
+            self.assertIn("ok at index", self.type(machine, install))
+        self.type("own", credentials)
+        for number in "123":
+            example = self.dir / f"n{number}/usr/share/tidemark/tidemark.toml"
+            example.write_text(self.at(f"n{number}", example.read_text()))
+            self.type(f"n{number}", configure.replace("id=n1 address=10.0.0.1", f"id=n{number} address=10.0.0.{number}"))
+        self.assertIn("new", self.type("own", use))
+
+        def succeeds(command):
+            with contextlib.suppress(AssertionError):
+                return self.type("own", command)
+
+        health, haproxy, prometheus, metrics = (text for _, text in blocks("monitor.md"))
+        wait_for(lambda: succeeds(health))  # a node may be late on a busy machine
+        (self.dir / "haproxy.cfg").write_text(self.at("own", haproxy))
+        (self.dir / "prometheus.yml").write_text(self.at("own", prometheus))
+        self.type("own", metrics)
+        self.start("prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=warn",
+                   f"--web.listen-address={self.network}.9:9090")
+        self.start("haproxy", "-db", "-f", "haproxy.cfg")
+        through_haproxy = "curl -fsS --cacert certs/client-ca.pem" + " -H Connection:close https://10.0.0.9:7410/readyz" * 3
+        wait_for(lambda: len(set((succeeds(through_haproxy) or "").splitlines())) == 3)
+
+        def keys():
+            status, body, _ = ask(f"http://{self.network}.9:9090/api/v1/query?query=tidemark_keys")
+            return [series["value"][1] for series in json.loads(body)["data"]["result"]] if status == 200 else []
+
+        wait_for(lambda: keys() == ["1", "1", "1"])
+
+
+if __name__ == "__main__":
+    if missing := [name for name in ("dpkg-deb", "curl", "haproxy", "prometheus") if not shutil.which(name, path=PATH)]:
+        print("SKIPPED: not installed:", *missing)
+    else:
+        unittest.main()
