@@ -89,7 +89,7 @@ class Recent {
     const bounds = this.last?.all(buckets).map(({ labels }) => labels.le) ?? [];
     const bound = bounds.find((le) => within(le) >= share * within("+Inf"));
     if (bound === "+Inf") return "over 1 s";
-    return Number(bound) === 0 ? "none" : `≤ ${number(Number(bound) * 1000)} ms`;
+    return Number(bound) === 0 ? "0 ms" : `≤ ${number(Number(bound) * 1000)} ms`;
   }
 }
 
@@ -200,7 +200,7 @@ function drawTotals(all) {
     const values = rates.map((rate) => rate[kind]);
     const top = Math.max(1, ...values);
     say(`#${kind}`, number(values[values.length - 1]));
-    const points = values.map((value, i) => `${POINTS - values.length + i},${20 - (20 * value) / top}`);
+    const points = values.map((value, i) => `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / top}`);
     find(`#${kind}-line`).setAttribute("points", points.join(" "));
   }
   say("#prevented", number(total(all.map((one) => one.last?.sum("stale_reads_prevented_total") ?? 0))));

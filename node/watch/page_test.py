@@ -64,10 +64,11 @@ class Page(unittest.TestCase):
         done = threading.Event()
 
         def work():
-            while not done.wait(0.02):
-                session = cluster.nodes[0].put(f"users/{os.urandom(1)[0]}", {"theme": "dark"})[2]["Tidemark-Session"]
-                for node in cluster.nodes:
-                    node.get("/v1/keys/users/1", Tidemark_Session=session)
+            while not done.is_set():
+                key = f"users/{os.urandom(1)[0]}"
+                session = cluster.nodes[0].put(key, os.urandom(8).hex())[2]["Tidemark-Session"]
+                for node in 2 * cluster.nodes[::-1]:
+                    node.get(f"/v1/keys/{key}", Tidemark_Session=session)
 
         thread = threading.Thread(target=work)
         thread.start()
@@ -75,10 +76,12 @@ class Page(unittest.TestCase):
         cluster.callback(done.set)
 
     def test_a_follower_shows_the_whole_cluster_legibly(self):
-        cluster = self.enterContext(Cluster(one_voter=True))
+        cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "60000", "90000"]))  # n1 stays the leader
+        cluster.nodes[2].relay.delay_s = 0.02
         self.keep_busy(cluster)
         self.open(cluster.nodes[1])
-        wait_for(lambda: self.texts(".role") == ["leader", "learner", "learner"] and all(reads > 0 for reads in self.numbers(".reads")))
+        wait_for(lambda: self.texts(".role") == ["leader", "follower", "follower"] and all(reads > 0 for reads in self.numbers(".reads")))
+        wait_for(lambda: self.numbers("#prevented")[0] > 30)
         self.assertEqual([writes > 0 for writes in self.numbers(".writes")], [True, False, False])
         self.assertEqual(self.numbers(".term"), [cluster.nodes[0].metrics()["term"]] * 3)
         self.assertEqual(self.texts(".shares")[0], "100 % itself, as the leader")
@@ -88,7 +91,7 @@ class Page(unittest.TestCase):
         for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
             self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
-                "width": width, "height": 500 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
+                "width": width, "height": 510 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
             self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
             for text, behind in self.browser.execute_script(COLOURS):
                 darker, lighter = sorted([luminance(text), luminance(behind)])

@@ -108,8 +108,10 @@ void Watch::ServeMetrics(http::Exchange* exchange) const {
 void Watch::ServeCluster(http::Exchange* exchange) {
   parts_.core->Put([this, resume = exchange->Suspend()] {
     const Time now = net::Now();
+    // Newer figures of its own would show a follower ahead of its leader.
+    const std::string own = now > asked_at_ + kLongestPause ? "" : own_;
     AskMembers(now);
-    resume([json = ClusterJson(now)](http::Exchange* resumed) {
+    resume([json = ClusterJson(now, own.empty() ? own_ : own)](http::Exchange* resumed) {
       resumed->Respond(200, http::kJson, json);
     });
   });
@@ -139,6 +141,7 @@ void Watch::AskMembers(Time now) {
     parts_.peers->SendNote(raft.HeaderFor(peer), "");
   }
   heard_ = std::move(members);
+  own_ = MetricsOfCore(Exposition::Form::kTerse);
 }
 
 void Watch::HandleNote(const raft::NodeId& peer, const std::string& note) {
@@ -150,10 +153,10 @@ void Watch::HandleNote(const raft::NodeId& peer, const std::string& note) {
   }
 }
 
-std::string Watch::ClusterJson(Time now) const {
+std::string Watch::ClusterJson(Time now, const std::string& own) const {
   const raft::NodeId& self = parts_.node->server().node_id();
   std::map<raft::NodeId, Heard> all = heard_;
-  all[self] = {.metrics = MetricsOfCore(Exposition::Form::kTerse)};
+  all[self] = {.metrics = own};
   std::string json = Concat(R"({"node": )", JsonString(self), R"(, "members": [)");
   std::string_view before;
   for (const auto& [node, heard] : all) {

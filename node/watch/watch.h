@@ -55,12 +55,13 @@ class Watch {
 
   std::string MetricsOfCore(Exposition::Form form) const;
   void AskMembers(Time now);
-  std::string ClusterJson(Time now) const;
+  std::string ClusterJson(Time now, const std::string& own) const;
 
   const Parts parts_;
   const Time started_at_;
   std::map<raft::NodeId, Heard> heard_;  // of the other members
   Time asked_at_;
+  std::string own_;  // this node's metrics at that time
 };
 
 }  // namespace tidemark::watch

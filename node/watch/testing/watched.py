@@ -55,6 +55,7 @@ class Relay:
 
     def __init__(self, address: str):
         self.address = address
+        self.delay_s = 0.0
         self.open = threading.Event()
         self.open.set()
         self.listening = socket.create_server((address, 7413))
@@ -72,6 +73,7 @@ class Relay:
             while True:
                 for source in select.select([near, far], [], [])[0]:
                     self.open.wait()
+                    time.sleep(self.delay_s)
                     if not (data := source.recv(1 << 16)):
                         return
                     (far if source is near else near).sendall(data)
