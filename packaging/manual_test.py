@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the blocks of docs/install.md and docs/monitor.md, with three folders and loopback addresses for the machines.
+"""Runs the blocks of docs/install.md and docs/monitor.md. Three folders and loopback addresses are the machines.
 
 The package, its unit's command and the programs are real. sudo, apt and systemctl have stand-ins, and tools/package
 is given the programs that Bazel has built.
