@@ -95,6 +95,7 @@ bundled_tests(
         ":messages",
         ":peer",
         "//common/base",
+        "//common/base:bytes",
         "//common/json",
         "//node/kv:command",
         "//node/kv:command_bytes",
