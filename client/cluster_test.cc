@@ -1,5 +1,6 @@
 // Tests the library with a cluster of real processes.
 #include <algorithm>
+#include <chrono>
 #include <future>
 #include <map>
 #include <memory>
@@ -78,6 +79,54 @@ TEST_F(ClusterTest, EachWriteTakesEffectOnceAlthoughTheLeaderIsKilled) {
   const std::map<int64_t, int> counts = CountsIn(&session, "list");
   EXPECT_EQ(counts.size(), kWrites + 1u);
   for (const auto& [number, count] : counts) EXPECT_EQ(count, 1) << number;
+}
+
+TEST_F(ClusterTest, AWriteNeedsTheVersionThatItNames) {
+  Client client({.endpoints = cluster_.EndpointsOf(kNodes)});
+  Session session = client.NewSession();
+  EXPECT_EQ(std::get<ReadOk>(session.Call(Read{"lock", true})).meta, Meta{});
+  const Write lock{"lock", "me", 0, std::chrono::hours(1)};
+  const uint64_t version = std::get<WriteOk>(session.Call(lock)).commit_index;
+  const auto refused = std::get<Failure>(session.Call(lock));
+  EXPECT_EQ(refused.kind, Failure::Kind::kConditionFailed);
+  EXPECT_EQ(refused.key, Json("lock"));
+  EXPECT_EQ(refused.mod_index, version);
+  const auto read = std::get<ReadOk>(session.Call(RywRead{.key = "lock", .meta = true}));
+  EXPECT_EQ(read.meta.value().mod_index, version);
+  EXPECT_GT(read.meta.value().ttl, std::chrono::minutes(50));
+  EXPECT_EQ(std::get<Failure>(session.Call(Delete{"lock", version + 1})).reason, "index_mismatch");
+  EXPECT_EQ(ErrorText(session.Call(Txn{{{"if_index", "lock", version}, {"w", "x", 1}}})), "");
+  EXPECT_EQ(ErrorText(session.Call(Delete{"lock", version})), "");
+}
+
+TEST_F(ClusterTest, PagesAndAWatcherGoOnWhenTheirNodeIsKilled) {
+  Client client({.endpoints = cluster_.EndpointsOf(kNodes)});
+  Session session = client.NewSession();
+  EXPECT_EQ(ErrorText(session.Call(Txn{{{"w", "a1", 1}, {"w", "a2", 2}, {"w", "b", 3}}})), "");
+  EXPECT_EQ(std::get<CountOk>(session.Count({.prefix = "a"})).count, 2u);
+  Watcher from_now = std::get<Watcher>(session.Watch({.key = "a1"}));
+  Scanner pages = session.Pages({.prefix = "a", .limit = 1});
+  const auto first = std::get<ScanOk>(pages.Next());
+  EXPECT_EQ(first.items, (std::vector<Item>{{"a1", 1}}));
+  EXPECT_EQ(ErrorText(session.Call(Delete{"a1"})), "");
+  cluster_.process(first.served_by).Kill();
+  EXPECT_EQ(std::get<ScanOk>(pages.Next()).items, (std::vector<Item>{{"a2", 2}}));
+  EXPECT_TRUE(pages.done());
+
+  EXPECT_EQ(ErrorText(session.Call(Write{"a3", 3, {}, std::chrono::milliseconds(1)})), "");
+  Watcher watcher =
+      std::get<Watcher>(session.Watch({.prefix = "a", .since = pages.since(), .limit = 1}));
+  for (const auto& [kind, key] : {std::pair(Change::Kind::kDelete, "a1"),
+                                  {Change::Kind::kWrite, "a3"},
+                                  {Change::Kind::kExpire, "a3"}}) {
+    const auto next = std::get<ChangesOk>(watcher.Next());
+    ASSERT_EQ(next.changes.size(), 1u);
+    EXPECT_EQ(next.changes[0].kind, kind);
+    EXPECT_EQ(next.changes[0].key, Json(key));
+  }
+  EXPECT_EQ(std::get<ChangesOk>(from_now.Next()).changes.at(0).kind, Change::Kind::kDelete);
+  const Changes quiet{.max_wait = std::chrono::milliseconds(1)};
+  EXPECT_TRUE(std::get<ChangesOk>(std::get<Watcher>(session.Watch(quiet)).Next()).changes.empty());
 }
 
 }  // namespace

@@ -286,6 +286,17 @@ sh_test(
     ],
 )
 
+sh_test(
+    name = "store_test",
+    size = "medium",
+    srcs = ["store_test.sh"],
+    data = [
+        "store_test.py",
+        "testing/patient_node.sh",
+        ":without_harness",
+    ],
+)
+
 cc_library(
     name = "played_caller",
     testonly = True,

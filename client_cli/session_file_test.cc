@@ -43,6 +43,12 @@ class Sharer {
     if (seen) session_.Unite(seen->tokens);
     session_.Observe(reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
   }
+  // Takes in a reply of a cluster that was restored from the session's.
+  void SeeRestored(uint64_t index) {
+    server::Reply reply = client::Typed(R"({"type": "read_ok", "value": 1})");
+    reply.session = client::Token{7, (uint64_t{1} << 32) + index, 1, 0x22222222};
+    session_.Observe(reply, session_.seen()->tokens.back(), /*accepts_restored=*/true);
+  }
   // Resets the session, and continues from another one if there is a `token`.
   void Begin(std::string_view token) {
     Load();
@@ -120,6 +126,16 @@ TEST_F(SessionFileTest, ATokenThatComesWhileOthersAreJudgedIsKept) {
   b_.Save();
   a_.Save();
   EXPECT_EQ(b_.Next(), "2+9f3a1c20:21:2:22222222+9f3a1c20:30:2:33333333");
+}
+
+// Otherwise `a` would think that `b` has begun anew, and would give up its own write.
+TEST_F(SessionFileTest, TheSessionGoesOnInARestoredCluster) {
+  a_.SeeRestored(22);
+  b_.SeeRestored(21);
+  b_.Save();
+  a_.Save();
+  EXPECT_EQ(a_.Next(), "00000007:4294967318:1:22222222");
+  EXPECT_EQ(b_.Next(), "00000007:4294967318:1:22222222");
 }
 
 TEST_F(SessionFileTest, AnIndexBeyondTheTokenIsKept) {

@@ -54,6 +54,19 @@ sh_binary(
 )
 
 sh_binary(
+    name = "promises",
+    srcs = ["promises.py"],
+    data = [
+        "beside_etcd.py",
+        "lines.py",
+        "nodes.py",
+        "scan_beside_etcd.py",
+        "slow_links.py",
+        "//node",
+    ],
+)
+
+sh_binary(
     name = "typical_work",
     srcs = ["typical_work.py"],
     data = [

@@ -31,7 +31,8 @@ using Reaction = std::variant<Replies, Disconnects, IsSilent>;
 // The endpoints are called n1, n2, …
 class PlayedEndpoints {
  public:
-  explicit PlayedEndpoints(size_t count) : core_(count), script_(count) {}
+  explicit PlayedEndpoints(size_t count, bool accepts_restored = false)
+      : core_(count, accepts_restored), script_(count) {}
 
   // Appends reactions to the requests that the endpoint `name` is going to get, in this order.
   void Play(const std::string& name, const std::vector<Reaction>& reactions);

@@ -1,0 +1,220 @@
+// Tests requests that earlier releases do not know, long polls, and restored clusters.
+#include <chrono>
+#include <string>
+#include <variant>
+
+#include "client/core.h"
+#include "client/request_text.h"
+#include "client/results.h"
+#include "client/testing/played_endpoints.h"
+#include "common/base/concat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "protocol/session_codec.h"
+
+namespace tidemark::client {
+namespace {
+
+using std::chrono::milliseconds;
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class StoreTest : public ::testing::Test {
+ protected:
+  static constexpr Token kParent{0x9f3a1c20, 12, 2, 0x5be1c09a};
+  static constexpr Token kRestored{0x00000007, (uint64_t{1} << 32) + 20, 1, 0x22222222};
+
+  static std::string Member(std::string_view name, const Token& token) {
+    std::string member = Concat("\"", name, "\": ");
+    wire::AppendSession(token, &member);
+    return member;
+  }
+  static Replies Knows(int level) {
+    return {1, Concat(R"({"type": "status_ok", "node_id": "n", "knows_level": )", level, "}")};
+  }
+  static Replies IsReleased() { return {1, R"({"type": "status_ok", "node_id": "n"})"}; }
+  static Replies Opens() {
+    return {1, R"({"type": "open_ok", "client": 37, "key": "00000000000000ab"})"};
+  }
+  static Replies Finds(const Token& token = kParent) {
+    return {1, Concat(R"({"type": "read_ok", "value": 1, )", Member("session", token), "}")};
+  }
+  static Replies HasNoChanges(int64_t after_ms) {
+    return {after_ms, Concat(R"({"type": "changes_ok", "changes": [], "complete": true, )",
+                             R"("served_by": "n", )", Member("since", kParent), "}")};
+  }
+  static Replies Refuses(int code, std::string_view reason) {
+    return {1, Concat(R"({"type": "error", "code": )", code, R"(, "reason": ")", reason, "\"}")};
+  }
+  static auto Status(std::string_view node) {
+    return HasSubstr(Concat(node, R"( <- {"type": "status"})"));
+  }
+
+  // Plans the call as the library does.
+  template <typename Request>
+  uint64_t Start(const Request& request) {
+    Call call = CallOf(request, &session_);
+    call.plan = {{0, 1}, played_.After(12'000), Duration::Millis(2'000), /*repeat=*/true};
+    return played_.Start(std::move(call));
+  }
+  template <typename Request>
+  CallResult Run(const Request& request) {
+    return played_.Await(Start(request));
+  }
+
+  const EndpointWords words_ = {{"n1", "n2"}};
+  PlayedEndpoints played_{2, /*accepts_restored=*/true};
+  SessionState session_;
+};
+
+// --- Nodes of earlier releases ---
+
+TEST_F(StoreTest, AConditionGoesOnlyToANodeThatKnowsIt) {
+  played_.Play("n1", {Opens(), IsReleased()});
+  played_.Play("n2", {Knows(2), Replies{1, R"({"type": "write_ok", "commit_index": 4})"}});
+  EXPECT_EQ(ErrorText(ToWriteResult(Run(Write{"x", 1, 0}), words_)), "");
+  EXPECT_THAT(played_.TakeSent(),
+              ElementsAre(HasSubstr("open"), Status("n1"), Status("n2"),
+                          AllOf(HasSubstr("n2 <- "), HasSubstr(R"("if_index": 0)"))));
+}
+
+TEST_F(StoreTest, WithOldNodesAloneEachNewRequestFailsAtOnce) {
+  played_.Play("n1", {Opens(), IsReleased()});
+  played_.Play("n2", {Knows(1)});
+  EXPECT_EQ(std::get<Failure>(ToWriteResult(Run(Write{"x", 1, 0}), words_)).text,
+            "n1 and n2 run a release that does not know this request, and must be upgraded; "
+            "nothing was written");
+  played_.TakeSent();
+  Run(Write{.key = "x", .value = 1, .ttl = milliseconds(5)});
+  Run(Delete{"x", 3});
+  Run(Txn{{{"if_index", "x", 3}}});
+  Run(Read{"x", true});
+  Run(RywRead{.key = "x", .meta = true});
+  Run(RywRead{.key = "x", .max_staleness = milliseconds(0)});
+  Run(RywRead{.key = "x", .if_behind = IfBehind::kWait});
+  Run(Scan{});
+  Run(Changes{});
+  EXPECT_THAT(played_.TakeSent(), ElementsAre());
+  EXPECT_EQ(played_.now_ms(), 3);
+}
+
+TEST_F(StoreTest, CallsShareOneQuestionAndOthersDoNotWaitForIt) {
+  played_.Play("n1", {Knows(2), Finds(), Finds(), Finds()});
+  Start(Read{"a", true});
+  Start(Read{"b", true});
+  Start(Read{"c"});
+  played_.Pass();
+  EXPECT_THAT(played_.TakeSent(),
+              ElementsAre(Status("n1"), HasSubstr(R"("key": "c")"), HasSubstr(R"("key": "a")"),
+                          HasSubstr(R"("key": "b")")));
+}
+
+// The node may have been rolled back to the release before.
+TEST_F(StoreTest, ANewConnectionIsAskedAgain) {
+  played_.Play("n1", {Knows(2), Finds(), IsReleased()});
+  played_.Play("n2", {Knows(2), Finds()});
+  Run(Read{"x", true});
+  played_.TakeSent();
+  played_.core().Handle(Disconnected{0, ""}, played_.Now());
+  Run(Read{"x", true});
+  EXPECT_THAT(played_.TakeSent(), ElementsAre(Status("n1"), Status("n2"), HasSubstr("n2 <- ")));
+}
+
+TEST_F(StoreTest, AWriteWhoseNodesNeverTellTheirLevelHadNoEffect) {
+  played_.Play("n1", {Opens()});
+  EXPECT_TRUE(std::holds_alternative<Failure>(ToWriteResult(Run(Write{"x", 1, 0}), words_)));
+  played_.TakeSent();
+  played_.Play("n1", {Knows(2), Finds()});
+  EXPECT_TRUE(Run(Read{"x", true}).attempts.decided) << "a lost question is asked again";
+}
+
+TEST_F(StoreTest, ARefusedQuestionIsTheCallsFailure) {
+  played_.Play("n1", {Refuses(10, "access_denied")});
+  EXPECT_EQ(std::get<Failure>(ToScanResult(Run(Scan{}), words_)).kind,
+            Failure::Kind::kAccessDenied);
+}
+
+// --- Waiting for changes ---
+
+TEST_F(StoreTest, ALongPollIsNoSilence) {
+  played_.Play("n1", {Knows(2), HasNoChanges(29'999)});
+  EXPECT_EQ(ErrorText(ToChangesResult(Run(Changes{.max_wait = milliseconds(30'000)}), words_)), "");
+  EXPECT_THAT(played_.TakeSent(), ElementsAre(Status("n1"), HasSubstr(R"("max_wait_ms": 29999)")));
+}
+
+TEST_F(StoreTest, TheNextNodeGetsTheRestOfTheWait) {
+  played_.Play("n1", {Knows(2), Disconnects{24'998}});
+  played_.Play("n2", {Knows(2), HasNoChanges(5'000)});
+  EXPECT_TRUE(Run(Changes{.max_wait = milliseconds(30'000)}).attempts.decided);
+  EXPECT_THAT(played_.TakeSent().back(), HasSubstr(R"(25000 n2 <- {"max_wait_ms": 5000, )"));
+}
+
+TEST_F(StoreTest, ANodeThatHangsIsLeftAfterTheWait) {
+  played_.Play("n1", {Knows(2), IsSilent{}});
+  played_.Play("n2", {Knows(2), HasNoChanges(1)});
+  EXPECT_TRUE(Run(Changes{.max_wait = kWatchPoll}).attempts.decided);
+  EXPECT_THAT(played_.TakeSent().back(), AllOf(HasSubstr("4001 n2"), Not(HasSubstr("max_wait"))));
+}
+
+// A node that has restarted remembers less than the others.
+TEST_F(StoreTest, WhatOneNodeHasCompactedAnotherMayKnow) {
+  played_.Play("n1", {Knows(2), Refuses(22, "compacted"), Refuses(22, "compacted")});
+  played_.Play("n2", {Knows(2), HasNoChanges(1), Refuses(11, "stale")});
+  const Changes request{.since = ToText(kParent)};
+  EXPECT_EQ(ErrorText(ToChangesResult(Run(request), words_)), "");
+  const auto failure = std::get<Failure>(ToChangesResult(Run(request), words_));
+  EXPECT_EQ(failure.reason, "compacted");
+  EXPECT_EQ(failure.kind, Failure::Kind::kConditionFailed);
+  EXPECT_EQ(played_.now_ms(), 6);
+}
+
+TEST_F(StoreTest, AReadThatIsToFailIfBehindIsNotRepeated) {
+  played_.Play("n1", {Knows(2), Refuses(11, "behind")});
+  played_.SetReachable("n2", false);
+  const ReadResult read =
+      ToReadResult(Run(RywRead{.key = "x", .if_behind = IfBehind::kFail}), words_);
+  EXPECT_EQ(std::get<Failure>(read).reason, "behind");
+  EXPECT_EQ(played_.now_ms(), 2);
+}
+
+TEST_F(StoreTest, AMalformedPositionIsNotTakenForNow) {
+  EXPECT_EQ(std::get<Failure>(ToChangesResult(Run(Changes{.since = "12"}), words_)).kind,
+            Failure::Kind::kInvalid);
+  EXPECT_THAT(played_.TakeSent(), ElementsAre());
+}
+
+// --- Restored clusters ---
+
+TEST_F(StoreTest, TheTokenOfARestoredClusterReplacesTheOneThatItHasHonoured) {
+  session_.TakeOver(kParent);
+  played_.Play("n1", {Finds(kRestored)});
+  Run(Read{"x"});
+  EXPECT_THAT(played_.TakeSent(), ElementsAre(HasSubstr(R"("accept_restored": true)")));
+  EXPECT_EQ(session_.seen(), Seen(kRestored));
+}
+
+// The backup may end between the two tokens of the parent.
+TEST_F(StoreTest, ATokenThatTheRestoredClusterHasNotSeenStays) {
+  constexpr Token kLater{kParent.cluster, 30, 2, kParent.stamp};
+  session_.TakeOver(kParent);
+  played_.Play("n1", {Finds(kRestored), Refuses(22, "token_lost_history")});
+  const uint64_t call = Start(Read{"x"});
+  session_.TakeOver(kLater);
+  played_.Await(call);
+  EXPECT_EQ(session_.seen(), Seen({kLater, kRestored}));
+  EXPECT_EQ(std::get<Failure>(ToReadResult(Run(Read{"x"}), words_)).kind,
+            Failure::Kind::kHistoryLost);
+}
+
+TEST_F(StoreTest, AParentsTokenIsJudgedWithoutTheIndexOfTheRestoredCluster) {
+  session_.TakeOver(Seen({kParent, kRestored}));
+  played_.Play("n1", {Finds(kRestored), Finds(kRestored)});
+  EXPECT_TRUE(Run(Read{"x"}).attempts.decided);
+  EXPECT_THAT(played_.TakeSent().front(), HasSubstr(R"("last_write_index": 12,)"));
+  EXPECT_EQ(session_.seen(), Seen(kRestored));
+}
+
+}  // namespace
+}  // namespace tidemark::client

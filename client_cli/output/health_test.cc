@@ -1,0 +1,75 @@
+#include "client_cli/output/health.h"
+
+#include <string>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::cli {
+namespace {
+
+// The answers of a healthy cluster, whose voters come first.
+std::vector<Probe> ProbesOf(int voters, int learners = 0) {
+  server::MembersOk members;
+  for (int i = 1; i <= voters + learners; ++i) {
+    const MemberRole role = i <= voters ? MemberRole::kVoter : MemberRole::kLearner;
+    members.members.push_back({Concat("n", i), role, role, "", Concat("db", i, ":7411")});
+  }
+  std::vector<Probe> probes;
+  for (const server::MemberState& member : members.members) {
+    server::StatusOk status;
+    status.cluster = raft::ClusterId(7);
+    status.commit_index = raft::Index(5);
+    status.leader = "n1";
+    probes.push_back({member.node, status, members});
+  }
+  return probes;
+}
+
+TEST(Health, ANodeMayStopIfAMajorityOfVotersIsLeft) {
+  for (const auto& [voters, down, may_stop] : {std::tuple(1, 0, false),
+                                               {2, 0, false},
+                                               {3, 0, true},
+                                               {3, 1, false},
+                                               {4, 1, false},
+                                               {5, 1, true},
+                                               {5, 2, false}}) {
+    std::vector<Probe> probes = ProbesOf(voters, /*learners=*/2);
+    for (size_t i = 0; i < static_cast<size_t>(down); ++i) probes[i].problem = "no answer";
+    const Health health = JudgeHealth(probes);
+    EXPECT_EQ(health.may_stop(), may_stop) << voters << " voters, " << down << " down";
+    EXPECT_EQ(health.healthy, down == 0);
+  }
+}
+
+TEST(Health, NoNodeMayStopWhileOneDoesNotCountOrTheMembersChange) {
+  std::vector<Probe> wiped = ProbesOf(3);
+  wiped[2].status->unlisted = true;
+  EXPECT_FALSE(JudgeHealth(wiped).may_stop());
+  std::vector<Probe> changing = ProbesOf(3);
+  changing[2].members->changing = true;
+  changing[2].members->changed_at = raft::Index(9);
+  EXPECT_FALSE(JudgeHealth(changing).may_stop());
+}
+
+TEST(Health, ANamesakeInAnotherClusterIsNoMember) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[2].status->cluster = raft::ClusterId(8);
+  const Health health = JudgeHealth(probes);
+  EXPECT_EQ(health.ready_voters, 2u);
+  EXPECT_THAT(RenderHealth(health), ::testing::HasSubstr("it belongs to another cluster"));
+}
+
+TEST(Health, ASilentEndpointIsKnownByItsAddress) {
+  std::vector<Probe> probes = ProbesOf(3);
+  probes[2] = {.name = "db3", .problem = "db3 cannot be reached"};
+  EXPECT_EQ(RenderHealth(JudgeHealth(probes)),
+            "n1  voter  ready\nn2  voter  ready\nn3  voter  not ready: db3 cannot be reached\n"
+            "degraded: 2 of 3 voters are ready; do not stop a voter now, because no majority would "
+            "be left");
+}
+
+}  // namespace
+}  // namespace tidemark::cli
