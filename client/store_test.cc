@@ -49,7 +49,7 @@ class StoreTest : public ::testing::Test {
     return {1, Concat(R"({"type": "error", "code": )", code, R"(, "reason": ")", reason, "\"}")};
   }
   static auto Status(std::string_view node) {
-    return HasSubstr(Concat(node, R"( <- {"type": "status"})"));
+    return HasSubstr(Concat(node, R"( <- {"type": "status", "meta": true})"));
   }
 
   // Plans the call as the library does.

@@ -78,7 +78,7 @@ class Traffic:
 
     def watch(self, until: Callable[[], bool]) -> None:
         """A node that has restarted may have forgotten changes, but not all nodes may."""
-        forgetful = set()
+        forgetful: set[int] = set()
         for port in itertools.cycle(self.ports):
             if until():
                 return

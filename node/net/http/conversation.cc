@@ -99,6 +99,15 @@ void Conversation::Receive(std::string_view bytes) {
   input_.append(bytes);
 }
 
+size_t Conversation::buffered_bytes() const {
+  const Request& request = parser_.request();
+  size_t head = request.method.size() + request.target.size();
+  for (const std::string& header : request.headers) head += header.size();
+  // All threads share the sum, which is not to change with each ordinary request.
+  constexpr size_t kOrdinaryHead = 2'048;
+  return input_.size() + request.body.size() + (head > kOrdinaryHead ? head : 0);
+}
+
 void Conversation::Answer(server::Reply&& reply) {
   if (exchange_.state_ != State::kAsked) return;  // the exchange was broken off
   exchange_.state_ = State::kInStep;
@@ -186,7 +195,8 @@ void Conversation::HandleHead() {
   if (request.is_1_0 || !request.Find(Header::kExpect)) return;
   exchange_.Begin();
   exchange_.closes_ = true;
-  if (Admit() == nullptr) return;
+  ended_within_request_ = Admit() == nullptr;
+  if (ended_within_request_) return;
   exchange_.closes_ = false;
   exchange_.state_ = State::kIdle;
   channel_->Output()->append("HTTP/1.1 100 Continue\r\n\r\n");
@@ -303,7 +313,8 @@ bool Conversation::ReadParameters(const Route& route, std::string_view query) {
 }
 
 void Conversation::Break(const Problem& problem) {
-  if (exchange_.state_ == State::kIdle) exchange_.Begin();
+  ended_within_request_ = exchange_.state_ == State::kIdle;
+  if (ended_within_request_) exchange_.Begin();
   exchange_.state_ = State::kInStep;
   exchange_.closes_ = true;
   exchange_.headers_.clear();
