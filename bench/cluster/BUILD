@@ -67,6 +67,17 @@ sh_binary(
 )
 
 sh_binary(
+    name = "watching",
+    srcs = ["watching.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//docs:manual",
+        "//node/watch:testing",
+    ],
+)
+
+sh_binary(
     name = "http_beside_etcd",
     srcs = ["http_beside_etcd.py"],
     data = [

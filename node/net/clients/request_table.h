@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/assert.h"
+#include "node/net/clients/request_counts.h"
 
 namespace tidemark::net {
 
@@ -22,6 +23,7 @@ class RequestTable {
     size_t bytes = 0;  // of the line
     bool bare = false;
     bool waits = false;  // for a change, which may take a minute
+    RequestType type = RequestType::kEcho;
   };
 
   // Returns the request's number. It may be used again after Remove.
