@@ -16,6 +16,7 @@ cc_binary(
     deps = [
         ":flags",
         ":sessions",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
@@ -38,7 +39,10 @@ cc_library(
     hdrs = ["flags.h"],
     deps = [
         ":calls",
+        "//common/base",
+        "//common/process:names",
         "//common/process:program",
+        "//protocol",
         "//third_party:cli11",
     ],
 )
@@ -98,22 +102,32 @@ cc_library(
 bundled_library(
     name = "language",
     srcs = [
+        "commands/arguments.cc",
         "commands/commands.cc",
         "commands/help.cc",
+        "commands/key_commands.cc",
         "commands/words.cc",
+        "export/key_line.cc",
         "output/advice.cc",
         "output/explanation.cc",
+        "output/health.cc",
+        "output/keys.cc",
         "output/member_progress.cc",
         "output/render.cc",
         "terminal/completion.cc",
     ],
     hdrs = [
+        "commands/arguments.h",
         "commands/commands.h",
         "commands/help.h",
+        "commands/key_commands.h",
         "commands/words.h",
+        "export/key_line.h",
         "output/advice.h",
         "output/asked.h",
         "output/explanation.h",
+        "output/health.h",
+        "output/keys.h",
         "output/member_progress.h",
         "output/render.h",
         "terminal/completion.h",
@@ -125,6 +139,7 @@ bundled_library(
         "//common/json",
         "//common/net:address",
         "//common/net:sockets",
+        "//common/process:names",
         "//common/text",
         "//third_party:absl",
     ],
@@ -137,6 +152,7 @@ bundled_library(
         "calls.cc",
         "commands/delivery.cc",
         "commands/members_wait.cc",
+        "export/importer.cc",
         "terminal/input.cc",
         "terminal/pump.cc",
         "terminal/signals.cc",
@@ -148,6 +164,7 @@ bundled_library(
         "commands/delivery.h",
         "commands/members_wait.h",
         "exit_status.h",
+        "export/importer.h",
         "node_links.h",
         "terminal/background.h",
         "terminal/input.h",
@@ -201,6 +218,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//common/text:atomic_file",
         "//common/text:whole_file",
         "//third_party:absl",
@@ -212,13 +230,20 @@ bundled_library(
     srcs = [
         "commands/shell.cc",
         "commands/shell_cluster.cc",
+        "commands/shell_health.cc",
+        "commands/shell_keys.cc",
         "commands/shell_requests.cc",
         "commands/shell_status.cc",
+        "export/export_file.cc",
+        "export/shell_export.cc",
         "output/printer.cc",
+        "output/progress_bar.cc",
     ],
     hdrs = [
         "commands/shell.h",
+        "export/export_file.h",
         "output/printer.h",
+        "output/progress_bar.h",
     ],
     deps = [
         ":calls",
@@ -228,6 +253,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//third_party:absl",
     ],
 )
@@ -264,6 +290,17 @@ sh_test(
         "testing/patient_node.sh",
         ":without_harness",
         "//:README.md",
+    ],
+)
+
+sh_test(
+    name = "store_test",
+    size = "medium",
+    srcs = ["store_test.sh"],
+    data = [
+        "store_test.py",
+        "testing/patient_node.sh",
+        ":without_harness",
     ],
 )
 

@@ -13,6 +13,19 @@ exports_files(
     ],
 )
 
+filegroup(
+    name = "manual",
+    srcs = glob([
+        "*.md",
+        "*.png",
+    ]),
+    visibility = [
+        "//bench/cluster:__pkg__",
+        "//node/watch:__pkg__",
+        "//packaging:__pkg__",
+    ],
+)
+
 cc_library(
     name = "page",
     testonly = True,

@@ -54,6 +54,41 @@ sh_binary(
 )
 
 sh_binary(
+    name = "promises",
+    srcs = ["promises.py"],
+    data = [
+        "beside_etcd.py",
+        "lines.py",
+        "nodes.py",
+        "scan_beside_etcd.py",
+        "slow_links.py",
+        "//node",
+    ],
+)
+
+sh_binary(
+    name = "watching",
+    srcs = ["watching.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//docs:manual",
+        "//node/watch:testing",
+    ],
+)
+
+sh_binary(
+    name = "http_beside_etcd",
+    srcs = ["http_beside_etcd.py"],
+    data = [
+        "beside_etcd.py",
+        "nodes.py",
+        ":load",
+        "//node",
+    ],
+)
+
+sh_binary(
     name = "typical_work",
     srcs = ["typical_work.py"],
     data = [

@@ -80,11 +80,12 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40))
       ->capture_default_str();
   flags->forces =
-      app->add_option("--force-new-cluster", flags->force_new_cluster,
-                      "create a new cluster from the data of this node alone, if the majority of "
-                      "cluster CLUSTER_ID is lost for ever or a backup was restored. `node check` "
-                      "prints the id. This happens once: afterwards the directory belongs to the "
-                      "new cluster, and the flag does nothing")
+      app->add_option(
+             "--force-new-cluster", flags->force_new_cluster,
+             "create a new cluster from the data of this node alone, if the majority of "
+             "cluster CLUSTER_ID is lost for ever or a backup was restored. The command `check` "
+             "prints the id. This happens once: afterwards the directory belongs to the "
+             "new cluster, and the flag does nothing")
           ->type_name("CLUSTER_ID")
           ->expected(0, 1)
           ->check(CheckClusterId);
@@ -152,6 +153,16 @@ void DescribeLimits(CLI::App* app, NodeFlags* flags) {
                   "further ones get error 11 and a time to try again")
       ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
       ->capture_default_str();
+  app->add_option("--max-waiting-changes", flags->max_waiting_changes,
+                  "how many requests for changes may wait; further ones get error 11 and a time to "
+                  "try again")
+      ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
+      ->capture_default_str();
+  app->add_option("--change-history-bytes", flags->change_history_bytes,
+                  "how much memory the latest changes may use; a client that asks for older ones "
+                  "must scan again")
+      ->check(CLI::Range(size_t{1'024}, size_t{1} << 40))
+      ->capture_default_str();
   app->add_option("--max-line-bytes", flags->max_line_bytes,
                   "the longest message that a new cluster accepts from a client. The log records "
                   "this limit and the next three when the cluster is bootstrapped, and they never "
@@ -191,10 +202,11 @@ void DescribeLog(CLI::App* app, NodeFlags* flags) {
 }
 
 void DescribeRecording(CLI::App* app, NodeFlags* flags) {
-  app->add_option("--record", flags->recording.path,
-                  "record everything that determines what this node does, in FILE.1, FILE.2 and so "
-                  "on: `harness rerun FILE` does the same again. In a directory, the files have "
-                  "the node's name. They contain its clients' data and secrets")
+  app->add_option(
+         "--record", flags->recording.path,
+         "record everything that determines what this node does, in FILE.1, FILE.2 and so "
+         "on: the harness's `rerun FILE` does the same again. In a directory, the files have "
+         "the node's name. They contain its clients' data and secrets")
       ->type_name("FILE|DIR/");
   app->add_option("--record-bytes", flags->recording.max_bytes,
                   "how large a recording may become. Then its oldest file is removed, an eighth of "
@@ -240,6 +252,8 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.request_timeout = Duration::Millis(flags.request_timeout_ms);
   options.max_open_bytes = flags.max_open_bytes;
   options.max_waiting_reads = flags.max_waiting_reads;
+  options.max_waiting_changes = flags.max_waiting_changes;
+  options.change_history_bytes = flags.change_history_bytes;
   LimitLog(flags.snapshot_log_bytes, &options);
   return options;
 }

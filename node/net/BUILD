@@ -4,23 +4,27 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])
 
-# What clients may do, by their tokens and certificates.
-bundled_library(
-    name = "access",
-    srcs = [
-        "clients/access.cc",
-        "clients/tokens.cc",
-    ],
-    hdrs = [
-        "clients/access.h",
-        "clients/tokens.h",
-    ],
+# What clients may do.
+cc_library(
+    name = "roles",
+    srcs = ["clients/access.cc"],
+    hdrs = ["clients/access.h"],
     deps = [
+        "//common/base",
+        "//protocol",
+    ],
+)
+
+# Which role an access token gives.
+cc_library(
+    name = "access",
+    srcs = ["clients/tokens.cc"],
+    hdrs = ["clients/tokens.h"],
+    deps = [
+        ":roles",
         "//common/base",
         "//common/text:text_file",
         "//common/tls",
-        "//node/server:interface",
-        "//protocol",
         "//third_party:absl",
     ],
 )
@@ -32,6 +36,8 @@ bundled_library(
         "clients/client_connections.cc",
         "clients/client_port.cc",
         "clients/refusal.cc",
+        "clients/request_counts.cc",
+        "clients/served_connection.cc",
     ],
     hdrs = [
         "clients/client_connection.h",
@@ -39,8 +45,10 @@ bundled_library(
         "clients/client_options.h",
         "clients/client_port.h",
         "clients/refusal.h",
+        "clients/request_counts.h",
         "clients/request_queue.h",
         "clients/request_table.h",
+        "clients/served_connection.h",
     ],
     deps = [
         ":access",
@@ -150,6 +158,7 @@ bundled_library(
         "//common/net:address",
         "//common/net:connection",
         "//common/net:sockets",
+        "//common/process:names",
         "//common/process:processors",
         "//common/process:standard_streams",
         "//common/text",
@@ -159,12 +168,15 @@ bundled_library(
         "//node/host:start",
         "//node/log",
         "//node/log:notice",
+        "//node/net/http",
+        "//node/net/http:connection",
         "//node/net/peers/links",
         "//node/raft",
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
         "//node/storage/files",
+        "//node/watch",
         "//node/wire/peer:frame",
         "//protocol",
         "//third_party:absl",

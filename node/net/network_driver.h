@@ -11,7 +11,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -24,6 +26,7 @@
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/clients/request_queue.h"
+#include "node/net/http/routes.h"
 #include "node/net/mailbox.h"
 #include "node/net/peers/peer_context.h"
 #include "node/net/peers/peer_port.h"
@@ -33,6 +36,8 @@
 #include "node/net/step_times.h"
 #include "node/server/events.h"
 #include "node/server/options.h"
+#include "node/watch/observer.h"
+#include "node/watch/watch.h"
 
 namespace tidemark::net {
 
@@ -43,6 +48,8 @@ struct NetworkOptions {
   std::map<raft::NodeId, Address> cluster;
   Address client_listen;
   Address peer_listen;
+  std::optional<Address> http_listen;
+  http::Site http;
   size_t io_threads = 1;
   // The core thread takes everything at once, so this limits the memory of what it has taken.
   size_t mailbox_bytes = size_t{32} << 20;
@@ -74,6 +81,7 @@ class NetworkDriver final : private host::FrontEnd {
   // Opens the ports and the data directory and starts the threads.
   absl::Status Start();
   void Serve(const Ports& ports);
+  void ServeHttp(const std::vector<ListeningSocket>& sockets);
   // Waits until there is something to do.
   void Wait();
   Time NextDeadline() const;
@@ -92,6 +100,7 @@ class NetworkDriver final : private host::FrontEnd {
   void DeliverLastAnswers();
   // Tells the operator which nodes a bootstrap still lacks.
   void ReportMissingPeers(Time now);
+  void NotifySystemd(std::string_view state);
   // Runs in the first I/O thread, because it reads files.
   void ReloadSecurity(bool always);
 
@@ -111,14 +120,19 @@ class NetworkDriver final : private host::FrontEnd {
   RequestQueue requests_;
   SharedLimits limits_;
   std::unique_ptr<Security> security_;
+  http::Site site_;
+  std::string needs_https_;  // the response to HTTP without TLS, if the node has a certificate
   std::vector<std::unique_ptr<IoThread>> threads_;  // the last one is for urgent messages
   std::unique_ptr<ClientPort> clients_;
   std::unique_ptr<PeerPort> peers_;
   std::unique_ptr<host::LocalNode> node_;
   StepTimes step_times_;
+  watch::Observer observer_;
+  std::unique_ptr<watch::Watch> watch_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
   Time started_at_;
   Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
+  bool bootstraps_ = false;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();
 };

@@ -57,6 +57,8 @@ class ReplyPort {
   }
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool said_enough() const { return budget_->spent(); }
+  // Counts work that the size of a reply does not show.
+  void Spend(size_t bytes) { budget_->Spend(bytes); }
 
  private:
   AnswerBudget* const budget_;
@@ -85,6 +87,8 @@ class PeerPort {
   void Send(const raft::NodeId& peer, StateHash hash);
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool said_enough() const { return budget_->spent(); }
+  // Counts work that the size of an answer does not show.
+  void Spend(size_t bytes) { budget_->Spend(bytes); }
 
  private:
   // Not one function that takes a PeerBody: the conversion in the templates above would take the
@@ -99,7 +103,7 @@ class PeerPort {
   uint64_t next_number_ = 1;
 };
 
-// Appends commands to the log. REQUIRES, except for disk_full: this node leads.
+// Appends commands to the log. REQUIRES, except for disk_full and MayForward: this node leads.
 class LogPort {
  public:
   LogPort(const NodeView* node, Consensus* consensus)
@@ -117,6 +121,8 @@ class LogPort {
   // Returns whether `command` adds a name whose removal is still to be carried out. It cannot be
   // appended until then, and nothing says when that is.
   bool AwaitsRemoval(const raft::Payload& command) const;
+  // Returns whether every leader can read `command`, as far as this node's log shows.
+  bool MayForward(const raft::Payload& command) const;
   // REQUIRES: CanAppend(command).
   raft::LogPosition Propose(raft::Payload command) {
     return consensus_->Change()->Propose(std::move(command));

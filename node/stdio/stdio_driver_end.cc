@@ -1,4 +1,5 @@
-// How the driver finishes pending requests: before it answers a read, and at the end of the input.
+// How the driver finishes what is pending: after the start, before it answers a read, and at the
+// end of the input.
 #include <cerrno>
 #include <cstring>
 #include <string>
@@ -16,6 +17,13 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
   const int why = errno;
   StepPending();
   FinishAll();
+  // Those who wait for a change have seen all writes by now, and are told how far the log has come.
+  if (node_ != nullptr && node_->server().open_requests().watches > 0) {
+    pending_.emplace_back(server::Draining{});
+    StepPending();
+    drained_ = true;
+    FinishAll();
+  }
   if (!stopped_) TellUnanswered();
   if (stopped_ || state == LineReader::State::kEnded) return stopped_.value_or(host::kExitOk);
   Log(log::Level::kError,
@@ -25,6 +33,23 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
 }
 
 bool StdioDriver::Alone() const { return node_->server().raft().alone(); }
+
+// If the directory is of an older release, all members are taken to have been started with this
+// program. No hellos say so on stdin. A node that is alone raises the level before its first
+// request.
+void StdioDriver::LetLevelRise() {
+  const raft::Raft& raft = node_->server().raft();
+  const raft::Level newest = options_.server.raft.newest_level;
+  const raft::Configuration* configuration = raft.log().configuration();
+  if (configuration == nullptr || configuration->level >= newest) return;
+  for (const raft::ConfiguredMember& member : configuration->members) {
+    if (member.node.id == raft.self().id) continue;
+    pending_.emplace_back(
+        server::PeerConnected{{member.node, member.peer_address, member.client_address, newest}});
+  }
+  StepPending();
+  while (!stopped_ && Alone() && node_->disk_busy()) AwaitDisk();
+}
 
 void StdioDriver::FinishWrites() {
   const bool open = write_pending_ || node_->server().open_requests().writes > 0;
@@ -45,7 +70,8 @@ bool StdioDriver::WritesGoOn() const {
 void StdioDriver::FinishAll() {
   const bool passes = !options_.gateway.virtual_clock;
   while (!stopped_ && node_ != nullptr) {
-    const bool open = node_->server().open_requests().all() > 0;
+    const server::OpenRequests requests = node_->server().open_requests();
+    const bool open = (drained_ ? requests.all() : requests.limited()) > 0;
     if (!node_->disk_busy() && !(open && passes && Alone())) return;
     AwaitDisk();
   }
@@ -57,8 +83,9 @@ void StdioDriver::TellUnanswered() {
   if (open.all() == 0) return;
   const char* why = Alone() ? "time to pass, which it does on stdin"
                             : "other nodes, whose messages would come on stdin";
-  const std::string changes =
-      open.changes > 0 ? absl::StrCat(", ", open.changes, " changes of the members") : "";
+  std::string changes;
+  if (open.watches > 0) absl::StrAppend(&changes, ", ", open.watches, " requests for changes");
+  if (open.changes > 0) absl::StrAppend(&changes, ", ", open.changes, " changes of the members");
   Log(log::Level::kWarning,
       absl::StrCat(node_->server().node_id(), ": stdin has ended, and ", open.all(),
                    open.all() == 1 ? " request is" : " requests are", " left unanswered (",

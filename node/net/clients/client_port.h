@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -31,6 +32,8 @@ class ClientPort {
 
   // The same for a further address.
   void ListenOn(int listening_fd);
+  // The same for another protocol. Its connections share all limits with the others.
+  void ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol);
 
   // Send collects replies, and Flush gives them to the I/O threads. Flush waits if these have not
   // encoded the earlier replies yet. It does not wait for clients.
@@ -46,15 +49,21 @@ class ClientPort {
   void Finish();
   void Abandon();
   const ClientCounts& counts() const { return counts_; }
+  uint64_t Answered(RequestType type, RequestOutcome outcome) const;
+  size_t max_connections() const { return options_.max_connections; }
 
  private:
   struct Outbox {
     std::vector<server::Reply> replies;
     size_t bytes = 0;
   };
+  struct Entrance {
+    TransportFactory new_transport;
+    Protocol protocol;
+  };
 
-  void Accept(int fd);
-  void RefuseConnection(int fd);
+  void Accept(int fd, const std::shared_ptr<const Entrance>& entrance);
+  void RefuseConnection(int fd, const Protocol& protocol);
   // Runs `task` in each thread with its connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 

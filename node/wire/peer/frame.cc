@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr size_t kLengthBytes = 4;
 constexpr size_t kChecksumAt = kLengthBytes + 2;  // after the kind and the version
 constexpr size_t kBodyAt = kChecksumAt + 8;
+constexpr uint8_t kKindOfNotes = 255;
 
 bool IsSpoken(uint8_t version) {
   return version >= kOldestPeerVersion && version <= kNewestPeerVersion;
@@ -31,6 +33,17 @@ uint8_t FirstVersionOfKind(uint8_t number) {
   const bool is_new = number == WordOf(static_cast<const raft::Ping*>(nullptr)).number ||
                       number == WordOf(static_cast<const raft::Pong*>(nullptr)).number;
   return is_new ? 2 : 1;
+}
+
+// Without these fields the leader would answer another question.
+bool NeedsLevel2(const server::PeerBody& body) {
+  if (const auto* const question = std::get_if<server::Question>(&body)) {
+    const auto* const read = std::get_if<server::ForwardRead>(&question->ask);
+    return read != nullptr && read->needs_level_2();
+  }
+  const auto* const answer = std::get_if<server::Answer>(&body);
+  const auto* const served = answer ? std::get_if<server::ReadServed>(&answer->result) : nullptr;
+  return served != nullptr && served->needs_level_2();
 }
 
 uint64_t Little(std::string_view bytes) {
@@ -50,6 +63,17 @@ uint64_t ChecksumOf(std::string_view frame) {
   TM_ASSERT(frame.size() >= kBodyAt);
   return XXH3_64bits_withSeed(frame.data() + kBodyAt, frame.size() - kBodyAt,
                               Little(frame.substr(0, kChecksumAt)));
+}
+
+// Fills in the head of the frame that is at the end of `out`.
+void Seal(size_t begin, uint8_t kind, uint8_t version, std::string* out) {
+  const size_t length = out->size() - begin;
+  TM_ASSERT(length <= std::numeric_limits<uint32_t>::max());
+  char* frame = out->data() + begin;
+  SetLittle(length, frame, kLengthBytes);
+  frame[kLengthBytes] = static_cast<char>(kind);
+  frame[kLengthBytes + 1] = static_cast<char>(version);
+  SetLittle(ChecksumOf({frame, length}), frame + kChecksumAt, kBodyAt - kChecksumAt);
 }
 
 absl::Status Wrong(std::string_view field, std::string_view expected, uint64_t got) {
@@ -72,7 +96,7 @@ absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, uint8_t ver
 }  // namespace
 
 uint8_t FirstVersionOf(const server::PeerBody& body) {
-  return FirstVersionOfKind(WordOfBody(body).number);
+  return NeedsLevel2(body) ? 3 : FirstVersionOfKind(WordOfBody(body).number);
 }
 
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out) {
@@ -86,13 +110,21 @@ void AppendFrame(const server::PeerMessage& message, uint8_t version, std::strin
   MessageByteWriter<std::string> fields(&body, version);
   Describe(fields, message.header);
   DescribeBody(fields, message.body);
-  const size_t length = out->size() - begin;
-  TM_ASSERT(length <= std::numeric_limits<uint32_t>::max());
-  char* frame = out->data() + begin;
-  SetLittle(length, frame, kLengthBytes);
-  frame[kLengthBytes] = static_cast<char>(WordOfBody(message.body).number);
-  frame[kLengthBytes + 1] = static_cast<char>(version);
-  SetLittle(ChecksumOf({frame, length}), frame + kChecksumAt, kBodyAt - kChecksumAt);
+  Seal(begin, WordOfBody(message.body).number, version, out);
+}
+
+void AppendNote(std::string_view text, uint8_t version, std::string* out) {
+  const size_t begin = out->size();
+  out->append(kBodyAt, '\0').append(text);
+  Seal(begin, kKindOfNotes, version, out);
+}
+
+std::optional<std::string_view> NoteIn(std::string_view frame) {
+  const bool is_note =
+      frame.size() >= kBodyAt && static_cast<uint8_t>(frame[kLengthBytes]) == kKindOfNotes &&
+      static_cast<uint8_t>(frame[kLengthBytes + 1]) >= kFirstVersionWithNotes &&
+      Little(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) == ChecksumOf(frame);
+  return is_note ? std::optional(frame.substr(kBodyAt)) : std::nullopt;
 }
 
 absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes) {
