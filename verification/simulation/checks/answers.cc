@@ -335,9 +335,10 @@ void Clients::CheckCode(const Attempt& attempt, const server::Error& error) {
                     (cas && error.reason == server::Reason::kCompacted) ||
                     (writes && !attempt.asks_fate && (cas || too_large)) ||
                     (call.fate_asked && error.code == ErrorCode::kAborted);
-  const bool overloaded =
-      error.reason == server::Reason::kOverloaded || error.reason == server::Reason::kNoRoom;
-  if (!fits || overloaded != error.retry_after_ms.has_value() || !NamesItsLimit(error) ||
+  const bool passes = error.reason == server::Reason::kOverloaded ||
+                      error.reason == server::Reason::kNoRoom ||
+                      error.reason == server::Reason::kLevelTooLow;
+  if (!fits || passes != error.retry_after_ms.has_value() || !NamesItsLimit(error) ||
       !FitsExtras(call, error)) {
     Fail(call, "error codes",
          absl::StrCat("got an error that does not fit: ", static_cast<int>(error.code), ", ",

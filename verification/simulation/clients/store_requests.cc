@@ -35,6 +35,11 @@ std::string DrawPrefix(int64_t now_us, Random* random) {
   return StoreKey(now_us, OneOf({"", "", "a", R"(a\n)", "c"}, random));
 }
 
+// The keys of programs and of a corrupted state are not in the history. They come before "s".
+bool HasOtherKeys(const Plan& plan) {
+  return plan.programs.percent > 0 || plan.Has(ActKind::kOddState);
+}
+
 server::ReadBounds DrawBounds(Random* random) {
   server::ReadBounds bounds;
   if (Toss(random, 60)) {
@@ -81,8 +86,7 @@ void Clients::DrawScan(Random* random, Extras* extras) const {
   kv::Scan& scan = extras->scan;
   if (Toss(random, 50)) {
     scan.prefix = DrawPrefix(time_.now_us, random);
-  } else if (Toss(random, 80) || plan_.Has(ActKind::kOddState)) {
-    // A corrupted state has a key before these.
+  } else if (Toss(random, 80) || HasOtherKeys(plan_)) {
     scan.start = DrawStoreKey(random);
     const std::string end = DrawStoreKey(random);
     if (check::RankOf(end) > check::RankOf(scan.start)) scan.end = end;
@@ -101,7 +105,7 @@ void Clients::DrawWatch(Random* random, Call* call) const {
   kv::Watch& watch = extras.watch;
   if (Toss(random, 30)) {
     watch.key = call->key;
-  } else if (Toss(random, 80)) {
+  } else if (Toss(random, 80) || HasOtherKeys(plan_)) {
     watch.prefix = DrawPrefix(time_.now_us, random);
   }
   watch.limit = OneOf({1, 2, 5, 1'000}, random);
