@@ -154,6 +154,11 @@ void DrawStore(const Settings& settings, Plan* plan) {
   if ((settings.faults & kLimits) != 0 && Toss(&random, 10)) {
     plan->options.max_waiting_changes = static_cast<size_t>(random.Between(1, 3));
   }
+  if ((settings.faults & kLimits) != 0 && !plan->slow && Toss(&random, 10)) {
+    plan->options.raft.limits.answer = static_cast<uint64_t>(random.Between(64, 600));
+  }
+  // A watcher that wakes up is decided anew, and then has no time to wait.
+  if (Toss(&random, 10)) plan->options.follower_wait = Duration();
   const bool may_restart = (settings.faults & kCrash) != 0 && !plan->slow && !plan->addresses;
   if (may_restart && Toss(&random, 15)) store.upgrade_us = random.Between(500'000, 4'000'000);
 }
