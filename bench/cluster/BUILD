@@ -54,6 +54,30 @@ sh_binary(
 )
 
 sh_binary(
+    name = "promises",
+    srcs = ["promises.py"],
+    data = [
+        "beside_etcd.py",
+        "lines.py",
+        "nodes.py",
+        "scan_beside_etcd.py",
+        "slow_links.py",
+        "//node",
+    ],
+)
+
+sh_binary(
+    name = "watching",
+    srcs = ["watching.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//docs:manual",
+        "//node/watch:testing",
+    ],
+)
+
+sh_binary(
     name = "http_beside_etcd",
     srcs = ["http_beside_etcd.py"],
     data = [
