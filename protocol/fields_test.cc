@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -56,6 +57,34 @@ TEST(RequestText, IsReadAsTheSameRequest) {
     ASSERT_NE(type, nullptr) << text;
     EXPECT_EQ(RequestText(DecodeClientRequest(*type, body, "", 1).body), text);
     EXPECT_EQ(problem.text, "");
+  }
+}
+
+server::RequestBody DecodedBody(std::string_view text, Problem* problem) {
+  const std::optional<JsonScan> scan = ScanJson(text, 8);
+  const Checked body(scan.value().root(), problem);
+  const RequestType* const type = FindRequest(body.Field("type").Text(), Source::kClient);
+  return DecodeClientRequest(*type, body, "", 1).body;
+}
+
+TEST(DecodeClientRequest, TakesLinearizableForABoundOfZero) {
+  Problem problem;
+  for (const std::string_view seen : {"", R"(, "session": {}, "max_staleness_ms": 9)"}) {
+    const server::RequestBody read = DecodedBody(
+        Concat(R"({"type": "ryw_read", "key": 1, "linearizable": true)", seen, "}"), &problem);
+    EXPECT_EQ(std::get<server::RywReadRequest>(read).bounds.max_staleness, Duration());
+  }
+  EXPECT_EQ(problem.text, "");
+}
+
+TEST(DecodeClientRequest, RefusesWhatWouldNotMeanWhatItSeemsTo) {
+  for (const auto& [text, field] : std::vector<std::pair<std::string_view, std::string_view>>{
+           {R"({"type": "write", "key": 1, "value": 2, "if_exists": false})", "if_exists"},
+           {R"({"type": "scan", "prefix": "a", "after": null})", "after"},
+           {R"({"type": "changes", "start": "a"})", "start"}}) {
+    Problem problem;
+    DecodedBody(text, &problem);
+    EXPECT_NE(problem.text.find(field), std::string::npos) << text;
   }
 }
 

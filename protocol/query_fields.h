@@ -48,6 +48,10 @@ void Describe(Visitor& visit, Given<Visitor, Scan> scan) {
     visit.Refuse("end", "a key that is not before start, also in a reverse scan");
   }
   DescribeAddedValue(visit, "after", after);
+  // null is a key behind all strings, so a loop that begins with it would find nothing.
+  if (OfClients<Visitor> && !prefix.empty() && after == "null") {
+    visit.Refuse("after", "a string in a scan that has a prefix, or none for the first page");
+  }
   DescribePageLimit(visit, limit);
   DescribeFlag(visit, "reverse", reverse);
   DescribeFlag(visit, "keys_only", keys_only);

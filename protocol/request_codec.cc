@@ -162,9 +162,11 @@ using Known = RequestType::Known;
 constexpr unsigned kTakesSession = 1;  // all others ignore it
 // Its client could otherwise believe that a `once` has an effect.
 constexpr unsigned kRefusesOnce = 2;
-// The same for a condition, and for a lifetime.
+// The same for a condition, a lifetime and a range.
 constexpr unsigned kRefusesCondition = 4;
 constexpr unsigned kRefusesTtl = 8;
+constexpr unsigned kRefusesRange = 16;
+constexpr unsigned kTakesCondition = 32;
 
 template <typename Part>
 constexpr RequestType TypeFor(unsigned traits = 0) {
@@ -178,9 +180,9 @@ constexpr RequestType kTypes[] = {
     TypeFor<server::EchoRequest>(),
     TypeFor<server::StatusRequest>(),
     TypeFor<server::ReadRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<kv::Write>(kTakesSession),
+    TypeFor<kv::Write>(kTakesSession | kTakesCondition),
     TypeFor<kv::Cas>(kTakesSession | kRefusesCondition | kRefusesTtl),
-    TypeFor<kv::Delete>(kTakesSession | kRefusesTtl),
+    TypeFor<kv::Delete>(kTakesSession | kTakesCondition | kRefusesTtl),
     TypeFor<kv::Txn>(kTakesSession | kRefusesCondition | kRefusesTtl),
     TypeFor<server::RywReadRequest>(kTakesSession | kRefusesOnce),
     TypeFor<kv::OpenClient>(kRefusesOnce),
@@ -193,7 +195,7 @@ constexpr RequestType kTypes[] = {
     kChangeType<kv::ChangeMember::Kind::kDemote>,
     TypeFor<server::TransferRequest>(kRefusesOnce),
     TypeFor<server::ScanRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<server::ChangesRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<server::ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
     TypeFor<server::BackupRequest>(kRefusesOnce),
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
@@ -242,6 +244,12 @@ void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
   if ((type.traits & kRefusesOnce) != 0)
     refuse("once", "only writes and changes of the members take");
   if ((type.traits & kRefusesTtl) != 0) refuse("ttl_ms", "only write takes");
+  if ((type.traits & kRefusesRange) != 0) {
+    for (const std::string_view name : {"start", "end", "after"}) refuse(name, "only scan takes");
+  }
+  if ((type.traits & kTakesCondition) != 0 && !body.Field("if_exists").BoolOr(true)) {
+    body.Field("if_exists").Refuse(R"(true ("if_index": 0 demands that the key is missing))");
+  }
   if ((type.traits & kRefusesCondition) == 0) return;
   refuse("if_index", R"(write, delete and a txn's ["if_index", key, index] take)");
   refuse("if_stamp", "only write and delete take");

@@ -102,13 +102,22 @@ void Describe(Visitor& visit, Given<Visitor, ReadBounds> bounds) {
   });
 }
 
+// `linearizable` is a client's word for a bound of zero, and is in no other form.
+template <typename Visitor>
+bool SaysLinearizable([[maybe_unused]] Visitor& visit, bool by_default) {
+  if constexpr (OfClients<Visitor> && Visitor::kFills)
+    DescribeFlag(visit, "linearizable", by_default);
+  return by_default;
+}
+
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
   auto& [key, last_write_index, prefer_follower, max_wait, explain, meta, bounds] = read;
   visit.Value("key", key);
+  const bool linearizable = SaysLinearizable(visit, /*by_default=*/false);
   // A session or a bound says what the answer must include, too.
   if (Says(visit, "last_write_index", true) ||
-      !(Says(visit, "session", false) || Says(visit, "max_staleness_ms", false))) {
+      !(Says(visit, "session", false) || Says(visit, "max_staleness_ms", false) || linearizable)) {
     visit.Count("last_write_index", last_write_index);
   }
   // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
@@ -118,6 +127,9 @@ void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
   DescribeFlag(visit, "explain", explain);
   DescribeAddedFlag(visit, "meta", meta);
   Describe(visit, bounds);
+  if constexpr (Visitor::kFills) {
+    if (linearizable) bounds.max_staleness = Duration();
+  }
 }
 
 // Describes what the answer to a scan or to `changes` must include. If the client says nothing
@@ -131,9 +143,7 @@ void DescribeNeed(Visitor& visit, Given<Visitor, raft::Index> last_write_index,
   if constexpr (OfClients<Visitor> && Visitor::kFills) {
     const bool says =
         has_index || has_position || bounds.max_staleness || visit.Has("session", false);
-    bool linearizable = !says;
-    DescribeFlag(visit, "linearizable", linearizable);
-    if (linearizable) bounds.max_staleness = Duration();
+    if (SaysLinearizable(visit, /*by_default=*/!says)) bounds.max_staleness = Duration();
   }
 }
 

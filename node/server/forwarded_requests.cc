@@ -251,9 +251,9 @@ void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask)
   ReadServed served = ask.scan ? ListKeys(node_, *ask.scan, &work)
                                : ListChanges(node_, history_, *ask.watch, ask.need, &work);
   peers_.Spend(work);
-  // An entry is never split, and may have more changes than a message can hold. The node answers
-  // itself when it has caught up.
-  if (ask.watch && AnswerBytes(served) * 3 / 2 > LongestPeerLine(node_.state().limits())) {
+  // An entry is never split, and a page has at least one key, so either may be more than a message
+  // can hold. The node answers itself when it has caught up.
+  if (AnswerBytes(served) * 3 / 2 > LongestPeerLine(node_.state().limits())) {
     return Answer(asker, NotLeader{node_.leader()});
   }
   Answer(asker, std::move(served));
