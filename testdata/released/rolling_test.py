@@ -113,7 +113,7 @@ class RollingUpgrade(InFolder):
         """The receiver loses its data, so its state can only come from the sender's snapshot."""
         self.lead(cluster, sender)
         before = cluster.ask(sender, type="status")["applied_index"]
-        while cluster.ask(sender, type="status")["snapshot_index"] <= before:
+        while cluster.ask(sender, type="status").get("snapshot_index", 0) <= before:
             self.let_clients_work(clients)
         self.assertEqual(cluster.stop(receiver), 0)
         shutil.rmtree(self.data / receiver)
@@ -121,7 +121,7 @@ class RollingUpgrade(InFolder):
         cluster.start(receiver)
         cluster.program = NODE
         wait_for(lambda: not (status := cluster.ask(receiver, type="status")).get("learner")
-                 and status["role"] == "follower" and status["snapshot_index"] > before,
+                 and status["role"] == "follower" and status.get("snapshot_index", 0) > before,
                  f"{receiver} does not get its data and its vote back")
 
     def expect_new_requests_refused(self, cluster, name):
