@@ -45,7 +45,8 @@ bool KeyBefore(std::string_view a, std::string_view b) {
 
 bool OrderedKeys::Less::operator()(const Entry& a, const Entry& b) const {
   if (kBytesDecide(a, b)) return kBytesLess(a, b);
-  return KeyBefore(keys->ItemOf(a)->key(), keys->ItemOf(b)->key());
+  // Unless it is built for measurements, abseil compares each entry with itself.
+  return a.handle != b.handle && KeyBefore(keys->ItemOf(a)->key(), keys->ItemOf(b)->key());
 }
 
 bool OrderedKeys::Less::operator()(const Entry& a, const Sought& b) const {
