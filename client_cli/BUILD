@@ -16,6 +16,7 @@ cc_binary(
     deps = [
         ":flags",
         ":sessions",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
@@ -38,7 +39,10 @@ cc_library(
     hdrs = ["flags.h"],
     deps = [
         ":calls",
+        "//common/base",
+        "//common/process:names",
         "//common/process:program",
+        "//protocol",
         "//third_party:cli11",
     ],
 )
@@ -135,6 +139,7 @@ bundled_library(
         "//common/json",
         "//common/net:address",
         "//common/net:sockets",
+        "//common/process:names",
         "//common/text",
         "//third_party:absl",
     ],
@@ -213,6 +218,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//common/text:atomic_file",
         "//common/text:whole_file",
         "//third_party:absl",
@@ -247,6 +253,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//third_party:absl",
     ],
 )
@@ -283,6 +290,17 @@ sh_test(
         "testing/patient_node.sh",
         ":without_harness",
         "//:README.md",
+    ],
+)
+
+sh_test(
+    name = "store_test",
+    size = "medium",
+    srcs = ["store_test.sh"],
+    data = [
+        "store_test.py",
+        "testing/patient_node.sh",
+        ":without_harness",
     ],
 )
 
