@@ -260,7 +260,8 @@ class RecoveringLeader : public ::testing::Test {
     return options;
   }
   static Recovered Before() {
-    const raft::Configuration configuration{raft::ClusterId(9), {kStart.identity.self}};
+    const raft::Configuration configuration{
+        raft::ClusterId(9), {kStart.identity.self}, Limits(), raft::kNewestLevel};
     Recovered recovered;
     recovered.hard_state = {raft::Term(1), kStart.identity.self};
     const auto append = [&](auto body) {
