@@ -20,6 +20,7 @@ TOPICS = [
     "status",
     "stock",
     "versions",
+    "watching",
 ]
 
 cc_test(
