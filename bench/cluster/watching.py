@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures what monitoring costs, and how soon haproxy takes a follower that is cut off out of service.
 
-The nodes run with their defaults, and haproxy with the configuration of docs/monitor.md, but without TLS.
+The nodes run with their defaults, and haproxy with the configuration of docs/monitor.md but without TLS.
 """
 import importlib
 import json

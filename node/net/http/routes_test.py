@@ -1,4 +1,4 @@
-"""The routes of docs/http.md, at real nodes. nodes.py holds every response against openapi.json."""
+"""The routes of docs/http.md at real nodes. nodes.py holds every response against openapi.json."""
 import json
 import re
 import unittest

@@ -1,4 +1,4 @@
-// Keys expire through the ticks of leaders, and never early (docs/consensus.md, expiry).
+// Keys expire through the ticks of leaders, and never early (docs/consensus.md, versions and expiry).
 #include <cstdint>
 #include <string>
 #include <utility>
