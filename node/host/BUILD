@@ -34,6 +34,7 @@ bundled_library(
     ],
     deps = [
         "//common/base",
+        "//node/backup",
         "//node/raft:types",
         "//node/recording:options",
         "//node/server",

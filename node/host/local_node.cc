@@ -1,8 +1,11 @@
 #include "node/host/local_node.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <system_error>
 #include <utility>
+#include <variant>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
@@ -23,6 +26,11 @@ std::string Text(const Limits& limits) {
 }
 
 std::string Message(const absl::Status& status) { return std::string(status.message()); }
+
+bool WinsBootstrap(const server::Event& event) {
+  const auto* const of_raft = std::get_if<raft::Event>(&event);
+  return of_raft != nullptr && std::holds_alternative<raft::BootstrapsCluster>(*of_raft);
+}
 
 }  // namespace
 
@@ -97,6 +105,12 @@ void LocalNode::Begin(Time now) {
     front_end_->Log(log::Level::kInfo, Concat(start_->node_id(), " keeps its data in ",
                                               std::filesystem::absolute(own, ignored).string()));
   }
+  if (restored()) {
+    front_end_->Log(log::Level::kInfo,
+                    Concat(start_->node_id(), " has ", restored()->description,
+                           ". A cluster begins with it when all its nodes have the same backup and "
+                           "run with --bootstrap"));
+  }
   AdoptLimits();
   TakeFromDisk(now);
 }
@@ -106,9 +120,35 @@ void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   now_ = now;
   host_->Step(now, inputs);
   CheckRecording();
+  if (open() && founding_) return BeginAsFounder(now);
+  if (open() && restored() && server().applied()) RemoveRestored();
   if (open()) AdoptLimits();
   if (open() && host_->over()) BeginAfterRollback(now);
   if (open() && JoinsWithoutItsData()) BeginAfterRemoval(now);
+}
+
+void LocalNode::BeforeStep(absl::Span<const server::Input> inputs) {
+  if (recorder_ != nullptr) recorder_->StepBegins(now_, inputs);
+  if (!restored()) return;
+  for (const server::Input& input : inputs) {
+    const auto* const request = std::get_if<server::ClientRequest>(&input);
+    if (request != nullptr) unanswered_.push_back(*request);
+  }
+}
+
+void LocalNode::AfterStep(const server::Output& out) {
+  if (recorder_ != nullptr) recorder_->StepEnds(out);
+  if (restored() && std::ranges::any_of(out.events, WinsBootstrap)) {
+    founding_ = server().raft().log().At(raft::Index(1));
+  }
+}
+
+void LocalNode::SendReply(server::Reply&& reply) {
+  if (!unanswered_.empty()) {
+    const auto request = std::ranges::find(unanswered_, reply.to, &server::ClientRequest::from);
+    if (request != unanswered_.end()) unanswered_.erase(request);
+  }
+  front_end_->SendReply(std::move(reply));
 }
 
 void LocalNode::TakeFromDisk(Time now) {
@@ -178,6 +218,34 @@ bool LocalNode::JoinsWithoutItsData() const {
 void LocalNode::BeginAfterRemoval(Time now) {
   CloseStorage();
   BeginAnew(start_->Open(), now);
+}
+
+// No log has had any of the open requests, so the next server can take them as new ones.
+void LocalNode::BeginAsFounder(Time now) {
+  const raft::EntryRef first = std::exchange(founding_, nullptr);
+  std::vector<server::Input> requests(std::make_move_iterator(unanswered_.begin()),
+                                      std::make_move_iterator(unanswered_.end()));
+  unanswered_.clear();
+  std::string text = Concat(start_->node_id(), " bootstraps cluster ");
+  AppendHex(ConfigurationIn(*first)->configuration.cluster.value(), 8, &text);
+  front_end_->Log(log::Level::kInfo, Concat(text, " from ", restored()->description));
+  workers_.reset();
+  BeginAnew(start_->OpenAsFounder(*first, &storage_), now);
+  Step(now, absl::MakeSpan(requests));
+}
+
+// Like any empty node, a restored one joins a cluster that runs already.
+void LocalNode::RemoveRestored() {
+  const std::vector<kv::Parent>& parents = server().machine().history().parents();
+  if (parents.empty() || parents.back() != restored()->parent) {
+    front_end_->Log(log::Level::kWarning,
+                    Concat(start_->node_id(), " has joined a running cluster, and does not use ",
+                           restored()->description,
+                           ". To restore it, stop all nodes and restore it for each of them"));
+  }
+  unanswered_.clear();
+  // The next start tries again.
+  start_->RemoveRestored().IgnoreError();
 }
 
 void LocalNode::CloseStorage() {

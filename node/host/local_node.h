@@ -4,6 +4,7 @@
 #ifndef TIDEMARK_NODE_HOST_LOCAL_NODE_H_
 #define TIDEMARK_NODE_HOST_LOCAL_NODE_H_
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,7 +56,8 @@ class LocalNode final : private Ports {
   void Begin(Time now);
   // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
   // the cluster which it is to join has removed it while it was down, it begins with an empty
-  // directory. server() then refers to another object.
+  // directory. If it wins a bootstrap with a restored backup, it begins again with the first snapshot
+  // of that cluster. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
 
   // The front end must call this before it lets out what the node has sent, and before it waits.
@@ -69,6 +71,8 @@ class LocalNode final : private Ports {
   const server::Server& server() const { return host_->server(); }
   // See NodeStart::had_data.
   bool had_data() const { return start_->had_data(); }
+  // See NodeStart::restored.
+  const std::optional<backup::Restored>& restored() const { return start_->restored(); }
   // When to call Step again if nothing happens before.
   Time deadline() const { return host_->deadline(); }
 
@@ -90,6 +94,8 @@ class LocalNode final : private Ports {
   void BeginAfterRollback(Time now);
   bool JoinsWithoutItsData() const;
   void BeginAfterRemoval(Time now);
+  void BeginAsFounder(Time now);
+  void RemoveRestored();
   void CloseStorage();
   // Goes on as another incarnation with the storage that was opened, or sets status().
   void BeginAnew(absl::StatusOr<storage::NodeStorage> opened, Time now);
@@ -97,17 +103,19 @@ class LocalNode final : private Ports {
   // Once nothing more can be recorded: says so, and goes on without a recording.
   void CheckRecording();
 
-  void Tell(const server::Event& event) override { front_end_->Tell(event); }
-  void Submit(server::Output* out) override { workers_->Submit(out); }
+  void Tell(const server::Event& event) override {
+    if (!founding_) front_end_->Tell(event);
+  }
+  void Submit(server::Output* out) override {
+    if (!founding_) workers_->Submit(out);
+  }
   std::vector<server::Input> Settled() override;
-  void Send(server::PeerMessage message) override { front_end_->Send(std::move(message)); }
-  void SendReply(server::Reply&& reply) override { front_end_->SendReply(std::move(reply)); }
-  void BeforeStep(absl::Span<const server::Input> inputs) override {
-    if (recorder_ != nullptr) recorder_->StepBegins(now_, inputs);
+  void Send(server::PeerMessage message) override {
+    if (!founding_) front_end_->Send(std::move(message));
   }
-  void AfterStep(const server::Output& out) override {
-    if (recorder_ != nullptr) recorder_->StepEnds(out);
-  }
+  void SendReply(server::Reply&& reply) override;
+  void BeforeStep(absl::Span<const server::Input> inputs) override;
+  void AfterStep(const server::Output& out) override;
   bool open() const override { return status_.ok() && front_end_->open(); }
 
   server::Options options_;
@@ -122,6 +130,11 @@ class LocalNode final : private Ports {
   Time now_;                                       // of the current step
   std::optional<Limits> adopted_limits_;           // the cluster's
   absl::Status status_;
+  // The first entry of a bootstrap that the server has won with a restored backup. Nothing of it
+  // may leave this node or reach its log: it would begin an empty cluster.
+  raft::EntryRef founding_;
+  // While the node may still found a restored cluster: the requests for its next server.
+  std::deque<server::ClientRequest> unanswered_;
 };
 
 }  // namespace tidemark::host

@@ -144,6 +144,8 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
   TM_ASSERT(!forces || options_.force_new_cluster);
   const raft::Incarnation fresh(identities_.NextIdentity());
   if (options_.directory.empty()) return storage::NewMemoryStorage(fresh);
+  const absl::Status finished = backup::CheckNoUnfinishedRestore(*files_, NodeDirectory());
+  if (!finished.ok()) return CannotStart(finished);
   absl::StatusOr<storage::NodeStorage> opened =
       storage::OpenNodeStorage(files_, options_.directory, owner_, fresh, options_.storage);
   if (!opened.ok()) return CannotStart(opened.status());
@@ -152,6 +154,7 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
     if (!holds.ok()) return CannotStart(holds);
   }
   if (const absl::Status kept = RememberFormerData(&*opened); !kept.ok()) return CannotStart(kept);
+  if (const absl::Status found = FindRestored(opened->recovered); !found.ok()) return CannotStart(found);
   if (forces) {
     const absl::Status forced = storage::ForceNewCluster(
         owner_.node_id, *options_.force_new_cluster, &identities_, &*opened);
@@ -163,6 +166,38 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
     opened->notices.push_back(QuarantineNotice(since));
   }
   return opened;
+}
+
+std::string NodeStart::NodeDirectory() const {
+  return Concat(options_.directory, "/", storage::DirectoryName(owner_.node_id));
+}
+
+absl::Status NodeStart::FindRestored(const server::Recovered& recovered) {
+  if (!recovered.log.empty() || recovered.snapshot) return RemoveRestored();
+  absl::StatusOr<std::optional<backup::Restored>> found =
+      backup::FindRestored(files_, NodeDirectory());
+  if (!found.ok()) return found.status();
+  restored_ = *std::move(found);
+  if (!restored_ || options_.compares_backups || owner_.node_ids.size() == 1) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      Concat(NodeDirectory(), " has ", restored_->description,
+             ", and only over a network can nodes compare their backups: start them with `serve "
+             "--bootstrap`"));
+}
+
+absl::Status NodeStart::RemoveRestored() {
+  restored_.reset();
+  return backup::RemoveRestored(files_, NodeDirectory());
+}
+
+absl::StatusOr<storage::NodeStorage> NodeStart::OpenAsFounder(const raft::Entry& first,
+                                                              storage::NodeStorage* storage) {
+  TM_ASSERT(restored_);
+  const absl::Status installed =
+      backup::InstallFirstSnapshot(files_, NodeDirectory(), first, storage->snapshots.get());
+  *storage = {};
+  if (!installed.ok()) return CannotStart(installed);
+  return OpenDirectory(/*forces=*/false);
 }
 
 // The directory that was moved aside is the sign until the record is on disk, which is before the

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/random.h"
+#include "node/backup/restore.h"
 #include "node/raft/types.h"
 #include "node/recording/options.h"
 #include "node/server/io.h"
@@ -34,6 +35,8 @@ struct StartOptions {
   // Of the server's random numbers. Default: drawn like the identities.
   std::optional<uint64_t> seed;
   recording::Options recording;
+  // The front end lets only nodes with the same NodeStart::restored() bootstrap a cluster together.
+  bool compares_backups = false;
 };
 
 // A source of 64 random bits. nullptr stands for a replay: everything that is drawn then depends on
@@ -73,6 +76,16 @@ class NodeStart {
   // returned must be closed.
   absl::StatusOr<storage::NodeStorage> OpenAnew(const server::RolledBack& mark);
 
+  // Continues after a node with restored() has won a bootstrap whose entry would have been `first`:
+  // installs the new cluster's first snapshot in `storage`, closes that, and opens it again. Nothing
+  // else may use `storage` any more.
+  absl::StatusOr<storage::NodeStorage> OpenAsFounder(const raft::Entry& first,
+                                                     storage::NodeStorage* storage);
+  // The backup from which the node's cluster is to begin, as long as the node has no other data.
+  const std::optional<backup::Restored>& restored() const { return restored_; }
+  // Removes that backup from the directory: the node has got a cluster's data.
+  absl::Status RemoveRestored();
+
   // Draws the boot id, the seed and the secret for a new server of this node.
   server::StartParameters DrawParameters(raft::Incarnation incarnation);
 
@@ -91,6 +104,8 @@ class NodeStart {
   absl::StatusOr<storage::NodeStorage> OpenToJoin(const std::string& obstacle);
   // Sets had_data(), and keeps that in the directory if it is a new one.
   absl::Status RememberFormerData(storage::NodeStorage* opened);
+  absl::Status FindRestored(const server::Recovered& recovered);
+  std::string NodeDirectory() const;
   std::string QuarantineNotice(raft::Index since) const;
   absl::Status CannotStart(const absl::Status& why) const;
 
@@ -100,6 +115,7 @@ class NodeStart {
   const Entropy entropy_;
   Random identities_;
   bool had_data_ = false;
+  std::optional<backup::Restored> restored_;
 };
 
 }  // namespace tidemark::host

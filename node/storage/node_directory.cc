@@ -19,7 +19,7 @@ namespace tidemark::storage {
 namespace {
 
 constexpr std::string_view kNames[] = {"identity", kIdentityDraftName, "lock",        "reserve",
-                                       "spare",    kTakingName,        kReceivingName};
+                                       "spare",    kTakingName, kReceivingName, kRestoredName};
 
 bool IsOnlyVoter(const raft::Member& self, const raft::Configuration& configuration) {
   const std::vector<raft::ConfiguredMember>& members = configuration.members;
@@ -81,7 +81,9 @@ absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
   const raft::Incarnation reborn = recovered.new_incarnation.incarnation;
   const raft::Member self{identity.owner.id, reborn ? reborn : identity.owner.incarnation};
   const bool goes_on = !recovered.snapshot || !found.result.reset;
-  if (goes_on || !IsOnlyVoter(self, recovered.snapshot->configuration)) return absl::OkStatus();
+  // The founder of a restored cluster installs a snapshot before it has had any entry.
+  const bool founded = !identity.cluster && !found.last.index;
+  if (goes_on || founded || !IsOnlyVoter(self, recovered.snapshot->configuration)) return absl::OkStatus();
   return Damaged(
       Concat(node_dir, "/", SegmentName(found.segments.back().header.number)), found.end,
       Concat("the log ends with entry ", found.last.index.value(),

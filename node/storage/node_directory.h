@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_STORAGE_NODE_DIRECTORY_H_
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -13,6 +14,10 @@
 #include "node/storage/snapshot/open_snapshots.h"
 
 namespace tidemark::storage {
+
+// A backup that waits for the bootstrap of a new cluster (node/backup), and one that is being copied.
+inline constexpr std::string_view kRestoredName = "restored";
+inline constexpr std::string_view kRestoringName = "restored.new";
 
 // To be called if the directory has no identity. That is normal if an earlier start was
 // interrupted: the identity is written last, and no record is written before. Changes nothing.

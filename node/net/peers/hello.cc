@@ -88,6 +88,20 @@ std::string ProblemWithBootstrap(const Hello& own, const Hello& theirs) {
                 told(own), ": give all nodes the same --learners");
 }
 
+// A node without a log may name a cluster that it has heard of, and still vote in a bootstrap.
+std::string ProblemWithBackup(const Hello& own, const Hello& theirs) {
+  const bool may_found = own.bootstraps && theirs.bootstraps && !own.level && !theirs.level;
+  if (!may_found || own.backup == theirs.backup) return "";
+  const auto what = [](const Hello& hello) {
+    if (hello.backup == 0) return Concat(hello.node.id, " has no backup");
+    std::string text = Concat(hello.node.id, " was restored from the backup with checksum ");
+    AppendHex(hello.backup, 16, &text);
+    return text;
+  };
+  return Concat(what(theirs), ", and ", what(own),
+                ": restore the same file for all nodes, each into an empty directory");
+}
+
 std::string_view DescribeStranger(std::string_view bytes) {
   if (bytes.starts_with('{')) return "this is the port for nodes: clients use another one";
   if (bytes.starts_with('\x16')) {
@@ -151,6 +165,7 @@ Hello ReadFields(ByteReader* in) {
   hello.refusal = in->String("refusal");
   hello.learners = ReadNames(in);
   hello.members = ReadMembers(in);
+  if (in->left() > 0) hello.backup = in->U64("backup");
   return hello;
 }
 
@@ -184,6 +199,7 @@ void AppendHello(const Hello& hello, std::string* out) {
   writer.String(OneLine(hello.refusal, kMaxRefusalBytes));
   AppendNames(hello.learners, &writer);
   AppendMembers(hello.members, &writer);
+  if (hello.backup != 0) writer.U64(hello.backup);
   TM_ASSERT(fields.size() <= kMaxFieldBytes);
   out->append(kMagic);
   ByteWriter(out).String(fields);
@@ -225,6 +241,7 @@ std::string ReasonToRefuse(const Hello& own, const Hello& theirs) {
   // Once there is a cluster, it knows its members, and --cluster only says whom to ask first.
   const bool bootstrap = own.bootstraps && theirs.bootstraps && !own.cluster && !theirs.cluster;
   problem = bootstrap ? ProblemWithBootstrap(own, theirs) : "";
+  if (problem.empty()) problem = ProblemWithBackup(own, theirs);
   if (!problem.empty()) return problem;
   if (own.cluster && theirs.cluster && own.cluster != theirs.cluster) {
     return Concat(peer, " is in cluster ", TextOf(theirs.cluster), " or is to join it, and ", self,

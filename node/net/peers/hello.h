@@ -51,6 +51,8 @@ struct Hello {
   // Where the other members of the sender's cluster are reached, so that a node without data finds
   // all of them if it knows one.
   std::map<raft::NodeId, std::string> members;
+  // The checksum of the backup that the sender was restored from and has not used yet, or zero.
+  uint64_t backup = 0;
   bool operator==(const Hello&) const = default;
 };
 

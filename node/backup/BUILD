@@ -1,0 +1,58 @@
+# Reads backups, and restores them. The side of a running node is in node/server/backup.
+
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(default_visibility = ["//:node_users"])
+
+# The files that mutants are made from.
+exports_files(
+    glob(["*.cc"]),
+    visibility = ["//verification/mutants:__pkg__"],
+)
+
+bundled_library(
+    name = "backup",
+    srcs = [
+        "backup_file.cc",
+        "restore.cc",
+    ],
+    hdrs = [
+        "backup_file.h",
+        "restore.h",
+    ],
+    deps = [
+        "//common/base",
+        "//node/kv",
+        "//node/raft",
+        "//node/raft:types",
+        "//node/server",
+        "//node/storage",
+        "//node/storage:rolled_back",
+        "//node/storage/files",
+        "//node/storage/snapshot:files",
+        "//node/storage/snapshot:format",
+        "//node/wire/disk:state_codec",
+        "//protocol",
+        "//third_party:absl",
+    ],
+)
+
+cc_library(
+    name = "commands",
+    srcs = ["commands.cc"],
+    hdrs = ["commands.h"],
+    deps = [
+        ":backup",
+        "//common/base",
+        "//common/json",
+        "//common/process:names",
+        "//common/text",
+        "//node/inspect:commands",
+        "//node/net:hello",
+        "//node/storage/files",
+        "//protocol:fields",
+        "//protocol:session",
+        "//third_party:absl",
+        "//third_party:cli11",
+    ],
+)

@@ -1,0 +1,57 @@
+#include "node/backup/backup_file.h"
+
+#include <utility>
+
+#include "absl/status/status.h"
+#include "common/base/concat.h"
+#include "node/kv/history.h"
+#include "node/raft/terms.h"
+#include "node/storage/snapshot/snapshot_load.h"
+
+namespace tidemark::backup {
+namespace {
+
+// Clients must be able to send the new cluster's indexes back in JSON.
+constexpr kv::LogIndex kHighestIndex = kv::LogIndex{1} << 52;
+
+// Returns why no cluster can go on from the backup, or null.
+const char* Obstacle(const Backup& backup) {
+  const kv::History& history = backup.state->history();
+  const raft::Term term = backup.snapshot.last_included.term;
+  if (history.empty() || history.cluster() == 0 || history.terms().back().term > term.value()) {
+    return "its state is not that of a cluster";
+  }
+  if (backup.last() > kHighestIndex) return "its index is too high";
+  // The other nodes begin in term 0, and would not believe the founder.
+  return term.value() >= raft::kFarthestJump / 2 ? "its term is too high" : nullptr;
+}
+
+}  // namespace
+
+kv::Verdict Backup::Judge(const kv::Session& token, kv::LogIndex last_write_index) const {
+  const kv::History& history = state->history();
+  const kv::Verdict verdict = history.Judge(history.Inherit(token), last());
+  if (verdict == kv::Verdict::kOtherCluster) return verdict;
+  const bool saw_more = last_write_index > last() || history.Skipped(last_write_index);
+  return verdict == kv::Verdict::kHolds && !saw_more ? verdict : kv::Verdict::kLostHistory;
+}
+
+absl::StatusOr<Backup> ReadBackup(storage::FileSystem* files, const std::string& path) {
+  absl::StatusOr<storage::LoadedSnapshot> loaded = storage::LoadSnapshot(files, path);
+  if (!loaded.ok()) return loaded.status();
+  Backup backup{*std::move(loaded->snapshot), std::move(loaded->machine)};
+  if (const char* obstacle = Obstacle(backup)) {
+    return absl::FailedPreconditionError(Concat(path, " cannot be restored: ", obstacle));
+  }
+  return backup;
+}
+
+std::string Describe(const Backup& backup) {
+  std::string text = "the backup of cluster ";
+  AppendHex(backup.state->history().cluster(), 8, &text);
+  const size_t keys = backup.state->size();
+  ConcatTo(&text, " up to index ", backup.last(), ", with ", keys, keys == 1 ? " key" : " keys");
+  return text;
+}
+
+}  // namespace tidemark::backup

@@ -1,0 +1,135 @@
+#include "node/backup/commands.h"
+
+#include <cstdint>
+#include <cstdio>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "common/json/object_writer.h"
+#include "common/process/names.h"
+#include "common/text/one_line.h"
+#include "node/backup/backup_file.h"
+#include "node/backup/restore.h"
+#include "node/inspect/commands.h"
+#include "node/net/peers/hello.h"
+#include "protocol/command_fields.h"
+#include "protocol/session_text.h"
+
+namespace tidemark::backup {
+namespace {
+
+constexpr int kExitNotHonoured = 8;
+
+std::string ProblemWithPath(const std::string& path) { return path.empty() ? "it is empty" : ""; }
+
+std::string ProblemWithToken(const std::string& text) {
+  uint64_t up_to = 0;
+  return std::string(wire::ParseSessionText(text, &up_to).status().message());
+}
+
+int Fail(const absl::Status& status) {
+  std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(),
+               OneLine(std::string(status.message())).c_str());
+  return storage::IsInUse(status) ? inspect::kExitInUse : inspect::kExitDamaged;
+}
+
+// REQUIRES: all are well formed.
+kv::Verdict JudgeAll(const Backup& backup, const std::vector<std::string>& tokens) {
+  for (const std::string& text : tokens) {
+    uint64_t up_to = 0;
+    const kv::Session token = *wire::ParseSessionText(text, &up_to);
+    const kv::Verdict verdict = backup.Judge(token, up_to);
+    if (verdict != kv::Verdict::kHolds) return verdict;
+  }
+  return kv::Verdict::kHolds;
+}
+
+std::string_view Meaning(kv::Verdict verdict) {
+  switch (verdict) {
+    case kv::Verdict::kHolds:
+      return "will be honoured after a restore: the backup has all that it has seen";
+    case kv::Verdict::kOtherCluster:
+      return "will be refused after a restore: it belongs to another cluster";
+    case kv::Verdict::kLostHistory:
+    case kv::Verdict::kFromFuture:
+      break;
+  }
+  return "will be refused after a restore: it has seen what the backup lacks";
+}
+
+}  // namespace
+
+Commands::Commands(CLI::App* app)
+    : restore_(app->add_subcommand(
+          "restore",
+          "put a backup into the empty directory of a node. When that is done for all nodes of a "
+          "new cluster, start them with `serve --bootstrap`; exit status 3 if the backup is "
+          "damaged or the directory is not empty")),
+      check_(app->add_subcommand("check-backup",
+                                 "verify a backup; exit status 3 if it is damaged, 8 if a cluster "
+                                 "that is restored from it would refuse --session")) {
+  for (CLI::App* command : {restore_, check_}) {
+    command->add_option("FILE", file_, "the backup")->required()->check(ProblemWithPath);
+  }
+  restore_->add_option("--data-dir", dir_, "as for `serve`: the node's directory is DIR/<id>")
+      ->type_name("DIR")
+      ->required()
+      ->check(ProblemWithPath);
+  restore_->add_option("--id", id_, "the node's name in the new cluster")
+      ->type_name("NAME")
+      ->required()
+      ->check([](const std::string& name) {
+        const std::string problem = net::ProblemWithName(name);
+        return problem.empty() ? problem : Concat("the name ", problem);
+      });
+  check_->add_option("--session", tokens_, "a session token; may be given several times")
+      ->type_name("TOKEN")
+      ->allow_extra_args(false)
+      ->check(ProblemWithToken);
+  check_->add_flag("--json", json_, "print one line of JSON");
+}
+
+std::optional<int> Commands::Run(storage::FileSystem* files) const {
+  if (restore_->parsed()) return RunRestore(files);
+  if (check_->parsed()) return RunCheck(files);
+  return std::nullopt;
+}
+
+int Commands::RunRestore(storage::FileSystem* files) const {
+  const absl::StatusOr<Restored> restored = Restore(files, file_, dir_, id_);
+  if (!restored.ok()) return Fail(restored.status());
+  std::puts(OneLine(Concat(id_, " has ", restored->description,
+                           ". Restore it for every node of the new cluster, and start them with "
+                           "--bootstrap"))
+                .c_str());
+  return inspect::kExitWell;
+}
+
+int Commands::RunCheck(storage::FileSystem* files) const {
+  const absl::StatusOr<Backup> backup = ReadBackup(files, file_);
+  if (!backup.ok()) return Fail(backup.status());
+  const kv::Verdict verdict = JudgeAll(*backup, tokens_);
+  const bool honoured = verdict == kv::Verdict::kHolds;
+  std::string text = OneLine(Concat(file_, " is intact: ", Describe(*backup)));
+  if (!tokens_.empty()) ConcatTo(&text, ". The session ", Meaning(verdict));
+  if (json_) {
+    std::string covers;
+    wire::AppendSessionText(backup->covers(), &covers);
+    std::string line;
+    wire::ObjectWriter object(&line);
+    object.String("covers", covers);
+    object.Integer("keys", static_cast<int64_t>(backup->state->size()));
+    object.Integer("bytes", static_cast<int64_t>(backup->snapshot.bytes));
+    if (!tokens_.empty()) object.Bool("honoured", honoured);
+    if (!honoured) object.String("reason", kv::WordOf(verdict).name);
+    object.String("text", text);
+    object.Close();
+    text = std::move(line);
+  }
+  std::puts(text.c_str());
+  return honoured ? inspect::kExitWell : kExitNotHonoured;
+}
+
+}  // namespace tidemark::backup

@@ -1,0 +1,38 @@
+// The node's subcommands `restore` and `check-backup`.
+#ifndef TIDEMARK_NODE_BACKUP_COMMANDS_H_
+#define TIDEMARK_NODE_BACKUP_COMMANDS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "node/storage/files/file_system.h"
+
+namespace tidemark::backup {
+
+class Commands {
+ public:
+  // Adds the subcommands to `app`. This object must live as long as `app` is used.
+  explicit Commands(CLI::App* app);
+
+  // To be called after `app` has parsed the command line. Executes the subcommand and returns the
+  // exit status, or nullopt if neither was given.
+  std::optional<int> Run(storage::FileSystem* files) const;
+
+ private:
+  int RunRestore(storage::FileSystem* files) const;
+  int RunCheck(storage::FileSystem* files) const;
+
+  CLI::App* restore_;
+  CLI::App* check_;
+  std::string file_;
+  std::string dir_;
+  std::string id_;
+  std::vector<std::string> tokens_;
+  bool json_ = false;
+};
+
+}  // namespace tidemark::backup
+
+#endif  // TIDEMARK_NODE_BACKUP_COMMANDS_H_

@@ -1,0 +1,157 @@
+#include "node/backup/restore.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "node/backup/backup_file.h"
+#include "node/kv/history.h"
+#include "node/server/apply.h"
+#include "node/storage/log/identity.h"
+#include "node/storage/node_directory.h"
+#include "node/storage/rolled_back.h"
+#include "node/storage/snapshot/snapshot_draft.h"
+#include "node/wire/disk/state_codec.h"
+
+namespace tidemark::backup {
+namespace {
+
+using storage::FileSystem;
+
+constexpr size_t kBytesAtOnce = size_t{1} << 20;
+
+std::string PathIn(const std::string& node_dir) {
+  return Concat(node_dir, "/", storage::kRestoredName);
+}
+std::string DraftIn(const std::string& node_dir) {
+  return Concat(node_dir, "/", storage::kRestoringName);
+}
+
+Restored SummaryOf(const Backup& backup) {
+  return {backup.snapshot.checksum, {backup.covers().cluster, backup.last()}, Describe(backup)};
+}
+
+absl::Status CheckEmpty(const FileSystem& files, const std::string& node_dir) {
+  if (!files.Exists(node_dir)) return absl::OkStatus();
+  const absl::StatusOr<std::vector<std::string>> names = files.List(node_dir);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (name == "lock" || name == "lost+found" || name == storage::kRestoringName) continue;
+    return absl::AlreadyExistsError(
+        Concat(node_dir, " is not empty (it has ", name,
+               "), and a restore never overwrites data: stop the node and move the directory "
+               "away, or name another --data-dir"));
+  }
+  return absl::OkStatus();
+}
+
+// A node takes such a directory for a sign that it has belonged to a cluster.
+absl::Status CheckNoFormerData(const FileSystem& files, const std::string& dir,
+                               const raft::NodeId& node) {
+  const absl::StatusOr<std::vector<std::string>> names = files.List(dir);
+  if (!names.ok()) return absl::OkStatus();
+  for (const std::string& name : *names) {
+    if (!storage::IsMovedAside(name, node)) continue;
+    return absl::AlreadyExistsError(Concat(dir, "/", name, " has former data of ", node,
+                                           ", beside which it bootstraps no cluster: move it "
+                                           "away, or name another --data-dir"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Copy(FileSystem* files, const std::string& from, const raft::Snapshot& verified,
+                  const std::string& to) {
+  const absl::StatusOr<std::unique_ptr<storage::File>> source =
+      files->Open(from, FileSystem::Mode::kRead);
+  if (!source.ok()) return source.status();
+  absl::StatusOr<storage::SnapshotDraft> draft = storage::SnapshotDraft::Create(files, to);
+  if (!draft.ok()) return draft.status();
+  std::string bytes;
+  while (draft->bytes() < verified.bytes) {
+    bytes.resize(std::min<uint64_t>(kBytesAtOnce, verified.bytes - draft->bytes()));
+    absl::Status status = (*source)->ReadAt(draft->bytes(), bytes.size(), bytes.data());
+    if (status.ok()) status = draft->Append(bytes);
+    if (!status.ok()) return status;
+  }
+  if (draft->checksum() == verified.checksum) return draft->Sync();
+  return absl::DataLossError(Concat(from, " has changed while it was restored"));
+}
+
+absl::Status Write(kv::StateMachine* state, const raft::Snapshot& snapshot,
+                   storage::SnapshotStore* snapshots) {
+  absl::Status status = snapshots->Begin(snapshot);
+  std::vector<kv::StatePart> parts;
+  std::string bytes;
+  state->BeginCopy();
+  while (state->copying() && status.ok()) {
+    state->NextParts(kBytesAtOnce, &parts);
+    bytes.clear();
+    for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
+    status = snapshots->Add(bytes);
+  }
+  return status.ok() ? snapshots->Finish().status() : status;
+}
+
+}  // namespace
+
+absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, const std::string& dir,
+                                 const raft::NodeId& node) {
+  const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
+  absl::Status status = CheckEmpty(*files, node_dir);
+  if (status.ok()) status = CheckNoFormerData(*files, dir, node);
+  if (!status.ok()) return status;
+  const absl::StatusOr<Backup> backup = ReadBackup(files, path);
+  if (!backup.ok()) return backup.status();
+  if (status = files->MakeDirectories(node_dir); !status.ok()) return status;
+  const absl::StatusOr<std::unique_ptr<storage::Lock>> lock = files->TakeLock(node_dir + "/lock");
+  if (!lock.ok()) return lock.status();
+  status = CheckEmpty(*files, node_dir);  // a node may have run there meanwhile
+  // After a failure the draft stays, so that no node takes the directory for a new one.
+  if (status.ok()) status = Copy(files, path, backup->snapshot, DraftIn(node_dir));
+  if (status.ok()) status = files->Rename(DraftIn(node_dir), PathIn(node_dir));
+  if (status.ok()) status = files->SyncDirectory(node_dir);
+  if (!status.ok()) return status;
+  return SummaryOf(*backup);
+}
+
+absl::Status CheckNoUnfinishedRestore(const FileSystem& files, const std::string& node_dir) {
+  if (!files.Exists(DraftIn(node_dir))) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      Concat(DraftIn(node_dir), " is part of a restore that is not finished: run it again"));
+}
+
+absl::StatusOr<std::optional<Restored>> FindRestored(FileSystem* files,
+                                                     const std::string& node_dir) {
+  if (!files->Exists(PathIn(node_dir))) return std::nullopt;
+  const absl::StatusOr<Backup> backup = ReadBackup(files, PathIn(node_dir));
+  if (backup.ok()) return SummaryOf(*backup);
+  return absl::Status(backup.status().code(), Concat(std::string(backup.status().message()),
+                                                     ". Empty the directory and restore again"));
+}
+
+absl::Status RemoveRestored(FileSystem* files, const std::string& node_dir) {
+  return files->Exists(PathIn(node_dir)) ? files->Remove(PathIn(node_dir)) : absl::OkStatus();
+}
+
+absl::Status InstallFirstSnapshot(FileSystem* files, const std::string& node_dir,
+                                  const raft::Entry& first, storage::SnapshotStore* snapshots) {
+  TM_ASSERT(ConfigurationIn(first) != nullptr);
+  const absl::StatusOr<Backup> backup = ReadBackup(files, PathIn(node_dir));
+  if (!backup.ok()) return backup.status();
+  const raft::Snapshot& parent = backup->snapshot;
+  raft::ConfigurationEntry body = *ConfigurationIn(first);
+  // The keys were accepted under these. Every node has read the backup, so it knows that level.
+  body.configuration.limits = parent.configuration.limits;
+  body.configuration.level = std::max(body.configuration.level, parent.configuration.level);
+  const raft::LogPosition at{std::max(first.at.term, parent.last_included.term).Next(),
+                             raft::Index(backup->last() + kv::kSkippedByRestore + 1)};
+  const raft::Snapshot snapshot{at, body.configuration};
+  backup->state->BecomeParent(backup->last());
+  server::ApplyEntry({at, std::move(body)}, parent.last_included.term, backup->state.get());
+  return Write(backup->state.get(), snapshot, snapshots);
+}
+
+}  // namespace tidemark::backup
