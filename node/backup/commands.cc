@@ -20,7 +20,7 @@
 namespace tidemark::backup {
 namespace {
 
-constexpr int kExitNotHonoured = 8;
+constexpr int kExitNotHonoured = 10;
 
 std::string ProblemWithPath(const std::string& path) { return path.empty() ? "it is empty" : ""; }
 
@@ -68,7 +68,7 @@ Commands::Commands(CLI::App* app)
           "new cluster, start them with `serve --bootstrap`; exit status 3 if the backup is "
           "damaged or the directory is not empty")),
       check_(app->add_subcommand("check-backup",
-                                 "verify a backup; exit status 3 if it is damaged, 8 if a cluster "
+                                 "verify a backup; exit status 3 if it is damaged, 10 if a cluster "
                                  "that is restored from it would refuse --session")) {
   for (CLI::App* command : {restore_, check_}) {
     command->add_option("FILE", file_, "the backup")->required()->check(ProblemWithPath);

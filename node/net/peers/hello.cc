@@ -165,7 +165,7 @@ Hello ReadFields(ByteReader* in) {
   hello.refusal = in->String("refusal");
   hello.learners = ReadNames(in);
   hello.members = ReadMembers(in);
-  if (in->left() > 0) hello.backup = in->U64("backup");
+  if (in->left() > 0) hello.backup = in->U64("backup");  // earlier releases have none
   return hello;
 }
 
@@ -199,7 +199,7 @@ void AppendHello(const Hello& hello, std::string* out) {
   writer.String(OneLine(hello.refusal, kMaxRefusalBytes));
   AppendNames(hello.learners, &writer);
   AppendMembers(hello.members, &writer);
-  if (hello.backup != 0) writer.U64(hello.backup);
+  writer.U64(hello.backup);
   TM_ASSERT(fields.size() <= kMaxFieldBytes);
   out->append(kMagic);
   ByteWriter(out).String(fields);
