@@ -87,6 +87,18 @@ bundled_library(
     ],
 )
 
+cc_library(
+    name = "backup_pieces",
+    srcs = ["backup_pieces.cc"],
+    hdrs = ["backup_pieces.h"],
+    deps = [
+        ":protocol",
+        "//common/base",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",

@@ -34,8 +34,9 @@ std::vector<raft::NodeId> NamesIn(const std::map<raft::NodeId, Address>& nodes) 
   return names;
 }
 
-LinkOptions LinkOptionsOf(const NetworkOptions& options) {
+LinkOptions LinkOptionsOf(const NetworkOptions& options, const host::LocalNode& node) {
   Hello hello;
+  if (node.restored()) hello.backup = node.restored()->checksum;
   hello.versions = {wire::kOldestPeerVersion, wire::kNewestPeerVersion};
   hello.node_ids = NamesIn(options.cluster);
   hello.peer_address = options.server.raft.peer_address;
@@ -144,7 +145,7 @@ void NetworkDriver::Serve(const Ports& ports) {
   context.urgent = &urgent_mailbox_;
   security_->Configure(&context);
   peers_ = std::make_unique<PeerPort>(PeerThreads{threads, threads_.back().get()}, peers.fd,
-                                      std::move(context), LinkOptionsOf(options_));
+                                      std::move(context), LinkOptionsOf(options_, *node_));
   ClientOptions clients_options = options_.clients;
   security_->Configure(&clients_options);
   clients_ = std::make_unique<ClientPort>(threads, clients.fd, clients_options, &limits_,

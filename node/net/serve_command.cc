@@ -369,6 +369,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->server.raft.may_bootstrap = flags.bootstrap && flags.node.join.empty();
   if (options->server.raft.may_bootstrap) options->server.bootstrap_after = Duration();
   options->start = flags::StartOptionsOf(flags.node);
+  options->start.compares_backups = true;
   return ProblemWithLearners(*options);
 }
 

@@ -31,6 +31,7 @@ genrule(
 bundled_library(
     name = "http",
     srcs = [
+        "backup.cc",
         "conversation.cc",
         "exchange.cc",
         "keys.cc",
@@ -59,6 +60,7 @@ bundled_library(
         "//common/text",
         "//node/net:roles",
         "//protocol",
+        "//protocol:backup_pieces",
         "//protocol:codec",
         "//protocol:session",
         "//third_party:absl",

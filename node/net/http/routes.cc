@@ -64,6 +64,7 @@ std::vector<Route> StoreRoutes() {
        Access::kRead,
        {},
        [](Exchange* exchange) { AskFor<server::MembersOk>("members", exchange); }},
+      {"GET", "/v1/backup", Access::kAdmin, {}, GetBackup},
       {"GET",
        "/v1/openapi.json",
        Access::kNone,

@@ -13,6 +13,9 @@ void DeleteKey(Exchange* exchange);
 void PostTxn(Exchange* exchange);
 void PostClient(Exchange* exchange);
 
+// backup.cc
+void GetBackup(Exchange* exchange);
+
 // lists.cc
 void GetKeys(Exchange* exchange);
 void GetChanges(Exchange* exchange);

@@ -1,0 +1,55 @@
+// GET /v1/backup. The next piece is read from the disk when the client has taken the last one.
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/status/statusor.h"
+#include "common/base/concat.h"
+#include "node/net/http/problem.h"
+#include "node/net/http/store.h"
+#include "protocol/backup_pieces.h"
+#include "protocol/session_text.h"
+
+namespace tidemark::http {
+namespace {
+
+using Pieces = std::shared_ptr<wire::BackupPieces>;
+
+void AskForPiece(const Pieces& pieces, Exchange* exchange);
+
+void SendPiece(const Pieces& pieces, const server::BackupOk& piece, Exchange* exchange) {
+  const absl::StatusOr<std::string> bytes = pieces->Take(piece);
+  if (!bytes.ok()) {
+    return exchange->Fail(ProblemOf(
+        {.code = server::ErrorCode::kUnavailable, .text = std::string(bytes.status().message())}));
+  }
+  if (!exchange->in_body()) {
+    std::string covers;
+    wire::AppendSessionText(piece.covers, &covers);
+    ConcatTo(exchange->headers(), "Tidemark-Index: ", piece.covers.index,
+             "\r\nTidemark-Session: ", covers, "\r\n");
+    if (!exchange->BeginBody("application/octet-stream", piece.bytes)) return;
+  }
+  exchange->Write(*bytes);
+  if (pieces->complete()) return exchange->EndBody();
+  exchange->WhenSent([pieces](Exchange* again) { AskForPiece(pieces, again); });
+}
+
+void AskForPiece(const Pieces& pieces, Exchange* exchange) {
+  exchange->Ask({.body = pieces->request()}, [pieces](server::Reply&& reply, Exchange* again) {
+    if (auto* const error = std::get_if<server::Error>(&reply.body)) {
+      return again->Fail(ProblemOf(std::move(*error)));
+    }
+    SendPiece(pieces, std::get<server::BackupOk>(reply.body), again);
+  });
+}
+
+}  // namespace
+
+void GetBackup(Exchange* exchange) {
+  exchange->MayWaitLong();
+  AskForPiece(std::make_shared<wire::BackupPieces>(), exchange);
+}
+
+}  // namespace tidemark::http

@@ -1,0 +1,39 @@
+#include "protocol/backup_pieces.h"
+
+#include "absl/status/status.h"
+#include "absl/strings/escaping.h"
+#include "common/base/assert.h"
+#include "xxhash.h"
+
+namespace tidemark::wire {
+
+struct BackupPieces::Checksum {
+  XXH3_state_t state = {};
+};
+
+BackupPieces::BackupPieces() : checksum_(std::make_unique<Checksum>()) {
+  XXH3_64bits_reset(&checksum_->state);
+}
+
+BackupPieces::~BackupPieces() = default;
+
+absl::StatusOr<std::string> BackupPieces::Take(const server::BackupOk& piece) {
+  TM_ASSERT(!complete_);
+  std::string bytes;
+  const bool is_next = request_.checksum.value_or(piece.checksum) == piece.checksum &&
+                       piece.offset == request_.offset && absl::Base64Unescape(piece.data, &bytes) &&
+                       !bytes.empty() && piece.offset + bytes.size() <= piece.bytes;
+  if (!is_next) return absl::DataLossError("the node has sent what is no next piece of the backup");
+  XXH3_64bits_update(&checksum_->state, bytes.data(), bytes.size());
+  request_ = {piece.checksum, piece.offset + bytes.size()};
+  if (request_.offset < piece.bytes) return bytes;
+  if (XXH3_64bits_digest(&checksum_->state) != piece.checksum) {
+    return absl::DataLossError(
+        "the backup does not match its checksum: the node's snapshot may be damaged. Use another "
+        "node, and check the directory of this one");
+  }
+  complete_ = true;
+  return bytes;
+}
+
+}  // namespace tidemark::wire
