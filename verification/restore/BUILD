@@ -1,0 +1,34 @@
+# Backups and restores in simulated clusters (docs/backup.md).
+
+load("//:tools/bundle.bzl", "bundled_tests")
+
+package(default_visibility = ["//visibility:private"])
+
+cc_library(
+    name = "site",
+    testonly = True,
+    srcs = ["site.cc"],
+    hdrs = ["site.h"],
+    deps = [
+        "//common/base",
+        "//node/backup",
+        "//node/host:local_node",
+        "//node/storage/testing:simulated_file_system",
+        "//protocol",
+        "//protocol:backup_pieces",
+        "//third_party:absl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "medium",
+    visibility = ["//verification/mutants:__pkg__"],
+    deps = [
+        ":site",
+        "//common/base",
+        "//node/server",
+        "//protocol:backup_pieces",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,308 @@
+// The rules of docs/backup.md, each with its schedule.
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "node/server/backup/pending_backups.h"
+#include "protocol/backup_pieces.h"
+#include "verification/restore/site.h"
+
+namespace tidemark::restore {
+namespace {
+
+using server::Reason;
+using server::RequestBody;
+using testing::HasSubstr;
+
+std::optional<Reason> ReasonIn(const server::Reply& reply) {
+  const auto* const error = std::get_if<server::Error>(&reply.body);
+  return error == nullptr ? std::nullopt : error->reason;
+}
+
+RequestBody Get(std::string key, uint64_t last_write_index = 0) {
+  return server::RywReadRequest{std::move(key), raft::Index(last_write_index), true};
+}
+
+class Backups : public testing::Test {
+ protected:
+  void SetUp() override { Begin({"n1", "n2", "n3"}); }
+
+  void Begin(const std::vector<raft::NodeId>& names, const std::string& backup = "") {
+    Prepare(names, backup);
+    for (const raft::NodeId& name : names) EXPECT_EQ(site_->Start(name), absl::OkStatus());
+    EXPECT_TRUE(site_->Settle()) << site_->log();
+  }
+  void Prepare(const std::vector<raft::NodeId>& names, const std::string& backup) {
+    site_ = std::make_unique<Site>(names, ++sites_);
+    if (backup.empty()) return;
+    for (const raft::NodeId& name : names) EXPECT_EQ(site_->Restore(name, backup), absl::OkStatus());
+  }
+
+  static server::ClientRequest InSession(RequestBody body, std::optional<kv::Session> token) {
+    return {{.in_session = true}, std::move(body), token, /*accept_restored=*/true};
+  }
+  // At the last node, which is no founder if there are several.
+  server::Reply Ask(RequestBody body, std::optional<kv::Session> token = {}) {
+    return site_->Ask(site_->names().back(), InSession(std::move(body), token)).value();
+  }
+  kv::Session Write(kv::Write write) { return Ask(server::WriteRequest{std::move(write)}).session.value(); }
+  kv::Session Write(std::string key) { return Write({std::move(key), "1"}); }
+  std::string Backup(const raft::NodeId& name) {
+    const absl::StatusOr<std::string> file = site_->Backup(name);
+    EXPECT_EQ(file.status(), absl::OkStatus());
+    return file.value_or("");
+  }
+  // Writes what takes three pieces even when it is compressed.
+  void Fill() {
+    Random random(1);
+    for (int key = 0; key < 900; ++key) {
+      std::string value = "\"";
+      while (value.size() < 990) AppendHex(random.Next(), 16, &value);
+      Write({Concat(key), value + "\""});
+    }
+  }
+  const kv::StateMachine& State(const raft::NodeId& name) { return site_->node(name)->server().machine(); }
+
+  std::unique_ptr<Site> site_;
+  uint64_t sites_ = 0;
+};
+
+TEST_F(Backups, AtAFollowerIncludeWhatItHasNotApplied) {
+  Backup("n3");
+  site_->Isolate("n3");
+  ASSERT_TRUE(site_->Ask("n1", InSession(server::WriteRequest{kv::Write{"7", "1"}}, {}))->session);
+  EXPECT_FALSE(site_->Backup("n3").ok());
+  site_->set_filter(nullptr);
+  EXPECT_TRUE(Open(Backup("n3"))->state->Get("7"));
+}
+
+TEST_F(Backups, AreNotGivenByALeaderThatIsCutOff) {
+  ASSERT_TRUE(site_->node("n1")->server().raft().leads());
+  site_->Isolate("n1");
+  EXPECT_FALSE(site_->Backup("n1").ok());
+}
+
+TEST_F(Backups, KeepTheirFileWhileNewerSnapshotsAreTaken) {
+  Fill();
+  wire::BackupPieces slow;
+  std::string file = *slow.Take(std::get<server::BackupOk>(Ask(slow.request()).body));
+  ASSERT_FALSE(slow.complete());
+  for (int i = 0; i < 3; ++i) {
+    Write(Concat(1000 + i));
+    Backup("n3");
+  }
+  while (!slow.complete()) file += *slow.Take(std::get<server::BackupOk>(Ask(slow.request()).body));
+  EXPECT_EQ(Open(file)->state->size(), 900u);
+}
+
+TEST_F(Backups, GiveUpTheFileOfAReceiverThatHasGone) {
+  Fill();
+  const auto first = std::get<server::BackupOk>(Ask(server::BackupRequest{}).body);
+  const server::Reply beyond = Ask(server::BackupRequest{first.checksum, first.bytes});
+  EXPECT_THAT(std::get<server::Error>(beyond.body).text, HasSubstr("offset"));
+  site_->Run(server::PendingBackups::kKeptFor);
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{first.checksum, 1})), Reason::kCompacted);
+}
+
+TEST_F(Backups, FailOnAFullDiskUntilThereIsRoom) {
+  Fill();
+  site_->disk("n3")->set_capacity(site_->disk("n3")->used_bytes() + (64 << 10));
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{})), Reason::kNoRoom);
+  site_->disk("n3")->set_capacity(uint64_t{1} << 30);
+  EXPECT_EQ(Open(Backup("n3"))->state->size(), 900u);
+}
+
+TEST_F(Backups, ThatChangeOnTheNodesDiskDoNotComplete) {
+  auto piece = std::get<server::BackupOk>(Ask(server::BackupRequest{}).body);
+  piece.data[20] = piece.data[20] == 'A' ? 'B' : 'A';
+  EXPECT_TRUE(absl::IsDataLoss(wire::BackupPieces().Take(piece).status()));
+}
+
+using Restores = Backups;
+
+TEST_F(Restores, RefuseEveryCutAndEveryChangeBeforeTheyWrite) {
+  Write("7");
+  const std::string file = Backup("n1");
+  Prepare({"a"}, "");
+  for (size_t at = 0; at < file.size(); ++at) {
+    std::string changed = file;
+    changed[at] ^= 1;
+    ASSERT_FALSE(site_->Restore("a", changed).ok()) << at;
+    ASSERT_FALSE(site_->Restore("a", file.substr(0, at)).ok()) << at;
+  }
+  EXPECT_FALSE(site_->Restore("a", file + "x").ok());
+  EXPECT_FALSE(site_->disk("a")->Exists("data"));
+}
+
+TEST_F(Restores, NeverOverwriteData) {
+  const std::string file = Backup("n1");
+  site_->Crash("n1");
+  EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("n1", file)));
+  Prepare({"a"}, file);
+  EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("a", file)));
+}
+
+// A lone node has nobody who would notice that it begins an empty cluster.
+TEST_F(Restores, SurviveAFailureAtEveryOperation) {
+  const kv::Session token = Write("7");
+  const std::string file = Backup("n1");
+  bool failed = true;
+  for (uint64_t at = 1; failed; ++at) {
+    SCOPED_TRACE(at);
+    Prepare({"a"}, "");
+    ASSERT_EQ(site_->disk("a")->MakeDirectories("media"), absl::OkStatus());
+    site_->disk("a")->SetContents("media/backup", file);
+    site_->disk("a")->FailAt(at);
+    failed = !site_->Restore("a", file).ok();
+    if (failed) {
+      site_->Crash("a");
+      if (site_->disk("a")->Exists("data/a/restored.new")) {
+        EXPECT_THAT(site_->Start("a").ToString(), HasSubstr("not finished"));
+      }
+      const absl::Status again = site_->Restore("a", file);
+      ASSERT_TRUE(again.ok() || site_->disk("a")->Exists("data/a/restored")) << again;
+    }
+    failed = !site_->Start("a").ok() || !site_->Settle() || site_->node("a") == nullptr || failed;
+    site_->disk("a")->FailAt(uint64_t{1} << 40);
+    if (site_->node("a") == nullptr) {
+      ASSERT_EQ(site_->Start("a"), absl::OkStatus());
+    }
+    ASSERT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+  }
+}
+
+TEST_F(Restores, KeepVersionsLifetimesAndLimits) {
+  Write({.key = "7", .value = "1", .ttl_ms = 60'000});
+  site_->Run(Duration::Millis(20'000));
+  const std::string file = Backup("n2");
+  const Limits limits = State("n2").limits();
+  const kv::KeyMeta before = Open(file)->state->MetaOf("7").value();
+  ASSERT_LT(before.ttl_ms.value(), 45'000u);
+  Prepare({"a", "b"}, file);
+  site_->options()->raft.limits = kLeastLimits;
+  for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  ASSERT_TRUE(site_->RunUntil([this] { return State("b").size() > 0; }));
+  EXPECT_EQ(State("b").MetaOf("7"), before);
+  EXPECT_EQ(State("b").limits(), limits);
+  site_->Run(Duration::Millis(static_cast<int64_t>(*before.ttl_ms) - 1'000));
+  EXPECT_TRUE(State("b").Get("7"));
+  site_->Run(Duration::Millis(3'000));
+  EXPECT_FALSE(State("b").Get("7"));
+}
+
+TEST_F(Restores, HonourExactlyTheTokensThatTheBackupCovers) {
+  const kv::Session kept = Write("7");
+  const std::string file = Backup("n2");
+  const kv::Session lost = Write("8");
+  kv::Session other_stamp = kept;
+  other_stamp.stamp ^= 1;
+  Begin({"a", "b"}, file);
+  const kv::Session next = Ask(Get("7"), kept).session.value();
+  EXPECT_NE(next.cluster, kept.cluster);
+  EXPECT_GT(next.index, kept.index + kv::kSkippedByRestore);
+  EXPECT_EQ(ReasonIn(Ask(Get("8"), lost)), Reason::kTokenLostHistory);
+  EXPECT_EQ(ReasonIn(Ask(Get("7"), other_stamp)), Reason::kTokenLostHistory);
+  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"9", "1"}}, lost)), Reason::kTokenLostHistory);
+  EXPECT_FALSE(State("b").Get("9"));
+  // The parent has gone on beyond the skipped indexes, and has drawn the same stamp.
+  kv::Session far = next;
+  far.cluster = kept.cluster;
+  EXPECT_EQ(ReasonIn(Ask(Get("7"), far)), Reason::kTokenLostHistory);
+}
+
+TEST_F(Restores, RefuseAnIndexThatWasLost) {
+  const kv::Session kept = Write("7");
+  const std::string file = Backup("n2");
+  const kv::Session lost = Write("8");
+  EXPECT_EQ(Open(file)->Judge(kept, lost.index), kv::Verdict::kLostHistory);
+  Begin({"a", "b"}, file);
+  EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index), kept)), Reason::kTokenLostHistory);
+  EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index))), Reason::kTokenLostHistory);
+  // So a client has several tokens judged.
+  EXPECT_TRUE(Ask(Get("7", Write("9").index), kept).session);
+}
+
+TEST_F(Restores, RefuseAClientThatWouldKeepItsOldToken) {
+  server::ClientRequest request = InSession(Get("7"), Write("7"));
+  request.accept_restored = false;
+  Begin({"a"}, Backup("n2"));
+  EXPECT_EQ(ReasonIn(site_->Ask("a", request).value()), Reason::kTokenOtherCluster);
+}
+
+TEST_F(Restores, AreNoticedByAWatcher) {
+  const kv::Session kept = Write("7");
+  const std::string file = Backup("n2");
+  const kv::Session lost = Write("8");
+  Begin({"a", "b"}, file);
+  EXPECT_EQ(ReasonIn(Ask(server::ChangesRequest{{.since = kept}})), Reason::kCompacted);
+  EXPECT_EQ(ReasonIn(Ask(server::ChangesRequest{{.since = lost}})), Reason::kTokenLostHistory);
+}
+
+TEST_F(Restores, LetNoOldWriterAndNoLostLockAct) {
+  const auto client = std::get<server::OpenOk>(Ask(server::WriteRequest{kv::OpenClient{}}).body);
+  const std::string file = Backup("n2");
+  const kv::LogIndex lock = Write({"7", "1", {.if_index = 0}}).index;
+  Begin({"a", "b"}, file);
+  const kv::WriteId id{client.client, 1, 1, client.key};
+  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"8", "1"}, id})), Reason::kOutcomeForgotten);
+  EXPECT_GT(Write({"7", "2", {.if_index = 0}}).index, lock + kv::kSkippedByRestore / 2);
+  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Delete{"7", {.if_index = lock}}})),
+            Reason::kIndexMismatch);
+}
+
+TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
+  const kv::Session kept = Write("7");
+  Prepare({"a", "b", "c"}, Backup("n2"));
+  site_->options()->request_timeout = Duration::Millis(10'000);
+  // c hears the leader, but gets no snapshot.
+  site_->set_filter([](const server::PeerMessage& message) {
+    const auto* const body = std::get_if<raft::Body>(&message.body);
+    return message.header.to.id == "c" && body != nullptr &&
+           std::holds_alternative<raft::InstallSnapshot>(*body);
+  });
+  int served = 0;
+  for (const raft::NodeId& name : site_->names()) {
+    ASSERT_EQ(site_->Start(name), absl::OkStatus());
+    site_->Send(name, InSession(Get("7"), kept), [&served](const server::Reply& reply) {
+      served += std::holds_alternative<server::RywReadOk>(reply.body);
+    });
+  }
+  site_->Run(Duration::Millis(3'000));
+  ASSERT_EQ(site_->node("c")->server().raft().leader(), "a");
+  EXPECT_EQ(served, 2);
+  site_->set_filter(nullptr);
+  EXPECT_TRUE(site_->RunUntil([&served] { return served == 3; }));
+}
+
+TEST_F(Restores, ASecondTimeMakeAnotherIncarnation) {
+  const std::string file = Backup("n2");
+  Begin({"a", "b", "c"}, file);
+  const kv::Session token = Write("7");
+  const raft::Member former = site_->node("a")->server().raft().self();
+  site_->Wipe("a");
+  ASSERT_EQ(site_->Restore("a", file), absl::OkStatus());
+  ASSERT_EQ(site_->Start("a"), absl::OkStatus());
+  ASSERT_TRUE(site_->Settle());
+  EXPECT_NE(site_->node("a")->server().raft().self(), former);
+  EXPECT_TRUE(site_->Ask("a", InSession(Get("7"), token))->session);
+}
+
+TEST_F(Restores, OfOneNodeOfARunningClusterAreReported) {
+  const std::string file = Backup("n2");
+  Write("7");
+  site_->Wipe("n3");
+  ASSERT_EQ(site_->Restore("n3", file), absl::OkStatus());
+  ASSERT_EQ(site_->Start("n3"), absl::OkStatus());
+  ASSERT_TRUE(site_->Settle());
+  EXPECT_TRUE(State("n3").Get("7"));
+  EXPECT_THAT(site_->log(), HasSubstr("n3 has joined a running cluster"));
+}
+
+}  // namespace
+}  // namespace tidemark::restore
