@@ -9,6 +9,7 @@ cc_binary(
         "//common/base",
         "//common/process:program",
         "//common/process:standard_streams",
+        "//node/backup:commands",
         "//node/flags",
         "//node/host:start",
         "//node/inspect:commands",

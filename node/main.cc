@@ -18,6 +18,7 @@
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
 #include "common/process/variables.h"
+#include "node/backup/commands.h"
 #include "node/flags/node_flags.h"
 #include "node/host/exit_status.h"
 #include "node/inspect/commands.h"
@@ -170,6 +171,7 @@ int Main(int argc, char** argv) {
   Describe(&app, &flags);
   const inspect::Commands commands(&app);
   const upgrade::Command upgrade(&app);
+  const backup::Commands backups(&app);
   const CLI::App* const serve = app.add_subcommand("serve",
                                                    "serve clients and other nodes over TCP instead "
                                                    "of stdin and stdout: see `node serve --help`");
@@ -184,6 +186,7 @@ int Main(int argc, char** argv) {
   }
   std::optional<int> done = commands.Run(storage::PosixFileSystem());
   if (!done) done = upgrade.Run(storage::PosixFileSystem());
+  if (!done) done = backups.Run(storage::PosixFileSystem());
   if (done) return FinishStdout("tidemark", *done);
   const bool data_dir_given = app.count("--data-dir") > 0;
   ApplyMaelstrom(app, &flags);

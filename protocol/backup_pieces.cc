@@ -21,8 +21,9 @@ absl::StatusOr<std::string> BackupPieces::Take(const server::BackupOk& piece) {
   TM_ASSERT(!complete_);
   std::string bytes;
   const bool is_next = request_.checksum.value_or(piece.checksum) == piece.checksum &&
-                       piece.offset == request_.offset && absl::Base64Unescape(piece.data, &bytes) &&
-                       !bytes.empty() && piece.offset + bytes.size() <= piece.bytes;
+                       piece.offset == request_.offset &&
+                       absl::Base64Unescape(piece.data, &bytes) && !bytes.empty() &&
+                       piece.offset + bytes.size() <= piece.bytes;
   if (!is_next) return absl::DataLossError("the node has sent what is no next piece of the backup");
   XXH3_64bits_update(&checksum_->state, bytes.data(), bytes.size());
   request_ = {piece.checksum, piece.offset + bytes.size()};

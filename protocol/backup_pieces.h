@@ -17,8 +17,8 @@ class BackupPieces {
 
   // All requests must go to one node. REQUIRES: not complete().
   const server::BackupRequest& request() const { return request_; }
-  // Takes the reply to request(), and returns the next bytes of the file. The last ones are returned
-  // only if the whole file has its checksum. Errors: DataLoss.
+  // Takes the reply to request(), and returns the next bytes of the file. The last ones are
+  // returned only if the whole file has its checksum. Errors: DataLoss.
   absl::StatusOr<std::string> Take(const server::BackupOk& piece);
   bool complete() const { return complete_; }
 

@@ -45,7 +45,6 @@ cc_library(
         ":backup",
         "//common/base",
         "//common/json",
-        "//common/process:names",
         "//common/text",
         "//node/inspect:commands",
         "//node/net:hello",

@@ -8,7 +8,6 @@
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
 #include "common/json/object_writer.h"
-#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "node/backup/backup_file.h"
 #include "node/backup/restore.h"
@@ -30,8 +29,7 @@ std::string ProblemWithToken(const std::string& text) {
 }
 
 int Fail(const absl::Status& status) {
-  std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(),
-               OneLine(std::string(status.message())).c_str());
+  std::fprintf(stderr, "tidemark error: %s\n", OneLine(std::string(status.message())).c_str());
   return storage::IsInUse(status) ? inspect::kExitInUse : inspect::kExitDamaged;
 }
 

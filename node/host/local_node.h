@@ -56,8 +56,8 @@ class LocalNode final : private Ports {
   void Begin(Time now);
   // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
   // the cluster which it is to join has removed it while it was down, it begins with an empty
-  // directory. If it wins a bootstrap with a restored backup, it begins again with the first snapshot
-  // of that cluster. server() then refers to another object.
+  // directory. If it wins a bootstrap with a restored backup, it begins again with the first
+  // snapshot of that cluster. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
 
   // The front end must call this before it lets out what the node has sent, and before it waits.

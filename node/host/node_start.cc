@@ -154,7 +154,8 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
     if (!holds.ok()) return CannotStart(holds);
   }
   if (const absl::Status kept = RememberFormerData(&*opened); !kept.ok()) return CannotStart(kept);
-  if (const absl::Status found = FindRestored(opened->recovered); !found.ok()) return CannotStart(found);
+  if (const absl::Status found = FindRestored(opened->recovered); !found.ok())
+    return CannotStart(found);
   if (forces) {
     const absl::Status forced = storage::ForceNewCluster(
         owner_.node_id, *options_.force_new_cluster, &identities_, &*opened);
@@ -178,7 +179,8 @@ absl::Status NodeStart::FindRestored(const server::Recovered& recovered) {
       backup::FindRestored(files_, NodeDirectory());
   if (!found.ok()) return found.status();
   restored_ = *std::move(found);
-  if (!restored_ || options_.compares_backups || owner_.node_ids.size() == 1) return absl::OkStatus();
+  if (!restored_ || options_.compares_backups || owner_.node_ids.size() == 1)
+    return absl::OkStatus();
   return absl::FailedPreconditionError(
       Concat(NodeDirectory(), " has ", restored_->description,
              ", and only over a network can nodes compare their backups: start them with `serve "

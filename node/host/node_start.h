@@ -77,8 +77,8 @@ class NodeStart {
   absl::StatusOr<storage::NodeStorage> OpenAnew(const server::RolledBack& mark);
 
   // Continues after a node with restored() has won a bootstrap whose entry would have been `first`:
-  // installs the new cluster's first snapshot in `storage`, closes that, and opens it again. Nothing
-  // else may use `storage` any more.
+  // installs the new cluster's first snapshot in `storage`, closes that, and opens it again.
+  // Nothing else may use `storage` any more.
   absl::StatusOr<storage::NodeStorage> OpenAsFounder(const raft::Entry& first,
                                                      storage::NodeStorage* storage);
   // The backup from which the node's cluster is to begin, as long as the node has no other data.

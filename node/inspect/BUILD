@@ -44,6 +44,7 @@ cc_library(
     hdrs = ["commands.h"],
     visibility = [
         "//node:__pkg__",
+        "//node/backup:__pkg__",
         "//node/upgrade:__pkg__",
     ],
     deps = [

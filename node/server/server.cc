@@ -192,11 +192,16 @@ void Server::EndStep() {
   out_.log_first = raft_.log().first_index();
   // A leader may know entries to be committed that are not on its own disk yet.
   out_.committed = std::min(raft_.commit_index(), raft_.durable_index());
+  backups_.EndStep();
   if (!raft_.lost_entry()) out_.slice = snapshots_.NextSlice(state_.get());
 }
 
 void Server::Handle(ClientRequest& request) {
   ++requests_taken_;
+  Take(request);
+}
+
+void Server::Take(ClientRequest& request) {
   const bool has_clients_id = HasClientsId(request.body);
   if (NeedsTrust(request.body) && !sound()) {
     return clients_.Reply(std::move(request.from), OfThisTry(Untrusted(node_), has_clients_id));
@@ -204,7 +209,14 @@ void Server::Handle(ClientRequest& request) {
   if (Overloads(request)) {
     return clients_.Reply(std::move(request.from), OfThisTry(TooManyOpen(node_), has_clients_id));
   }
+  if (!parent_tokens_.Admit(&request)) return;
   std::visit([&](auto& body) { Serve(&request, body); }, request.body);
+}
+
+bool Server::TakeJudgeable() {
+  if (!parent_tokens_.HasReady()) return false;
+  for (ClientRequest& request : parent_tokens_.TakeAll()) Take(request);
+  return true;
 }
 
 void Server::Serve(ClientRequest* request, ReadRequest& read) {
@@ -243,9 +255,8 @@ void Server::Serve(ClientRequest* request, ChangesRequest& changes) {
   ryw_reads_.Add(std::move(request->from), std::move(changes), request->session);
 }
 
-void Server::Serve(ClientRequest* request, BackupRequest&) {
-  clients_.Reply(std::move(request->from),
-                 Error{.code = ErrorCode::kNotSupported, .text = "this node makes no backups"});
+void Server::Serve(ClientRequest* request, BackupRequest& backup) {
+  backups_.Add(std::move(request->from), backup);
 }
 
 // If no other request is open, one is accepted whatever its size.
@@ -350,6 +361,8 @@ void Server::PassDeadlines() {
   if (ryw_reads_.deadline() <= now) ryw_reads_.PassDeadlines();
   if (freshness_.deadline() <= now) freshness_.PassDeadlines();
   if (transfers_.deadline() <= now) transfers_.PassDeadlines();
+  if (backups_.deadline() <= now) backups_.Expire(now);
+  if (parent_tokens_.deadline() <= now) parent_tokens_.Expire(now);
   if (audit_.deadline() <= now) audit_.PassDeadlines();
   PassBootstrapDeadline();
 }
@@ -358,7 +371,9 @@ void Server::PassDeadlines() {
 // does not, because no write can have happened. With a session it does, because the session must be
 // compared with the cluster's.
 void Server::UpdateBootstrapDeadline() {
-  const bool asked = writes_.size() + reads_.size() + ryw_reads_.need_cluster() > 0;
+  const bool asked = writes_.size() + reads_.size() + ryw_reads_.need_cluster() + backups_.size() +
+                         parent_tokens_.size() >
+                     0;
   const bool wanted = raft_.log().empty() && (asked || options_.bootstrap_after);
   if (!wanted) {
     bootstrap_at_ = Time::Never();
@@ -394,7 +409,9 @@ void Server::RunUntilQuiet() {
     progress = UpdateMayPropose() || progress;
     progress = UpdateMembership() || progress;
     progress = ticker_.Advance() || progress;
-    snapshots_.Advanced(state_.get());
+    progress = TakeJudgeable() || progress;
+    progress = backups_.Advance() || progress;
+    snapshots_.Advanced(state_.get(), backups_.wanted());
     audit_.Advanced();
     progress = UpdateServing() || progress;
     // Another round is needed only if this one has given consensus something to do.
@@ -576,6 +593,11 @@ void Server::Handle(Room& room) {
 
 void Server::Handle(SnapshotTaken& taken) {
   if (snapshots_.Written(taken.snapshot)) consensus_.Change()->AdoptSnapshot(*taken.snapshot);
+  if (!taken.snapshot) backups_.SnapshotFailed();
+}
+
+void Server::Handle(SnapshotBytes& bytes) {
+  if (!backups_.TakePiece(bytes.piece)) consensus_.Change()->SnapshotBytes(bytes.piece);
 }
 
 void Server::Handle(SnapshotReceived& received) {
@@ -615,6 +637,8 @@ void Server::Handle(Stopping&) {
   ryw_reads_.DecideWoken();
   ryw_reads_.Expire(Time::Never());
   transfers_.Expire(Time::Never());
+  backups_.Expire(Time::Never());
+  parent_tokens_.Expire(Time::Never());
 }
 
 // The caller must also drop the promises of earlier steps that were not sent yet.
@@ -641,13 +665,15 @@ void Server::RefuseAll() {
   ryw_reads_.Suspend();
   freshness_.Suspend();
   transfers_.Suspend();
+  backups_.Suspend();
+  parent_tokens_.Suspend();
   forwarded_.Suspend();
 }
 
 Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
-                  freshness_.deadline(), transfers_.deadline(), audit_.deadline(),
-                  ticker_.deadline(), bootstrap_at_);
+                  freshness_.deadline(), transfers_.deadline(), backups_.deadline(),
+                  parent_tokens_.deadline(), audit_.deadline(), ticker_.deadline(), bootstrap_at_);
 }
 
 }  // namespace tidemark::server

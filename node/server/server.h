@@ -14,6 +14,8 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
 #include "node/server/audit/audit.h"
+#include "node/server/backup/parent_tokens.h"
+#include "node/server/backup/pending_backups.h"
 #include "node/server/consensus.h"
 #include "node/server/forwarded_requests.h"
 #include "node/server/invariants.h"
@@ -49,9 +51,10 @@ struct OpenRequests {
   size_t transfers = 0;
   size_t changes = 0;  // of the members: they are recorded, and wait for these
   size_t watches = 0;  // requests for the changes of keys
+  size_t others = 0;   // for backups, and those that wait until a parent's token can be judged
 
   // Those that count against Options::max_open_requests.
-  size_t limited() const { return writes + reads + ryw_reads + transfers + changes; }
+  size_t limited() const { return writes + reads + ryw_reads + transfers + changes + others; }
   size_t all() const { return limited() + watches; }
 };
 
@@ -79,12 +82,14 @@ class Server {
             ryw_reads_.size(),
             transfers_.size(),
             writes_.waiting_changes(),
-            ryw_reads_.watches()};
+            ryw_reads_.watches(),
+            backups_.size() + parent_tokens_.size()};
   }
   const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
   // The approximate memory that the limited ones take.
   size_t held_bytes() const {
-    return writes_.bytes() + reads_.bytes() + ryw_reads_.bytes() + transfers_.bytes();
+    return writes_.bytes() + reads_.bytes() + ryw_reads_.bytes() + transfers_.bytes() +
+           backups_.bytes() + parent_tokens_.bytes();
   }
   // Whether requests can be served without delay: the cluster is bootstrapped, and this node's
   // writer is open.
@@ -108,6 +113,8 @@ class Server {
   };
 
   void Handle(ClientRequest& request);
+  // Serves or refuses a request that has been counted.
+  void Take(ClientRequest& request);
   void Serve(ClientRequest* request, ReadRequest& read);
   void Serve(ClientRequest* request, WriteRequest& write);
   void Serve(ClientRequest* request, RywReadRequest& read);
@@ -129,7 +136,7 @@ class Server {
   void Handle(Room& room);
   void Handle(SliceAccepted&) { snapshots_.SliceAccepted(); }
   void Handle(SnapshotTaken& taken);
-  void Handle(SnapshotBytes& bytes) { consensus_.Change()->SnapshotBytes(bytes.piece); }
+  void Handle(SnapshotBytes& bytes);
   void Handle(PieceWritten& written) {
     consensus_.Change()->PieceWritten(written.snapshot, written.end, written.had_room);
   }
@@ -161,6 +168,7 @@ class Server {
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();
+  bool TakeJudgeable();
   // These compare the current situation with what the parts know, and tell them what has changed.
   // They return true if a part may have more work now.
   bool UpdateServing();
@@ -203,6 +211,8 @@ class Server {
   SnapshotTaker snapshots_;
   Audit audit_;
   Ticker ticker_{&node_, &log_};
+  PendingBackups backups_{&node_, &clients_, &freshness_, &out_};
+  ParentTokens parent_tokens_{&node_, &clients_};
 
   bool serving_ = true;  // the value of sound() that the parts know
   // Whether the disk is marked as that of a rolled back, or of a removed, node. One mark is enough:

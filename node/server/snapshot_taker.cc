@@ -15,14 +15,14 @@ constexpr Duration kAfterFailure = Duration::Millis(1'000);
 
 }  // namespace
 
-bool SnapshotTaker::Due() const {
+bool SnapshotTaker::Due(raft::Index wanted) const {
   const uint64_t limit = node_.options().snapshot_log_bytes;
-  return limit > 0 && applied_bytes_ >= limit && !taking_ && node_.now() >= not_before_ &&
-         !node_.raft().quarantined();
+  const bool needed = wanted || (limit > 0 && applied_bytes_ >= limit);
+  return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined();
 }
 
-void SnapshotTaker::Advanced(kv::StateMachine* state) {
-  if (!Due()) return;
+void SnapshotTaker::Advanced(kv::StateMachine* state, raft::Index wanted) {
+  if (!Due(wanted)) return;
   TM_ASSERT(!copying_);
   const raft::Log& log = node_.log();
   const raft::Index applied = node_.applied();

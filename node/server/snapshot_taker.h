@@ -21,8 +21,9 @@ class SnapshotTaker {
 
   // An entry of `bytes` bytes was applied.
   void Applied(size_t bytes) { applied_bytes_ += bytes; }
-  // Call this after everything committed is applied. Begins a snapshot if one is due.
-  void Advanced(kv::StateMachine* state);
+  // Call this after everything committed is applied. Begins a snapshot if one is due, or if a
+  // backup has `wanted` an index that the last one lacks.
+  void Advanced(kv::StateMachine* state, raft::Index wanted);
 
   // The disk has accepted the last slice.
   void SliceAccepted() { slice_due_ = copying_; }
@@ -37,7 +38,7 @@ class SnapshotTaker {
   std::optional<StateSlice> NextSlice(kv::StateMachine* state);
 
  private:
-  bool Due() const;
+  bool Due(raft::Index wanted) const;
 
   const NodeView& node_;
   EventPort& events_;

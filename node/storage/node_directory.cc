@@ -18,8 +18,9 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr std::string_view kNames[] = {"identity", kIdentityDraftName, "lock",        "reserve",
-                                       "spare",    kTakingName, kReceivingName, kRestoredName};
+constexpr std::string_view kNames[] = {
+    "identity", kIdentityDraftName, "lock",         "reserve",
+    "spare",    kTakingName,        kReceivingName, kRestoredName};
 
 bool IsOnlyVoter(const raft::Member& self, const raft::Configuration& configuration) {
   const std::vector<raft::ConfiguredMember>& members = configuration.members;
@@ -83,7 +84,8 @@ absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
   const bool goes_on = !recovered.snapshot || !found.result.reset;
   // The founder of a restored cluster installs a snapshot before it has had any entry.
   const bool founded = !identity.cluster && !found.last.index;
-  if (goes_on || founded || !IsOnlyVoter(self, recovered.snapshot->configuration)) return absl::OkStatus();
+  if (goes_on || founded || !IsOnlyVoter(self, recovered.snapshot->configuration))
+    return absl::OkStatus();
   return Damaged(
       Concat(node_dir, "/", SegmentName(found.segments.back().header.number)), found.end,
       Concat("the log ends with entry ", found.last.index.value(),

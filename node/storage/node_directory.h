@@ -15,7 +15,8 @@
 
 namespace tidemark::storage {
 
-// A backup that waits for the bootstrap of a new cluster (node/backup), and one that is being copied.
+// A backup that waits for the bootstrap of a new cluster (node/backup), and one that is being
+// copied.
 inline constexpr std::string_view kRestoredName = "restored";
 inline constexpr std::string_view kRestoringName = "restored.new";
 

@@ -79,6 +79,8 @@ switched_sources(
         "//node/server:apply.cc",
         "//node/server:audit/audit.cc",
         "//node/server:audit/audit_verdict.cc",
+        "//node/server:backup/parent_tokens.cc",
+        "//node/server:backup/pending_backups.cc",
         "//node/server:reads/catch_up_forecast.cc",
         "//node/server:reads/catch_up_requests.cc",
         "//node/server:writes/forward_window.cc",

@@ -41,7 +41,8 @@ class Backups : public testing::Test {
   void Prepare(const std::vector<raft::NodeId>& names, const std::string& backup) {
     site_ = std::make_unique<Site>(names, ++sites_);
     if (backup.empty()) return;
-    for (const raft::NodeId& name : names) EXPECT_EQ(site_->Restore(name, backup), absl::OkStatus());
+    for (const raft::NodeId& name : names)
+      EXPECT_EQ(site_->Restore(name, backup), absl::OkStatus());
   }
 
   static server::ClientRequest InSession(RequestBody body, std::optional<kv::Session> token) {
@@ -51,7 +52,9 @@ class Backups : public testing::Test {
   server::Reply Ask(RequestBody body, std::optional<kv::Session> token = {}) {
     return site_->Ask(site_->names().back(), InSession(std::move(body), token)).value();
   }
-  kv::Session Write(kv::Write write) { return Ask(server::WriteRequest{std::move(write)}).session.value(); }
+  kv::Session Write(kv::Write write) {
+    return Ask(server::WriteRequest{std::move(write)}).session.value();
+  }
   kv::Session Write(std::string key) { return Write({std::move(key), "1"}); }
   std::string Backup(const raft::NodeId& name) {
     const absl::StatusOr<std::string> file = site_->Backup(name);
@@ -67,7 +70,9 @@ class Backups : public testing::Test {
       Write({Concat(key), value + "\""});
     }
   }
-  const kv::StateMachine& State(const raft::NodeId& name) { return site_->node(name)->server().machine(); }
+  const kv::StateMachine& State(const raft::NodeId& name) {
+    return site_->node(name)->server().machine();
+  }
 
   std::unique_ptr<Site> site_;
   uint64_t sites_ = 0;
@@ -208,7 +213,8 @@ TEST_F(Restores, HonourExactlyTheTokensThatTheBackupCovers) {
   EXPECT_GT(next.index, kept.index + kv::kSkippedByRestore);
   EXPECT_EQ(ReasonIn(Ask(Get("8"), lost)), Reason::kTokenLostHistory);
   EXPECT_EQ(ReasonIn(Ask(Get("7"), other_stamp)), Reason::kTokenLostHistory);
-  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"9", "1"}}, lost)), Reason::kTokenLostHistory);
+  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"9", "1"}}, lost)),
+            Reason::kTokenLostHistory);
   EXPECT_FALSE(State("b").Get("9"));
   // The parent has gone on beyond the skipped indexes, and has drawn the same stamp.
   kv::Session far = next;
@@ -250,7 +256,8 @@ TEST_F(Restores, LetNoOldWriterAndNoLostLockAct) {
   const kv::LogIndex lock = Write({"7", "1", {.if_index = 0}}).index;
   Begin({"a", "b"}, file);
   const kv::WriteId id{client.client, 1, 1, client.key};
-  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"8", "1"}, id})), Reason::kOutcomeForgotten);
+  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"8", "1"}, id})),
+            Reason::kOutcomeForgotten);
   EXPECT_GT(Write({"7", "2", {.if_index = 0}}).index, lock + kv::kSkippedByRestore / 2);
   EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Delete{"7", {.if_index = lock}}})),
             Reason::kIndexMismatch);

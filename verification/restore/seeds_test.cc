@@ -70,7 +70,8 @@ class Generations {
   // Mostly from the last backup, but also from any earlier one.
   void Begin() {
     std::vector<raft::NodeId> names;
-    for (int64_t i = Draw(1, 5); i > 0; --i) names.insert(names.begin(), Concat("g", generation_, "n", i));
+    for (int64_t i = Draw(1, 5); i > 0; --i)
+      names.insert(names.begin(), Concat("g", generation_, "n", i));
     site_ = std::make_unique<Site>(names, random_.Next());
     site_->options()->snapshot_log_bytes = static_cast<uint64_t>(Draw(0, 1) * Draw(500, 5'000));
     site_->options()->raft.keep_log_bytes = static_cast<uint64_t>(Draw(0, 2'000));
@@ -113,7 +114,8 @@ class Generations {
     for (const raft::NodeId& name : site_->names()) {
       if (site_->node(name) != nullptr) continue;
       const bool may_fail = founder_is_to_fail_ && name == site_->names().front();
-      if (may_fail && site_->disk(name)->Exists(Concat("data/", name, "/restored"))) ++reached_.failed_founders;
+      if (may_fail && site_->disk(name)->Exists(Concat("data/", name, "/restored")))
+        ++reached_.failed_founders;
       absl::Status started = site_->Start(name);
       if (!started.ok() && may_fail) started = site_->Start(name);
       ASSERT_EQ(started, absl::OkStatus());
@@ -171,13 +173,14 @@ class Generations {
     ASSERT_EQ(Expected(*user), std::nullopt) << "a token is honoured that must be refused";
     ASSERT_FALSE(missing && must_exist) << "stale read of " << key;
     ASSERT_TRUE(reply.session);
-    ASSERT_EQ(generation_of_.try_emplace(reply.session->cluster, generation_).first->second, generation_);
+    ASSERT_EQ(generation_of_.try_emplace(reply.session->cluster, generation_).first->second,
+              generation_);
     if (user->token) {
       ASSERT_GE(reply.session->index, user->token->index);
       const int age = generation_ - generation_of_.at(user->token->cluster);
       reached_.honoured += age > 0;
-      reached_.grandparents += age > 0 && origin_->ancestors.size() > 1 &&
-                               user->token->index < kv::kSkippedByRestore;
+      reached_.grandparents +=
+          age > 0 && origin_->ancestors.size() > 1 && user->token->index < kv::kSkippedByRestore;
     }
     user->token = reply.session;
     if (!missing) user->seen.push_back(key);
@@ -208,7 +211,8 @@ class Generations {
     for (const User& user : users_) {
       if (!user.token) continue;
       const auto ancestor = taken.ancestors.find(user.token->cluster);
-      const bool covered = ancestor != taken.ancestors.end() && user.token->index <= ancestor->second;
+      const bool covered =
+          ancestor != taken.ancestors.end() && user.token->index <= ancestor->second;
       ASSERT_EQ(backup->Judge(*user.token) == kv::Verdict::kHolds, covered);
     }
     backups_.push_back(std::move(taken));

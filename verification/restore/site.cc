@@ -55,7 +55,8 @@ class Site::Machine final : public host::FrontEnd {
   Site* const site_;
 };
 
-Site::Site(std::vector<raft::NodeId> names, uint64_t seed) : names_(std::move(names)), random_(seed) {
+Site::Site(std::vector<raft::NodeId> names, uint64_t seed)
+    : names_(std::move(names)), random_(seed) {
   options_.bootstrap_after = Duration();
   options_.request_timeout = Duration::Millis(2'000);
   options_.raft.limits = kLimits;
@@ -64,12 +65,17 @@ Site::Site(std::vector<raft::NodeId> names, uint64_t seed) : names_(std::move(na
 
 Site::~Site() = default;
 
-storage::SimulatedFileSystem* Site::disk(const raft::NodeId& name) { return &machines_.at(name)->disk; }
+storage::SimulatedFileSystem* Site::disk(const raft::NodeId& name) {
+  return &machines_.at(name)->disk;
+}
 
-const host::LocalNode* Site::node(const raft::NodeId& name) { return machines_.at(name)->node.get(); }
+const host::LocalNode* Site::node(const raft::NodeId& name) {
+  return machines_.at(name)->node.get();
+}
 
 absl::Status Site::Restore(const raft::NodeId& name, const std::string& backup) {
-  if (!disk(name)->Exists(kBackupPath) || disk(name)->Contents(kBackupPath) != backup) Put(backup, disk(name));
+  if (!disk(name)->Exists(kBackupPath) || disk(name)->Contents(kBackupPath) != backup)
+    Put(backup, disk(name));
   return backup::Restore(disk(name), kBackupPath, kDataDir, name).status();
 }
 
@@ -85,8 +91,8 @@ absl::Status Site::Start(const raft::NodeId& name) {
   absl::StatusOr<storage::NodeStorage> opened = start->Open();
   absl::Status status = opened.status();
   if (status.ok()) {
-    machine->node = std::make_unique<host::LocalNode>(options_, std::move(start), *std::move(opened),
-                                                      disk::Runs::kInCall, now_, machine);
+    machine->node = std::make_unique<host::LocalNode>(
+        options_, std::move(start), *std::move(opened), disk::Runs::kInCall, now_, machine);
     machine->node->Begin(now_);
     status = machine->node->status();
   }

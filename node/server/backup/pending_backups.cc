@@ -85,8 +85,8 @@ bool PendingBackups::Begin(Beginning* request) {
 }
 
 PendingBackups::File* PendingBackups::FindFile(uint64_t checksum) {
-  const auto file = std::ranges::find(files_, checksum,
-                                      [](const File& one) { return one.snapshot.checksum; });
+  const auto file =
+      std::ranges::find(files_, checksum, [](const File& one) { return one.snapshot.checksum; });
   return file == files_.end() ? nullptr : &*file;
 }
 
@@ -121,8 +121,9 @@ bool PendingBackups::TakePiece(const raft::SnapshotPiece& piece) {
   if (piece.bytes.empty()) {
     clients_.Reply(std::move(request.from), BackupIsGone(node_));
   } else {
-    clients_.Reply(std::move(request.from), BackupOk{request.covers, snapshot.bytes, snapshot.checksum,
-                                                     piece.offset, absl::Base64Escape(piece.bytes)});
+    clients_.Reply(std::move(request.from),
+                   BackupOk{request.covers, snapshot.bytes, snapshot.checksum, piece.offset,
+                            absl::Base64Escape(piece.bytes)});
   }
   return true;
 }
@@ -162,7 +163,8 @@ void PendingBackups::SnapshotFailed() {
 void PendingBackups::Expire(Time until) {
   EndBeginning([until](const Beginning& request) { return request.expires <= until; },
                NoLeader(node_, {}));
-  files_changed_ |= std::erase_if(files_, [until](const File& one) { return one.until <= until; }) > 0;
+  files_changed_ |=
+      std::erase_if(files_, [until](const File& one) { return one.until <= until; }) > 0;
 }
 
 void PendingBackups::Suspend() {

@@ -48,7 +48,9 @@ class PendingBackups {
   // Refuses all requests, because this node's state can no longer be trusted.
   void Suspend();
 
-  Time deadline() const { return beginning_.empty() && files_.empty() ? Time::Never() : Earliest(); }
+  Time deadline() const {
+    return beginning_.empty() && files_.empty() ? Time::Never() : Earliest();
+  }
   size_t size() const { return beginning_.size() + reading_.size(); }
   size_t bytes() const { return size() * sizeof(Reading); }
 
