@@ -3,6 +3,7 @@ load("//:tools/bundle.bzl", "no_other_tests")
 # The mutants' test reads simulation.md. The examples in golden.md and transcripts.md are run.
 exports_files(
     [
+        "backup.md",
         "golden.md",
         "simulation.md",
         "transcripts.md",
@@ -10,6 +11,7 @@ exports_files(
     visibility = [
         "//verification/mutants:__pkg__",
         "//verification/programs:__pkg__",
+        "//verification/restore:__pkg__",
     ],
 )
 

@@ -8,11 +8,13 @@
 namespace tidemark::wire {
 
 struct BackupPieces::Checksum {
-  XXH3_state_t state = {};
+  std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state{XXH3_createState(),
+                                                                 XXH3_freeState};
 };
 
 BackupPieces::BackupPieces() : checksum_(std::make_unique<Checksum>()) {
-  XXH3_64bits_reset(&checksum_->state);
+  TM_ASSERT(checksum_->state != nullptr);
+  XXH3_64bits_reset(checksum_->state.get());
 }
 
 BackupPieces::~BackupPieces() = default;
@@ -25,10 +27,10 @@ absl::StatusOr<std::string> BackupPieces::Take(const server::BackupOk& piece) {
                        absl::Base64Unescape(piece.data, &bytes) && !bytes.empty() &&
                        piece.offset + bytes.size() <= piece.bytes;
   if (!is_next) return absl::DataLossError("the node has sent what is no next piece of the backup");
-  XXH3_64bits_update(&checksum_->state, bytes.data(), bytes.size());
+  XXH3_64bits_update(checksum_->state.get(), bytes.data(), bytes.size());
   request_ = {piece.checksum, piece.offset + bytes.size()};
   if (request_.offset < piece.bytes) return bytes;
-  if (XXH3_64bits_digest(&checksum_->state) != piece.checksum) {
+  if (XXH3_64bits_digest(checksum_->state.get()) != piece.checksum) {
     return absl::DataLossError(
         "the backup does not match its checksum: the node's snapshot may be damaged. Use another "
         "node, and check the directory of this one");

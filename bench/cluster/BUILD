@@ -99,3 +99,13 @@ cc_binary(
         "//verification/network:times",
     ],
 )
+
+sh_binary(
+    name = "backup",
+    srcs = ["backup.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//client_cli:without_harness",
+    ],
+)

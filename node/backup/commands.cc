@@ -3,11 +3,12 @@
 #include <cstdint>
 #include <cstdio>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
-#include "common/json/object_writer.h"
+#include "common/json/json.h"
 #include "common/text/one_line.h"
 #include "node/backup/backup_file.h"
 #include "node/backup/restore.h"
@@ -107,7 +108,12 @@ int Commands::RunRestore(storage::FileSystem* files) const {
 
 int Commands::RunCheck(storage::FileSystem* files) const {
   const absl::StatusOr<Backup> backup = ReadBackup(files, file_);
-  if (!backup.ok()) return Fail(backup.status());
+  if (!backup.ok() && !json_) return Fail(backup.status());
+  if (!backup.ok()) {
+    const wire::Json text = wire::Json::String(OneLine(std::string(backup.status().message())));
+    std::puts(wire::Json::Object({{"text", text}}).Spaced().c_str());
+    return inspect::kExitDamaged;
+  }
   const kv::Verdict verdict = JudgeAll(*backup, tokens_);
   const bool honoured = verdict == kv::Verdict::kHolds;
   std::string text = OneLine(Concat(file_, " is intact: ", Describe(*backup)));
@@ -115,16 +121,16 @@ int Commands::RunCheck(storage::FileSystem* files) const {
   if (json_) {
     std::string covers;
     wire::AppendSessionText(backup->covers(), &covers);
-    std::string line;
-    wire::ObjectWriter object(&line);
-    object.String("covers", covers);
-    object.Integer("keys", static_cast<int64_t>(backup->state->size()));
-    object.Integer("bytes", static_cast<int64_t>(backup->snapshot.bytes));
-    if (!tokens_.empty()) object.Bool("honoured", honoured);
-    if (!honoured) object.String("reason", kv::WordOf(verdict).name);
-    object.String("text", text);
-    object.Close();
-    text = std::move(line);
+    std::vector<wire::Json::Member> members = {
+        {"covers", wire::Json::String(covers)},
+        {"keys", wire::Json::Number(uint64_t{backup->state->size()})},
+        {"bytes", wire::Json::Number(backup->snapshot.bytes)},
+        {"text", wire::Json::String(text)}};
+    if (!tokens_.empty()) members.emplace_back("honoured", wire::Json::Bool(honoured));
+    if (!honoured) {
+      members.emplace_back("reason", wire::Json::String(std::string(kv::WordOf(verdict).name)));
+    }
+    text = wire::Json::Object(std::move(members)).Spaced();
   }
   std::puts(text.c_str());
   return honoured ? inspect::kExitWell : kExitNotHonoured;

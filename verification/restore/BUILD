@@ -20,6 +20,17 @@ cc_library(
     ],
 )
 
+sh_test(
+    name = "manual_test",
+    size = "medium",
+    srcs = ["manual_test.py"],
+    data = [
+        "//:tools/token",
+        "//client_cli:without_harness",
+        "//docs:backup.md",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "medium",

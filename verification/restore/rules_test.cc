@@ -253,13 +253,13 @@ TEST_F(Restores, AreNoticedByAWatcher) {
 TEST_F(Restores, LetNoOldWriterAndNoLostLockAct) {
   const auto client = std::get<server::OpenOk>(Ask(server::WriteRequest{kv::OpenClient{}}).body);
   const std::string file = Backup("n2");
-  const kv::LogIndex lock = Write({"7", "1", {.if_index = 0}}).index;
+  const kv::LogIndex lock = Write({"7", "1", {.index = 0}}).index;
   Begin({"a", "b"}, file);
   const kv::WriteId id{client.client, 1, 1, client.key};
   EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"8", "1"}, id})),
             Reason::kOutcomeForgotten);
-  EXPECT_GT(Write({"7", "2", {.if_index = 0}}).index, lock + kv::kSkippedByRestore / 2);
-  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Delete{"7", {.if_index = lock}}})),
+  EXPECT_GT(Write({"7", "2", {.index = 0}}).index, lock + kv::kSkippedByRestore / 2);
+  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Delete{"7", {.index = lock}}})),
             Reason::kIndexMismatch);
 }
 

@@ -1,0 +1,84 @@
+#include "client_cli/backup/check.h"
+
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/token.h"
+#include "client_cli/commands/words.h"
+#include "client_cli/exit_status.h"
+#include "cluster/node_program.h"
+#include "cluster/process.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "protocol/session_text.h"
+
+namespace tidemark::cli {
+namespace {
+
+std::vector<std::string> ArgumentsOf(const CheckBackup& command, const std::string& program) {
+  std::vector<std::string> words = {program, "check-backup", "--json"};
+  if (command.session) {
+    const client::Seen& seen = *command.session;
+    for (const client::Token& token : seen.tokens) {
+      words.emplace_back("--session=");
+      wire::AppendSessionText(token, &words.back(), token == seen.tokens.back() ? seen.index : 0);
+    }
+  }
+  words.push_back(command.file.starts_with('-') ? "./" + command.file : command.file);
+  return words;
+}
+
+// Returns the one line that the node prints.
+absl::StatusOr<wire::Json> AskNode(const CheckBackup& command, const std::string& node) {
+  const absl::StatusOr<std::string> program = FindNodeProgram(node);
+  if (!program.ok()) return program.status();
+  const auto started = cluster::Process::Spawn({ArgumentsOf(command, *program), ""});
+  if (!started.ok()) return started.status();
+  cluster::Process& process = **started;
+  constexpr Duration kPatience = Duration::Millis(60'000);
+  while (!process.output_ended()) {
+    if (const std::optional<std::string_view> line = process.NextLine())
+      return wire::ParseJson(*line);
+    process.Await(kPatience);
+  }
+  return absl::UnavailableError(Concat(*program, " ", process.Reap(kPatience).ToString()));
+}
+
+}  // namespace
+
+void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out) {
+  const absl::StatusOr<wire::Json> result = AskNode(command, node);
+  if (!result.ok()) return out->Fail("cannot_check", result.status());
+  const wire::Json* const text = result->Find("text");
+  if (text == nullptr || !text->is_string()) {
+    return out->Fail("cannot_check", "the node's program has said nothing about the file");
+  }
+  if (result->Find("covers") == nullptr) return out->Fail("bad_backup", text->string_value());
+  Printer::Members members = {TypeMember("backup_check_ok")};
+  for (const char* const name : {"covers", "keys", "bytes", "honoured", "reason"}) {
+    if (const wire::Json* value = result->Find(name)) members.emplace_back(name, *value);
+  }
+  if (result->Find("reason") != nullptr) out->Worsen(kFailed);
+  out->Print(text->string_value(), std::move(members));
+}
+
+std::optional<int> RunBackupCheck(const Flags& flags) {
+  if (!IsBackupCheck(flags.command)) return std::nullopt;
+  std::vector<Word> words;
+  for (const std::string& word : flags.command) words.push_back({word});
+  if (!flags.session.empty()) words.insert(words.end(), {Word{"--session"}, Word{flags.session}});
+  Printer out(flags.json ? OutputFormat::kJson : OutputFormat::kBare, /*terminal=*/false);
+  const absl::StatusOr<Command> command = ParseCommand(std::move(words));
+  if (!command.ok()) {
+    out.Fail("syntax", command.status());
+    return kUsage;
+  }
+  RunBackupCheck(std::get<CheckBackup>(*command), flags.node, &out);
+  return out.status();
+}
+
+}  // namespace tidemark::cli

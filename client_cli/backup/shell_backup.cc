@@ -1,0 +1,86 @@
+// The shell: takes a backup, and checks one.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client_cli/backup/check.h"
+#include "client_cli/commands/shell.h"
+#include "client_cli/export/export_file.h"
+#include "client_cli/output/progress_bar.h"
+#include "common/base/concat.h"
+#include "protocol/backup_pieces.h"
+#include "protocol/request_codec.h"
+#include "protocol/session_text.h"
+
+namespace tidemark::cli {
+namespace {
+
+// For the first piece, which comes when the node has written its snapshot.
+constexpr Duration kSnapshotPatience = Duration::Millis(600'000);
+
+// Some file systems cannot, and there is nothing else to do about it.
+void SyncNameOf(const std::string& file) {
+  const std::filesystem::path folder = std::filesystem::path(file).parent_path() / ".";
+  const int fd = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return;
+  fsync(fd);
+  close(fd);
+}
+
+}  // namespace
+
+void Shell::Do(const TakeBackup& command) {
+  ExportFile file(command.file);
+  wire::BackupPieces pieces;
+  std::optional<size_t> source;
+  std::optional<ProgressBar> bar;
+  server::BackupOk last;
+  while (file.status().ok() && !pieces.complete()) {
+    client::Call call{.body = wire::RequestText(pieces.request())};
+    if (source) {
+      // Only that node has the file. A piece can be asked for again if the connection breaks.
+      call.plan = {
+          {*source}, caller_->Now() + options_.patience, options_.patience, /*repeat=*/true};
+    } else {
+      call = PlannedRead(std::move(call), options_.change_timeout.value_or(kSnapshotPatience));
+      call.plan.patience = options_.patience;
+    }
+    const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+    const auto* const piece = ReplyAs<server::BackupOk>(attempts);
+    if (piece == nullptr) {
+      bar.reset();
+      return Report(attempts, 0);
+    }
+    const absl::StatusOr<std::string> bytes = pieces.Take(*piece);
+    if (!bytes.ok()) {
+      bar.reset();
+      return out_.Fail("bad_backup", bytes.status());
+    }
+    file.Write(*bytes);
+    if (!source) bar.emplace(options_.watched, piece->bytes);
+    bar->Show(pieces.request().offset, Concat(pieces.request().offset >> 20, " MiB"),
+              caller_->Now());
+    source = attempts.reply->endpoint;
+    last = {piece->covers, piece->bytes};
+  }
+  bar.reset();
+  file.Complete();
+  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
+  SyncNameOf(command.file);
+  std::string covers;
+  wire::AppendSessionText(last.covers, &covers);
+  const std::string text = Concat("backed up to ", command.file, ": ", last.bytes,
+                                  " bytes, with all writes up to index ", last.covers.index);
+  if (options_.format == OutputFormat::kBare) return out_.Remark(text);
+  out_.Print(text, {TypeMember("backup_ok"),
+                    TextMember("covers", covers),
+                    {"bytes", wire::Json::Number(last.bytes)}});
+}
+
+void Shell::Do(const CheckBackup& command) { RunBackupCheck(command, "", &out_); }
+
+}  // namespace tidemark::cli

@@ -1,0 +1,205 @@
+#!/usr/bin/env python3
+"""Runs the commands of docs/backup.md on real processes, and gives them bad input."""
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+import unittest
+import urllib.error
+import urllib.request
+
+CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
+NODE = os.path.abspath(os.environ.get("NODE_PROGRAM", "node/node"))
+TAKE, OVER_HTTP, CHECK, RESTORE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.M | re.S)
+PATIENCE = 120  # seconds; only a test that fails waits so long
+# A busy machine is not to change the leader, or to fail a request.
+CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
+
+
+def wait_for(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline, "the condition did not come true"
+        time.sleep(0.02)
+
+
+class Node:
+    def __init__(self, name, dir):
+        sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
+        self.client, self.peer, self.http = (f"127.0.0.1:{one.getsockname()[1]}" for one in sockets)
+        self.sockets, self.name, self.log, self.process = sockets, name, dir / f"{name}.log", None
+
+    def start(self, command, **options):
+        self.release_ports()
+        flags = ["--client-listen", self.client, "--peer-listen", self.peer, "--http-listen", self.http, *CALM]
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(["bash", "-c", f'exec {command} "$@"', "-", *flags], stderr=log, **options)
+        self.says("serves HTTP")
+
+    def says(self, text):
+        def said():
+            assert self.process.poll() is None, self.log.read_text()
+            return text in self.log.read_text()
+        wait_for(said)
+
+    def release_ports(self):
+        for one in self.sockets:
+            one.close()
+
+    def stop(self):
+        self.release_ports()
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", int(self.client.split(":")[1])), timeout=PATIENCE)
+
+    def ask(self, **body):
+        with self.connect() as connection, connection.makefile() as answers:
+            connection.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
+            return json.loads(answers.readline())["body"]
+
+    def get(self, path, **headers):
+        """Returns the status, the headers and the body."""
+        request = urllib.request.Request(f"http://{self.http}{path}", headers={k.replace("_", "-"): v for k, v in headers.items()})
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=PATIENCE) as response:
+                return response.status, response.headers, response.read()
+        except urllib.error.HTTPError as error:
+            with error:
+                return error.code, error.headers, error.read()
+
+
+class Manual(unittest.TestCase):
+    def setUp(self):
+        scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
+        self.addCleanup(scratch.cleanup)
+        self.dir = pathlib.Path(scratch.name)
+        (self.dir / "bin").mkdir()
+        for name, program in ("tidemark", CLIENT), ("tidemark-node", NODE):
+            (self.dir / "bin" / name).symlink_to(program)
+        self.options = {"cwd": self.dir, "env": {**os.environ, "PATH": f"{self.dir}/bin:{os.environ['PATH']}", "no_proxy": "*"}}
+        self.file = self.dir / "tidemark.backup"
+
+    def sh(self, script, status=0):
+        done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, **self.options)
+        self.assertEqual(done.returncode, status, f"{script}\n{done.stdout}{done.stderr}")
+        return (done.stdout + done.stderr).strip()
+
+    def nodes(self, *names):
+        nodes = [Node(name, self.dir) for name in names]
+        for node in nodes:
+            self.addCleanup(node.stop)
+        return nodes
+
+    def serve(self, *names, data="old", flags=""):
+        nodes = self.nodes(*names)
+        cluster = ",".join(f"{node.name}={node.peer}" for node in nodes)
+        for node in nodes:
+            node.start(f"tidemark-node serve --id {node.name} --data-dir {data} --cluster {cluster} --bootstrap {flags}", **self.options)
+        return nodes
+
+    def fill(self, node, megabytes):
+        for key in range(2 * megabytes):
+            self.assertEqual(node.ask(type="write", key=key, value=os.urandom(500_000).hex())["type"], "write_ok")
+
+    def test_back_up_check_restore(self):
+        old = self.serve("n1", "n2", "n3")
+        self.fill(old[0], 1)
+        self.sh(f"tidemark --connect {old[0].client} write lease 1 --ttl 1h")
+        kept = self.sh(f"tidemark --connect {old[0].client} --session-file session write x kept")
+        self.assertIn("is intact", self.sh(TAKE.replace("db1:7411", old[2].client)))
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        self.sh(OVER_HTTP.replace("db1:7410", old[1].http))
+        items = old[0].ask(type="scan", meta=True)["items"]
+        lost = self.sh(f"tidemark --connect {old[0].client} write x lost")
+        self.assertIn("will be honoured", self.sh(f"TOKEN={kept}\n{CHECK}"))
+        self.assertIn("will be refused", self.sh(f"TOKEN={lost}\n{CHECK}", status=1))
+        told = json.loads(self.sh(f"tidemark --json --session {lost} backup check tidemark.backup", status=1))
+        self.assertEqual((told["keys"], told["honoured"], told["reason"]), (4, False, "token_lost_history"))
+        for node in old:
+            node.stop()
+
+        a, b = self.nodes("a", "b")
+        for node in a, b:
+            commands = RESTORE.replace("/var/lib/tidemark", "new").replace("--id a", f"--id {node.name}")
+            restore, serve = commands.replace("db1:7412", a.peer).replace("db2:7412", b.peer).splitlines()
+            self.sh(restore)
+            node.start(serve, **self.options)
+        self.assertEqual(self.sh(f"tidemark --connect {b.client} --session {kept} get x"), '"kept"')
+        self.assertIn("token_lost_history", self.sh(f"tidemark --connect {b.client} --json --session {lost} get x", status=1))
+        self.assertEqual(b.ask(type="ryw_read", key="x", session=kept)["reason"], "token_other_cluster")
+        self.assertEqual(b.get("/v1/keys/x", Tidemark_Session=kept)[2].strip(), b'"kept"')
+        self.assertEqual(json.loads(b.get("/v1/keys/x", Tidemark_Session=lost)[2])["reason"], "token_lost_history")
+        restored = b.ask(type="scan", meta=True)["items"]
+        lifetimes = [[item.pop("ttl_ms") for item in one if "ttl_ms" in item] for one in (items, restored)]
+        self.assertEqual(restored, items)
+        self.assertAlmostEqual(lifetimes[0][0], lifetimes[1][0], delta=PATIENCE * 1000)
+
+        # The session goes on with one token, of the new cluster.
+        self.sh(f"tidemark --connect {a.client} --session-file session write x new")
+        token = (self.dir / "session").read_text().strip()
+        self.assertEqual(token.split(":")[0], a.ask(type="status")["cluster"])
+        self.assertEqual(self.sh(f"tidemark --connect {b.client} --session-file session get x"), '"new"')
+        for node in a, b:
+            node.stop()
+        self.assertNotIn("warning", self.sh("tidemark-node check new"))
+
+    def test_nodes_with_different_backups_do_not_bootstrap(self):
+        (old,) = self.serve("n1")
+        self.sh(f"tidemark --connect {old.client} backup tidemark.backup; tidemark-node restore tidemark.backup --data-dir new --id b")
+        for node in self.serve("a", "b", data="new"):
+            node.says("a has no backup")
+            self.assertIsNone(node.ask(type="status")["cluster"])
+
+    def test_bad_files_and_directories(self):
+        (old,) = self.serve("n1")
+        self.sh(f"tidemark --connect {old.client} backup tidemark.backup")
+        whole = self.file.read_bytes()
+        self.assertIn("not empty", self.sh("tidemark-node restore tidemark.backup --data-dir old --id n1", status=3))
+        self.assertIn("cannot write", self.sh(f"tidemark --connect {old.client} backup missing/file", status=1))
+        self.sh("tidemark backup check tidemark.backup --session nonsense", status=2)
+        self.sh("tidemark backup check", status=2)
+        self.assertIn("missing", self.sh("tidemark backup check missing", status=1))
+        for bad in b"", whole[:-1], whole + b"x", whole[:-60] + bytes([whole[-60] ^ 1]) + whole[-59:]:
+            self.file.write_bytes(bad)
+            self.assertIn("tidemark.backup is damaged", self.sh("tidemark backup check tidemark.backup", status=1))
+            self.sh("tidemark-node restore tidemark.backup --data-dir new --id a", status=3)
+            self.assertFalse((self.dir / "new").exists())
+
+    def test_an_interrupted_backup_leaves_no_file(self):
+        (node,) = self.serve("n1")
+        node.process.send_signal(signal.SIGSTOP)
+        (self.dir / "out").mkdir()
+        with subprocess.Popen([CLIENT, "--connect", node.client, "backup", "out/file"], stderr=subprocess.DEVNULL, **self.options) as client:
+            wait_for(lambda: os.listdir(self.dir / "out"))
+            self.assertNotIn("file", os.listdir(self.dir / "out"))
+            client.terminate()
+        self.assertEqual(os.listdir(self.dir / "out"), [])
+
+    def test_a_receiver_that_does_not_read_holds_up_nobody(self):
+        (node,) = self.serve("n1")
+        self.fill(node, 8)
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{node.http}/v1/backup") as slow:
+            for _ in range(3):
+                self.sh(f"tidemark --connect {node.client} write x 1; tidemark --connect {node.client} backup other")
+            self.file.write_bytes(slow.read())
+        self.assertIn("with 16 keys", self.sh("tidemark backup check tidemark.backup"))
+
+    def test_only_an_admin_gets_a_backup(self):
+        token = self.sh(f"{os.path.abspath('tools/token')} tokens app write")
+        (node,) = self.serve("n1", flags="--tokens tokens --insecure-network")
+        self.assertEqual(node.get("/v1/backup", Authorization=f"Bearer {token}")[0], 403)
+        self.sh(f"umask 077; echo {token} >token")
+        self.assertIn("admin", self.sh(f"tidemark --connect {node.client} --token-file token backup tidemark.backup", status=1))
+        self.assertFalse(self.file.exists())
+
+
+if __name__ == "__main__":
+    unittest.main()
