@@ -72,6 +72,7 @@ std::vector<kv::Result> AllResults() {
       kv::OutcomeForgotten{},
       kv::ReadsForgotten{},
       kv::SeqReused{},
+      kv::IndexMismatch{kMaxCount, UINT32_MAX},
       kv::Cancelled{},
       kv::TooLarge{Limit::kLine, 1},
       kv::TooLarge{Limit::kKey, 2},
@@ -84,7 +85,7 @@ std::vector<kv::Result> AllResults() {
   results.emplace_back(kv::Fated{Fate::kCommitted, kMaxCount});
   results.emplace_back(kv::Fated{Fate::kCancelled});
   results.emplace_back(kv::Fated{Fate::kUnknown});
-  for (int refusal = 1; refusal < 9; ++refusal) {
+  for (int refusal = 1; refusal < 10; ++refusal) {
     results.emplace_back(kv::Fated{Fate::kRefused, 0, static_cast<kv::Fated::Refusal>(refusal)});
   }
   return results;
@@ -111,6 +112,10 @@ std::vector<kv::StatePart> AllParts() {
       kv::WriterPart{true, 5, {.bits = 6}, false, 0},
       kv::WriterPart{false, 6, {"n1", 7, 8, UINT64_MAX}, true, UINT64_MAX},
       kv::KeyPart{"", ""},
+      kv::KeyPart{"1", "2", {3, 0, 0}},
+      kv::KeyPart{"1", "2", {3, 4, 0}},
+      kv::KeyPart{"1", "2", {3, 0, 5}},
+      kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77}},
       kv::KeyPart{"\"k\"", "[1,2]"},
   };
   for (const kv::Result& result : AllResults()) {
