@@ -16,6 +16,7 @@ cc_binary(
     deps = [
         ":flags",
         ":sessions",
+        ":shell",
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
@@ -222,6 +223,8 @@ bundled_library(
 bundled_library(
     name = "shell",
     srcs = [
+        "backup/check.cc",
+        "backup/shell_backup.cc",
         "commands/shell.cc",
         "commands/shell_cluster.cc",
         "commands/shell_health.cc",
@@ -234,6 +237,7 @@ bundled_library(
         "output/progress_bar.cc",
     ],
     hdrs = [
+        "backup/check.h",
         "commands/shell.h",
         "export/export_file.h",
         "output/printer.h",
@@ -241,12 +245,18 @@ bundled_library(
     ],
     deps = [
         ":calls",
+        ":flags",
         ":language",
         ":local_cluster",
         "//client:core",
+        "//cluster",
+        "//cluster:node_program",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//protocol:backup_pieces",
+        "//protocol:codec",
+        "//protocol:session",
         "//third_party:absl",
     ],
 )

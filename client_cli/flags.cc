@@ -133,6 +133,7 @@ void Finish(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
   const std::string first = flags->command.empty() ? "" : flags->command.front();
   if (first.starts_with('-')) Refuse("unknown flag " + first);
+  if (IsBackupCheck(flags->command)) return;
   if (!flags->connect.empty()) return CheckCertificate(*flags);
   if (!first.empty()) {
     Refuse(

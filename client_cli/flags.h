@@ -33,6 +33,11 @@ struct Flags {
   std::vector<std::string> command;  // one command, in words; empty: commands come from stdin
 };
 
+// This command needs no cluster.
+inline bool IsBackupCheck(const std::vector<std::string>& command) {
+  return command.size() > 1 && command[0] == "backup" && command[1] == "check";
+}
+
 // Reads the command line. If the client is not to go on, because the user has asked for help or has
 // made a mistake, this prints what there is to say, sets `*exit_status` and returns nothing.
 std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status);

@@ -2,6 +2,7 @@
 // connect to another one.
 #include <optional>
 
+#include "client_cli/backup/check.h"
 #include "client_cli/flags.h"
 #include "client_cli/local/local_session.h"
 #include "client_cli/remote/remote_session.h"
@@ -15,7 +16,11 @@ int main(int argc, char** argv) {
   tidemark::ReturnToTypingFolder();
   int status = 0;
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
-    status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
+    if (IsBackupCheck(flags->command)) {
+      status = RunBackupCheck(*flags);
+    } else {
+      status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
+    }
   }
   return tidemark::FinishStdout("client_cli", status);
 }

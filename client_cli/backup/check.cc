@@ -1,6 +1,7 @@
 #include "client_cli/backup/check.h"
 
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -66,8 +67,7 @@ void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer
   out->Print(text->string_value(), std::move(members));
 }
 
-std::optional<int> RunBackupCheck(const Flags& flags) {
-  if (!IsBackupCheck(flags.command)) return std::nullopt;
+int RunBackupCheck(const Flags& flags) {
   std::vector<Word> words;
   for (const std::string& word : flags.command) words.push_back({word});
   if (!flags.session.empty()) words.insert(words.end(), {Word{"--session"}, Word{flags.session}});

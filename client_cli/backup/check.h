@@ -2,7 +2,6 @@
 #ifndef TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 #define TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 
-#include <optional>
 #include <string>
 
 #include "client_cli/commands/commands.h"
@@ -14,8 +13,8 @@ namespace tidemark::cli {
 // `node` is the value of --node.
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out);
 
-// Returns the exit status if the command line is a `backup check`, which needs no cluster.
-std::optional<int> RunBackupCheck(const Flags& flags);
+// Returns the exit status. REQUIRES: IsBackupCheck(flags.command).
+int RunBackupCheck(const Flags& flags);
 
 }  // namespace tidemark::cli
 

@@ -48,6 +48,7 @@ void Shell::Do(const TakeBackup& command) {
     } else {
       call = PlannedRead(std::move(call), options_.change_timeout.value_or(kSnapshotPatience));
       call.plan.patience = options_.patience;
+      call.level = 2;  // passes over nodes of earlier releases
     }
     const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
     const auto* const piece = ReplyAs<server::BackupOk>(attempts);

@@ -271,6 +271,23 @@ absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
   return arguments.Finish(Diagram{arguments.empty() ? "session.html" : arguments.Text("the file")});
 }
 
+absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
+  if (arguments.empty() || arguments.Peek()->text != "check") {
+    arguments.RefuseOtherOptions();
+    return arguments.Finish(TakeBackup{arguments.Text("the file")});
+  }
+  arguments.Text("check");
+  CheckBackup check;
+  if (const std::optional<std::string> text = arguments.TakeTextOption("--session", "a token")) {
+    const absl::StatusOr<client::Seen> seen = client::ParseToken(*text);
+    if (!seen.ok()) arguments.Complain(MessageOf(seen.status()));
+    if (seen.ok()) check.session = *seen;
+  }
+  arguments.RefuseOtherOptions();
+  check.file = arguments.Text("the file");
+  return arguments.Finish(std::move(check));
+}
+
 absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
   Help help;
   if (!arguments.empty()) help.topic = arguments.Text("the command");
@@ -293,7 +310,7 @@ Parser ParserOf(std::string_view name) {
       {"record", ParseRecord},   {"diagram", ParseDiagram}, {"lag", ParseLag},
       {"hold", ParseHold},       {"keys", ParseKeys},       {"scan", ParseScan},
       {"count", ParseCount},     {"watch", ParseWatch},     {"export", ParseExport},
-      {"import", ParseImport},   {"health", ParseHealth},
+      {"import", ParseImport},   {"health", ParseHealth},   {"backup", ParseBackup},
   };
   return parsers.at(name);
 }

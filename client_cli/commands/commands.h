@@ -72,6 +72,16 @@ struct ShowStatus {
   std::string node;  // empty: all nodes
   bool operator==(const ShowStatus&) const = default;
 };
+struct TakeBackup {
+  std::string file;
+  bool operator==(const TakeBackup&) const = default;
+};
+struct CheckBackup {
+  std::string file;
+  std::optional<client::Seen> session = {};
+  bool operator==(const CheckBackup&) const = default;
+};
+
 struct ShowHealth {
   bool operator==(const ShowHealth&) const = default;
 };
@@ -147,7 +157,7 @@ using Command =
     std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
                  ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
                  Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
-                 CountKeys, WatchKeys, Export, Import, ShowHealth>;
+                 CountKeys, WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

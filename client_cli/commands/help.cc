@@ -158,6 +158,14 @@ const std::vector<CommandHelp>& AllCommands() {
        "  write_id. You can leave out the tag for writes of this session. The answer is final:\n"
        "  the write was committed or refused; or it had not arrived and is now cancelled, so\n"
        "  that you can safely repeat it; or the outcome is no longer known.\n"},
+      {"backup",
+       {},
+       "backup [check] FILE",
+       "Save the cluster's state in a file, or verify one",
+       "  The backup has all writes that were acknowledged before it began, and needs the access\n"
+       "  admin. FILE is replaced when it is complete. The node's `restore` makes a new cluster\n"
+       "  of it. `backup check` needs no cluster.\n"
+       "    --session TOKEN  with check: say whether that cluster will honour this session\n"},
       {"export",
        {},
        "export [FILE] [--prefix PREFIX]",

@@ -97,6 +97,8 @@ class Shell final : public Host, private Reporter {
   void Do(const Export& command);
   void Do(const Import& command);
   void Do(const ShowHealth& health);
+  void Do(const TakeBackup& command);
+  void Do(const CheckBackup& command);
   void Do(const Use& use);
   void Do(const ShowStatus& status);
   void Do(const ShowMembers& members);

@@ -37,6 +37,7 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
   if (command == "read") return {"--meta"};
   if (command == "write") return {"--ttl", "--if-index"};
   if (command == "delete") return {"--if-index"};
+  if (command == "backup") return {"check", "--session"};
   if (command == "export") return {"--prefix"};
   if (command == "keys" || command == "scan" || command == "count") {
     std::vector<std::string> words = {"--start",  "--end",           "--after",
