@@ -191,6 +191,7 @@ cc_library(
         "//node/wire/peer:tests_lib",
         "//protocol:tests_lib",
         "//verification/mutants/scripted",
+        "//verification/restore:tests_lib",
     ],
 )
 
