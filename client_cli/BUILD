@@ -17,6 +17,7 @@ cc_binary(
         ":flags",
         ":sessions",
         ":shell",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
@@ -39,7 +40,10 @@ cc_library(
     hdrs = ["flags.h"],
     deps = [
         ":calls",
+        "//common/base",
+        "//common/process:names",
         "//common/process:program",
+        "//protocol",
         "//third_party:cli11",
     ],
 )
@@ -136,6 +140,7 @@ bundled_library(
         "//common/json",
         "//common/net:address",
         "//common/net:sockets",
+        "//common/process:names",
         "//common/text",
         "//third_party:absl",
     ],
@@ -214,6 +219,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//common/text:atomic_file",
         "//common/text:whole_file",
         "//third_party:absl",
@@ -254,6 +260,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:names",
         "//protocol:backup_pieces",
         "//protocol:codec",
         "//protocol:session",
@@ -293,6 +300,17 @@ sh_test(
         "testing/patient_node.sh",
         ":without_harness",
         "//:README.md",
+    ],
+)
+
+sh_test(
+    name = "store_test",
+    size = "medium",
+    srcs = ["store_test.sh"],
+    data = [
+        "store_test.py",
+        "testing/patient_node.sh",
+        ":without_harness",
     ],
 )
 

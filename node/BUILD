@@ -7,9 +7,11 @@ cc_binary(
     visibility = ["//visibility:public"],
     deps = [
         "//common/base",
+        "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
         "//node/backup:commands",
+        "//node/credentials",
         "//node/flags",
         "//node/host:start",
         "//node/inspect:commands",

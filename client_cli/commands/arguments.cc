@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/process/names.h"
 
 namespace tidemark::cli {
 namespace {
@@ -86,8 +87,8 @@ std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std:
 void Arguments::RefuseOtherOptions() {
   for (const Word& word : words_) {
     if (!word.single && word.text.substr(0, 2) == "--") {
-      Complain(
-          Concat("unknown option ", word.text, " (flags of client_cli come before the command)"));
+      Complain(Concat("unknown option ", word.text, " (flags of ", NameOf(Program::kClient),
+                      " come before the command)"));
     }
   }
 }

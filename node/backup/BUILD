@@ -45,6 +45,7 @@ cc_library(
         ":backup",
         "//common/base",
         "//common/json",
+        "//common/process:names",
         "//common/text",
         "//node/inspect:commands",
         "//node/net:hello",

@@ -135,8 +135,8 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   }
   const auto* const changes = std::get_if<server::ChangesRequest>(&request->body);
   const bool waits = changes != nullptr && changes->max_wait > Duration();
-  const size_t place = requests_.Add(
-      {std::move(request->from.client), request->from.request, line.size(), bare_, waits});
+  const size_t place = requests_.Add({std::move(request->from.client), request->from.request,
+                                      line.size(), bare_, waits, CountedTypeOf(request->body)});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
@@ -183,6 +183,7 @@ std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
 
 void ClientConnection::AddReply(server::Reply reply) {
   RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
+  owner()->answered()->Add(request.type, reply.body);
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();
