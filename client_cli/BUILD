@@ -16,6 +16,7 @@ cc_binary(
     deps = [
         ":flags",
         ":sessions",
+        ":shell",
         "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
@@ -228,6 +229,8 @@ bundled_library(
 bundled_library(
     name = "shell",
     srcs = [
+        "backup/check.cc",
+        "backup/shell_backup.cc",
         "commands/shell.cc",
         "commands/shell_cluster.cc",
         "commands/shell_health.cc",
@@ -240,6 +243,7 @@ bundled_library(
         "output/progress_bar.cc",
     ],
     hdrs = [
+        "backup/check.h",
         "commands/shell.h",
         "export/export_file.h",
         "output/printer.h",
@@ -247,13 +251,19 @@ bundled_library(
     ],
     deps = [
         ":calls",
+        ":flags",
         ":language",
         ":local_cluster",
         "//client:core",
+        "//cluster",
+        "//cluster:node_program",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
         "//common/process:names",
+        "//protocol:backup_pieces",
+        "//protocol:codec",
+        "//protocol:session",
         "//third_party:absl",
     ],
 )
