@@ -145,6 +145,7 @@ class Framing(WithCluster):
             headers = {"Content-Type": kind} if kind else {}
             self.assertEqual(self.node.ask("POST", "/v1/txn", b'[["w", "never", 1]]', headers).status, 415)
             self.assertEqual(self.node.ask("POST", "/v1/clients", b"", headers).status, 415)
+        self.assertEqual(self.node.ask("PUT", "/v1/keys/never", b"1", {"Content-Range": "bytes 0-0/2"}).status, 400)
         preflight = {"Origin": "http://rebound.example", "Access-Control-Request-Method": "PUT"}
         self.assertEqual(self.node.ask("OPTIONS", "/v1/keys/never", None, preflight).status, 405)
         self.assertEqual(self.node.get("/v1/keys/never", {"Sec-Fetch-Site": "cross-site"}).status, 403)

@@ -52,6 +52,9 @@ std::optional<Problem> ProblemWithContent(const Request& request) {
   if (encoding && !SameWord(*encoding, "identity")) {
     return Unsupported(415, "Content-Encoding: a body must not be compressed");
   }
+  if (request.Find(Header::kContentRange)) {
+    return Malformed("Content-Range: a value is written as a whole");
+  }
   // Any page can send a POST of a form's types, but it needs our consent for JSON, as for a PUT.
   if (request.method == "POST" &&
       !SameWord(MediaType(request.Find(Header::kContentType).value_or("")), kJson)) {
@@ -298,6 +301,9 @@ bool Conversation::ReadParameters(const Route& route, std::string_view query) {
       problem = Concat("unknown parameter ", Excerpt(name), "; known:");
       for (const std::string_view one : route.parameters) ConcatTo(&problem, " ", one, ",");
       route.parameters.empty() ? ConcatTo(&problem, " none") : problem.pop_back();
+      if (route.path.ends_with(kRestOfPath) && exchange_.key_.empty()) {
+        ConcatTo(&problem, ". This path names the empty key; a scan has no slash at its end");
+      }
     } else if (exchange_.Find(name) != nullptr) {
       problem = Concat("the parameter ", name, " is given twice");
     } else {

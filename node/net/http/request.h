@@ -19,6 +19,7 @@ enum class Header {
   kAuthorization,
   kContentType,
   kContentEncoding,
+  kContentRange,
   kTransferEncoding,
   kExpect,
   kLastEventId,
@@ -28,19 +29,11 @@ enum class Header {
   kIfMatch,
   kIfNoneMatch,
 };
-inline constexpr std::array<std::string_view, 13> kHeaderNames = {"Host",
-                                                                  "Tidemark-Session",
-                                                                  "Tidemark-Once",
-                                                                  "Authorization",
-                                                                  "Content-Type",
-                                                                  "Content-Encoding",
-                                                                  "Transfer-Encoding",
-                                                                  "Expect",
-                                                                  "Last-Event-ID",
-                                                                  "Sec-Fetch-Site",
-                                                                  "Accept",
-                                                                  "If-Match",
-                                                                  "If-None-Match"};
+inline constexpr std::array<std::string_view, 14> kHeaderNames = {
+    "Host",         "Tidemark-Session", "Tidemark-Once",  "Authorization",
+    "Content-Type", "Content-Encoding", "Content-Range",  "Transfer-Encoding",
+    "Expect",       "Last-Event-ID",    "Sec-Fetch-Site", "Accept",
+    "If-Match",     "If-None-Match"};
 
 constexpr std::string_view NameOf(Header header) {
   return kHeaderNames[static_cast<size_t>(header)];
