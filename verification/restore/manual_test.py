@@ -88,9 +88,10 @@ class Manual(unittest.TestCase):
         self.file = self.dir / "tidemark.backup"
 
     def sh(self, script, status=0):
+        """Returns stdout, and after a failure stderr too."""
         done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, **self.options)
         self.assertEqual(done.returncode, status, f"{script}\n{done.stdout}{done.stderr}")
-        return (done.stdout + done.stderr).strip()
+        return (done.stdout + (done.stderr if status else "")).strip()
 
     def nodes(self, *names):
         nodes = [Node(name, self.dir) for name in names]
@@ -149,7 +150,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(self.sh(f"tidemark --connect {b.client} --session-file session get x"), '"new"')
         for node in a, b:
             node.stop()
-        self.assertNotIn("warning", self.sh("tidemark-node check new"))
+        self.assertNotIn("warning", self.sh("tidemark-node check new 2>&1"))
 
     def test_nodes_with_different_backups_do_not_bootstrap(self):
         (old,) = self.serve("n1")

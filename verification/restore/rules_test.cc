@@ -1,4 +1,4 @@
-// The rules of docs/backup.md, each with its schedule.
+// Plays the schedules behind the rules for backups and restores (docs/backup.md).
 #include <cstdint>
 #include <memory>
 #include <optional>
