@@ -1,4 +1,5 @@
-// Keys expire through the ticks of leaders, and never early (docs/consensus.md, expiry).
+// Keys expire through the ticks of leaders, and never early (docs/consensus.md, versions and
+// expiry).
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -89,7 +90,7 @@ TEST_F(Ticks, OfALeaderThatIsCutOffRevokeNothing) {
   cluster_.Advance(50);
   const raft::Index before = Log("n1").last_index();
   CutOffLeader();
-  cluster_.Advance(120);
+  cluster_.Advance(170);
   EXPECT_EQ(TicksOf("n1", before).size(), 1u) << "the next waits for this one";
   EXPECT_TRUE(Has("n1")) << "no read looks at a clock";
   const raft::NodeId successor = AwaitSuccessor();
