@@ -10,6 +10,7 @@ cc_binary(
         "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
+        "//node/backup:commands",
         "//node/credentials",
         "//node/flags",
         "//node/host:start",

@@ -82,6 +82,8 @@ switched_sources(
         "//node/server:apply.cc",
         "//node/server:audit/audit.cc",
         "//node/server:audit/audit_verdict.cc",
+        "//node/server:backup/parent_tokens.cc",
+        "//node/server:backup/pending_backups.cc",
         "//node/server:reads/catch_up_forecast.cc",
         "//node/server:reads/catch_up_requests.cc",
         "//node/server:reads/change_history.cc",
@@ -197,6 +199,7 @@ cc_library(
         "//node/wire/peer:tests_lib",
         "//protocol:tests_lib",
         "//verification/mutants/scripted",
+        "//verification/restore:tests_lib",
     ],
 )
 

@@ -183,6 +183,28 @@ TEST(ReasonToRefuseTest, NamesTheNodeThatDoesNotKnowTheLevelOfTheCluster) {
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
+TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
+  Hello n1 = HelloOf("n1", 1);
+  Hello n2 = HelloOf("n2", 2);
+  n2.backup = 7;
+  n2.cluster = raft::ClusterId(5);  // it has heard of one
+  EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("n1 has no backup"));
+  n1.backup = 8;
+  EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("checksum 0000000000000008"));
+  n2.level = raft::Level(1);
+  EXPECT_EQ(ReasonToRefuse(n1, n2), "");
+}
+
+TEST(HelloTest, OfAnEarlierReleaseNamesNoBackup) {
+  Hello hello = HelloOf("n1", 17);
+  hello.backup = 7;
+  std::string bytes = BytesOf(hello);
+  EXPECT_EQ((**ParseHello(bytes)).hello, hello);
+  bytes.resize(bytes.size() - 8);
+  bytes[8] = static_cast<char>(bytes[8] - 8);  // the lowest byte of the length
+  EXPECT_EQ((**ParseHello(bytes)).hello, HelloOf("n1", 17));
+}
+
 TEST(CommonVersionTest, IsTheHighestThatBothSupport) {
   EXPECT_EQ(CommonVersion({1, 3}, {2, 5}), 3u);
   EXPECT_EQ(CommonVersion({1, 3}, {1, 2}), 2u);
