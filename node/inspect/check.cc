@@ -15,6 +15,7 @@
 #include "node/storage/log/record_replay.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/snapshot/snapshot_load.h"
 
 namespace tidemark::inspect {
 namespace {
@@ -146,6 +147,11 @@ CheckResult CheckNode(storage::FileSystem* file_system, const std::string& direc
   }
   NoteStrays(*file_system, directory, &result);
   Passed(storage::CheckPrepared(file_system, directory), &result);
+  const std::string restored = Concat(directory, "/", storage::kRestoredName);
+  const bool has_backup = file_system->Exists(restored);
+  if (has_backup && !Passed(storage::LoadSnapshot(file_system, restored).status(), &result)) {
+    return result;
+  }
   absl::StatusOr<std::optional<storage::Identity>> identity = reader->Identity();
   if (!Passed(identity.status(), &result)) return result;
   if (identity->has_value()) {
@@ -154,8 +160,9 @@ CheckResult CheckNode(storage::FileSystem* file_system, const std::string& direc
     }
     CheckContents(file_system, directory, **identity, *reader, &result);
   } else if (Passed(storage::CheckLeftovers(file_system, directory), &result)) {
-    result.summary =
-        Concat(directory, ": no data, because no node has finished its first start here");
+    result.summary = Concat(
+        directory, has_backup ? ": a restored backup, from which no cluster has begun yet"
+                              : ": no data, because no node has finished its first start here");
   }
   return result;
 }

@@ -25,7 +25,6 @@ sh_test(
     size = "medium",
     srcs = ["manual_test.py"],
     data = [
-        "//:tools/token",
         "//client_cli:without_harness",
         "//docs:backup.md",
     ],

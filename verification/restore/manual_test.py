@@ -15,7 +15,7 @@ import urllib.request
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(os.environ.get("NODE_PROGRAM", "node/node"))
-TAKE, OVER_HTTP, CHECK, RESTORE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.M | re.S)
+TAKE, OVER_HTTP, CHECK, RESTORE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
 PATIENCE = 120  # seconds; only a test that fails waits so long
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
@@ -89,7 +89,7 @@ class Manual(unittest.TestCase):
 
     def sh(self, script, status=0):
         """Returns stdout, and after a failure stderr too."""
-        done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, **self.options)
+        done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, check=False, **self.options)
         self.assertEqual(done.returncode, status, f"{script}\n{done.stdout}{done.stderr}")
         return (done.stdout + (done.stderr if status else "")).strip()
 
@@ -132,6 +132,7 @@ class Manual(unittest.TestCase):
             commands = RESTORE.replace("/var/lib/tidemark", "new").replace("--id a", f"--id {node.name}")
             restore, serve = commands.replace("db1:7412", a.peer).replace("db2:7412", b.peer).splitlines()
             self.sh(restore)
+            self.assertIn("a restored backup", self.sh(f"tidemark-node check new/{node.name}"))
             node.start(serve, **self.options)
         self.assertEqual(self.sh(f"tidemark --connect {b.client} --session {kept} get x"), '"kept"')
         self.assertIn("token_lost_history", self.sh(f"tidemark --connect {b.client} --json --session {lost} get x", status=1))
@@ -194,7 +195,7 @@ class Manual(unittest.TestCase):
         self.assertIn("with 16 keys", self.sh("tidemark backup check tidemark.backup"))
 
     def test_only_an_admin_gets_a_backup(self):
-        token = self.sh(f"{os.path.abspath('tools/token')} tokens app write")
+        token = self.sh("tidemark-node token tokens app write")
         (node,) = self.serve("n1", flags="--tokens tokens --insecure-network")
         self.assertEqual(node.get("/v1/backup", Authorization=f"Bearer {token}")[0], 403)
         self.sh(f"umask 077; echo {token} >token")
