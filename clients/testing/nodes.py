@@ -17,8 +17,8 @@ def three(stack):
     return cluster
 
 
-def single(stack):
-    cluster = Cluster(stack, NODE, size=1)
+def single(stack, backup=None):
+    cluster = Cluster(stack, NODE, size=1, backup=backup)
     cluster.settle()
     return cluster
 

@@ -137,15 +137,19 @@ class Stack(contextlib.ExitStack):
 class Cluster:
     """Nodes n1, n2, … with HTTP. All that others send to the last of several goes through `link`."""
 
-    def __init__(self, stack: Stack, program: str, size: int = 3, delay: float = 0, flags: Sequence[str] = ()) -> None:
+    def __init__(self, stack: Stack, program: str, size: int = 3, delay: float = 0, flags: Sequence[str] = (),
+                 backup: pathlib.Path | None = None) -> None:
         self._stack = stack
         self.ports, self._lines, peers = ([stack.port() for _ in range(size)] for _ in range(3))
         self.endpoints = [f"127.0.0.1:{port}" for port in self.ports]
         self.link = LateLink(peers[-1], delay)
         stack.callback(self.link.close)
         known = [f"127.0.0.1:{port}" for port in [*peers[:-1], self.link.port]]
+        data = stack.dir / f"data-{self.ports[0]}"
+        for i in range(size) if backup else ():
+            subprocess.run([program, "restore", str(backup), "--data-dir", str(data), "--id", f"n{i + 1}"], check=True)
         self._commands = [
-            [program, "serve", "--id", f"n{i + 1}", "--bootstrap", "--data-dir", stack.dir / f"data-{self.ports[0]}",
+            [program, "serve", "--id", f"n{i + 1}", "--bootstrap", "--data-dir", data,
              "--cluster", ",".join(f"n{j + 1}={address}" for j, address in enumerate(known)),
              "--peer-listen", f"127.0.0.1:{peers[i]}", "--advertise-peer", known[i],
              "--client-listen", f"127.0.0.1:{self._lines[i]}", "--http-listen", self.endpoints[i], *flags]

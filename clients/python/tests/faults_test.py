@@ -1,6 +1,7 @@
 """What a call does, and says, when answers are lost, late or not a node's."""
 
 import concurrent.futures
+import http.client
 import itertools
 import socket
 import unittest
@@ -110,6 +111,28 @@ class Faults(Case):
         with tidemark.session("aaaaaaaa:7:5:11111111") as session:
             self.through.get(self.key)
         self.assertEqual(session.token, restored)
+
+    def test_a_client_and_its_mirror_outlive_a_restore(self):
+        stack = self.enterContext(type(STACK)())
+        old, kept, lost = nodes.single(stack), tidemark.Session(), tidemark.Session()
+        self.faults.target = old.endpoints[0]
+        mirror = self.through.mirror(self.prefix)
+        self.through.put(self.key, "kept", session=kept)
+        connection = http.client.HTTPConnection(old.endpoints[0])
+        connection.request("GET", "/v1/backup")
+        (stack.dir / "backup").write_bytes(connection.getresponse().read())
+        connection.close()
+        self.through.put(self.key, "lost", session=lost)
+        self.assertTrue(mirror.wait(100, session=lost))
+        self.faults.target = nodes.single(stack, stack.dir / "backup").endpoints[0]
+
+        cookie = kept.token
+        self.through.put(self.prefix, 1, session=kept)  # under an id that the new cluster does not know
+        self.assertNotIn(cookie[:8], kept.token)
+        self.assertTrue(mirror.wait(100, session=kept))
+        self.assertEqual(mirror.get(self.key, session=tidemark.Session(cookie)), "kept")
+        self.assertRaises(tidemark.HistoryLost, mirror.get, self.key, session=lost)
+        mirror.close()
 
     def test_changes_are_neither_missed_nor_repeated_when_answers_are_lost(self):
         changes = self.through.changes(self.prefix)
