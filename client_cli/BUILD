@@ -15,6 +15,7 @@ cc_binary(
     visibility = ["//visibility:public"],
     deps = [
         ":flags",
+        ":language",
         ":sessions",
         "//common/process:names",
         "//common/process:program",

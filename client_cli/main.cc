@@ -1,7 +1,11 @@
 // The client: opens a session with a cluster, which it starts on this machine if it is not told to
 // connect to another one.
+#include <cstdio>
 #include <optional>
+#include <string>
+#include <string_view>
 
+#include "client_cli/commands/help.h"
 #include "client_cli/flags.h"
 #include "client_cli/local/local_session.h"
 #include "client_cli/remote/remote_session.h"
@@ -17,6 +21,13 @@ int main(int argc, char** argv) {
   tidemark::BeginProgram(name);
   tidemark::ReturnToTypingFolder();
   int status = 0;
+  // It needs no cluster.
+  const bool asks_for_help = (argc == 2 || argc == 3) && std::string_view(argv[1]) == "help";
+  if (const std::string help = asks_for_help ? HelpText(argc == 3 ? argv[2] : "") : "";
+      !help.empty()) {
+    std::fputs(help.c_str(), stdout);
+    return tidemark::FinishStdout(name, status);
+  }
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
     status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
   }

@@ -43,9 +43,9 @@ class Command:
     details: str = ""  # of a command of the client: lines that are laid out already
 
 
-def output_of(*command: str | pathlib.Path, typed: str = "") -> str:
+def output_of(*command: str | pathlib.Path) -> str:
     plain = {name: value for name, value in os.environ.items() if not name.startswith(("TIDEMARK_", "HARNESS_"))}
-    return subprocess.run(command, input=typed, stdout=subprocess.PIPE, encoding="utf-8", env=plain, check=True).stdout
+    return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, encoding="utf-8", env=plain, check=True).stdout
 
 
 def entries_in(block: list[str]) -> list[tuple[str, str]]:
@@ -69,7 +69,7 @@ def option_of(left: str, text: str, group: str) -> Option:
     if variable := re.search(r"\(Env:(\w+)\)", kind):
         facts.append(f"variable {variable[1]}")
     kind = re.sub(r" ?(\(Env:\w+\)|REQUIRED|\.\.\.|\bx \d+|(Needs|Excludes): .*)", "", kind).strip()
-    if default := re.search(r" ?\[([^] ]+)\]$|(?<!NAME)=(\S+)$", kind):  # CLI11 2.4 has the first form
+    if default := re.search(r" ?\[+([^] ]+)\]+$|(?<!NAME)=(\S+)$", kind):  # CLI11 2.4 has the first form
         kind = kind[:default.start()] if default[2] is None else kind[:default.start(2) - 1]
         kind = kind.removesuffix("=")
         facts.insert(0, f"default {(default[1] or default[2]).strip('[]')}")
@@ -103,10 +103,9 @@ def read_help(program: pathlib.Path, *words: str) -> Command:
 
 
 def commands_of_client(client: pathlib.Path) -> list[Command]:
-    names = re.findall(r"^  ([a-z][a-z-]*) ", output_of(client, "--nodes=1", typed="help\n"), re.MULTILINE)
-    helps = output_of(client, "--nodes=1", typed="".join(f"help {name}\n" for name in names))
     commands = []
-    for name, text in zip(names, re.split(r"\n(?=\S)", helps.rstrip()), strict=True):
+    for name in re.findall(r"^  ([a-z][a-z-]*) ", output_of(client, "help"), re.MULTILINE):
+        text = output_of(client, "help", name).rstrip()
         usage, summary, *details = text.split("\n")
         flags = re.findall(r"--[a-z-]+", usage) + re.findall(r"^ {4}(--[a-z-]+)", text, re.MULTILINE)
         options = [Option([flag], "", []) for flag in dict.fromkeys(flags)]

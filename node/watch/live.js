@@ -14,7 +14,7 @@ const WRITES = { type: "write|cas|delete|txn", outcome: "ok" };
 const ERRORS = { type: "(?!probe).*", outcome: "unavailable|indefinite" };
 const SERVED = {
   at_once: "itself, at once",
-  proved: "itself, proved by the session token",
+  proved: "itself, proved by the token",
   waited: "itself, after waiting",
   as_leader: "itself, as the leader",
   redirected: "the leader",
@@ -166,7 +166,7 @@ function drawShares(card, recent) {
     for (const element of [part, line]) element.style.setProperty("--share", `var(--${served})`);
   }
   const idle = linearizable > 0 ? "" : "No reads";
-  say(".wait", inSession > 0 ? `Wait: median ${recent.wait(0.5)}, 99 % ${recent.wait(0.99)}` : idle, card);
+  say(".wait", inSession > 0 ? `Wait: ${recent.wait(0.5)} median, ${recent.wait(0.99)} p99` : idle, card);
 }
 
 /**

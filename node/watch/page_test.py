@@ -40,7 +40,8 @@ class Page(unittest.TestCase):
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
         # It is to reach nothing but the nodes.
-        for flag in "headless", "no-sandbox", "disable-gpu", "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*":
+        for flag in ("headless", "no-sandbox", "disable-gpu", "hide-scrollbars", "no-proxy-server",
+                     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"):
             options.add_argument("--" + flag)
         options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
         service = Service(shutil.which("chromedriver"), env=os.environ | {"HOME": os.environ.get("TEST_TMPDIR", "/tmp"), "TMPDIR": "/tmp"})
@@ -76,7 +77,7 @@ class Page(unittest.TestCase):
         cluster.callback(done.set)
 
     def test_a_follower_shows_the_whole_cluster_legibly(self):
-        cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "60000", "90000"]))  # n1 stays the leader
+        cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "4000", "8000"]))  # n1 stays the leader
         cluster.nodes[2].relay.delay_s = 0.02
         self.keep_busy(cluster)
         self.open(cluster.nodes[1])
@@ -85,13 +86,13 @@ class Page(unittest.TestCase):
         self.assertEqual([writes > 0 for writes in self.numbers(".writes")], [True, False, False])
         self.assertEqual(self.numbers(".term"), [cluster.nodes[0].metrics()["term"]] * 3)
         self.assertEqual(self.texts(".shares")[0], "100 % itself, as the leader")
-        self.assertRegex(self.texts(".wait")[2], r"^Wait: median .*, 99 % ")
+        self.assertRegex(self.texts(".wait")[2], r"^Wait: .* median, .* p99$")
         self.assertGreater(min(self.numbers("#reads, #writes, #keys")), 0)
         backgrounds = set()
         for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
             self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
-                "width": width, "height": 510 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
+                "width": width, "height": 500 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
             self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
             for text, behind in self.browser.execute_script(COLOURS):
                 darker, lighter = sorted([luminance(text), luminance(behind)])
