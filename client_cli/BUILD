@@ -17,6 +17,7 @@ cc_binary(
         ":flags",
         ":language",
         ":sessions",
+        ":shell",
         "//common/process:names",
         "//common/process:program",
         "//common/process:standard_streams",
@@ -229,6 +230,8 @@ bundled_library(
 bundled_library(
     name = "shell",
     srcs = [
+        "backup/check.cc",
+        "backup/shell_backup.cc",
         "commands/shell.cc",
         "commands/shell_cluster.cc",
         "commands/shell_health.cc",
@@ -241,6 +244,7 @@ bundled_library(
         "output/progress_bar.cc",
     ],
     hdrs = [
+        "backup/check.h",
         "commands/shell.h",
         "export/export_file.h",
         "output/printer.h",
@@ -248,13 +252,19 @@ bundled_library(
     ],
     deps = [
         ":calls",
+        ":flags",
         ":language",
         ":local_cluster",
         "//client:core",
+        "//cluster",
+        "//cluster:node_program",
         "//common/base",
         "//common/base:status_text",
         "//common/json",
         "//common/process:names",
+        "//protocol:backup_pieces",
+        "//protocol:codec",
+        "//protocol:session",
         "//third_party:absl",
     ],
 )
@@ -291,6 +301,17 @@ sh_test(
         "testing/patient_node.sh",
         ":without_harness",
         "//:README.md",
+    ],
+)
+
+sh_test(
+    name = "store_test",
+    size = "medium",
+    srcs = ["store_test.sh"],
+    data = [
+        "store_test.py",
+        "testing/patient_node.sh",
+        ":without_harness",
     ],
 )
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "client_cli/backup/check.h"
 #include "client_cli/commands/help.h"
 #include "client_cli/flags.h"
 #include "client_cli/local/local_session.h"
@@ -29,7 +30,11 @@ int main(int argc, char** argv) {
     return tidemark::FinishStdout(name, status);
   }
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
-    status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
+    if (IsBackupCheck(flags->command)) {
+      status = RunBackupCheck(*flags);
+    } else {
+      status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
+    }
   }
   return tidemark::FinishStdout(name, status);
 }

@@ -54,6 +54,19 @@ sh_binary(
 )
 
 sh_binary(
+    name = "promises",
+    srcs = ["promises.py"],
+    data = [
+        "beside_etcd.py",
+        "lines.py",
+        "nodes.py",
+        "scan_beside_etcd.py",
+        "slow_links.py",
+        "//node",
+    ],
+)
+
+sh_binary(
     name = "watching",
     srcs = ["watching.py"],
     data = [
@@ -119,5 +132,15 @@ cc_binary(
         "//third_party:absl",
         "//verification/network:fill",
         "//verification/network:times",
+    ],
+)
+
+sh_binary(
+    name = "backup",
+    srcs = ["backup.py"],
+    data = [
+        "nodes.py",
+        ":load",
+        "//client_cli:without_harness",
     ],
 )
