@@ -7,6 +7,7 @@ writes=${RECORDED_WRITES:-300}
 reruns=${RERUNS:-2}
 value=$(printf 'v%.0s' {1..600})
 nodes='"n1", "n2", "n3", "n4", "n5"'
+asked=0
 mkdir recorded
 
 # write FIRST LAST NODE: clients write at the node, and read at another one.
@@ -21,6 +22,12 @@ write() {
 {
   echo '{"start": ['"$nodes"'], "args": ["--record", "'"$PWD"'/recorded/", "--snapshot-log-bytes", "65536"]}'
   write 1 $((writes / 3)) n3
+  for request in '"changes", "prefix": "lock", "max_wait_ms": 500' '"scan", "limit": 2, "meta": true' \
+    '"write", "key": "lock", "value": 1, "if_index": 0, "ttl_ms": 100' \
+    '"ryw_read", "key": "lock", "session": {}, "max_staleness_ms": 50'; do
+    echo '{"src": "c3", "dest": "n4", "body": {"msg_id": '$((++asked))', "type": '"$request"'}}'
+    echo '{"advance_ms": 20}'
+  done
   echo '{"kill": "n1"}'
   write $((writes / 3 + 1)) $((2 * writes / 3)) n3
   echo '{"restart": "n1"}'
@@ -38,6 +45,14 @@ for name in n1 n2 n3 n4 n5; do
   cat output errors
 done
 grep -aq 'writes bytes 0 to .* of the snapshot' recorded/n2.* || fail 'n2 was sent no snapshot'
+
+"$harness" merge recorded/n4 >merged.jsonl 2>errors
+ends 0 'merge of a scan and changes'
+"$harness" report --text --events 100000 merged.jsonl >output 2>errors
+ends 0 'report of a scan and changes'
+for words in 'scan_ok 2 keys' 'changes prefix "lock"' 'changes_ok 1 change'; do
+  grep -q "$words" output || fail "the report lacks: $words"
+done
 
 # What a killed process leaves of its last step is left out.
 cp recorded/n3.1 torn.1
