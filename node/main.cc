@@ -19,6 +19,7 @@
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
 #include "common/process/variables.h"
+#include "node/backup/commands.h"
 #include "node/credentials/commands.h"
 #include "node/flags/node_flags.h"
 #include "node/host/exit_status.h"
@@ -174,6 +175,7 @@ int Main(int argc, char** argv) {
   const credentials::Commands credentials(&app);
   const inspect::Commands commands(&app);
   const upgrade::Command upgrade(&app);
+  const backup::Commands backups(&app);
   const CLI::App* const serve =
       app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
                                          "of stdin and stdout: see `",
@@ -190,6 +192,7 @@ int Main(int argc, char** argv) {
   std::optional<int> done = commands.Run(storage::PosixFileSystem());
   if (!done) done = credentials.Run();
   if (!done) done = upgrade.Run(storage::PosixFileSystem());
+  if (!done) done = backups.Run(storage::PosixFileSystem());
   if (done) return FinishStdout(NodePrefix(), *done);
   const bool data_dir_given = app.count("--data-dir") > 0;
   ApplyMaelstrom(app, &flags);
