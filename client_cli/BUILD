@@ -15,6 +15,7 @@ cc_binary(
     visibility = ["//visibility:public"],
     deps = [
         ":flags",
+        ":language",
         ":sessions",
         ":shell",
         "//common/process:names",
