@@ -308,7 +308,7 @@ TEST(SnapshotTakerTest, TakesNoAnswerAboutAnAbandonedSnapshotForOneAboutTheNext)
   SnapshotTaker taker(&node, &events);
   const auto take = [&] {
     taker.Applied(1);
-    taker.Advanced(&state);
+    taker.Advanced(&state, /*wanted=*/raft::Index());
     std::optional<StateSlice> slice = taker.NextSlice(&state);
     EXPECT_TRUE(slice && slice->last);
     return slice ? slice->snapshot : raft::Snapshot();
