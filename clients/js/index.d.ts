@@ -98,7 +98,7 @@ export class Session {
    * request whose token the cluster refuses calls that function, and is then repeated in a session without a token.
    */
   constructor(token?: string | null, options?: { onLost?: (error: HistoryLost) => unknown });
-  /** The text with which another process continues this session. */
+  /** The text with which another process continues this session. Without one, its first read is linearizable. */
   readonly token: string | undefined;
   /** Whether it has written or begun anew, so that whoever keeps the token for the user has to replace it. */
   wrote: boolean;

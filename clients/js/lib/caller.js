@@ -17,6 +17,7 @@ const { Session, parseToken } = require("./session.js");
  * @property {string} [body]
  * @property {boolean} [writes]
  * @property {Headers} [condition]
+ * @property {boolean} [hasPosition] which can get a verdict as the session can
  * @property {number} [waitsMs] at the node
  * @property {AbortSignal} [signal] only for reads
  * @property {boolean} [inBackground] it does not keep the process alive
@@ -90,22 +91,36 @@ class Caller {
   /** @param {Request} request @param {Session} session @returns {Promise<Reply>} */
   async call(request, session) {
     const deadline = performance.now() + this.#timeoutMs + (request.waitsMs ?? 0);
+    let isProbed = false;
     for (;;) {
-      const held = session._held();
+      const [doubts, isUnsure, held] = [session._doubts, session._isUnsure(), session._held()];
       let reply;
       try {
-        const token = held.length > 1 ? await this.#judge(held, request, deadline) : held[0];
+        let token = held.length > 1 ? await this.#judge(held, request, deadline) : held[0];
+        if (isUnsure && !request.writes) token = await this.#probe(token, request, deadline);
         const text = token?.text ?? (session._isNew && !request.writes ? "new" : undefined);
         /** @type {Headers} */
         const headers = text ? { "Tidemark-Session": text } : {};
         if (request.writes) reply = await this.#write(request, headers, deadline);
         else reply = await this.#try(request, headers, deadline);
       } catch (error) {
-        if (error instanceof HistoryLost && (await session._recover(held, error))) continue;
-        throw error;
+        if (error instanceof MayHaveHappened) {
+          ++session._doubts;
+          session.wrote = true;
+        }
+        if (!(error instanceof HistoryLost) || isProbed) throw error;
+        if (request.hasPosition && session._onLost) {
+          isProbed = true;
+          // It begins anew if the session is to blame.
+          await this.call({ method: "GET", target: PROBE, signal: request.signal }, session);
+        } else if (!(await session._recover(held, error))) {
+          throw error;
+        }
+        continue;
       }
       if (reply.token) {
         session._advance(held, reply.token);
+        session._settled = Math.max(session._settled, doubts);
         if (request.writes) session.wrote = true;
       }
       if (!reply.found && reply.body.code !== MISSING) throw refusal(reply.body);
@@ -117,18 +132,26 @@ class Caller {
    * Returns one token that proves all. A linearizable read exchanges each for one of the present term.
    * @param {Token[]} held @param {Request} request @param {number} deadline
    */
-  async #judge(held, { signal, inBackground }, deadline) {
+  async #judge(held, request, deadline) {
     // The session itself takes none of these answers, which may come from a backup that is restored by mistake.
     const scratch = new Session();
     for (const token of held) scratch._advance([], token);
     for (;;) {
       const [oldest, other] = scratch._held();
       if (!other) return oldest;
-      const probe = { method: "GET", target: PROBE, signal, inBackground };
-      const { token } = await this.#try(probe, { "Tidemark-Session": oldest.text }, deadline);
-      if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
-      scratch._advance([oldest], token);
+      scratch._advance([oldest], await this.#probe(oldest, request, deadline));
     }
+  }
+
+  /**
+   * Returns a token that proves this one, and all that is committed.
+   * @param {Token | undefined} known @param {Request} request @param {number} deadline
+   */
+  async #probe(known, { signal, inBackground }, deadline) {
+    const probe = { method: "GET", target: PROBE, signal, inBackground };
+    const { token } = await this.#try(probe, known ? { "Tidemark-Session": known.text } : {}, deadline);
+    if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
+    return token;
   }
 
   /** @param {number} deadline */

@@ -19,17 +19,19 @@ function signatureOf(secret, token) {
  * @param {(error: any) => unknown} onLost
  */
 function sessionOf(header, name, secrets, onLost) {
+  const tokens = new Set();
   for (const pair of header.split(";")) {
     const [, found, token, signature] = /^([^=]+)=([\w:+-]+)\.([\w-]{43})$/.exec(pair.trim()) ?? [];
     if (found !== name) continue;
-    if (!secrets.some((one) => timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(one, token))))) continue;
-    try {
-      return new Session(token, { onLost });
-    } catch {
-      continue;
-    }
+    const given = Buffer.from(signature);
+    if (secrets.some((one) => timingSafeEqual(given, Buffer.from(signatureOf(one, token))))) tokens.add(token);
   }
-  return new Session(undefined, { onLost });
+  try {
+    // Of one for the host and one for its domain, either may be the older.
+    return new Session(tokens.size === 1 ? [...tokens][0] : undefined, { onLost });
+  } catch {
+    return new Session(undefined, { onLost });
+  }
 }
 
 /**
@@ -99,8 +101,20 @@ function holdResponse(res, session, cookie) {
     }
   }
 
+  // To the application, the headers that are held have been sent.
+  for (const name of ["setHeader", "appendHeader", "removeHeader"].filter((one) => res[one])) {
+    const change = res[name];
+    res[name] = (/** @type {any[]} */ ...all) => {
+      if (!held) return change.apply(res, all);
+      const error = new Error("Cannot change headers after they are sent to the client");
+      throw Object.assign(error, { code: "ERR_HTTP_HEADERS_SENT" });
+    };
+  }
+
   for (const name of Object.keys(inner)) {
     res[name] = (/** @type {any[]} */ ...all) => {
+      // As Node.js would do, so that other middleware adds its headers in time.
+      if (!hasBegun && session._writes.size && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
       if (!hasBegun && session._writes.size) {
         held = [];
         Object.defineProperty(res, "headersSent", { value: true, configurable: true });

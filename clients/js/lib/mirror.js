@@ -151,7 +151,7 @@ class Mirror {
     const copy = this.#fresh();
     const held = session._held();
     // A session without a token may have lost it, so nothing is known to cover it.
-    if (!copy || !(held.length || session._isNew) || !held.every((one) => copy.covers(one)) || !suffice(copy.values)) {
+    if (!copy || !session.token || !held.every((one) => copy.covers(one)) || !suffice(copy.values)) {
       ++this.misses;
       return undefined;
     }

@@ -53,7 +53,8 @@ class Reads {
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
   get(path, query, { session, maxStalenessMs = this.#maxStalenessMs, signal, inBackground }, waitsMs) {
     const target = targetOf(path, { ...query, max_staleness_ms: maxStalenessMs });
-    return this.#caller.call({ method: "GET", target, waitsMs, signal, inBackground }, session);
+    const hasPosition = Boolean(query.since);
+    return this.#caller.call({ method: "GET", target, waitsMs, hasPosition, signal, inBackground }, session);
   }
 
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */

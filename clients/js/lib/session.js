@@ -30,14 +30,16 @@ class Session {
    * @type {Map<string, Token>}
    */
   #tokens = new Map();
-  #onLost;
+  // Writes with an open outcome, and how many of them came before a linearizable reply.
+  _doubts = 0;
+  _settled = 0;
   /** @type {Set<Promise<unknown>>} */
   _writes = new Set();
   wrote = false;
 
   /** @param {string | null} [token] @param {{onLost?: (error: any) => unknown}} [options] */
   constructor(token, { onLost } = {}) {
-    this.#onLost = onLost;
+    this._onLost = onLost;
     this._isNew = token === "new";
     if (!token || this._isNew) return;
     const [count, ...several] = String(token).split("+");
@@ -47,6 +49,7 @@ class Session {
   }
 
   get token() {
+    if (this._isUnsure()) return undefined;
     const texts = this._held().map((token) => token.text);
     if (texts.length > 1) return [texts.length, ...texts].join("+");
     return texts[0] ?? (this._isNew ? "new" : undefined);
@@ -55,6 +58,11 @@ class Session {
   /** @template T @param {() => T} body */
   run(body) {
     return current.run(this, body);
+  }
+
+  /** Whether it may have written more than its tokens say. */
+  _isUnsure() {
+    return this._doubts > this._settled;
   }
 
   _held() {
@@ -77,12 +85,12 @@ class Session {
    * @param {Token[]} refused @param {Error} error
    */
   async _recover(refused, error) {
-    if (!this.#onLost || !refused.length) return false;
+    if (!this._onLost || !refused.length) return false;
     if (refused.some((token) => this.#tokens.has(token.line))) {
       this.#tokens.clear();
       this._isNew = false;
       this.wrote = true;
-      await this.#onLost(error);
+      await this._onLost(error);
     }
     return true;
   }

@@ -4,7 +4,7 @@
 
 const { createHash } = require("node:crypto");
 const { isDeepStrictEqual } = require("node:util");
-const { ConditionFailed } = require("./errors.js");
+const { ConditionFailed, HistoryLost, TidemarkError } = require("./errors.js");
 const { parse, stringify } = require("./json.js");
 const { IS_STORE } = require("./middleware.js");
 const { noOthers } = require("./reads.js");
@@ -23,6 +23,20 @@ const LONGEST_TTL_MS = 3650 * 86_400_000;
 
 /** @param {unknown} data @returns {Data} */
 const copyOf = (data) => parse(stringify(data));
+
+/**
+ * Whether two cookies differ only by the time at which they were renewed. express-session loses milliseconds.
+ * @param {Data} [one] @param {Data} [other]
+ */
+function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
+  return !expires === !other.expires && Math.abs((originalMaxAge ?? 0) - (other.originalMaxAge ?? 0)) < 1000 &&
+    Object.keys(rest).every((name) => rest[name] === other[name]);
+}
+
+/** What another request has made of the cookie stays. @param {Known} known @param {Stored} stored @param {Data} data */
+function cookieOf({ base }, stored, { cookie }) {
+  return base && areAlike(cookie, base.cookie) && !areAlike(cookie, stored.data.cookie) ? stored.data.cookie : cookie;
+}
 
 /** @param {unknown} error */
 function unlessConditionFailed(error) {
@@ -43,8 +57,17 @@ function report(work, done = (error) => error && process.emitWarning(String(erro
 function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } = {}) {
   noOthers(rest);
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
-  /** By the object that a request has. @type {WeakMap<object, Known>} */
+  /**
+   * By the object that a request has. A copy of it is known by the cookie that they share, or by the request's session.
+   * @type {WeakMap<object, Known>}
+   */
   const knowledge = new WeakMap();
+  let renewsFrom = 0; // after a failure, so that not every page view waits for one
+
+  /** @param {Known} known @param {unknown[]} holders */
+  function remember(known, ...holders) {
+    for (const holder of holders) if (holder instanceof Object) knowledge.set(holder, known);
+  }
 
   /** Who may list keys does not learn the ids. @param {string} sid */
   const keyOf = (sid) => prefix + createHash("sha256").update(sid).digest("hex");
@@ -54,6 +77,20 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     const entry = await db.read(keyOf(sid), how);
     // A key outlives its time while the cluster has no leader.
     return entry?.value.expires > Date.now() ? { ...entry.value, version: entry.version ?? "*" } : undefined;
+  }
+
+  /** @param {string} sid @param {Session} session */
+  async function find(sid, session) {
+    const { token } = session;
+    try {
+      // In a session of its own. Otherwise every request would be ahead of the mirrors.
+      const stored = token ? await fetch(sid, { session: new Session(token) }) : undefined;
+      if (stored || token === "new") return stored;
+    } catch (error) {
+      if (!(error instanceof HistoryLost)) throw error;
+    }
+    // A write that overlapped the login may have left an older token, and a new session would replace this one.
+    return fetch(sid, { session, maxStalenessMs: 0 });
   }
 
   /** @param {Data} data */
@@ -70,12 +107,21 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
   /** @param {Known} known @param {Data} data @param {Session} session */
   async function renew(known, data, session) {
     const stored = known.stored ?? (await fetch(known.sid, { session }));
-    const expires = expiryOf(data);
-    if (!stored || Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
-    // In a session of its own, so that a page view sets no cookie. If it fails, another write was later.
+    if (!stored || performance.now() < renewsFrom) return;
+    const cookie = cookieOf(known, stored, data);
+    const expires = expiryOf({ cookie });
+    if (Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
+    // In a session of its own, so that a page view sets no cookie.
     const how = { ifVersion: stored.version, session: new Session(session.token) };
-    const renewed = await put(known.sid, { ...stored.data, cookie: data.cookie }, how).catch(unlessConditionFailed);
-    if (known.stored && renewed) known.stored = renewed;
+    try {
+      const renewed = await put(known.sid, { ...stored.data, cookie }, how);
+      known.stored &&= renewed;
+    } catch (error) {
+      if (error instanceof ConditionFailed) return; // another write was later
+      if (!(error instanceof TidemarkError)) throw error;
+      renewsFrom = performance.now() + 30_000;
+      process.emitWarning(`a session was not renewed: ${error.message}`, "TidemarkWarning");
+    }
   }
 
   /** @param {Known} known @param {Data} data @param {Session} session */
@@ -89,13 +135,14 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     }
     const names = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !isDeepStrictEqual(base[name], data[name]));
-    if (!names.length) return renew(known, data, session);
+    if (!names.length && areAlike(data.cookie, base.cookie)) return renew(known, data, session);
     // Other requests may have saved meanwhile. Only this one's own changes go on top of that. If the session is gone,
     // the save counts as made before the logout.
-    const changes = Object.fromEntries([...names, "cookie"].map((name) => [name, data[name]]));
+    const changes = Object.fromEntries(names.map((name) => [name, data[name]]));
     for (let stored = known.stored; stored; stored = await fetch(sid, { session, maxStalenessMs: 0 })) {
       const how = { ifVersion: stored.version, session };
-      const saved = await put(sid, { ...stored.data, ...changes }, how).catch(unlessConditionFailed);
+      const merged = { ...stored.data, ...changes, cookie: cookieOf(known, stored, data) };
+      const saved = await put(sid, merged, how).catch(unlessConditionFailed);
       if (saved) return void Object.assign(known, { stored: saved, base: data });
     }
   }
@@ -108,10 +155,9 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     // The request is a surer guide than the context, which is that of whoever ends the response.
     const session = chosen(object.req?.tidemark);
     const data = copyOf(object);
-    const before = knowledge.get(object);
-    /** @type {Known} */
-    const known = before?.sid === sid ? before : { sid };
-    knowledge.set(object, known);
+    const holders = [object, object.cookie, session];
+    const known = holders.map((holder) => knowledge.get(holder)).find((one) => one?.sid === sid) ?? { sid };
+    remember(known, ...holders);
     const work = Promise.resolve(known.saving).then(() => action(known, data, session));
     known.saving = work.catch(() => {});
     await (action === save ? session._track(work) : work);
@@ -122,10 +168,11 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
 
     /** @param {string} sid @param {Callback} done */
     get(sid, done) {
-      report(fetch(sid, {}).then((stored) => {
+      const session = chosen();
+      report(find(sid, session).then((stored) => {
         if (!stored) return null;
         const object = copyOf(stored.data);
-        knowledge.set(object, { sid, stored, base: stored.data });
+        remember({ sid, stored, base: stored.data }, object, object.cookie, session);
         return object;
       }), done);
     }
@@ -134,7 +181,7 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     createSession(req, loaded) {
       const object = super.createSession(req, loaded);
       const known = knowledge.get(loaded);
-      if (known) knowledge.set(object, known);
+      if (known) remember(known, object, object.cookie);
       return object;
     }
 

@@ -8,7 +8,7 @@ const { test } = require("node:test");
 const express = require("express");
 const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
-const { Queue, all, fixture, foreignToken, indexOf, listen, send } = require("./support.js");
+const { Queue, all, control, fixture, foreignToken, indexOf, listen, problem, send } = require("./support.js");
 
 // clients/python/tests/middleware_test.py has the same.
 const SIGNED = "9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0";
@@ -70,6 +70,10 @@ test("only a cookie that is ours has a token", async (t) => {
   const { visit, cookies } = await site(t, { secret: ["newer", "secret"] });
   cookies.tidemark = SIGNED;
   assert.equal((await visit("/token")).body, SIGNED.split(".")[0]);
+  delete cookies.tidemark;
+  const another = (await visit("/login")).set.tidemark;
+  cookies.tidemark = `${SIGNED}; tidemark=${another}`; // neither is known to be the newer
+  assert.equal((await visit("/token")).body, "");
   for (const forged of [SIGNED.replace(":12", ":13"), SIGNED.slice(0, -1), SIGNED.split(".")[0], "new", "é.é"]) {
     cookies.tidemark = forged;
     assert.equal((await visit("/token")).body, "");
@@ -151,6 +155,79 @@ test("a late save adds only its own changes, also if somebody else ends the resp
   const [{ value, modIndex }] = await stored();
   assert.deepEqual({ ...value.data, cookie: null }, { cookie: null, cart: [1] });
   assert.equal(indexOf(set.tidemark), modIndex);
+});
+
+test("a cookie that an overlapping write has moved back does not lose the login", async (t) => {
+  const { visit, proxy } = await site(t);
+  await visit("/login");
+  // A follower that lacks the session may say so to any read that is not linearizable.
+  proxy.meddle = (request) => (request.url.endsWith("max_staleness_ms=0") ? request.forward() : problem(404, 20));
+  assert.equal((await visit("/me")).body, "ada");
+});
+
+test("loading a session leaves the token within reach of a mirror", async (t) => {
+  const { visit, park, db } = await site(t);
+  const { set } = await visit("/login");
+  await db.put("elsewhere", 1);
+  await control("settle");
+  const { req, end } = await park();
+  assert.deepEqual([req.session.user, req.tidemark.token], ["ada", set.tidemark.split(".")[0]]);
+  await end();
+});
+
+test("the save of a copy does not undo a logout", async (t) => {
+  const { visit, park, stored } = await site(t);
+  await visit("/login");
+  const { req, end } = await park();
+  await visit("/logout");
+  const save = (copy) => new Promise((resolve) => req.sessionStore.set(req.sessionID, { ...copy, seen: 1 }, resolve));
+  await save(req.session);
+  await req.tidemark.run(() => save(JSON.parse(JSON.stringify(req.session))));
+  await end();
+  assert.deepEqual(await stored(), []);
+});
+
+test("a slow request keeps the lifetime that another one has set", async (t) => {
+  const { visit, park, stored } = await site(t);
+  await visit("/login");
+  const [slow, remember] = [await park(), await park()];
+  remember.req.session.cookie.maxAge = 50_000_000;
+  await remember.end();
+  slow.req.session.cart = [1];
+  await new Promise((resolve) => slow.req.session.save(resolve));
+  await slow.end();
+  const [{ value, ttlMs }] = await stored();
+  assert.ok(value.data.cart && ttlMs > 40_000_000 && value.data.cookie.originalMaxAge > 40_000_000);
+});
+
+test("a response that is held back takes no further headers", async (t) => {
+  const { app, visit, through, key } = await site(t);
+  let refusal;
+  app.get("/twice", (req, res) => {
+    through.put(key, 1);
+    res.send("first");
+    try {
+      res.status(500).send("the second");
+    } catch (error) {
+      refusal = error.code;
+    }
+  });
+  app.get("/stream", (req, res) => ((req.session.user = "ada"), through.put(key, 1), res.write("a"), res.end("b")));
+  const { status, body } = await visit("/twice");
+  assert.deepEqual([status, body, refusal], [200, "first", "ERR_HTTP_HEADERS_SENT"]);
+  assert.deepEqual([(await visit("/stream")).body, (await visit("/me")).body], ["ab", "ada"]);
+});
+
+test("a page view outlives a renewal that fails", async (t) => {
+  const { visit, park, proxy } = await site(t);
+  await visit("/login");
+  proxy.script("PUT", problem(403, 10, "access_denied"));
+  clock(t)(200);
+  const { req, end } = await park();
+  req.session.touch();
+  assert.equal(await new Promise((resolve) => req.sessionStore.touch(req.sessionID, req.session, resolve)), null);
+  await end();
+  assert.equal(proxy.headers("PUT", "host").length, 2); // the end of the request does not wait for another
 });
 
 test("the wrong order of middleware is refused", async (t) => {

@@ -3,8 +3,11 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { Compacted, ConditionFailed, MayHaveHappened, NoEffect, Session, Unavailable } = require("../index.js");
-const { CUT, Queue, bare, fixture, listen, nodes, problem, then } = require("./support.js");
+const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Session, Unavailable } =
+  require("../index.js");
+const {
+  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, nodes, problem, then,
+} = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
 const BUSY = problem(503, 11);
@@ -33,6 +36,34 @@ test("a refusal speaks only of its own try", async (t) => {
   }
   proxy.script("GET", bare(404));
   await assert.rejects(through.get(key), NoEffect);
+});
+
+test("after an open outcome the next read is linearizable", async (t) => {
+  const { db, through, client, proxy, key, prefix } = await fixture(t);
+  const session = new Session();
+  await db.put(key, "old", { session });
+  await control("settle");
+  const mirror = client([...nodes.endpoints].reverse(), { maxStalenessMs: HOUR, timeoutMs: 10_000 }).mirror(prefix);
+  assert.ok(await mirror.wait({ session, timeoutMs: 100_000 }));
+  await control("hold");
+  t.after(() => control("release"));
+  proxy.script("PUT", then(CUT), DENIED);
+  await assert.rejects(through.put(key, "new", { session }), MayHaveHappened);
+  assert.deepEqual([session.token, session.wrote], [undefined, true]); // so the cookie is removed
+  assert.equal(await mirror.get(key, { session }), "new");
+  assert.ok(session.token);
+});
+
+test("a refused position leaves the session alone", async (t) => {
+  const { db, key } = await fixture(t);
+  const [lost, own, foreign] = [[], new Session(), await foreignToken()];
+  const next = (since, token) =>
+    db.changes(key, { since, session: new Session(token, { onLost: (error) => lost.push(error) }) }).next();
+  await db.get(key, { session: own });
+  await db.put(key, 1);
+  await assert.rejects(next(foreign, own.token), HistoryLost);
+  assert.equal(lost.length, 0);
+  assert.deepEqual([(await next(own.token, foreign)).value.value, lost.length], [1, 1]);
 });
 
 test("when the time is over", async (t) => {

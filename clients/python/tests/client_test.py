@@ -62,7 +62,8 @@ class Operations(Case):
                          list(zip(keys, range(7))))
         self.assertEqual([one.value for one in self.db.scan(self.prefix, page_size=2, limit=3, reverse=True)],
                          [6, 5, 4])
-        self.assertEqual([one.value for one in self.db.scan(start=keys[1], end=keys[4], page_size=2)], [1, 2, 3])
+        self.assertEqual([one.value for one in self.db.scan("", start=keys[1], end=keys[4], page_size=2)],
+                         [1, 2, 3])
         self.assertEqual([one.value for one in self.db.scan(self.prefix, after=keys[4])], [5, 6])
         self.assertEqual((self.db.count(self.prefix), list(self.db.scan(self.prefix, limit=0))), (7, []))
         self.assertRaises(tidemark.NoEffect, list, self.db.scan(start="b", end="a"))

@@ -14,7 +14,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse
 from django.test import AsyncClient, Client, override_settings
 from django.urls import path
-from support import Case
+from support import HOUR, Case, problem
 from tidemark._cookie import Cookie
 from tidemark.django import SessionStore
 
@@ -107,6 +107,32 @@ class Django(Case):
         del late["theme"]
         late.save()
         self.assertEqual(dict(SessionStore(late.session_key).items()), {"seen": True, "cart": [1]})
+
+    def test_a_cookie_that_an_overlapping_write_has_moved_back_does_not_lose_the_login(self):
+        browser, earlier = Client(), tidemark.Session()
+        self.db.put("overlapping", 1, session=earlier)
+        self.hold_n3()
+        browser.get("/?user=ada")
+        browser.cookies["tidemark"] = Cookie("secret").value(earlier)
+        with override_settings(TIDEMARK={"endpoints": self.cluster.endpoints[::-1], "max_staleness": HOUR}):
+            self.assertEqual(browser.get("/").content, b"ada")
+
+    def test_loading_a_session_leaves_the_token_within_reach_of_a_mirror(self):
+        with tidemark.session() as user:
+            one, _ = self.two_requests()
+            token = user.token
+            self.db.put("elsewhere", 1, session=tidemark.Session())
+            self.cluster.settle()
+            self.assertEqual((SessionStore(one.session_key)["user"], user.token), ("ada", token))
+
+    def test_a_page_view_outlives_a_renewal_that_fails(self):
+        browser = Client()
+        browser.get("/?user=ada")
+        self.faults.script("PUT", problem(403, 10, "access_denied"))
+        self.enterContext(unittest.mock.patch.object(SessionStore, "_renews_from", 0, create=True))
+        with self.later(200), self.assertLogs("tidemark"):
+            self.assertEqual([browser.get("/").content for _ in range(2)], [b"ada", b"ada"])
+        self.assertEqual(len(self.faults.headers("PUT", "Host")), 2)  # the second view does not wait for another
 
     def test_keys(self):
         one, other = self.two_requests()

@@ -8,7 +8,7 @@ import unittest
 
 import nodes
 import tidemark
-from support import CUT, STACK, Case, bare, problem, then
+from support import CUT, HOUR, STACK, Case, bare, problem, then
 
 DENIED = problem(401, 10, "access_denied")
 FORGOTTEN = problem(409, 13, "outcome_forgotten", "unknown")
@@ -46,6 +46,35 @@ class Faults(Case):
             self.faults.script("PUT", *steps)
             with self.subTest(steps), self.assertRaises(expected):
                 self.through.put(self.key, 1)
+
+    def test_after_an_open_outcome_the_next_read_is_linearizable(self):
+        session = tidemark.Session()
+        self.db.put(self.key, "old", session=session)
+        self.hold_n3()
+        late = self.client(self.cluster.endpoints[::-1], max_staleness=HOUR, timeout=10)
+        mirror = late.mirror(self.prefix)
+        self.faults.script("PUT", then(CUT), DENIED)
+        self.assertRaises(tidemark.MayHaveHappened, self.through.put, self.key, "new", session=session)
+        self.assertEqual((session.token, session.wrote), (None, True))  # so the cookie is removed
+        self.assertEqual(mirror.get(self.key, session=session), "new")
+        self.assertIsNotNone(session.token)
+
+    def test_a_refused_position_leaves_the_session_alone(self):
+        lost, own, foreign = [], tidemark.Session(), self.foreign_token()
+        self.db.get(self.key, session=own)
+        self.db.put(self.key, 1)
+        session = tidemark.Session(own.token, on_lost=lost.append)
+        self.assertRaises(tidemark.HistoryLost, next, self.db.changes(self.key, since=foreign, session=session))
+        self.assertEqual((lost, session.wrote), ([], False))
+        session = tidemark.Session(foreign, on_lost=lost.append)
+        self.assertEqual((next(self.db.changes(self.key, since=own.token, session=session)).value, len(lost)), (1, 1))
+
+    def test_an_integer_that_is_too_long_for_int(self):
+        self.faults.script("PUT", lambda request: (setattr(request, "body", b"9" * 5000), request.forward())[1])
+        self.through.put(self.key, 0)
+        mirror = self.db.mirror(self.prefix)
+        self.assertTrue(mirror.wait(100))
+        self.assertEqual(mirror.get(self.key, session=tidemark.Session("new")), 10**5000 - 1)
 
     def test_a_proxys_404_is_no_missing_key(self):
         self.faults.script("GET", bare(404))

@@ -59,6 +59,10 @@ class Wsgi(Case):
         self.request(False, cookie, secret=["another", "secret"])
         self.assertIsNotNone(self.sent())
 
+    def test_of_two_valid_cookies_neither_is_trusted_to_be_the_newer(self):
+        cookies = [self.request(True)[0].partition(";")[0] for _ in range(2)]
+        self.assertEqual((self.request(False, "; ".join(cookies)), self.sent()), ([], None))
+
     def test_a_refused_token_calls_the_hook_and_is_replaced(self):
         token, lost = self.foreign_token(), []
         cookie = "tidemark=" + Cookie("secret").value(tidemark.Session(token))

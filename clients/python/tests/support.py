@@ -67,6 +67,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def forward(self):
         connection = http.client.HTTPConnection(self.server.target)
         try:
+            del self.headers["Content-Length"]
             connection.request(self.command, self.path, self.body or None, dict(self.headers))
             response = connection.getresponse()
             return response.status, dict(response.headers), response.read()

@@ -1,5 +1,6 @@
 """One call: its session token, its write id, and its tries at the endpoints."""
 
+import decimal
 import functools
 import json
 import math
@@ -31,6 +32,7 @@ class Request(NamedTuple):
     writes: bool = False
     waits: float = 0  # for so many seconds at the node
     condition: dict[str, str] | None = None  # as a header
+    has_position: bool = False  # which can get a verdict as the session can
 
 
 class Reply(NamedTuple):
@@ -77,10 +79,18 @@ def milliseconds(seconds: float, name: str) -> int:
     return math.ceil(round(seconds * 1000, 6))
 
 
+def _decode(text: bytes) -> Any:
+    try:
+        return json.loads(text)
+    except ValueError:
+        # Python refuses to parse longer integers, which takes quadratic time.
+        return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
+
+
 def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
     """Returns a success, a node's description of an error, or None for what does not come from a node."""
     try:
-        body = json.loads(response.body)
+        body = _decode(response.body)
         text = response.headers.get("tidemark-session")
         token = Token.parse(text) if text else None
     except ValueError:
@@ -124,19 +134,30 @@ class Caller:
 
     def call(self, request: Request, session: Session) -> Steps[Reply]:
         deadline = time.monotonic() + self._timeout + request.waits
+        is_probed = False
         while True:
-            held = session._held()
+            doubts, is_unsure, held = session._doubts, session._is_unsure(), session._held()
             try:
                 token = yield from self._judge(held, deadline)
+                if is_unsure and not request.writes:
+                    token = yield from self._probe(token, deadline)
                 text = token.text if token else "new" if session._is_new and not request.writes else None
                 headers = {"Tidemark-Session": text} if text else {}
                 reply = yield from (self._write if request.writes else self._try)(request, headers, deadline)
             except HistoryLost as error:
-                if session._recover(held, error):
-                    continue
+                if request.has_position and session._on_lost and not is_probed:
+                    is_probed = True
+                    yield from self.call(Request("GET", _PROBE), session)  # begins anew if the session is to blame
+                elif is_probed or not session._recover(held, error):
+                    raise
+                continue
+            except (MayHaveHappened, GeneratorExit):  # the second is a cancellation
+                if request.writes:
+                    session._doubt()
                 raise
             if reply.token:
                 session._advance(held, reply.token)
+                session._settle(doubts)
                 if request.writes:
                     session.wrote = True
             if not reply.found and reply.body.get("code") != _MISSING:
@@ -152,11 +173,16 @@ class Caller:
         for token in held:
             scratch._advance((), token)
         while len(left := scratch._held()) > 1:
-            reply = yield from self._try(Request("GET", _PROBE), {"Tidemark-Session": left[0].text}, deadline)
-            if not reply.token:
-                raise NoEffect("the answer lacks the header Tidemark-Session")
-            scratch._advance(left[:1], reply.token)
+            scratch._advance(left[:1], (yield from self._probe(left[0], deadline)))
         return left[0]
+
+    def _probe(self, token: Token | None, deadline: float) -> Steps[Token]:
+        """Returns a token that proves this one, and all that is committed."""
+        headers = {"Tidemark-Session": token.text} if token else {}
+        reply = yield from self._try(Request("GET", _PROBE), headers, deadline)
+        if not reply.token:
+            raise NoEffect("the answer lacks the header Tidemark-Session")
+        return reply.token
 
     def _writer(self, ids: _Ids, deadline: float) -> Steps[_Writer]:
         # Each id is a log entry and takes a place in the cluster, so the first writes of a process share one.

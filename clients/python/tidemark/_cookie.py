@@ -49,13 +49,17 @@ class Cookie:
             if self._on_lost:
                 self._on_lost(request, error)
 
+        tokens = set()
         for pair in header.split(";"):
             name, _, value = pair.strip().partition("=")
             token, _, signature = value.partition(".")
             if name == self.name and value.isascii() and any(
                     hmac.compare_digest(signature, _signature(secret, token)) for secret in self._secrets):
-                with contextlib.suppress(ValueError):
-                    return Session(token, on_lost=on_lost)
+                tokens.add(token)
+        # Of one for the host and one for its domain, either may be the older.
+        if len(tokens) == 1:
+            with contextlib.suppress(ValueError):
+                return Session(tokens.pop(), on_lost=on_lost)
         return Session(on_lost=on_lost)
 
     def value(self, session: Session) -> str:

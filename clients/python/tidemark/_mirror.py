@@ -21,6 +21,13 @@ def _now() -> tuple[float, float]:
     return time.monotonic(), time.time()
 
 
+def _keep(value: Any) -> str | None:
+    try:
+        return json.dumps(value)
+    except TypeError:  # an integer that is too long for int
+        return None
+
+
 class _Copy:
     """One scan and the changes behind it. All of it belongs to one history."""
 
@@ -37,7 +44,7 @@ class _Copy:
         position = Token.parse(page["since"])
         for change in page["changes"]:
             if change["kind"] == "write":
-                self.values[change["key"]] = json.dumps(change["value"]) if "value" in change else None
+                self.values[change["key"]] = _keep(change["value"]) if "value" in change else None
             else:
                 self.values.pop(change["key"], None)
         self.position = position
@@ -123,11 +130,12 @@ class Follower:
         return copy if age < self._bound else None
 
     def _recall(self, session: Session, look: Callable[[dict[str, str | None]], T | None]) -> T | None:
-        is_new, held, local = session._is_new, session._held(), self.start()
+        # A session without a token may have lost it, so nothing is known to cover it.
+        is_unsure, held, local = session._is_unsure(), session._held(), self.start()
+        is_known = not is_unsure and (held or session._is_new)
         with local.lock:
             copy = self._fresh(local)
-            # A session without a token may have lost it, so nothing is known to cover it.
-            if copy and (held or is_new) and all(map(copy.covers, held)) and (found := look(copy.values)) is not None:
+            if copy and is_known and all(map(copy.covers, held)) and (found := look(copy.values)) is not None:
                 session._advance(held, copy.position)
                 self.hits += 1
                 return found
@@ -166,7 +174,7 @@ class Follower:
         scanner = self._scanner(session, self._quarter)
         values: dict[str, str | None] = {}
         while entry := (yield from scanner.next()):
-            values[entry.key] = json.dumps(entry.value)
+            values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
 
     def _poll(self, local: _Local, copy: _Copy, session: Session) -> Steps[None]:

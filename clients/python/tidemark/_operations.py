@@ -119,7 +119,8 @@ class Operations:
     def page(self, path: str, session: Session, max_staleness: float | None, waits: float = 0,
              **query: Any) -> Steps[Reply]:
         target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
-        reply = yield from self.caller.call(Request("GET", target, waits=waits), session)
+        request = Request("GET", target, waits=waits, has_position=bool(query.get("since")))
+        reply = yield from self.caller.call(request, session)
         if not isinstance(reply.body, dict) or "since" not in reply.body:
             raise NoEffect(f"the answer to GET {path} is not a node's")
         return reply
@@ -146,8 +147,8 @@ class Scanner:
                 text(value, name)
         if limit is not None and limit < 0:
             raise ValueError("limit must not be negative")
-        if prefix is None and end is None and start is None:
-            prefix = ""
+        if not prefix:
+            prefix = "" if start is None and end is None else None
         self.since: str | None = None
         self.reply: Reply | None = None  # the last one
         self._operations, self._session, self._max_staleness = operations, session, max_staleness

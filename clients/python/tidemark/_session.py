@@ -39,6 +39,7 @@ class Session:
         self._on_lost = on_lost
         self._lock = threading.Lock()
         self._is_new = token == "new"
+        self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
         # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
         self._tokens: dict[str, Token] = {}
         if token and not self._is_new:
@@ -48,7 +49,9 @@ class Session:
 
     @property
     def token(self) -> str | None:
-        """The text with which another process continues this session."""
+        """The text with which another process continues this session. None makes its first read linearizable."""
+        if self._is_unsure():
+            return None
         texts = [token.text for token in self._held()]
         if len(texts) > 1:
             return "+".join([str(len(texts)), *texts])
@@ -56,6 +59,19 @@ class Session:
 
     def __repr__(self) -> str:
         return f"Session({self.token!r})"
+
+    def _is_unsure(self) -> bool:
+        """Whether it may have written more than its tokens say."""
+        return self._doubts > self._settled
+
+    def _doubt(self) -> None:
+        with self._lock:
+            self._doubts += 1
+            self.wrote = True
+
+    def _settle(self, doubts: int) -> None:
+        with self._lock:
+            self._settled = max(self._settled, doubts)
 
     def _held(self) -> list[Token]:
         with self._lock:

@@ -10,6 +10,7 @@ import contextlib
 import functools
 import hashlib
 import inspect
+import logging
 import time
 from collections.abc import Callable
 from typing import Any
@@ -22,7 +23,7 @@ from django.utils.decorators import sync_and_async_middleware  # type: ignore[im
 
 from ._async import AsyncClient
 from ._cookie import Cookie
-from ._errors import ConditionFailed
+from ._errors import ConditionFailed, Error, HistoryLost
 from ._session import Session, chosen
 from ._session import session as entered
 from ._sync import Client
@@ -104,6 +105,8 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
 class SessionStore(base.SessionBase):
     """An existing session is only ever written on condition of its version, so nothing undoes a logout."""
 
+    _renews_from = 0.0  # after a failure, so that not every page view waits for one
+
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
         self._stored: _Stored | None = None  # as last seen
@@ -114,8 +117,8 @@ class SessionStore(base.SessionBase):
         prefix = getattr(settings, "TIDEMARK_SESSION_PREFIX", "sessions/")
         return prefix + hashlib.sha256(session_key.encode(errors="replace")).hexdigest()
 
-    def _fetch(self, key: str, max_staleness: float | None = None) -> _Stored | None:
-        entry = client().read(key, max_staleness=max_staleness)
+    def _fetch(self, key: str, **options: Any) -> _Stored | None:
+        entry = client().read(key, **options)
         # A key outlives its time while the cluster has no leader.
         return (key, entry.version, entry.value) if entry and entry.value["expires"] > time.time() else None
 
@@ -123,8 +126,27 @@ class SessionStore(base.SessionBase):
         value = {"data": self.encode(data), "expires": time.time() + age}
         return key, client().put(key, value, ttl=min(max(age, 0.001), _LONGEST_TTL), **options).version, value
 
+    def _find(self, key: str) -> _Stored | None:
+        if token := chosen(None).token:
+            # In a session of its own. Otherwise every request would be ahead of the mirrors.
+            with contextlib.suppress(HistoryLost):
+                if (stored := self._fetch(key, session=Session(token))) or token == "new":
+                    return stored
+        # A write that overlapped the login may have left an older token, and Django would remove the session's cookie.
+        return self._fetch(key, max_staleness=0)
+
+    def _renew(self, key: str, version: str | None, data: dict[str, Any], age: float) -> None:
+        # In a session of its own, so that a page view sets no cookie.
+        try:
+            self._stored = self._put(key, data, age, if_version=version or "*", session=Session(chosen(None).token))
+        except ConditionFailed:
+            pass  # another write was later
+        except Error as error:
+            SessionStore._renews_from = time.monotonic() + 30
+            logging.getLogger("tidemark").warning("a session was not renewed: %s", error)
+
     def load(self) -> dict[str, Any]:
-        self._stored = self._fetch(self._key(self.session_key)) if self.session_key else None
+        self._stored = self._find(self._key(self.session_key)) if self.session_key else None
         if self._stored is None:
             self._session_key = None
             return {}
@@ -163,11 +185,8 @@ class SessionStore(base.SessionBase):
         changed = {name: one for name, one in data.items() if name not in before or dumps(one) != dumps(before[name])}
         removed = before.keys() - data.keys()
         if not changed and not removed:
-            if abs(time.time() + age - value["expires"]) > age / 10:
-                # In a session of its own, so that a page view sets no cookie. If it fails, another write was later.
-                with contextlib.suppress(ConditionFailed):
-                    own = Session(chosen(None).token)
-                    self._stored = self._put(key, data, age, if_version=version or "*", session=own)
+            if abs(time.time() + age - value["expires"]) > age / 10 and time.monotonic() >= self._renews_from:
+                self._renew(key, version, data, age)
             return
         while True:
             try:
