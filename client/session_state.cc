@@ -12,6 +12,12 @@ bool Contains(const std::vector<Token>& tokens, const Token& token) {
   return std::find(tokens.begin(), tokens.end(), token) != tokens.end();
 }
 
+// Whether one cluster may honour both tokens, or know that one of them is lost. A restore skips
+// 2^32 indexes. MaySucceed would miss a lost token, which lies less than that before the new ones.
+bool MayBeRelated(const Token& a, const Token& b) {
+  return a.cluster == b.cluster || a.index >> 32 != b.index >> 32;
+}
+
 }  // namespace
 
 uint64_t SessionState::Known::index() const {
@@ -69,18 +75,22 @@ void SessionState::Unite(const std::vector<Token>& tokens, bool accepts_restored
   for (const Token& token : tokens) known_.GiveUp(token, tokens.back(), accepts_restored);
 }
 
-// Puts aside what is known of the clusters that `other` does not name, and brings back the rest.
+// Puts aside what is known of the clusters that are foreign to `other`, and brings back the rest.
 void SessionState::TurnTo(const Seen& other) {
   if (known_.tokens.empty()) return;
   aside_[known_.tokens.back().cluster].last_write_index = known_.last_write_index;
   for (const Token& token : std::exchange(known_, {}).tokens) {
     aside_[token.cluster].tokens.push_back(token);
   }
-  for (const Token& token : other.tokens) {
-    const auto back = aside_.extract(token.cluster);
-    if (back.empty()) continue;
-    known_.Add(back.mapped().tokens);
-    known_.last_write_index = std::max(known_.last_write_index, back.mapped().last_write_index);
+  for (auto one = aside_.begin(); one != aside_.end();) {
+    const Known& back = one->second;
+    if (std::ranges::find_first_of(back.tokens, other.tokens, MayBeRelated) == back.tokens.end()) {
+      ++one;
+      continue;
+    }
+    known_.Add(back.tokens);
+    known_.last_write_index = std::max(known_.last_write_index, back.last_write_index);
+    one = aside_.erase(one);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "client/session_state.h"
 
 #include <string>
+#include <utility>
 
 #include "client/body.h"
 #include "common/base/concat.h"
@@ -170,6 +171,19 @@ TEST(SessionState, TakesOverATokenAndComesBack) {
   EXPECT_FALSE(session.TakeOver(At(6)));
   EXPECT_EQ(OnlyToken(session), At(7));
   EXPECT_EQ(session.last_write_index(), 7u);
+}
+
+TEST(SessionState, KeepsWhatItHasSeenAcrossARestore) {
+  // The backup ends at 40, so the second of the old tokens is lost.
+  const Token restored = At((uint64_t{1} << 32) + 42, kThere, 3);
+  for (const Token& old : {At(40), At(45)}) {
+    for (const auto& [first, second] : {std::pair(old, restored), std::pair(restored, old)}) {
+      SessionState session;
+      session.TakeOver(first);
+      session.TakeOver(second);
+      EXPECT_EQ(session.seen(), Seen({old, restored}));
+    }
+  }
 }
 
 TEST(SessionState, TakingOverNeverWeakensIt) {

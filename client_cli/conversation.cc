@@ -72,7 +72,7 @@ OutputFormat Conversation::FormatOfResults() const {
 absl::Status Conversation::BeginSession() {
   absl::Status loaded = session_file_.Begin(&session_);
   if (!loaded.ok() || flags_.session.empty()) return loaded;
-  // After the file's session, which may be of another cluster, so that the user's one counts.
+  // After the file's session, which may be of a foreign cluster, so that the user's one counts.
   const absl::StatusOr<client::Seen> seen = client::ParseToken(flags_.session);
   if (!seen.ok()) return seen.status();
   session_.TakeOver(*seen);
