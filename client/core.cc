@@ -40,10 +40,16 @@ void BeginWith(size_t endpoint, std::vector<size_t>* endpoints) {
               endpoints->end());
 }
 
+// A position is a token, too. Only the request `changes` has one.
+bool HasPosition(const std::string& body) {
+  return body.find(R"("type": "changes")") != std::string::npos &&
+         body.find(R"("since": )") != std::string::npos;
+}
+
 // Makes `token` the last member of the object at the end of `body`.
 void AddSession(const std::optional<Token>& token, bool accepts_restored, std::string* body) {
   body->pop_back();
-  if (token && accepts_restored) *body += R"(, "accept_restored": true)";
+  if (accepts_restored && (token || HasPosition(*body))) *body += R"(, "accept_restored": true)";
   *body += ", \"session\": ";
   wire::AppendClientSession(token, body);
   body->push_back('}');

@@ -32,6 +32,14 @@ bool IsPassing(const client::AttemptsResult& attempts) {
                               error->code == server::ErrorCode::kIndefinite);
 }
 
+bool RefusesAToken(const client::AttemptsResult& attempts) {
+  const server::Error* const error =
+      attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
+  return error != nullptr && (error->reason == server::Reason::kTokenLostHistory ||
+                              error->reason == server::Reason::kTokenOtherCluster ||
+                              error->reason == server::Reason::kTokenFromFuture);
+}
+
 }  // namespace
 
 // The session takes in each page, so the next one is not older, whichever node serves it.
@@ -161,6 +169,23 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
       break;
     }
     const auto* const ok = ReplyAs<server::ChangesOk>(attempts);
+    if (!answered && !request->since.empty() && RefusesAToken(attempts)) {
+      // It is the position that was refused if the session alone is accepted.
+      const auto stop = [](const Page&, client::Scan*) { return false; };
+      if (!ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, stop)) return false;
+      const std::string text =
+          Concat(out_.Where(),
+                 "--since is no position in the history of this cluster; "
+                 "`scan` shows the present state, and `watch` without --since begins now");
+      out_.Worsen(kFailed);
+      if (options_.format == OutputFormat::kJson) out_.PrintLine(attempts.reply->body.Spaced());
+      if (options_.format == OutputFormat::kText) {
+        out_.PrintLine(text);
+      } else {
+        PrintError(text);
+      }
+      return false;
+    }
     if (ok == nullptr && (!answered || !IsPassing(attempts))) {
       Report(attempts, 0);
       return false;
