@@ -11,6 +11,7 @@
 #include "node/storage/force_new_cluster.h"
 #include "node/storage/largest_entry.h"
 #include "node/storage/log/identity.h"
+#include "node/storage/node_directory.h"
 #include "node/storage/rolled_back.h"
 
 namespace tidemark::host {
@@ -28,6 +29,22 @@ bool IsOnlyVoter(const raft::NodeId& node_id, const raft::Configuration& configu
                       [&](const raft::ConfiguredMember& member) {
                         return member.votes() && member.node.id != node_id;
                       });
+}
+
+// Returns which other directory has a backup while `node` has none, or an empty string. Probably
+// the node was restored under another name, and would found an empty cluster.
+std::string SignOfARestore(const storage::FileSystem& files, const std::string& directory,
+                           const raft::NodeId& node) {
+  const auto has_backup = [&](const std::string& name) {
+    // Exists would also be true for a directory that may not be read, such as lost+found.
+    const absl::StatusOr<std::vector<std::string>> names = files.List(Concat(directory, "/", name));
+    return names.ok() && std::ranges::count(*names, storage::kRestoredName) > 0;
+  };
+  const absl::StatusOr<std::vector<std::string>> names = files.List(directory);
+  if (!names.ok() || has_backup(storage::DirectoryName(node))) return "";
+  const auto found = std::ranges::find_if(*names, has_backup);
+  if (found == names->end()) return "";
+  return Concat(directory, "/", *found, " has a backup that was restored for another --id");
 }
 
 }  // namespace
@@ -66,7 +83,7 @@ std::string SignOfACluster(storage::FileSystem* files, const std::string& direct
     sign = Concat(node_dir, " has data of cluster ");
     AppendHex(cluster.value(), 8, &sign);
   }
-  return sign;
+  return sign.empty() ? SignOfARestore(*files, directory, owner.node_id) : sign;
 }
 
 NodeStart::NodeStart(storage::FileSystem* files, StartOptions options, storage::Owner owner,
