@@ -255,6 +255,7 @@ bundled_library(
         ":flags",
         ":language",
         ":local_cluster",
+        ":session_file",
         "//client:core",
         "//cluster",
         "//cluster:node_program",

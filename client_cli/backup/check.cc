@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/session_state.h"
 #include "client/token.h"
 #include "client_cli/commands/words.h"
 #include "client_cli/exit_status.h"
+#include "client_cli/session_file.h"
 #include "cluster/node_program.h"
 #include "cluster/process.h"
 #include "common/base/concat.h"
@@ -77,7 +79,15 @@ int RunBackupCheck(const Flags& flags) {
     out.Fail("syntax", command.status());
     return kUsage;
   }
-  RunBackupCheck(std::get<CheckBackup>(*command), flags.node, &out);
+  CheckBackup check = std::get<CheckBackup>(*command);
+  client::SessionState session;
+  if (const absl::Status loaded = SessionFile(flags.session_file).Load(&session); !loaded.ok()) {
+    out.Fail("cannot_check", loaded);
+    return kUsage;
+  }
+  if (check.session) session.TakeOver(*check.session);
+  check.session = session.seen();
+  RunBackupCheck(check, flags.node, &out);
   return out.status();
 }
 

@@ -22,6 +22,8 @@ namespace {
 // For the first piece, which comes when the node has written its snapshot.
 constexpr Duration kSnapshotPatience = Duration::Millis(600'000);
 
+constexpr char kNoBackup[] = "no backup was made";
+
 // Some file systems cannot, and there is nothing else to do about it.
 void SyncNameOf(const std::string& file) {
   const std::filesystem::path folder = std::filesystem::path(file).parent_path() / ".";
@@ -34,6 +36,17 @@ void SyncNameOf(const std::string& file) {
 }  // namespace
 
 void Shell::Do(const TakeBackup& command) {
+  // The request `backup` takes no session, so a read has it judged. Otherwise the backup of another
+  // cluster, or of one that has lost data, would replace a good one.
+  std::optional<uint32_t> cluster;
+  const auto note_cluster = [&cluster](const Page& page, client::Scan*) {
+    cluster = page.ok.since.cluster;
+    return false;
+  };
+  if (session_->index() > 0 &&
+      !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, note_cluster)) {
+    return out_.Remark(kNoBackup);
+  }
   ExportFile file(command.file);
   wire::BackupPieces pieces;
   std::optional<size_t> source;
@@ -54,7 +67,15 @@ void Shell::Do(const TakeBackup& command) {
     const auto* const piece = ReplyAs<server::BackupOk>(attempts);
     if (piece == nullptr) {
       bar.reset();
-      return Report(attempts, 0);
+      if (!attempts.reply) return ReportNoReply(attempts, kNoBackup);
+      Report(attempts, 0);
+      return out_.Remark(kNoBackup);
+    }
+    if (cluster && piece->covers.cluster != *cluster) {
+      bar.reset();
+      return out_.Fail("token_other_cluster",
+                       Concat(nodes()[attempts.reply->endpoint],
+                              " belongs to another cluster than the session; ", kNoBackup));
     }
     const absl::StatusOr<std::string> bytes = pieces.Take(*piece);
     if (!bytes.ok()) {
@@ -74,8 +95,10 @@ void Shell::Do(const TakeBackup& command) {
   SyncNameOf(command.file);
   std::string covers;
   wire::AppendSessionText(last.covers, &covers);
-  const std::string text = Concat("backed up to ", command.file, ": ", last.bytes,
-                                  " bytes, with all writes up to index ", last.covers.index);
+  std::string text = Concat("backed up to ", command.file, ": ", last.bytes,
+                            " bytes, with all writes of cluster ");
+  AppendHex(last.covers.cluster, 8, &text);
+  ConcatTo(&text, " up to index ", last.covers.index);
   if (options_.format == OutputFormat::kBare) return out_.Remark(text);
   out_.Print(text, {TypeMember("backup_ok"),
                     TextMember("covers", covers),

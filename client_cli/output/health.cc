@@ -30,7 +30,8 @@ std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (IsOfAnotherCluster(probe, informed)) return "it belongs to another cluster";
   if (status.diverged) return "its state differs from the others'";
   if (informed == nullptr && !status.commit_index) {
-    return "there is no cluster yet: all nodes must run, and at the first start have --bootstrap";
+    return "there is no cluster yet: all nodes must run, and at the first start have --bootstrap "
+           "and the same backup, or none. Their logs say what is missing";
   }
   if (status.unlisted) return "the cluster does not count it: it has yet to join or to catch up";
   if (probe.problem.empty()) return "";

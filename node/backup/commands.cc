@@ -1,5 +1,9 @@
 #include "node/backup/commands.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <cstdint>
 #include <cstdio>
 #include <string_view>
@@ -28,6 +32,21 @@ std::string ProblemWithPath(const std::string& path) { return path.empty() ? "it
 std::string ProblemWithToken(const std::string& text) {
   uint64_t up_to = 0;
   return std::string(wire::ParseSessionText(text, &up_to).status().message());
+}
+
+// The file system's advice is meant for a node's own files. Returns `status`, or a better one if
+// `backup` cannot be opened.
+absl::Status Explained(const absl::Status& status, const std::string& backup) {
+  struct stat about = {};
+  if (stat(backup.c_str(), &about) == 0 && !S_ISREG(about.st_mode)) {
+    return absl::FailedPreconditionError(Concat(
+        backup, S_ISDIR(about.st_mode) ? " is a directory: name the file that `backup` has written"
+                                       : " is no plain file: save the backup in one first"));
+  }
+  if (access(backup.c_str(), R_OK) == 0 || errno != EACCES) return status;
+  return absl::PermissionDeniedError(
+      Concat("this user may not read ", backup,
+             ": give it a copy, as with `sudo install -o USER -m 600 FILE COPY`"));
 }
 
 int Fail(const absl::Status& status) {
@@ -100,7 +119,7 @@ std::optional<int> Commands::Run(storage::FileSystem* files) const {
 
 int Commands::RunRestore(storage::FileSystem* files) const {
   const absl::StatusOr<Restored> restored = Restore(files, file_, dir_, id_);
-  if (!restored.ok()) return Fail(restored.status());
+  if (!restored.ok()) return Fail(Explained(restored.status(), file_));
   std::puts(OneLine(Concat(id_, " has ", restored->description,
                            ". Restore it for every node of the new cluster, and start them with "
                            "--bootstrap"))
@@ -109,7 +128,8 @@ int Commands::RunRestore(storage::FileSystem* files) const {
 }
 
 int Commands::RunCheck(storage::FileSystem* files) const {
-  const absl::StatusOr<Backup> backup = ReadBackup(files, file_);
+  absl::StatusOr<Backup> backup = ReadBackup(files, file_);
+  if (!backup.ok()) backup = Explained(backup.status(), file_);
   if (!backup.ok() && !json_) return Fail(backup.status());
   if (!backup.ok()) {
     const wire::Json text = wire::Json::String(OneLine(std::string(backup.status().message())));
