@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Runs the blocks of docs/install.md and docs/monitor.md. Three folders and loopback addresses are the machines.
+"""Runs the blocks of docs/install.md and docs/monitor.md, and the service's restore in docs/backup.md.
 
-The package, its unit's command and the programs are real. sudo, apt and systemctl have stand-ins, and tools/package
-is given the programs that Bazel has built.
+Folders and loopback addresses are the machines. The package, its postinst, its unit's command and the programs are real.
+sudo, apt, systemctl and the user tidemark have stand-ins, and tools/package is given the programs that Bazel has built.
 """
 import contextlib
 import json
@@ -24,9 +24,24 @@ TOP = pathlib.Path.cwd()
 PATH = "/usr/sbin:/usr/bin:/bin"
 STAND_INS = r"""
 set -euo pipefail
-sudo() { "$@"; }
-apt() { [ "$1" = install ] && dpkg-deb --extract "$2" "$ROOT" && mkdir "$ROOT/run"; }
-install() { command install "${@/#tidemark/$(id -g)}"; }
+sudo() { if [ "$1 ${2-}" = '-u tidemark' ]; then shift 2; fi; "$@"; }
+getent() { true; }
+apt() {
+  [ "$1" = install ] && dpkg-deb --extract "$2" "$ROOT" && mkdir "$ROOT/run"
+  (source <(dpkg-deb --info "$2" postinst | sed -E "s# /(var|run)/# $ROOT/\1/#g") configure)
+}
+install() {
+  local words=()
+  while [ $# -gt 0 ]; do
+    case "$1 ${2-}" in
+      '-o tidemark') words+=(-o "$(id -u)"); shift ;;
+      '-g tidemark') words+=(-g "$(id -g)"); shift ;;
+      *) words+=("$1") ;;
+    esac
+    shift
+  done
+  command install "${words[@]}"
+}
 systemctl() { [ "$*" = 'enable --now tidemark' ] && echo '<start>' && read -r; }
 tools/package() { "$TOP/tools/package" --programs "$TOP" "$@"; }
 """
@@ -42,6 +57,7 @@ class Manual(unittest.TestCase):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
         self.network = own_address().rpartition(".")[0]
         self.exports = ""
+        self.processes = []
 
     def at(self, machine, text):
         """Returns the text with the addresses of this test, and the paths of the machine."""
@@ -50,6 +66,7 @@ class Manual(unittest.TestCase):
 
     def start(self, *command, **variables):
         process = subprocess.Popen(command, cwd=self.dir, env={"PATH": PATH, **variables})
+        self.processes.append(process)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
 
@@ -57,7 +74,7 @@ class Manual(unittest.TestCase):
         root = self.dir / machine
         unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / "usr/lib/systemd/system/tidemark.service").read_text()), re.MULTILINE))
         variables = dict(line.split("=") for line in pathlib.Path(unit["EnvironmentFile"].lstrip("-")).read_text().split())
-        (root / "var/lib" / unit["StateDirectory"]).mkdir(parents=True)
+        (root / "var/lib" / unit["StateDirectory"]).mkdir(parents=True, exist_ok=True)
         self.assertEqual(unit["Type"], "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind("")
@@ -81,16 +98,20 @@ class Manual(unittest.TestCase):
         self.assertEqual(shell.returncode, 0, block + said)
         return said
 
-    def test_install_and_monitor(self):
+    def test_install_monitor_and_restore(self):
         build, install, credentials, configure, use = (text for _, text in blocks("install.md"))
         self.type("own", build)
         for machine in "own", "n1", "n2", "n3":
             self.assertIn("ok at index", self.type(machine, install))
         self.type("own", credentials)
-        for number in "123":
-            example = self.dir / f"n{number}/usr/share/tidemark/tidemark.toml"
-            example.write_text(self.at(f"n{number}", example.read_text()))
-            self.type(f"n{number}", configure.replace("id=n1 address=10.0.0.1", f"id=n{number} address=10.0.0.{number}"))
+
+        def on_each_machine(prefix, block):
+            for number in "123":
+                example = self.dir / f"{prefix}{number}/usr/share/tidemark/tidemark.toml"
+                example.write_text(self.at(prefix + number, example.read_text()))
+                self.type(prefix + number, block.replace("id=n1", f"id=n{number}").replace("address=10.0.0.1", f"address=10.0.0.{number}"))
+
+        on_each_machine("n", configure)
         self.assertIn("new", self.type("own", use))
 
         def succeeds(command):
@@ -113,6 +134,16 @@ class Manual(unittest.TestCase):
             return [series["value"][1] for series in json.loads(body)["data"]["result"]] if status == 200 else []
 
         wait_for(lambda: keys() == ["1", "1", "1"])
+
+        self.type("own", "tidemark backup tidemark.backup")
+        for process in self.processes:
+            process.kill()
+            process.wait()
+        for machine in "fresh1", "fresh2", "fresh3":
+            self.type(machine, "apt install ./dist/tidemark_*.deb")
+        (restore,) = (text for _, text in blocks("backup.md") if "systemctl" in text)
+        on_each_machine("fresh", "".join(configure.splitlines(keepends=True)[:-3]) + restore)
+        self.assertEqual(self.type("own", "tidemark get x"), '"new"\n')
 
 
 if __name__ == "__main__":

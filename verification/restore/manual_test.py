@@ -15,7 +15,7 @@ import urllib.request
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(os.environ.get("NODE_PROGRAM", "node/node"))
-TAKE, OVER_HTTP, CHECK, RESTORE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
+TAKE, OVER_HTTP, CHECK, RESTORE, _ = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
 PATIENCE = 120  # seconds; only a test that fails waits so long
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
@@ -103,7 +103,7 @@ class Manual(unittest.TestCase):
         nodes = self.nodes(*names)
         cluster = ",".join(f"{node.name}={node.peer}" for node in nodes)
         for node in nodes:
-            node.start(f"tidemark-node serve --id {node.name} --data-dir {data} --cluster {cluster} --bootstrap {flags}", **self.options)
+            node.start(f"tidemark-node serve --id {node.name} --data-dir {data.format(node.name)} --cluster {cluster} --bootstrap {flags}", **self.options)
         return nodes
 
     def fill(self, node, megabytes):
@@ -118,6 +118,7 @@ class Manual(unittest.TestCase):
         self.assertIn("is intact", self.sh(TAKE.replace("db1:7411", old[2].client)))
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         self.sh(OVER_HTTP.replace("db1:7410", old[1].http))
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         items = old[0].ask(type="scan", meta=True)["items"]
         lost = self.sh(f"tidemark --connect {old[0].client} write x lost")
         self.assertIn("will be honoured", self.sh(f"TOKEN={kept}\n{CHECK}"))
@@ -155,10 +156,85 @@ class Manual(unittest.TestCase):
 
     def test_nodes_with_different_backups_do_not_bootstrap(self):
         (old,) = self.serve("n1")
-        self.sh(f"tidemark --connect {old.client} backup tidemark.backup; tidemark-node restore tidemark.backup --data-dir new --id b")
-        for node in self.serve("a", "b", data="new"):
+        self.sh(f"tidemark --connect {old.client} backup tidemark.backup; tidemark-node restore tidemark.backup --data-dir new-b --id b")
+        for node in self.serve("a", "b", data="new-{}"):
             node.says("a has no backup")
             self.assertIsNone(node.ask(type="status")["cluster"])
+        self.assertIn("the same backup", self.sh(f"tidemark --connect {node.client} --timeout-ms 1000 health || true"))
+
+    def test_a_backup_for_another_id_prevents_an_empty_cluster(self):
+        (old,) = self.serve("n1")
+        self.sh(f"tidemark --connect {old.client} backup tidemark.backup; tidemark-node restore tidemark.backup --data-dir new --id a")
+        (node,) = self.serve("s", data="new")
+        self.assertIn("does not bootstrap a cluster, because new/a has a backup", node.log.read_text())
+        self.assertIsNone(node.ask(type="status")["cluster"])
+
+    def restored(self):
+        """Returns the node of a restored cluster, a token that the backup covers, and one that it does not."""
+        (old,) = self.serve("n1")
+        kept = self.sh(f"tidemark --connect {old.client} write x kept")
+        self.sh(f"tidemark --connect {old.client} backup tidemark.backup; tidemark-node restore tidemark.backup --data-dir new --id a")
+        for _ in range(10):
+            lost = self.sh(f"tidemark --connect {old.client} write x lost")
+        return *self.serve("a", data="new"), kept, lost
+
+    def test_tokens_from_before_and_after_a_restore_add_up(self):
+        node, kept, lost = self.restored()
+        client = f"tidemark --connect {node.client} --session-file session"
+        new = self.sh(f"{client} write x new")
+        self.assertIn(new, self.sh(f"{client} --session {kept} session"))
+        self.assertEqual(self.sh(f"{client} get x; cat session"), f'"new"\n{new}')
+        self.assertIn(new, self.sh(f"echo session {kept} | {client}"))
+        self.assertIn("token_lost_history", self.sh(f"echo {lost} >session; {client} --json --session {new} get x", status=1))
+
+    def test_a_watcher_from_before_a_restore_is_told_to_scan(self):
+        node, kept, lost = self.restored()
+        watch = f"tidemark --connect {node.client} --json watch x --since"
+        for since, reason in (kept, "compacted"), (lost, "token_lost_history"):
+            said = self.sh(f"{watch} {since}", status=1)
+            self.assertIn(f'"{reason}"', said)
+            self.assertIn("without --since", said)
+            self.assertNotIn("session reset", said)
+        self.assertIn("session reset", self.sh(f"tidemark --connect {node.client} --session {lost} watch --since {kept}", status=1))
+
+    def test_a_cluster_that_refuses_the_session_replaces_no_backup(self):
+        (ours,), (other,) = self.serve("n1"), self.serve("s", data="other")
+        client = "tidemark --session-file session --connect"
+        token = self.sh(f"{client} {ours.client} write x 1")
+        self.assertIn(f"cluster {token.split(':')[0]}", self.sh(f"{client} {ours.client} backup tidemark.backup 2>&1"))
+        good = self.file.read_bytes()
+        self.assertIn("no backup was made", self.sh(f"{client} {other.client} backup tidemark.backup", status=1))
+        self.assertEqual(self.file.read_bytes(), good)
+
+    def test_a_check_judges_the_session_of_a_file(self):
+        _, kept, lost = self.restored()
+        check = "tidemark --session-file session backup check tidemark.backup"
+        self.assertIn("will be honoured", self.sh(f"echo {kept} >session; {check}"))
+        self.assertIn("will be refused", self.sh(f"echo {lost} >session; {check} --session {kept}", status=1))
+
+    def test_a_dash_is_no_file(self):
+        (node,) = self.serve("n1")
+        self.sh(f"tidemark --connect {node.client} backup -", status=2)
+        self.assertFalse((self.dir / "-").exists())
+
+    def test_a_backup_that_cannot_be_opened(self):
+        self.sh("mkdir folder; mkfifo pipe; touch secret; chmod 0 secret")
+        as_user = "setpriv --bounding-set=-dac_override,-dac_read_search" if os.getuid() == 0 else ""
+        for file, advice in ("folder", "name the file"), ("pipe", "save the backup"), ("secret", "give it a copy"):
+            self.assertIn(advice, self.sh(f"{as_user} tidemark-node restore {file} --data-dir new --id a", status=3))
+            self.assertIn(advice, self.sh(f"{as_user} tidemark backup check {file}", status=1))
+
+    def test_a_node_that_dies_makes_no_backup(self):
+        (node,) = self.serve("n1")
+        self.fill(node, 1)
+        os.mkfifo(self.dir / "pipe")  # holds the client up within the first piece
+        with subprocess.Popen([CLIENT, "--connect", node.client, "--timeout-ms", "3000", "backup", "pipe"], text=True,
+                              stderr=subprocess.PIPE, **self.options) as client, (self.dir / "pipe").open("rb") as pipe:
+            self.assertTrue(pipe.read(1))
+            node.stop()
+            pipe.read()
+            self.assertIn("no backup was made", client.stderr.read())
+        self.assertNotEqual(client.returncode, 0)
 
     def test_bad_files_and_directories(self):
         (old,) = self.serve("n1")
