@@ -37,9 +37,9 @@ WIDENED = ("node/raft/messages.h", "struct CommitNotice {\n", "node/wire/peer/fr
 ADD_FIELD = '\n  DescribeAdded(visit, "probe", probe, AsCount{});'
 OPTIONAL_FIELDS = [
     ("protocol/requests.h", "  bool operator==(const ReadRequest&)", "  std::optional<uint64_t> probe;\n  bool operator==(const ReadRequest&)"),
-    ("protocol/request_fields.h", '[key] = read;\n  visit.Value("key", key);', '[key, probe] = read;\n  visit.Value("key", key);' + ADD_FIELD),
+    ("protocol/request_fields.h", '[key, meta] = read;\n  visit.Value("key", key);', '[key, meta, probe] = read;\n  visit.Value("key", key);' + ADD_FIELD),
     ("protocol/command.h", "  bool operator==(const Delete&)", "  std::optional<uint64_t> probe;\n  bool operator==(const Delete&)"),
-    ("protocol/command_fields.h", '[key] = deletion;\n  visit.Value("key", key);', '[key, probe] = deletion;\n  visit.Value("key", key);' + ADD_FIELD),
+    ("protocol/command_fields.h", '[key, condition] = deletion;\n  visit.Value("key", key);', '[key, condition, probe] = deletion;\n  visit.Value("key", key);' + ADD_FIELD),
 ]
 # All that read or write those requests. They must still compile.
 FORMS = ["protocol/request_codec.cc", "node/recording/codec.cc", "node/kv/command_bytes.cc", "node/wire/peer/command_codec.cc"]

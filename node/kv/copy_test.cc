@@ -85,14 +85,18 @@ TEST_F(CopyTest, ItHasTheLimits) {
 }
 
 TEST_F(CopyTest, WhatIsChangedMeanwhileIsGivenAsItWas) {
+  // Its item has room for further elements.
+  for (int i = 0; i < 9; ++i) Do(Txn{{{TxnOp::Kind::kAppend, "list", "1"}}});
   const uint64_t hash = machine_.Hash();
   machine_.BeginCopy();
   Do(Write{"a", "2"});
   Do(Txn{{{TxnOp::Kind::kAppend, "b", "2"}}});
+  Do(Txn{{{TxnOp::Kind::kAppend, "list", "2"}}});
   EXPECT_EQ(machine_.Get("a"), "2");
   EXPECT_EQ(machine_.Get("b"), "[1,2]");
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
+  EXPECT_EQ(restored->Get("list"), "[1,1,1,1,1,1,1,1,1]");
   EXPECT_EQ(restored->Hash(), hash);
   EXPECT_EQ(restored->Get("a"), "1");
   EXPECT_EQ(restored->Get("b"), "[1]");
