@@ -136,7 +136,8 @@ Word Arguments::TakeWord() {
 
 std::string Arguments::ToText(Word word) {
   const bool quoted = !word.single && word.text.starts_with('"');
-  return quoted ? ToValue(word).string_value() : std::move(word.text);
+  if (quoted) return ToValue(word).string_value();
+  return std::move(word.text);
 }
 
 wire::Json Arguments::ToValue(const Word& word) {

@@ -37,7 +37,7 @@ void Shell::Do(const Export& command) {
                           .limit = 10'000,
                           .meta = true,
                           .max_staleness = std::chrono::milliseconds(0)};
-  const bool shows_bar = options_.watched && !(command.file.empty() && isatty(STDOUT_FILENO) != 0);
+  const bool shows_bar = options_.watched && (!command.file.empty() || isatty(STDOUT_FILENO) == 0);
   uint64_t total = 0;
   const auto add = [&total](const Page& part, client::Scan* /*next*/) {
     total += part.ok.page.count;

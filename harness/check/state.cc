@@ -67,7 +67,7 @@ std::optional<State> Model::Append(State state, TextId element) const {
 
 std::optional<State> Model::Apply(const Operation& op, State state) const {
   const std::optional<State> left = ApplyUnexpired(op, state);
-  const bool settled = left && !(Indeterminate(op) && *left == state);
+  const bool settled = left && (!Indeterminate(op) || *left != state);
   if (settled || !MayHaveExpired(op.key, state, op)) return left;
   const std::optional<State> after_expiry = ApplyUnexpired(op, kNothing);
   return left && after_expiry == kNothing ? left : after_expiry;

@@ -176,8 +176,7 @@ absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
     absl::StatusOr<std::string> key = KeyOf(stem);
     if (!key.ok()) return key;
     subject.key = *std::move(key);
-    const absl::Status status =
-        Save(stem + ".pem", net::Issue(for_peers ? *peers : *clients, subject));
+    absl::Status status = Save(stem + ".pem", net::Issue(for_peers ? *peers : *clients, subject));
     if (!status.ok()) return status;
   }
   return Concat("wrote ", plan->size(), " certificates to ", directory,
@@ -192,7 +191,7 @@ absl::StatusOr<std::string> AddToken(const std::string& file, const std::string&
   std::string line;
   if (Exists(file)) {
     const absl::StatusOr<std::string> text = ReadWholeFile(file);
-    if (!text.ok()) return text;
+    if (!text.ok()) return text.status();
     if (const auto known = net::Tokens::Load(file); !known.ok()) return known.status();
     // An editor may have left the last line without its end.
     if (!text->empty() && !text->ends_with('\n')) line = "\n";

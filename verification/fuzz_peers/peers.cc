@@ -117,9 +117,10 @@ raft::Payload Fuzzer::PeersCommand() {
         {{},
          kv::OpenWriter{owner.id, owner.incarnation.value(), random_.Next() >> 16, writer_key_}});
   }
-  if (Chance(5))
+  if (Chance(5)) {
     return kv::Encode(
         {{}, kv::Tick{Chance(2) ? kv::kMostTtlMs : static_cast<uint64_t>(Below(1'000))}});
+  }
   const uint64_t seq = Chance(95) ? next_seq_++ : std::max<uint64_t>(1, next_seq_ - 1);
   const uint64_t first = seq - std::min<uint64_t>(seq, static_cast<uint64_t>(Below(10)));
   return kv::Encode({{writer_, seq, first, writer_key_}, requests_.Update()});

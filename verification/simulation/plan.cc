@@ -143,7 +143,7 @@ std::vector<ActKind> DrawActs(uint32_t faults, int nodes, Random* random) {
 void DrawStore(const Settings& settings, Plan* plan) {
   Random random = Chance(settings.seed, 30, 0);
   const bool drawn = Toss(&random, 50) && settings.workload == Workload::kDrawn;
-  if (plan->rewinds || !(drawn || settings.workload == Workload::kStore)) return;
+  if (plan->rewinds || (!drawn && settings.workload != Workload::kStore)) return;
   StorePlan& store = plan->store.emplace();
   store.percent = static_cast<int>(random.Between(20, 80));
   store.expiring_percent = static_cast<int>(random.Between(5, 90));

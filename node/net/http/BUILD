@@ -20,10 +20,20 @@ cc_library(
 )
 
 genrule(
-    name = "openapi",
+    name = "make_openapi",
     srcs = ["openapi.json"],
-    outs = ["openapi.inc"],
-    cmd = """(printf 'R"json('; cat $<; echo ')json"') >$@""",
+    outs = ["openapi.cc"],
+    cmd = """{
+        echo '#include "node/net/http/openapi.h"'
+        printf 'const std::string_view tidemark::http::kOpenApi = R"json('; cat $<; echo ')json";'
+    } >$@""",
+    visibility = ["//visibility:private"],
+)
+
+cc_library(
+    name = "openapi",
+    srcs = ["openapi.cc"],
+    hdrs = ["openapi.h"],
     visibility = ["//visibility:private"],
 )
 
@@ -36,7 +46,6 @@ bundled_library(
         "exchange.cc",
         "keys.cc",
         "lists.cc",
-        "openapi.inc",
         "problem.cc",
         "reply_json.h",
         "routes.cc",
@@ -54,6 +63,7 @@ bundled_library(
         "words.h",
     ],
     deps = [
+        ":openapi",
         ":parser",
         "//common/base",
         "//common/json",

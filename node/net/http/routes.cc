@@ -5,16 +5,13 @@
 #include <variant>
 
 #include "node/net/http/exchange.h"
+#include "node/net/http/openapi.h"
 #include "node/net/http/reply_json.h"
 #include "node/net/http/store.h"
 #include "node/net/http/translation.h"
 
 namespace tidemark::http {
 namespace {
-
-constexpr std::string_view kOpenApi =
-#include "node/net/http/openapi.inc"
-    ;
 
 template <typename Ok>
 void AskFor(std::string_view type, Exchange* exchange) {

@@ -1,0 +1,13 @@
+// The description of the routes. A rule in BUILD makes its source from openapi.json.
+#ifndef TIDEMARK_NODE_NET_HTTP_OPENAPI_H_
+#define TIDEMARK_NODE_NET_HTTP_OPENAPI_H_
+
+#include <string_view>
+
+namespace tidemark::http {
+
+extern const std::string_view kOpenApi;
+
+}  // namespace tidemark::http
+
+#endif  // TIDEMARK_NODE_NET_HTTP_OPENAPI_H_
