@@ -236,7 +236,8 @@ void TakeSessionText(const Checked& session, server::ClientRequest* request) {
   std::visit(raise, request->body);
 }
 
-void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
+// Flattened as DecodeFields is.
+[[gnu::flatten]] void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
   const auto refuse = [&](std::string_view name, std::string_view who) {
     const Checked field = body.Field(name);
     if (field.present()) field.Complain(Concat(who, " one, ", type.name, " does not"));

@@ -65,10 +65,20 @@ void AppendCommand(const Command& command, Sink* sink) {
   std::visit([&](const auto& operation) { Describe(fields, operation); }, command.operation);
 }
 
-// Checks all fields and stores only those that need no memory.
-class FieldChecker : public ByteFieldReader {
+// Most commands end where their optional fields would begin, which is seen without a call.
+class FieldReader : public ByteFieldReader {
  public:
   using ByteFieldReader::ByteFieldReader;
+
+  bool Has(std::string_view name, bool present) {
+    return in()->left() > 0 && ByteFieldReader::Has(name, present);
+  }
+};
+
+// Checks all fields and stores only those that need no memory.
+class FieldChecker : public FieldReader {
+ public:
+  using FieldReader::FieldReader;
 
   void Name(std::string_view name, const std::string& /*node*/) {
     if (in()->View(name).empty()) Refuse(name, "a name that is not empty");
@@ -139,7 +149,7 @@ SharedBytes Encode(const Command& command) {
 absl::StatusOr<Command> Decode(std::string_view bytes) {
   ByteReader in(bytes);
   Command command;
-  ReadCommand<ByteFieldReader>(&in, &command);
+  ReadCommand<FieldReader>(&in, &command);
   absl::Status status = in.Finish();
   if (!status.ok()) return status;
   return command;
@@ -154,7 +164,7 @@ std::string_view TakeCommand(ByteReader* in) {
 
 void DecodeOwn(const SharedBytes& bytes, Command* command) {
   ByteReader in(bytes.view());
-  ReadCommand<ByteFieldReader>(&in, command);
+  ReadCommand<FieldReader>(&in, command);
   TM_ASSERT(in.ok() && in.taken() == bytes.size());
 }
 

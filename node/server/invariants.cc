@@ -8,11 +8,10 @@
 namespace tidemark::server {
 namespace {
 
-void CheckState(const Server& server) {
+void CheckState(const Server& server, const OpenRequests& open) {
   TM_ASSERT(server.applied() <= server.raft().commit_index());
   TM_ASSERT(server.machine().last_applied() <= server.applied().value());
   TM_ASSERT(server.raft().log().base().index <= server.applied());
-  const OpenRequests open = server.open_requests();
   TM_ASSERT((open.limited() == 0) == (server.held_bytes() == 0));
   // A node that does not trust its state has refused all requests.
   TM_ASSERT(server.sound() || open.all() == 0);
@@ -77,11 +76,12 @@ void CheckStep(const Server& server, Time now, const Output& out, const Standing
 
 Standing CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
                          const Standing& before) {
-  CheckState(server);
+  const OpenRequests open = server.open_requests();
+  CheckState(server, open);
   CheckStep(server, now, out, before);
   const uint64_t answered = before.answered + out.replies.size();
   // Each request is open or has been answered, and none has been answered twice.
-  TM_ASSERT(taken == answered + server.open_requests().all());
+  TM_ASSERT(taken == answered + open.all());
   return Standing{server.applied(), out.sequence, answered};
 }
 

@@ -373,10 +373,11 @@ void Server::PassDeadlines() {
 // does not, because no write can have happened. With a session it does, because the session must be
 // compared with the cluster's.
 void Server::UpdateBootstrapDeadline() {
-  const bool asked = writes_.size() + reads_.size() + ryw_reads_.need_cluster() + backups_.size() +
-                         parent_tokens_.size() >
-                     0;
-  const bool wanted = raft_.log().empty() && (asked || options_.bootstrap_after);
+  const auto asking = [this] {
+    return writes_.size() + reads_.size() + ryw_reads_.need_cluster() + backups_.size() +
+           parent_tokens_.size();
+  };
+  const bool wanted = raft_.log().empty() && (asking() > 0 || options_.bootstrap_after);
   if (!wanted) {
     bootstrap_at_ = Time::Never();
   } else if (bootstrap_at_ == Time::Never()) {

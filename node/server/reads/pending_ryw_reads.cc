@@ -305,9 +305,11 @@ void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId
   Reply(read, std::move(error));
 }
 
-void PendingRywReads::ReplyValue(Read* read, std::optional<std::string_view> value,
-                                 server::Served&& served, const std::optional<kv::Session>& session,
-                                 const std::optional<kv::KeyMeta>& meta) {
+// Flattened, because most reads end here.
+[[gnu::flatten]] void PendingRywReads::ReplyValue(Read* read, std::optional<std::string_view> value,
+                                                  server::Served&& served,
+                                                  const std::optional<kv::Session>& session,
+                                                  const std::optional<kv::KeyMeta>& meta) {
   const ReadBounds& bounds = read->request.bounds;
   if (!value) {
     Error error = KeyMissing(read->request.key);
