@@ -111,9 +111,10 @@ bundled_library(
     ],
 )
 
-# Opens pages in Chromium. It prints "SKIPPED" and passes where that is not installed.
-sh_test(
-    name = "page_test",
+# Open pages in Chromium. They print "SKIPPED" and pass where that is not installed. The second runs
+# alone, and limits the time for drawing too.
+[sh_test(
+    name = name,
     size = "medium",
     srcs = ["page_test.sh"],
     data = [
@@ -122,7 +123,18 @@ sh_test(
         "//harness",
         "//testdata/histories",
     ],
-)
+    env = {"TIMED": "1"} if tags else {},
+    tags = tags,
+) for name, tags in [
+    ("page_test", []),
+    (
+        "page_benchmark",
+        [
+            "exclusive",
+            "full",
+        ],
+    ),
+]]
 
 bundled_tests(
     name = "tests",

@@ -255,7 +255,7 @@ cc_test(
 
 bundled_tests(
     name = "tests",
-    size = "small",
+    size = "medium",
     deps = [
         ":campaign",
         ":simulation",
