@@ -15,7 +15,7 @@ import tempfile
 
 # The header, the text that the new case is inserted into, and the name of the case.
 ADDED = [
-    ("protocol/requests.h", "using RequestBody = std::variant<", "ProbeRequest"),
+    ("protocol/requests.h", "using RequestBody =\n    std::variant<", "ProbeRequest"),
     ("protocol/requests.h", "using ReplyBody = std::variant<", "ProbeReply"),
     ("node/server/peer_messages.h", "  std::variant<ForwardWrite, ForwardRead,", "ProbeAsk"),
     ("node/server/peer_messages.h", "  std::variant<kv::ApplyResult, ReadServed,", "ProbeAnswer"),
@@ -23,7 +23,7 @@ ADDED = [
     ("node/raft/types.h", "  std::variant<NoOp, SharedValue<ConfigurationEntry>,", "ProbeEntry"),
     ("node/raft/events.h", "using Event =\n    std::variant<", "ProbeRaftEvent"),
     ("node/server/events.h", "using Event = std::variant<", "ProbeEvent"),
-    ("protocol/command.h", "using Operation = std::variant<", "ProbeOperation"),
+    ("protocol/command.h", "using Operation =\n    std::variant<", "ProbeOperation"),
     ("protocol/command.h", "using Result = std::variant<", "ProbeResult"),
     ("node/server/records.h", "using Record = std::variant<", "ProbeRecord"),
     ("harness/transcript/script/script.h", "using Step =\n    std::variant<", "ProbeStep"),
