@@ -37,6 +37,7 @@ class Past {
   // history is lost.
   bool WasLost(const kv::Session& session) const;
   uint32_t cluster() const { return cluster_; }
+  bool was_forced() const { return !clusters_.empty() && clusters_.front().second != cluster_; }
 
  private:
   struct Place {

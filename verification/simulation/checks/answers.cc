@@ -56,7 +56,13 @@ void Clients::Answered(const Attempt& attempt, const server::Reply& reply, int64
   if (error != nullptr) CheckCalm(*call, *error);
   if (call->forged) return ForgedAnswered(call, reply);
   if (attempt.asks_fate && error == nullptr) return FateTold(attempt, reply.body);
-  if (error != nullptr && RefusesSession(*error) && ExtrasOf(*call).since_may_be_refused) {
+  // A request that waits has the position of its node, which may still have been in the old
+  // cluster.
+  const bool was_overtaken = error != nullptr &&
+                             error->reason == server::Reason::kTokenOtherCluster &&
+                             ExtrasOf(*call).waits > Duration() && ledger_->past().was_forced();
+  if (error != nullptr && RefusesSession(*error) &&
+      (ExtrasOf(*call).since_may_be_refused || was_overtaken)) {
     return Finish(call, Outcome::kFailed, 0);
   }
   const auto misfits = [&] { Fail(*call, "answers fit", "got a reply of the wrong type"); };
