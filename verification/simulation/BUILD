@@ -179,6 +179,19 @@ cc_test(
     ],
 )
 
+# Rare runs: a watcher in a forced cluster, a read that waits in vain, long forwarded writes on a slow link.
+[sh_test(
+    name = "seed_%d_test" % seed,
+    size = "small",
+    srcs = ["seed_test.sh"],
+    args = [str(seed)],
+    data = ["//harness"],
+) for seed in [
+    7740,
+    10506,
+    17540,
+]]
+
 # 2,000 other seeds: bazel test --config=full
 cc_test(
     name = "many_seeds_test",
