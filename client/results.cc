@@ -32,6 +32,8 @@ Failure::Kind KindOf(const server::Reply& reply) {
     case Code::kKeyMissing:
       return Failure::Kind::kNoSuchKey;
     case Code::kPreconditionFailed:
+      // A caller that meets a failed condition reads and tries again, which would not help here.
+      if (error->reason == server::Reason::kDataFull) return Failure::Kind::kInvalid;
       return error->reason == server::Reason::kTooLarge ? Failure::Kind::kInvalid
                                                         : Failure::Kind::kConditionFailed;
     case Code::kUnavailable:

@@ -44,6 +44,8 @@ TEST_F(ResultsTest, RefusalsByKind) {
   EXPECT_EQ(Refused(R"({"type": "error", "code": 14})").kind, Kind::kCancelled);
   EXPECT_EQ(Refused(R"({"type": "error", "code": 20})").kind, Kind::kNoSuchKey);
   EXPECT_EQ(Refused(R"({"type": "error", "code": 22})").kind, Kind::kConditionFailed);
+  EXPECT_EQ(Refused(R"({"type": "error", "code": 22, "reason": "data_full"})").kind,
+            Failure::Kind::kInvalid);
   EXPECT_EQ(Refused(R"({"type": "error", "code": 22, "reason": "too_large"})").kind,
             Kind::kInvalid);
   EXPECT_EQ(Refused(R"({"type": "error", "code": 22, "reason": "token_lost_history"})").kind,

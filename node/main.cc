@@ -35,11 +35,27 @@
 #include "node/upgrade/command.h"
 #include "protocol/version.h"
 
+// jemalloc's settings. Null in a build with a sanitizer, which brings its own allocator.
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_bytes, void* value,
+                                     size_t bytes);
+
 namespace tidemark {
 namespace {
 
 // jemalloc maps 8 MiB for the first allocation, and crashes if the system refuses that.
 [[gnu::constructor(101)]] void LookForRoomToStart() { RequireAddressSpace(size_t{12} << 20); }
+
+// Without a thread of its own, jemalloc returns freed memory to the system only in later calls: an
+// idle node would keep it, and a busy one would stop for that. If the system refuses the thread, it
+// stays so.
+void ReturnMemoryInBackground() {
+  if (mallctl == nullptr) return;
+  size_t threads = 1;
+  bool on = true;
+  mallctl("max_background_threads", nullptr, nullptr, &threads, sizeof threads);
+  mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
+}
 
 struct Flags {
   flags::NodeFlags node;
@@ -163,6 +179,7 @@ int Main(int argc, char** argv) {
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) return FailUsage(wrong);
   // It has flags of its own.
   if (argc > 1 && std::string_view(argv[1]) == "serve") {
+    ReturnMemoryInBackground();
     return net::RunServe(std::vector<std::string>(argv + 2, argv + argc));
   }
   CLI::App app(
@@ -203,6 +220,7 @@ int Main(int argc, char** argv) {
   // ends the process.
   std::signal(SIGPIPE, SIG_IGN);
   flags.node.log.virtual_time = flags.clock == "virtual";
+  if (!flags.node.log.virtual_time) ReturnMemoryInBackground();
   log::Log log(STDERR_FILENO, flags.node.log);
   for (const std::string& warning : warnings) log.Tell(Time(), {log::Level::kWarning, warning});
   const bool auto_data_dir = flags.node.data_dir == "auto";

@@ -51,6 +51,14 @@ groups:
           summary: "{{ $labels.instance }} has {{ humanize1024 $value }}B of disk left"
           manual: docs/monitor.md#tidemarkdiskalmostfull
 
+      - alert: TidemarkDataAlmostFull
+        expr: tidemark_data_bytes / (tidemark_max_data_bytes > 0) > 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data at {{ $labels.instance }} has {{ humanizePercentage $value }} of the cluster's limit"
+          manual: docs/monitor.md#tidemarkdataalmostfull
+
       - alert: TidemarkSlowDisk
         expr: >-
           histogram_quantile(0.99, rate(tidemark_sync_seconds_bucket[5m])) > 0.5

@@ -143,6 +143,12 @@ struct Tick {
   bool operator==(const Tick&) const = default;
 };
 
+// Sets the limit for the cluster's data, beyond which no write may let it grow.
+struct SetLimit {
+  uint64_t max_data_bytes = 0;  // 0: there is none
+  bool operator==(const SetLimit&) const = default;
+};
+
 // Identifies one write for good: proposing the write again does not execute it again.
 struct WriteId {
   LogIndex writer = 0;
@@ -158,8 +164,8 @@ struct WriteId {
   bool operator==(const WriteId&) const = default;
 };
 
-using Operation =
-    std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate, ChangeMember, Tick>;
+using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate, ChangeMember,
+                               Tick, SetLimit>;
 
 struct Command {
   WriteId id;  // `writer` is 0 for OpenWriter and Tick only
@@ -176,7 +182,7 @@ struct Command {
 
 // The results of commands. Each is decided by the state at the command's place in the log, and by
 // nothing else.
-struct Done {  // for Write, Cas, Delete and ChangeMember
+struct Done {  // for Write, Cas, Delete, ChangeMember and SetLimit
   bool operator==(const Done&) const = default;
 };
 struct TxnDone {
@@ -207,6 +213,11 @@ struct TooLarge {
   Limit limit = Limit::kValue;
   uint64_t bytes = 0;
   bool operator==(const TooLarge&) const = default;
+};
+// The command would let the data grow beyond its limit. Nothing was done.
+struct DataFull {
+  uint64_t max_data_bytes = 0;
+  bool operator==(const DataFull&) const = default;
 };
 // The membership was not changed.
 struct MemberRefused {
@@ -270,14 +281,16 @@ struct Fated {
     kTooLarge,
     kMembership,
     kIndexMismatch,
+    kDataFull,
   };
   Refusal refusal = Refusal::kNone;
   bool operator==(const Fated&) const = default;
 };
 
-using Result = std::variant<Done, TxnDone, KeyMissing, CasMismatch, NotAList, Opened, OpeningVoid,
-                            WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused,
-                            Fated, TooLarge, MemberRefused, ReadsForgotten, IndexMismatch>;
+using Result =
+    std::variant<Done, TxnDone, KeyMissing, CasMismatch, NotAList, Opened, OpeningVoid,
+                 WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused, Fated,
+                 TooLarge, MemberRefused, ReadsForgotten, IndexMismatch, DataFull>;
 
 // `index` is the place where the command was first executed or refused.
 struct Outcome {

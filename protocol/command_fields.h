@@ -67,6 +67,7 @@ constexpr Word WordOf(const OpenClient*) { return {6, "open_client"}; }
 constexpr Word WordOf(const Fate*) { return {7, "fate"}; }
 constexpr Word WordOf(const ChangeMember*) { return {8, "change_member"}; }
 constexpr Word WordOf(const Tick*) { return {9, "tick"}; }
+constexpr Word WordOf(const SetLimit*) { return {10, "set_limit"}; }
 inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
   return WordOf(operation);
 });
@@ -89,6 +90,7 @@ constexpr uint32_t LevelOf(const OpenClient*) { return 1; }
 constexpr uint32_t LevelOf(const Fate*) { return 1; }
 constexpr uint32_t LevelOf(const ChangeMember*) { return 1; }
 constexpr uint32_t LevelOf(const Tick*) { return 2; }
+constexpr uint32_t LevelOf(const SetLimit*) { return 2; }
 
 // Its fields are among those of the operation, and of its reply.
 template <typename Visitor>
@@ -177,6 +179,12 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Tick> tick) {
   auto& [elapsed_ms] = tick;
   visit.Count("elapsed_ms", elapsed_ms, 0, kMostTtlMs);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, SetLimit> limit) {
+  auto& [max_data_bytes] = limit;
+  visit.Count("max_data_bytes", max_data_bytes);
 }
 
 constexpr Word WordOf(ChangeMember::Kind kind) {
@@ -285,6 +293,8 @@ constexpr Word WordOf(Fated::Refusal refusal) {
       return {9, "membership_refused"};
     case Refusal::kIndexMismatch:
       return {10, "index_mismatch"};
+    case Refusal::kDataFull:
+      return {11, "data_full"};
   }
   return {};
 }
@@ -307,6 +317,7 @@ constexpr Word WordOf(const TooLarge*) { return {14, "too_large"}; }
 constexpr Word WordOf(const MemberRefused*) { return {15, "member_refused"}; }
 constexpr Word WordOf(const ReadsForgotten*) { return {16, "reads_forgotten"}; }
 constexpr Word WordOf(const IndexMismatch*) { return {17, "index_mismatch"}; }
+constexpr Word WordOf(const DataFull*) { return {18, "data_full"}; }
 
 inline constexpr Alternatives<Result> kResults([](const auto* result) { return WordOf(result); });
 
@@ -373,6 +384,12 @@ void Describe(Visitor& visit, Given<Visitor, TooLarge> too_large) {
   auto& [limit, bytes] = too_large;
   DescribeCase(visit, "limit", limit, kLimits);
   visit.Count("limit_bytes", bytes, 0, kMostLimits.Of(limit));
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, DataFull> full) {
+  auto& [max_data_bytes] = full;
+  visit.Count("max_data_bytes", max_data_bytes);
 }
 
 constexpr Word WordOf(MemberRefused::Why why) {

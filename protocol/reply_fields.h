@@ -152,6 +152,7 @@ constexpr Word WordOf(const Error*) { return {14, "error"}; }
 constexpr Word WordOf(const ScanOk*) { return {15, "scan_ok"}; }
 constexpr Word WordOf(const ChangesOk*) { return {16, "changes_ok"}; }
 constexpr Word WordOf(const BackupOk*) { return {17, "backup_ok"}; }
+constexpr Word WordOf(const SetLimitOk*) { return {18, "set_limit_ok"}; }
 inline constexpr Alternatives<ReplyBody> kReplies([](const auto* reply) { return WordOf(reply); });
 
 template <typename Visitor>
@@ -241,6 +242,12 @@ void Describe(Visitor& visit, Given<Visitor, ChangeMemberOk> ok) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, SetLimitOk> ok) {
+  auto& [commit_index] = ok;
+  DescribeCommitIndex(visit, commit_index);
+}
+
+template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, TransferOk> ok) {
   auto& [leader] = ok;
   visit.Name("leader", leader);
@@ -294,7 +301,7 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
          peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version,
-         level, knows_level] = status;
+         level, knows_level, data_bytes, max_data_bytes] = status;
   visit.Name("node_id", node.id);
   visit.Identity("incarnation", node.incarnation);
   visit.IdentityOrNull("cluster", cluster);
@@ -326,6 +333,10 @@ void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   if constexpr (OfClients<Visitor>) {  // as the version
     if (visit.Has("level", level != 0)) visit.Count("level", level);
     if (visit.Has("knows_level", knows_level != 0)) visit.Count("knows_level", knows_level);
+    DescribeAdded(visit, "data_bytes", data_bytes, AsCount{});
+    if (visit.Has("max_data_bytes", max_data_bytes != 0)) {
+      visit.Count("max_data_bytes", max_data_bytes);
+    }
   }
 }
 

@@ -67,6 +67,8 @@ std::string_view Spelled(server::Reason reason) {
       return "behind";
     case Reason::kLevelTooLow:
       return "level_too_low";
+    case Reason::kDataFull:
+      return WordOf(kv::Fated::Refusal::kDataFull).name;
   }
   return "";
 }
@@ -128,6 +130,8 @@ server::Error ErrorOf(kv::Fated::Refusal refusal) {
       return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kMembershipRefused};
     case Refusal::kIndexMismatch:
       return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kIndexMismatch};
+    case Refusal::kDataFull:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kDataFull};
   }
   return {.code = ErrorCode::kPreconditionFailed};
 }

@@ -197,6 +197,7 @@ constexpr RequestType kTypes[] = {
     TypeFor<server::ScanRequest>(kTakesSession | kRefusesOnce),
     TypeFor<server::ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
     TypeFor<server::BackupRequest>(kRefusesOnce),
+    TypeFor<kv::SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
 };

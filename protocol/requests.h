@@ -36,8 +36,8 @@ struct ReadRequest {  // linearizable
   bool operator==(const ReadRequest&) const = default;
 };
 
-// A write, cas, delete, txn, open (OpenClient; the node draws its bits), fate or change of the
-// members. Never an OpenWriter or a Tick, which only nodes use.
+// A write, cas, delete, txn, open (OpenClient; the node draws its bits), fate, set_limit or change
+// of the members. Never an OpenWriter or a Tick, which only nodes use.
 struct WriteRequest {
   kv::Operation operation;
   // The id that the client has chosen, with the secret of its writer. Never for OpenClient and
@@ -108,7 +108,7 @@ struct MembersRequest {
 };
 
 struct StatusRequest {
-  bool meta = false;  // asks for the levels, which golden transcripts of earlier releases lack
+  bool meta = false;  // asks for the fields that golden transcripts of earlier releases lack
   bool operator==(const StatusRequest&) const = default;
 };
 
@@ -179,6 +179,7 @@ enum class Reason {
   kStale,               // "stale": the node cannot show that it is as fresh as the read demands
   kBehind,              // "behind": the node lacks entries, and `if_behind` forbids a redirect
   kLevelTooLow,         // "level_too_low": not all members know such requests yet
+  kDataFull,            // "data_full": the write would let the data grow beyond its limit
 };
 
 // How a ryw_read was served. Its value and its error 20 both carry this.
@@ -226,6 +227,10 @@ struct ChangeMemberOk {
   raft::Index commit_index;
   bool changing = false;  // the client has waited, and the change is not carried out yet
   bool operator==(const ChangeMemberOk&) const = default;
+};
+struct SetLimitOk {
+  raft::Index commit_index;
+  bool operator==(const SetLimitOk&) const = default;
 };
 struct TransferOk {
   raft::NodeId leader;
@@ -312,6 +317,10 @@ struct StatusOk {
   // The level of the cluster, and the highest that this program knows. Zero: it has not said.
   uint32_t level = 0;
   uint32_t knows_level = 0;
+  // What the data counts towards its limit, if there is one or `meta` was asked for; and that
+  // limit.
+  std::optional<uint64_t> data_bytes;
+  uint64_t max_data_bytes = 0;
   bool operator==(const StatusOk&) const = default;
 };
 
@@ -353,7 +362,7 @@ struct Error {
 
 using ReplyBody = std::variant<EchoOk, ReadOk, WriteOk, CasOk, DeleteOk, TxnOk, OpenOk, FateOk,
                                RywReadOk, StatusOk, ChangeMemberOk, TransferOk, MembersOk, Error,
-                               ScanOk, ChangesOk, BackupOk>;
+                               ScanOk, ChangesOk, BackupOk, SetLimitOk>;
 
 // Explains the decision about a ryw_read with the numbers that led to it.
 struct Explanation {

@@ -183,6 +183,14 @@ absl::StatusOr<Command> ParseTransfer(Arguments& arguments) {
   return arguments.Finish(std::move(transfer));
 }
 
+absl::StatusOr<Command> ParseLimit(Arguments& arguments) {
+  if (arguments.empty()) return arguments.Finish(DataLimit{});
+  if (arguments.TakeFlag("none")) return arguments.Finish(DataLimit{0});
+  const uint64_t bytes = arguments.Number("the limit", "a number of bytes");
+  if (bytes == 0) arguments.Complain("the limit must be at least 1; `limit none` removes it");
+  return arguments.Finish(DataLimit{bytes});
+}
+
 absl::StatusOr<Command> ParseFate(Arguments& arguments) {
   Fate fate;
   fate.writer = arguments.Number("the writer", "a writer");
@@ -313,6 +321,7 @@ Parser ParserOf(std::string_view name) {
       {"hold", ParseHold},       {"keys", ParseKeys},       {"scan", ParseScan},
       {"count", ParseCount},     {"watch", ParseWatch},     {"export", ParseExport},
       {"import", ParseImport},   {"health", ParseHealth},   {"backup", ParseBackup},
+      {"limit", ParseLimit},
   };
   return parsers.at(name);
 }

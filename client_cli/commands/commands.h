@@ -98,6 +98,10 @@ struct Transfer {
   std::string to;  // empty: any other voter
   bool operator==(const Transfer&) const = default;
 };
+struct DataLimit {
+  std::optional<uint64_t> bytes;  // nullopt: it is only shown; 0: none
+  bool operator==(const DataLimit&) const = default;
+};
 struct ShowSession {
   bool operator==(const ShowSession&) const = default;
 };
@@ -153,11 +157,11 @@ struct Nothing {  // an empty line or a comment
   bool operator==(const Nothing&) const = default;
 };
 
-using Command =
-    std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
-                 ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
-                 Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
-                 CountKeys, WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup>;
+using Command = std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use,
+                             ShowStatus, ShowMembers, CompleteChange, Transfer, DataLimit,
+                             ShowSession, SetSession, ResetSession, Kill, Restart, Partition, Lag,
+                             Hold, Heal, Record, Diagram, Help, Exit, ListKeys, CountKeys,
+                             WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

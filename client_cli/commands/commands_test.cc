@@ -142,6 +142,10 @@ TEST(Commands, ChangesOfTheMembers) {
             Command(CompleteChange{{client::ChangeMember::Kind::kRemove, "n3"}}));
   EXPECT_EQ(Parsed("transfer"), Command(Transfer{}));
   EXPECT_EQ(Parsed("transfer n2"), Command(Transfer{"n2"}));
+  EXPECT_EQ(Parsed("limit"), Command(DataLimit{}));
+  EXPECT_EQ(Parsed("limit 5000"), Command(DataLimit{5000}));
+  EXPECT_EQ(Parsed("limit none"), Command(DataLimit{0}));
+  EXPECT_FALSE(ParseCommand("limit 0").ok());
   EXPECT_EQ(Asks("members add n4 10.0.0.4 10.0.0.4:99 --learner"),
             R"({"type": "add_member", "node": "n4", "role": "learner", "peer": "10.0.0.4:7412", )"
             R"("client": "10.0.0.4:99", "session": {}})");

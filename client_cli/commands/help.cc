@@ -217,6 +217,12 @@ const std::vector<CommandHelp>& AllCommands() {
        "transfer [NODE]",
        "Let another voter lead, for example before a restart",
        ""},
+      {"limit",
+       {},
+       "limit [BYTES|none]",
+       "Show, set or remove the limit for the cluster's data",
+       "  Each key counts with its text, its value and 100 bytes. A write that would let the data\n"
+       "  grow beyond the limit is refused. Deletions and all other writes go on.\n"},
       {"session",
        {},
        "session [TOKEN|INDEX|reset]",

@@ -104,6 +104,7 @@ class Shell final : public Host, private Reporter {
   void Do(const ShowMembers& members);
   void Do(const CompleteChange& command);
   void Do(const Transfer& transfer);
+  void Do(const DataLimit& limit);
   void Do(const ShowSession& session);
   void Do(const SetSession& session);
   void Do(const ResetSession& reset);

@@ -144,6 +144,15 @@ void Shell::Do(const Transfer& transfer) {
                "the leadership may still be handed over");
 }
 
+void Shell::Do(const DataLimit& limit) {
+  const auto call = [this](std::string body) {
+    return CallFor(std::move(body), EndpointsFrom(in_use_), options_.patience);
+  };
+  if (!limit.bytes) return Ask(call(R"({"type": "status", "meta": true})"), 0);
+  AskForChange(call(Concat(R"({"type": "set_limit", "max_data_bytes": )", *limit.bytes, "}")),
+               "the limit may still be set");
+}
+
 void Shell::Do(const client::ReadRequest& request) {
   const Duration wait = LongestWait(request);
   // A node answers every request within its own timeout, and would cut a longer wait short.

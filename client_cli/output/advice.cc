@@ -27,6 +27,7 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kCompacted,
      "the changes are compacted: `scan` shows the present state, and `watch` without --since "
      "begins now"},
+    {Reason::kDataFull, "here that is the command `limit`"},
     {Reason::kLevelTooLow, "`status` shows the nodes' versions"},
     {Reason::kNotBootstrapped,
      "a new cluster cannot start until all of its nodes run and reach each other: use `restart` "

@@ -198,6 +198,17 @@ std::string Render(const Asked& asked, const server::TransferOk& ok) {
   return Concat(OneLine(ok.leader), " leads now ", By(asked));
 }
 
+std::string Render(const Asked& asked, const server::SetLimitOk& ok) {
+  return OkAt(ok.commit_index, asked);
+}
+
+// The answer to `limit`.
+std::string Render(const Asked& asked, const server::StatusOk& ok) {
+  if (!ok.data_bytes) return Concat("this release has no limit for the data ", By(asked));
+  const std::string limit = ok.max_data_bytes == 0 ? "none" : Concat(ok.max_data_bytes);
+  return Concat("the data has ", *ok.data_bytes, " bytes; limit: ", limit, " ", By(asked));
+}
+
 // Returns, for example, "learner, becomes a voter".
 std::string RoleAndChange(const server::MemberState& member) {
   if (member.wanted == member.role) return RenderRole(member.role);
@@ -236,7 +247,6 @@ std::string Render(const Asked& asked, const server::Error& error) {
 std::string Unexpected(const Asked& asked) { return "an unexpected answer " + By(asked); }
 std::string Render(const Asked& asked, const server::EchoOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const server::OpenOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const server::StatusOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const server::ScanOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const server::ChangesOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const server::BackupOk&) { return Unexpected(asked); }

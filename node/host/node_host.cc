@@ -17,6 +17,9 @@ namespace {
 // a second, so these are those of the last half minute.
 constexpr size_t kMostHeld = 1'000;
 
+// A slice of giving back memory takes about a third of this, and requests have the rest.
+constexpr Duration kBetweenTidying = Duration::Millis(1);
+
 }  // namespace
 
 NodeHost::NodeHost(const server::Options& options, const server::StartParameters& start_parameters,
@@ -29,9 +32,20 @@ void NodeHost::Step(Time now, absl::Span<server::Input> inputs) {
   bool unfinished = StepOnce(now, inputs);
   while (ports_->open()) {
     std::vector<server::Input> settled = ports_->Settled();
-    if (!ports_->open() || (settled.empty() && !unfinished)) return;
+    if (!ports_->open() || (settled.empty() && !unfinished)) break;
     unfinished = StepOnce(now, absl::MakeSpan(settled));
   }
+  if (server_.machine().untidy()) Tidy(now);
+}
+
+// This is no part of a step, so outputs and recordings do not depend on how memory is laid out.
+void NodeHost::Tidy(Time now) {
+  if (now >= tidy_at_) {
+    server_.Tidy();
+    if (!server_.machine().untidy()) return;
+    tidy_at_ = now + kBetweenTidying;
+  }
+  deadline_ = std::min(deadline_, tidy_at_);
 }
 
 bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {

@@ -55,6 +55,7 @@ class NodeHost {
   // acknowledgements) are sent when a Persisted among the inputs says that the records of their
   // step and of all earlier steps are on disk; of very many that wait for the same records, only
   // the latest. Repeats this while the node has more to answer or the disk has finished some work.
+  // Then lets the node give back some memory, if it has any to give.
   void Step(Time now, absl::Span<server::Input> inputs);
 
   // When to call Step again if nothing happens before.
@@ -75,6 +76,7 @@ class NodeHost {
 
   // Returns whether the node has more to answer.
   bool StepOnce(Time now, absl::Span<server::Input> inputs);
+  void Tidy(Time now);
   void SendPromises(absl::Span<const server::Input> inputs);
   void CarryOut(server::Output* out);
   void Hold(uint64_t sequence, std::vector<server::PeerMessage>* promises);
@@ -87,6 +89,7 @@ class NodeHost {
   uint64_t persisted_ = 0;  // all steps up to this one are on disk
   std::optional<uint64_t> rolled_back_at_;
   Time deadline_ = Time::Never();
+  Time tidy_at_;  // not before
 };
 
 }  // namespace tidemark::host

@@ -66,6 +66,7 @@ bundled_library(
         "data.cc",
         "item.cc",
         "ordered_keys.cc",
+        "storeroom.cc",
     ],
     hdrs = [
         "blocks.h",
@@ -73,6 +74,8 @@ bundled_library(
         "deadlines.h",
         "item.h",
         "ordered_keys.h",
+        "pooled_set.h",
+        "storeroom.h",
     ],
     visibility = ["//visibility:private"],
     deps = [

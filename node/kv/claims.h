@@ -21,7 +21,7 @@ inline bool MayHaveClientsId(const Operation& operation) {
                  [](const Delete&) { return true; }, [](const Txn&) { return true; },
                  [](const OpenWriter&) { return false; }, [](const OpenClient&) { return false; },
                  [](const Fate&) { return false; }, [](const ChangeMember&) { return true; },
-                 [](const Tick&) { return false; }},
+                 [](const Tick&) { return false; }, [](const SetLimit&) { return true; }},
       operation);
 }
 
@@ -32,7 +32,7 @@ inline bool MayHaveSession(const Operation& operation) {
                  [](const Delete&) { return true; }, [](const Txn&) { return true; },
                  [](const OpenWriter&) { return false; }, [](const OpenClient&) { return false; },
                  [](const Fate&) { return true; }, [](const ChangeMember&) { return true; },
-                 [](const Tick&) { return false; }},
+                 [](const Tick&) { return false; }, [](const SetLimit&) { return true; }},
       operation);
 }
 

@@ -7,10 +7,9 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
-#include "node/kv/deadlines.h"
 #include "node/kv/hash.h"
-#include "node/kv/ordered_keys.h"
 #include "node/kv/slice.h"
+#include "node/kv/storeroom.h"
 
 namespace tidemark::kv {
 namespace {
@@ -20,6 +19,9 @@ constexpr int kTableBits = 12;
 constexpr size_t kTables = size_t{1} << kTableBits;
 // Up to this many keys stay in one table: kTables tables would take more memory than the keys.
 constexpr size_t kFewKeys = 1024;
+
+// A smaller table is not worth shrinking.
+constexpr size_t kLeastShrunk = 16;
 
 constexpr size_t kSweepPerChange = 4;
 constexpr size_t kSweepPerSlice = 4096;
@@ -57,9 +59,10 @@ struct Data::Slot {
 class Data::Table : public absl::flat_hash_set<Slot, Slot::Hash, Slot::Equal> {};
 class Data::KeySet : public absl::flat_hash_set<std::string> {};
 
-Data::Data() : tables_(1), ordered_(std::make_unique<OrderedKeys>()) {}
+Data::Data() : room_(std::make_unique<Storeroom>(/*is_ordered=*/true)), tables_(1) {}
 Data::Data(const Data* base)
     : base_(base),
+      room_(std::make_unique<Storeroom>(/*is_ordered=*/false)),
       tables_(1),
       expiring_(base->expiring_),
       size_(base->size_),
@@ -80,9 +83,14 @@ const Item* Data::ItemOf(std::string_view key) const {
   return item != nullptr ? item : Below(key);
 }
 
-const OrderedKeys& Data::ordered() const {
+std::vector<const Item*> Data::Select(const Scan& scan, size_t most) const {
   TM_ASSERT(base_ == nullptr);
-  return *ordered_;
+  return room_->Select(scan, most);
+}
+
+KeyCount Data::CountKeys(const Scan& scan, size_t most) const {
+  TM_ASSERT(base_ == nullptr && most > 0);
+  return room_->Count(scan, most);
 }
 
 LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion& version) {
@@ -92,7 +100,7 @@ LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion
   const Slot* slot = SlotOf(table, key);
   if (slot == nullptr || Frozen(table, *slot->item) ||
       !slot->item->Fits(text.size(), version.expires())) {
-    return Store(table, slot, Item::New(&blocks_, key, text, epoch_, version));
+    return Store(table, slot, Item::New(BlocksOf(key), key, text, epoch_, version));
   }
   const LogIndex before = slot->item->version().mod_index;
   Uncount(*slot->item);
@@ -107,8 +115,8 @@ LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex m
   const Slot* slot = SlotOf(table, key);
   if (slot == nullptr || Frozen(table, *slot->item) || !slot->item->FitsWith(element)) {
     const Item* list = slot == nullptr ? Below(key) : slot->item;
-    Item* item = list == nullptr ? Item::List(&blocks_, key, element, epoch_)
-                                 : Item::Longer(&blocks_, *list, element, epoch_);
+    Item* item = list == nullptr ? Item::List(BlocksOf(key), key, element, epoch_)
+                                 : Item::Longer(BlocksOf(key), *list, element, epoch_);
     item->SetVersion({.mod_index = mod_index});
     return Store(table, slot, item);
   }
@@ -132,18 +140,22 @@ bool Data::Erase(std::string_view key) {
   if (below != nullptr) Cover(key);
   if (own) {
     Item* item = at->item;
-    tables_[table].erase(at);
-    if (ordered_ != nullptr) ordered_->Remove(*item);
+    Table& keys = tables_[table];
+    keys.erase(at);
+    if (keys.capacity() >= kLeastShrunk && keys.size() < keys.capacity() / 4) keys.rehash(0);
+    if (base_ == nullptr) room_->Of(key).ordered->Remove(*item);
     Drop(table, item);
   }
   return true;
 }
 
 const Item* Data::FirstIn(ExpiryQueue queue) const {
-  const Item* own = deadlines_ == nullptr ? nullptr : deadlines_->After(queue, nullptr);
-  if (base_ == nullptr || base_->deadlines_ == nullptr) return own;
+  const Item* own = room_->After(queue, nullptr);
+  if (base_ == nullptr) return own;
+  const uint64_t moves = base_->room_->moves();
+  if (std::exchange(passed_at_move_, moves) != moves) passed_ = {};
   const Item*& passed = passed_[static_cast<size_t>(queue)];
-  while (const Item* below = base_->deadlines_->After(queue, passed)) {
+  while (const Item* below = base_->room_->After(queue, passed)) {
     const bool counts = ItemOf(below->key()) == below;
     if (counts) return own != nullptr && Deadlines::Before(*own, *below) ? own : below;
     passed = below;
@@ -156,7 +168,7 @@ void Data::FixDeadline(const Item& item, uint64_t deadline_ms) {
   const size_t table = TableOf(item.key());
   const Slot* slot = SlotOf(table, item.key());
   if (slot == nullptr || Frozen(table, item)) {
-    Store(table, slot, Item::New(&blocks_, item.key(), item.text(), epoch_, fixed));
+    Store(table, slot, Item::New(BlocksOf(item.key()), item.key(), item.text(), epoch_, fixed));
     return;
   }
   Uncount(item);
@@ -166,10 +178,10 @@ void Data::FixDeadline(const Item& item, uint64_t deadline_ms) {
 
 void Data::BeginLoad() {
   TM_ASSERT(base_ == nullptr && size_ == 0);
-  ordered_->BeginLoad();
+  room_->BeginLoad();
 }
 
-void Data::EndLoad() { ordered_->EndLoad(); }
+void Data::EndLoad() { room_->EndLoad(); }
 
 void Data::BeginCopy() {
   TM_ASSERT(base_ == nullptr);
@@ -208,6 +220,23 @@ void Data::EndCopy() {
   for (ItemList& items : copy_->aside) Discard(&items);
   copy_.reset();
 }
+
+bool Data::untidy() const {
+  return !copy_.has_value() && (!garbage_.empty() || room_->WantsToMove());
+}
+
+// What a copy has set aside is in no index, so it must be gone before anything moves.
+void Data::Tidy() {
+  TM_ASSERT(base_ == nullptr);
+  if (!untidy()) return;
+  if (!garbage_.empty()) return Sweep(kSweepPerSlice);
+  room_->MoveSome(
+      [this](const Item& item) { return &SlotOf(TableOf(item.key()), item.key())->item; });
+}
+
+size_t Data::chunks() const { return room_->chunks(); }
+
+Blocks* Data::BlocksOf(std::string_view key) { return &room_->Of(key).items; }
 
 size_t Data::TableOf(std::string_view key) const {
   return tables_.size() == 1 ? 0 : TableOfHash(OrderOf(key));
@@ -253,12 +282,12 @@ LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
   if (former != nullptr) Uncount(*former, slot != nullptr);
   Count(*item);
   if (slot != nullptr) {
-    if (ordered_ != nullptr) ordered_->Move(*slot->item, item);
+    if (base_ == nullptr) room_->Of(item->key()).ordered->Move(*slot->item, item);
     Drop(table, std::exchange(slot->item, item));
     return before;
   }
   tables_[table].insert(Slot{item});
-  if (ordered_ != nullptr) ordered_->Add(item);
+  if (base_ == nullptr) room_->Of(item->key()).ordered->Add(item);
   if (tables_.size() == 1 && tables_[0].size() > kFewKeys) Spread();
   return before;
 }
@@ -268,8 +297,7 @@ void Data::Count(const Item& item) {
   bytes_ += item.key().size() + item.text().size();
   if (!item.expires()) return;
   ++expiring_;
-  if (deadlines_ == nullptr) deadlines_ = std::make_unique<Deadlines>();
-  deadlines_->Add(item);
+  room_->Of(item.key()).Expiring().Add(item);
 }
 
 void Data::Uncount(const Item& item, bool own) {
@@ -277,7 +305,7 @@ void Data::Uncount(const Item& item, bool own) {
   bytes_ -= item.key().size() + item.text().size();
   if (!item.expires()) return;
   --expiring_;
-  if (own) deadlines_->Remove(item);
+  if (own) room_->Of(item.key()).Expiring().Remove(item);
 }
 
 bool Data::Frozen(size_t table, const Item& item) const {
@@ -285,7 +313,7 @@ bool Data::Frozen(size_t table, const Item& item) const {
 }
 
 void Data::Drop(size_t table, Item* item) {
-  if (!Frozen(table, *item)) return item->Delete(&blocks_);
+  if (!Frozen(table, *item)) return item->Delete(BlocksOf(item->key()));
   copy_->aside[table].Push(item);
 }
 
@@ -319,7 +347,8 @@ void Data::Sweep(size_t most) {
     if (garbage_.back().empty()) {
       garbage_.pop_back();
     } else {
-      garbage_.back().Pop()->Delete(&blocks_);
+      Item* const item = garbage_.back().Pop();
+      item->Delete(BlocksOf(item->key()));
     }
   }
 }

@@ -1,7 +1,7 @@
 // The keys and their values, with a hash over all of them that each change updates. The keys are
-// spread over many small hash tables that grow one at a time, so no single operation takes long
-// even with millions of keys. Beside them stand an index in the order of the keys, and the queues
-// of those that expire.
+// spread over many small hash tables that grow and shrink one at a time, so no single operation
+// takes long even with millions of keys. A Storeroom has their memory, an index in the order of the
+// keys, and the queues of those that expire.
 #ifndef TIDEMARK_NODE_KV_DATA_H_
 #define TIDEMARK_NODE_KV_DATA_H_
 
@@ -14,14 +14,13 @@
 #include <utility>
 #include <vector>
 
-#include "node/kv/blocks.h"
 #include "node/kv/item.h"
+#include "protocol/query.h"
 
 namespace tidemark::kv {
 
-class Deadlines;
-class OrderedKeys;
 class Slice;
+class Storeroom;
 
 class Data {
  public:
@@ -37,8 +36,10 @@ class Data {
   std::optional<std::string_view> Get(std::string_view key) const;
   // The same for its item, or nullptr.
   const Item* ItemOf(std::string_view key) const;
-  // REQUIRES: this is not a fork.
-  const OrderedKeys& ordered() const;
+  // The first `most` items that `scan` selects, in its direction, and their number. REQUIRES: this
+  // is not a fork.
+  std::vector<const Item*> Select(const Scan& scan, size_t most) const;
+  KeyCount CountKeys(const Scan& scan, size_t most) const;
 
   // `text` must not point into the values that are stored here. Both return the mod_index that the
   // key's item had before, or 0.
@@ -68,11 +69,17 @@ class Data {
   bool NextParts(Slice* slice);
   void EndCopy();
 
+  // Whether Tidy has work. It has none during a copy.
+  bool untidy() const;
+  // Does a slice of the work of giving back the memory of deleted items, in less than a
+  // millisecond. Items may move. REQUIRES: this is not a fork.
+  void Tidy();
+
   size_t size() const { return size_; }
   // Of all keys and values.
   uint64_t bytes() const { return bytes_; }
   // The number of chunks of memory that small items take up; see Blocks.
-  size_t chunks() const { return blocks_.chunks(); }
+  size_t chunks() const;
   // Depends on the keys, values and versions only, not on the changes that led to them.
   uint64_t hash() const { return hash_; }
 
@@ -96,6 +103,7 @@ class Data {
     std::vector<ItemList> aside;
   };
 
+  Blocks* BlocksOf(std::string_view key);
   size_t TableOf(std::string_view key) const;
   size_t TableOfHash(uint64_t order) const;
   // Moves the keys from the single first table into kTables tables.
@@ -128,15 +136,14 @@ class Data {
   void Sweep(size_t most);
 
   const Data* base_ = nullptr;
-  Blocks blocks_;              // the memory of all items
-  std::vector<Table> tables_;  // by the first bits of the keys' hashes; one table or kTables
+  std::unique_ptr<Storeroom> room_;  // of the items in tables_, aside and in garbage_
+  std::vector<Table> tables_;        // by the first bits of the keys' hashes; one table or kTables
   // Keys of base that have been deleted here. They may have been written again: then they are in
   // tables_.
-  std::unique_ptr<KeySet> covered_;       // null: none
-  std::unique_ptr<OrderedKeys> ordered_;  // null in a fork
-  std::unique_ptr<Deadlines> deadlines_;  // of the items in tables_; made when needed
+  std::unique_ptr<KeySet> covered_;  // null: none
   // In each of base's queues: the last item up to which all have been changed or deleted here.
   mutable std::array<const Item*, 2> passed_{};
+  mutable uint64_t passed_at_move_ = 0;  // base's Storeroom::moves() for which these are valid
   size_t expiring_ = 0;
   size_t size_ = 0;
   uint64_t bytes_ = 0;

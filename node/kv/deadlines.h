@@ -5,22 +5,28 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 
-#include "absl/container/btree_set.h"
 #include "node/kv/item.h"
 #include "node/kv/ordered_keys.h"
+#include "node/kv/pooled_set.h"
 
 namespace tidemark::kv {
 
 class Deadlines {
  public:
+  // `nodes` must outlive it.
+  explicit Deadlines(Blocks* nodes)
+      : queues_{NewPooledSet<Place>(nodes, std::less<>()),
+                NewPooledSet<Place>(nodes, std::less<>())} {}
+
   // An item must not change while it is here. REQUIRES: item.expires().
   void Add(const Item& item) { QueueOf(item).insert(PlaceOf(item)); }
   void Remove(const Item& item) { QueueOf(item).erase(PlaceOf(item)); }
 
   // The item behind `passed` in that queue, or the first if that is null; null if there is none.
   const Item* After(ExpiryQueue which, const Item* passed) const {
-    const Queue& queue = queues_[static_cast<size_t>(which)];
+    const Queue& queue = *queues_[static_cast<size_t>(which)];
     const auto at = passed == nullptr ? queue.begin() : queue.upper_bound(PlaceOf(*passed));
     return at == queue.end() ? nullptr : at->item;
   }
@@ -36,7 +42,7 @@ class Deadlines {
       return item != other.item && KeyBefore(item->key(), other.item->key());
     }
   };
-  using Queue = absl::btree_set<Place>;
+  using Queue = PooledSet<Place, std::less<>>;
 
   static Place PlaceOf(const Item& item) {
     const KeyVersion version = item.version();
@@ -44,10 +50,10 @@ class Deadlines {
   }
   Queue& QueueOf(const Item& item) {
     const bool fixed = item.version().deadline_ms != 0;
-    return queues_[static_cast<size_t>(fixed ? ExpiryQueue::kFixed : ExpiryQueue::kNew)];
+    return *queues_[static_cast<size_t>(fixed ? ExpiryQueue::kFixed : ExpiryQueue::kNew)];
   }
 
-  std::array<Queue, 2> queues_;
+  std::array<Queue*, 2> queues_;
 };
 
 }  // namespace tidemark::kv

@@ -30,6 +30,7 @@ struct Teller {
   }
   Fated operator()(const NotAList& /*result*/) const { return Refused(Refusal::kNotAList); }
   Fated operator()(const TooLarge& /*result*/) const { return Refused(Refusal::kTooLarge); }
+  Fated operator()(const DataFull& /*result*/) const { return Refused(Refusal::kDataFull); }
   Fated operator()(const MemberRefused& /*result*/) const { return Refused(Refusal::kMembership); }
   Fated operator()(const Cancelled& /*result*/) const { return Fated{Kind::kCancelled}; }
   Fated operator()(const SessionRefused& result) const {

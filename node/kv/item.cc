@@ -4,6 +4,7 @@
 #include <cstring>
 #include <limits>
 #include <new>
+#include <type_traits>
 
 #include "common/base/assert.h"
 #include "node/kv/hash.h"
@@ -13,6 +14,9 @@ namespace {
 
 // Bytes that may always be wasted, even in a small item.
 constexpr size_t kSpare = 16;
+
+// The rest of a larger block is no room of its item. It may be long, and Fits would call it waste.
+constexpr size_t kMostFilled = 1024;
 
 // No text gets close to this: the cluster's limits are far lower.
 constexpr size_t kMostBytes = std::numeric_limits<uint32_t>::max();
@@ -65,16 +69,23 @@ Item* Item::Longer(Blocks* blocks, const Item& list, std::string_view element, u
 }
 
 void Item::Delete(Blocks* blocks) {
-  const size_t block = kHeadBytes + key_bytes_ + room_;
+  const size_t block = Blocks::RoundUp(kHeadBytes + key_bytes_ + room_);
   this->~Item();
   blocks->Give(this, block);
+}
+
+Item* Item::MoveTo(Blocks* to, Blocks* from) {
+  static_assert(std::is_trivially_copyable_v<Item>);
+  return static_cast<Item*>(
+      to->TakeOver(from, this, Blocks::RoundUp(kHeadBytes + key_bytes_ + room_)));
 }
 
 Item* Item::Take(Blocks* blocks, std::string_view key, size_t room, uint32_t epoch) {
   TM_ASSERT(key.size() + room <= kMostBytes);
   const size_t fixed = kHeadBytes + key.size();
   const size_t block = Blocks::RoundUp(fixed + room);
-  return new (blocks->Take(block)) Item(key, block - fixed, epoch);
+  if (block <= kMostFilled) room = block - fixed;
+  return new (blocks->Take(block)) Item(key, room, epoch);
 }
 
 KeyVersion Item::version() const {

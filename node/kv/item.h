@@ -28,6 +28,15 @@ enum class ExpiryQueue {
   kFixed,  // to be deleted; by deadline and key
 };
 
+class Item;
+
+// How many keys a scan selects, up to some limit.
+struct KeyCount {
+  size_t count = 0;
+  const Item* last = nullptr;  // that was counted
+  bool more = false;
+};
+
 class Item {
  public:
   static constexpr uint32_t kMostHandle = (uint32_t{1} << 31) - 1;
@@ -41,6 +50,8 @@ class Item {
   static Item* Longer(Blocks* blocks, const Item& list, std::string_view element, uint32_t epoch);
   // Returns the item's memory to `blocks`.
   void Delete(Blocks* blocks);
+  // Moves the item into the memory of another pool, and returns it there.
+  Item* MoveTo(Blocks* to, Blocks* from);
 
   std::string_view key() const { return {bytes(), key_bytes_}; }
   std::string_view text() const { return {bytes() + key_bytes_, text_bytes_}; }

@@ -33,6 +33,11 @@ std::optional<TooLarge> BeyondToPut(std::string_view key, uint64_t value_bytes,
   return std::nullopt;
 }
 
+int64_t GrowthOf(std::string_view key, std::optional<uint64_t> before, uint64_t after) {
+  if (!before) return static_cast<int64_t>(kDataBytesPerKey + key.size() + after);
+  return static_cast<int64_t>(after) - static_cast<int64_t>(*before);
+}
+
 std::optional<TooLarge> BeyondByItself(const Operation& operation, const Limits& limits) {
   using Beyond = std::optional<TooLarge>;
   return std::visit(
@@ -46,6 +51,7 @@ std::optional<TooLarge> BeyondByItself(const Operation& operation, const Limits&
           [](const Fate&) { return Beyond(); },
           [](const ChangeMember&) { return Beyond(); },
           [](const Tick&) { return Beyond(); },
+          [](const SetLimit&) { return Beyond(); },
       },
       operation);
 }

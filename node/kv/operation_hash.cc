@@ -60,6 +60,10 @@ uint64_t Fold(uint64_t state, const ChangeMember& change) {
 
 uint64_t Fold(uint64_t state, const Tick& tick) { return HashStep(state, tick.elapsed_ms); }
 
+uint64_t Fold(uint64_t state, const SetLimit& limit) {
+  return HashStep(state, limit.max_data_bytes);
+}
+
 }  // namespace
 
 uint64_t HashOperation(const Operation& operation) {

@@ -80,6 +80,8 @@ OrderedKeys::Entry OrderedKeys::EntryOf(std::string_view key, uint32_t handle, s
   return {BigEndianAt<uint64_t>(bytes.data()), BigEndianAt<uint32_t>(bytes.data() + 8), handle};
 }
 
+OrderedKeys::OrderedKeys(Blocks* nodes) : tree_(*NewPooledSet<Entry>(nodes, Less{this})) {}
+
 void OrderedKeys::Add(Item* item) {
   if (free_ == kNoHandle) {
     TM_ASSERT(cells_.size() <= Item::kMostHandle);
@@ -173,21 +175,19 @@ bool OrderedKeys::Walk(const Scan& scan, size_t most, const Visit& visit) const 
   return begin != end;
 }
 
-std::vector<const Item*> OrderedKeys::Select(const Scan& scan, size_t most) const {
-  std::vector<const Item*> items;
-  Walk(scan, most, [&](const Entry& entry) { items.push_back(ItemOf(entry)); });
-  return items;
+void OrderedKeys::Select(const Scan& scan, size_t most, std::vector<const Item*>* items) const {
+  Walk(scan, most - items->size(), [&](const Entry& entry) { items->push_back(ItemOf(entry)); });
 }
 
-OrderedKeys::Counted OrderedKeys::Count(const Scan& scan, size_t most) const {
-  TM_ASSERT(most > 0);
+void OrderedKeys::Count(const Scan& scan, size_t most, KeyCount* counted) const {
   size_t count = 0;
   Entry last;
-  const bool more = Walk(scan, most, [&](const Entry& entry) {
+  counted->more |= Walk(scan, most - counted->count, [&](const Entry& entry) {
     ++count;
     last = entry;
   });
-  return {count, more ? ItemOf(last) : nullptr};
+  counted->count += count;
+  if (count > 0) counted->last = ItemOf(last);
 }
 
 }  // namespace tidemark::kv

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/types/span.h"
 #include "node/kv/item.h"
+#include "node/kv/pooled_set.h"
 #include "protocol/query.h"
 
 namespace tidemark::kv {
@@ -22,7 +22,8 @@ bool KeyBefore(std::string_view a, std::string_view b);
 
 class OrderedKeys {
  public:
-  OrderedKeys() = default;
+  // `nodes` must outlive it.
+  explicit OrderedKeys(Blocks* nodes);
   OrderedKeys(const OrderedKeys&) = delete;
   OrderedKeys& operator=(const OrderedKeys&) = delete;
 
@@ -37,14 +38,12 @@ class OrderedKeys {
   void BeginLoad() { loading_ = true; }
   void EndLoad();
 
-  // The first `most` items that `scan` selects, in its direction.
-  std::vector<const Item*> Select(const Scan& scan, size_t most) const;
-  struct Counted {
-    size_t count = 0;
-    const Item* stopped_at = nullptr;  // the last one that was counted, if more follow
-  };
+  // The item with the lowest key, or nullptr.
+  Item* First() const { return tree_.empty() ? nullptr : ItemOf(*tree_.begin()); }
+  // Appends the items that `scan` selects, in its direction, until there are `most` in all.
+  void Select(const Scan& scan, size_t most, std::vector<const Item*>* items) const;
   // Counts those items without reading them.
-  Counted Count(const Scan& scan, size_t most) const;
+  void Count(const Scan& scan, size_t most, KeyCount* counted) const;
 
  private:
   // The first bytes of a key decide most comparisons, which then need not read its item.
@@ -69,10 +68,10 @@ class OrderedKeys {
     bool operator()(const BehindPrefix& a, const Entry& b) const { return !(*this)(b, a); }
     const OrderedKeys* keys;
   };
-  using Tree = absl::btree_set<Entry, Less>;
+  using Tree = PooledSet<Entry, Less>;
 
   union Cell {
-    const Item* item;
+    Item* item;
     uint32_t next_free;
   };
   static constexpr uint32_t kNoHandle = UINT32_MAX;
@@ -80,7 +79,7 @@ class OrderedKeys {
   // Has the bytes by which `key` is sorted, from byte `from` on.
   static Entry EntryOf(std::string_view key, uint32_t handle, size_t from = 0);
   static Sought Seek(std::string_view key) { return {EntryOf(key, 0), key}; }
-  const Item* ItemOf(const Entry& entry) const { return cells_[entry.handle].item; }
+  Item* ItemOf(const Entry& entry) const { return cells_[entry.handle].item; }
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
   void Sort(absl::Span<Entry> entries, size_t from) const;
   std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const Scan& scan) const;
@@ -90,7 +89,7 @@ class OrderedKeys {
 
   std::deque<Cell> cells_;  // by handle
   uint32_t free_ = kNoHandle;
-  Tree tree_{Less{this}};
+  Tree& tree_;
   bool loading_ = false;
 };
 

@@ -30,6 +30,7 @@ size_t TextBytes(const TooLarge&) { return 0; }
 size_t TextBytes(const MemberRefused&) { return 0; }
 size_t TextBytes(const ReadsForgotten&) { return 0; }
 size_t TextBytes(const IndexMismatch&) { return 0; }
+size_t TextBytes(const DataFull&) { return 0; }
 
 size_t TextBytes(const CasMismatch& result) { return result.current.size(); }
 

@@ -30,6 +30,10 @@ uint64_t Fold(uint64_t state, const TooLarge& result) {
   return HashStep(HashStep(state, static_cast<uint64_t>(result.limit)), result.bytes);
 }
 
+uint64_t Fold(uint64_t state, const DataFull& result) {
+  return HashStep(state, result.max_data_bytes);
+}
+
 uint64_t Fold(uint64_t state, const MemberRefused& result) {
   return HashStep(state, static_cast<uint64_t>(result.why));
 }

@@ -139,6 +139,7 @@ uint64_t StateMachine::Hash() const {
     state = HashStep(state, limits_.Of(one));
   }
   if (versions_) state = HashStep(HashStep(state, versions_->from), versions_->clock_ms);
+  if (max_data_bytes() != 0) state = HashStep(state, max_data_bytes());
   return HashFinish(HashStep(state, membership_hash_));
 }
 
@@ -187,6 +188,7 @@ Result StateMachine::Execute(const Write& write) {
   if (!write.condition.empty()) {
     if (const auto mismatch = Violated(write.key, write.condition)) return *mismatch;
   }
+  if (Overfills(write.key, write.value)) return DataFull{max_data_bytes()};
   Put(write.key, write.value, write.ttl_ms.value_or(0));
   return Done{};
 }
@@ -196,6 +198,7 @@ Result StateMachine::Execute(const Cas& cas) {
   const std::optional<std::string_view> current = data_.Get(cas.key);
   if (!current.has_value() && !cas.create_if_not_exists) return KeyMissing{};
   if (current.has_value() && *current != cas.from) return CasMismatch{Quote(*current)};
+  if (Overfills(cas.key, cas.to)) return DataFull{max_data_bytes()};
   Put(cas.key, cas.to);
   return Done{};
 }
@@ -214,10 +217,31 @@ Result StateMachine::Execute(const Delete& deletion) {
 Result StateMachine::Execute(const Txn& txn) {
   if (const auto mismatch = Violated(txn)) return *mismatch;
   const auto get = [this](std::string_view key) { return data_.Get(key); };
-  if (std::optional<Result> refusal = WhyImpossible(txn, limits_, get)) return *std::move(refusal);
+  int64_t growth = 0;
+  if (auto refusal = WhyImpossible(txn, limits_, get, &growth)) return *std::move(refusal);
+  if (Overfills(growth)) return DataFull{max_data_bytes()};
   TxnDone done{txn.ops};
   for (TxnOp& op : done.ops) ExecuteOp(&op);
   return done;
+}
+
+// Only a faulty peer appends one below the level of versions, whose snapshots could not hold it.
+Result StateMachine::Execute(const SetLimit& limit) {
+  if (versions_) versions_->max_data_bytes = limit.max_data_bytes;
+  return Done{};
+}
+
+// What does not grow is allowed even beyond the limit, which may have been set below the data.
+bool StateMachine::Overfills(int64_t growth) const {
+  if (max_data_bytes() == 0 || growth <= 0) return false;
+  return data_bytes() + static_cast<uint64_t>(growth) > max_data_bytes();
+}
+
+bool StateMachine::Overfills(std::string_view key, std::string_view value) const {
+  if (max_data_bytes() == 0) return false;  // spares the look-up
+  const std::optional<std::string_view> before = data_.Get(key);
+  return Overfills(
+      GrowthOf(key, before ? std::optional(before->size()) : std::nullopt, value.size()));
 }
 
 void StateMachine::ExecuteOp(TxnOp* op) {

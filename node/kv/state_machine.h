@@ -93,6 +93,9 @@ class StateMachine {
   size_t size() const;
   // Of all keys and values.
   uint64_t bytes() const { return data_.bytes(); }
+  // What they count towards the limit for the data, and that limit; 0 if there is none.
+  uint64_t data_bytes() const { return data_.bytes() + data_.size() * kDataBytesPerKey; }
+  uint64_t max_data_bytes() const { return versions_ ? versions_->max_data_bytes : 0; }
   const Writers& writers() const;
   const History& history() const;
   // Those of the last configuration.
@@ -118,6 +121,11 @@ class StateMachine {
   void AbandonCopy();
   bool copying() const { return copying_; }
 
+  // Does a slice of the work of giving back memory, as Data::Tidy. It changes no result and no
+  // hash, so each node does it when it likes, and forks stay valid.
+  void Tidy() { data_.Tidy(); }
+  bool untidy() const { return data_.untidy(); }
+
  private:
   friend class StateBuilder;
 
@@ -135,6 +143,10 @@ class StateMachine {
   Result Execute(const Delete& deletion);
   Result Execute(const Txn& txn);
   Result Execute(const Tick& tick);
+  Result Execute(const SetLimit& limit);
+  // Whether the limit for the data forbids it to grow by so many bytes, or forbids that write.
+  bool Overfills(int64_t growth) const;
+  bool Overfills(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);
 
   // Executes `op`, which must be possible. A read receives its value.

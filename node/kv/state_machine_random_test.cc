@@ -36,9 +36,9 @@ class ResultCounts {
   void Add(Change::Kind kind) { ++counts_["change " + std::to_string(static_cast<int>(kind))]; }
 
   void ExpectAllOften() const {
-    // 3 verdicts (without kHolds), 4 kinds of fates, 10 reasons, with or without a session, 3
+    // 3 verdicts (without kHolds), 4 kinds of fates, 11 reasons, with or without a session, 3
     // changes.
-    const size_t all = std::variant_size_v<Result> + 3 + 4 + 10 + 2 + 3;
+    const size_t all = std::variant_size_v<Result> + 3 + 4 + 11 + 2 + 3;
     EXPECT_EQ(counts_.size(), all) << "everything that can come must have come";
     for (const auto& [name, count] : counts_) EXPECT_GT(count, 50) << name;
   }
@@ -92,7 +92,7 @@ void RunAgainstTwin(uint64_t seed, ResultCounts* counts) {
 
 TEST(StateMachineRandomTest, AnswersAsItsDumbTwinDoes) {
   ResultCounts counts;
-  for (uint64_t seed = 1; seed <= 1500; ++seed) {
+  for (uint64_t seed = 1; seed <= 2000; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RunAgainstTwin(seed, &counts);
     if (testing::Test::HasFatalFailure()) return;

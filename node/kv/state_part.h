@@ -29,8 +29,9 @@ inline constexpr uint64_t kMostClockMs = uint64_t{1} << 60;
 
 // What a state has from kLevelOfVersions on.
 struct Versions {
-  LogIndex from = 0;      // the entry that has reached that level
-  uint64_t clock_ms = 0;  // the sum of all ticks
+  LogIndex from = 0;            // the entry that has reached that level
+  uint64_t clock_ms = 0;        // the sum of all ticks
+  uint64_t max_data_bytes = 0;  // of the last SetLimit
   bool operator==(const Versions&) const = default;
 };
 

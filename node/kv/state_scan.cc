@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "common/base/assert.h"
-#include "node/kv/ordered_keys.h"
 #include "node/kv/state_machine.h"
 
 namespace tidemark::kv {
@@ -26,15 +25,15 @@ Page StateMachine::Scan(const kv::Scan& scan) const {
   TM_ASSERT(base_ == nullptr && scan.limit > 0);
   Page page;
   if (scan.count_only) {
-    const OrderedKeys::Counted counted = data_.ordered().Count(scan, kMostCounted);
+    const KeyCount counted = data_.CountKeys(scan, kMostCounted);
     page.count = counted.count;
-    if (counted.stopped_at != nullptr) page.next = counted.stopped_at->key();
+    if (counted.more) page.next = counted.last->key();
     return page;
   }
   const uint64_t around = kAroundItem + (scan.meta ? kAroundMeta : 0);
   const size_t most = std::min({scan.limit, kMostPageLimit, limits_.answer / around + 1});
   // One more tells whether this is the last page.
-  const std::vector<const Item*> items = data_.ordered().Select(scan, most + 1);
+  const std::vector<const Item*> items = data_.Select(scan, most + 1);
   uint64_t bytes = 0;
   for (; page.count < std::min(most, items.size()); ++page.count) {
     __builtin_prefetch(items[std::min(page.count + kItemsAhead, items.size() - 1)]);

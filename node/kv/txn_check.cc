@@ -37,7 +37,8 @@ Shape ShapeOf(std::string_view text) { return {true, IsList(text), text.size()};
 
 class Checker {
  public:
-  Checker(const Limits& limits, const Get& get) : limits_(limits), get_(get) {}
+  Checker(const Limits& limits, const Get& get, int64_t* growth)
+      : limits_(limits), get_(get), growth_(*growth) {}
 
   // Checks the next operation. nullopt: it is possible after those checked before.
   std::optional<Result> Check(const TxnOp& op) {
@@ -72,7 +73,9 @@ class Checker {
 
   std::optional<Result> Put(const TxnOp& op, Shape shape) {
     if (const auto beyond = BeyondToPut(op.key, shape.bytes, limits_)) return *beyond;
-    At(op.key) = shape;
+    Shape& now = At(op.key);
+    growth_ += GrowthOf(op.key, now.exists ? std::optional(now.bytes) : std::nullopt, shape.bytes);
+    now = shape;
     return Count(op, op.value.size());
   }
 
@@ -84,6 +87,7 @@ class Checker {
 
   const Limits& limits_;
   const Get& get_;
+  int64_t& growth_;
   // The keys used so far, with their values after the operations checked so far.
   absl::flat_hash_map<absl::string_view, Shape> shapes_;
   uint64_t answer_bytes_ = 0;
@@ -91,8 +95,9 @@ class Checker {
 
 }  // namespace
 
-std::optional<Result> WhyImpossible(const Txn& txn, const Limits& limits, const Get& get) {
-  Checker checker(limits, get);
+std::optional<Result> WhyImpossible(const Txn& txn, const Limits& limits, const Get& get,
+                                    int64_t* growth) {
+  Checker checker(limits, get, growth);
   for (const TxnOp& op : txn.ops) {
     if (std::optional<Result> refusal = checker.Check(op)) return refusal;
   }

@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_NODE_KV_TXN_CHECK_H_
 #define TIDEMARK_NODE_KV_TXN_CHECK_H_
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string_view>
@@ -15,9 +16,10 @@ namespace tidemark::kv {
 // Returns the refusal (NotAList or TooLarge) for the first operation of `txn` that is impossible,
 // or nullopt if all are possible. `get` returns the value that a key has before `txn`. This looks
 // at sizes only and copies no values, so it takes O(operations) however much the transaction reads.
+// Adds the GrowthOf its writes to `*growth`.
 std::optional<Result> WhyImpossible(
     const Txn& txn, const Limits& limits,
-    const std::function<std::optional<std::string_view>(std::string_view)>& get);
+    const std::function<std::optional<std::string_view>(std::string_view)>& get, int64_t* growth);
 
 }  // namespace tidemark::kv
 

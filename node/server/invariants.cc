@@ -24,6 +24,7 @@ bool ComesOfState(Reason reason) {
     case Reason::kTooLarge:
     case Reason::kMembershipRefused:
     case Reason::kIndexMismatch:
+    case Reason::kDataFull:
       return true;
     case Reason::kFollowerBehind:
     case Reason::kLeaderPreferred:

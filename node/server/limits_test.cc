@@ -81,6 +81,29 @@ TEST_F(ClusterLimits, WhatTheStateShowsIsDecidedWhereItStands) {
   }
 }
 
+TEST_F(ClusterLimits, ThatOfTheDataIsSetAtAnyNodeAndRefusesForGood) {
+  const auto set_limit = [this](const char* node, uint64_t bytes) {
+    const ReplyBody reply = cluster_.Ask(node, WriteRequest{kv::SetLimit{bytes}, {}});
+    EXPECT_TRUE(std::holds_alternative<SetLimitOk>(reply)) << AsError(reply).text;
+  };
+  const Client client = Open("n2");
+  set_limit("n2", 1);
+  EXPECT_EQ(AsError(cluster_.Ask("n2", PutOnce("10", client.Id(1)))).reason, Reason::kDataFull);
+  cluster_.Kill("n1");
+  AwaitSuccessor();
+  EXPECT_EQ(AsError(cluster_.Ask("n3", Put("11"))).reason, Reason::kDataFull);
+  const auto status = std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{}));
+  EXPECT_EQ(status.data_bytes, kDataBytesPerKey + 2);
+  EXPECT_EQ(status.max_data_bytes, 1u);
+
+  set_limit("n3", 0);
+  EXPECT_EQ(AsError(cluster_.Ask("n3", PutOnce("10", client.Id(1)))).reason, Reason::kDataFull);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(1)))).refusal,
+            kv::Fated::Refusal::kDataFull);
+  EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "0");
+  EXPECT_GT(IndexOf(cluster_.Ask("n2", Put("12"))), 0u);
+}
+
 TEST_F(ClusterLimits, ARefusalByTheLogIsAFate) {
   const Client client = Open("n2");
   cluster_.Ask("n1", TxnOf({A("l", Of(90))}));

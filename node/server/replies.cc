@@ -29,6 +29,7 @@ const std::string& KeyOf(const kv::Operation& operation) {
                                [](const kv::OpenClient&) -> Key { return *kNone; },
                                [](const kv::Fate&) -> Key { return *kNone; },
                                [](const kv::ChangeMember&) -> Key { return *kNone; },
+                               [](const kv::SetLimit&) -> Key { return *kNone; },
                                [](const kv::Tick&) -> Key { return *kNone; }},
                     operation);
 }
@@ -63,6 +64,15 @@ Error NotAList(const kv::NotAList& result) {
       .reason = Reason::kNotAList};
 }
 
+Error DataFull(const kv::DataFull& full) {
+  return {
+      .code = ErrorCode::kPreconditionFailed,
+      .text = absl::StrCat("the data would grow beyond ", full.max_data_bytes,
+                           " bytes, the limit of this cluster (max_data_bytes); nothing was done: "
+                           "delete keys, or have the limit raised with set_limit"),
+      .reason = Reason::kDataFull};
+}
+
 // For results that no client's command can have.
 ReplyBody Impossible() {
   TM_ASSERT(false && "no client's command comes to this");
@@ -82,6 +92,7 @@ ReplyBody DoneReply(const kv::Operation& operation, raft::Index index) {
                                [](const kv::OpenClient&) { return Impossible(); },
                                [](const kv::Fate&) { return Impossible(); },
                                [](const kv::Tick&) { return Impossible(); },
+                               [&](const kv::SetLimit&) -> ReplyBody { return SetLimitOk{index}; },
                                [&](const kv::ChangeMember& change) -> ReplyBody {
                                  return ChangeMemberOk{change.kind, index};
                                }},
@@ -119,6 +130,7 @@ ReplyBody WriteReply(const kv::Command& command, const kv::Outcome& outcome) {
           [&](const kv::TooLarge& beyond) -> ReplyBody {
             return TooLarge(ErrorCode::kPreconditionFailed, beyond);
           },
+          [&](const kv::DataFull& full) -> ReplyBody { return DataFull(full); },
           [&](const kv::NotAList& result) -> ReplyBody { return NotAList(result); },
           [&](const kv::MemberRefused& refused) -> ReplyBody {
             return RefusedChange(std::get<kv::ChangeMember>(operation), refused.why);
@@ -139,7 +151,7 @@ ReplyBody WriteReply(const kv::Command& command, const kv::Outcome& outcome) {
 
 namespace {
 
-enum class Asks { kWrite, kCas, kDelete, kTxn, kWriter, kClient, kFate, kMember, kTick };
+enum class Asks { kWrite, kCas, kDelete, kTxn, kWriter, kClient, kFate, kMember, kTick, kLimit };
 
 Asks WhatIsAsked(const kv::Operation& operation) {
   return std::visit(Overloaded{[](const kv::Write&) { return Asks::kWrite; },
@@ -150,6 +162,7 @@ Asks WhatIsAsked(const kv::Operation& operation) {
                                [](const kv::OpenClient&) { return Asks::kClient; },
                                [](const kv::Fate&) { return Asks::kFate; },
                                [](const kv::ChangeMember&) { return Asks::kMember; },
+                               [](const kv::SetLimit&) { return Asks::kLimit; },
                                [](const kv::Tick&) { return Asks::kTick; }},
                     operation);
 }
@@ -172,13 +185,16 @@ bool CanComeOf(const kv::Operation& operation, const kv::Result& result) {
   const bool puts = asks == Asks::kWrite || cas;
   return std::visit(
       Overloaded{
-          [&](const kv::Done&) { return puts || deletes || asks == Asks::kMember; },
+          [&](const kv::Done&) {
+            return puts || deletes || asks == Asks::kMember || asks == Asks::kLimit;
+          },
           [&](const kv::MemberRefused&) { return asks == Asks::kMember; },
           [&](const kv::TxnDone&) { return txn; }, [&](const kv::ReadsForgotten&) { return txn; },
           [&](const kv::KeyMissing&) { return cas || deletes; },
           [&](const kv::CasMismatch&) { return cas; }, [&](const kv::NotAList&) { return txn; },
           [&](const kv::IndexMismatch& mismatch) { return HasCondition(operation, mismatch.op); },
           [&](const kv::TooLarge&) { return puts || txn; },
+          [&](const kv::DataFull&) { return puts || txn; },
           [&](const kv::Opened&) { return asks == Asks::kClient; },
           [&](const kv::Fated&) { return asks == Asks::kFate; },
           [](const kv::OpeningVoid&) { return false; },
@@ -198,7 +214,7 @@ bool SawTheState(const kv::Result& result) {
           [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return true; },
           [](const kv::Fated&) { return true; }, [](const kv::OpeningVoid&) { return true; },
           [](const kv::WriterClosed&) { return true; },
-          [](const kv::IndexMismatch&) { return true; },
+          [](const kv::IndexMismatch&) { return true; }, [](const kv::DataFull&) { return true; },
           [](const kv::OutcomeForgotten&) { return false; },
           [](const kv::ReadsForgotten&) { return false; },
           [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },

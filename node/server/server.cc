@@ -234,6 +234,8 @@ void Server::Serve(ClientRequest* request, RywReadRequest& read) {
 void Server::Serve(ClientRequest* request, StatusRequest& asked) {
   StatusOk status = Status();
   if (!asked.meta) status.level = status.knows_level = 0;
+  status.max_data_bytes = state_->max_data_bytes();
+  if (asked.meta || status.max_data_bytes != 0) status.data_bytes = state_->data_bytes();
   clients_.Reply(std::move(request->from), std::move(status));
 }
 
@@ -497,7 +499,7 @@ void Server::ServeApplied() {
 
 void Server::Apply(raft::Index index) {
   TM_ASSERT(index == node_.applied());
-  const std::optional<AppliedCommand> done = ApplyAt(raft_.log(), index, state_.get());
+  std::optional<AppliedCommand> done = ApplyAt(raft_.log(), index, state_.get());
   // A node without peers compares its state with nobody's.
   if (!raft_.leads() || !raft_.peers().empty()) audit_.Applied(index, state_->Hash());
   const size_t bytes = raft_.log().At(index)->SizeBytes();
@@ -512,12 +514,12 @@ void Server::Apply(raft::Index index) {
   forwarded_.Applied(*done);
   writes_.Applied(*done);
   if (serving_) reads_.WritesFinished();
-  RecordChanges(done->command.operation);
+  RecordChanges(std::move(done->command.operation));
 }
 
-void Server::RecordChanges(const kv::Operation& operation) {
+void Server::RecordChanges(kv::Operation&& operation) {
   if (!node_.has_versions()) return history_.BeginAfter(node_.applied().value());
-  history_.Add(operation, *state_);
+  history_.Add(std::move(operation), *state_);
   Watchers& watchers = ryw_reads_.watchers();
   if (watchers.HasWaiting()) {
     for (const kv::ChangedKey& change : state_->changed()) watchers.Changed(change.key);

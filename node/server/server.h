@@ -72,6 +72,10 @@ class Server {
   // moved out of it.
   Output& Step(Time now, absl::Span<Input> inputs);
 
+  // Does a slice of the work of giving back memory, if machine().untidy(). No output depends on
+  // that. It ends the validity of the last Output.
+  void Tidy() { state_->Tidy(); }
+
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return *state_; }
   raft::Index applied() const { return node_.applied(); }
@@ -164,7 +168,7 @@ class Server {
   bool ApplyCommitted();
   bool MayApplyMore() const;
   void Apply(raft::Index index);
-  void RecordChanges(const kv::Operation& operation);
+  void RecordChanges(kv::Operation&& operation);
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();

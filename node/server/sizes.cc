@@ -49,6 +49,7 @@ size_t HeldBytes(const kv::Operation& operation) {
                  [](const kv::OpenClient&) { return size_t{0}; },
                  [](const kv::Fate&) { return size_t{0}; },
                  [](const kv::Tick&) { return size_t{0}; },
+                 [](const kv::SetLimit&) { return size_t{0}; },
                  [](const kv::ChangeMember& op) { return op.node.size() + op.by.size(); }},
       operation);
 }
@@ -82,6 +83,7 @@ size_t AnswerBytes(const ReplyBody& body) {
                                         [](const RywReadOk& one) { return one.value.size(); },
                                         [](const StatusOk&) { return size_t{0}; },
                                         [](const ChangeMemberOk&) { return size_t{0}; },
+                                        [](const SetLimitOk&) { return size_t{0}; },
                                         [](const TransferOk&) { return size_t{0}; },
                                         [](const MembersOk&) { return size_t{0}; },
                                         [](const ScanOk& one) { return PageBytes(one.page); },

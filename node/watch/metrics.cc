@@ -120,6 +120,10 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   out->Metric("tidemark_keys", "The keys in the state.").Add(state.size());
   out->Metric("tidemark_expiring_keys", "Those that have a lifetime.").Add(state.expiring());
   out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
+  out->Metric("tidemark_data_bytes", "What they count towards the limit for the data.")
+      .Add(state.data_bytes());
+  out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")
+      .Add(state.max_data_bytes());
   out->Metric("tidemark_log_bytes", "The size of the entries in the log.")
       .Add(server.raft().log().bytes());
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")

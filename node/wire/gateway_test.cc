@@ -241,11 +241,11 @@ TEST(ClientLineTest, IsNoMessageOfANodeAndNoInit) {
     const auto& refused = std::get<Refused>(line.message);
     EXPECT_EQ(refused.from, (ClientRef{"n2", 17}));
     EXPECT_EQ(refused.error.code, ErrorCode::kNotSupported);
-    EXPECT_EQ(
-        refused.error.text,
-        Concat("unknown request type \"", type, "\"; known: echo, status, read, write, cas, ",
-               "delete, txn, ryw_read, open, fate, members, add_member, remove_member, "
-               "replace_member, promote, demote, transfer_leader, scan, changes, backup, auth"));
+    EXPECT_EQ(refused.error.text,
+              Concat("unknown request type \"", type, "\"; known: echo, status, read, write, cas, ",
+                     "delete, txn, ryw_read, open, fate, members, add_member, remove_member, "
+                     "replace_member, promote, demote, transfer_leader, scan, changes, backup, "
+                     "set_limit, auth"));
   }
 }
 

@@ -252,7 +252,7 @@ TEST(UnknownRequest, IsError10WithWhatIsKnown) {
   const std::string kKnown =
       "; known: init, echo, status, read, write, cas, delete, txn, ryw_read, open, fate, members, "
       "add_member, remove_member, replace_member, promote, demote, transfer_leader, scan, changes, "
-      "backup";
+      "backup, set_limit";
   for (std::string_view type : {"Open", "fates", "Write", "write_ok", "error"}) {
     server::Error error = RequestRefusal(Concat(R"("type": ")", type, "\""));
     EXPECT_EQ(error.code, ErrorCode::kNotSupported);

@@ -144,6 +144,10 @@ kv::Fated::Refusal Ledger::Do(const kv::Operation& operation, Entry* entry) {
                                  const bool done = wanted_members_.Change(entries_.size(), change);
                                  return done ? Refusal::kNone : Refusal::kMembership;
                                },
+                               [](const kv::SetLimit&) {
+                                 TM_ASSERT(false && "no simulated client asks for one");
+                                 return Refusal::kNone;
+                               },
                                [](const kv::Tick&) {
                                  TM_ASSERT(false && "it has no id: Commit sees to it");
                                  return Refusal::kNone;

@@ -37,6 +37,7 @@ switched_sources(
         "//node/kv:state_machine.cc",
         "//node/kv:state_scan.cc",
         "//node/kv:state_versions.cc",
+        "//node/kv:storeroom.cc",
         "//node/kv:txn_check.cc",
         "//node/kv:writer_set.cc",
         "//node/kv:writer_set_copy.cc",

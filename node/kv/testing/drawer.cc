@@ -70,6 +70,8 @@ Operation Drawer::AnOperation(LogIndex index, const WriteId& own) {
   if (OneIn(10)) return OpenClient{Bits(index)};
   if (OneIn(4)) return Fate{AName(own)};
   if (OneIn(12)) return AMemberChange(index);
+  if (level_ == 2 && OneIn(7))
+    return SetLimit{OneIn(5) ? 0 : Below(keys_) / 2 * (kDataBytesPerKey + 4) + 1};
   return level_ == 2 && OneIn(2) ? OnVersions(index) : OnData();
 }
 

@@ -72,7 +72,14 @@ Result Do(const Txn& txn, const Limits& limits, Data* data) {
   return done;
 }
 
-Result DoAllOrNothing(const Operation& operation, const Limits& limits, Data* data) {
+uint64_t DataBytes(const Data& data) {
+  uint64_t sum = 0;
+  for (const auto& [key, value] : data) sum += kDataBytesPerKey + key.size() + value.size();
+  return sum;
+}
+
+Result DoAllOrNothing(const Operation& operation, const Limits& limits, uint64_t max_data_bytes,
+                      Data* data) {
   Data copy = *data;
   const auto elsewhere = []() -> Result {
     TM_ASSERT(false && "an opening and a fate change no data");
@@ -86,10 +93,14 @@ Result DoAllOrNothing(const Operation& operation, const Limits& limits, Data* da
                  [&](const OpenWriter&) { return elsewhere(); },
                  [&](const OpenClient&) { return elsewhere(); },
                  [&](const Fate&) { return elsewhere(); }, [&](const Tick&) { return elsewhere(); },
+                 [&](const SetLimit&) { return elsewhere(); },
                  [&](const ChangeMember&) { return elsewhere(); }},
       operation);
   const bool all =
       !std::holds_alternative<NotAList>(result) && !std::holds_alternative<TooLarge>(result);
+  if (all && max_data_bytes != 0 && DataBytes(copy) > std::max(max_data_bytes, DataBytes(*data))) {
+    return DataFull{max_data_bytes};
+  }
   if (all) *data = copy;
   return result;
 }
@@ -126,6 +137,7 @@ Fated Tell(const Outcome& outcome) {
                  [&](const IndexMismatch&) { return refused(Fated::Refusal::kIndexMismatch); },
                  [&](const NotAList&) { return refused(Fated::Refusal::kNotAList); },
                  [&](const TooLarge&) { return refused(Fated::Refusal::kTooLarge); },
+                 [&](const DataFull&) { return refused(Fated::Refusal::kDataFull); },
                  [&](const MemberRefused&) { return refused(Fated::Refusal::kMembership); },
                  [&](const SessionRefused& one) { return refused(WhyRefused(one.verdict)); },
                  [&](const OpeningVoid&) { return never(); },
@@ -219,7 +231,7 @@ Result Twin::ChangeKeys(LogIndex index, const Operation& operation) {
   const bool too_large =
       write != nullptr && TooLargeToPut(write->key, write->value, cluster_limits_);
   if (const auto mismatch = Mismatch(operation); mismatch && !too_large) return *mismatch;
-  const Result result = DoAllOrNothing(operation, cluster_limits_, &data_);
+  const Result result = DoAllOrNothing(operation, cluster_limits_, max_data_bytes_, &data_);
   if (const auto* done = std::get_if<TxnDone>(&result)) {
     for (const TxnOp& op : done->ops) {
       if (Writes(op)) Changed(op.key, Change::Kind::kWrite, {index, {}, {}});
@@ -393,6 +405,10 @@ Result Twin::Execute(LogIndex index, const Command& command) {
   }
   if (const auto* change = std::get_if<ChangeMember>(&command.operation)) {
     return ChangeMembers(index, *change);
+  }
+  if (const auto* limit = std::get_if<SetLimit>(&command.operation)) {
+    if (has_versions_) max_data_bytes_ = limit->max_data_bytes;
+    return Done{};
   }
   return ChangeKeys(index, command.operation);
 }

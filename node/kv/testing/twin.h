@@ -96,6 +96,7 @@ class Twin {
   bool has_versions_ = false;
   std::map<std::string, Version> versions_;
   uint64_t clock_ms_ = 0;
+  uint64_t max_data_bytes_ = 0;
   std::vector<std::pair<std::string, Change::Kind>> changed_;
   std::vector<TwinWriter> writers_;  // of both kinds, in the order of their openings
   std::vector<Place> places_;        // by index

@@ -35,21 +35,23 @@ std::optional<Access> AccessNamed(std::string_view name) {
 }
 
 Access RequiredFor(const server::RequestBody& request) {
-  return std::visit(Overloaded{[](const server::ReadRequest&) { return Access::kRead; },
-                               [](const server::WriteRequest& write) {
-                                 return std::holds_alternative<kv::ChangeMember>(write.operation)
-                                            ? Access::kAdmin
-                                            : Access::kWrite;
-                               },
-                               [](const server::RywReadRequest&) { return Access::kRead; },
-                               [](const server::StatusRequest&) { return Access::kRead; },
-                               [](const server::EchoRequest&) { return Access::kRead; },
-                               [](const server::TransferRequest&) { return Access::kAdmin; },
-                               [](const server::MembersRequest&) { return Access::kRead; },
-                               [](const server::ScanRequest&) { return Access::kRead; },
-                               [](const server::ChangesRequest&) { return Access::kRead; },
-                               [](const server::BackupRequest&) { return Access::kAdmin; }},
-                    request);
+  return std::visit(
+      Overloaded{[](const server::ReadRequest&) { return Access::kRead; },
+                 [](const server::WriteRequest& write) {
+                   return std::holds_alternative<kv::ChangeMember>(write.operation) ||
+                                  std::holds_alternative<kv::SetLimit>(write.operation)
+                              ? Access::kAdmin
+                              : Access::kWrite;
+                 },
+                 [](const server::RywReadRequest&) { return Access::kRead; },
+                 [](const server::StatusRequest&) { return Access::kRead; },
+                 [](const server::EchoRequest&) { return Access::kRead; },
+                 [](const server::TransferRequest&) { return Access::kAdmin; },
+                 [](const server::MembersRequest&) { return Access::kRead; },
+                 [](const server::ScanRequest&) { return Access::kRead; },
+                 [](const server::ChangesRequest&) { return Access::kRead; },
+                 [](const server::BackupRequest&) { return Access::kAdmin; }},
+      request);
 }
 
 Access AccessOfCertificate(const std::vector<std::string>& uris) {

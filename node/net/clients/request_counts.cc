@@ -34,6 +34,7 @@ struct TypeOfPart {
   RequestType operator()(const kv::OpenClient&) const { return kOpen; }
   RequestType operator()(const kv::Fate&) const { return kFate; }
   RequestType operator()(const kv::ChangeMember&) const { return kChangeMember; }
+  RequestType operator()(const kv::SetLimit&) const { return kSetLimit; }
   // No client can ask for these.
   RequestType operator()(const kv::OpenWriter&) const { return kOpen; }
   RequestType operator()(const kv::Tick&) const { return kWrite; }

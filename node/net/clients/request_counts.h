@@ -29,11 +29,13 @@ enum class RequestType : uint8_t {
   kStatus,
   kEcho,
   kBackup,
+  kSetLimit,
   kProbe,
 };
 inline constexpr auto kRequestTypeNames = std::to_array<std::string_view>(
     {"read", "ryw_read", "scan", "changes", "write", "cas", "delete", "txn", "open", "fate",
-     "change_member", "transfer_leader", "members", "status", "echo", "backup", "probe"});
+     "change_member", "transfer_leader", "members", "status", "echo", "backup", "set_limit",
+     "probe"});
 
 enum class RequestOutcome : uint8_t {
   kOk,

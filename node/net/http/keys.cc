@@ -236,6 +236,22 @@ void PostTxn(Exchange* exchange) {
   if (request) exchange->Ask(*std::move(request), AnswerWrite<server::TxnOk>);
 }
 
+void PutLimit(Exchange* exchange) {
+  if (RefuseConditions(exchange)) return;
+  const std::optional<wire::JsonScan> body =
+      ReadJson(exchange, "the body", exchange->request().body);
+  if (!body) return;
+  constexpr std::string_view kField = "max_data_bytes";
+  const wire::JsonView* const bytes = body->root().Find(kField);
+  if (bytes == nullptr) {
+    return exchange->Fail(Malformed(R"(the body must be {"max_data_bytes": N}; 0 means no limit)"));
+  }
+  if (RefuseOtherFields(body->root(), kField, exchange)) return;
+  std::optional<server::ClientRequest> request =
+      Translate(exchange, "set_limit", {{kField, *bytes}});
+  if (request) exchange->Ask(*std::move(request), AnswerWrite<server::SetLimitOk>);
+}
+
 void PostClient(Exchange* exchange) {
   if (RefuseConditions(exchange)) return;
   if (const std::string& text = exchange->request().body; !text.empty()) {

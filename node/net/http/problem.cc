@@ -29,6 +29,7 @@ int StatusOf(const server::Error& error) {
       return 404;
     case ErrorCode::kPreconditionFailed:
       if (error.reason == Reason::kIndexMismatch) return 412;
+      if (error.reason == Reason::kDataFull) return 507;
       return error.reason == Reason::kCompacted ? 410 : 409;
   }
   return 500;
@@ -77,6 +78,7 @@ std::string_view TitleOf(int status) {
       {431, "Request Header Fields Too Large"},
       {503, "Service Unavailable"},
       {504, "Gateway Timeout"},
+      {507, "Insufficient Storage"},
   };
   for (const auto& [number, title] : kTitles) {
     if (number == status) return title;

@@ -62,6 +62,7 @@ std::vector<Route> StoreRoutes() {
        Access::kRead,
        {},
        [](Exchange* exchange) { AskFor<server::MembersOk>("members", exchange); }},
+      {"PUT", "/v1/limit", Access::kAdmin, {}, PutLimit},
       {"GET", "/v1/backup", Access::kAdmin, {}, GetBackup},
       {"GET",
        "/v1/openapi.json",

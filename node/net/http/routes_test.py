@@ -220,6 +220,19 @@ class Routes(unittest.TestCase):
         deep = b"[" * 127 + b"]" * 127
         self.assertEqual(self.other.get("/v1/keys/deep", self.node.put("deep", deep).session).body, deep + b"\n")
 
+    def test_beyond_the_limit_for_the_data_only_what_does_not_grow_is_written(self):
+        self.node.put("full", "old")
+        for wrong in {}, 5, {"max_data_bytes": -1}, {"max_data_bytes": "1G"}, {"max_data_bytes": 1, "keys": 2}:
+            self.assert_problem(self.node.ask("PUT", "/v1/limit", wrong), 400, 12)
+        self.addCleanup(self.node.ask, "PUT", "/v1/limit", {"max_data_bytes": 0})
+        self.assertEqual(self.node.ask("PUT", "/v1/limit", {"max_data_bytes": 1}).status, 200)
+        self.assert_problem(self.other.put("full", "longer"), 507, 22, "data_full", "delete keys")
+        self.assertEqual(self.other.put("full", "new").status, 200)
+        status = self.leader.get("/v1/status").json
+        self.assertEqual(status["max_data_bytes"], 1)
+        self.assertEqual(self.node.ask("DELETE", "/v1/keys/full").status, 200)
+        self.assertEqual(self.leader.get("/v1/status").json["data_bytes"], status["data_bytes"] - 111)
+
     def test_the_description_has_exactly_the_routes_and_their_parameters(self):
         description = self.node.description
         operations = {(method.upper(), path): operation for path, methods in description.document["paths"].items()

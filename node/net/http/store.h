@@ -12,6 +12,7 @@ void PutKey(Exchange* exchange);
 void DeleteKey(Exchange* exchange);
 void PostTxn(Exchange* exchange);
 void PostClient(Exchange* exchange);
+void PutLimit(Exchange* exchange);
 
 // backup.cc
 void GetBackup(Exchange* exchange);

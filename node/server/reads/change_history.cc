@@ -13,6 +13,7 @@ namespace {
 
 constexpr size_t kLargestChunk = size_t{64} << 10;
 constexpr size_t kLongList = 1'024;
+constexpr size_t kLongValue = kLargestChunk;
 // So many changes are looked at for one page, in about a millisecond.
 constexpr size_t kMostVisited = 100'000;
 
@@ -38,9 +39,9 @@ ChangeHistory::ChangeHistory(size_t most_bytes)
 
 ChangeHistory::~ChangeHistory() = default;
 
-void ChangeHistory::Add(const kv::Operation& operation, const kv::StateMachine& state) {
+void ChangeHistory::Add(kv::Operation&& operation, const kv::StateMachine& state) {
   // A plain write spares the look-up.
-  const auto* const write = std::get_if<kv::Write>(&operation);
+  auto* const write = std::get_if<kv::Write>(&operation);
   const auto value_of = [&](const kv::ChangedKey& change) -> std::string_view {
     if (write != nullptr) return write->value;
     return change.kind == kv::Change::Kind::kWrite ? *state.Get(change.key) : std::string_view();
@@ -50,6 +51,10 @@ void ChangeHistory::Add(const kv::Operation& operation, const kv::StateMachine& 
     answer_bytes += AnswerBytesOf(change.key.size(), value_of(change).size());
   }
   const bool has_values = answer_bytes <= state.limits().answer;
+  if (has_values && write != nullptr && write->value.size() >= kLongValue &&
+      !state.changed().empty()) {
+    return AppendLong(state.last_applied(), std::move(*write));
+  }
   const bool appended = OnlyAppends(operation);
   for (const kv::ChangedKey& change : state.changed()) {
     const std::string_view value = has_values ? value_of(change) : std::string_view();
@@ -76,6 +81,18 @@ void ChangeHistory::Append(kv::LogIndex index, kv::Change::Kind kind, std::strin
   chunk.texts.append(key);
   if (!shares) chunk.texts.append(value);
   bytes_ += bytes;
+}
+
+// It fills a chunk, as a copy of it would.
+void ChangeHistory::AppendLong(kv::LogIndex index, kv::Write&& write) {
+  BeginChunk();
+  Chunk& chunk = chunks_.back();
+  chunk.records.push_back({index, 0, static_cast<uint32_t>(write.key.size()),
+                           static_cast<uint32_t>(write.value.size()), 0,
+                           static_cast<uint8_t>(kv::Change::Kind::kWrite)});
+  chunk.texts.append(write.key);
+  chunk.long_value = std::move(write.value);
+  bytes_ += chunk.bytes();
 }
 
 void ChangeHistory::BeginChunk() {
@@ -130,6 +147,7 @@ std::string_view ChangeHistory::Chunk::KeyOf(const Record& record) const {
 }
 
 std::string ChangeHistory::Chunk::ValueOf(const Record& record) const {
+  if (!long_value.empty()) return long_value;
   if (record.list == 0) return texts.substr(record.at + record.key_bytes, record.value_bytes);
   return lists[record.list - 1].substr(0, record.value_bytes - 1) + ']';
 }

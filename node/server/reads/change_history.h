@@ -26,8 +26,9 @@ class ChangeHistory {
   explicit ChangeHistory(size_t most_bytes);
   ~ChangeHistory();
 
-  // Records the changes of `operation`, which `state` has just applied.
-  void Add(const kv::Operation& operation, const kv::StateMachine& state);
+  // Records the changes of `operation`, which `state` has just applied. It keeps the memory of a
+  // long value instead of copying it.
+  void Add(kv::Operation&& operation, const kv::StateMachine& state);
   // Forgets everything. The next changes are those after `index`.
   void BeginAfter(kv::LogIndex index);
   bool overfull() const { return bytes_ > most_bytes_; }
@@ -59,8 +60,11 @@ class ChangeHistory {
     // after the next one, so they share a text, and an append does not cost a copy of the list.
     std::vector<std::string> lists;
     size_t list_bytes = 0;
+    std::string long_value;  // if not empty: that of its only record
 
-    size_t bytes() const { return records.size() * sizeof(Record) + texts.size(); }
+    size_t bytes() const {
+      return records.size() * sizeof(Record) + texts.size() + long_value.size();
+    }
     std::string_view KeyOf(const Record& record) const;
     std::string ValueOf(const Record& record) const;
   };
@@ -71,6 +75,7 @@ class ChangeHistory {
 
   void Append(kv::LogIndex index, kv::Change::Kind kind, std::string_view key,
               std::string_view value, bool appended);
+  void AppendLong(kv::LogIndex index, kv::Write&& write);
   void BeginChunk();
   uint16_t ExtendList(std::string_view key, std::string_view value);
   // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.

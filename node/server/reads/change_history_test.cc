@@ -30,7 +30,7 @@ class RecordedChanges : public ::testing::Test {
   void Apply(const kv::Operation& operation) {
     const kv::LogIndex index = state_.last_applied() + 1;
     state_.Apply(index, kv::Command{.id = {2, index, index}, .operation = operation});
-    history_.Add(operation, state_);
+    history_.Add(kv::Operation(operation), state_);
     history_.Trim();
     for (const kv::ChangedKey& one : state_.changed()) {
       all_.push_back({index, one.kind, one.key, std::string(state_.Get(one.key).value_or(""))});
@@ -46,6 +46,17 @@ class RecordedChanges : public ::testing::Test {
   ChangeHistory history_{kHistoryBytes};
   std::vector<kv::Change> all_;
 };
+
+TEST_F(RecordedChanges, ALongValueIsKeptAndCountedLikeOthers) {
+  state_.Configure(3, 9, Limits());
+  Apply(kv::Write{"a", "1"});
+  Apply(kv::Write{"b", TextOf(70'000)});
+  Apply(kv::Write{"c", TextOf(70'000), {.exists = true}});  // is refused
+  Apply(kv::Write{"d", "2"});
+  EXPECT_EQ(PageAfter(3).changes, all_);
+  Apply(kv::Write{"e", TextOf(70'000)});
+  EXPECT_EQ(history_.horizon(), 5u);
+}
 
 TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
   Random random(1);

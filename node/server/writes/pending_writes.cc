@@ -35,7 +35,7 @@ bool NeedsWholeCommand(const kv::Result& result) {
           [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return false; },
           [](const kv::Fated&) { return false; }, [](const kv::OpeningVoid&) { return false; },
           [](const kv::WriterClosed&) { return true; },
-          [](const kv::IndexMismatch&) { return true; },
+          [](const kv::IndexMismatch&) { return true; }, [](const kv::DataFull&) { return false; },
           [](const kv::OutcomeForgotten&) { return false; },
           [](const kv::ReadsForgotten&) { return false; },
           [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },

@@ -37,9 +37,12 @@ void Describe(Visitor& visit, Given<Visitor, Parent> parent) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Versions> versions) {
-  auto& [from, clock_ms] = versions;
+  auto& [from, clock_ms, max_data_bytes] = versions;
   visit.Count("from", from, 0, kAnyNumber);
   visit.Count("clock_ms", clock_ms, 0, kAnyNumber);
+  if (visit.Has("max_data_bytes", max_data_bytes != 0)) {
+    visit.Count("max_data_bytes", max_data_bytes, 1);
+  }
 }
 
 // What is added here may be present only from level 2 on, since older releases read the others.

@@ -73,6 +73,7 @@ std::vector<kv::Result> AllResults() {
       kv::ReadsForgotten{},
       kv::SeqReused{},
       kv::IndexMismatch{kMaxCount, UINT32_MAX},
+      kv::DataFull{kMaxCount},
       kv::Cancelled{},
       kv::TooLarge{Limit::kLine, 1},
       kv::TooLarge{Limit::kKey, 2},
@@ -85,7 +86,7 @@ std::vector<kv::Result> AllResults() {
   results.emplace_back(kv::Fated{Fate::kCommitted, kMaxCount});
   results.emplace_back(kv::Fated{Fate::kCancelled});
   results.emplace_back(kv::Fated{Fate::kUnknown});
-  for (int refusal = 1; refusal < 10; ++refusal) {
+  for (int refusal = 1; refusal < 11; ++refusal) {
     results.emplace_back(kv::Fated{Fate::kRefused, 0, static_cast<kv::Fated::Refusal>(refusal)});
   }
   return results;
@@ -116,6 +117,7 @@ std::vector<kv::StatePart> AllParts() {
       kv::KeyPart{"1", "2", {3, 4, 0}},
       kv::KeyPart{"1", "2", {3, 0, 5}},
       kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77}},
+      kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77, 500}, .parents = {{1, 2}}},
       kv::KeyPart{"\"k\"", "[1,2]"},
   };
   for (const kv::Result& result : AllResults()) {

@@ -198,14 +198,14 @@ TEST(Frame, HasTheseNumbersForGood) {
   EXPECT_EQ(NumbersOf(kv::kRefusals),
             "2 key_missing, 3 cas_mismatch, 4 not_a_list, 5 token_other_cluster, "
             "6 token_lost_history, 7 token_from_future, 8 too_large, 9 membership_refused, "
-            "10 index_mismatch");
+            "10 index_mismatch, 11 data_full");
   EXPECT_EQ(NumbersOf(kv::kMemberRefusals),
             "1 is_member, 2 no_member, 3 last_voter, 4 changed_since, 5 too_many");
   EXPECT_EQ(NumbersOf(kv::kResults),
             "1 done, 2 txn_done, 3 key_missing, 4 cas_mismatch, 5 not_a_list, 6 opened, "
             "7 opening_void, 8 writer_closed, 9 outcome_forgotten, 10 seq_reused, 11 cancelled, "
             "12 session_refused, 13 fated, 14 too_large, 15 member_refused, 16 reads_forgotten, "
-            "17 index_mismatch");
+            "17 index_mismatch, 18 data_full");
 }
 
 // --- Errors -------------------------------------------------------------------------------------

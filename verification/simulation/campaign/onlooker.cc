@@ -88,6 +88,7 @@ const server::Served* ServedIn(const server::ReplyBody& body) {
                                [](const server::ScanOk& ok) -> Served { return &ok.served; },
                                [](const server::ChangesOk& ok) -> Served { return &ok.served; },
                                [](const server::BackupOk&) -> Served { return nullptr; },
+                               [](const server::SetLimitOk&) -> Served { return nullptr; },
                                [](const server::ReadOk&) -> Served { return nullptr; },
                                [](const server::WriteOk&) -> Served { return nullptr; },
                                [](const server::CasOk&) -> Served { return nullptr; },

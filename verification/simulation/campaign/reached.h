@@ -59,7 +59,7 @@ const char* NameOf(StepOutcome outcome);
 size_t NumberOf(server::RywDecision row);
 size_t NumberOf(server::ErrorCode code);
 size_t NumberOf(server::Reason reason);
-constexpr size_t kTold = 9 + 7 + 29;
+constexpr size_t kTold = 9 + 7 + 30;
 std::string ToldAt(size_t number);
 
 // --- All of it ----------------------------------------------------------------------------------

@@ -55,6 +55,7 @@ const std::string* ValueWrittenBy(const kv::Operation& operation) {
                  [](const kv::OpenWriter&) -> Value { return nullptr; },
                  [](const kv::OpenClient&) -> Value { return nullptr; },
                  [](const kv::Tick&) -> Value { return nullptr; },
+                 [](const kv::SetLimit&) -> Value { return nullptr; },
                  [](const kv::Fate&) -> Value { return nullptr; }},
       operation);
 }
