@@ -1,5 +1,6 @@
 #include "node/events/words.h"
 
+#include <type_traits>
 #include <typeinfo>
 #include <variant>
 
@@ -92,22 +93,49 @@ struct Words {
   }
 };
 
-template <typename Event>
-std::string_view NameOfType(const Event& /*event*/) {
-  return typeid(Event).name();
+// Calls `take` with the struct in `event`, which may be one of Raft's.
+template <typename Take>
+std::string_view VisitStruct(const server::Event& event, const Take& take) {
+  const auto of_raft = [&take](const raft::Event& inner) { return std::visit(take, inner); };
+  return std::visit(Overloaded{of_raft, take}, event);
+}
+
+template <typename Event, typename... Events>
+constexpr bool kOneOf = (std::is_same_v<Event, Events> || ...);
+
+// Returns what `E` reports the state of; empty if it only reports that something happened.
+template <typename E>
+std::string_view SubjectOf(const E& /*event*/) {
+  if (kOneOf<E, raft::AwaitsBootstrap, raft::BecameLeader, raft::SteppedDown, raft::FollowsLeader,
+             raft::LeaderReelected, raft::LostLeader, raft::TransfersLeadership,
+             raft::TransferFailed>) {
+    return "leader";
+  }
+  if (kOneOf<E, server::DiskIsFull, server::SnapshotNotWritten, server::DiskHasRoom>) return "room";
+  if (kOneOf<E, raft::TimeoutsLengthened, raft::TimeoutsRestored>) return "timeouts";
+  if (kOneOf<E, server::NoMajorityOfStates, server::MajorityOfStates, server::StateDiffers>) {
+    return "audit";
+  }
+  return kOneOf<E, raft::ChangesMembers> ? "members" : "";
+}
+
+bool Recurs(const server::Event& event) {
+  const auto* const of_raft = std::get_if<raft::Event>(&event);
+  return of_raft != nullptr ? std::holds_alternative<raft::AwaitsBootstrap>(*of_raft)
+                            : std::holds_alternative<server::SnapshotNotWritten>(event);
 }
 
 }  // namespace
 
 Notice WordsFor(const raft::NodeId& node, const server::Event& event) {
-  return std::visit(Words{node}, event);
+  Notice notice = std::visit(Words{node}, event);
+  notice.subject = VisitStruct(event, [](const auto& e) { return SubjectOf(e); });
+  notice.recurs = Recurs(event);
+  return notice;
 }
 
 std::string_view KindOf(const server::Event& event) {
-  const auto of_raft = [](const raft::Event& inner) {
-    return std::visit([](const auto& e) { return NameOfType(e); }, inner);
-  };
-  return std::visit(Overloaded{of_raft, [](const auto& e) { return NameOfType(e); }}, event);
+  return VisitStruct(event, [](const auto& e) { return std::string_view(typeid(e).name()); });
 }
 
 }  // namespace tidemark::events

@@ -178,6 +178,26 @@ TEST(Words, AreOneLineWithoutAFullStopAtItsEnd) {
   }
 }
 
+TEST(Subject, IsSharedByEventsThatOutdateEachOther) {
+  const auto of = [](const server::Event& event) { return WordsFor("n1", event).subject; };
+  const std::vector<std::vector<server::Event>> subjects = {
+      {raft::FollowsLeader{}, raft::LostLeader{}, raft::LeaderReelected{}, raft::BecameLeader{},
+       raft::SteppedDown{}, raft::TransferFailed{}, raft::AwaitsBootstrap{}},
+      {server::DiskIsFull{}, server::DiskHasRoom{}, server::SnapshotNotWritten{}},
+      {raft::TimeoutsLengthened{}, raft::TimeoutsRestored{}},
+      {server::NoMajorityOfStates{}, server::MajorityOfStates{}},
+      {raft::RefusedTerm{}, raft::RefusedOtherCluster{}}};
+  std::set<std::string> different;
+  for (const std::vector<server::Event>& events : subjects) {
+    for (const server::Event& event : events) EXPECT_EQ(of(event), of(events[0]));
+    different.insert(of(events[0]));
+  }
+  EXPECT_EQ(different.size(), subjects.size());
+  EXPECT_EQ(of(raft::RefusedTerm{}), "");
+  EXPECT_TRUE(WordsFor("n1", raft::AwaitsBootstrap{}).recurs);
+  EXPECT_FALSE(WordsFor("n1", server::DiskIsFull{}).recurs);
+}
+
 TEST(Kind, IsThatOfTheStruct) {
   EXPECT_EQ(KindOf(raft::BecameLeader{Term(2), Index(7)}),
             KindOf(raft::BecameLeader{Term(9), Index(8)}));

@@ -16,12 +16,14 @@ bundled_library(
         "line.cc",
         "log.cc",
         "repetitions.cc",
+        "states.cc",
         "writer.cc",
     ],
     hdrs = [
         "line.h",
         "log.h",
         "repetitions.h",
+        "states.h",
         "writer.h",
     ],
     deps = [

@@ -50,19 +50,25 @@ Log::~Log() {
 }
 
 void Log::Tell(Time now, Notice notice, std::string_view kind) {
-  if (notice.level < options_.least || notice.text.empty()) return;
-  repetitions_.Take(now, std::move(notice), kind, &told_);
+  if (notice.level < options_.least || notice.text.empty()) return states_.Outdate(notice.subject);
+  if (!notice.subject.empty() && states_.HasRoomFor(now, notice.subject)) {
+    states_.Take(now, std::move(notice), &told_);
+  } else {
+    repetitions_.Take(now, std::move(notice), kind, &told_);
+  }
   Write(now);
 }
 
 void Log::PassDeadline(Time now) {
-  if (now < repetitions_.deadline()) return;
+  if (now < deadline()) return;
   repetitions_.PassDeadline(now, &told_);
+  states_.PassDeadline(now, &told_);
   Write(now);
 }
 
 void Log::Finish(Time now) {
   repetitions_.Finish(now, &told_);
+  states_.Finish(now, &told_);
   Write(now);
   if (writer_ != nullptr) writer_->Finish(kPatience);
 }

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_LOG_LOG_H_
 #define TIDEMARK_NODE_LOG_LOG_H_
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "node/log/line.h"
 #include "node/log/notice.h"
 #include "node/log/repetitions.h"
+#include "node/log/states.h"
 #include "node/log/writer.h"
 
 namespace tidemark::log {
@@ -35,10 +37,11 @@ class Log {
 
   void set_node(std::string node) { node_ = std::move(node); }
 
-  // `now` must not decrease from call to call. For `kind` see Repetitions::Take.
+  // `now` must not decrease from call to call. A notice with a subject is grouped by States,
+  // any other by Repetitions, which explains `kind`.
   void Tell(Time now, Notice notice, std::string_view kind = {});
   // When PassDeadline has something to do. In virtual time it may be called whenever time passes.
-  Time deadline() const { return repetitions_.deadline(); }
+  Time deadline() const { return std::min(repetitions_.deadline(), states_.deadline()); }
   void PassDeadline(Time now);
   // To be called at the end. Logs what was held back, and waits up to a second until everything has
   // been written.
@@ -51,6 +54,7 @@ class Log {
   const Options options_;
   std::string node_;  // empty: it has no name yet
   Repetitions repetitions_;
+  States states_;
   std::vector<Told> told_;          // empty between calls
   std::unique_ptr<Writer> writer_;  // null in virtual time
 };

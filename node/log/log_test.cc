@@ -48,6 +48,21 @@ TEST_F(LogTest, InVirtualTimeEachLineIsThereAtOnceWithItsTime) {
             "1970-01-01T00:01:01.000Z tidemark info: n1 leads (again, 1 time in the last 60 s)\n");
 }
 
+TEST_F(LogTest, AStateBelowTheLevelEndsTheOneBefore) {
+  Log log(fd(), {.least = Level::kWarning, .virtual_time = true});
+  const Notice lost{Level::kWarning, "lost n2", "n2", true};
+  log.Tell(Seconds(1), lost);
+  log.Tell(Seconds(2), lost);
+  log.PassDeadline(Seconds(61));
+  log.Tell(Seconds(62), lost);
+  log.Tell(Seconds(63), {Level::kInfo, "n2 is back", "n2"});
+  log.Finish(Seconds(200));
+  EXPECT_EQ(
+      Read(),
+      "1970-01-01T00:00:01.000Z tidemark warning: lost n2\n"
+      "1970-01-01T00:01:01.000Z tidemark warning: lost n2 (again, 1 time in the last 60 s)\n");
+}
+
 TEST_F(LogTest, TheEndTellsWhatWasHeldBack) {
   Log log(fd(), {.format = Format::kJson, .virtual_time = true});
   log.set_node("n1");

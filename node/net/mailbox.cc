@@ -15,6 +15,7 @@ namespace tidemark::net {
 namespace {
 
 // Clients can cause log messages, and each is kept until the core thread has finished its step.
+// They cannot cause those about states, which are never dropped.
 constexpr size_t kMaxLogMessages = 1'000;
 
 }  // namespace
@@ -49,7 +50,7 @@ void Mailbox::Put(LogMessage message) {
   bool wakes = false;
   {
     const std::lock_guard lock(mutex_);
-    if (contents_.log_messages.size() < kMaxLogMessages) {
+    if (contents_.log_messages.size() < kMaxLogMessages || !message.notice.subject.empty()) {
       contents_.log_messages.push_back(std::move(message));
     } else {
       ++contents_.log_messages_dropped;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_join.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
@@ -326,19 +327,22 @@ void NetworkDriver::UpdateLinks() {
 }
 
 void NetworkDriver::ReloadSecurity(bool always) {
+  constexpr char kSubject[] = "certificates and tokens";
   const Security::Reloaded reloaded = security_->Reload(always);
   if (reloaded.for_clients) {
     clients_->RecheckAccess();
     mailbox_.Put(LogMessage{
-        {log::Level::kInfo, "the certificates or tokens for clients were reloaded"}, ""});
+        {log::Level::kInfo, "the certificates or tokens for clients were reloaded", kSubject}, ""});
   }
   if (reloaded.for_peers) {
     peer_certificates_changed_ = true;  // before the message, which wakes the core thread
-    mailbox_.Put(
-        LogMessage{{log::Level::kInfo, "the certificates for other nodes were reloaded"}, ""});
+    mailbox_.Put(LogMessage{
+        {log::Level::kInfo, "the certificates for other nodes were reloaded", kSubject}, ""});
   }
-  for (const std::string& problem : reloaded.problems) {
-    mailbox_.Put(LogMessage{{log::Level::kError, problem}, ""});
+  if (!reloaded.problems.empty()) {  // in one line, which outdates all that were logged before
+    mailbox_.Put(LogMessage{
+        {log::Level::kError, absl::StrJoin(reloaded.problems, ". "), kSubject, /*recurs=*/true},
+        ""});
   }
   for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
     mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(warning)}, ""});

@@ -48,6 +48,11 @@ struct LinkContext {
   void Log(log::Level level, std::string text, std::string kind) {
     output.notices.push_back({{level, std::move(text)}, std::move(kind)});
   }
+  // Logs the state of the connection to `peer`.
+  void LogConnection(const std::string& peer, log::Notice notice) {
+    const std::string kind = notice.subject = "connection to " + peer;
+    output.notices.push_back({std::move(notice), kind});
+  }
 
   const LinkOptions options;
   Hello hello;  // this node's

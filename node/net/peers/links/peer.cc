@@ -166,7 +166,8 @@ void Peer::Fail(Time now, const Target& target, const std::string& reason) {
   if (!links_.empty() && !context_->IsRemoved(links_.front().process().node)) {
     return context_->Log(log::Level::kDebug, std::move(text), Concat("search for ", name_));
   }
-  context_->Log(log::Level::kWarning, std::move(text), Concat("connection to ", name_));
+  context_->LogConnection(name_,
+                          {.level = log::Level::kWarning, .text = std::move(text), .recurs = true});
   context_->missing.Disconnected(now, name_, reason);
 }
 
@@ -279,10 +280,10 @@ void Peer::TellCore() {
   inputs.emplace_back(server::PeerConnected{link.info()});
   context_->missing.Connected(name_, link.bootstraps());
   const bool removed = context_->IsRemoved(link.process().node);
-  context_->Log(log::Level::kInfo,
-                Concat("connected to ", name_, " at ", ToString(link.target().address),
-                       removed ? ", which was removed from the cluster" : ""),
-                Concat("connection to ", name_));
+  context_->LogConnection(
+      name_,
+      {log::Level::kInfo, Concat("connected to ", name_, " at ", ToString(link.target().address),
+                                 removed ? ", which was removed from the cluster" : "")});
 }
 
 // Both are heard, because nobody knows which one has the newer data.
