@@ -1,8 +1,8 @@
 #include "harness/check/report.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -11,6 +11,7 @@
 #include "harness/check/search.h"
 #include "harness/check/sessions.h"
 #include "harness/check/state.h"
+#include "harness/check/transactions.h"
 #include "harness/check/versions/versions.h"
 #include "harness/check/witness.h"
 
@@ -27,6 +28,9 @@ bool IsPromiseToSessions(std::string_view check) {
          check == "writes-follow-reads";
 }
 
+// Enough for the search to explain a short history in its own words.
+constexpr uint64_t kStepsForBetterWords = 100'000;
+
 class Report {
  public:
   Report(const History& history, const CheckOptions& options, std::vector<std::string_view>* ran)
@@ -41,8 +45,9 @@ class Report {
     if (options_.versions && HasVersions()) Add("versions", CheckVersions(history_));
     if (options_.indexes && sessions_) Add("indexes", CheckSessionIndexes(history_));
     if (options_.values) Add("values", CheckSessionValues(history_));
+    if (options_.values && HasTransactions()) Keep(CheckTransactions(history_));
     if (options_.lists && HasTransactions()) Add("lists", CheckLists(history_));
-    if (CanBeOrdered() && !Witnessed() && options_.search) Search();
+    if (CanBeOrdered() && !Witnessed() && options_.search && !Violated()) Search();
     return std::move(violations_);
   }
 
@@ -75,26 +80,42 @@ class Report {
     return known;
   }
 
+  bool Violated() const {
+    return std::any_of(violations_.begin(), violations_.end(),
+                       [](const Violation& v) { return v.check != "unknown"; });
+  }
+
   void Search() {
-    std::vector<Violation> found;
-    if (std::optional<Violation> violation = SearchOrder(history_, options_.steps)) {
-      found.push_back(*std::move(violation));
+    const uint64_t steps = stale_ ? std::min(options_.steps, kStepsForBetterWords) : options_.steps;
+    std::optional<Violation> violation = SearchOrder(history_, steps);
+    if (violation && violation->check == "unknown" && stale_) {
+      violation = {HasTransactions() ? "strict serializability" : "linearizability", *stale_};
     }
-    Add("search", std::move(found));
+    Add("search", violation ? std::vector{*violation} : std::vector<Violation>());
   }
 
   void Add(std::string_view name, std::vector<Violation> found) {
     if (ran_ != nullptr) ran_->push_back(name);
-    std::copy_if(std::make_move_iterator(found.begin()), std::make_move_iterator(found.end()),
-                 std::back_inserter(violations_), [this](const Violation& violation) {
-                   return sessions_ || !IsPromiseToSessions(violation.check);
-                 });
+    Keep(std::move(found));
+  }
+
+  void Keep(std::vector<Violation> found) {
+    for (Violation& violation : found) {
+      if (sessions_ || !IsPromiseToSessions(violation.check)) {
+        violations_.push_back(std::move(violation));
+      } else if (!stale_) {
+        stale_ = std::move(violation.text);
+      }
+    }
   }
 
   const History& history_;
   const CheckOptions& options_;
   std::vector<std::string_view>* const ran_;
   bool sessions_ = false;  // whether anything was promised to sessions
+  // Without such promises every read is linearizable. So one that is too old even for its session
+  // shows that there is no order. This describes the first.
+  std::optional<std::string> stale_;
   std::vector<Violation> violations_;
 };
 

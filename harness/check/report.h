@@ -13,7 +13,7 @@ namespace tidemark::check {
 
 struct CheckOptions {
   bool indexes = true;          // CheckSessionIndexes
-  bool values = true;           // CheckSessionValues
+  bool values = true;           // CheckSessionValues, and each transaction on its own
   bool lists = true;            // CheckLists
   bool witness = true;          // CheckWitness
   bool search = true;           // SearchOrder
@@ -28,7 +28,8 @@ struct CheckOptions {
 // If no operation asked for a state by its index (there is no ryw_read and no `need`), nothing was
 // promised to sessions, so those promises are not checked. The witness needs the indexes of
 // updates. The search is only made if there is no witness or its result is "unknown": if the
-// witness has found an order, there is nothing left to search for.
+// witness has found an order, there is nothing left to search for. Nor is it made if a violation is
+// known already.
 std::vector<Violation> CheckHistory(const History& history, const CheckOptions& options,
                                     std::vector<std::string_view>* ran = nullptr);
 

@@ -1,9 +1,14 @@
 #include "harness/check/report.h"
 
+#include <string>
+#include <utility>
+
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "harness/check/search.h"
 #include "harness/check/testing/build_history.h"
 #include "harness/check/testing/random_history.h"
+#include "harness/check/transactions.h"
 
 namespace tidemark::check {
 namespace {
@@ -45,6 +50,63 @@ TEST(Report, SessionsThatWereGivenTheirIndexArePromisedSomething) {
   build.Write(1, "2", {20, 30}).index = 2;
   build.RywRead(1, "1", {40, 50}).index = 1;
   EXPECT_THAT(Names(CheckHistory(build.Done(), {})), ElementsAre("read-your-writes"));
+}
+
+// So many updates without an answer that no search gets to the end.
+void AddOpenUpdates(BuildHistory* build) {
+  for (uint32_t i = 1; i <= 20; ++i) {
+    const std::string n = std::to_string(i);
+    build->Txn(100 + i, {build->WriteStep("x", n), build->WriteStep("y" + n, "1")}, {0, kNever});
+  }
+}
+
+TEST(Report, ATransactionThatContradictsItselfNeedsNoSearch) {
+  BuildHistory build;
+  AddOpenUpdates(&build);
+  build.Txn(1, {build.ReadStep("x", "1"), build.ReadStep("x", "2")}, {10, 20});
+  std::vector<std::string_view> ran;
+  const std::vector<Violation> found = CheckHistory(build.Done(), {}, &ran);
+  ASSERT_THAT(Names(found), ElementsAre("strict serializability"));
+  EXPECT_THAT(found[0].text, testing::EndsWith("at once: 1 and 2"));
+  EXPECT_THAT(ran, ElementsAre("values", "lists"));
+}
+
+// Whether the first step finds a missing key or a list, the search finds an order if there is one.
+TEST(Report, ATransactionContradictsItselfOnlyIfNoStateExplainsIt) {
+  constexpr std::pair<char, const char*> kSteps[] = {{'r', ""},    {'r', "null"},  {'r', "[]"},
+                                                     {'r', "[1]"}, {'r', "[1,1]"}, {'w', ""},
+                                                     {'w', "[]"},  {'w', "[1]"},   {'a', "1"}};
+  size_t named = 0;
+  for (size_t n = 0; n < 9 * 9 * 9; ++n) {
+    BuildHistory build;
+    for (const char* value : {"null", "[]", "[1]", "[1,1]"}) {
+      build.Txn(2, {build.WriteStep("x", value)}, {0, kNever});
+    }
+    Transaction steps;
+    for (const auto& [kind, value] : {kSteps[n % 9], kSteps[n / 9 % 9], kSteps[n / 81]}) {
+      steps.push_back(kind == 'r'   ? build.ReadStep("x", value)
+                      : kind == 'w' ? build.WriteStep("x", value)
+                                    : build.AppendStep("x", value));
+    }
+    build.Txn(1, steps, {10, 20});
+    const bool contradicts = !CheckTransactions(build.Done()).empty();
+    named += contradicts ? 1 : 0;
+    // What an append finds is not known before a read.
+    if (!contradicts && steps[0].kind == TxnStep::Kind::kAppend) continue;
+    EXPECT_EQ(contradicts, SearchOrder(build.Done(), 10'000).has_value()) << n;
+  }
+  EXPECT_GT(named, 100u);
+}
+
+TEST(Report, AReadThatMissesItsOwnWriteIsNamedIfTheSearchFindsNoEnd) {
+  BuildHistory build;
+  AddOpenUpdates(&build);
+  build.Write(1, "old", {10, 20});
+  build.Write(1, "new", {30, 40});
+  build.Read(1, "old", {50, 60});
+  const std::vector<Violation> found = CheckHistory(build.Done(), {});
+  ASSERT_THAT(Names(found), ElementsAre("strict serializability"));
+  EXPECT_THAT(found[0].text, testing::HasSubstr("which began after that write had ended"));
 }
 
 TEST(Report, OptionsChoose) {

@@ -42,6 +42,8 @@ class Model {
   // before.
   using Changes = absl::InlinedVector<std::pair<TextId, State>, 4>;
   std::optional<Changes> ApplyTxn(const Operation& op, absl::FunctionRef<State(TextId)> held) const;
+  // Applies a step of a transaction. Returns false if the step cannot have ended as it did.
+  bool Step(const TxnStep& step, bool reads_known, State* state) const;
 
   // Returns a key on which it cannot be told whether an append found a list or came after its
   // expiry; nullopt if there is none.
@@ -50,8 +52,6 @@ class Model {
  private:
   std::optional<State> ApplyUnexpired(const Operation& op, State state) const;
   bool MayHaveExpired(TextId key, State state, const Operation& op) const;
-  // Applies a step of a transaction. Returns false if the step cannot have ended as it did.
-  bool Step(const TxnStep& step, bool reads_known, State* state) const;
   bool ReadsAs(TextId key, TextId value, State state) const;
   // Returns whether a read of `value` fits. Stores may answer [] for a list without elements.
   bool Holds(TextId key, TextId value, State state) const;

@@ -25,18 +25,19 @@ absl::Status ErrorAt(const Edn& edn, std::string_view what) {
   return absl::InvalidArgumentError(Concat(edn.Place(), ": ", what));
 }
 
-std::optional<uint64_t> ProcessNumber(const Edn& process) {
+std::optional<uint64_t> WholeNumber(const Edn& edn) {
   uint64_t number = 0;
-  const std::string text = Canonical(process);
+  const std::string text = Canonical(edn);
   const char* const end = text.data() + text.size();
   const auto [behind, error] = std::from_chars(text.data(), end, number);
-  const bool read = process.kind == Edn::Kind::kNumber && error == std::errc() && behind == end;
+  const bool read = edn.kind == Edn::Kind::kNumber && error == std::errc() && behind == end;
   return read ? std::optional(number) : std::nullopt;
 }
 
 std::optional<Function> FunctionOf(const Edn& f) {
   if (f.kind != Edn::Kind::kKeyword && f.kind != Edn::Kind::kString) return std::nullopt;
   if (f.text == "read" || f.text == "r") return Function::kRead;
+  if (f.text == "ryw_read" || f.text == "ryw-read") return Function::kRywRead;
   if (f.text == "write" || f.text == "w") return Function::kWrite;
   if (f.text == "cas") return Function::kCas;
   if (f.text == "delete") return Function::kDelete;
@@ -64,7 +65,7 @@ class Builder {
     ++now_;
     const Edn* process = event.Find("process");
     if (process == nullptr) return ErrorAt(event, "the event has no :process");
-    const std::optional<uint64_t> session = ProcessNumber(*process);
+    const std::optional<uint64_t> session = WholeNumber(*process);
     if (!session) return LeaveOut(event, *process);
     const Edn* type = event.Find("type");
     if (type == nullptr) return ErrorAt(event, "the event has no :type");
@@ -72,8 +73,15 @@ class Builder {
     return Complete(*session, event, *type);
   }
 
-  History Finish() {
+  absl::StatusOr<History> Finish() {
     if (reads_without_key_ && !reads_with_key_) JoinPairs();
+    if (has_ryw_reads_ && !bad_index_.ok()) return bad_index_;
+    if (has_ryw_reads_) return std::move(history_);
+    // Other workloads may mean something else by the members that TakeSession reads.
+    for (Operation& op : history_.operations()) {
+      op.index = op.need = 0;
+      op.carried = true;
+    }
     return std::move(history_);
   }
 
@@ -97,17 +105,20 @@ class Builder {
     if (f == nullptr) return ErrorAt(event, "the event has no :f");
     const std::optional<Function> function = FunctionOf(*f);
     if (!function) {
-      return ErrorAt(*f,
-                     Concat(":f must be :read, :write, :cas, :delete or :txn, not ", f->AsJson()));
+      return ErrorAt(*f, Concat(":f must be :read, :ryw_read, :write, :cas, :delete or :txn, not ",
+                                f->AsJson()));
     }
     Operation op;
     op.session = session;
     op.function = *function;
     op.invoked = now_;
     op.returned = kNever;
+    op.carried = false;
+    has_ryw_reads_ |= op.function == Function::kRywRead;
     if (const Edn* const node = event.Find("node")) op.node = Text(*node);
+    TakeSession(event, &op);
     if (op.function == Function::kTxn) op.txn = history_.AddTxn({});
-    if (op.function == Function::kRead) {
+    if (IsRead(op)) {
       const Edn* const value = event.Find("value");
       const bool has_key = value != nullptr && HasKey(op, *value);
       (has_key ? reads_with_key_ : reads_without_key_) = true;
@@ -137,10 +148,29 @@ class Builder {
     pending_.erase(found);
     op.outcome = ok ? Outcome::kOk : Outcome::kFailed;
     op.returned = now_;
-    if (op.function == Function::kRead) op.value = kMissing;  // the invocation has no value
-    if (ok) return TakeValue(event, &op);
-    NoteFailure(event, &op);
-    return absl::OkStatus();
+    if (IsRead(op)) op.value = kMissing;  // the invocation has no value
+    if (const Edn* const node = event.Find("node")) op.node = Text(*node);
+    TakeSession(event, &op);
+    if (!ok) NoteFailure(event, &op);
+    if (ok || op.observed) TakeIndex(event, IsRead(op) ? "as-of" : "commit-index", &op.index);
+    return ok ? TakeValue(event, &op) : absl::OkStatus();
+  }
+
+  // Only a session token carries on what was read. A bare last_write_index does not.
+  void TakeSession(const Edn& event, Operation* op) {
+    const Edn* const session = event.Find("session");
+    op->carried |= session != nullptr && !session->is_nil() && Canonical(*session) != "false";
+    TakeIndex(event, "need", &op->need);
+  }
+
+  void TakeIndex(const Edn& event, std::string_view name, uint64_t* index) {
+    const Edn* const member = event.Find(name);
+    if (member == nullptr || member->is_nil()) return;
+    const std::optional<uint64_t> number = WholeNumber(*member);
+    *index = number.value_or(0);
+    if (number || !bad_index_.ok()) return;
+    bad_index_ = ErrorAt(
+        *member, Concat(":", name, " must be a whole number from 0, not ", member->AsJson()));
   }
 
   static void NoteFailure(const Edn& event, Operation* op) {
@@ -225,6 +255,8 @@ class Builder {
 
   History history_;
   absl::flat_hash_map<uint64_t, size_t> pending_;  // each process's unfinished operation
+  absl::Status bad_index_;                         // the first
+  bool has_ryw_reads_ = false;
   bool reads_with_key_ = false;
   bool reads_without_key_ = false;
   int64_t now_ = 0;

@@ -8,7 +8,7 @@
 //   :type     :invoke, :ok, :fail (did not happen) or :info (may have happened, or may yet happen)
 //   :process  an integer, which stands for a session. Events of other processes (:nemesis) are left
 //             out and counted. If they invoke an operation on a key, that is an error
-//   :f        :read, :write, :cas, :delete or :txn
+//   :f        :read, :ryw_read, :write, :cas, :delete or :txn
 //   :value    what was read or written; nil for a read that is not answered; [from to] for :cas;
 //             [[:r k v] [:w k v] [:append k v]] for :txn. If the history has several keys, it is
 //             [key value]. If reads are invoked with nil and never with [key nil], there is a
@@ -18,6 +18,13 @@
 //             codes 20 and 22
 //
 //   :node     the node that was asked, for descriptions; may be missing
+//
+// A history with a :ryw_read may also have:
+//
+//   :session       a session token, or true: later operations of the process carry on what it read
+//   :need          the index in the request
+//   :commit-index  of an update that has ended
+//   :as-of         of a read that has ended: the index of the state that it saw
 //
 // The order of the events is their order in time, as for Knossos. All other members are ignored. A
 // read that was answered with nil found nothing, and a write of nil leaves nothing behind: a

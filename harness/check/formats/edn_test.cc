@@ -213,7 +213,8 @@ TEST(Edn, ErrorsNameTheirPlace) {
   EXPECT_EQ(ErrorOf("{:process 1, :type :done}"),
             "line 1, column 20: :type must be :invoke, :ok, :fail or :info, not \":done\"");
   EXPECT_EQ(ErrorOf("{:process 1, :type :invoke, :f :enqueue}"),
-            "line 1, column 32: :f must be :read, :write, :cas, :delete or :txn, not \":enqueue\"");
+            "line 1, column 32: :f must be :read, :ryw_read, :write, :cas, :delete or :txn, not "
+            "\":enqueue\"");
   EXPECT_EQ(ErrorOf("{:process 1, :type :invoke, :f :cas :value 3}"),
             "line 1, column 44: :value of a :cas must be [from to] or [key [from to]], not 3");
   EXPECT_EQ(ErrorOf("{:process 1, :type :invoke, :f :txn :value [[:x 1 2]]}"),
