@@ -14,6 +14,7 @@
 #include "harness/report_command.h"
 #include "harness/rerun_command.h"
 #include "harness/review_command.h"
+#include "harness/run_command.h"
 #include "harness/session_commands.h"
 #include "harness/simulate_command.h"
 #include "harness/transcript_commands.h"
@@ -40,6 +41,7 @@ int RunCommand(int argc, char** argv) {
   AddReplayCommand(&app, &exit_status);
   AddRerunCommand(&app, &exit_status);
   AddReviewCommands(&app, &exit_status);
+  AddRunCommand(&app, &exit_status);
   AddSessionCommands(&app, &exit_status);
   AddShrinkCommand(&app, &exit_status);
   AddReportCommand(&app, &exit_status);

@@ -1,0 +1,5 @@
+filegroup(
+    name = "nodes",
+    srcs = glob(["*.py"]),
+    visibility = ["//harness/run:__pkg__"],
+)

@@ -1,0 +1,54 @@
+# `harness run`: tests any node with real processes, clients and faults.
+
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(default_visibility = ["//:harness_users"])
+
+bundled_library(
+    name = "run",
+    srcs = glob(
+        [
+            "*.cc",
+            "*.h",
+        ],
+        exclude = [
+            "options.h",
+            "program.h",
+            "run.h",
+        ],
+    ),
+    hdrs = [
+        "options.h",
+        "program.h",
+        "run.h",
+    ],
+    deps = [
+        "//cluster",
+        "//cluster:envelope",
+        "//cluster:temp_dir",
+        "//common/base",
+        "//common/base:status_text",
+        "//common/json",
+        "//common/process:workspace_path",
+        "//common/text",
+        "//common/text:atomic_file",
+        "//harness/check:checkers",
+        "//harness/check:history",
+        "//harness/check/formats:jsonl",
+        "//harness/report:page",
+        "//harness/transcript",
+        "//harness/transcript:files",
+        "//third_party:absl",
+    ],
+)
+
+sh_test(
+    name = "run_test",
+    size = "medium",
+    srcs = ["run_test.py"],
+    data = [
+        "//examples/ryw_nodes:nodes",
+        "//harness",
+        "//node",
+    ],
+)

@@ -1,0 +1,205 @@
+#include "harness/run/clients.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "harness/check/describe.h"
+
+namespace tidemark::run {
+namespace {
+
+using check::Function;
+using check::Outcome;
+using wire::Json;
+
+bool Reads(Function function) {
+  return function == Function::kRead || function == Function::kRywRead;
+}
+
+// Maelstrom's errors that promise that nothing has happened.
+bool IsDefinite(std::optional<int64_t> code) {
+  constexpr int64_t kDefinite[] = {1, 10, 11, 12, 14, 20, 21, 22, 30};
+  return code &&
+         std::find(std::begin(kDefinite), std::end(kDefinite), *code) != std::end(kDefinite);
+}
+
+bool HasText(const Json& body, const char* member, const std::string& text) {
+  const Json* const found = body.Find(member);
+  return found != nullptr && found->is_string() && found->string_value() == text;
+}
+
+Json BodyOf(const Request& request, const Client& client, size_t msg_id) {
+  std::vector<Json::Member> body = {
+      {"type", Json::String(std::string(check::FunctionName(request.function)))},
+      {"msg_id", Json::Number(uint64_t{msg_id})},
+      {"key", request.key}};
+  if (request.function == Function::kWrite) body.emplace_back("value", request.value);
+  if (request.function == Function::kCas) {
+    body.emplace_back("from", request.from);
+    body.emplace_back("to", request.value);
+  }
+  if (request.function == Function::kRywRead) {
+    body.emplace_back("last_write_index", Json::Number(client.index));
+    body.emplace_back("prefer_follower", Json::Bool(request.prefer_follower));
+  }
+  if (client.token) body.emplace_back("session", *client.token);
+  return Json::Object(std::move(body));
+}
+
+// Returns the index of the state that a follower says it has read; 0 if it does not say. A reply
+// that was redirected may still name what the follower that was behind had applied.
+uint64_t FollowersIndex(const Call& call) {
+  if (!HasText(*call.reply, "served_by", call.node)) return 0;
+  const Json* const reason = call.reply->Find("reason");
+  if (reason != nullptr && reason->Canonical().find("leader") != std::string::npos) return 0;
+  return static_cast<uint64_t>(
+      std::clamp(std::max(call.Integer("follower_applied_index").value_or(0),
+                          call.Integer("proved_index").value_or(0)),
+                 int64_t{0}, wire::kMaxSafeInteger));
+}
+
+}  // namespace
+
+std::optional<int64_t> Call::Integer(const char* member) const {
+  const Json* const value = reply ? reply->Find(member) : nullptr;
+  return value != nullptr && value->is_number() ? value->AsInt64() : std::nullopt;
+}
+
+std::optional<int64_t> Call::ErrorCode() const {
+  return reply && HasText(*reply, "type", "error") ? Integer("code") : std::nullopt;
+}
+
+Clients::Clients(Testbed* bed) : bed_(*bed) {}
+Clients::~Clients() = default;
+
+Client* Clients::Add() {
+  Client& client = clients_.emplace_back();
+  client.name = bed_.NewClient();
+  client.session = clients_.size();
+  return &client;
+}
+
+const Call& Clients::Ask(Client* client, const std::string& node, const Request& request,
+                         Duration patience, Then then) {
+  if (client->open) End(client, nullptr);
+  Call& call = calls_.emplace_back();
+  call.function = request.function;
+  call.client = client->name;
+  call.node = node;
+  call.request = BodyOf(request, *client, calls_.size());
+  call.invoked = bed_.Now();
+  call.judged = request.judged;
+  call.index_from = client->index_from;
+
+  check::Operation op;
+  op.session = client->session;
+  op.function = request.function;
+  op.node = history_.Intern(Json::String(node).Canonical());
+  op.key = history_.Intern(request.key.Canonical());
+  if (!Reads(op.function)) op.value = history_.Intern(request.value.Canonical());
+  if (op.function == Function::kCas) op.from = history_.Intern(request.from.Canonical());
+  if (op.function == Function::kRywRead) op.need = static_cast<uint64_t>(client->index);
+  op.invoked = call.invoked.us;
+  op.returned = check::kNever;
+  history_.Add(op);
+
+  client->open = calls_.size() - 1;
+  client->deadline = call.invoked + patience;
+  client->then = std::move(then);
+  bed_.Send(client->name, node, call.request);
+  return call;
+}
+
+const Call* Clients::Hear(const Reply& reply) {
+  const Json* const request = reply.body.Find("in_reply_to");
+  for (Client& client : clients_) {
+    if (client.name != reply.client || !client.open) continue;
+    const Call& call = calls_[*client.open];
+    if (request == nullptr || *request != *call.request.Find("msg_id")) break;
+    End(&client, &reply.body);
+    if (const Then then = std::exchange(client.then, nullptr)) then(call);
+    return &call;
+  }
+  return nullptr;
+}
+
+void Clients::Expire() {
+  for (Client& client : clients_) {
+    if (!client.open || client.deadline > bed_.Now()) continue;
+    const Call& call = calls_[*client.open];
+    End(&client, nullptr);
+    if (const Then then = std::exchange(client.then, nullptr)) then(call);
+  }
+}
+
+Time Clients::NextDeadline() const {
+  Time next = Time::Never();
+  for (const Client& client : clients_) {
+    if (client.open) next = std::min(next, client.deadline);
+  }
+  return next;
+}
+
+void Clients::GiveUp() {
+  for (Client& client : clients_) {
+    if (client.open) End(&client, nullptr);
+  }
+}
+
+void Clients::End(Client* client, const Json* reply) {
+  const size_t number = std::exchange(client->open, std::nullopt).value_or(0);
+  Call& call = calls_[number];
+  check::Operation& op = history_.operations()[number];
+  call.ended = bed_.Now();
+  if (reply != nullptr) {
+    call.reply = *reply;
+    TakeAnswer(client, &call, &op);
+  }
+  if (!call.ok && !Reads(call.function) && !IsDefinite(call.ErrorCode())) return;
+  op.outcome = call.ok && call.judged ? Outcome::kOk : Outcome::kFailed;
+  op.returned = call.ended.us;
+}
+
+// The index of a write stays out of the history. The checkers would take it for the write's own
+// place in the log, but a node may answer with any later index that is committed.
+void Clients::TakeAnswer(Client* client, Call* call, check::Operation* op) {
+  const Json& reply = *call->reply;
+  const std::optional<int64_t> code = call->ErrorCode();
+  const Json* const value = reply.Find("value");
+  const bool acknowledged =
+      HasText(reply, "type", Concat(check::FunctionName(op->function), "_ok"));
+  call->ok = (acknowledged && (op->function != Function::kRead || value != nullptr)) ||
+             (Reads(op->function) && code == kKeyDoesNotExist);
+  op->observed =
+      op->function == Function::kCas && (code == kKeyDoesNotExist || code == kPreconditionFailed);
+  call->served = call->ok || op->observed;
+  if (op->observed) {
+    op->value = check::kMissing;
+    op->found_nothing = code == kKeyDoesNotExist;
+  }
+  if (!call->ok) return;
+
+  // Nobody writes null or "", which typed languages answer for a missing key.
+  call->found = Reads(op->function) && acknowledged && value != nullptr && !value->is_null() &&
+                *value != Json::String("");
+  if (!call->judged) return;
+  if (call->found) op->value = history_.Intern(value->Canonical());
+  const Json* const token = reply.Find("session");
+  const bool new_token =
+      client->token && token != nullptr && !token->is_null() && *token != *client->token;
+  if (new_token) client->token = *token;
+  if (op->function == Function::kRywRead) {
+    op->index = FollowersIndex(*call);
+    op->carried = new_token;  // only then has the node promised monotonic reads
+  }
+  const std::optional<int64_t> index = call->Integer("commit_index");
+  if (op->function == Function::kWrite && index >= client->index &&
+      index <= wire::kMaxSafeInteger) {
+    client->index = index.value_or(0);
+    client->index_from = call;
+  }
+}
+
+}  // namespace tidemark::run

@@ -1,0 +1,47 @@
+// Begins and ends faults at random times.
+#ifndef TIDEMARK_HARNESS_RUN_NEMESIS_H_
+#define TIDEMARK_HARNESS_RUN_NEMESIS_H_
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/base/random.h"
+#include "harness/run/options.h"
+#include "harness/run/testbed.h"
+
+namespace tidemark::run {
+
+// Loses the messages between these nodes and the others.
+void CutOff(const std::vector<std::string>& nodes, Testbed* bed);
+
+// Under Maelstrom the kinds of faults overlap. Otherwise they take turns, so that more requests
+// succeed in a short run. Fault::kKill cannot end, and is left to the caller.
+class Nemesis {
+ public:
+  Nemesis(const Options& options, Testbed* bed);
+
+  // Begins and ends the faults that are due.
+  void Act();
+  Time Next() const;
+  void EndAll();
+
+ private:
+  void Begin(Fault fault);
+  void End(Fault fault);
+  void Partition();
+  std::vector<std::string> Shuffled(size_t count);
+  std::vector<std::string> Some();
+
+  const Options& options_;
+  Testbed& bed_;
+  Random random_;
+  std::map<Fault, Time> due_;
+  std::set<Fault> active_;
+};
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_NEMESIS_H_

@@ -1,0 +1,46 @@
+// What the user chooses for `harness run`.
+#ifndef TIDEMARK_HARNESS_RUN_OPTIONS_H_
+#define TIDEMARK_HARNESS_RUN_OPTIONS_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/base/time.h"
+
+namespace tidemark::run {
+
+// The exit statuses, apart from 128 plus the number of a signal.
+enum class Status : uint8_t { kKept = 0, kBroken = 1, kWrongUsage = 2, kNoVerdict = 3 };
+
+enum class Workload : uint8_t { kRyw, kLinKv };
+
+enum class Fault : uint8_t {
+  kPartition,  // messages between nodes are lost
+  kLag,        // they come late, but all of them and in order
+  kPause,
+  kKill,     // of a minority, for good: that is fair to a node that keeps nothing on disk
+  kRestart,  // any nodes are killed and started again
+};
+
+struct Options {
+  std::vector<std::string> command;
+  std::vector<Workload> workloads;  // empty: ryw, and lin-kv if the node knows its requests
+  std::set<Fault> faults = {Fault::kPartition, Fault::kLag, Fault::kPause, Fault::kKill};
+  int nodes = 3;
+  double rate = 200;                             // random requests a second
+  Duration time_limit = Duration::Millis(3000);  // of the random requests of a workload
+  Duration fault_interval = Duration::Millis(300);
+  Duration hold = Duration::Millis(6000);  // the longest wait of a node that is outlasted
+  Duration init_limit = Duration::Millis(10'000);
+  Duration latency;
+  bool exponential_latency = false;
+  bool like_maelstrom = false;
+  uint64_t seed = 1;
+  std::string store;  // a folder
+};
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_OPTIONS_H_

@@ -1,0 +1,106 @@
+#include "harness/run/picture.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "harness/report/words.h"
+
+namespace tidemark::run {
+namespace {
+
+class Painter {
+ public:
+  explicit Painter(const Trial& trial) : trial_(trial) {}
+
+  report::Run Paint(const Verdict& verdict) && {
+    const Trace& trace = trial_.bed().trace();
+    run_.title = Concat(NameOf(trial_.workload()), ": ", verdict.headline);
+    run_.source = Concat("harness run --seed ", trial_.options().seed);
+    for (const std::string& name : trial_.bed().names()) LaneOf(name, true);
+    for (size_t i = 0; i < trial_.clients().calls().size(); ++i) AddCall(i);
+    for (const Trace::Message& message : trace.messages()) AddMessage(message);
+    for (const Trace::Spell& spell : trace.spells()) AddSpell(spell);
+    if (!trace.has_all_messages()) run_.left_out = "Only the last messages are shown.";
+    std::stable_sort(run_.events.begin(), run_.events.end(),
+                     [](const auto& a, const auto& b) { return a.at_us < b.at_us; });
+    if (verdict.status == Status::kBroken) AddProblem(verdict);
+    report::PutNodesFirst(&run_);
+    return std::move(run_);
+  }
+
+ private:
+  int64_t LaneOf(const std::string& name, bool is_node = false) {
+    const auto [lane, is_new] = lanes_.try_emplace(name, static_cast<int64_t>(lanes_.size()));
+    if (is_new) run_.lanes.push_back({name, is_node});
+    return lane->second;
+  }
+
+  void AddCall(size_t number) {
+    const Call& call = trial_.clients().calls()[number];
+    const check::Operation& judged = trial_.clients().history().operations()[number];
+    report::Operation& op = run_.operations.emplace_back();
+    op.lane = LaneOf(call.client);
+    op.node = LaneOf(call.node);
+    op.invoked_us = call.invoked.us;
+    op.asked = report::AskedText(call.request);
+    op.keys = report::KeysOf(call.request);
+    op.writes = report::IsWrite(report::TextAt(call.request, "type"));
+    op.need = judged.need;
+    if (!call.reply) return;
+    op.returned_us = call.ended.us;
+    op.outcome = call.ok ? report::Operation::Outcome::kOk : report::Operation::Outcome::kFailed;
+    op.answered = report::AnsweredText(*call.reply);
+    op.index = op.writes ? report::NumberAt(*call.reply, "commit_index") : judged.index;
+    const auto server = lanes_.find(report::TextAt(*call.reply, "served_by"));
+    if (server != lanes_.end()) op.served_by = server->second;
+  }
+
+  void AddMessage(const Trace::Message& message) {
+    report::Event& event = run_.events.emplace_back();
+    event.lost = message.arrived == Time::Never();
+    event.sent_us = message.sent.us;
+    event.at_us = event.lost ? message.sent.us : message.arrived.us;
+    event.from = LaneOf(message.from);
+    event.to = LaneOf(message.to);
+    event.kind = message.type;
+    event.text = message.body;
+  }
+
+  void AddSpell(const Trace::Spell& spell) {
+    const int64_t lane = spell.node.empty() ? report::kNone : LaneOf(spell.node);
+    run_.bands.push_back(
+        {spell.from.us, spell.to == Time::Never() ? report::kNone : spell.to.us, lane, spell.text});
+    report::Event& event = run_.events.emplace_back();
+    event.sent_us = event.at_us = spell.from.us;
+    event.from = event.to = lane;
+    event.kind = "fault";
+    event.text = spell.text;
+  }
+
+  void AddProblem(const Verdict& verdict) {
+    report::Problem& problem = run_.problems.emplace_back();
+    problem.check = verdict.promise;
+    problem.text = verdict.headline;
+    problem.operations = verdict.calls;
+    for (const size_t number : verdict.calls) {
+      const report::Operation& op = run_.operations[number];
+      problem.at_us = std::max({problem.at_us, op.invoked_us, op.returned_us});
+    }
+    if (!verdict.calls.empty()) run_.operations[verdict.calls.front()].wrong = true;
+  }
+
+  const Trial& trial_;
+  report::Run run_;
+  std::map<std::string, int64_t> lanes_;
+};
+
+}  // namespace
+
+report::Run PictureOf(const Trial& trial, const Verdict& verdict) {
+  return Painter(trial).Paint(verdict);
+}
+
+}  // namespace tidemark::run

@@ -1,0 +1,15 @@
+// Turns a trial into a run that harness/report can draw.
+#ifndef TIDEMARK_HARNESS_RUN_PICTURE_H_
+#define TIDEMARK_HARNESS_RUN_PICTURE_H_
+
+#include "harness/report/run.h"
+#include "harness/run/trial.h"
+#include "harness/run/verdict.h"
+
+namespace tidemark::run {
+
+report::Run PictureOf(const Trial& trial, const Verdict& verdict);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_PICTURE_H_

@@ -1,0 +1,91 @@
+#include "harness/run/program.h"
+
+#include <unistd.h>
+
+#include <array>
+#include <cctype>
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "common/process/workspace_path.h"
+
+namespace tidemark::run {
+namespace {
+
+bool IsFile(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::is_regular_file(path, error);
+}
+
+// A link stays one: the Python of a virtual environment needs that.
+std::string Absolute(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::absolute(path, error);
+}
+
+// Splits at white space outside of quotes.
+std::vector<std::string> Words(std::string_view text) {
+  std::vector<std::string> words;
+  char quote = 0;
+  bool in_word = false;
+  for (const char c : text) {
+    if (quote == 0 && std::isspace(static_cast<unsigned char>(c)) != 0) {
+      in_word = false;
+      continue;
+    }
+    if (!std::exchange(in_word, true)) words.emplace_back();
+    if (c == quote) {
+      quote = 0;
+    } else if (quote == 0 && (c == '"' || c == '\'')) {
+      quote = c;
+    } else {
+      words.back().push_back(c);
+    }
+  }
+  return words;
+}
+
+// Returns the words that must stand before the file.
+std::vector<std::string> Interpreter(const std::string& file) {
+  std::array<char, 256> bytes = {};
+  std::ifstream(file, std::ios::binary).read(bytes.data(), bytes.size() - 1);
+  std::string_view line(bytes.data());
+  line = line.substr(0, line.find('\n'));
+  if (line.starts_with("#!")) {
+    const bool starts = access(file.c_str(), X_OK) == 0 && !line.ends_with('\r');
+    return starts ? std::vector<std::string>() : Words(line.substr(2));
+  }
+  if (line.starts_with("\177ELF")) return {};
+  constexpr std::pair<std::string_view, std::string_view> kByEnding[] = {
+      {".py", "python3"}, {".js", "node"},       {".mjs", "node"},  {".cjs", "node"},
+      {".rb", "ruby"},    {".pl", "perl"},       {".php", "php"},   {".lua", "lua"},
+      {".sh", "bash"},    {".jar", "java -jar"}, {".java", "java"}, {".exs", "elixir"}};
+  for (const auto& [ending, interpreter] : kByEnding) {
+    if (file.ends_with(ending)) return Words(interpreter);
+  }
+  return {};
+}
+
+}  // namespace
+
+std::vector<std::string> NodeCommand(std::vector<std::string> words) {
+  if (const std::vector<std::string> split = Words(words[0]);
+      split.size() > 1 && !IsFile(WorkspacePath(words[0]))) {
+    words.erase(words.begin());
+    words.insert(words.begin(), split.begin(), split.end());
+  }
+  for (size_t i = 1; i < words.size(); ++i) {
+    if (IsFile(words[i])) words[i] = Absolute(words[i]);
+  }
+  const std::string file = WorkspacePath(words[0]);
+  if (!IsFile(file)) return words;
+  words[0] = Absolute(file);
+  const std::vector<std::string> interpreter = Interpreter(words[0]);
+  words.insert(words.begin(), interpreter.begin(), interpreter.end());
+  return words;
+}
+
+}  // namespace tidemark::run

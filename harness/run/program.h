@@ -1,0 +1,17 @@
+// Turns what the user has typed into a command that starts the node.
+#ifndef TIDEMARK_HARNESS_RUN_PROGRAM_H_
+#define TIDEMARK_HARNESS_RUN_PROGRAM_H_
+
+#include <string>
+#include <vector>
+
+namespace tidemark::run {
+
+// The first word may be a file, a program in PATH, or several words. A script gets its interpreter
+// if the system would not start it. Words that name files become absolute, because nodes run in a
+// folder of their own. What cannot be started is returned too: starting it tells why.
+std::vector<std::string> NodeCommand(std::vector<std::string> words);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_PROGRAM_H_

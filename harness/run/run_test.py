@@ -1,0 +1,156 @@
+#!/usr/bin/env python3
+"""Runs right, wrong and broken nodes under `harness run`."""
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
+NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
+BRIEF = ["--hold=0.5", "--time-limit=0.3"]
+
+# A node that is the right one but for these methods.
+VARIANT = """import json, os, subprocess, sys
+sys.path.insert(0, {examples!r})
+from right import Node
+class Variant(Node):
+{methods}
+Variant().run()
+"""
+
+SERVES_LIN_KV = """
+    def handle(self, src, body):
+        if body["type"] not in ("read", "cas"):
+            return super().handle(src, body)
+        body.update(client=src, asked=self.name)
+        if body["type"] == "cas":
+            return self.reply(body, type="error", code=22 if body["from"] != self.values.get(json.dumps(body["key"])) else 11)
+        self.reply(body, type="read_ok", value=self.values.get(json.dumps(body["key"])))
+"""
+
+
+class Run(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def file(self, name: str, text: str) -> str:
+        """It is not executable."""
+        (self.folder / name).write_bytes(text.encode())
+        return name
+
+    def variant(self, methods: str) -> str:
+        self.file("node.py", VARIANT.format(examples=str(EXAMPLES), methods=methods))
+        return f"'{sys.executable}' -B node.py"
+
+    def harness(self, status: int, *words: str) -> str:
+        done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, timeout=280,
+                              check=False)
+        self.assertEqual(done.returncode, status, done.stderr + done.stdout)
+        return done.stdout
+
+    def verdict(self, status: int, node: str, *flags: str, patience: float = 60) -> str:
+        return self.harness(status, "run", "--bin", node, "--seed=1", f"--init-seconds={patience}", *flags)
+
+    def convicted(self, node: str, *flags: str) -> str:
+        """The verdict must name a write, and a later read of its client that carried its index."""
+        said = self.verdict(1, node, *flags)
+        write, acknowledgement, read, _ = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
+        self.assertEqual((write["type"], read["type"], read["key"]), ("write", "ryw_read", write["key"]))
+        self.assertGreaterEqual(read["last_write_index"], acknowledgement["commit_index"])
+        self.assertIn("read-your-writes", self.harness(1, "check", "harness-run/ryw.history"))
+        self.assertIn(write["key"], (self.folder / "harness-run/ryw.html").read_text())
+        return said
+
+    def test_tidemark_passes(self) -> None:
+        said = self.verdict(0, NODE, *BRIEF)
+        self.assertRegex(said, "(?s)PASSED  ryw.*monotonic reads were tested.*PASSED  lin-kv")
+        self.harness(0, "check", "harness-run/ryw.history", "harness-run/lin-kv.history")
+
+    def test_tidemark_passes_with_restarts_and_stock_replies(self) -> None:
+        said = self.verdict(0, NODE, *BRIEF, "--durable", "--workload=ryw", "--", "--maelstrom")
+        self.assertRegex(said, "Faults: .*restarts")
+
+    def test_the_right_node_passes_and_need_not_keep_anything(self) -> None:
+        said = self.verdict(0, str(EXAMPLES / "right.py"), *BRIEF)
+        self.assertRegex(said, "(?s)PASSED  ryw.*--durable.*no session tokens.*SKIPPED  lin-kv")
+        self.convicted(str(EXAMPLES / "right.py"), *BRIEF, "--nemesis=restart")
+
+    def test_a_node_that_ignores_the_index_is_convicted(self) -> None:
+        self.convicted(str(EXAMPLES / "ignores_index.py"))
+
+    def test_a_node_that_waits_and_answers_anyway_is_convicted(self) -> None:
+        self.assertRegex(self.convicted(str(EXAMPLES / "answers_anyway.py")), r"after \d{4,} ms")
+
+    def test_a_node_that_acknowledges_early_is_convicted(self) -> None:
+        self.convicted(str(EXAMPLES / "acknowledges_early.py"))
+
+    def test_a_local_read_is_not_linearizable(self) -> None:
+        said = self.verdict(1, self.variant(SERVES_LIN_KV), "--workload=lin-kv")
+        self.assertRegex(said, "(?s)FAILED  lin-kv: .*not linearizable.*that fits nowhere")
+
+    def test_a_strict_node_that_answers_with_its_latest_index_passes(self) -> None:
+        node = self.variant("""
+    def handle(self, src, body):
+        assert "session" not in body and body["type"] != "read"
+        super().handle(src, body)
+    def reply(self, request, **body):
+        if "commit_index" in body:
+            body["commit_index"] = self.applied
+        if "reason" in body:
+            body["follower_applied_index"] = 1
+        super().reply(request, **body)""")
+        self.assertIn("SKIPPED", self.verdict(0, node, *BRIEF, "--nemesis=lag"))
+
+    def test_a_node_that_hardly_serves_does_not_pass(self) -> None:
+        node = self.variant("""
+    served = 0
+    def serve(self, read, waited):
+        self.served += 1
+        super().serve(read, waited) if self.served < 3 else self.reply(read, type="error", code=11)""")
+        self.assertIn("too few requests", self.verdict(3, node, *BRIEF, "--nemesis=none", patience=30))
+
+    def test_what_keeps_a_node_from_being_tested_is_named(self) -> None:
+        for method, words in [
+            ("serve(self, *_): sys.exit('no more memory')", r"(?s)n1 ended by itself, with 1.*no more memory"),
+            ("serve(self, *_): print('\\x1b[2Jhello', flush=True)", r"n1 printed .*\\x1[bB]\[2Jhello"),
+            ("serve(self, read, _): self.send(read['client'], {'type': 'x'})", "needs the msg_id of its request"),
+            ("serve(self, read, _): self.reply(read, type='error', code=10)", '(?s)No node served a ryw_read.*"code": 10'),
+            ("write(self, write): self.reply(write, type='write_ok')", "needs an integer as its commit_index"),
+        ]:
+            with self.subTest(method):
+                said = self.verdict(3, self.variant(f"    def {method}"), "--nodes=1", "--workload=ryw")
+                self.assertRegex(said, words)
+        self.assertIn("Does it flush", self.verdict(3, self.file("mute.sh", "cat >/dev/null"), patience=0.2))
+        self.assertIn("cannot run nothing-like-this", self.verdict(3, "nothing-like-this"))
+
+    def test_scripts_start_as_their_authors_expect(self) -> None:
+        self.variant("    def may_serve(self, _): return True")
+        self.convicted(self.file("from_windows", f"#!{sys.executable} -B\r\n{(self.folder / 'node.py').read_text()}"))
+        self.convicted(self.file("beside it.sh", f"exec '{sys.executable}' -B node.py"))
+
+    def test_wrong_flags_are_refused(self) -> None:
+        for flag in "--rate=0", "--hold=nan", "--nemesis=fire", "--nodes=0", "--store=/dev/null/x":
+            self.harness(2, "run", "--bin", NODE, flag)
+
+    def test_ctrl_c_leaves_no_process(self) -> None:
+        os.mkfifo(self.folder / "alive")
+        self.file("node.sh", f"exec 3>'{self.folder}/alive'\nsleep 1000 &\necho >&3\nwait")
+        with subprocess.Popen([HARNESS, "run", "--bin=node.sh", "--nodes=1", "--init-seconds=200"], cwd=self.folder,
+                              stdout=subprocess.PIPE) as run, open(self.folder / "alive", "rb") as alive:
+            alive.readline()
+            run.send_signal(signal.SIGINT)
+            self.assertEqual(alive.read(), b"")  # returns when the last process has ended
+            self.assertIn(b"Interrupted", run.communicate()[0])
+            self.assertEqual(run.returncode, 130)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,364 @@
+#include "harness/run/schedule.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "harness/run/nemesis.h"
+
+namespace tidemark::run {
+namespace {
+
+using wire::Json;
+
+// The parts that clients play. Those with odd numbers send session tokens, if the node has any.
+constexpr size_t kOverwriter = 0;
+constexpr size_t kSecond = 1;
+constexpr size_t kCreator = 2;  // writes a new key
+constexpr size_t kWatcher = 3;  // reads what another has written
+constexpr size_t kAtLeader = 4;
+constexpr size_t kAtFollower = 5;
+constexpr size_t kAfterElection = 6;
+constexpr size_t kRivals[] = {7, 8};  // write at the other nodes while the leader is cut off
+
+std::string WhatCameOf(const Call& call) {
+  return Concat("\n  to ", call.node, ":   ", call.request.Spaced(), "\n  answer:  ",
+                call.reply ? OneLine(call.reply->Spaced(), 300)
+                           : "none. Does it flush its output, and repeat msg_id as in_reply_to?");
+}
+
+class Schedule {
+ public:
+  Schedule(Trial* trial, const Dialect& dialect)
+      : trial_(*trial), options_(trial->options()), bed_(trial->bed()), dialect_(dialect) {}
+
+  Reached Run() {
+    trial_.Begin(Concat("starting ", options_.nodes, options_.nodes == 1 ? " node" : " nodes"));
+    for (const std::string& name : bed_.names()) bed_.Launch(name);
+    if (!AwaitInits()) return Reached::kNotStarted;
+    Crew crew(&trial_, dialect_);
+    crew_ = &crew;
+    const Reached reached = Survey();
+    if (reached == Reached::kTested) Test();
+    trial_.clients().GiveUp();  // what is to follow their answers refers to the crew
+    return reached;
+  }
+
+ private:
+  bool Has(Fault fault) const { return options_.faults.contains(fault); }
+  bool IsRyw() const { return trial_.workload() == Workload::kRyw; }
+  bool AwaitInits() {
+    return trial_.Until([this] { return !bed_.AwaitsInit(); }, options_.init_limit * 2);
+  }
+  bool AwaitClients(Duration limit) {
+    return trial_.Until([this] { return trial_.clients().Idle(); }, limit);
+  }
+  // Returns the node that comes so many places after this one.
+  const std::string& After(const std::string& name, size_t places) const {
+    const std::vector<std::string>& names = bed_.names();
+    const auto at =
+        static_cast<size_t>(std::find(names.begin(), names.end(), name) - names.begin());
+    return names[(at + places) % names.size()];
+  }
+
+  // --- What the node understands ---
+
+  Reached Survey() {
+    Crew& crew = *crew_;
+    trial_.Begin("the first write and read");
+    const Call& first = crew.WriteSomewhere(kOverwriter, options_.init_limit);
+    if (!first.ok) {
+      bed_.Fail(Concat("No node acknowledged a write. The last attempt:", WhatCameOf(first)));
+      return Reached::kNoWrite;
+    }
+    const Call& second = crew.WriteSomewhere(kOverwriter, options_.init_limit);
+    if (second.ok) crew.AllowFor(second.ended - second.invoked);
+    if (IsRyw()) {
+      const bool has_index = first.Integer("commit_index").has_value();
+      const bool has_tokens =
+          dialect_.try_tokens && HasTokens(has_index ? crew.patience() * 2 : Recovery());
+      if (dialect_.try_tokens && !bed_.trouble().empty()) return Reached::kBadToken;
+      if (!has_index && !has_tokens) {
+        bed_.Fail(Concat("A write_ok needs an integer as its commit_index:", WhatCameOf(first)));
+        return Reached::kNotOffered;
+      }
+      // With --stock-replies, only a request with a token is told its index.
+      for (size_t who = 0; has_tokens && who < Crew::kSize; ++who) {
+        if (!crew[who].token && (who % 2 == 1 || !has_index)) crew[who].token = Json::Object();
+      }
+      if (!has_index) crew.WriteSomewhere(kOverwriter, options_.init_limit);
+      trial_.Note(has_tokens ? "Session tokens and monotonic reads were tested too."
+                             : "The node offers no session tokens, so monotonic reads were not "
+                               "demanded.");
+    }
+    // A node need not know the requests of lin-kv, and may ignore them.
+    const bool optional = !IsRyw() && options_.workloads.empty();
+    const Call& read = crew.ReadSomewhere(kOverwriter, optional ? crew.patience() * 2 : Recovery());
+    if (!read.ok) {
+      bed_.Fail(Concat("No node served a ", IsRyw() ? "ryw_read" : "read",
+                       ". The last attempt:", WhatCameOf(read)));
+      return Reached::kNotOffered;
+    }
+    if (!optional) return Reached::kTested;
+    // Without cas, `read` is not lin-kv's, and may promise less.
+    const Call& cas = crew.Cas(kOverwriter, crew.writer());
+    crew.Await(cas);
+    if (cas.served) return Reached::kTested;
+    bed_.Fail(Concat("No node served a cas:", WhatCameOf(cas)));
+    return Reached::kNotOffered;
+  }
+
+  bool HasTokens(Duration limit) {
+    Client& client = (*crew_)[kSecond];
+    client.token = Json::Object();
+    const Call& write = crew_->WriteSomewhere(kSecond, limit);
+    if (write.Integer("commit_index") && client.token != Json::Object()) return true;
+    client.token.reset();
+    return false;
+  }
+
+  // --- The faults ---
+
+  // Those that lose no message come first: a node that never sends anything again survives them.
+  void Test() {
+    if (trial_.Begin("no faults")) crew_->Roam(crew_->patience(), 60, nullptr);
+    if (options_.nodes > 1 && Has(Fault::kLag)) Lag();
+    if (options_.nodes > 1 && (Has(Fault::kLag) || Has(Fault::kPartition))) Isolations();
+    if (options_.nodes > 1 && Has(Fault::kPartition)) LostWrite();
+    if (Has(Fault::kRestart)) RestartAll();
+    if (trial_.Begin(options_.faults.empty() ? "random requests" : "random requests and faults")) {
+      Nemesis nemesis(options_, &bed_);
+      crew_->Roam(options_.time_limit, SIZE_MAX, &nemesis);
+      if (!trial_.over()) nemesis.EndAll();
+    }
+    if (!trial_.Begin("no faults again") || !AwaitInits()) return;
+    if (!Serves(std::min(Recovery(), options_.hold))) {
+      trial_.Note(
+          "The nodes did not serve again after the random faults. Do they send again what "
+          "was lost?");
+    } else if (options_.nodes > 2 && Has(Fault::kKill)) {
+      KillLeader();
+    }
+  }
+
+  // How long nodes get to serve again: enough for some elections with Maelstrom's slow timeouts.
+  Duration Recovery() const { return std::max(options_.init_limit, crew_->patience() * 4); }
+
+  bool Serves(Duration limit) {
+    return crew_->WriteSomewhere(kOverwriter, limit).ok &&
+           crew_->ReadSomewhere(kOverwriter, limit).ok;
+  }
+
+  // Lets all nodes learn a write, and returns the one that leads.
+  std::string Settle() {
+    const Call& write = crew_->WriteSomewhere(kOverwriter, Recovery());
+    if (!write.ok && Has(Fault::kLag)) {
+      bed_.Fail(Concat("The nodes stopped acknowledging writes, although no message was lost:",
+                       WhatCameOf(write)));
+    }
+    bed_.TakeBusiest();
+    crew_->WriteSomewhere(kOverwriter, crew_->patience());
+    trial_.Pass(Duration{crew_->patience().us / 4});
+    return bed_.TakeBusiest();
+  }
+
+  void Isolate(const std::string& node) {
+    Has(Fault::kLag) ? bed_.Hold(node) : CutOff({node}, &bed_);
+  }
+  void Rejoin() {
+    if (!trial_.over()) Has(Fault::kLag) ? bed_.EndLag() : bed_.Heal();
+  }
+
+  // Followers have the entry when its write is acknowledged, but do not know that it is committed.
+  void Lag() {
+    if (!trial_.Begin("messages between nodes are late, and each write is read at once")) return;
+    bed_.Slow(Duration::Millis(40));
+    for (size_t who = 0; who < Crew::kSize; ++who) {
+      if (who % 3 == 0) crew_->ChangeKey(who);
+      const std::string& node = After(bed_.names().front(), who / 3 + who);
+      crew_->Write(who, crew_->writer(), crew_->patience(), [this, who, node](const Call&) {
+        crew_->Read(who, who, node, crew_->patience());
+      });
+    }
+    AwaitClients(crew_->patience() * 2);
+    if (!trial_.over()) bed_.EndLag();
+  }
+
+  // Both a long wait and an election take seconds, so they overlap: without a new leader, the
+  // follower stays behind while the leader is cut off. Only if an election ends its wait does it
+  // need a turn of its own.
+  void Isolations() {
+    const Duration brief{options_.hold.us / 5};
+    const std::string leader = Settle();
+    const bool still_waits = !FollowerBehind(leader, brief);
+    const bool elected = LeaderCutOff(leader, Duration{options_.hold.us - brief.us});
+    if (still_waits && elected && IsRyw()) {
+      FollowerBehind(Settle(), options_.hold);
+      Rejoin();
+    }
+  }
+
+  // Leaves the follower isolated. Returns whether all reads at it have ended within `limit`.
+  bool FollowerBehind(const std::string& leader, Duration limit) {
+    Crew& crew = *crew_;
+    const std::string& follower = After(leader, bed_.names().size() - 1);
+    if (!trial_.Begin(Concat(follower, " is cut off, and is asked for what it has missed"))) {
+      return true;
+    }
+    Isolate(follower);
+    crew.ChangeKey(kCreator);
+    const Duration patience{options_.hold.us + 4 * crew.patience().us};
+    // The first read finds the follower only one write behind.
+    for (const size_t who : {kOverwriter, kCreator, kSecond}) {
+      if (!crew.WriteSomewhere(who, crew.patience() * 2, follower).ok) break;
+      crew.Read(who, who, follower, patience, who != kSecond || crew[who].token.has_value());
+    }
+    if ((crew[kWatcher].token || !IsRyw()) &&
+        crew.Await(crew.Read(kWatcher, kSecond, leader, crew.patience()))) {
+      crew.Read(kWatcher, kSecond, follower, patience);
+    }
+    return AwaitClients(limit);
+  }
+
+  // Nothing leaves the leader after it has got a write, so what it acknowledges is not committed.
+  // Returns whether the others have gone on without it.
+  bool LeaderCutOff(const std::string& leader, Duration limit) {
+    Crew& crew = *crew_;
+    if (!trial_.Begin(Concat(leader, ", which seems to lead, is cut off and gets writes"))) {
+      return false;
+    }
+    Isolate(leader);
+    const Duration patience{limit.us + 4 * crew.patience().us};
+    crew.Write(kAtLeader, leader, patience, [this, leader, patience](const Call&) {
+      crew_->Read(kAtLeader, kAtLeader, leader, patience);
+    });
+    crew.Write(kAtFollower, leader, patience, [this, leader, patience](const Call&) {
+      crew_->Read(kAtFollower, kAtFollower, After(leader, 1), patience);
+    });
+    const Call& doomed = crew.Write(kAfterElection, leader, patience);
+
+    const bool elected = AwaitElection(leader, limit);
+    if (elected) {
+      // Other entries take the places of the old leader's.
+      for (int more = 0;
+           more < 20 && doomed.ok && crew[kRivals[0]].index <= crew[kAfterElection].index; ++more) {
+        if (!crew.WriteSomewhere(kRivals[0], crew.patience(), leader).ok || !IsRyw()) break;
+      }
+      if (doomed.ok)
+        crew.Await(crew.Read(kAfterElection, kAfterElection, crew.writer(), crew.patience()));
+      for (const size_t who : kRivals) {
+        if (!crew.WriteSomewhere(who, crew.patience(), leader).ok) break;
+        crew.Read(who, who, leader, patience, who != kRivals[0]);
+      }
+      trial_.Until([&] { return !crew[kRivals[0]].open && !crew[kRivals[1]].open; },
+                   Duration{options_.hold.us / 5});
+    }
+    acknowledges_alone_ = doomed.ok && !elected;
+    Rejoin();
+    AwaitClients(Duration{crew.patience().us / 2});
+    for (size_t i = 0; doomed.ok && i < bed_.names().size(); ++i) {
+      crew.Await(crew.Read(kAfterElection, kAfterElection, After(leader, i), crew.patience()));
+    }
+    return elected;
+  }
+
+  bool AwaitElection(const std::string& leader, Duration limit) {
+    const Time end = bed_.Now() + limit;
+    std::vector<const Call*> attempts;
+    bool elected = false;
+    for (size_t turn = 0; !elected && bed_.Now() < end && !trial_.over(); ++turn) {
+      const size_t who = kRivals[turn % 2];
+      if (!(*crew_)[who].open) {
+        const std::string& node = After(leader, 1 + (turn / 2 + who) % (bed_.names().size() - 1));
+        attempts.push_back(&crew_->Write(who, node, crew_->patience()));
+      }
+      elected = trial_.Until(
+          [&attempts] {
+            return std::any_of(attempts.begin(), attempts.end(),
+                               [](const Call* call) { return call->ok; });
+          },
+          Duration::Millis(50));
+    }
+    return elected;
+  }
+
+  // The follower gets a later write, but not the one that is read.
+  void LostWrite() {
+    Crew& crew = *crew_;
+    const std::string follower = After(Settle(), 1);
+    if (!trial_.Begin(
+            Concat(follower, " misses one write, gets the next, and is asked for the first"))) {
+      return;
+    }
+    CutOff({follower}, &bed_);
+    const bool written = crew.WriteSomewhere(kOverwriter, crew.patience(), follower).ok;
+    trial_.Pass(Duration{options_.latency.us + 20'000});
+    bed_.Heal();
+    if (!written || !crew.WriteSomewhere(kCreator, crew.patience(), follower).ok) return;
+    trial_.Pass(Duration{options_.latency.us + 20'000});
+    crew.Await(crew.Read(kOverwriter, kOverwriter, follower, crew.patience()));
+  }
+
+  void RestartAll() {
+    if (!trial_.Begin("all nodes are killed right after a write, and start again")) return;
+    if (!crew_->WriteSomewhere(kCreator, Recovery()).ok) return;
+    for (const std::string& name : bed_.names()) bed_.Kill(name, Fault::kRestart);
+    bed_.LaunchKilled();
+    if (!AwaitInits()) return;
+    crew_->WriteSomewhere(kOverwriter, Recovery());
+    for (const std::string& name : bed_.names()) {
+      crew_->Await(crew_->Read(kCreator, kCreator, name, crew_->patience()));
+    }
+  }
+
+  void KillLeader() {
+    Crew& crew = *crew_;
+    bed_.TakeBusiest();
+    if (!crew.WriteSomewhere(kOverwriter, crew.patience()).ok) return;
+    trial_.Pass(Duration{crew.patience().us / 4});
+    const std::string leader = bed_.TakeBusiest();
+    if (!trial_.Begin(Concat(leader, ", which seems to lead, is killed right after a write")))
+      return;
+    const bool alone = acknowledges_alone_ && Has(Fault::kPartition);
+    if (alone) CutOff({leader}, &bed_);
+    const bool written = crew.Await(crew.Write(kCreator, leader, crew.patience()));
+    if (trial_.over()) return;
+    bed_.Kill(leader, Fault::kKill);
+    bed_.Heal();
+    if (written && alone) return AskAfterRestart(leader);
+    crew.Read(kCreator, kCreator, After(leader, 1), crew.patience());
+    crew.Roam(Duration{options_.hold.us / 4}, SIZE_MAX, nullptr);
+  }
+
+  // Only this node had the write. If it comes back with older writes, it is meant to survive a
+  // kill, and must have this one too. If it comes back empty, nothing can be demanded of it.
+  void AskAfterRestart(const std::string& leader) {
+    Crew& crew = *crew_;
+    bed_.LaunchKilled();
+    if (AwaitInits() && crew.Remembers(kOverwriter, leader)) {
+      trial_.Note(Concat(leader, " came back from a kill with older writes, so its last one was ",
+                         "demanded too."));
+      crew.Await(crew.Read(kCreator, kCreator, leader, crew.patience() * 2));
+    } else {
+      trial_.Note(Concat(leader, " acknowledges writes that no other node has, and comes back ",
+                         "from a kill without them."));
+    }
+    bed_.Forgive();
+  }
+
+  Trial& trial_;
+  const Options& options_;
+  Testbed& bed_;
+  const Dialect dialect_;
+  Crew* crew_ = nullptr;
+  bool acknowledges_alone_ = false;
+};
+
+}  // namespace
+
+Reached RunSchedule(Trial* trial, const Dialect& dialect) { return Schedule(trial, dialect).Run(); }
+
+}  // namespace tidemark::run

@@ -1,0 +1,26 @@
+// What a trial does, in which order. Each kind of fault is first caused on purpose, at the moment
+// at which it shows a wrong node, and only then at random.
+#ifndef TIDEMARK_HARNESS_RUN_SCHEDULE_H_
+#define TIDEMARK_HARNESS_RUN_SCHEDULE_H_
+
+#include <cstdint>
+
+#include "harness/run/crew.h"
+#include "harness/run/trial.h"
+
+namespace tidemark::run {
+
+// How far a trial came. If it is not kTested, the testbed's trouble says why.
+enum class Reached : uint8_t {
+  kNotStarted,  // a node did not answer init
+  kNoWrite,     // no write was acknowledged
+  kBadToken,    // the request with a session token brought trouble
+  kNotOffered,  // the node writes, but lacks something else that the workload needs
+  kTested,
+};
+
+Reached RunSchedule(Trial* trial, const Dialect& dialect);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_SCHEDULE_H_

@@ -1,0 +1,397 @@
+#include "harness/run/testbed.h"
+
+#include <algorithm>
+#include <cmath>
+#include <csignal>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <system_error>
+#include <variant>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/json/from_node.h"
+#include "common/text/one_line.h"
+#include "harness/transcript/files.h"
+
+namespace tidemark::run {
+namespace {
+
+using wire::Json;
+
+constexpr size_t kShownBytes = 300;
+
+// Maelstrom counts from n0, and the exercise from n1.
+std::vector<std::string> NodeNames(const Options& options) {
+  std::vector<std::string> names;
+  names.reserve(static_cast<size_t>(options.nodes));
+  for (int i = 0; i < options.nodes; ++i) {
+    names.push_back(Concat("n", options.like_maelstrom ? i : i + 1));
+  }
+  return names;
+}
+
+cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
+  cluster::WorldOptions world;
+  world.names = NodeNames(options);
+  world.command = options.command;
+  world.stderr_dir = place.scratch;
+  world.patience = Duration::Millis(1000);  // for a node that has closed its stdout to end
+  return world;
+}
+
+// While it lives, children start in this folder and have it as their TMPDIR.
+class InFolder {
+ public:
+  explicit InFolder(const std::string& folder) {
+    std::error_code error;
+    before_ = std::filesystem::current_path(error);
+    if (const char* const value = std::getenv("TMPDIR")) tmpdir_ = value;
+    std::filesystem::current_path(folder, error);
+    setenv("TMPDIR", folder.c_str(), 1);
+  }
+  InFolder(const InFolder&) = delete;
+  InFolder& operator=(const InFolder&) = delete;
+  ~InFolder() {
+    std::error_code error;
+    std::filesystem::current_path(before_, error);
+    tmpdir_ ? setenv("TMPDIR", tmpdir_->c_str(), 1) : unsetenv("TMPDIR");
+  }
+
+ private:
+  std::filesystem::path before_;
+  std::optional<std::string> tmpdir_;
+};
+
+// Returns why Maelstrom would not take the line for a message; empty if it would.
+std::string SchemaObjection(const std::string& line) {
+  const absl::StatusOr<Json> message = wire::ParseJson(line, wire::kFromNode);
+  if (!message.ok()) return MessageOf(message.status());
+  const Json* const src = message->Find("src");
+  const Json* const dest = message->Find("dest");
+  const Json* const body = message->Find("body");
+  if (src == nullptr || dest == nullptr || body == nullptr ||
+      message->members().size() != (message->Find("id") == nullptr ? 3 : 4)) {
+    return "a message consists of src, dest and body";
+  }
+  if (src->is_string() && dest->is_string() && body->is_object()) return "";
+  return "src and dest are strings, and body is an object";
+}
+
+}  // namespace
+
+Testbed::Testbed(const Options& options, Place place)
+    : options_(options),
+      place_(std::move(place)),
+      names_(NodeNames(options)),
+      world_(WorldFor(options, place_)),
+      random_(options.seed) {
+  for (const std::string& name : names_) {
+    std::error_code error;
+    std::filesystem::create_symlink(Concat(place_.logs, name, ".log"),
+                                    Concat(place_.scratch, "/", name, ".stderr"), error);
+  }
+  for (const char* service : {"lin-kv", "seq-kv", "lww-kv", "lin-tso"}) world_.AddService(service);
+  world_.network().SetDelay(SteadyLatency());
+  world_.network().set_observer(this);
+  world_.set_show_peers(true);
+  world_.set_filter([this](cluster::Network::Delivery* delivery) {
+    Arrive({last_sent_, std::move(*delivery)});
+    return false;
+  });
+}
+
+Testbed::~Testbed() = default;
+
+void Testbed::Fail(std::string why) {
+  if (trouble_.empty()) trouble_ = std::move(why);
+}
+
+// --- Nodes and clients ---
+
+void Testbed::Launch(const std::string& name) {
+  std::optional<InFolder> folder;
+  if (place_.own_folder) folder.emplace(place_.scratch);
+  if (const absl::Status started = world_.Start(name); !started.ok()) {
+    return Fail(OneLine(MessageOf(started)));
+  }
+  Node& node = nodes_[name];
+  node.paused = false;
+  node.init_client = options_.like_maelstrom || clients_.empty() ? NewClient() : "c0";
+  node.init_due = Now() + options_.init_limit;
+  std::vector<Json> ids;
+  ids.reserve(names_.size());
+  for (const std::string& id : names_) ids.push_back(Json::String(id));
+  Send(node.init_client, name,
+       Json::Object({{"type", Json::String("init")},
+                     {"msg_id", Json::Number(int64_t{1})},
+                     {"node_id", Json::String(name)},
+                     {"node_ids", Json::Array(std::move(ids))}}));
+}
+
+bool Testbed::AwaitsInit() const {
+  return std::any_of(nodes_.begin(), nodes_.end(),
+                     [](const auto& node) { return !node.second.init_client.empty(); });
+}
+
+std::string Testbed::NewClient() { return *clients_.insert(Concat("c", clients_.size())).first; }
+
+void Testbed::Send(const std::string& client, const std::string& node, const Json& body) {
+  const std::string line =
+      Concat(R"({"src": ")", client, R"(", "dest": ")", node, R"(", "body": )", body.Spaced(), "}");
+  const Time now = Now();
+  trace_.Add(now, Running(node) ? now : Time::Never(), line);
+  Write(node, line);
+}
+
+void Testbed::Write(const std::string& name, std::string_view line) {
+  if (!options_.like_maelstrom) return world_.Send(name, line).IgnoreError();
+  // Maelstrom numbers all messages, and keeps a few for a dead node.
+  constexpr size_t kMostMissed = 10;
+  std::vector<std::string>& missed = nodes_[name].missed;
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
+  if (!message) return;
+  const std::string numbered =
+      Concat(R"({"id": )", next_id_++, R"(, "src": )", Json::String(message->src).Spaced(),
+             R"(, "dest": ")", name, R"(", "body": )", message->body, "}");
+  if (!world_.Send(name, numbered).ok() && missed.size() < kMostMissed) missed.emplace_back(line);
+}
+
+std::vector<Reply> Testbed::Pass(Time until) {
+  // Neither a signal nor a message that is delayed here ends the world's wait.
+  until = std::min(until, Now() + Duration::Millis(options_.exponential_latency ? 1 : 20));
+  world_.Poll(until - Now()).IgnoreError();  // there are none in real time
+  std::vector<Reply> replies;
+  for (const cluster::Seen& seen : world_.TakeSeen()) {
+    if (const auto* line = std::get_if<cluster::Line>(&seen)) {
+      Hear(*line, &replies);
+    } else {
+      NoteExit(std::get<cluster::Exit>(seen));
+    }
+  }
+  while (!delayed_.empty() && delayed_.begin()->first <= Now()) {
+    Offer(std::move(delayed_.extract(delayed_.begin()).mapped()));
+  }
+  CheckInits();
+  return replies;
+}
+
+// --- What nodes print ---
+
+void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
+  Node& node = nodes_[line.node];
+  if (node.ignored) return;
+  if (!options_.like_maelstrom && line.text.find_first_not_of(" \t\r") == std::string::npos) return;
+  if (const std::string objection = Objection(line); !objection.empty()) {
+    const std::string shown =
+        Concat(OneLine(line.text, kShownBytes), " (", OneLine(objection, kShownBytes), ")");
+    node.ignored = true;
+    if (options_.like_maelstrom) {
+      return complain(line.node,
+                      Concat(line.node, " is ignored from now on, because it printed: ", shown));
+    }
+    return Fail(Concat(line.node, " printed a line that cannot be delivered: ", shown,
+                       "\nStdout is only for messages, one on each line. Logs belong on stderr."));
+  }
+  if (const auto peer = nodes_.find(line.to); peer != nodes_.end()) {
+    ++between_;
+    ++node.messages;
+    ++peer->second.messages;
+  }
+  if (!clients_.contains(line.to)) return;
+  trace_.Add(line.at, line.at, line.text);
+  const absl::StatusOr<Json> message = wire::ParseJson(line.text, wire::kFromNode);
+  const Json* const body = message.ok() ? message->Find("body") : nullptr;
+  if (body == nullptr) {
+    return Fail(Concat(line.node,
+                       " printed a reply that is not valid JSON: ", OneLine(line.text, kShownBytes),
+                       " (", OneLine(MessageOf(message.status())), ")"));
+  }
+  if (line.to == node.init_client) return HearInitReply(line.node, *body);
+  replies->push_back({line.to, line.node, *body});
+}
+
+// Returns why the line cannot be delivered; empty if it can.
+std::string Testbed::Objection(const cluster::Line& line) const {
+  if (options_.like_maelstrom) {
+    if (std::string objection = SchemaObjection(line.text); !objection.empty()) return objection;
+  }
+  if (line.to.empty()) return "a message is a JSON object with src, dest and body";
+  if (nodes_.contains(line.to) || clients_.contains(line.to) || cluster::IsServiceName(line.to)) {
+    return "";
+  }
+  const bool is_node = std::find(names_.begin(), names_.end(), line.to) != names_.end();
+  return is_node ? Concat(line.to, " is not launched yet") : Concat("there is no ", line.to);
+}
+
+void Testbed::HearInitReply(const std::string& name, const Json& body) {
+  const Json* const type = body.Find("type");
+  const Json* const request = body.Find("in_reply_to");
+  if (type == nullptr || *type != Json::String("init_ok") || request == nullptr ||
+      *request != Json::Number(int64_t{1})) {
+    return Fail(Concat(name, " answered init with ", OneLine(body.Spaced(), kShownBytes),
+                       R"(, and not with {"type": "init_ok", "in_reply_to": 1})"));
+  }
+  Node& node = nodes_[name];
+  node.init_client.clear();
+  for (const std::string& line : std::exchange(node.missed, {})) Write(name, line);
+}
+
+void Testbed::NoteExit(const cluster::Exit& exit) {
+  some_node_ended_ = true;
+  const cluster::ExitStatus status = exit.status;
+  const std::string how = status.signal == 0 ? Concat("ended by itself, with ", status.code)
+                          : status.signal == SIGKILL
+                              ? "closed its stdout, or was killed by another program"
+                              : status.ToString();
+  Fail(Concat(exit.node, " ", how, ".", LastWords(exit.node)));
+}
+
+void Testbed::CheckInits() {
+  for (auto& [name, node] : nodes_) {
+    if (node.init_client.empty()) continue;
+    if (node.paused) node.init_due = Now() + options_.init_limit;
+    if (Now() <= node.init_due) continue;
+    const std::string_view unfinished = world_.UnfinishedLine(name);
+    Fail(Concat(name, " has not answered init with init_ok. ",
+                unfinished.empty() ? "Does it flush its output?"
+                                   : Concat("It printed this without a newline: ",
+                                            OneLine(unfinished, kShownBytes)),
+                LastWords(name)));
+  }
+}
+
+std::string Testbed::LastWords(const std::string& name) const {
+  constexpr size_t kMostBytes = 3000;
+  const std::string tail = transcript::TailOf(Concat(place_.logs, name, ".log"), 20);
+  if (tail.empty()) return "";
+  return Concat(" The end of its stderr:\n",
+                ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMostBytes))));
+}
+
+// --- Messages between nodes ---
+
+void Testbed::Sent(uint64_t number, Time now) { sent_[number] = now; }
+
+void Testbed::Arrived(uint64_t number, const cluster::Network::Delivery& /*delivery*/,
+                      Time /*now*/) {
+  last_sent_ = sent_[number];
+  sent_.erase(number);
+}
+
+void Testbed::Lost(uint64_t number, const cluster::Network::Delivery& delivery, Time /*now*/) {
+  trace_.Add(sent_[number], Time::Never(), delivery.line);
+  sent_.erase(number);
+}
+
+Duration Testbed::SteadyLatency() const {
+  return options_.exponential_latency ? Duration() : options_.latency;
+}
+
+// The network keeps the order of a link. Random latencies must not, so they are added here.
+void Testbed::Arrive(Parcel parcel) {
+  const auto sender = nodes_.find(parcel.delivery.from);
+  if (sender != nodes_.end() && sender->second.ignored) return;
+  if (!options_.exponential_latency) return Offer(std::move(parcel));
+  const double uniform = std::ldexp(static_cast<double>((random_.Next() >> 11) + 1), -53);
+  const Duration latency{
+      std::llround(-std::log(uniform) * static_cast<double>(options_.latency.us))};
+  delayed_.emplace(Now() + latency, std::move(parcel));
+}
+
+void Testbed::Offer(Parcel parcel) {
+  constexpr size_t kMostHeld = 100'000;
+  const cluster::Network::Delivery& message = parcel.delivery;
+  const bool held = (message.from == held_node_ || message.to == held_node_) &&
+                    message.from != message.to && nodes_.contains(message.from);
+  if (held && held_.size() < kMostHeld) return held_.push_back(std::move(parcel));
+  trace_.Add(parcel.sent, !held && Running(message.to) ? Now() : Time::Never(), message.line);
+  if (!held) Write(message.to, message.line);
+}
+
+void Testbed::OfferHeld() {
+  for (Parcel& parcel : std::exchange(held_, {})) Offer(std::move(parcel));
+}
+
+std::string Testbed::TakeBusiest() {
+  std::string busiest = names_.front();
+  uint64_t most = 0;
+  for (auto& [name, node] : nodes_) {
+    const uint64_t messages = std::exchange(node.messages, 0);
+    if (messages <= most) continue;
+    most = messages;
+    busiest = name;
+  }
+  return busiest;
+}
+
+// --- Faults ---
+
+void Testbed::Hold(const std::string& name) {
+  trace_.End(Fault::kLag, Now());
+  trace_.Begin(Fault::kLag, Now(), name,
+               Concat("messages between ", name, " and the other nodes are held back"));
+  held_node_ = name;
+  OfferHeld();
+}
+
+void Testbed::Slow(Duration lag) {
+  trace_.Begin(Fault::kLag, Now(), "",
+               Concat("messages between nodes are ", lag.ToMillis(), " ms late"));
+  world_.network().SetDelay(Duration{SteadyLatency().us + lag.us});
+}
+
+void Testbed::EndLag() {
+  trace_.End(Fault::kLag, Now());
+  world_.network().SetDelay(SteadyLatency());
+  held_node_.clear();
+  OfferHeld();
+}
+
+void Testbed::Cut(const Links& links, std::string node, std::string text) {
+  Heal();
+  trace_.Begin(Fault::kPartition, Now(), std::move(node), std::move(text));
+  for (const auto& [from, to] : links) world_.network().Drop(from, to);
+}
+
+void Testbed::Heal() {
+  trace_.End(Fault::kPartition, Now());
+  world_.network().Heal();
+}
+
+void Testbed::Pause(const std::string& name) {
+  if (!world_.Pause(name).ok()) return;
+  nodes_[name].paused = true;
+  trace_.Begin(Fault::kPause, Now(), name, Concat(name, " is paused"));
+}
+
+void Testbed::ResumeAll() {
+  trace_.End(Fault::kPause, Now());
+  for (auto& [name, node] : nodes_) {
+    if (std::exchange(node.paused, false)) world_.Resume(name).IgnoreError();
+  }
+}
+
+void Testbed::Kill(const std::string& name, Fault fault) {
+  if (!world_.Kill(name).ok()) return;
+  nodes_[name].init_client.clear();
+  trace_.Begin(fault, Now(), name, Concat(name, " is killed"));
+}
+
+void Testbed::LaunchKilled() {
+  trace_.End(Fault::kKill, Now());
+  trace_.End(Fault::kRestart, Now());
+  for (const std::string& name : names_) {
+    if (!Running(name)) Launch(name);
+  }
+}
+
+void Testbed::Stop() {
+  for (const std::string& name : names_) world_.Kill(name).IgnoreError();
+  held_node_.clear();
+  OfferHeld();
+}
+
+}  // namespace tidemark::run

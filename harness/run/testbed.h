@@ -1,0 +1,138 @@
+// The nodes of a run and the faults that can happen to them. Nothing is assumed of the nodes: what
+// keeps one from being tested is put into words (`trouble`).
+#ifndef TIDEMARK_HARNESS_RUN_TESTBED_H_
+#define TIDEMARK_HARNESS_RUN_TESTBED_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/real_world.h"
+#include "common/base/random.h"
+#include "common/json/json.h"
+#include "harness/run/options.h"
+#include "harness/run/trace.h"
+
+namespace tidemark::run {
+
+struct Reply {
+  std::string client;
+  std::string node;
+  wire::Json body;
+};
+
+struct Place {
+  std::string scratch;     // an empty folder
+  std::string logs;        // a node's stderr is appended to this, its name and ".log"
+  bool own_folder = true;  // nodes run in `scratch`, which is their TMPDIR too
+};
+
+class Testbed : private cluster::Network::Observer {
+ public:
+  using Links = std::set<std::pair<std::string, std::string>>;  // from, to
+
+  // `options` must outlive this object.
+  Testbed(const Options& options, Place place);
+  ~Testbed() override;
+
+  const std::vector<std::string>& names() const { return names_; }
+  Time Now() const { return world_.Now(); }
+  const Trace& trace() const { return trace_; }
+  // Why the run cannot go on, safe to print; empty if it can.
+  const std::string& trouble() const { return trouble_; }
+  bool some_node_ended() const { return some_node_ended_; }
+  void Fail(std::string why);
+  // For trouble after a fault that the node need not survive.
+  void Forgive() { trouble_.clear(); }
+  // With Options::like_maelstrom: is told what Maelstrom would not accept, after which it goes on.
+  std::function<void(const std::string& topic, const std::string& text)> complain;
+
+  // Starts the node and sends its init.
+  void Launch(const std::string& name);
+  bool Running(const std::string& name) const { return world_.Running(name); }
+  bool AwaitsInit() const;
+
+  std::string NewClient();
+  void Send(const std::string& client, const std::string& node, const wire::Json& body);
+  // Moves messages until something happens, at most until then. Returns the replies to clients.
+  std::vector<Reply> Pass(Time until);
+
+  // Keeps back the messages between this node and the others, in place of those of an earlier call.
+  void Hold(const std::string& name);
+  void Slow(Duration lag);
+  // Ends Hold and Slow. What was kept back is delivered.
+  void EndLag();
+  void Cut(const Links& links, std::string node, std::string text);
+  void Heal();
+  void Pause(const std::string& name);
+  void ResumeAll();
+  // `fault` is kKill or kRestart.
+  void Kill(const std::string& name, Fault fault);
+  void LaunchKilled();
+  // Kills all nodes at the end of the run. What is still held back counts as lost.
+  void Stop();
+
+  // The messages between nodes so far.
+  uint64_t between() const { return between_; }
+  // Returns the node that has sent and received the most messages since the last call. A leader
+  // talks to all others, and they only to it.
+  std::string TakeBusiest();
+
+ private:
+  struct Node {
+    std::string init_client;  // empty: it has answered
+    Time init_due;
+    bool paused = false;
+    bool ignored = false;
+    std::vector<std::string> missed;  // what came for it while it was dead
+    uint64_t messages = 0;
+  };
+  struct Parcel {
+    Time sent;
+    cluster::Network::Delivery delivery;
+  };
+
+  void Sent(uint64_t number, Time now) override;
+  void Arrived(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
+  void Lost(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
+
+  void Arrive(Parcel parcel);
+  void Offer(Parcel parcel);
+  void OfferHeld();
+  void Write(const std::string& name, std::string_view line);
+  Duration SteadyLatency() const;
+
+  void Hear(const cluster::Line& line, std::vector<Reply>* replies);
+  std::string Objection(const cluster::Line& line) const;
+  void HearInitReply(const std::string& name, const wire::Json& body);
+  void NoteExit(const cluster::Exit& exit);
+  void CheckInits();
+  std::string LastWords(const std::string& name) const;
+
+  const Options& options_;
+  const Place place_;
+  const std::vector<std::string> names_;
+  cluster::RealWorld world_;
+  Random random_;
+  Trace trace_;
+  std::string trouble_;
+  bool some_node_ended_ = false;
+  std::map<std::string, Node> nodes_;  // those that were launched
+  std::set<std::string> clients_;
+  std::map<uint64_t, Time> sent_;  // of the messages in the network
+  Time last_sent_;                 // of the one that has just arrived
+  std::multimap<Time, Parcel> delayed_;
+  std::string held_node_;
+  std::vector<Parcel> held_;
+  uint64_t between_ = 0;
+  uint64_t next_id_ = 0;
+};
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_TESTBED_H_

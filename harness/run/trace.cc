@@ -1,0 +1,41 @@
+#include "harness/run/trace.h"
+
+#include <optional>
+#include <utility>
+
+#include "cluster/envelope.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::run {
+
+void Trace::Add(Time sent, Time arrived, std::string_view line) {
+  constexpr size_t kMostMessages = 50'000;
+  constexpr size_t kLongestBody = 600;
+  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
+  if (!message) return;
+  messages_.push_back({sent, arrived, message->src, message->dest, OneLine(message->type(), 60),
+                       OneLine(message->body, kLongestBody)});
+  if (messages_.size() <= kMostMessages) return;
+  messages_.pop_front();
+  has_all_messages_ = false;
+}
+
+void Trace::Begin(Fault fault, Time now, std::string node, std::string text) {
+  spells_.push_back({fault, now, Time::Never(), std::move(node), std::move(text)});
+}
+
+void Trace::End(Fault fault, Time now) {
+  for (Spell& spell : spells_) {
+    if (spell.fault == fault && spell.to == Time::Never()) spell.to = now;
+  }
+}
+
+std::vector<const Trace::Spell*> Trace::During(Time from, Time to) const {
+  std::vector<const Spell*> found;
+  for (const Spell& spell : spells_) {
+    if (spell.from <= to && spell.to >= from) found.push_back(&spell);
+  }
+  return found;
+}
+
+}  // namespace tidemark::run

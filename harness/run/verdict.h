@@ -1,0 +1,29 @@
+// Says in plain words what a trial has shown.
+#ifndef TIDEMARK_HARNESS_RUN_VERDICT_H_
+#define TIDEMARK_HARNESS_RUN_VERDICT_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "harness/run/options.h"
+#include "harness/run/trial.h"
+
+namespace tidemark::run {
+
+// Its texts are safe to print.
+struct Verdict {
+  Status status = Status::kNoVerdict;
+  std::string headline;
+  std::string details;  // indented lines
+  // Of a broken promise: its name, and the numbers of the calls that show it, the wrong one first.
+  std::string promise;
+  std::vector<size_t> calls;
+};
+
+// The trial must be finished.
+Verdict VerdictOn(const Trial& trial);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_VERDICT_H_

@@ -1,0 +1,140 @@
+#include "harness/run_command.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <random>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "cluster/node_program.h"
+#include "common/base/concat.h"
+#include "harness/run/program.h"
+#include "harness/run/run.h"
+#include "harness/transcript/terminal.h"
+
+namespace tidemark {
+namespace {
+
+struct RunArguments {
+  run::Options options;
+  std::string bin;
+  std::vector<std::string> workloads;
+  std::vector<std::string> faults;
+  std::string latency_dist;
+  bool durable = false;
+};
+
+// CLI11's own ranges let "nan" pass.
+CLI::Validator NumberFrom(const std::string& least) {
+  const auto problem = [least](const std::string& text) {
+    const double number = std::strtod(text.c_str(), nullptr);
+    const bool fits = number >= std::strtod(least.c_str(), nullptr) && number <= 1e6;
+    return fits ? "" : Concat(text, " is not a number from ", least, " to 1000000");
+  };
+  return CLI::Validator(problem, "");
+}
+
+void AddSpanOption(CLI::App* command, const std::string& name, Duration* span, int64_t unit_us,
+                   const std::string& help) {
+  const auto set = [span, unit_us](const double& number) {
+    span->us = std::llround(number * static_cast<double>(unit_us));
+  };
+  command->add_option_function<double>(name, set, help)->check(NumberFrom("0"));
+}
+
+std::set<run::Fault> FaultsNamed(const std::vector<std::string>& names) {
+  constexpr std::pair<std::string_view, run::Fault> kFaults[] = {
+      {"partition", run::Fault::kPartition},
+      {"lag", run::Fault::kLag},
+      {"pause", run::Fault::kPause},
+      {"kill", run::Fault::kKill},
+      {"restart", run::Fault::kRestart}};
+  std::set<run::Fault> faults;
+  for (const auto& [name, fault] : kFaults) {
+    if (std::find(names.begin(), names.end(), name) != names.end()) faults.insert(fault);
+  }
+  return faults;
+}
+
+int RunNodes(const RunArguments& arguments) {
+  run::Options options = arguments.options;
+  if (!arguments.bin.empty()) options.command.insert(options.command.begin(), arguments.bin);
+  if (options.command.empty() || options.command[0].starts_with('-')) {
+    const std::optional<std::string> own = FindOwnProgram("node");
+    if (!own) {
+      transcript::Complain("run", "name the node's program with --bin");
+      return static_cast<int>(run::Status::kWrongUsage);
+    }
+    options.command.insert(options.command.begin(), *own);
+  }
+  if (!options.like_maelstrom) options.command = run::NodeCommand(options.command);
+  for (const std::string& name : arguments.workloads) {
+    options.workloads.push_back(name == "ryw" ? run::Workload::kRyw : run::Workload::kLinKv);
+  }
+  if (!arguments.faults.empty()) options.faults = FaultsNamed(arguments.faults);
+  if (arguments.durable) options.faults.insert(run::Fault::kRestart);
+  options.exponential_latency = arguments.latency_dist == "exponential";
+  return run::RunWorkloads(std::move(options));
+}
+
+}  // namespace
+
+void AddRunCommand(CLI::App* app, int* exit_status) {
+  constexpr int64_t kSecondUs = 1'000'000;
+  auto arguments = std::make_shared<RunArguments>();
+  run::Options& options = arguments->options;
+  options.seed = std::random_device()() % 1'000'000;
+  CLI::App* command = app->add_subcommand(
+      "run", "Test whether any node lets clients read their own writes, with real faults");
+  command
+      ->add_option("--bin", arguments->bin,
+                   "The node: a program or a script in any language [Tidemark's own]")
+      ->type_name("PROGRAM")
+      ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; });
+  command->add_option("argument", options.command, "The node's arguments, after --");
+  command
+      ->add_option("-w,--workload", arguments->workloads,
+                   "[ryw, and then lin-kv if the node serves read and cas]")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::IsMember({"ryw", "lin-kv"}));
+  command->add_option("--nodes,--node-count", options.nodes, "[3]")->check(CLI::Range(1, 200));
+  command->add_option("--nemesis", arguments->faults, "The faults [partition,lag,pause,kill]")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::IsMember({"partition", "lag", "pause", "kill", "restart", "none"}));
+  command->add_flag("--durable", arguments->durable,
+                    "Add the fault restart: killed nodes start again, and must have lost nothing");
+  AddSpanOption(command, "--time-limit", &options.time_limit, kSecondUs,
+                "Seconds of random requests and faults in each workload [3]");
+  AddSpanOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
+                "Seconds between random faults, on average [0.3]");
+  AddSpanOption(command, "--hold", &options.hold, kSecondUs,
+                "Seconds for which a node is kept behind: more than it waits for an index [6]");
+  AddSpanOption(command, "--init-seconds", &options.init_limit, kSecondUs,
+                "How long nodes may take to answer init, and then to acknowledge a write [10]");
+  command->add_option("--rate", options.rate, "Random requests a second [200]")
+      ->check(NumberFrom("0.001"));
+  AddSpanOption(command, "--latency", &options.latency, 1000,
+                "Milliseconds that a message between nodes takes [0]");
+  command->add_option("--latency-dist", arguments->latency_dist, "[constant]")
+      ->check(CLI::IsMember({"constant", "exponential"}));
+  command->add_option("--seed", options.seed, "Of the random requests and faults [a new one]");
+  command
+      ->add_option("--store", options.store,
+                   "The folder for histories, pages and the nodes' stderr [harness-run]")
+      ->type_name("DIR");
+  command->add_flag("--like-maelstrom", options.like_maelstrom,
+                    "Only send lin-kv's requests as Maelstrom does, and say what it would not "
+                    "accept; for tools/like_maelstrom");
+  command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
+}
+
+}  // namespace tidemark
