@@ -78,7 +78,8 @@ class Node:
 
     def replicate(self) -> None:
         for follower, stored in self.stored.items():
-            self.send(follower, {"type": "append", "after": stored, "entries": self.log[stored:], "commit": self.applied})
+            entries = self.log[stored:]
+            self.send(follower, {"type": "append", "after": stored, "entries": entries, "commit": self.applied})
 
     def commit(self) -> None:
         self.apply(sorted([len(self.log), *self.stored.values()], reverse=True)[len(self.names) // 2])

@@ -89,8 +89,7 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
   call.client = client->name;
   call.node = node;
   call.request = BodyOf(request, *client, calls_.size());
-  call.invoked = bed_.Now();
-  call.judged = request.judged;
+  call.invoked = bed_.Send(client->name, node, call.request);
   call.index_from = client->index_from;
 
   check::Operation op;
@@ -108,7 +107,6 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
   client->open = calls_.size() - 1;
   client->deadline = call.invoked + patience;
   client->then = std::move(then);
-  bed_.Send(client->name, node, call.request);
   return call;
 }
 
@@ -118,7 +116,7 @@ const Call* Clients::Hear(const Reply& reply) {
     if (client.name != reply.client || !client.open) continue;
     const Call& call = calls_[*client.open];
     if (request == nullptr || *request != *call.request.Find("msg_id")) break;
-    End(&client, &reply.body);
+    End(&client, &reply);
     if (const Then then = std::exchange(client.then, nullptr)) then(call);
     return &call;
   }
@@ -148,17 +146,17 @@ void Clients::GiveUp() {
   }
 }
 
-void Clients::End(Client* client, const Json* reply) {
+void Clients::End(Client* client, const Reply* reply) {
   const size_t number = std::exchange(client->open, std::nullopt).value_or(0);
   Call& call = calls_[number];
   check::Operation& op = history_.operations()[number];
-  call.ended = bed_.Now();
+  call.ended = reply != nullptr ? reply->at : bed_.Now();
   if (reply != nullptr) {
-    call.reply = *reply;
+    call.reply = reply->body;
     TakeAnswer(client, &call, &op);
   }
   if (!call.ok && !Reads(call.function) && !IsDefinite(call.ErrorCode())) return;
-  op.outcome = call.ok && call.judged ? Outcome::kOk : Outcome::kFailed;
+  op.outcome = call.ok ? Outcome::kOk : Outcome::kFailed;
   op.returned = call.ended.us;
 }
 
@@ -184,7 +182,6 @@ void Clients::TakeAnswer(Client* client, Call* call, check::Operation* op) {
   // Nobody writes null or "", which typed languages answer for a missing key.
   call->found = Reads(op->function) && acknowledged && value != nullptr && !value->is_null() &&
                 *value != Json::String("");
-  if (!call->judged) return;
   if (call->found) op->value = history_.Intern(value->Canonical());
   const Json* const token = reply.Find("session");
   const bool new_token =

@@ -28,7 +28,6 @@ struct Request {
   wire::Json value;  // of a write, or the new one of a cas
   wire::Json from;
   bool prefer_follower = true;
-  bool judged = true;  // false: a read that the history has as failed, whatever its answer
 };
 
 // A request and what came of it.
@@ -40,7 +39,6 @@ struct Call {
   std::optional<wire::Json> reply;
   Time invoked;
   Time ended = Time::Never();
-  bool judged = true;
   bool found = false;                // a read has found a value
   bool ok = false;                   // acknowledged, or a read that found no such key
   bool served = false;               // ok, or a cas that found another value or none
@@ -90,7 +88,7 @@ class Clients {
   const check::History& history() const { return history_; }
 
  private:
-  void End(Client* client, const wire::Json* reply);
+  void End(Client* client, const Reply* reply);
   void TakeAnswer(Client* client, Call* call, check::Operation* op);
 
   Testbed& bed_;

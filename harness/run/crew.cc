@@ -34,10 +34,6 @@ Crew::~Crew() = default;
 
 void Crew::AllowFor(Duration write_time) { patience_ = std::max(patience_, write_time * 3); }
 
-Function Crew::Reading() const {
-  return trial_.workload() == Workload::kRyw ? Function::kRywRead : Function::kRead;
-}
-
 Json Crew::NewKey() {
   return strings_ ? Json::String(Concat("k", ++keys_)) : Json::Number(++keys_);
 }
@@ -70,14 +66,10 @@ const Call& Crew::Cas(size_t who, const std::string& node) {
 const Call& Crew::Read(size_t who, size_t whose, const std::string& node, Duration patience,
                        bool prefer_follower) {
   const Request request = {
-      .function = Reading(), .key = members_[whose].key, .prefer_follower = prefer_follower};
+      .function = trial_.workload() == Workload::kRyw ? Function::kRywRead : Function::kRead,
+      .key = members_[whose].key,
+      .prefer_follower = prefer_follower};
   return trial_.clients().Ask(members_[who].client, node, request, patience);
-}
-
-bool Crew::Remembers(size_t who, const std::string& node) {
-  const Request request = {.function = Reading(), .key = members_[who].key, .judged = false};
-  const Call& read = trial_.clients().Ask(members_[who].client, node, request, patience_ * 2);
-  return Await(read) && read.found;
 }
 
 bool Crew::Await(const Call& call) {

@@ -43,8 +43,6 @@ class Crew {
   // Reads the key of the client `whose`.
   const Call& Read(size_t who, size_t whose, const std::string& node, Duration patience,
                    bool prefer_follower = true);
-  // Returns whether the node has any value for the client's key. The answer is not judged.
-  bool Remembers(size_t who, const std::string& node);
   // Waits for the end of the call. Returns whether it succeeded.
   bool Await(const Call& call);
   // Tries the nodes but `avoid` in turn until one acknowledges a write. Returns the last attempt.
@@ -65,7 +63,6 @@ class Crew {
   };
   using Attempt = std::function<const Call&(const std::string& node, Duration patience)>;
 
-  check::Function Reading() const;
   wire::Json NewKey();
   wire::Json NewValue();
   std::string AnyNode();

@@ -51,7 +51,6 @@ class Runner {
     if (options_.like_maelstrom) {
       return RunLikeMaelstrom(options_, NewPlace("")) ? Status::kKept : Status::kBroken;
     }
-    std::fprintf(stderr, "%s\n", Concat("seed ", options_.seed).c_str());
     for (const Workload workload : {Workload::kRyw, Workload::kLinKv}) RemoveOldFiles(workload);
     if (options_.workloads.empty()) return RunBoth();
     for (const Workload workload : options_.workloads) {
@@ -84,9 +83,9 @@ class Runner {
     trial->bed().Stop();
 
     const bool optional = workload == Workload::kLinKv && options_.workloads.empty();
-    const bool lacks = reached_ == Reached::kNotOffered && trial->violations().empty();
+    const bool lacks = reached_ != Reached::kTested && trial->violations().empty();
     if (optional && lacks && CaughtSignal() == 0) {
-      std::printf("SKIPPED  lin-kv: The node does not serve both read and cas, and need not.\n");
+      std::printf("SKIPPED  lin-kv: The node did not serve write, read and cas. It need not.\n");
       return Status::kKept;
     }
     const Verdict verdict = VerdictOn(*trial);
@@ -138,6 +137,7 @@ class Runner {
       std::printf("  %s %s\n", what, OneLine(path).c_str());
     };
     if (trial.clients().calls().empty()) return;
+    std::printf("  the seed:       %s\n", Concat(options_.seed).c_str());
     std::string history;
     check::AppendJsonl(trial.clients().history(), &history);
     save("the history:   ", ".history", history);

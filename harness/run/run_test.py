@@ -30,8 +30,28 @@ SERVES_LIN_KV = """
             return super().handle(src, body)
         body.update(client=src, asked=self.name)
         if body["type"] == "cas":
-            return self.reply(body, type="error", code=22 if body["from"] != self.values.get(json.dumps(body["key"])) else 11)
+            return self.reply(body, type="error", code=11)
         self.reply(body, type="read_ok", value=self.values.get(json.dumps(body["key"])))
+"""
+
+ON_DISK = """
+    def handle(self, src, body):
+        super().handle(src, body)
+        if body["type"] == "init" and os.path.exists(self.name):
+            self.log = [json.loads(line) for line in open(self.name)]
+            self.commit()
+    def write(self, request):
+        with open(self.name, "a") as log:
+            print(json.dumps([request["key"], request["value"]]), file=log)
+        super().write(request)
+"""
+
+IGNORES_ITS_TOKENS = """
+    def reply(self, request, **body):
+        body.pop("follower_applied_index", None)
+        if "session" in request:
+            body["session"] = {"index": self.applied}
+        super().reply(request, **body)
 """
 
 
@@ -92,6 +112,19 @@ class Run(unittest.TestCase):
     def test_a_node_that_acknowledges_early_is_convicted(self) -> None:
         self.convicted(str(EXAMPLES / "acknowledges_early.py"))
 
+    def test_a_leader_that_acknowledges_alone_must_keep_the_write(self) -> None:
+        alone = """
+    def commit(self):
+        self.apply(len(self.log))
+        super().commit()"""
+        said = self.convicted(self.variant(alone))
+        self.assertRegex(said, "(?s)n1 is killed.*before the write was committed")
+        said = self.verdict(0, self.variant(alone + ON_DISK), "--hold=3", "--time-limit=0.3", "--workload=ryw")
+        self.assertIn("no read missed that write", said)
+
+    def test_a_token_promises_monotonic_reads(self) -> None:
+        self.assertIn("had already seen something newer", self.verdict(1, self.variant(IGNORES_ITS_TOKENS)))
+
     def test_a_local_read_is_not_linearizable(self) -> None:
         said = self.verdict(1, self.variant(SERVES_LIN_KV), "--workload=lin-kv")
         self.assertRegex(said, "(?s)FAILED  lin-kv: .*not linearizable.*that fits nowhere")
@@ -122,7 +155,7 @@ class Run(unittest.TestCase):
             ("serve(self, *_): sys.exit('no more memory')", r"(?s)n1 ended by itself, with 1.*no more memory"),
             ("serve(self, *_): print('\\x1b[2Jhello', flush=True)", r"n1 printed .*\\x1[bB]\[2Jhello"),
             ("serve(self, read, _): self.send(read['client'], {'type': 'x'})", "needs the msg_id of its request"),
-            ("serve(self, read, _): self.reply(read, type='error', code=10)", '(?s)No node served a ryw_read.*"code": 10'),
+            ("serve(self, read, _): self.reply(read, type='error', code=10)", '(?s)served a ryw_read.*"code": 10'),
             ("write(self, write): self.reply(write, type='write_ok')", "needs an integer as its commit_index"),
         ]:
             with self.subTest(method):
@@ -141,10 +174,11 @@ class Run(unittest.TestCase):
             self.harness(2, "run", "--bin", NODE, flag)
 
     def test_ctrl_c_leaves_no_process(self) -> None:
-        os.mkfifo(self.folder / "alive")
-        self.file("node.sh", f"exec 3>'{self.folder}/alive'\nsleep 1000 &\necho >&3\nwait")
+        fifo = self.folder / "alive"
+        os.mkfifo(fifo)
+        self.file("node.sh", f"exec 3>'{fifo}'\nsleep 1000 &\necho >&3\nwait")
         with subprocess.Popen([HARNESS, "run", "--bin=node.sh", "--nodes=1", "--init-seconds=200"], cwd=self.folder,
-                              stdout=subprocess.PIPE) as run, open(self.folder / "alive", "rb") as alive:
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as run, open(fifo, "rb") as alive:
             alive.readline()
             run.send_signal(signal.SIGINT)
             self.assertEqual(alive.read(), b"")  # returns when the last process has ended

@@ -135,17 +135,24 @@ class Schedule {
       if (!trial_.over()) nemesis.EndAll();
     }
     if (!trial_.Begin("no faults again") || !AwaitInits()) return;
-    if (!Serves(std::min(Recovery(), options_.hold))) {
-      trial_.Note(
-          "The nodes did not serve again after the random faults. Do they send again what "
-          "was lost?");
-    } else if (options_.nodes > 2 && Has(Fault::kKill)) {
-      KillLeader();
+    if (!Serves(std::min(Recovery(), std::max(options_.hold, crew_->patience())))) {
+      return trial_.Note(
+          "The nodes did not serve again after the random faults. Do they send "
+          "again what was lost?");
     }
+    // A slow node needs longer to show enough.
+    const Time end = bed_.Now() + Recovery();
+    while (trial_.served() < 100 && bed_.Now() < end && !trial_.over()) {
+      crew_->Roam(crew_->patience() * 2, 100, nullptr);
+    }
+    if (options_.nodes > 2 && Has(Fault::kKill)) KillLeader();
   }
 
   // How long nodes get to serve again: enough for some elections with Maelstrom's slow timeouts.
   Duration Recovery() const { return std::max(options_.init_limit, crew_->patience() * 4); }
+
+  // More than most nodes wait for an index.
+  Duration Brief() const { return Duration{options_.hold.us / 5}; }
 
   bool Serves(Duration limit) {
     return crew_->WriteSomewhere(kOverwriter, limit).ok &&
@@ -191,11 +198,10 @@ class Schedule {
   // follower stays behind while the leader is cut off. Only if an election ends its wait does it
   // need a turn of its own.
   void Isolations() {
-    const Duration brief{options_.hold.us / 5};
     const std::string leader = Settle();
-    const bool still_waits = !FollowerBehind(leader, brief);
-    const bool elected = LeaderCutOff(leader, Duration{options_.hold.us - brief.us});
-    if (still_waits && elected && IsRyw()) {
+    const bool still_waits = !FollowerBehind(leader, Brief());
+    const bool went_on = LeaderCutOff(leader, Duration{options_.hold.us - Brief().us});
+    if (still_waits && went_on && IsRyw()) {
       FollowerBehind(Settle(), options_.hold);
       Rejoin();
     }
@@ -213,7 +219,10 @@ class Schedule {
     const Duration patience{options_.hold.us + 4 * crew.patience().us};
     // The first read finds the follower only one write behind.
     for (const size_t who : {kOverwriter, kCreator, kSecond}) {
-      if (!crew.WriteSomewhere(who, crew.patience() * 2, follower).ok) break;
+      // A leader may wait some time for all followers.
+      const Call& write = crew.Write(who, crew.writer() == follower ? leader : crew.writer(),
+                                     std::max(crew.patience(), Brief() * 2));
+      if (!crew.Await(write) && !crew.WriteSomewhere(who, crew.patience(), follower).ok) break;
       crew.Read(who, who, follower, patience, who != kSecond || crew[who].token.has_value());
     }
     if ((crew[kWatcher].token || !IsRyw()) &&
@@ -224,7 +233,7 @@ class Schedule {
   }
 
   // Nothing leaves the leader after it has got a write, so what it acknowledges is not committed.
-  // Returns whether the others have gone on without it.
+  // Returns false if the other nodes have stood still for all of `limit`.
   bool LeaderCutOff(const std::string& leader, Duration limit) {
     Crew& crew = *crew_;
     if (!trial_.Begin(Concat(leader, ", which seems to lead, is cut off and gets writes"))) {
@@ -240,49 +249,74 @@ class Schedule {
     });
     const Call& doomed = crew.Write(kAfterElection, leader, patience);
 
-    const bool elected = AwaitElection(leader, limit);
-    if (elected) {
-      // Other entries take the places of the old leader's.
-      for (int more = 0;
-           more < 20 && doomed.ok && crew[kRivals[0]].index <= crew[kAfterElection].index; ++more) {
-        if (!crew.WriteSomewhere(kRivals[0], crew.patience(), leader).ok || !IsRyw()) break;
-      }
-      if (doomed.ok)
-        crew.Await(crew.Read(kAfterElection, kAfterElection, crew.writer(), crew.patience()));
-      for (const size_t who : kRivals) {
-        if (!crew.WriteSomewhere(who, crew.patience(), leader).ok) break;
-        crew.Read(who, who, leader, patience, who != kRivals[0]);
-      }
-      trial_.Until([&] { return !crew[kRivals[0]].open && !crew[kRivals[1]].open; },
-                   Duration{options_.hold.us / 5});
-    }
-    acknowledges_alone_ = doomed.ok && !elected;
+    const bool elected = AwaitElection(doomed, limit);
+    const bool restarts = !elected && doomed.ok && Has(Fault::kKill);
+    if (restarts) RestartAlone(leader);
+    if (doomed.ok && (elected || restarts)) Overtake(doomed, elected ? leader : "");
+    if (elected) AskOldLeader(leader, patience);
     Rejoin();
     AwaitClients(Duration{crew.patience().us / 2});
     for (size_t i = 0; doomed.ok && i < bed_.names().size(); ++i) {
       crew.Await(crew.Read(kAfterElection, kAfterElection, After(leader, i), crew.patience()));
     }
-    return elected;
+    return elected || restarts;
   }
 
-  bool AwaitElection(const std::string& leader, Duration limit) {
+  // Returns whether another node than the one that has got `doomed` acknowledges a write.
+  bool AwaitElection(const Call& doomed, Duration limit) {
     const Time end = bed_.Now() + limit;
     std::vector<const Call*> attempts;
-    bool elected = false;
-    for (size_t turn = 0; !elected && bed_.Now() < end && !trial_.over(); ++turn) {
+    const auto elected = [&attempts] {
+      return std::any_of(attempts.begin(), attempts.end(),
+                         [](const Call* call) { return call->ok; });
+    };
+    for (size_t turn = 0; !elected() && bed_.Now() < end && !trial_.over(); ++turn) {
+      if (doomed.ok && Has(Fault::kKill) && bed_.Now() > doomed.ended + Brief()) break;
       const size_t who = kRivals[turn % 2];
       if (!(*crew_)[who].open) {
-        const std::string& node = After(leader, 1 + (turn / 2 + who) % (bed_.names().size() - 1));
-        attempts.push_back(&crew_->Write(who, node, crew_->patience()));
+        const size_t places = 1 + (turn / 2 + who) % (bed_.names().size() - 1);
+        attempts.push_back(&crew_->Write(who, After(doomed.node, places), crew_->patience()));
       }
-      elected = trial_.Until(
-          [&attempts] {
-            return std::any_of(attempts.begin(), attempts.end(),
-                               [](const Call* call) { return call->ok; });
-          },
-          Duration::Millis(50));
+      trial_.Until(elected, Duration::Millis(50));
     }
-    return elected;
+    return elected();
+  }
+
+  // A node need not keep anything on disk, unless it acknowledges a write that only it has.
+  void RestartAlone(const std::string& leader) {
+    if (!trial_.Begin(
+            Concat(leader, " has acknowledged alone, so it is killed and started again"))) {
+      return;
+    }
+    trial_.Note(Concat(leader,
+                       " acknowledged a write that no other node had. So it was killed and ",
+                       "started again, but no read missed that write."));
+    bed_.Kill(leader, Fault::kRestart);
+    bed_.LoseHeld();
+    Rejoin();
+    bed_.LaunchKilled();
+    if (AwaitInits()) crew_->Read(kAfterElection, kAfterElection, leader, Recovery());
+  }
+
+  // If the write is lost, a read of it waits until other entries have reached its index.
+  void Overtake(const Call& write, const std::string& avoid) {
+    Crew& crew = *crew_;
+    const Time end = bed_.Now() + options_.hold;
+    while (IsRyw() && bed_.Now() < end) {
+      const Call& other = crew.WriteSomewhere(kRivals[0], end - bed_.Now(), avoid);
+      if (!other.ok || other.Integer("commit_index") > write.Integer("commit_index")) break;
+    }
+    crew.Await(crew.Read(kAfterElection, kAfterElection, crew.writer(), crew.patience()));
+  }
+
+  // It may not know yet that it has been replaced.
+  void AskOldLeader(const std::string& leader, Duration patience) {
+    Crew& crew = *crew_;
+    for (const size_t who : kRivals) {
+      if (!crew.WriteSomewhere(who, crew.patience(), leader).ok) break;
+      crew.Read(who, who, leader, patience, who != kRivals[0]);
+    }
+    trial_.Until([&crew] { return !crew[kRivals[0]].open && !crew[kRivals[1]].open; }, Brief());
   }
 
   // The follower gets a later write, but not the one that is read.
@@ -322,31 +356,11 @@ class Schedule {
     const std::string leader = bed_.TakeBusiest();
     if (!trial_.Begin(Concat(leader, ", which seems to lead, is killed right after a write")))
       return;
-    const bool alone = acknowledges_alone_ && Has(Fault::kPartition);
-    if (alone) CutOff({leader}, &bed_);
-    const bool written = crew.Await(crew.Write(kCreator, leader, crew.patience()));
+    crew.Await(crew.Write(kCreator, leader, crew.patience()));
     if (trial_.over()) return;
     bed_.Kill(leader, Fault::kKill);
-    bed_.Heal();
-    if (written && alone) return AskAfterRestart(leader);
     crew.Read(kCreator, kCreator, After(leader, 1), crew.patience());
     crew.Roam(Duration{options_.hold.us / 4}, SIZE_MAX, nullptr);
-  }
-
-  // Only this node had the write. If it comes back with older writes, it is meant to survive a
-  // kill, and must have this one too. If it comes back empty, nothing can be demanded of it.
-  void AskAfterRestart(const std::string& leader) {
-    Crew& crew = *crew_;
-    bed_.LaunchKilled();
-    if (AwaitInits() && crew.Remembers(kOverwriter, leader)) {
-      trial_.Note(Concat(leader, " came back from a kill with older writes, so its last one was ",
-                         "demanded too."));
-      crew.Await(crew.Read(kCreator, kCreator, leader, crew.patience() * 2));
-    } else {
-      trial_.Note(Concat(leader, " acknowledges writes that no other node has, and comes back ",
-                         "from a kill without them."));
-    }
-    bed_.Forgive();
   }
 
   Trial& trial_;
@@ -354,7 +368,6 @@ class Schedule {
   Testbed& bed_;
   const Dialect dialect_;
   Crew* crew_ = nullptr;
-  bool acknowledges_alone_ = false;
 };
 
 }  // namespace

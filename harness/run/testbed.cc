@@ -138,12 +138,13 @@ bool Testbed::AwaitsInit() const {
 
 std::string Testbed::NewClient() { return *clients_.insert(Concat("c", clients_.size())).first; }
 
-void Testbed::Send(const std::string& client, const std::string& node, const Json& body) {
+Time Testbed::Send(const std::string& client, const std::string& node, const Json& body) {
   const std::string line =
       Concat(R"({"src": ")", client, R"(", "dest": ")", node, R"(", "body": )", body.Spaced(), "}");
   const Time now = Now();
   trace_.Add(now, Running(node) ? now : Time::Never(), line);
   Write(node, line);
+  return now;
 }
 
 void Testbed::Write(const std::string& name, std::string_view line) {
@@ -210,7 +211,7 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
                        " (", OneLine(MessageOf(message.status())), ")"));
   }
   if (line.to == node.init_client) return HearInitReply(line.node, *body);
-  replies->push_back({line.to, line.node, *body});
+  replies->push_back({line.to, line.node, *body, line.at});
 }
 
 // Returns why the line cannot be delivered; empty if it can.
@@ -256,7 +257,7 @@ void Testbed::CheckInits() {
     if (Now() <= node.init_due) continue;
     const std::string_view unfinished = world_.UnfinishedLine(name);
     Fail(Concat(name, " has not answered init with init_ok. ",
-                unfinished.empty() ? "Does it flush its output?"
+                unfinished.empty() ? "Does it flush its output after each line?"
                                    : Concat("It printed this without a newline: ",
                                             OneLine(unfinished, kShownBytes)),
                 LastWords(name)));
@@ -337,6 +338,12 @@ void Testbed::Hold(const std::string& name) {
   OfferHeld();
 }
 
+void Testbed::LoseHeld() {
+  for (const Parcel& parcel : std::exchange(held_, {})) {
+    trace_.Add(parcel.sent, Time::Never(), parcel.delivery.line);
+  }
+}
+
 void Testbed::Slow(Duration lag) {
   trace_.Begin(Fault::kLag, Now(), "",
                Concat("messages between nodes are ", lag.ToMillis(), " ms late"));
@@ -390,8 +397,7 @@ void Testbed::LaunchKilled() {
 
 void Testbed::Stop() {
   for (const std::string& name : names_) world_.Kill(name).IgnoreError();
-  held_node_.clear();
-  OfferHeld();
+  LoseHeld();
 }
 
 }  // namespace tidemark::run

@@ -24,6 +24,7 @@ struct Reply {
   std::string client;
   std::string node;
   wire::Json body;
+  Time at;
 };
 
 struct Place {
@@ -47,8 +48,6 @@ class Testbed : private cluster::Network::Observer {
   const std::string& trouble() const { return trouble_; }
   bool some_node_ended() const { return some_node_ended_; }
   void Fail(std::string why);
-  // For trouble after a fault that the node need not survive.
-  void Forgive() { trouble_.clear(); }
   // With Options::like_maelstrom: is told what Maelstrom would not accept, after which it goes on.
   std::function<void(const std::string& topic, const std::string& text)> complain;
 
@@ -58,12 +57,14 @@ class Testbed : private cluster::Network::Observer {
   bool AwaitsInit() const;
 
   std::string NewClient();
-  void Send(const std::string& client, const std::string& node, const wire::Json& body);
+  // Returns the time that the trace has for it.
+  Time Send(const std::string& client, const std::string& node, const wire::Json& body);
   // Moves messages until something happens, at most until then. Returns the replies to clients.
   std::vector<Reply> Pass(Time until);
 
   // Keeps back the messages between this node and the others, in place of those of an earlier call.
   void Hold(const std::string& name);
+  void LoseHeld();
   void Slow(Duration lag);
   // Ends Hold and Slow. What was kept back is delivered.
   void EndLag();

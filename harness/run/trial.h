@@ -30,6 +30,8 @@ class Trial {
   Clients& clients() { return clients_; }
   const Clients& clients() const { return clients_; }
 
+  size_t served() const { return served_; }
+
   // After a violation, trouble or a signal no more time passes.
   bool over() const;
   // Lets time pass until `done`, at most for `limit`. Returns `done()`, or false if it is over.

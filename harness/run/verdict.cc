@@ -1,6 +1,7 @@
 #include "harness/run/verdict.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -61,6 +62,11 @@ std::string Cause(const Trace& trace, const Call& write, const Call& read) {
   if (WasIsolated(trace, read)) {
     return Concat(read.node, " was cut off, and answered anyway after ", took.ToMillis(), " ms. ",
                   "A node that is behind must go on waiting, ask the leader, or answer an error.");
+  }
+  const std::optional<int64_t> applied = read.Integer("follower_applied_index");
+  if (applied && applied < write.Integer("commit_index")) {
+    return Concat(read.node, " had applied only index ", *applied, ", and answered anyway after ",
+                  took.ToMillis(), " ms.");
   }
   return Concat(read.node, " answered after ", took.ToMillis(), " ms. Had it applied ",
                 "last_write_index, and does commit_index cover the write?");
@@ -166,7 +172,8 @@ struct Tally {
   size_t calm_served = 0;
   const Call* failure = nullptr;  // a calm one if possible
 
-  bool Enough() const { return served >= 10 && calm_served * 10 >= calm_asked; }
+  // A node without a leader may refuse a lot in a short time.
+  bool Enough() const { return served >= 40 || (served >= 10 && calm_served * 10 >= calm_asked); }
 };
 
 Tally Count(const Trial& trial, bool reads) {
