@@ -161,6 +161,7 @@ class Schedule {
 
   // Lets all nodes learn a write, and returns the one that leads.
   std::string Settle() {
+    if (trial_.over()) return crew_->writer();
     const Call& write = crew_->WriteSomewhere(kOverwriter, Recovery());
     if (!write.ok && Has(Fault::kLag)) {
       bed_.Fail(Concat("The nodes stopped acknowledging writes, although no message was lost:",
