@@ -1,10 +1,17 @@
 #include "common/text/one_line.h"
 
+#include <algorithm>
+
 #include "common/base/concat.h"
 #include "common/text/character.h"
 
 namespace tidemark {
 namespace {
+
+// Most texts are, and need not be taken apart.
+bool IsPrintableAscii(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
+}
 
 void AppendShown(const Character& character, std::string* out) {
   if (character.plain) {
@@ -20,6 +27,7 @@ void AppendShown(const Character& character, std::string* out) {
 }  // namespace
 
 std::string OneLine(std::string_view text, size_t max_bytes) {
+  if (text.size() <= max_bytes && IsPrintableAscii(text)) return std::string(text);
   std::string out;
   for (std::string_view rest = text; !rest.empty();) {
     const Character next = TakeCharacter(&rest);
@@ -30,6 +38,7 @@ std::string OneLine(std::string_view text, size_t max_bytes) {
 }
 
 std::string ManyLines(std::string_view text) {
+  if (IsPrintableAscii(text)) return std::string(text);
   std::string out;
   while (!text.empty()) {
     if (text.starts_with("\r\n")) text.remove_prefix(1);
@@ -41,6 +50,7 @@ std::string ManyLines(std::string_view text) {
 }
 
 std::string OneLineOfJson(std::string_view json) {
+  if (IsPrintableAscii(json)) return std::string(json);
   std::string out;
   while (!json.empty()) {
     const Character next = TakeCharacter(&json);
