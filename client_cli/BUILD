@@ -41,6 +41,7 @@ cc_library(
     hdrs = ["flags.h"],
     deps = [
         ":calls",
+        ":language",
         "//common/base",
         "//common/process:names",
         "//common/process:program",
@@ -108,6 +109,9 @@ bundled_library(
         "commands/commands.cc",
         "commands/help.cc",
         "commands/key_commands.cc",
+        "commands/line.cc",
+        "commands/pasted.cc",
+        "commands/suggestion.cc",
         "commands/words.cc",
         "export/key_line.cc",
         "output/advice.cc",
@@ -117,12 +121,16 @@ bundled_library(
         "output/member_progress.cc",
         "output/render.cc",
         "terminal/completion.cc",
+        "terminal/escapes.cc",
     ],
     hdrs = [
         "commands/arguments.h",
         "commands/commands.h",
         "commands/help.h",
         "commands/key_commands.h",
+        "commands/line.h",
+        "commands/pasted.h",
+        "commands/suggestion.h",
         "commands/words.h",
         "export/key_line.h",
         "output/advice.h",
@@ -133,6 +141,7 @@ bundled_library(
         "output/member_progress.h",
         "output/render.h",
         "terminal/completion.h",
+        "terminal/escapes.h",
     ],
     deps = [
         "//client:core",
@@ -143,6 +152,7 @@ bundled_library(
         "//common/net:sockets",
         "//common/process:names",
         "//common/text",
+        "//protocol:codec",
         "//third_party:absl",
     ],
 )
@@ -154,6 +164,7 @@ bundled_library(
         "calls.cc",
         "commands/delivery.cc",
         "commands/members_wait.cc",
+        "commands/read_ahead.cc",
         "export/importer.cc",
         "terminal/input.cc",
         "terminal/pump.cc",
@@ -165,6 +176,7 @@ bundled_library(
         "calls.h",
         "commands/delivery.h",
         "commands/members_wait.h",
+        "commands/read_ahead.h",
         "exit_status.h",
         "export/importer.h",
         "node_links.h",
@@ -190,6 +202,7 @@ bundled_library(
         "cluster_control.cc",
         "local/harness_program.cc",
         "local/holds.cc",
+        "local/kept_cluster.cc",
         "local/local_cluster.cc",
         "local/local_nodes.cc",
         "local/node_log.cc",
@@ -201,6 +214,7 @@ bundled_library(
         "cluster_control.h",
         "local/harness_program.h",
         "local/holds.h",
+        "local/kept_cluster.h",
         "local/local_cluster.h",
         "local/local_nodes.h",
         "local/node_log.h",
@@ -210,6 +224,7 @@ bundled_library(
     ],
     deps = [
         ":calls",
+        ":flags",
         ":language",
         "//client:core",
         "//cluster",
@@ -222,6 +237,7 @@ bundled_library(
         "//common/json",
         "//common/process:names",
         "//common/text:atomic_file",
+        "//common/text:text_file",
         "//common/text:whole_file",
         "//third_party:absl",
     ],
@@ -238,7 +254,7 @@ bundled_library(
         "commands/shell_keys.cc",
         "commands/shell_requests.cc",
         "commands/shell_status.cc",
-        "export/export_file.cc",
+        "commands/shell_values.cc",
         "export/shell_export.cc",
         "output/printer.cc",
         "output/progress_bar.cc",
@@ -246,7 +262,6 @@ bundled_library(
     hdrs = [
         "backup/check.h",
         "commands/shell.h",
-        "export/export_file.h",
         "output/printer.h",
         "output/progress_bar.h",
     ],
@@ -263,6 +278,8 @@ bundled_library(
         "//common/base:status_text",
         "//common/json",
         "//common/process:names",
+        "//common/text:atomic_file",
+        "//common/text:text_file",
         "//protocol:backup_pieces",
         "//protocol:codec",
         "//protocol:session",
@@ -315,6 +332,20 @@ sh_test(
         ":without_harness",
     ],
 )
+
+[sh_test(
+    name = name,
+    size = "medium",
+    srcs = [name + ".sh"],
+    data = [
+        name + ".py",
+        "testing/patient_node.sh",
+        ":without_harness",
+    ],
+) for name in [
+    "prompt_test",
+    "script_test",
+]]
 
 cc_library(
     name = "played_caller",

@@ -11,6 +11,16 @@ uint64_t Calls::Start(client::Call call) {
   return number;
 }
 
+std::vector<uint64_t> Calls::StartAll(std::vector<client::Call> calls) {
+  Work();
+  const Time now = Now();
+  std::vector<uint64_t> numbers;
+  numbers.reserve(calls.size());
+  for (client::Call& call : calls) numbers.push_back(core_.Start(std::move(call), now));
+  CarryOut();
+  return numbers;
+}
+
 void Calls::Cancel(uint64_t call) {
   core_.Cancel(call, Now());
   CarryOut();
@@ -40,9 +50,7 @@ void Calls::CarryOut() {
   client::ClientCore::Output output = core_.TakeOutput();
   for (const size_t endpoint : output.to_disconnect) nodes_->Disconnect(endpoint);
   for (const size_t endpoint : output.to_connect) nodes_->Connect(endpoint);
-  for (const client::ClientCore::Message& message : output.messages) {
-    nodes_->Send(message.endpoint, message.body);
-  }
+  if (!output.messages.empty()) nodes_->Send(std::move(output.messages));
   for (client::CallResult& result : output.results) {
     results_.emplace(result.call, std::move(result));
   }

@@ -23,7 +23,10 @@ class Calls final : public Background {
   // There is one more node from now on.
   void AddNode() { core_.AddEndpoint(); }
   uint64_t Start(client::Call call);
+  // No answer is taken in before all have started.
+  std::vector<uint64_t> StartAll(std::vector<client::Call> calls);
   void Cancel(uint64_t call);
+  bool HasEnded(uint64_t call) const { return results_.contains(call); }
   // Returns nullopt as long as the call is in progress. Each result is returned once.
   std::optional<client::CallResult> TakeResult(uint64_t call);
   std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }

@@ -433,6 +433,7 @@ line 2 'this session is recorded from its beginning to its end in session.jsonl'
 grep -q '^line 17: this session is being recorded already, from its beginning, in session.jsonl$' <<<"$output" ||
   fail 'recorded twice?' "$output"
 replayed=$("$harness" replay --match=bytes --node "$node" session.jsonl) || fail "$replayed" "$(cat session.jsonl)"
+head -6 session.jsonl | grep -q '"type": "scan_ok"' || fail 'how does it begin?' "$(head session.jsonl)"
 grep -qF '{"note": "write x newer"}' session.jsonl || fail 'commands are not noted' "$(cat session.jsonl)"
 grep -q '^line 19: a transcript cannot say `hold`' <<<"$output" || fail 'held in a transcript?' "$output"
 for quoted in '"key": "$$y", "value": "<any>"' '"value": "<<any>"' '{"note": "get \"$y\""}'; do

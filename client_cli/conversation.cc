@@ -18,6 +18,23 @@ namespace {
 
 bool IsTerminal(int fd) { return isatty(fd) != 0; }
 
+bool HasCommandsOnStdin(const Flags& flags) {
+  return flags.command.empty() && flags.scripts.empty();
+}
+
+Mode ModeOf(const Flags& flags) {
+  if (!flags.connect.empty()) return Mode::kRemote;
+  return flags.replayable ? Mode::kReplayable : Mode::kLocal;
+}
+
+std::vector<std::string> LinesOf(const std::vector<std::string>& scripts) {
+  std::vector<std::string> lines;
+  for (const std::string& script : scripts) {
+    for (std::string& line : SplitCommands(script)) lines.push_back(std::move(line));
+  }
+  return lines;
+}
+
 void Warn(const absl::Status& status) {
   if (!status.ok()) PrintError(MessageOf(status));
 }
@@ -31,19 +48,24 @@ int CannotStart(std::string_view why, ExitStatus status) {
 
 Conversation::Conversation(const Flags& flags, NodeLinks* nodes, size_t count, Signals* signals)
     : flags_(flags),
-      interactive_(flags.command.empty() && IsTerminal(STDIN_FILENO) && IsTerminal(STDOUT_FILENO)),
+      interactive_(HasCommandsOnStdin(flags) && IsTerminal(STDIN_FILENO) &&
+                   IsTerminal(STDOUT_FILENO)),
       session_file_(flags.session_file),
       calls_(nodes, count),
       pump_(&calls_, signals, /*interrupt_ends=*/!interactive_),
       caller_(&calls_, &pump_) {}
 
 int Conversation::Run(ClusterControl* cluster, Duration patience,
-                      std::optional<Duration> request_timeout, bool awaits_leader) {
+                      std::optional<Duration> request_timeout, bool resumed) {
   if (const absl::Status begun = BeginSession(); !begun.ok()) {
     return CannotStart(MessageOf(begun), kUsage);
   }
   ShellOptions options;
   options.format = FormatOfResults();
+  options.raw = flags_.raw;
+  options.mode = ModeOf(flags_);
+  options.fail_on_missing = flags_.fail_on_missing;
+  options.commands_from_stdin = HasCommandsOnStdin(flags_);
   options.terminal = interactive_ && !flags_.json;
   options.has_prompt = interactive_;
   options.one_command = !flags_.command.empty();
@@ -56,7 +78,8 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   // of the command says so.
   options.on_answer = [this] { session_file_.Save(&session_).IgnoreError(); };
   Shell shell(options, &session_, cluster, &caller_);
-  if (awaits_leader) shell.AwaitLeader();
+  // Otherwise a follower could miss what the user has written before the last exit.
+  if (options.mode != Mode::kRemote) shell.AwaitLeader(/*sees_state=*/resumed);
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
   if (status != kOk || session_kept_) return status;
   // kFailed would tell a script that it can repeat the command.
@@ -66,7 +89,7 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
 OutputFormat Conversation::FormatOfResults() const {
   if (flags_.json) return OutputFormat::kJson;
   const bool for_program = !flags_.command.empty() && !IsTerminal(STDOUT_FILENO);
-  return for_program ? OutputFormat::kBare : OutputFormat::kText;
+  return for_program || flags_.raw ? OutputFormat::kBare : OutputFormat::kText;
 }
 
 absl::Status Conversation::BeginSession() {
@@ -92,6 +115,8 @@ int Conversation::RunInput(Shell* shell) {
   std::unique_ptr<LineSource> input;
   if (interactive_) {
     input = std::make_unique<TerminalInput>(&pump_, HistoryFile());
+  } else if (!flags_.scripts.empty()) {
+    input = std::make_unique<PlainInput>(LinesOf(flags_.scripts));
   } else {
     input = std::make_unique<PlainInput>(&pump_);
   }
@@ -110,9 +135,10 @@ void Conversation::Converse(LineSource* input, Shell* shell) {
     if (next.kind == Input::Kind::kEnd) return;
     if (next.kind == Input::Kind::kLine) {
       Warn(session_file_.Load(&session_));  // others may have gone on
-      const bool goes_on = shell->Execute(next.line);
+      const bool goes_on = shell->Execute(next.line, input);
       KeepSession();
-      if (!goes_on) return;
+      const bool failed = shell->status() != kOk || !session_kept_;
+      if (!goes_on || (failed && flags_.stop_on_error && !interactive_)) return;
     }
     if (std::ferror(stdout) != 0) return;  // the reader of our output is gone
   }

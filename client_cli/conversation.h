@@ -27,10 +27,10 @@ class Conversation {
   bool is_interactive() const { return interactive_; }
   WaitingCaller* caller() { return &caller_; }
 
-  // Carries out the commands and returns the client's exit status. `awaits_leader`: first makes the
-  // cluster elect one.
+  // Carries out the commands and returns the client's exit status. A cluster on this machine is
+  // made to elect a leader first. `resumed`: it has data of an earlier start.
   int Run(ClusterControl* cluster, Duration patience, std::optional<Duration> request_timeout,
-          bool awaits_leader);
+          bool resumed);
 
  private:
   OutputFormat FormatOfResults() const;

@@ -1,6 +1,8 @@
 #include "client_cli/flags.h"
 
 #include "CLI/CLI.hpp"
+#include "client_cli/commands/help.h"
+#include "client_cli/commands/line.h"
 #include "client_cli/exit_status.h"
 #include "common/base/concat.h"
 #include "common/process/command_line.h"
@@ -16,8 +18,9 @@ namespace {
 constexpr char kBeforeName[] = "With a command after the flags, the client executes it and exits: ";
 constexpr char kFooter[] =
     " --connect\n"
-    "db1:7411,db2:7411 get x. Without one, it reads commands from stdin, one on each line; at a\n"
-    "terminal it shows a prompt, where `help` explains them. If stdout is not a terminal, a\n"
+    "db1:7411,db2:7411 get x. Flags may also follow its last argument. Without a command, the\n"
+    "client reads commands from stdin, one on each line; at a terminal it shows a prompt, where\n"
+    "`help` explains them.\n\nIf stdout is not a terminal, a\n"
     "single command prints only the value that was read, the session's token after a write, or\n"
     "the outcome after `fate`.\n\n"
     "Exit status: 0 every command succeeded (also a read that finds no key), 1 one failed, 2\n"
@@ -65,9 +68,14 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
 void DescribeLocalCluster(CLI::App* app, Flags* flags) {
   const char* const group =
       "Without --connect: a cluster on this machine, which stops with the client";
-  app->add_option("--nodes", flags->nodes, "How many nodes to start: n1, n2, …")
-      ->check(CLI::Range(1, 7))
-      ->capture_default_str()
+  app->add_option("--nodes", flags->nodes,
+                  "How many nodes to start: n1, n2, … [3, or those in --data-dir]")
+      ->check(CLI::Range(1, kMostFounders))
+      ->group(group);
+  app->add_option(
+         "--data-dir", flags->data_dir,
+         "Keep the cluster in DIR, and go on with the one that is there [deleted at the end]")
+      ->type_name("DIR")
       ->group(group);
   app->add_option("--delay-ms", flags->delay_ms,
                   "How long a message takes from node to node; the nodes' timeouts grow with it")
@@ -107,6 +115,25 @@ void DescribeSession(CLI::App* app, Flags* flags) {
                 "client's own, such as {\"type\": \"use_ok\", …}");
 }
 
+void DescribeScripts(CLI::App* app, Flags* flags) {
+  const char* const group = "For scripts";
+  app->add_option(
+         "-c", flags->scripts,
+         "Carry out these commands, with semicolons between them, in place of those on stdin")
+      ->allow_extra_args(false)
+      ->type_name("'A; B'")
+      ->group(group);
+  app->add_flag("--raw", flags->raw,
+                "Print only the results, and strings without quotes or escapes")
+      ->excludes("--json")
+      ->group(group);
+  app->add_flag("--stop-on-error", flags->stop_on_error,
+                "Carry out no command of a script after one that has failed")
+      ->group(group);
+  app->add_flag("--fail-on-missing", flags->fail_on_missing, "A read that finds no key fails")
+      ->group(group);
+}
+
 [[noreturn]] void Refuse(const std::string& why) {
   throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
 }
@@ -115,6 +142,7 @@ void Describe(CLI::App* app, Flags* flags) {
   DescribeConnection(app, flags);
   DescribeLocalCluster(app, flags);
   DescribeSession(app, flags);
+  DescribeScripts(app, flags);
   app->prefix_command();
   app->footer(Concat(kBeforeName, NameOf(Program::kClient), kFooter));
   app->set_version_flag("--version", Concat("tidemark ", wire::kVersion));
@@ -129,9 +157,38 @@ void CheckCertificate(const Flags& flags) {
 }
 
 // The words of a command may look like flags.
-void CheckValues(int argc, char** argv, size_t command_words) {
+void CheckValues(int argc, const char* const* argv, size_t command_words) {
   const std::string wrong = MissingValue(argc - static_cast<int>(command_words), argv);
   if (!wrong.empty()) Refuse(wrong);
+}
+
+// Returns the command line with all flags before the command.
+std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
+  std::vector<std::string> line(argv, argv + argc);
+  CLI::App app;
+  Flags unused;
+  Describe(&app, &unused);
+  GuardValues(&app, [](const std::string& /*warning*/) {});
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError&) {
+    return line;  // the next parse reports it
+  }
+  const std::vector<std::string> command = app.remaining();
+  std::vector<Word> words;
+  words.reserve(command.size());
+  for (const std::string& word : command) words.push_back({word});
+  const std::vector<std::string> behind =
+      TakeOptionsBehind(&words, [&app](const std::string& name) -> std::optional<size_t> {
+        const CLI::Option* const option = app.get_option_no_throw(name);
+        if (option == nullptr) return std::nullopt;
+        return option->get_items_expected_max() == 0 ? 0 : 1;
+      });
+  if (behind.empty()) return line;
+  line.resize(line.size() - command.size());
+  line.insert(line.end(), behind.begin(), behind.end());
+  for (const Word& word : words) line.push_back(word.text);
+  return line;
 }
 
 // Takes the command out of the remaining words. Throws if the flags contradict each other.
@@ -139,11 +196,26 @@ void Finish(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
   const std::string first = flags->command.empty() ? "" : flags->command.front();
   if (first.starts_with('-')) Refuse("unknown flag " + first);
+  if (const CommandHelp* const help = FindCommand(first)) flags->command.front() = help->name;
+  if (!flags->command.empty() && !flags->scripts.empty()) {
+    Refuse(Concat("unexpected argument ", first, ": the commands of -c need quotes around them"));
+  }
   if (IsBackupCheck(flags->command)) return;
-  if (!flags->connect.empty()) return CheckCertificate(*flags);
-  if (!first.empty()) {
+  const bool keeps = !flags->data_dir.empty();
+  if (keeps && !flags->connect.empty()) {
     Refuse(
-        "a single command needs --connect, because a cluster that the client starts stops with it");
+        "--data-dir is for a cluster that the client starts, not with --connect or "
+        "TIDEMARK_CONNECT");
+  }
+  if (keeps && flags->replayable) {
+    Refuse(
+        "--replayable does not go with --data-dir, because a transcript begins with empty nodes");
+  }
+  if (!flags->connect.empty()) return CheckCertificate(*flags);
+  if (!first.empty() && !keeps) {
+    Refuse(
+        "a single command needs --connect or --data-dir, because a cluster that the client starts "
+        "stops with it");
   }
   for (const char* flag : {"--ca", "--cert", "--key", "--key-password-file", "--token-file"}) {
     if (app.count(flag) > 0) Refuse(std::string(flag) + " needs --connect");
@@ -159,9 +231,13 @@ std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
   Describe(&app, &flags);
   GuardValues(&app);
   for (const std::string& warning : UnknownVariables(VariablesOf::kClient)) WarnOnStderr(warning);
+  const std::vector<std::string> line = WithFlagsFirst(argc, argv);
+  std::vector<const char*> words;
+  words.reserve(line.size());
+  for (const std::string& word : line) words.push_back(word.c_str());
   try {
-    app.parse(argc, argv);
-    CheckValues(argc, argv, app.remaining_size());
+    app.parse(argc, words.data());
+    CheckValues(argc, words.data(), app.remaining_size());
     Finish(app, &flags);
   } catch (const CLI::ParseError& error) {
     *exit_status = app.exit(error) == 0 ? kOk : kUsage;

@@ -9,6 +9,10 @@
 
 namespace tidemark::cli {
 
+// Of a new cluster on this machine.
+inline constexpr int kDefaultNodes = 3;
+inline constexpr int kMostFounders = 7;
+
 struct Flags {
   // A cluster that runs already.
   std::vector<std::string> connect;  // empty: start one on this machine
@@ -19,7 +23,8 @@ struct Flags {
   std::string token_file;
 
   // A cluster on this machine.
-  int nodes = 3;
+  std::optional<int> nodes;
+  std::string data_dir;
   int64_t delay_ms = 1;
   std::string node;
   std::string log;
@@ -29,8 +34,13 @@ struct Flags {
   std::string session;
   std::string session_file;
   bool json = false;
+  bool raw = false;
+  bool stop_on_error = false;
+  bool fail_on_missing = false;
 
-  std::vector<std::string> command;  // one command, in words; empty: commands come from stdin
+  // If both are empty, commands come from stdin.
+  std::vector<std::string> command;  // one command, in words
+  std::vector<std::string> scripts;  // of -c
 };
 
 // This command needs no cluster.

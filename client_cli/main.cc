@@ -1,9 +1,9 @@
 // The client: opens a session with a cluster, which it starts on this machine if it is not told to
 // connect to another one.
 #include <cstdio>
+#include <cstdlib>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "client_cli/backup/check.h"
 #include "client_cli/commands/help.h"
@@ -23,8 +23,11 @@ int main(int argc, char** argv) {
   tidemark::ReturnToTypingFolder();
   int status = 0;
   // It needs no cluster.
-  const bool asks_for_help = (argc == 2 || argc == 3) && std::string_view(argv[1]) == "help";
-  if (const std::string help = asks_for_help ? HelpText(argc == 3 ? argv[2] : "") : "";
+  const bool asks_for_help =
+      (argc == 2 || argc == 3) && FindCommand(argv[1]) == FindCommand("help");
+  const char* const connect = std::getenv("TIDEMARK_CONNECT");
+  const Mode mode = connect != nullptr && *connect != '\0' ? Mode::kRemote : Mode::kAny;
+  if (const std::string help = asks_for_help ? HelpText(argc == 3 ? argv[2] : "", mode) : "";
       !help.empty()) {
     std::fputs(help.c_str(), stdout);
     return tidemark::FinishStdout(name, status);

@@ -34,8 +34,8 @@ class NodeLinks {
   // Connects to the endpoint, which leads to a Connected or a Disconnected event.
   virtual void Connect(size_t endpoint) = 0;
   virtual void Disconnect(size_t endpoint) = 0;
-  // Sends the body of a request. It is lost if the connection has ended.
-  virtual void Send(size_t endpoint, const std::string& body) = 0;
+  // Sends requests, in this order. One is lost if its connection has ended.
+  virtual void Send(std::vector<client::ClientCore::Message> messages) = 0;
 };
 
 }  // namespace tidemark::cli

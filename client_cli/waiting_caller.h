@@ -33,6 +33,12 @@ class WaitingCaller final : public Caller {
   bool is_remote() const { return calls_->nodes()->is_remote(); }
   void AddAddress(net::Address address) { calls_->nodes()->AddAddress(std::move(address)); }
 
+  // See Calls.
+  std::vector<uint64_t> StartAll(std::vector<client::Call> calls) {
+    return calls_->StartAll(std::move(calls));
+  }
+  bool HasEnded(uint64_t call) const { return calls_->HasEnded(call); }
+
   // Ends a call now. It must still be awaited.
   void Cancel(uint64_t call) { calls_->Cancel(call); }
   // Lets the calls go on until `fd` is readable. Returns false if the user interrupts before.

@@ -9,9 +9,9 @@
 
 #include "client_cli/backup/check.h"
 #include "client_cli/commands/shell.h"
-#include "client_cli/export/export_file.h"
 #include "client_cli/output/progress_bar.h"
 #include "common/base/concat.h"
+#include "common/text/atomic_file.h"
 #include "protocol/backup_pieces.h"
 #include "protocol/request_codec.h"
 #include "protocol/session_text.h"
@@ -47,7 +47,7 @@ void Shell::Do(const TakeBackup& command) {
       !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, note_cluster)) {
     return out_.Remark(kNoBackup);
   }
-  ExportFile file(command.file);
+  AtomicFile file(command.file, 0600);  // values may be secrets
   wire::BackupPieces pieces;
   std::optional<size_t> source;
   std::optional<ProgressBar> bar;
@@ -90,6 +90,7 @@ void Shell::Do(const TakeBackup& command) {
     last = {piece->covers, piece->bytes};
   }
   bar.reset();
+  file.Sync();
   file.Complete();
   if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
   SyncNameOf(command.file);
@@ -99,7 +100,7 @@ void Shell::Do(const TakeBackup& command) {
                             " bytes, with all writes of cluster ");
   AppendHex(last.covers.cluster, 8, &text);
   ConcatTo(&text, " up to index ", last.covers.index);
-  if (options_.format == OutputFormat::kBare) return out_.Remark(text);
+  if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
   out_.Print(text, {TypeMember("backup_ok"),
                     TextMember("covers", covers),
                     {"bytes", wire::Json::Number(last.bytes)}});

@@ -5,10 +5,13 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "client/writer.h"
 #include "client_cli/commands/arguments.h"
 #include "client_cli/commands/help.h"
 #include "client_cli/commands/key_commands.h"
+#include "client_cli/commands/pasted.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/net/address.h"
@@ -29,10 +32,18 @@ std::optional<uint64_t> TakeIfIndex(Arguments* arguments) {
 absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
   Write write;
   arguments.KeepAsValues(2, {"--ttl", "--if-index"});
+  arguments.KeepAsValues(1, {"--file", "--json-file", "--ttl", "--if-index"});
+  std::optional<std::string> file = arguments.TakeTextOption("--json-file", "a file");
+  const bool is_json = file.has_value();
+  if (!is_json) file = arguments.TakeTextOption("--file", "a file");
+  if (file == "") arguments.Complain("the name of the file must not be empty");
   write.if_index = TakeIfIndex(&arguments);
   write.ttl = arguments.TakeTimeOption("--ttl");
   if (write.ttl && write.ttl->count() == 0) arguments.Complain("--ttl must be at least 1ms");
   write.key = arguments.Value("the key");
+  if (file) {
+    return arguments.Finish(WriteFromFile{std::move(write), file == "-" ? "" : *file, is_json});
+  }
   write.value = arguments.Value("the value");
   return arguments.Finish(client::WriteRequest(std::move(write)));
 }
@@ -75,7 +86,7 @@ absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
 
 client::Operation TakeOperation(Arguments* arguments) {
   client::Operation operation;
-  operation.f = arguments->Text("r, w or append");
+  operation.f = absl::AsciiStrToLower(arguments->Text("r, w or append"));
   if (operation.f == "if_index") {
     operation.key = arguments->Value("the key");
     operation.value = arguments->Number("the index", "an index");
@@ -156,7 +167,7 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   if (arguments.TakeFlag("--learner")) change.role = client::Role::kLearner;
   arguments.RefuseOtherOptions();
   const std::string what = arguments.Text("add, remove, replace, promote or demote");
-  const auto kind = kinds.find(what);
+  const auto kind = kinds.find(absl::AsciiStrToLower(what));
   if (kind == kinds.end()) {
     arguments.Complain(
         Concat("members can be added, removed, replaced, promoted and demoted, not ", what));
@@ -197,7 +208,10 @@ absl::StatusOr<Command> ParseFate(Arguments& arguments) {
 
 absl::StatusOr<Command> ParseSession(Arguments& arguments) {
   if (arguments.empty()) return arguments.Finish(ShowSession{});
-  if (arguments.TakeFlag("reset")) return arguments.Finish(ResetSession{});
+  if (absl::EqualsIgnoreCase(arguments.Peek()->text, "reset")) {
+    arguments.Text("reset");
+    return arguments.Finish(ResetSession{});
+  }
   if (arguments.Peek()->text.find(':') == std::string::npos) {
     return arguments.Finish(SetSession{arguments.Number("the index", "an index")});
   }
@@ -299,6 +313,10 @@ absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
   return arguments.Finish(std::move(help));
 }
 
+absl::StatusOr<Command> ParsePing(Arguments& arguments) { return arguments.Finish(Ping{}); }
+
+absl::StatusOr<Command> ParseClear(Arguments& arguments) { return arguments.Finish(Clear{}); }
+
 absl::StatusOr<Command> ParseExit(Arguments& arguments) { return arguments.Finish(Exit{}); }
 
 Parser ParserOf(std::string_view name) {
@@ -313,6 +331,7 @@ Parser ParserOf(std::string_view name) {
       {"hold", ParseHold},       {"keys", ParseKeys},       {"scan", ParseScan},
       {"count", ParseCount},     {"watch", ParseWatch},     {"export", ParseExport},
       {"import", ParseImport},   {"health", ParseHealth},   {"backup", ParseBackup},
+      {"ping", ParsePing},       {"clear", ParseClear},
   };
   return parsers.at(name);
 }
@@ -327,6 +346,7 @@ absl::StatusOr<Command> ParseCommand(std::string_view line) {
 
 absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
   if (words.empty()) return Nothing{};
+  if (words.front().text.starts_with('{')) return ParsePasted(words);
   const CommandHelp* help = FindCommand(words.front().text);
   if (help == nullptr) {
     return absl::InvalidArgumentError(

@@ -34,6 +34,23 @@ struct Fate {
   bool operator==(const Fate&) const = default;
 };
 
+// Writes what a file contains.
+struct WriteFromFile {
+  Write write;
+  std::string file;      // empty: stdin
+  bool is_json = false;  // otherwise the value is a string
+  bool operator==(const WriteFromFile&) const = default;
+};
+// A request in the JSON of the protocol.
+struct Pasted {
+  wire::Json body;
+  std::string node;  // empty: the one in use
+  bool operator==(const Pasted&) const = default;
+};
+struct Ping {
+  bool operator==(const Ping&) const = default;
+};
+
 // --- Commands about many keys, which take several requests ---
 
 struct ListKeys {
@@ -146,6 +163,9 @@ struct Help {
   std::string topic;  // the command to explain; empty: all
   bool operator==(const Help&) const = default;
 };
+struct Clear {
+  bool operator==(const Clear&) const = default;
+};
 struct Exit {
   bool operator==(const Exit&) const = default;
 };
@@ -157,7 +177,8 @@ using Command =
     std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
                  ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
                  Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
-                 CountKeys, WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup>;
+                 CountKeys, WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup,
+                 WriteFromFile, Pasted, Ping, Clear>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

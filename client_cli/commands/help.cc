@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {
@@ -15,6 +16,8 @@ constexpr std::string_view kWords =
     "string 1: \"1\".\n"
     "# begins a comment. The prompt shows the node in use and the index that this session\n"
     "has seen.\n"
+    "Commands may be in capitals. --json, --raw or --fail-on-missing may follow one. A request\n"
+    "in the JSON of the protocol is sent as it is, with this session.\n"
     "help COMMAND explains one command.\n";
 
 // Returns the number of columns that the text takes on the screen.
@@ -27,13 +30,30 @@ std::string Padded(std::string_view text, size_t width) {
   return std::string(text).append(std::max(width, WidthOf(text) + 1) - WidthOf(text), ' ');
 }
 
-std::string Overview() {
+bool Works(const CommandHelp& command, Mode mode) {
+  switch (command.needs) {
+    case Needs::kNothing:
+      break;
+    case Needs::kOwnCluster:
+      return mode != Mode::kRemote;
+    case Needs::kRealTime:
+      return mode == Mode::kAny || mode == Mode::kLocal;
+    case Needs::kVirtualTime:
+      return mode == Mode::kAny || mode == Mode::kReplayable;
+  }
+  return true;
+}
+
+std::string Overview(Mode mode) {
   constexpr size_t kUsageWidth = 36;
   std::string text;
   for (const CommandHelp& command : AllCommands()) {
+    if (!Works(command, mode)) continue;
     ConcatTo(&text, "  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
   }
-  return text.append(kWords);
+  text.append(kWords);
+  if (mode == Mode::kLocal) ConcatTo(&text, kHowToRecord, "\n");
+  return text;
 }
 
 std::string One(const CommandHelp& command) {
@@ -66,7 +86,10 @@ const std::vector<CommandHelp>& AllCommands() {
        "    --ttl TIME     delete the key after this time (500ms, 30s, 5m, 2h, 7d), never\n"
        "                   earlier. A write without it ends the expiry\n"
        "    --if-index N   write only if the key was last changed at this index, which\n"
-       "                   get --meta shows; 0: only if it does not exist\n"},
+       "                   get --meta shows; 0: only if it does not exist\n"
+       "  In place of the value (- is stdin):\n"
+       "    --file FILE       the text of the file, as a string\n"
+       "    --json-file FILE  the JSON in the file\n"},
       {"read",
        {},
        "read KEY",
@@ -75,7 +98,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  messages and fails without a majority. get needs neither.\n"
        "    --meta         as for get\n"},
       {"get",
-       {"ryw"},
+       {"ryw", "ryw_read"},
        "get KEY [--leader] [--explain] …",
        "Read what this session has seen, or something newer",
        "  The node in use answers if it has applied what this session has seen (the index in\n"
@@ -189,6 +212,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  applied: the last one that reads at this node see. The leader's row shows how far\n"
        "  each follower's log is known to reach. Members that are not among the endpoints are\n"
        "  named too.\n"},
+      {"ping", {}, "ping", "Check that a node answers, and how fast", ""},
       {"health",
        {},
        "health",
@@ -232,7 +256,8 @@ const std::vector<CommandHelp>& AllCommands() {
        {},
        "kill NODE",
        "Kill a node's process (SIGKILL)",
-       "  If this is the node in use, the client goes on with the next one that runs.\n"},
+       "  If this is the node in use, the client goes on with the next one that runs.\n",
+       Needs::kOwnCluster},
       {"restart",
        {},
        "restart NODE [--wipe]",
@@ -240,19 +265,22 @@ const std::vector<CommandHelp>& AllCommands() {
        "  A node that runs is killed first.\n"
        "    --wipe       delete its data first: it gets all data from the others, and counts\n"
        "                 toward no majority until then. If a majority is wiped at once, the\n"
-       "                 cluster cannot recover: exit and start another one\n"},
+       "                 cluster cannot recover: exit and start another one\n",
+       Needs::kOwnCluster},
       {"partition",
        {},
        "partition NODE … | NODE …",
        "Drop all messages between these groups until heal",
        "  Nodes that you do not name form another group. This replaces an earlier partition.\n"
-       "  The client still reaches all nodes. Example: partition n1 | n2 n3\n"},
+       "  The client still reaches all nodes. Example: partition n1 | n2 n3\n",
+       Needs::kOwnCluster},
       {"lag",
        {},
        "lag NODE MS",
        "Make a node's messages late until heal",
        "  Messages between this node and the others take MS ms longer, in each direction: at\n"
-       "  most 5000, and 0 ends it. Those between the client and the node are not late.\n"},
+       "  most 5000, and 0 ends it. Those between the client and the node are not late.\n",
+       Needs::kOwnCluster},
       {"hold",
        {},
        "hold NODE [--until-read]",
@@ -261,8 +289,9 @@ const std::vector<CommandHelp>& AllCommands() {
        "  lacks; a read must wait. If no majority gets the entries, writes must wait too. A hold\n"
        "  has no effect on a leader. A transcript cannot say it, so --replayable refuses it.\n"
        "    --until-read  the entries arrive 50 ms after the next get or read at this node, so\n"
-       "                  it waits for them and then answers itself\n"},
-      {"heal", {}, "heal", "End the partition, all lags and all holds", ""},
+       "                  it waits for them and then answers itself\n",
+       Needs::kRealTime},
+      {"heal", {}, "heal", "End the partition, all lags and all holds", "", Needs::kOwnCluster},
       {"record",
        {},
        "record FILE",
@@ -272,32 +301,40 @@ const std::vector<CommandHelp>& AllCommands() {
        "  --replayable. Replay the file with the harness, installed or in a checkout:\n"
        "    tidemark-harness replay FILE    bazel run //harness -- replay FILE\n"
        "  It passes as long as the nodes answer in the same way. docs/transcripts.md explains "
-       "it.\n"},
+       "it.\n",
+       Needs::kVirtualTime},
       {"diagram",
        {},
        "diagram [FILE]",
        "Draw this session so far, as a page for a browser",
        "  The page shows all messages, terms and faults. It replaces FILE (session.html). The\n"
        "  session is played again for it, which takes a while if it is long. The client must have\n"
-       "  been started with --replayable.\n"},
-      {"help", {"?"}, "help [COMMAND]", "Show this list, or explain one command", ""},
-      {"exit", {"quit"}, "exit", "Exit and stop the nodes that the client started (Ctrl-D)", ""},
+       "  been started with --replayable.\n",
+       Needs::kVirtualTime},
+      {"clear", {}, "clear", "Clear the screen (Ctrl-L)", ""},
+      {"help", {"?", "\\?", "\\h"}, "help [COMMAND]", "Show this list, or explain one command", ""},
+      {"exit",
+       {"quit", "\\q"},
+       "exit",
+       "Exit and stop the nodes that the client started (Ctrl-D)",
+       ""},
   };
   return commands;
 }
 
 const CommandHelp* FindCommand(std::string_view name) {
+  const auto is_meant = [name](std::string_view one) {
+    return one.size() == name.size() &&
+           absl::EqualsIgnoreCase({one.data(), one.size()}, {name.data(), name.size()});
+  };
   for (const CommandHelp& command : AllCommands()) {
-    const auto& aliases = command.aliases;
-    if (command.name == name || std::find(aliases.begin(), aliases.end(), name) != aliases.end()) {
-      return &command;
-    }
+    if (is_meant(command.name) || std::ranges::any_of(command.aliases, is_meant)) return &command;
   }
   return nullptr;
 }
 
-std::string HelpText(std::string_view topic) {
-  if (topic.empty()) return Overview();
+std::string HelpText(std::string_view topic, Mode mode) {
+  if (topic.empty()) return Overview(mode);
   const CommandHelp* command = FindCommand(topic);
   return command == nullptr ? "" : One(*command);
 }

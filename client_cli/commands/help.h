@@ -8,23 +8,31 @@
 
 namespace tidemark::cli {
 
+// What a command needs of its cluster.
+enum class Needs { kNothing, kOwnCluster, kRealTime, kVirtualTime };
+enum class Mode { kAny, kRemote, kLocal, kReplayable };
+
 struct CommandHelp {
   std::string_view name;
   std::vector<std::string_view> aliases;
   std::string_view usage;    // "write KEY VALUE"
   std::string_view summary;  // one line
   std::string_view details;  // lines, each with its newline; may be empty
+  Needs needs = Needs::kNothing;
 };
+
+inline constexpr char kHowToRecord[] =
+    "To `record` or `diagram` a session, start the client with --replayable.";
 
 // In the order in which `help` lists them.
 const std::vector<CommandHelp>& AllCommands();
 
-// Finds a command by its name or an alias; nullptr if there is none.
+// Finds a command by its name or an alias, in any letter case; nullptr if there is none.
 const CommandHelp* FindCommand(std::string_view name);
 
-// Returns the help for `topic`, a command's name or alias, or for all commands if it is empty. The
-// text ends with a newline; it is empty if there is no such command.
-std::string HelpText(std::string_view topic);
+// Returns the help for `topic`, a command's name or alias, or if that is empty for all commands
+// that work in this mode. The text ends with a newline; it is empty if there is no such command.
+std::string HelpText(std::string_view topic, Mode mode = Mode::kAny);
 
 }  // namespace tidemark::cli
 

@@ -1,6 +1,7 @@
 #include "client_cli/commands/shell.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <numeric>
 #include <utility>
 #include <variant>
@@ -9,6 +10,7 @@
 #include "client_cli/commands/help.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
+#include "common/base/status_text.h"
 
 namespace tidemark::cli {
 namespace {
@@ -24,41 +26,64 @@ Shell::Shell(ShellOptions options, client::SessionState* session, ClusterControl
       session_(session),
       cluster_(cluster),
       caller_(caller),
-      delivery_(caller, session, this, &cluster->words(), options_.patience) {
+      delivery_(caller, session, this, &cluster->words(), options_.patience),
+      ahead_(caller, session) {
   in_use_ = cluster->first();
   caller_->set_on_slow([this](const std::vector<size_t>& endpoints) { ReportSlow(endpoints); });
 }
 
-bool Shell::Execute(std::string_view line) {
+bool Shell::Execute(std::string_view line, const LineSource* input) {
+  input_ = input;
   PrintNews();
   line_ = line;
   out_.NextLine();
   cluster_->Type(line_);
-  return Execute(ParseCommand(line));
+  return Execute(ParseLine(line));
 }
 
 bool Shell::Execute(std::vector<Word> words) {
   line_ = absl::StrJoin(words, " ", [](std::string* out, const Word& word) { *out += word.text; });
-  return Execute(ParseCommand(std::move(words)));
+  return Execute(ParseLine(std::move(words)));
 }
 
-bool Shell::Execute(const absl::StatusOr<Command>& command) {
-  if (command.ok()) {
-    std::visit([this](const auto& one) { Do(one); }, *command);
+bool Shell::Execute(const Line& line) {
+  out_.set_format(options_.format, options_.raw);
+  if (line.raw) out_.set_format(OutputFormat::kBare, /*raw=*/true);
+  if (line.json) out_.set_format(OutputFormat::kJson);
+  fails_on_missing_ = options_.fail_on_missing || line.fail_on_missing;
+  if (line.command.ok()) {
+    std::visit([this](const auto& one) { Do(one); }, *line.command);
     PrintNews();
   } else {
-    out_.Fail("syntax", command.status());
-    if (options_.one_command) out_.Worsen(kUsage);
+    Refuse(line);
   }
+  // Whoever reads the answers may wait for them, so they stay only while more follow at once.
+  if (!ahead_.has_next()) out_.set_buffers(false);
   return !exit_;
+}
+
+void Shell::Refuse(const Line& line) {
+  std::string text = MessageOf(line.command.status());
+  // A guess is for people, and no part of what a program reads.
+  const bool is_read_by_user = options_.terminal || out_.format() == OutputFormat::kBare;
+  if (is_read_by_user && !line.suggestion.empty()) ConcatTo(&text, "; ", line.suggestion);
+  out_.Fail("syntax", text);
+  if (!is_read_by_user && !line.suggestion.empty()) out_.Remark(out_.Where() + line.suggestion);
+  if (options_.one_command) out_.Worsen(kUsage);
 }
 
 std::string Shell::Prompt() const { return Concat(in_use(), " @", session_->index(), "> "); }
 
 void Shell::Do(const Help& help) {
-  std::string text = HelpText(help.topic);
+  std::string text = HelpText(help.topic, options_.mode);
   text.pop_back();
   out_.Print(text, {TypeMember("help_ok"), TextMember("text", text)});
+}
+
+void Shell::Do(const Clear&) {
+  if (!options_.has_prompt) return;
+  std::fputs("\033[H\033[2J", stdout);
+  std::fflush(stdout);
 }
 
 void Shell::Do(const Exit&) { exit_ = true; }
@@ -93,7 +118,7 @@ void Shell::PrintSession(std::string_view first, Printer::Members more) {
   const std::optional<client::Seen> seen = session_->seen();
   const uint64_t index = session_->last_write_index();
   const std::string token = seen ? client::ToText(*seen) : "";
-  if (options_.format == OutputFormat::kBare) return out_.PrintLine(token);
+  if (out_.format() == OutputFormat::kBare) return out_.PrintLine(token);
   std::string text =
       Concat(first, RenderSession(seen, index), "\nlast_write_index ", index, ", using ", in_use());
   const std::string partition = cluster_->partition();
@@ -117,6 +142,7 @@ void Shell::Do(const Use& use) {
   }
   in_use_ = *endpoint;
   chosen_ = true;
+  deputy_.reset();
   out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
 }
 
@@ -134,6 +160,14 @@ std::vector<size_t> Shell::EndpointsFrom(size_t endpoint) const {
   std::rotate(endpoints.begin(), endpoints.begin() + static_cast<ptrdiff_t>(endpoint),
               endpoints.end());
   return endpoints;
+}
+
+// Otherwise each command of a script would wait for the same silent endpoint.
+void Shell::NoteWhoAnswered(size_t endpoint, int64_t took_ms) {
+  if (options_.mode != Mode::kRemote || options_.has_prompt || chosen_) return;
+  const int64_t share_ms = options_.patience.ToMillis() / static_cast<int64_t>(nodes().size());
+  constexpr int64_t kToConnectMs = 1'000;
+  if (took_ms >= std::min(share_ms - 1, kToConnectMs)) deputy_ = endpoint;
 }
 
 std::optional<size_t> Shell::AnotherThatRuns(size_t endpoint) const {

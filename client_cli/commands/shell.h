@@ -1,6 +1,6 @@
 // Carries out the commands of a session and prints their results. Requests are in
-// shell_requests.cc and shell_keys.cc, questions about the nodes in shell_status.cc and
-// shell_health.cc, faults in shell_cluster.cc, files of keys in export/.
+// shell_requests.cc, shell_values.cc and shell_keys.cc, questions about the nodes in
+// shell_status.cc and shell_health.cc, faults in shell_cluster.cc, files of keys in export/.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 
@@ -17,7 +17,10 @@
 #include "client_cli/cluster_control.h"
 #include "client_cli/commands/commands.h"
 #include "client_cli/commands/delivery.h"
+#include "client_cli/commands/help.h"
+#include "client_cli/commands/line.h"
 #include "client_cli/commands/members_wait.h"
+#include "client_cli/commands/read_ahead.h"
 #include "client_cli/exit_status.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/printer.h"
@@ -33,6 +36,10 @@ class ProgressBar;
 
 struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
+  bool raw = false;  // see Printer
+  Mode mode = Mode::kAny;
+  bool fail_on_missing = false;  // a read that finds no key fails
+  bool commands_from_stdin = false;
   bool terminal = false;     // a user can read news at once
   bool has_prompt = false;   // which shows the node in use
   bool one_command = false;  // no further command follows that would use the session
@@ -52,13 +59,15 @@ class Shell final : public Host, private Reporter {
   Shell(ShellOptions options, client::SessionState* session, ClusterControl* cluster,
         WaitingCaller* caller);
 
-  // Carries out a line of the prompt and prints its result. Returns false after `exit`.
-  bool Execute(std::string_view line);
+  // Carries out a line of the prompt and prints its result. Returns false after `exit`. A read
+  // is sent together with those that follow it in `input`, whose lines must be carried out next.
+  bool Execute(std::string_view line, const LineSource* input);
   // The same for a command that is split into words already.
   bool Execute(std::vector<Word> words);
   // Reads a key, which makes the cluster elect a leader if it has none. If none is elected in time,
-  // that is printed, and the session starts anyway.
-  void AwaitLeader();
+  // that is printed, and the session starts anyway. With `sees_state`, a session that has no token
+  // begins with all that the cluster has.
+  void AwaitLeader(bool sees_state);
 
   // The exit status after the commands so far.
   ExitStatus status() const { return out_.status(); }
@@ -86,10 +95,14 @@ class Shell final : public Host, private Reporter {
     bool interrupted = false;
   };
 
-  bool Execute(const absl::StatusOr<Command>& command);
+  bool Execute(const Line& line);
+  void Refuse(const Line& line);
   void Do(const Nothing&) {}
   void Do(const client::WriteRequest& request);
   void Do(const client::ReadRequest& request);
+  void Do(const WriteFromFile& command);
+  void Do(const Pasted& request);
+  void Do(const Ping& ping);
   void Do(const Fate& fate);
   void Do(const ListKeys& list);
   void Do(const CountKeys& command);
@@ -116,6 +129,7 @@ class Shell final : public Host, private Reporter {
   void Do(const Record& record);
   void Do(const Diagram& diagram);
   void Do(const Help& help);
+  void Do(const Clear& clear);
   void Do(const Exit& exit);
 
   // Returns whether the write has taken effect.
@@ -129,10 +143,15 @@ class Shell final : public Host, private Reporter {
   void UpdateWiped();
   client::Call CallFor(std::string body, std::vector<size_t> endpoints, Duration timeout) const;
   client::Call Planned(client::Call call, std::vector<size_t> endpoints, Duration timeout) const;
+  // A node answers every request within its own timeout, and would cut a longer wait short.
+  bool WaitsTooLong(const client::ReadRequest& request) const;
+  // Returns the calls for this read, and for those of the next lines that can go with it.
+  std::vector<client::Call> CallsFrom(const client::ReadRequest& request) const;
   void Ask(client::Call call, uint64_t need);
   // For a request that changes something, but is no write. `doubt` says what may still happen if
   // its outcome is not known.
   void AskForChange(client::Call call, const std::string& doubt);
+  void ReportChange(const client::AttemptsResult& attempts, const std::string& doubt);
   void Report(const client::AttemptsResult& attempts, uint64_t need);
   // If a prompt shows the node in use, or `use` has chosen it, requests that change nothing go to
   // this node only, so that a user sees what it knows.
@@ -170,6 +189,9 @@ class Shell final : public Host, private Reporter {
   std::optional<size_t> Find(const std::string& node);
   // Returns all nodes in their order, rotated so that `endpoint` is the first.
   std::vector<size_t> EndpointsFrom(size_t endpoint) const;
+  // The same from the node in use, or from the one that has answered while that was silent.
+  std::vector<size_t> Endpoints() const { return EndpointsFrom(deputy_.value_or(in_use_)); }
+  void NoteWhoAnswered(size_t endpoint, int64_t took_ms);
   std::optional<size_t> AnotherThatRuns(size_t endpoint) const;
   // Returns advice for when the node in use cannot be reached.
   std::string WhatToDo() const;
@@ -185,7 +207,11 @@ class Shell final : public Host, private Reporter {
   ClusterControl* const cluster_;
   WaitingCaller* const caller_;
   Delivery delivery_;
+  ReadAhead ahead_;
+  const LineSource* input_ = nullptr;  // of the command that is being carried out; may be null
+  bool fails_on_missing_ = false;      // that command
   size_t in_use_ = 0;
+  std::optional<size_t> deputy_;
   bool chosen_ = false;        // by `use`
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;

@@ -64,6 +64,7 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
     }
     options_.on_answer();
     answered = attempts.reply->endpoint;
+    NoteWhoAnswered(*answered, attempts.took.ToMillis());
     scan.after.reset();
     if (!ok->page.next.empty()) scan.after = client::Json::FromText(ok->page.next);
     const Asked asked{nodes()[*answered], need, attempts.took.ToMillis()};
@@ -75,7 +76,7 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
 void Shell::Do(const ListKeys& list) {
   constexpr uint64_t kPage = 10'000;
   const uint64_t limit = list.limit.value_or(UINT64_MAX);
-  const bool bare = options_.format == OutputFormat::kBare;
+  const bool bare = out_.format() == OutputFormat::kBare;
   client::Scan scan = list.scan;
   scan.limit = std::min(kPage, limit);
   uint64_t count = 0;
@@ -84,12 +85,12 @@ void Shell::Do(const ListKeys& list) {
     next->limit = std::min(kPage, limit - std::min(count, limit));
     const bool goes_on = next->after && count < limit;
     std::string lines;
-    if (options_.format == OutputFormat::kJson) {
+    if (out_.format() == OutputFormat::kJson) {
       lines = page.body.Spaced();
     } else {
       for (const kv::PageItem& item : page.ok.page.items) AddLine(RenderItem(item, bare), &lines);
     }
-    if (options_.format == OutputFormat::kText && !goes_on) {
+    if (out_.format() == OutputFormat::kText && !goes_on) {
       const std::string sum = SoManyKeys(count) + (next->after ? ", and more follow" : "");
       AddLine(RenderServed(sum, page.asked, page.ok.served), &lines);
     }
@@ -107,7 +108,7 @@ void Shell::Do(const CountKeys& command) {
     if (!first_index) first_index = index;
     if (next->after) return true;
     std::string text = Concat(count);
-    if (options_.format == OutputFormat::kText) {
+    if (out_.format() == OutputFormat::kText) {
       text = RenderServed(text, part.asked, part.ok.served);
       if (index != first_index)
         ConcatTo(&text, "; counted in parts from index ", *first_index, " on");
@@ -178,9 +179,9 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
                  "--since is no position in the history of this cluster; "
                  "`scan` shows the present state, and `watch` without --since begins now");
       out_.Worsen(kFailed);
-      if (options_.format == OutputFormat::kJson) out_.PrintLine(attempts.reply->body.Spaced());
-      if (options_.format == OutputFormat::kText) {
-        out_.PrintLine(text);
+      if (out_.format() == OutputFormat::kJson) out_.PrintLine(attempts.reply->body.Spaced());
+      if (out_.format() == OutputFormat::kText) {
+        out_.PrintLine(text, Tone::kError);
       } else {
         PrintError(text);
       }
@@ -233,10 +234,10 @@ void Shell::ReportTrouble(const client::AttemptsResult& attempts) {
 
 void Shell::PrintChanges(const std::vector<kv::Change>& changes, const wire::Json& body) {
   if (changes.empty()) return;
-  if (options_.format == OutputFormat::kJson) return out_.PrintLine(body.Spaced());
+  if (out_.format() == OutputFormat::kJson) return out_.PrintLine(body.Spaced());
   std::string lines;
   for (const kv::Change& change : changes) {
-    AddLine(RenderChange(change, options_.format == OutputFormat::kBare), &lines);
+    AddLine(RenderChange(change, out_.format() == OutputFormat::kBare), &lines);
   }
   out_.PrintLine(lines);
 }

@@ -14,6 +14,8 @@ namespace {
 
 using wire::Json;
 
+constexpr char kReadOfNoKey[] = R"({"type": "read", "key": ""})";
+
 Json ToJson(const client::WriteId& id) {
   std::string tag;
   AppendHex(id.tag, 16, &tag);
@@ -33,10 +35,20 @@ Duration LongestWait(const client::ReadRequest& request) {
 
 }  // namespace
 
-void Shell::AwaitLeader() {
-  const client::AttemptsResult attempts =
-      caller_->Run(CallFor(R"({"type": "read", "key": ""})", {in_use_}, options_.patience))
-          .attempts;
+void Shell::AwaitLeader(bool sees_state) {
+  client::Call call = CallFor(kReadOfNoKey, {in_use_}, options_.patience);
+  if (sees_state && !session_->seen()) call.session = session_;
+  if (options_.mode == Mode::kReplayable) {
+    // In a transcript, the missing key would look like a failure.
+    call.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
+    cluster_->Type("The client's own first read, which makes the nodes elect a leader");
+  }
+  client::AttemptsResult attempts = caller_->Run(call).attempts;
+  const server::Error* const error =
+      attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
+  if (error != nullptr && error->code == server::ErrorCode::kNotSupported) {  // an earlier release
+    attempts = caller_->Run(CallFor(kReadOfNoKey, {in_use_}, options_.patience)).attempts;
+  }
   if (attempts.decided) return;
   const std::string why = attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
                                          : client::DescribeProblems(attempts, cluster_->words());
@@ -61,7 +73,7 @@ void Shell::Do(const client::WriteRequest& request) { Deliver(request); }
 
 bool Shell::Deliver(const client::WriteRequest& request) {
   if (!StartNewNode(request)) return false;
-  const ExitStatus status = delivery_.Deliver(line_, request, EndpointsFrom(in_use_));
+  const ExitStatus status = delivery_.Deliver(line_, request, Endpoints());
   out_.Worsen(status);
   has_changed_ |= status == kOk;
   const auto* change = std::get_if<client::ChangeMember>(&request);
@@ -85,7 +97,7 @@ bool Shell::StartNewNode(const client::WriteRequest& request) {
 
 void Shell::Do(const ShowMembers& members) {
   if (members.wait) return AwaitMembers({});
-  Ask(CallFor(client::TextOf(client::ListMembers{}), EndpointsFrom(in_use_), options_.patience), 0);
+  Ask(CallFor(client::TextOf(client::ListMembers{}), Endpoints(), options_.patience), 0);
 }
 
 void Shell::Do(const CompleteChange& command) {
@@ -107,9 +119,9 @@ void Shell::AwaitMembers(AwaitedMembers awaited) {
     if (!options_.terminal && !options_.watched) return;
     out_.Remark(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", to_do));
   });
-  const MembersWait::Result result = wait.Await(awaited, EndpointsFrom(in_use_));
+  const MembersWait::Result result = wait.Await(awaited, Endpoints());
   // After a write, other programs get its token alone.
-  const bool told = awaited.change && options_.format == OutputFormat::kBare;
+  const bool told = awaited.change && out_.format() == OutputFormat::kBare;
   switch (result.end) {
     case MembersWait::End::kComplete:
       if (!result.members || told) return;
@@ -139,23 +151,65 @@ void Shell::ReportUnfinished(std::string_view reason, const MembersWait::Result&
 }
 
 void Shell::Do(const Transfer& transfer) {
-  AskForChange(CallFor(client::TextOf(client::TransferLeader{transfer.to}), EndpointsFrom(in_use_),
-                       options_.patience),
-               "the leadership may still be handed over");
+  AskForChange(
+      CallFor(client::TextOf(client::TransferLeader{transfer.to}), Endpoints(), options_.patience),
+      "the leadership may still be handed over");
 }
 
 void Shell::Do(const client::ReadRequest& request) {
-  const Duration wait = LongestWait(request);
-  // A node answers every request within its own timeout, and would cut a longer wait short.
-  if (wait > options_.request_timeout.value_or(wait)) {
+  if (WaitsTooLong(request)) {
     return out_.Fail("syntax",
                      Concat("these nodes answer within ", options_.request_timeout->ToMillis(),
                             " ms (--request-timeout-ms), so --max-wait can be at most that, "
                             "not ",
-                            wait.ToMillis()));
+                            LongestWait(request).ToMillis()));
   }
-  Ask(PlannedRead(client::CallOf(request, session_), {options_.patience.us + wait.us}),
-      client::NeedOf(request, *session_));
+  const uint64_t need = client::NeedOf(request, *session_);
+  std::optional<client::AttemptsResult> attempts = ahead_.TakeNext();
+  if (!attempts) {
+    out_.set_buffers(false);
+    attempts = ahead_.Run(CallsFrom(request));
+  }
+  if (ahead_.has_next()) out_.set_buffers(true);
+  Report(*attempts, need);
+}
+
+bool Shell::WaitsTooLong(const client::ReadRequest& request) const {
+  return options_.request_timeout && LongestWait(request) > *options_.request_timeout;
+}
+
+std::vector<client::Call> Shell::CallsFrom(const client::ReadRequest& request) const {
+  std::vector<client::Call> calls;
+  const auto add = [&](const client::ReadRequest& read) {
+    calls.push_back(
+        PlannedRead(client::CallOf(read, session_), {options_.patience.us + LongestWait(read).us}));
+  };
+  add(request);
+  // A transcript and a fault are there to show how each single request fares.
+  const bool is_watched = options_.mode == Mode::kReplayable || !cluster_->HoldsAndLags().empty();
+  const size_t room = is_watched ? 0 : ahead_.room();
+  for (size_t i = 0; input_ != nullptr && calls.size() <= room && input_->Peek(i) != nullptr; ++i) {
+    const Line line = ParseLine(*input_->Peek(i));
+    if (!line.command.ok()) break;
+    if (std::holds_alternative<Nothing>(*line.command)) continue;
+    const auto* const read = std::get_if<client::ReadRequest>(&*line.command);
+    if (read == nullptr || WaitsTooLong(*read)) break;
+    add(*read);
+  }
+  return calls;
+}
+
+void Shell::Do(const Ping&) {
+  const client::AttemptsResult attempts =
+      caller_->Run(PlannedRead({R"({"type": "echo", "echo": "ping"})"}, options_.patience))
+          .attempts;
+  if (ReplyAs<server::EchoOk>(attempts) == nullptr) return Report(attempts, 0);
+  const std::string& node = nodes()[attempts.reply->endpoint];
+  const int64_t ms = attempts.took.ToMillis();
+  NoteWhoAnswered(attempts.reply->endpoint, ms);
+  if (out_.format() == OutputFormat::kBare) return out_.PrintLine("PONG");
+  out_.Print(Concat("PONG (", node, ", ", ms, " ms)"),
+             {TypeMember("ping_ok"), TextMember("node", node), {"ms", Json::Number(ms)}});
 }
 
 // Nodes reveal a fate only to a client that knows the write's tag, so without it the request would
@@ -179,9 +233,13 @@ void Shell::Ask(client::Call call, uint64_t need) {
 }
 
 void Shell::AskForChange(client::Call call, const std::string& doubt) {
-  const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  ReportChange(caller_->Run(std::move(call)).attempts, doubt);
+}
+
+void Shell::ReportChange(const client::AttemptsResult& attempts, const std::string& doubt) {
   const bool succeeded = attempts.reply && !client::IsError(attempts.reply->typed);
   has_changed_ |= succeeded;
+  if (!succeeded) out_.Worsen(kFailed);
   if (succeeded || !attempts.uncertain) return Report(attempts, 0);
   out_.Worsen(kUnknown);
   if (!attempts.reply) return ReportNoReply(attempts, doubt);
@@ -195,8 +253,11 @@ void Shell::AskForChange(client::Call call, const std::string& doubt) {
 void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
   if (!attempts.reply) return ReportNoReply(attempts);
   const server::Error* error = client::ErrorIn(attempts.reply->typed);
-  // A read that finds no key has succeeded.
-  if (error != nullptr && error->code != server::ErrorCode::kKeyMissing) out_.Worsen(kFailed);
+  // A read that finds no key has succeeded, unless the user says otherwise.
+  const bool missing = error != nullptr && error->code == server::ErrorCode::kKeyMissing;
+  if (error != nullptr && (!missing || fails_on_missing_)) out_.Worsen(kFailed);
+  // A program can then count on a line for each read.
+  if (missing && out_.is_raw() && !options_.one_command && !options_.terminal) out_.PrintLine("");
   ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
                client::SummarizeProblems(attempts, cluster_->words())},
               *attempts.reply);
@@ -204,7 +265,7 @@ void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
 
 client::Call Shell::PlannedRead(client::Call call, Duration timeout) const {
   const bool stays = options_.has_prompt || chosen_;
-  call = Planned(std::move(call), stays ? std::vector{in_use_} : EndpointsFrom(in_use_), timeout);
+  call = Planned(std::move(call), stays ? std::vector{in_use_} : Endpoints(), timeout);
   if (chosen_) call.plan.then_all = false;
   return call;
 }
@@ -225,11 +286,12 @@ void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_vi
 
 void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   options_.on_answer();
+  NoteWhoAnswered(reply.endpoint, asked.took_ms);
   const bool error = client::IsError(reply.typed);
   const uint64_t commit_index = client::CommitIndexIn(reply.typed);
   if (commit_index > 0) committed_at_ = commit_index;
   const bool failed = error || asked.lacks_result;
-  if (options_.format == OutputFormat::kBare && !failed) {
+  if (out_.format() == OutputFormat::kBare && !failed) {
     const std::optional<client::Seen> seen = session_->seen();
     return out_.PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : ""));
   }
@@ -237,16 +299,17 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   told.completes = completes_change_;
   told.remedy = cluster_->Remedy();
   const std::string text = Concat(error ? out_.Where() : "", RenderReply(told, reply.typed));
-  if (options_.format == OutputFormat::kText) {
-    out_.PrintLine(text);
+  if (out_.format() == OutputFormat::kText) {
+    const bool is_table = std::holds_alternative<server::MembersOk>(reply.typed.body);
+    out_.PrintLine(text, error ? Tone::kError : is_table ? Tone::kPlain : Tone::kAnswer);
     // Another client can go on from there.
     const std::optional<client::Seen> seen = session_->seen();
     const bool wrote = commit_index > 0;
     if (options_.one_command && wrote && seen) out_.PrintLine("session " + client::ToText(*seen));
     return;
   }
-  if (options_.format == OutputFormat::kJson) out_.PrintLine(reply.body.Spaced());
-  if (failed && !options_.terminal) PrintError(text);
+  if (out_.format() == OutputFormat::kJson) out_.PrintLine(reply.body.Spaced());
+  if (failed && (!options_.terminal || out_.format() == OutputFormat::kBare)) PrintError(text);
 }
 
 void Shell::ReportFailure(std::string_view reason, const std::string& text,

@@ -32,7 +32,7 @@ void Shell::Do(const ShowStatus& status) {
     const client::AttemptsResult attempts = caller_->Await(calls[i]).attempts;
     const NodeStatus& row = rows.emplace_back(ToNodeStatus(endpoints[i], attempts));
     if (status.node.empty()) endpoints = EndpointsFrom(0);  // more may have been found
-    if (options_.format != OutputFormat::kJson) continue;
+    if (out_.format() != OutputFormat::kJson) continue;
     out_.PrintLine(attempts.reply
                        ? attempts.reply->body.Spaced()
                        : RenderOwn({TypeMember("no_status"), TextMember("node", row.node),
@@ -40,7 +40,7 @@ void Shell::Do(const ShowStatus& status) {
   }
   const std::vector<NodeStatus> others =
       status.node.empty() ? OtherMembers(rows) : std::vector<NodeStatus>();
-  if (options_.format == OutputFormat::kJson) {  // programs count on one line for each endpoint
+  if (out_.format() == OutputFormat::kJson) {  // programs count on one line for each endpoint
     for (const NodeStatus& other : others) out_.Remark(Concat(other.node, " is ", other.instead));
     return;
   }

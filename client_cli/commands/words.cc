@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 
@@ -15,6 +16,14 @@ bool IsBlank(char c) { return kBlanks.find(c) != std::string_view::npos; }
 bool MeantAsJson(const Word& word) {
   return !word.single && !word.text.empty() &&
          std::string_view("{[\"").find(word.text[0]) != std::string_view::npos;
+}
+
+// Most keys are such words, and the parser takes long to say why they are no JSON.
+bool IsCertainlyAString(std::string_view text) {
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  return !text.empty() && absl::ascii_isalpha(static_cast<unsigned char>(text[0])) &&
+         std::ranges::all_of(text, is_visible) && text != "true" && text != "false" &&
+         text != "null";
 }
 
 // Returns the position after the string that begins at `at`, or npos.
@@ -94,7 +103,31 @@ absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line) {
   return words;
 }
 
+std::vector<std::string> SplitCommands(std::string_view text) {
+  std::vector<std::string> lines;
+  size_t begin = 0;
+  size_t at = 0;
+  while (at < text.size()) {
+    if (text[at] == ';' || text[at] == '\n') {
+      lines.emplace_back(text.substr(begin, at - begin));
+      begin = ++at;
+    } else if (IsBlank(text[at])) {
+      ++at;
+    } else if (std::string_view("{[\"'").find(text[at]) != std::string_view::npos) {
+      at = EndOfWord(text, at);
+    } else {
+      const std::string_view word = text.substr(at, EndOfWord(text, at) - at);
+      const bool is_first = text.find_first_not_of(kBlanks, begin) == at;
+      const bool is_comment = word == "#" || (is_first && word.starts_with('#'));
+      at = is_comment ? text.find('\n', at) : at + std::min(word.size(), word.find(';'));
+    }
+  }
+  lines.emplace_back(text.substr(begin));
+  return lines;
+}
+
 absl::StatusOr<wire::Json> ToJson(const Word& word) {
+  if (IsCertainlyAString(word.text)) return wire::Json::String(word.text);
   wire::ParseError error;
   absl::StatusOr<wire::Json> json = wire::ParseJson(word.text, {}, &error);
   if (json.ok()) return json;

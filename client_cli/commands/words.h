@@ -22,6 +22,10 @@ struct Word {
 // so is everything after a word that is #. Errors: InvalidArgument, which says what is not closed.
 absl::StatusOr<std::vector<Word>> SplitWords(std::string_view line);
 
+// Splits a text into lines, at each newline and semicolon that is not in quotes, brackets or a
+// comment.
+std::vector<std::string> SplitCommands(std::string_view text);
+
 // Returns the JSON value that the word represents, or else the word itself as a string. Errors:
 // InvalidArgument for a word that is clearly meant as JSON (it begins with {, [ or " and is not in
 // single quotes) but is malformed, and for one that is not UTF-8.

@@ -4,18 +4,20 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
 #include "client_cli/commands/shell.h"
-#include "client_cli/export/export_file.h"
 #include "client_cli/export/importer.h"
 #include "client_cli/export/key_line.h"
 #include "client_cli/output/keys.h"
 #include "client_cli/output/progress_bar.h"
 #include "common/base/concat.h"
+#include "common/text/atomic_file.h"
 #include "protocol/limits.h"
 
 namespace tidemark::cli {
@@ -30,8 +32,9 @@ uint64_t BytesOfFile(int fd) {
 }  // namespace
 
 void Shell::Do(const Export& command) {
-  ExportFile file(command.file);
-  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
+  std::optional<AtomicFile> file;
+  if (!command.file.empty()) file.emplace(command.file, 0600);  // values may be secrets
+  if (file && !file->status().ok()) return out_.Fail("cannot_write", file->status());
   // With a bound of zero, each page has all writes that were acknowledged.
   const client::Scan scan{.prefix = command.prefix,
                           .limit = 10'000,
@@ -49,24 +52,30 @@ void Shell::Do(const Export& command) {
   const auto write = [&](const Page& page, client::Scan* /*next*/) {
     std::string lines;
     for (const kv::PageItem& item : page.ok.page.items) ConcatTo(&lines, ToKeyLine(item), "\n");
-    file.Write(lines);
+    if (file) {
+      file->Write(lines);
+    } else {
+      std::fwrite(lines.data(), 1, lines.size(), stdout);
+      std::fflush(stdout);
+    }
     count += page.ok.page.items.size();
     bar.Show(count, SoManyKeys(count), caller_->Now());
-    return file.status().ok();
+    return file ? file->status().ok() : std::ferror(stdout) == 0;
   };
   if (!ForEachPage(scan, /*counts=*/false, write, &bar)) return;
   bar.Erase();
-  file.Complete();
-  if (command.file.empty()) return;  // the client reports at its end if stdout has failed
-  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
+  if (!file) return;  // the client reports at its end if stdout has failed
+  file->Sync();
+  file->Complete();
+  if (!file->status().ok()) return out_.Fail("cannot_write", file->status());
   const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
-  if (options_.format == OutputFormat::kBare) return out_.Remark(text);
+  if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
   out_.Print(text, {TypeMember("export_ok"), {"count", wire::Json::Number(count)}});
 }
 
 void Shell::Do(const Import& command) {
   const bool from_stdin = command.file.empty();
-  if (from_stdin && !options_.one_command) {
+  if (from_stdin && options_.commands_from_stdin) {
     return out_.Fail("syntax", "the commands come from stdin, so import needs a file");
   }
   const std::string name = from_stdin ? "stdin" : command.file;
@@ -77,8 +86,7 @@ void Shell::Do(const Import& command) {
   const absl::Cleanup closes = [fd, from_stdin] {
     if (!from_stdin) close(fd);
   };
-  Importer importer(caller_, session_, &cluster_->words(), EndpointsFrom(in_use_),
-                    options_.patience);
+  Importer importer(caller_, session_, &cluster_->words(), Endpoints(), options_.patience);
   ImportFrom(fd, &importer);
   has_changed_ |= importer.imported() > 0;
   options_.on_answer();
@@ -93,7 +101,7 @@ void Shell::Do(const Import& command) {
   const std::string text = Concat("imported ", SoManyKeys(importer.imported()));
   const std::optional<client::Seen> seen = session_->seen();
   const std::string token = seen ? client::ToText(*seen) : "";
-  if (options_.format != OutputFormat::kBare) {
+  if (out_.format() != OutputFormat::kBare) {
     return out_.Print(text, {TypeMember("import_ok"), count, TextMember("token", token)});
   }
   out_.Remark(text);

@@ -12,11 +12,13 @@
 namespace tidemark::cli {
 
 LocalCluster::LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
-                           std::vector<std::string> names, std::string program, std::string log_dir)
+                           std::vector<std::string> names, std::string program, std::string log_dir,
+                           KeptCluster* kept)
     : ClusterControl({std::move(names), "is not running", "ended"}),
       world_(world),
       local_nodes_(nodes),
       transcript_(transcript),
+      kept_(kept),
       program_(std::move(program)),
       log_dir_(std::move(log_dir)),
       voters_(this->nodes().begin(), this->nodes().end()) {}
@@ -46,6 +48,9 @@ absl::Status LocalCluster::StartNew(const std::string& node) {
         Concat(node, " is the name of this client: choose another one"));
   }
   if (absl::Status valid = cluster::CheckNodeName(node); !valid.ok()) return valid;
+  if (kept_ != nullptr) {
+    if (absl::Status noted = kept_->Join(node); !noted.ok()) return noted;
+  }
   AddNode(node);
   const absl::Status status = local_nodes_->StartNew(node);
   return status.ok() ? status : WhyItFailed(node, status);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client_cli/cluster_control.h"
+#include "client_cli/local/kept_cluster.h"
 #include "client_cli/local/local_nodes.h"
 #include "client_cli/local/session_transcript.h"
 #include "cluster/world.h"
@@ -18,9 +19,10 @@ namespace tidemark::cli {
 
 class LocalCluster final : public ClusterControl {
  public:
-  // `program`: that of the nodes. `log_dir`: where their stderr goes.
+  // `program`: that of the nodes. `log_dir`: where their stderr goes. `kept` may be null.
   LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTranscript* transcript,
-               std::vector<std::string> names, std::string program, std::string log_dir);
+               std::vector<std::string> names, std::string program, std::string log_dir,
+               KeptCluster* kept);
 
   bool Runs(const std::string& node) const override { return world_->Running(node); }
   absl::StatusOr<std::string> Kill(const std::string& node) override;
@@ -55,6 +57,7 @@ class LocalCluster final : public ClusterControl {
   cluster::World* const world_;
   LocalNodes* const local_nodes_;
   SessionTranscript* const transcript_;
+  KeptCluster* const kept_;
   const std::string program_;
   const std::string log_dir_;
   std::string partition_;

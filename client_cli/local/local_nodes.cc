@@ -159,7 +159,11 @@ void LocalNodes::Disconnect(size_t endpoint) {
   events_.emplace_back(client::Disconnected{endpoint, ""});
 }
 
-void LocalNodes::Send(size_t endpoint, const std::string& body) {
+void LocalNodes::Send(std::vector<client::ClientCore::Message> messages) {
+  for (const auto& [endpoint, body] : messages) SendOne(endpoint, body);
+}
+
+void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   if (!connected_[endpoint]) return;
   std::string line;
   wire::AppendEnvelope(kClientName, names_[endpoint], &line);

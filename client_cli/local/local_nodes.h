@@ -59,12 +59,13 @@ class LocalNodes final : public NodeLinks {
   std::vector<client::Event> TakeEvents() override;
   void Connect(size_t endpoint) override;
   void Disconnect(size_t endpoint) override;
-  void Send(size_t endpoint, const std::string& body) override;
+  void Send(std::vector<client::ClientCore::Message> messages) override;
 
  private:
   size_t EndpointOf(const std::string& name) const;
   void Direct(const wire::Json& directive);
   void SetDelay(const std::string& from, const std::string& to);
+  void SendOne(size_t endpoint, const std::string& body);
   void OnLine(const cluster::Line& line);
   void OnExit(const cluster::Exit& exit);
 

@@ -3,14 +3,17 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <optional>
 #include <random>
 #include <string>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "client_cli/commands/help.h"
 #include "client_cli/conversation.h"
 #include "client_cli/local/harness_program.h"
+#include "client_cli/local/kept_cluster.h"
 #include "client_cli/local/local_cluster.h"
 #include "client_cli/local/local_nodes.h"
 #include "client_cli/local/node_log.h"
@@ -29,13 +32,6 @@
 namespace tidemark::cli {
 namespace {
 
-std::vector<std::string> NodeNames(int count) {
-  std::vector<std::string> names;
-  names.reserve(static_cast<size_t>(count));
-  for (int i = 1; i <= count; ++i) names.push_back(Concat("n", i));
-  return names;
-}
-
 // Includes the last log lines of the nodes, which say why they stopped.
 std::string DescribeFailure(const absl::Status& status, const cluster::WorldOptions& options) {
   std::string text = Concat("the cluster could not start: ", MessageOf(status));
@@ -46,27 +42,35 @@ std::string DescribeFailure(const absl::Status& status, const cluster::WorldOpti
   return text;
 }
 
-void Greet(const cluster::WorldOptions& options, bool keeps_log) {
-  const size_t count = options.names.size();
-  std::printf("Tidemark: %s, running on this machine until you exit.\n",
-              count == 1 ? "a cluster of one node, n1"
-                         : Concat("a cluster of ", count, " nodes, n1 to n", count).c_str());
-  if (keeps_log) std::printf("Their logs are in %s.\n", OneLine(options.stderr_dir).c_str());
+void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resumed) {
+  const size_t count = nodes.size();
+  std::printf(
+      "Tidemark: %s, running on this machine until you exit.\n",
+      count == 1 ? "a cluster of one node, n1"
+                 : Concat("a cluster of ", count, " nodes, n1 to ", OneLine(nodes.back())).c_str());
+  if (!flags.data_dir.empty()) {
+    std::printf("%s %s.\n", resumed ? "It goes on with its data in" : "Its data stays in",
+                OneLine(flags.data_dir).c_str());
+  }
+  if (!flags.log.empty()) std::printf("Their logs are in %s.\n", OneLine(flags.log).c_str());
+  if (!flags.replayable) std::printf("%s\n", kHowToRecord);
   std::printf("Try: write x new, use n%d, get x. `help` lists all commands.\n", count > 1 ? 2 : 1);
   std::fflush(stdout);
 }
 
 // The session with a cluster that runs, from its first command to its last.
-int Converse(const Flags& flags, const cluster::WorldOptions& options, const Timing& timing,
-             LocalNodes* nodes, LocalCluster* cluster, Signals* signals) {
-  Conversation conversation(flags, nodes, options.names.size(), signals);
-  if (conversation.is_interactive() && !flags.json) Greet(options, !flags.log.empty());
+int Converse(const Flags& flags, const Timing& timing, bool resumed, LocalNodes* nodes,
+             LocalCluster* cluster, Signals* signals) {
+  Conversation conversation(flags, nodes, cluster->nodes().size(), signals);
+  if (conversation.is_interactive() && !flags.json) Greet(flags, cluster->nodes(), resumed);
   const Duration patience =
       flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : timing.patience;
-  return conversation.Run(cluster, patience, timing.request_timeout, /*awaits_leader=*/true);
+  return conversation.Run(cluster, patience, timing.request_timeout, resumed);
 }
 
-int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, const Timing& timing) {
+// `kept` may be null.
+int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, const Timing& timing,
+                  KeptCluster* kept) {
   Signals signals;
   cluster::RealWorld world(options);
   if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
@@ -79,8 +83,13 @@ int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, cons
   RealPace pace(&world);
   LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
-                       options.stderr_dir);
-  return Converse(flags, options, timing, &nodes, &cluster, &signals);
+                       options.stderr_dir, kept);
+  for (const std::string& node : kept == nullptr ? std::vector<std::string>() : kept->joined()) {
+    if (const absl::Status status = cluster.StartNew(node); !status.ok()) {
+      PrintError(MessageOf(status));  // the others may be a majority
+    }
+  }
+  return Converse(flags, timing, kept != nullptr && !kept->is_new(), &nodes, &cluster, &signals);
 }
 
 int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timing& timing) {
@@ -104,8 +113,8 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
   VirtualPace pace(&world, &transcript);
   LocalNodes nodes(&world, &pace, options.names, delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
-                       options.stderr_dir);
-  const int status = Converse(flags, options, timing, &nodes, &cluster, &signals);
+                       options.stderr_dir, /*kept=*/nullptr);
+  const int status = Converse(flags, timing, /*resumed=*/false, &nodes, &cluster, &signals);
   nodes.Hear();
   transcript.Finish();
   if (const std::string why = transcript.TakeFailure(); !why.empty()) PrintError(why);
@@ -119,13 +128,19 @@ int RunLocalSession(const Flags& flags) {
   if (!program.ok()) return CannotStart(MessageOf(program.status()));
   absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return CannotStart(MessageOf(dir.status()));
+  std::optional<KeptCluster> kept;
+  if (!flags.data_dir.empty()) {
+    absl::StatusOr<KeptCluster> opened = KeptCluster::Open(flags.data_dir, flags.nodes);
+    if (!opened.ok()) return CannotStart(MessageOf(opened.status()));
+    kept = *std::move(opened);
+  }
   cluster::WorldOptions options;
-  options.names = NodeNames(flags.nodes);
+  options.names = NodeNames(kept ? kept->founders() : flags.nodes.value_or(kDefaultNodes));
   const Timing timing = TimingFor(Duration::Millis(flags.delay_ms));
   options.command = {*program};
   options.command.insert(options.command.end(), timing.flags.begin(), timing.flags.end());
   options.delay = Duration::Millis(flags.delay_ms);
-  options.data_dir = Concat(dir->path(), "/data");
+  options.data_dir = kept ? flags.data_dir : Concat(dir->path(), "/data");
   options.stderr_dir = flags.log.empty() ? dir->path() : flags.log;
   std::error_code error;
   for (const std::string& folder : {options.data_dir, options.stderr_dir}) {
@@ -133,7 +148,7 @@ int RunLocalSession(const Flags& flags) {
     if (error) return CannotStart(Concat("cannot make ", folder, ": ", error.message()));
   }
   return flags.replayable ? RunReplayable(flags, options, timing)
-                          : RunInRealTime(flags, options, timing);
+                          : RunInRealTime(flags, options, timing, kept ? &*kept : nullptr);
 }
 
 }  // namespace tidemark::cli

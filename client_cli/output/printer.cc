@@ -1,7 +1,10 @@
 #include "client_cli/output/printer.h"
 
+#include <unistd.h>
+
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "client_cli/output/render.h"
@@ -14,6 +17,58 @@ namespace tidemark::cli {
 
 using wire::Json;
 
+namespace {
+
+bool IsShown(const std::FILE* stream) {
+  static const bool out = isatty(STDOUT_FILENO) != 0;
+  static const bool errors = isatty(STDERR_FILENO) != 0;
+  return stream == stdout ? out : errors;
+}
+
+std::string_view Variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+std::string_view ColourOf(Tone tone) {
+  static const bool wanted =
+      Variable("NO_COLOR").empty() && !Variable("TERM").empty() && Variable("TERM") != "dumb";
+  if (!wanted) return "";
+  switch (tone) {
+    case Tone::kPlain:
+      break;
+    case Tone::kAnswer:
+      return "\033[32m";
+    case Tone::kRemark:
+      return "\033[33m";
+    case Tone::kError:
+      return "\033[31m";
+  }
+  return "";
+}
+
+void PutLine(std::string text, Tone tone, std::FILE* stream) {
+  if (stream != stdout) std::fflush(stdout);  // both may lead to one file
+  if (IsShown(stream) && !ColourOf(tone).empty()) text = Concat(ColourOf(tone), text, "\033[0m");
+  text += '\n';
+  std::fwrite(text.data(), 1, text.size(), stream);
+}
+
+// `lines` have JSON values with tabs between them.
+std::string WithoutQuotes(std::string_view lines) {
+  std::string raw;
+  while (true) {
+    const std::string_view field = lines.substr(0, lines.find_first_of("\t\n"));
+    const absl::StatusOr<Json> value = field.starts_with('"') ? wire::ParseJson(field) : Json();
+    raw += value.ok() && value->is_string() ? value->string_value() : field;
+    if (field.size() == lines.size()) return raw;
+    raw += lines[field.size()];
+    lines.remove_prefix(field.size() + 1);
+  }
+}
+
+}  // namespace
+
 Json::Member TypeMember(std::string_view type) { return {"type", Json::String(std::string(type))}; }
 
 Json::Member TextMember(std::string name, std::string text) {
@@ -21,21 +76,26 @@ Json::Member TextMember(std::string name, std::string text) {
 }
 
 void PrintError(std::string_view text) {
-  std::fprintf(stderr, "%s: %s\n", NameOf(Program::kClient), ManyLines(text).c_str());
+  PutLine(Concat(NameOf(Program::kClient), ": ", ManyLines(text)), Tone::kError, stderr);
+}
+
+void Printer::set_buffers(bool buffers) {
+  if (std::exchange(buffers_, buffers) && !buffers) std::fflush(stdout);
 }
 
 void Printer::Print(std::string_view text, Members own) const {
   PrintLine(format_ == OutputFormat::kJson ? RenderOwn(std::move(own)) : text);
 }
 
-void Printer::PrintLine(std::string_view line) const {
-  const std::string safe = format_ == OutputFormat::kJson ? OneLineOfJson(line) : ManyLines(line);
-  std::printf("%s\n", safe.c_str());
-  std::fflush(stdout);
+void Printer::PrintLine(std::string_view line, Tone tone) const {
+  std::string safe = format_ == OutputFormat::kJson ? OneLineOfJson(line) : ManyLines(line);
+  if (is_raw()) safe = IsShown(stdout) ? ManyLines(WithoutQuotes(safe)) : WithoutQuotes(safe);
+  PutLine(std::move(safe), format_ == OutputFormat::kText ? tone : Tone::kPlain, stdout);
+  if (!buffers_) std::fflush(stdout);
 }
 
 void Printer::Remark(std::string_view line) const {
-  std::fprintf(terminal_ ? stdout : stderr, "%s\n", OneLine(line).c_str());
+  PutLine(OneLine(line), Tone::kRemark, terminal_ ? stdout : stderr);
   std::fflush(stdout);
 }
 
@@ -50,9 +110,11 @@ void Printer::Complain(std::string_view reason, const std::string& text, Members
   own.insert(own.end(), more.begin(), more.end());
   own.push_back(TextMember("text", text));
   if (format_ == OutputFormat::kBare) {
-    PrintError(OneLine(text));
+    PrintError(Where() + OneLine(text));
+  } else if (format_ == OutputFormat::kJson) {
+    PrintLine(RenderOwn(std::move(own)));
   } else {
-    Print(Where() + OneLine(text), std::move(own));
+    PrintLine(Where() + OneLine(text), Tone::kError);
   }
 }
 

@@ -1,5 +1,5 @@
 // Prints the results and failures of a session's commands, and keeps its exit status. No text
-// that is printed here can control a terminal.
+// from outside that is printed here can control a terminal.
 #ifndef TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 #define TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 
@@ -20,6 +20,9 @@ enum class OutputFormat {
   kBare,  // the value of a read and the token of a write alone, for other programs
 };
 
+// Gives a text its colour on a terminal.
+enum class Tone { kPlain, kAnswer, kRemark, kError };
+
 // Members of the client's own JSON results.
 wire::Json::Member TypeMember(std::string_view type);
 wire::Json::Member TextMember(std::string name, std::string text);
@@ -34,6 +37,16 @@ class Printer {
   // `terminal`: a user types the commands and reads stdout.
   Printer(OutputFormat format, bool terminal) : format_(format), terminal_(terminal) {}
 
+  OutputFormat format() const { return format_; }
+  // `raw`: in the format kBare, strings have no quotes and no escapes.
+  void set_format(OutputFormat format, bool raw = false) {
+    format_ = format;
+    raw_ = raw;
+  }
+  bool is_raw() const { return raw_ && format_ == OutputFormat::kBare; }
+  // While this is true, lines may stay in the buffer.
+  void set_buffers(bool buffers);
+
   // The next line of the script begins.
   void NextLine() { ++line_number_; }
   // Returns the position in the script, for errors: "line 3: "; empty at a terminal.
@@ -41,7 +54,7 @@ class Printer {
 
   // Prints a result, as text or as JSON.
   void Print(std::string_view text, Members own) const;
-  void PrintLine(std::string_view line) const;
+  void PrintLine(std::string_view line, Tone tone = Tone::kPlain) const;
   // Prints what is no result, so that a program which reads stdout does not get it.
   void Remark(std::string_view line) const;
   // The command has failed.
@@ -54,7 +67,9 @@ class Printer {
   ExitStatus status() const { return status_; }
 
  private:
-  const OutputFormat format_;
+  OutputFormat format_;
+  bool raw_ = false;
+  bool buffers_ = false;
   const bool terminal_;
   ExitStatus status_ = kOk;
   int line_number_ = 0;

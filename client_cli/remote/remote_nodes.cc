@@ -43,8 +43,8 @@ absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::O
 
 void RemoteNodes::OnEvent(client::Event event) {
   const std::lock_guard lock(mutex_);
+  if (events_.empty()) eventfd_write(wake_fd_, 1);
   events_.push_back(std::move(event));
-  eventfd_write(wake_fd_, 1);
 }
 
 Time RemoteNodes::Now() const { return net::Now(); }
@@ -53,6 +53,7 @@ void RemoteNodes::AddTo(std::vector<pollfd>* fds) const { fds->push_back({wake_f
 
 std::vector<client::Event> RemoteNodes::TakeEvents() {
   const std::lock_guard lock(mutex_);
+  if (events_.empty()) return {};
   eventfd_t count = 0;
   eventfd_read(wake_fd_, &count);
   for (const client::Event& event : events_) {
@@ -74,8 +75,10 @@ void RemoteNodes::Disconnect(size_t endpoint) {
   thread_.loop()->Post([this, endpoint] { network_->Disconnect(endpoint); });
 }
 
-void RemoteNodes::Send(size_t endpoint, const std::string& body) {
-  thread_.loop()->Post([this, endpoint, body] { network_->Send(endpoint, body); });
+void RemoteNodes::Send(std::vector<client::ClientCore::Message> messages) {
+  thread_.loop()->Post([this, messages = std::move(messages)] {
+    for (const auto& [endpoint, body] : messages) network_->Send(endpoint, body);
+  });
 }
 
 }  // namespace tidemark::cli

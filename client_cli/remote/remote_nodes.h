@@ -35,7 +35,7 @@ class RemoteNodes final : public NodeLinks {
   std::vector<client::Event> TakeEvents() override;
   void Connect(size_t endpoint) override;
   void Disconnect(size_t endpoint) override;
-  void Send(size_t endpoint, const std::string& body) override;
+  void Send(std::vector<client::ClientCore::Message> messages) override;
 
  private:
   explicit RemoteNodes(ClusterControl* cluster);

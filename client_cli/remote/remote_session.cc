@@ -77,6 +77,8 @@ void FindNames(ClusterControl* cluster, Caller* caller) {
 // Only the nodes themselves know their names.
 bool NeedsNames(const std::vector<std::string>& command) {
   if (command.empty()) return true;
+  if (command.front().starts_with('{'))
+    return command.front().find("\"dest\"") != std::string::npos;
   constexpr std::string_view kAboutNodes[] = {"status", "kill", "restart", "partition"};
   return command.size() > 1 &&
          std::ranges::find(kAboutNodes, command.front()) != std::end(kAboutNodes);
@@ -111,7 +113,7 @@ int RunRemoteSession(const Flags& flags) {
   if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
   const Duration patience = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : kPatience;
   return conversation.Run(&cluster, patience, /*request_timeout=*/std::nullopt,
-                          /*awaits_leader=*/false);
+                          /*resumed=*/false);
 }
 
 }  // namespace tidemark::cli

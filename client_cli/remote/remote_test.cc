@@ -676,7 +676,7 @@ TEST(ClientCli, WrongUseIsExplained) {
   EXPECT_THAT(refused("--connect a gte x"),
               HasSubstr("there is no command gte; `help` lists all commands"));
   EXPECT_THAT(refused("--connect a gte x"), HasSubstr("(2)"));
-  EXPECT_THAT(refused("--connect a get x --json"),
+  EXPECT_THAT(refused("--connect a get --json x"),
               HasSubstr("unknown option --json (flags of client_cli come before the command)"));
   EXPECT_THAT(refused("--connect a --session x get x"), HasSubstr("(2)"));
   EXPECT_THAT(refused("--connect a --session-file / get x"), HasSubstr("cannot read /: Is a dir"));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "absl/strings/ascii.h"
 #include "client_cli/commands/help.h"
 #include "client_cli/commands/words.h"
 #include "client_cli/output/keys.h"
@@ -35,7 +36,7 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
             "--meta",   "--max-staleness", "--if-behind"};
   }
   if (command == "read") return {"--meta"};
-  if (command == "write") return {"--ttl", "--if-index"};
+  if (command == "write") return {"--ttl", "--if-index", "--file", "--json-file"};
   if (command == "delete") return {"--if-index"};
   if (command == "backup") return {"check", "--session"};
   if (command == "export") return {"--prefix"};
@@ -140,7 +141,8 @@ std::vector<std::string> Completions(std::string_view line_before_cursor,
   std::vector<std::string> candidates =
       blank == std::string_view::npos ? CommandNames()
                                       : ArgumentsOf(NameOfCommand(line.substr(0, blank)), nodes);
-  const std::string_view word = WordBefore(line);
+  std::string word(WordBefore(line));
+  if (blank == std::string_view::npos) absl::AsciiStrToLower(&word);
   std::erase_if(candidates, [&](const std::string& candidate) {
     return std::string_view(candidate).substr(0, word.size()) != word;
   });

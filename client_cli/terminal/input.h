@@ -40,6 +40,9 @@ class LineSource {
   // Waits for the next line, and runs the network between the nodes meanwhile. Returns kEnd also
   // when a signal ends the session.
   virtual Input Next(Host* host) = 0;
+  // Returns a line that has arrived already, and comes after so many others; nullptr if there is
+  // none. Does not wait.
+  virtual const std::string* Peek(size_t /*others*/) const { return nullptr; }
   // The reason why reading stopped before the end of the input; empty if it did not.
   virtual std::string failure() const { return ""; }
 };
@@ -53,7 +56,13 @@ ssize_t ReadStdinNow(char* bytes, size_t size);
 class PlainInput final : public LineSource {
  public:
   explicit PlainInput(Pump* pump) : pump_(pump) {}
+  // Has these lines instead, and leaves stdin alone.
+  explicit PlainInput(const std::vector<std::string>& lines)
+      : pump_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
   Input Next(Host* host) override;
+  const std::string* Peek(size_t others) const override {
+    return others < lines_.size() ? &lines_[others] : nullptr;
+  }
   std::string failure() const override { return lines_.empty() ? failure_ : ""; }
 
  private:

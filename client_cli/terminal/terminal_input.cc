@@ -19,6 +19,7 @@
 
 #include "client_cli/commands/words.h"
 #include "client_cli/terminal/completion.h"
+#include "client_cli/terminal/escapes.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 
@@ -26,6 +27,15 @@ namespace tidemark::cli {
 namespace {
 
 constexpr int kHistoryLines = 1000;
+
+constexpr std::pair<const char*, const char*> kBindings[] = {
+    {"^I", "tidemark-complete"},         {"^R", "em-inc-search-prev"},
+    {"^W", "ed-delete-prev-word"},       {"^U", "vi-kill-line-prev"},
+    {kUpKey, "ed-prev-history"},         {kDownKey, "ed-next-history"},
+    {kLeftKey, "ed-prev-char"},          {kRightKey, "ed-next-char"},
+    {kHomeKey, "ed-move-to-beg"},        {kEndKey, "ed-move-to-end"},
+    {kWordLeftKey, "ed-prev-word"},      {kWordRightKey, "em-next-word"},
+    {kDeleteKey, "ed-delete-next-char"}, {kDeleteWordKey, "em-delete-next-word"}};
 
 // Keys and values are UTF-8 in every locale.
 void UseUtf8() {
@@ -78,8 +88,7 @@ TerminalInput::TerminalInput(Pump* pump, std::string history_file)
   el_set(edit, EL_SETTY, "-x", "-icanon", nullptr);
   // el_set would copy these two texts and never free the copies.
   el_wset(edit, EL_ADDFN, L"tidemark-complete", L"Complete a command, a node or a key", TabHook);
-  el_set(edit, EL_BIND, "^I", "tidemark-complete", nullptr);
-  el_set(edit, EL_BIND, "^R", "em-inc-search-prev", nullptr);
+  for (const auto& [key, action] : kBindings) el_set(edit, EL_BIND, key, action, nullptr);
   LoadHistory();
   el_set(edit, EL_HIST, history, history_.get());
   el_source(edit, nullptr);  // ~/.editrc
@@ -183,7 +192,16 @@ int TerminalInput::NextKey(wchar_t* key) {
 
 // Takes the next character out of `keys_`. Returns false if it is not complete yet.
 bool TerminalInput::TakeKey(wchar_t* key) {
-  while (!keys_.empty()) {
+  while (!keys_.empty() || !escape_.empty()) {
+    if (!escape_.empty()) {
+      *key = static_cast<unsigned char>(escape_.front());
+      escape_.erase(0, 1);
+      return true;
+    }
+    if (keys_.front() == '\033') {
+      if (!TakeEscape()) return false;
+      continue;
+    }
     std::mbstate_t state = {};
     const size_t length = std::mbrtowc(key, keys_.data(), keys_.size(), &state);
     if (length == static_cast<size_t>(-2)) return false;
@@ -192,6 +210,25 @@ bool TerminalInput::TakeKey(wchar_t* key) {
     if (valid) return true;
   }
   return false;
+}
+
+// Returns false if the sequence at the beginning of `keys_` is not complete yet.
+bool TerminalInput::TakeEscape() {
+  const std::optional<Escape> escape = ReadEscape(keys_);
+  if (!escape) return false;
+  if (escape->key == kPasteBegins || escape->key == kPasteEnds) {
+    pasting_ = escape->key == kPasteBegins;
+  } else {
+    escape_ = escape->key;
+  }
+  keys_.erase(0, escape->length);
+  return true;
+}
+
+void TerminalInput::Drop() {
+  keys_.clear();
+  escape_.clear();
+  pasting_ = false;
 }
 
 bool TerminalInput::ReadKeys() {
@@ -213,7 +250,7 @@ unsigned char TerminalInput::Complete() {
   const LineInfo* info = el_line(edit_.get());
   const std::string_view before(info->buffer, static_cast<size_t>(info->cursor - info->buffer));
   const bool in_quotes = !SplitWords(before).ok();
-  if (in_quotes) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
+  if (in_quotes || pasting_) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
   if (const std::optional<std::string> key = KeyBefore(before)) return CompleteKey(*key);
   const std::vector<std::string> found = Completions(before, host_->nodes());
   if (found.empty()) return CC_ERROR;

@@ -31,9 +31,10 @@ class TerminalInput final : public LineSource, private TypeAhead {
   static unsigned char TabHook(EditLine* edit, int key);
 
   void Take() override { ReadKeys(); }
-  void Drop() override { keys_.clear(); }
+  void Drop() override;
   int NextKey(wchar_t* key);
   bool TakeKey(wchar_t* key);
+  bool TakeEscape();
   bool ReadKeys();
   void ShowNews();
   unsigned char Complete();
@@ -46,7 +47,9 @@ class TerminalInput final : public LineSource, private TypeAhead {
   const std::string history_file_;
   Host* host_ = nullptr;  // only set during Next
   std::string prompt_;
-  std::string keys_;  // read but not yet processed, in the locale's encoding
+  std::string keys_;    // read but not yet processed, in the locale's encoding
+  std::string escape_;  // the rest of a sequence for libedit, which comes before `keys_`
+  bool pasting_ = false;
   Stopped stopped_ = Stopped::kNo;
   std::unique_ptr<History, void (*)(History*)> history_;
   std::unique_ptr<EditLine, void (*)(EditLine*)> edit_;

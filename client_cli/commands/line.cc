@@ -1,0 +1,77 @@
+#include "client_cli/commands/line.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <variant>
+
+#include "client_cli/commands/help.h"
+#include "client_cli/commands/suggestion.h"
+
+namespace tidemark::cli {
+namespace {
+
+bool LooksLikeOption(const Word& word) { return !word.single && word.text.starts_with("--"); }
+
+bool IsComplete(const std::vector<Word>& words) {
+  const absl::StatusOr<Command> command = ParseCommand(words);
+  if (!command.ok()) return false;
+  // These would take an option for their argument, which they do not need.
+  const bool takes_any =
+      std::holds_alternative<ShowStatus>(*command) || std::holds_alternative<Transfer>(*command);
+  return !takes_any || !LooksLikeOption(words.back());
+}
+
+// A script may have this word from anybody, who must not choose its endpoints with `--connect=…`.
+bool StandsForAKey(const std::vector<Word>& words, size_t at) {
+  const CommandHelp* const help = FindCommand(words.front().text);
+  if (at != 1 || help == nullptr) return false;
+  return help->usage.find("KEY") != std::string_view::npos ||
+         help->usage.find("[PREFIX]") != std::string_view::npos;
+}
+
+std::optional<size_t> ValuesInALine(const std::string& name) {
+  if (name == "--json" || name == "--raw" || name == "--fail-on-missing") return 0;
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<std::string> TakeOptionsBehind(std::vector<Word>* words,
+                                           const ValuesOfOption& values_of) {
+  std::vector<std::string> taken;
+  for (size_t at = words->size(); at-- > 1;) {
+    if (!LooksLikeOption((*words)[at])) continue;
+    const std::string& text = (*words)[at].text;
+    const size_t equals = text.find('=');
+    const bool has_value = equals != std::string::npos;
+    const std::optional<size_t> values = values_of(text.substr(0, equals));
+    if (!values || (has_value && (values == 0U || StandsForAKey(*words, at)))) continue;
+    const size_t end = at + 1 + (has_value ? 0 : *values);
+    if (end > words->size() || (end < words->size() && !LooksLikeOption((*words)[end]))) continue;
+    if (IsComplete(*words)) break;
+    for (size_t i = end; i-- > at;) {
+      taken.insert(taken.begin(), std::move((*words)[i].text));
+      words->erase(words->begin() + static_cast<ptrdiff_t>(i));
+    }
+  }
+  return taken;
+}
+
+Line ParseLine(std::string_view text) {
+  absl::StatusOr<std::vector<Word>> words = SplitWords(text);
+  if (!words.ok()) return {words.status()};
+  return ParseLine(*std::move(words));
+}
+
+Line ParseLine(std::vector<Word> words) {
+  const std::vector<std::string> options = TakeOptionsBehind(&words, ValuesInALine);
+  const auto has = [&options](std::string_view name) {
+    return std::find(options.begin(), options.end(), name) != options.end();
+  };
+  Line line{ParseCommand(words), "", has("--json"), has("--raw"), has("--fail-on-missing")};
+  if (!line.command.ok()) line.suggestion = SuggestionFor(words);
+  return line;
+}
+
+}  // namespace tidemark::cli

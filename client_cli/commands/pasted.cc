@@ -1,0 +1,83 @@
+#include "client_cli/commands/pasted.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client/reply.h"
+#include "common/base/concat.h"
+#include "protocol/request_codec.h"
+
+namespace tidemark::cli {
+namespace {
+
+bool HasType(const wire::Json& body, std::initializer_list<std::string_view> types) {
+  return std::find(types.begin(), types.end(), client::StringOf(body, "type")) != types.end();
+}
+
+void RemoveMember(std::string_view name, wire::Json* body) {
+  std::erase_if(body->mutable_members(), [name](const auto& one) { return one.first == name; });
+}
+
+// Nodes of earlier releases would carry out the request without these.
+bool HasNewFields(const wire::Json& body) {
+  constexpr std::string_view kFields[] = {"if_index", "if_exists", "ttl_ms", "max_staleness_ms"};
+  return std::ranges::any_of(kFields,
+                             [&body](std::string_view name) { return body.Find(name) != nullptr; });
+}
+
+}  // namespace
+
+absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
+  wire::ParseError error;
+  const absl::StatusOr<wire::Json> message = wire::ParseJson(words.front().text, {}, &error);
+  if (!message.ok()) return absl::InvalidArgumentError("this request is not JSON: " + error.what);
+  if (words.size() > 1) {
+    return absl::InvalidArgumentError(
+        Concat("unexpected argument ", words[1].text, " behind the request"));
+  }
+  const wire::Json* const body = message->Find("body");
+  Pasted pasted{body == nullptr ? *message : *body, client::StringOf(*message, "dest")};
+  const std::string type = client::StringOf(pasted.body, "type");
+  if (type.empty()) {
+    return absl::InvalidArgumentError(
+        R"(a request needs a type, as in {"type": "read", "key": "x"})");
+  }
+  const wire::RequestType* const known = wire::FindRequest(type, wire::Source::kClient);
+  if (known == nullptr || !wire::IsForServer(*known)) {
+    return absl::InvalidArgumentError(Concat("this client sends no request of the type ", type,
+                                             "; docs/protocol.md lists the requests"));
+  }
+  RemoveMember("msg_id", &pasted.body);  // the client numbers its requests itself
+  RemoveMember("in_reply_to", &pasted.body);
+  return pasted;
+}
+
+bool OnlyReads(const Pasted& request) {
+  return HasType(request.body,
+                 {"read", "ryw_read", "scan", "changes", "status", "members", "echo"});
+}
+
+client::Call CallOfPasted(const Pasted& request, client::SessionState* session) {
+  wire::Json body = request.body;
+  client::Call call{.level = HasNewFields(body) ? 2U : 0U};
+  const wire::Json* const own = body.Find("session");
+  if (own == nullptr || *own == wire::Json::Object()) {
+    call.session = session;
+    RemoveMember("session", &body);
+    RemoveMember("accept_restored", &body);
+    const uint64_t index = session->last_write_index();
+    const bool is_less = body.Find("last_write_index") == nullptr ||
+                         client::UintOf(body, "last_write_index").value_or(index) < index;
+    if (is_less && HasType(body, {"ryw_read", "scan", "changes"})) {
+      RemoveMember("last_write_index", &body);
+      body.mutable_members().emplace_back("last_write_index", wire::Json::Number(index));
+    }
+  }
+  call.body = body.Spaced();
+  return call;
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,85 @@
+#include "client_cli/commands/suggestion.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "client_cli/commands/help.h"
+#include "client_cli/terminal/completion.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+// What other stores and shells call our commands.
+constexpr std::pair<std::string_view, std::string_view> kHabits[] = {
+    {"ls", "keys"},     {"list", "keys"},     {"rm", "delete"},         {"remove", "delete"},
+    {"info", "status"}, {"dbsize", "count"},  {"monitor", "watch"},     {"subscribe", "watch"},
+    {"multi", "txn"},   {"begin", "txn"},     {"mget", "txn"},          {"mset", "txn"},
+    {"exists", "get"},  {"select", "scan"},   {"insert", "write"},      {"cls", "clear"},
+    {"q", "exit"},      {"changes", "watch"}, {"ttl", "get KEY --meta"}};
+
+// Counts the letters that were added, left out, replaced, or swapped with the next one.
+size_t TypingErrors(std::string_view typed, std::string_view meant) {
+  std::vector<std::vector<size_t>> errors(typed.size() + 1, std::vector<size_t>(meant.size() + 1));
+  for (size_t i = 0; i <= typed.size(); ++i) {
+    for (size_t j = 0; j <= meant.size(); ++j) {
+      size_t& least = errors[i][j] = std::max(i, j);
+      if (i == 0 || j == 0) continue;
+      least = std::min({errors[i - 1][j] + 1, errors[i][j - 1] + 1,
+                        errors[i - 1][j - 1] + (typed[i - 1] == meant[j - 1] ? 0 : 1)});
+      if (i > 1 && j > 1 && typed[i - 1] == meant[j - 2] && typed[i - 2] == meant[j - 1]) {
+        least = std::min(least, errors[i - 2][j - 2] + 1);
+      }
+    }
+  }
+  return errors.back().back();
+}
+
+std::string Nearest(const std::string& word, const std::vector<std::string>& known) {
+  constexpr size_t kLongestName = 32;
+  if (word.size() > kLongestName || std::ranges::count(known, word) > 0) return "";
+  const std::string typed = absl::AsciiStrToLower(word);
+  const size_t letters = typed.size() - (typed.starts_with("--") ? 2 : 0);
+  if (letters < 2) return "";
+  size_t least = letters > 4 ? 3 : 2;
+  std::string nearest;
+  for (const std::string& one : known) {
+    const size_t errors = letters > 2 && one.starts_with(typed) ? 1 : TypingErrors(typed, one);
+    if (errors >= least) continue;
+    least = errors;
+    nearest = one;
+  }
+  return nearest;
+}
+
+std::string NearestCommand(const std::string& typed) {
+  for (const auto& [habit, command] : kHabits) {
+    if (absl::AsciiStrToLower(typed) == habit) return std::string(command);
+  }
+  return Nearest(typed, Completions("", {}));
+}
+
+std::string Meant(const std::vector<Word>& words) {
+  const CommandHelp* const help = FindCommand(words.front().text);
+  if (help == nullptr) return NearestCommand(words.front().text);
+  if (help->name == "help" && words.size() == 2) return NearestCommand(words[1].text);
+  std::vector<std::string> options = Completions(Concat(help->name, " --"), {});
+  options.insert(options.end(), {"--json", "--raw", "--fail-on-missing"});
+  for (const Word& word : words) {
+    if (word.single || !word.text.starts_with("--")) continue;
+    if (std::string nearest = Nearest(word.text, options); !nearest.empty()) return nearest;
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string SuggestionFor(const std::vector<Word>& words) {
+  const std::string meant = words.empty() ? "" : Meant(words);
+  return meant.empty() ? "" : Concat("did you mean ", meant, "?");
+}
+
+}  // namespace tidemark::cli

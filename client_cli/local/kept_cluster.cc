@@ -1,0 +1,104 @@
+#include "client_cli/local/kept_cluster.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+
+#include "client/reply.h"
+#include "client_cli/flags.h"
+#include "cluster/world.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/json/object_writer.h"
+#include "common/text/atomic_file.h"
+#include "common/text/text_file.h"
+
+namespace tidemark::cli {
+
+std::vector<std::string> NodeNames(int count) {
+  std::vector<std::string> names;
+  names.reserve(static_cast<size_t>(count));
+  for (int i = 1; i <= count; ++i) names.push_back(Concat("n", i));
+  return names;
+}
+
+absl::StatusOr<KeptCluster> KeptCluster::Open(const std::string& dir, std::optional<int> founders) {
+  std::error_code error;
+  std::filesystem::create_directories(dir, error);
+  if (error) return absl::UnavailableError(Concat("cannot make ", dir, ": ", error.message()));
+  KeptCluster kept(dir);
+  if (kept.Has("cluster.json")) {
+    if (absl::Status loaded = kept.Load(); !loaded.ok()) return loaded;
+    kept.is_new_ = std::ranges::none_of(NodeNames(kept.founders_),
+                                        [&kept](const std::string& one) { return kept.Has(one); });
+  }
+  if (!kept.is_new_) {
+    if (founders.value_or(kept.founders_) == kept.founders_) return kept;
+    return absl::FailedPreconditionError(
+        Concat("the cluster in ", dir, " was started with --nodes ", kept.founders_,
+               ": leave the flag out, and use `members` to change it"));
+  }
+  kept.founders_ = founders.value_or(kDefaultNodes);
+  kept.joined_.clear();
+  for (const std::string& node : NodeNames(kept.founders_)) {
+    if (absl::Status unused = kept.CheckUnused(node); !unused.ok()) return unused;
+  }
+  if (absl::Status saved = kept.Save(); !saved.ok()) return saved;
+  return kept;
+}
+
+absl::Status KeptCluster::Join(const std::string& node) {
+  if (std::ranges::count(joined_, node) > 0) return absl::OkStatus();
+  if (absl::Status unused = CheckUnused(node); !unused.ok()) return unused;
+  joined_.push_back(node);
+  absl::Status saved = Save();
+  if (!saved.ok()) joined_.pop_back();
+  return saved;
+}
+
+bool KeptCluster::Has(const std::string& name) const {
+  std::error_code error;
+  return std::filesystem::exists(Concat(dir_, "/", name), error);
+}
+
+// `restart --wipe` would remove it.
+absl::Status KeptCluster::CheckUnused(const std::string& name) const {
+  if (!Has(name)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      Concat(dir_, "/", name, " exists, but is no node that ", file(), " names"));
+}
+
+absl::Status KeptCluster::Load() {
+  const absl::StatusOr<std::string> text = ReadTextFile(file());
+  if (!text.ok()) return text.status();
+  absl::Status wrong = absl::FailedPreconditionError(
+      Concat(file(), R"( does not describe a cluster, as {"founders": 3, "joined": ["n4"]} does)"));
+  const absl::StatusOr<wire::Json> json = wire::ParseJson(*text);
+  if (!json.ok()) return wrong;
+  const uint64_t founders = client::UintOf(*json, "founders").value_or(0);
+  const wire::Json* const joined = json->Find("joined");
+  if (founders < 1 || founders > kMostFounders || joined == nullptr || !joined->is_array()) {
+    return wrong;
+  }
+  founders_ = static_cast<int>(founders);
+  for (const wire::Json& node : joined->items()) {
+    if (!node.is_string() || !cluster::CheckNodeName(node.string_value()).ok()) return wrong;
+    joined_.push_back(node.string_value());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status KeptCluster::Save() const {
+  std::string text;
+  wire::ObjectWriter writer(&text);
+  writer.Integer("founders", founders_);
+  writer.Strings("joined", joined_);
+  writer.Close();
+  AtomicFile saved(file(), 0644);
+  saved.Write(text + "\n");
+  saved.Sync();
+  saved.Complete();
+  return saved.status();
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,111 @@
+"""Types at the prompt on a pseudo-terminal, with the keys of several terminals."""
+
+import os
+import pty
+import re
+import select
+import subprocess
+import tempfile
+import unittest
+
+LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/patient_node.sh", "--nodes=1", "--timeout-ms=60000"]
+PATIENCE_S = 90
+
+WORD_LEFT = ["\x1b[1;5D", "\x1b[1;3D", "\x1b[1;9D", "\x1b[5D", "\x1bO5D", "\x1bOd", "\x1b\x1b[D", "\x1b\x1bOD", "\x1bb"]
+WORD_RIGHT = ["\x1b[1;5C", "\x1b[1;3C", "\x1b[5C", "\x1bOc", "\x1b\x1b[C", "\x1bf"]
+HOME = ["\x1b[H", "\x1bOH", "\x1b[1~", "\x1b[7~", "\x1b[1;5H", "\x01"]
+END = ["\x1b[F", "\x1bOF", "\x1b[4~", "\x1b[8~", "\x1b[1;2F", "\x05"]
+LEFT = ["\x1b[D", "\x1bOD", "\x1b[1;2D"]
+DELETE_WORD = ["\x1b[3;5~", "\x1b[3;3~", "\x1b[3^", "\x1bd"]
+WITHOUT_EFFECT = [
+    "\x1bOP", "\x1b[1;2P", "\x1bO2Q", "\x1b[15~", "\x1b[24;5~", "\x1b[11^", "\x1b[23$", "\x1b[23@", "\x1b[[A",
+    "\x1b[2~", "\x1b[5~", "\x1b[6~", "\x1b[Z", "\x1b[I", "\x1b[E", "\x1b[97;5u", "\x1b[<0;10;5M", "\x1b[?1;2c",
+    "\x1b[?2004;1$y", "\x1b]11;rgb:0/0/0\x07", "\x1bP>|xterm\x1b\\", "\x1b(B", "\x1bz", "\x1b!", "\x1b[1;",
+]
+
+
+class Prompt(unittest.TestCase):
+    def start(self, *flags: str, **variables: str) -> str:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.terminal, other = pty.openpty()
+        self.addCleanup(os.close, self.terminal)
+        environment = {"HOME": folder.name, "TMPDIR": folder.name, "TERM": "xterm", **variables}
+        self.client = subprocess.Popen([*LOCAL, *flags], stdin=other, stdout=other, stderr=other, env=environment)
+        os.close(other)
+        self.addCleanup(self.client.wait)
+        self.addCleanup(self.client.terminate)
+        return self.until(r"n1 @\d+> \Z")
+
+    def until(self, pattern: str) -> str:
+        shown = ""
+        while not re.search(pattern, shown):
+            self.assertTrue(select.select([self.terminal], [], [], PATIENCE_S)[0], shown)
+            shown += os.read(self.terminal, 4096).decode(errors="replace")
+        return shown
+
+    def enter(self, keys: str) -> str:
+        """Returns what is shown between the line and the next prompt."""
+        os.write(self.terminal, keys.encode() + b"\r")
+        shown = self.until(r"(?s)\n.*n1 @\d+> \Z")
+        return shown[shown.index("\n") + 1:shown.rindex("n1 @")].replace("\r", "")
+
+    def writes(self, keys: str, value: str) -> None:
+        self.assertIn("ok at index", self.enter(keys), repr(keys))
+        self.assertEqual(self.enter("get k --raw"), value + "\n", repr(keys))
+
+    def test_editing_keys(self) -> None:
+        for term in "xterm-256color", "rxvt", "screen", "linux":
+            self.start(TERM=term, NO_COLOR="1")
+            for key in WORD_LEFT:
+                self.writes(f"write k value{key}a", "avalue")
+            for key in WORD_RIGHT:
+                self.writes(f"write value\x01{key} k", "value")
+            for home, end in zip(HOME, END, strict=True):
+                self.writes(f"rite k a{home}w{end}b", "ab")
+            for key in LEFT:
+                self.writes(f"write k abc{key}{key}\x1b[3~\x1b[Cd", "acd")
+            for key in DELETE_WORD:
+                self.writes(f"write k old\x1bb{key}new", "new")
+            self.writes("write k old\x17new", "new")
+            self.writes("write k old\x1b\x7fnewer", "newer")
+            self.writes("wrong v\x1b[D\x15write k ", "v")
+
+    def test_other_sequences_insert_nothing(self) -> None:
+        self.start(NO_COLOR="1")
+        for number, key in enumerate(WITHOUT_EFFECT):
+            self.writes(f"write k a{number}{key}é", f"a{number}é")
+        self.writes("write k b\x1b", "b")
+        self.writes("\x1b[200~write\tk\tpasted\x1b[201~", "pasted")
+
+    def test_a_sequence_may_arrive_in_parts(self) -> None:
+        self.start(NO_COLOR="1")
+        os.write(self.terminal, b"write k value\x1b[1;")
+        self.until("value")
+        self.writes("5Da", "avalue")
+
+    def test_colours(self) -> None:
+        self.start()
+        self.assertRegex(self.enter("write k 1"), "^\x1b\\[32mok at index .*\x1b\\[0m\n$")
+        self.assertRegex(self.enter("get none"), "^\x1b\\[31merror 20: .*\x1b\\[0m\n$")
+        self.assertNotIn("\x1b", self.enter("get k --json"))
+        self.enter(r'write k "\u001b[2J"')
+        self.assertEqual(self.enter("get k --raw"), "\\x1b[2J\n")
+        for variables in {"NO_COLOR": "1"}, {"TERM": "dumb"}:
+            self.start(**variables)
+            self.assertNotIn("\x1b", self.enter("write k 1") + self.enter("get none"))
+
+    def test_habits(self) -> None:
+        self.assertIn("--replayable", self.start("--stop-on-error", NO_COLOR="1"))
+        self.assertRegex(self.enter("PING"), r"^PONG \(n1, \d+ ms\)\n$")
+        self.assertEqual(self.enter("clear"), "\x1b[H\x1b[2J")
+        self.assertIn("did you mean write?", self.enter("wirte k 1"))
+        self.assertIn("did you mean --leader?", self.enter("get k --laeder"))
+        self.assertNotIn("did you mean", self.enter("frobnicate"))
+        self.assertIn("error 20", self.enter("get k --raw"))
+        os.write(self.terminal, b"\\q\r")
+        self.assertEqual(self.client.wait(), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
