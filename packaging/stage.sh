@@ -51,7 +51,7 @@ stage() {
   install -D -m 644 -t "$tree/share/doc/tidemark" "$root"/{README.md,LICENSE}
   install -D -m 644 -t "$tree/share/doc/tidemark/docs" "$root"/docs/*.{md,png}
   # The programs contain these libraries, whose licences ask that their notices go along.
-  for library in /usr/share/doc/{lib{absl,asio,boost1.*,cli11,jemalloc,tomlplusplus,xxhash,zstd},nlohmann-json3}-dev; do
+  for library in /usr/share/doc/{lib{absl,boost1.*,cli11,jemalloc,tomlplusplus,xxhash,zstd},nlohmann-json3}-dev; do
     [ ! -f "$library/copyright" ] ||
       install -D -m 644 "$library/copyright" "$tree/share/doc/tidemark/libraries/$(basename "$library" -dev).txt"
   done

@@ -16,6 +16,11 @@ cc_library(
 )
 
 cc_library(
+    name = "doorbell",
+    hdrs = ["doorbell.h"],
+)
+
+cc_library(
     name = "clock",
     hdrs = ["clock.h"],
     deps = ["//common/base"],
@@ -38,17 +43,16 @@ bundled_library(
     ],
 )
 
-# Asio's headers cost two seconds wherever they are included: here alone.
 cc_library(
     name = "event_loop",
     srcs = ["event_loop.cc"],
     hdrs = ["event_loop.h"],
     deps = [
         ":address",
+        ":clock",
         ":sockets",
         "//common/base",
         "//third_party:absl",
-        "//third_party:asio",
     ],
 )
 
@@ -82,6 +86,7 @@ bundled_tests(
     deps = [
         ":address",
         ":connection",
+        ":event_loop",
         ":sockets",
         "//common/testing:await",
         "//third_party:gtest_main",

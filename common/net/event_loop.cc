@@ -1,6 +1,15 @@
 #include "common/net/event_loop.h"
 
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
 #include <cstddef>
+#include <cstdint>
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <string>
@@ -9,22 +18,21 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "asio/executor_work_guard.hpp"
-#include "asio/io_context.hpp"
-#include "asio/posix/stream_descriptor.hpp"
-#include "asio/post.hpp"
-#include "asio/steady_timer.hpp"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/net/clock.h"
 
 namespace tidemark::net {
 namespace {
 
-using Wait = asio::posix::stream_descriptor::wait_type;
+using Task = std::function<void()>;
 using Endpoints = absl::StatusOr<std::vector<Endpoint>>;
 
 // Each costs a thread.
 constexpr size_t kMostLookups = 128;
+// Tasks and timers run again after so many descriptors.
+constexpr size_t kMostEvents = 128;
+constexpr Duration kLongestSleep = Duration::Millis(60'000);
 
 // A lookup cannot be interrupted, so its thread may outlive the loop that waits for it.
 struct WayBack {
@@ -32,44 +40,169 @@ struct WayBack {
   EventLoop* loop = nullptr;  // null once it is gone
 };
 
+int Checked(int result) {
+  if (result < 0) throw std::system_error(errno, std::generic_category(), "no room for events");
+  return result;
+}
+
+// Who waits for a descriptor.
+struct Watch {
+  uint32_t wanted() const { return (reader ? EPOLLIN : 0u) | (writer ? EPOLLOUT : 0u); }
+
+  std::shared_ptr<ReadyHandler> reader;
+  std::shared_ptr<ReadyHandler> writer;
+  // What epoll reports. A handler usually waits again, so this is reduced only when epoll has
+  // reported something that nobody wants.
+  uint32_t armed = 0;
+};
+
 }  // namespace
 
-struct EventLoop::Asio {
-  asio::io_context context{1};
-  asio::executor_work_guard<asio::io_context::executor_type> guard{context.get_executor()};
+struct EventLoop::State {
+  State() : epoll(Checked(epoll_create1(EPOLL_CLOEXEC))), bell(Checked(eventfd(0, EFD_CLOEXEC))) {
+    // Each write is an edge, so the bell is never read.
+    epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.fd = bell}};
+    Checked(epoll_ctl(epoll, EPOLL_CTL_ADD, bell, &event));
+  }
+  ~State() {
+    close(bell);
+    close(epoll);
+  }
+
+  void Turn(Duration longest);
+  int SleepMs(Duration longest);
+  void TakeHandlers(const epoll_event& event);
+  void RunTasks();
+  void Await(int fd, std::shared_ptr<ReadyHandler> Watch::*who,
+             std::shared_ptr<ReadyHandler> handler);
+  void Arm(int fd, uint32_t events);
+
+  const int epoll;
+  const int bell;
+  std::atomic<bool> stopped = false;
+  std::mutex mutex;  // for the next two
+  std::vector<Task> posted;
+  bool sleeps = false;  // and nobody has rung the bell
+  std::vector<Task> running;
+  std::multimap<Time, Task> timers;
+  std::vector<Watch> watches;  // by descriptor
+  std::vector<Watch> ready;
   const std::shared_ptr<WayBack> way_back = std::make_shared<WayBack>();
   std::map<std::string, std::vector<ResolveCallback>> lookups;  // who waits for each address
 };
 
-struct Descriptor::Asio {
-  asio::posix::stream_descriptor descriptor;
-};
+void EventLoop::State::Turn(Duration longest) {
+  epoll_event events[kMostEvents];
+  const int count = epoll_wait(epoll, events, std::size(events), SleepMs(longest));
+  TM_ASSERT(count >= 0 || errno == EINTR);
+  {
+    const std::lock_guard lock(mutex);
+    sleeps = false;
+  }
+  // All before the first call, which may close a descriptor and get its number for another one.
+  for (int i = 0; i < count; ++i) {
+    if (events[i].data.fd != bell) TakeHandlers(events[i]);
+  }
+  for (const Watch& one : ready) {
+    if (one.writer != nullptr && !stopped) one.writer->OnWritable();
+    if (one.reader != nullptr && !stopped) one.reader->OnReadable();
+  }
+  ready.clear();
+  const Time now = Now();
+  while (!timers.empty() && timers.begin()->first < now && !stopped) {
+    timers.extract(timers.begin()).mapped()();
+  }
+  // Twice, so that what a task hands on, such as the replies of a step, needs no further turn.
+  RunTasks();
+  RunTasks();
+}
 
-EventLoop::EventLoop() : asio_(std::make_unique<Asio>()) { asio_->way_back->loop = this; }
+int EventLoop::State::SleepMs(Duration longest) {
+  if (!timers.empty()) longest = std::min(longest, timers.begin()->first - Now());
+  const std::lock_guard lock(mutex);
+  sleeps = posted.empty() && longest.us > 0;
+  return sleeps ? static_cast<int>((longest.us + 999) / 1'000) : 0;
+}
 
+void EventLoop::State::TakeHandlers(const epoll_event& event) {
+  Watch& watch = watches[static_cast<size_t>(event.data.fd)];
+  const bool ended = (event.events & (EPOLLERR | EPOLLHUP)) != 0;
+  const uint32_t happened = ended ? watch.armed : event.events;
+  if ((happened & ~watch.wanted()) != 0) Arm(event.data.fd, watch.wanted());
+  Watch& taken = ready.emplace_back();
+  if ((happened & EPOLLIN) != 0) taken.reader = std::move(watch.reader);
+  if ((happened & EPOLLOUT) != 0) taken.writer = std::move(watch.writer);
+}
+
+void EventLoop::State::RunTasks() {
+  {
+    const std::lock_guard lock(mutex);
+    running.swap(posted);
+  }
+  for (Task& task : running) {
+    if (!stopped) std::exchange(task, nullptr)();
+  }
+  running.clear();
+}
+
+void EventLoop::State::Await(int fd, std::shared_ptr<ReadyHandler> Watch::*who,
+                             std::shared_ptr<ReadyHandler> handler) {
+  const auto place = static_cast<size_t>(fd);
+  if (place >= watches.size()) watches.resize(place + 1);
+  Watch& watch = watches[place];
+  watch.*who = std::move(handler);
+  if ((watch.wanted() & ~watch.armed) != 0) Arm(fd, watch.armed | watch.wanted());
+}
+
+// Epoll reports errors whatever it is asked for, so a descriptor without events leaves it.
+void EventLoop::State::Arm(int fd, uint32_t events) {
+  const uint32_t before = std::exchange(watches[static_cast<size_t>(fd)].armed, events);
+  if (events == before) return;
+  epoll_event event{.events = events, .data = {.fd = fd}};
+  const int change = before == 0 ? EPOLL_CTL_ADD : events == 0 ? EPOLL_CTL_DEL : EPOLL_CTL_MOD;
+  Checked(epoll_ctl(epoll, change, fd, &event));
+}
+
+EventLoop::EventLoop() : state_(std::make_unique<State>()) { state_->way_back->loop = this; }
+
+// Handlers and tasks own descriptors, which need the loop when they are destroyed.
 EventLoop::~EventLoop() {
-  const std::lock_guard lock(asio_->way_back->mutex);
-  asio_->way_back->loop = nullptr;
+  {
+    const std::lock_guard lock(state_->way_back->mutex);
+    state_->way_back->loop = nullptr;
+  }
+  state_->stopped = true;
+  for (Watch& watch : state_->watches) state_->ready.push_back(std::move(watch));
+  state_->ready.clear();
+  state_->lookups.clear();
+  state_->timers.clear();
+  while (!state_->posted.empty()) state_->RunTasks();
 }
 
-void EventLoop::Run() { asio_->context.run(); }
-void EventLoop::RunOne(Duration time) {
-  asio_->context.run_one_for(std::chrono::microseconds(time.us));
+void EventLoop::Run() {
+  while (!state_->stopped) state_->Turn(kLongestSleep);
 }
-void EventLoop::Stop() { asio_->context.stop(); }
+
+void EventLoop::RunOne(Duration time) { state_->Turn(std::min(time, kLongestSleep)); }
+
+void EventLoop::Stop() {
+  state_->stopped = true;
+  eventfd_write(state_->bell, 1);
+}
 
 void EventLoop::Post(std::function<void()> task) {
   TM_ASSERT(task != nullptr);
-  asio::post(asio_->context, std::move(task));
+  {
+    const std::lock_guard lock(state_->mutex);
+    state_->posted.push_back(std::move(task));
+    if (!std::exchange(state_->sleeps, false)) return;
+  }
+  eventfd_write(state_->bell, 1);
 }
 
 void EventLoop::RunAfter(Duration delay, std::function<void()> task) {
   TM_ASSERT(task != nullptr);
-  auto timer =
-      std::make_shared<asio::steady_timer>(asio_->context, std::chrono::microseconds(delay.us));
-  timer->async_wait([timer, task = std::move(task)](const asio::error_code& error) {
-    if (!error) task();
-  });
+  state_->timers.emplace(Now() + std::max(delay, Duration()), std::move(task));
 }
 
 void EventLoop::Resolve(const Address& address, ResolveCallback done) {
@@ -79,20 +212,20 @@ void EventLoop::Resolve(const Address& address, ResolveCallback done) {
   }
   // A name server may be silent for long. So no name waits for another, and none is asked for
   // twice.
-  std::vector<ResolveCallback>& waiting = asio_->lookups[ToString(address)];
+  std::vector<ResolveCallback>& waiting = state_->lookups[ToString(address)];
   waiting.push_back(std::move(done));
   if (waiting.size() > 1) return;
   const auto finish = [this, address](const Endpoints& found) {
-    const auto lookup = asio_->lookups.extract(ToString(address));
+    const auto lookup = state_->lookups.extract(ToString(address));
     for (const ResolveCallback& callback : lookup.mapped()) callback(found);
   };
   const auto refuse = [&](const char* why) {
     const std::string text = Concat("\"", address.host, "\" cannot be looked up now: ", why);
     Post([finish, text] { finish(absl::UnavailableError(text)); });
   };
-  if (asio_->lookups.size() > kMostLookups) return refuse("too many other names have no answer");
+  if (state_->lookups.size() > kMostLookups) return refuse("too many other names have no answer");
   try {
-    std::thread([way_back = asio_->way_back, address, finish] {
+    std::thread([way_back = state_->way_back, address, finish] {
       const Endpoints found = LookUp(address);
       const std::lock_guard lock(way_back->mutex);
       if (way_back->loop != nullptr) way_back->loop->Post([finish, found] { finish(found); });
@@ -102,35 +235,32 @@ void EventLoop::Resolve(const Address& address, ResolveCallback done) {
   }
 }
 
-Descriptor::Descriptor(EventLoop* loop, int fd)
-    : asio_(new Asio{asio::posix::stream_descriptor(loop->asio_->context, fd)}) {
-  TM_ASSERT(fd >= 0);
-}
-Descriptor::~Descriptor() = default;
+Descriptor::Descriptor(EventLoop* loop, int fd) : loop_(loop), fd_(fd) { TM_ASSERT(fd >= 0); }
 
-int Descriptor::fd() const {
-  return asio_->descriptor.is_open() ? asio_->descriptor.native_handle() : -1;
-}
+Descriptor::~Descriptor() { Close(); }
 
 void Descriptor::AwaitReadable(std::shared_ptr<ReadyHandler> handler) {
-  asio_->descriptor.async_wait(Wait::wait_read,
-                               [handler = std::move(handler)](const asio::error_code& error) {
-                                 if (!error) handler->OnReadable();
-                               });
+  watched_ = fd_ >= 0;
+  if (watched_) loop_->state_->Await(fd_, &Watch::reader, std::move(handler));
 }
 
 void Descriptor::AwaitWritable(std::shared_ptr<ReadyHandler> handler) {
-  asio_->descriptor.async_wait(Wait::wait_write,
-                               [handler = std::move(handler)](const asio::error_code& error) {
-                                 if (!error) handler->OnWritable();
-                               });
+  watched_ = fd_ >= 0;
+  if (watched_) loop_->state_->Await(fd_, &Watch::writer, std::move(handler));
 }
 
-int Descriptor::Release() { return asio_->descriptor.release(); }
+int Descriptor::Release() {
+  if (std::exchange(watched_, false)) {
+    loop_->state_->Arm(fd_, 0);
+    Watch& watch = loop_->state_->watches[static_cast<size_t>(fd_)];
+    // A handler is kept a little longer, because the caller may be a part of it.
+    if (watch.wanted() != 0) loop_->Post([kept = std::move(watch)] {});
+  }
+  return std::exchange(fd_, -1);
+}
 
 void Descriptor::Close() {
-  asio::error_code ignored;  // the descriptor is gone either way
-  asio_->descriptor.close(ignored);
+  if (fd_ >= 0) close(Release());
 }
 
 }  // namespace tidemark::net

@@ -1,5 +1,5 @@
-// The event loop of an I/O thread. Only event_loop.cc includes Asio, whose headers take two seconds
-// to compile.
+// The event loop of an I/O thread, on epoll. A socket that is read again and again costs no system
+// call but its reads, and a task none unless the loop sleeps.
 #ifndef TIDEMARK_COMMON_NET_EVENT_LOOP_H_
 #define TIDEMARK_COMMON_NET_EVENT_LOOP_H_
 
@@ -26,6 +26,7 @@ class ReadyHandler {
 
 class EventLoop {
  public:
+  // Throws std::system_error if the system has no descriptor left.
   EventLoop();
   // Discards the tasks that have not run.
   ~EventLoop();
@@ -34,7 +35,7 @@ class EventLoop {
 
   // Runs tasks and handlers in the calling thread until Stop.
   void Run();
-  // Runs one of them, if there is one within `time`. For tests that need no second thread.
+  // Runs those that are ready, or become so within `time`. For tests that need no second thread.
   void RunOne(Duration time);
 
   // These two may be called by any thread. Post runs `task` in the loop's thread, after the tasks
@@ -42,7 +43,7 @@ class EventLoop {
   void Stop();
   void Post(std::function<void()> task);
 
-  // These two may only be called by the loop's thread.
+  // These two may only be called by the loop's thread. A delay is rounded up to milliseconds.
   void RunAfter(Duration delay, std::function<void()> task);
   // Resolves `address` without blocking the loop, and without a cache of ours. `done` gets what
   // LookUp returns.
@@ -51,11 +52,12 @@ class EventLoop {
 
  private:
   friend class Descriptor;
-  struct Asio;
-  std::unique_ptr<Asio> asio_;
+  struct State;
+  const std::unique_ptr<State> state_;
 };
 
-// Owns a file descriptor and reports when it is ready. For the loop's thread only.
+// Owns a file descriptor that does not block, and reports when it is ready. From the first wait on
+// it is for the loop's thread only.
 class Descriptor {
  public:
   Descriptor(EventLoop* loop, int fd);
@@ -63,7 +65,7 @@ class Descriptor {
   Descriptor(const Descriptor&) = delete;
   Descriptor& operator=(const Descriptor&) = delete;
 
-  int fd() const;  // -1 after Close
+  int fd() const { return fd_; }  // -1 after Close
   void AwaitReadable(std::shared_ptr<ReadyHandler> handler);
   void AwaitWritable(std::shared_ptr<ReadyHandler> handler);
   void Close();
@@ -71,8 +73,9 @@ class Descriptor {
   int Release();
 
  private:
-  struct Asio;
-  std::unique_ptr<Asio> asio_;
+  EventLoop* const loop_;
+  int fd_;
+  bool watched_ = false;
 };
 
 }  // namespace tidemark::net

@@ -7,7 +7,7 @@
 namespace tidemark::net {
 namespace {
 
-// Also limits how many requests of one connection the core thread gets at once.
+// Also limits how many requests of one connection the core gets at once.
 constexpr size_t kBufferBytes = size_t{256} << 10;
 
 }  // namespace

@@ -224,6 +224,7 @@ class Tls::Connection final : public Transport {
   IoResult Read(absl::Span<char> into) override {
     TM_ASSERT(!into.empty());
     if (end_) return *end_;
+    constexpr size_t kShortRecord = 4'096;
     size_t bytes = 0;
     IoResult last;
     while (bytes < into.size()) {
@@ -232,6 +233,8 @@ class Tls::Connection final : public Transport {
       last = ResultOf(read, got);
       if (last.state != State::kDone) break;
       bytes += got;
+      // After a short record the socket is most likely empty, and says so if it is not.
+      if (got < kShortRecord && SSL_has_pending(ssl_.get()) == 0) break;
     }
     needs_input_ = last.state == State::kAwaitsReadable;
     if (last.state == State::kEndOfInput || last.state == State::kFailed) end_ = last;

@@ -11,8 +11,10 @@
 
 namespace tidemark::disk {
 
-Inbox::Inbox()
-    : wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), collector_(std::this_thread::get_id()) {
+Inbox::Inbox(std::function<void()> announce)
+    : announce_(std::move(announce)),
+      wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      collector_(std::this_thread::get_id()) {
   if (wake_fd_ < 0) {
     throw std::system_error(errno, std::generic_category(), "no descriptor for the disk's news");
   }
@@ -20,31 +22,37 @@ Inbox::Inbox()
 
 Inbox::~Inbox() { close(wake_fd_); }
 
-void Inbox::PostPersisted(uint64_t sequence) {
-  const std::lock_guard lock(mutex_);
+void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::Room>& room) {
+  std::unique_lock lock(mutex_);
   persisted_ = server::Persisted{sequence};
-  Wake();
+  if (room) room_ = room;
+  Wake(std::move(lock));
 }
 
 void Inbox::PostRoom(const server::Room& room) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   room_ = room;
-  Wake();
+  Wake(std::move(lock));
 }
 
 void Inbox::Post(server::Input input) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   others_.push_back(std::move(input));
-  Wake();
+  Wake(std::move(lock));
 }
 
 void Inbox::Fail(absl::Status status) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   status_.Update(std::move(status));
-  Wake();
+  Wake(std::move(lock));
 }
 
-void Inbox::Wake() {
+void Inbox::Wake(std::unique_lock<std::mutex> lock) {
+  if (announce_ != nullptr) {
+    if (std::exchange(awake_, true)) return;
+    lock.unlock();  // or the thread that wakes up would wait for it
+    return announce_();
+  }
   if (awake_ || std::this_thread::get_id() == collector_) return;
   awake_ = true;
   const uint64_t one = 1;
@@ -53,10 +61,9 @@ void Inbox::Wake() {
 
 std::vector<server::Input> Inbox::Collect() {
   const std::lock_guard lock(mutex_);
-  if (awake_) {
+  if (std::exchange(awake_, false) && announce_ == nullptr) {
     uint64_t count = 0;
     TM_ASSERT(read(wake_fd_, &count, sizeof count) == sizeof count);
-    awake_ = false;
   }
   std::vector<server::Input> inputs;
   if (persisted_) inputs.emplace_back(*std::exchange(persisted_, std::nullopt));

@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_DISK_INBOX_H_
 
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -13,17 +14,19 @@
 
 namespace tidemark::disk {
 
-// Any thread may post. Only the thread that created the inbox may collect.
+// Any thread may post, and one at a time may collect.
 class Inbox {
  public:
-  // Throws std::system_error if no file descriptor is available.
-  Inbox();
+  // If there is an `announce`, the first post after each Collect calls it, and wake_fd() is not
+  // used. Throws std::system_error if no file descriptor is available.
+  explicit Inbox(std::function<void()> announce = nullptr);
   ~Inbox();
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
 
-  // For these two only the latest value is kept.
-  void PostPersisted(uint64_t sequence);
+  // For these two only the latest value is kept. The room that is left after a sync comes with it,
+  // so that both take one step.
+  void PostPersisted(uint64_t sequence, const std::optional<server::Room>& room = std::nullopt);
   void PostRoom(const server::Room& room);
   void Post(server::Input input);
   // Reports a failure, which is final. Only the first one is kept.
@@ -35,13 +38,14 @@ class Inbox {
   // Whether there is something to collect, or a failure.
   bool ready() const;
   // Becomes readable when another thread has posted, until the next Collect. Posts from the
-  // collecting thread itself do not make it readable, so that thread must check ready() before it
-  // waits.
+  // thread that has created the inbox do not make it readable, so that thread must check ready()
+  // before it waits.
   int wake_fd() const { return wake_fd_; }
 
  private:
-  void Wake();
+  void Wake(std::unique_lock<std::mutex> lock);
 
+  const std::function<void()> announce_;
   const int wake_fd_;
   const std::thread::id collector_;
   mutable std::mutex mutex_;
@@ -49,7 +53,7 @@ class Inbox {
   std::optional<server::Room> room_;
   std::vector<server::Input> others_;
   absl::Status status_;
-  bool awake_ = false;  // wake_fd_ is readable
+  bool awake_ = false;  // the posts were announced
 };
 
 }  // namespace tidemark::disk

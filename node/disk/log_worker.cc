@@ -176,18 +176,20 @@ absl::Status LogWorker::Sync(const Work& work) {
   // node any more, or that another process uses as well.
   if (absl::Status held = CheckLock(); !held.ok()) return held;
   sequence_ = work.sequence;
-  inbox_->PostPersisted(sequence_);
-  TellRoom();
+  inbox_->PostPersisted(sequence_, NewRoom());
   return absl::OkStatus();
 }
 
-void LogWorker::TellRoom() {
+std::optional<server::Room> LogWorker::NewRoom() {
   const uint64_t room = log_->room();
-  if (room == storage::kUnlimitedRoom) return;
+  if (room == storage::kUnlimitedRoom) return std::nullopt;
   const server::Room now{sequence_, room, log_->full()};
-  if (now == told_room_) return;
-  told_room_ = now;
-  inbox_->PostRoom(now);
+  if (now == told_room_) return std::nullopt;
+  return told_room_ = now;
+}
+
+void LogWorker::TellRoom() {
+  if (const std::optional<server::Room> room = NewRoom()) inbox_->PostRoom(*room);
 }
 
 }  // namespace tidemark::disk

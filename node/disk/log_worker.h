@@ -73,6 +73,8 @@ class LogWorker {
   // Returns false after a failure, which has then been posted to the inbox.
   bool Do(const Work& work);
   absl::Status Sync(const Work& work);
+  // Returns the room if the inbox does not know it yet.
+  std::optional<server::Room> NewRoom();
   void TellRoom();
 
   storage::LogStore* const log_;

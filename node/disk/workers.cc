@@ -8,6 +8,7 @@ namespace tidemark::disk {
 Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
                  const WorkersOptions& options)
     : options_(options),
+      inbox_(options.announce),
       log_(log, options.lock, options.enough_room, &inbox_, options.log),
       snapshots_(snapshots, &inbox_, options.snapshots) {}
 

@@ -4,6 +4,7 @@
 #define TIDEMARK_NODE_DISK_WORKERS_H_
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -21,11 +22,12 @@ struct WorkersOptions {
   // Where the work on the log and on the snapshots is done. With kInThread, Submit returns at once.
   Runs log = Runs::kInCall;
   Runs snapshots = Runs::kInCall;
-  uint64_t enough_room = 0;             // see LogWorker
-  const storage::Lock* lock = nullptr;  // of the directory; must outlive the workers
+  uint64_t enough_room = 0;                  // see LogWorker
+  const storage::Lock* lock = nullptr;       // of the directory; must outlive the workers
+  std::function<void()> announce = nullptr;  // see Inbox
 };
 
-// To be used by one thread only. The destructor ends the workers' threads, and drops the work
+// To be used by one thread at a time. The destructor ends the workers' threads, and drops the work
 // that they have not begun.
 class Workers {
  public:

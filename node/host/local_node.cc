@@ -35,8 +35,13 @@ bool WinsBootstrap(const server::Event& event) {
 }  // namespace
 
 LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-                     storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end)
-    : options_(options), start_(std::move(start)), runs_(runs), front_end_(front_end) {
+                     storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end,
+                     std::function<void()> announce)
+    : options_(options),
+      start_(std::move(start)),
+      runs_(runs),
+      front_end_(front_end),
+      announce_(std::move(announce)) {
   TM_ASSERT(start_ != nullptr && front_end_ != nullptr);
   Make(std::move(storage), now);
 }
@@ -52,7 +57,8 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   const disk::WorkersOptions work{.log = runs_,
                                   .snapshots = runs_,
                                   .enough_room = start_->options().storage.segment_bytes / 2,
-                                  .lock = storage_.lock.get()};
+                                  .lock = storage_.lock.get(),
+                                  .announce = announce_};
   BeginRecording(parameters, now);
   workers_ = std::make_unique<disk::Workers>(storage_.log.get(), storage_.snapshots.get(), work);
   Ports* const ports = this;

@@ -5,6 +5,7 @@
 #define TIDEMARK_NODE_HOST_LOCAL_NODE_H_
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -47,9 +48,10 @@ class LocalNode final : private Ports {
  public:
   // `storage` is the result of start->Open(). `runs` says where the work on the disk is done.
   // `front_end` must outlive this object. Throws std::system_error if the system refuses a thread
-  // or a file descriptor.
+  // or a file descriptor. `announce` replaces wake_fd(), see disk::Inbox.
   LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-            storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end);
+            storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end,
+            std::function<void()> announce = nullptr);
   ~LocalNode() override;
 
   // Must be called once, before anything else. Carries out what the server does at its start.
@@ -122,6 +124,7 @@ class LocalNode final : private Ports {
   const std::unique_ptr<NodeStart> start_;
   const disk::Runs runs_;
   FrontEnd* const front_end_;
+  const std::function<void()> announce_;
 
   storage::NodeStorage storage_;  // `recovered` has been moved to the server
   std::unique_ptr<disk::Workers> workers_;

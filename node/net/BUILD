@@ -136,12 +136,14 @@ cc_library(
 bundled_library(
     name = "serve",
     srcs = [
+        "baton.cc",
         "network_driver.cc",
         "ports.cc",
         "serve_command.cc",
         "signals.cc",
     ],
     hdrs = [
+        "baton.h",
         "network_driver.h",
         "ports.h",
         "serve_command.h",
@@ -157,6 +159,7 @@ bundled_library(
         "//common/base",
         "//common/net:address",
         "//common/net:connection",
+        "//common/net:doorbell",
         "//common/net:sockets",
         "//common/process:names",
         "//common/process:processors",
@@ -189,7 +192,6 @@ cc_library(
     srcs = ["mailbox.cc"],
     hdrs = ["mailbox.h"],
     deps = [
-        "//common/base",
         "//node/log:notice",
         "//node/server:interface",
     ],
@@ -212,6 +214,7 @@ bundled_tests(
         ":serve",
         "//common/base",
         "//common/net:connection",
+        "//common/net:doorbell",
         "//common/net:sockets",
         "//common/testing:await",
         "//common/testing:certificates_fixture",

@@ -1,4 +1,4 @@
-// Carries requests and messages from the I/O threads to the core thread.
+// Carries requests and messages from the I/O threads to the core.
 #ifndef TIDEMARK_NODE_NET_MAILBOX_H_
 #define TIDEMARK_NODE_NET_MAILBOX_H_
 
@@ -14,14 +14,14 @@
 
 namespace tidemark::net {
 
-// An I/O thread's message for the log, which only the core thread may use. For `kind` see
+// An I/O thread's message for the log, which only the core may use. For `kind` see
 // log::Repetitions::Take.
 struct LogMessage {
   log::Notice notice;
   std::string kind;
 };
 
-// Something that the core thread is to do, because it concerns objects of that thread.
+// Something that is to be done between two steps, because it concerns objects of the core.
 using Errand = std::function<void()>;
 
 struct MailboxContents {
@@ -32,39 +32,33 @@ struct MailboxContents {
   bool was_full = false;            // the I/O threads have stopped reading and must be resumed
 };
 
-// Any thread may put something in; one thread takes it out. No system call is made while the mutex
-// is held.
+// Any thread may put something in, and the core takes it out. No system call is made while the
+// mutex is held.
 class Mailbox {
  public:
-  // The mailbox is full when its inputs hold `max_bytes` bytes. Throws std::system_error if there
-  // is no free descriptor.
-  explicit Mailbox(size_t max_bytes);
-  ~Mailbox();
-  Mailbox(const Mailbox&) = delete;
-  Mailbox& operator=(const Mailbox&) = delete;
+  // The mailbox is full when its inputs hold `max_bytes` bytes. Whoever has put something in
+  // calls `announce`.
+  Mailbox(size_t max_bytes, std::function<void()> announce);
 
   // Moves `inputs`, which hold `bytes` bytes of memory, into the mailbox, even if it is full: what
   // was read must not be lost.
   void Put(std::vector<server::Input>* inputs, size_t bytes);
   void Put(LogMessage message);
   void Put(Errand errand);
-  // Whether the core thread has so much to do that the I/O threads should read nothing more.
+  // Whether the core has so much to do that the I/O threads should read nothing more.
   bool full() const { return bytes_.load(std::memory_order_relaxed) >= max_bytes_; }
 
   // Removes and returns everything.
   MailboxContents TakeAll();
-  // This descriptor is readable while there is something to take.
-  int wake_fd() const { return wake_fd_; }
+  bool empty() const { return empty_; }
 
  private:
-  void Wake();
-
   const size_t max_bytes_;
-  const int wake_fd_;
-  std::atomic<size_t> bytes_ = 0;  // of the inputs; changed under the mutex
-  std::mutex mutex_;
+  const std::function<void()> announce_;
+  std::mutex mutex_;               // for all changes
+  std::atomic<size_t> bytes_ = 0;  // of the inputs
+  std::atomic<bool> empty_ = true;
   MailboxContents contents_;
-  bool awake_ = false;  // wake_fd_ is readable or will be at once
 };
 
 }  // namespace tidemark::net

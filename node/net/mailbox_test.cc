@@ -1,11 +1,10 @@
 #include "node/net/mailbox.h"
 
-#include <poll.h>
-
 #include <thread>
 #include <variant>
 #include <vector>
 
+#include "common/net/doorbell.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::net {
@@ -17,32 +16,33 @@ std::vector<server::Input> Persisted(uint64_t sequence) {
   return inputs;
 }
 
-bool Readable(const Mailbox& mailbox) {
-  pollfd fd{mailbox.wake_fd(), POLLIN, 0};
-  return poll(&fd, 1, 0) == 1;
-}
+class MailboxTest : public ::testing::Test {
+ protected:
+  bool Announced() { return bell.Wait(0).rung; }
 
-TEST(MailboxTest, WakesTheCoreThreadUntilItIsEmpty) {
-  Mailbox mailbox(100);
-  EXPECT_FALSE(Readable(mailbox));
+  Doorbell bell;
+  Mailbox mailbox{100, [this] { bell.Ring(); }};
+};
+
+TEST_F(MailboxTest, AnnouncesWhatIsPutIn) {
+  EXPECT_FALSE(Announced());
   std::vector<server::Input> inputs = Persisted(1);
   mailbox.Put(&inputs, 10);
   EXPECT_TRUE(inputs.empty());
   mailbox.Put(LogMessage{{log::Level::kInfo, "text"}, ""});
-  EXPECT_TRUE(Readable(mailbox));
+  EXPECT_TRUE(Announced());
   const MailboxContents mail = mailbox.TakeAll();
   EXPECT_EQ(mail.inputs.size(), 1u);
   EXPECT_EQ(mail.log_messages.size(), 1u);
   EXPECT_FALSE(mail.was_full);
-  EXPECT_FALSE(Readable(mailbox));
+  EXPECT_FALSE(Announced());
   EXPECT_TRUE(mailbox.TakeAll().inputs.empty());
   inputs = Persisted(2);
   mailbox.Put(&inputs, 10);
-  EXPECT_TRUE(Readable(mailbox));
+  EXPECT_TRUE(Announced());
 }
 
-TEST(MailboxTest, AcceptsInputsWhenItIsFull) {
-  Mailbox mailbox(100);
+TEST_F(MailboxTest, AcceptsInputsWhenItIsFull) {
   for (uint64_t i = 0; i < 3; ++i) {
     EXPECT_EQ(mailbox.full(), i == 2);
     std::vector<server::Input> inputs = Persisted(i);
@@ -55,18 +55,16 @@ TEST(MailboxTest, AcceptsInputsWhenItIsFull) {
   EXPECT_FALSE(mailbox.TakeAll().was_full);
 }
 
-TEST(MailboxTest, DropsAndCountsLogMessagesBeyondALimit) {
-  Mailbox mailbox(100);
+TEST_F(MailboxTest, DropsAndCountsLogMessagesBeyondALimit) {
   for (int i = 0; i < 1'010; ++i) mailbox.Put(LogMessage{{log::Level::kInfo, "text"}, ""});
   const MailboxContents mail = mailbox.TakeAll();
   EXPECT_EQ(mail.log_messages.size(), 1'000u);
   EXPECT_EQ(mail.log_messages_dropped, 10u);
 }
 
-TEST(MailboxTest, LosesNothingIfSeveralThreadsPutAtOnce) {
+TEST_F(MailboxTest, LosesNothingIfSeveralThreadsPutAtOnce) {
   constexpr uint64_t kEach = 20'000;
-  Mailbox mailbox(100);
-  const auto put = [&mailbox] {
+  const auto put = [this] {
     for (uint64_t i = 1; i <= kEach; ++i) {
       std::vector<server::Input> inputs = Persisted(i);
       mailbox.Put(&inputs, 1);
@@ -76,8 +74,7 @@ TEST(MailboxTest, LosesNothingIfSeveralThreadsPutAtOnce) {
   std::thread other(put);
   size_t taken = 0;
   while (taken < 2 * kEach) {
-    pollfd fd{mailbox.wake_fd(), POLLIN, 0};
-    ASSERT_EQ(poll(&fd, 1, 30'000), 1) << taken;
+    ASSERT_TRUE(bell.Wait(30'000).rung) << taken;
     taken += mailbox.TakeAll().inputs.size();
   }
   one.join();

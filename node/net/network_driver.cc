@@ -66,9 +66,10 @@ NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, log::Log*
     : options_(std::move(options)),
       signals_(signals),
       log_(log),
-      urgent_mailbox_(options_.mailbox_bytes),
-      mailbox_(options_.mailbox_bytes),
-      client_mailbox_(options_.mailbox_bytes),
+      baton_([this] { return StepInIoThread(); }),
+      urgent_mailbox_(options_.mailbox_bytes, [this] { baton_.Announce(); }),
+      mailbox_(options_.mailbox_bytes, [this] { baton_.Announce(); }),
+      client_mailbox_(options_.mailbox_bytes, [this] { baton_.Announce(); }),
       limits_(options_.server.raft.limits) {
   TM_ASSERT(options_.cluster.contains(options_.id) && options_.io_threads > 0);
 }
@@ -83,9 +84,12 @@ host::ExitStatus NetworkDriver::Run() {
   // Not later: a cluster's first node would wait for the others, which are started after it.
   if (status.ok() && phase_ == Phase::kRunning) NotifySystemd("READY=1");
   while (status.ok() && phase_ != Phase::kStopped) {
-    Wait();
-    HandleSignals();
+    const bool signalled = Wait();
+    status = node_->status();  // after a step of an I/O thread
+    if (!status.ok()) break;
+    if (signalled) HandleSignals();
     Step(TakeInputs());
+    clients_->AwaitEncoding();
     status = node_->status();
   }
   if (status.ok()) {
@@ -129,8 +133,12 @@ absl::Status NetworkDriver::Start() {
   const disk::Runs runs =
       options_.start.directory.empty() ? disk::Runs::kInCall : disk::Runs::kInThread;
   host::FrontEnd* const front_end = this;
+  // The disk's news lead to acknowledgements and replies, which an I/O thread has to send anyway.
+  const auto announce = [this, runs, loop = threads_[options_.io_threads - 1]->loop()] {
+    if (runs == disk::Runs::kInThread) loop->Post([this] { baton_.Announce(); });
+  };
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
-                                            runs, Now(), front_end);
+                                            runs, Now(), front_end, announce);
   started_at_ = Now();
   if (is_empty && !options_.start.join && !had_data)
     missing_report_at_ = started_at_ + kMissingReportInterval;
@@ -146,6 +154,7 @@ void NetworkDriver::Serve(const Ports& ports) {
   const ListeningSocket& peers = ports.peers.front();
   std::vector<IoThread*> threads;
   for (size_t i = 0; i < options_.io_threads; ++i) threads.push_back(threads_[i].get());
+  for (IoThread* thread : threads) baton_.Admit(thread->loop());
   PeerContext context;
   context.options = options_.peers;
   context.limits = &limits_;
@@ -198,21 +207,24 @@ Time NetworkDriver::NextDeadline() const {
                    missing_report_at_});
 }
 
-void NetworkDriver::Wait() {
-  if (node_->disk_ready() || !requests_.empty()) return;
-  int timeout_ms = -1;
-  if (const Time next = NextDeadline(); next != Time::Never()) {
-    const int64_t us = std::max<int64_t>(0, (next - Now()).us);
-    timeout_ms = static_cast<int>(std::min<int64_t>((us + 999) / 1'000, 60'000));
-  }
+bool NetworkDriver::HasWork() const {
+  return node_->disk_ready() || !requests_.empty() || !client_mailbox_.empty();
+}
+
+bool NetworkDriver::Wait() {
+  if (HasWork()) return true;
+  const bool runs = phase_ == Phase::kRunning;
   // Nothing wakes this thread when the last client has been answered.
-  if (phase_ != Phase::kRunning) timeout_ms = kShutdownPollMs;
-  pollfd fds[] = {{urgent_mailbox_.wake_fd(), POLLIN, 0},
-                  {mailbox_.wake_fd(), POLLIN, 0},
-                  {client_mailbox_.wake_fd(), POLLIN, 0},
-                  {node_->wake_fd(), POLLIN, 0},
-                  {signals_->fd(), POLLIN, 0}};
-  poll(fds, std::size(fds), timeout_ms);
+  const Time deadline = runs ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
+  return baton_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
+}
+
+// Only the core thread may wait until replies are encoded: this thread might wait for itself.
+std::optional<Time> NetworkDriver::StepInIoThread() {
+  if (clients_->encoding_lags()) return std::nullopt;
+  Step(TakeInputs());
+  if (!node_->status().ok() || HasWork()) return std::nullopt;
+  return NextDeadline();
 }
 
 void NetworkDriver::HandleSignals() {
@@ -294,7 +306,7 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
 void NetworkDriver::Flush() {
   node_->SaveRecording();
   peers_->Flush();
-  clients_->Flush();
+  clients_->HandOver();
 }
 
 void NetworkDriver::SendReply(server::Reply&& reply) {
@@ -333,7 +345,7 @@ void NetworkDriver::ReloadSecurity(bool always) {
         {log::Level::kInfo, "the certificates or tokens for clients were reloaded"}, ""});
   }
   if (reloaded.for_peers) {
-    peer_certificates_changed_ = true;  // before the message, which wakes the core thread
+    peer_certificates_changed_ = true;  // before the message, which causes a step
     mailbox_.Put(
         LogMessage{{log::Level::kInfo, "the certificates for other nodes were reloaded"}, ""});
   }

@@ -1,8 +1,8 @@
 // Runs a node that clients and peers reach over a network.
 //
-// I/O threads read, decode, encode and write. The core thread takes all requests and messages that
-// have arrived, lets the node make one step with them, and hands out the results. It never waits
-// for a client, a peer or a disk.
+// I/O threads read, decode, encode and write. The core takes all requests and messages that have
+// arrived, lets the node make one step with them, and hands out the results. It never waits for a
+// client, a peer or a disk. One thread at a time runs it (baton.h).
 #ifndef TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
 #define TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
 
@@ -23,6 +23,7 @@
 #include "node/host/local_node.h"
 #include "node/host/node_start.h"
 #include "node/log/log.h"
+#include "node/net/baton.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/clients/request_queue.h"
@@ -51,7 +52,7 @@ struct NetworkOptions {
   std::optional<Address> http_listen;
   http::Site http;
   size_t io_threads = 1;
-  // The core thread takes everything at once, so this limits the memory of what it has taken.
+  // The core takes everything at once, so this limits the memory of what it has taken.
   size_t mailbox_bytes = size_t{32} << 20;
   ClientOptions clients;
   PeerOptions peers;
@@ -82,8 +83,10 @@ class NetworkDriver final : private host::FrontEnd {
   absl::Status Start();
   void Serve(const Ports& ports);
   void ServeHttp(const std::vector<ListeningSocket>& sockets);
-  // Waits until there is something to do.
-  void Wait();
+  // Waits until there is something to do. Returns whether a signal may have come.
+  bool Wait();
+  bool HasWork() const;
+  std::optional<Time> StepInIoThread();
   Time NextDeadline() const;
   void HandleSignals();
   // Returns the peers' messages and some of the clients' requests.
@@ -114,6 +117,7 @@ class NetworkDriver final : private host::FrontEnd {
   const NetworkOptions options_;
   Signals* const signals_;
   log::Log* const log_;
+  Baton baton_;
   Mailbox urgent_mailbox_;  // for the peers' urgent messages
   Mailbox mailbox_;         // for everything else but the clients
   Mailbox client_mailbox_;  // is emptied when `requests_` is empty

@@ -2,7 +2,6 @@
 // on both sides.
 #include "node/net/security.h"
 
-#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -21,6 +20,7 @@
 
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/net/doorbell.h"
 #include "common/testing/await.h"
 #include "common/testing/certificates_fixture.h"
 #include "common/testing/client.h"
@@ -158,7 +158,10 @@ TEST(SecurityFilesTest, ACertificateThatIsRevokedDuringTheHandshakeIsRefused) {
 // A port for clients. In place of a node, a thread answers each request that arrives with echo_ok.
 class SecureClientsTest : public ::testing::Test {
  protected:
-  SecureClientsTest() : mailbox_(size_t{32} << 20), limits_(Limits()), tokens_(PathOf("tokens")) {
+  SecureClientsTest()
+      : mailbox_(size_t{32} << 20, [this] { bell_.Ring(); }),
+        limits_(Limits()),
+        tokens_(PathOf("tokens")) {
     SetTokens({{"reader", "read"}, {"writer", "write"}});
   }
   ~SecureClientsTest() override {
@@ -199,8 +202,7 @@ class SecureClientsTest : public ::testing::Test {
 
   void AnswerRequests() {
     while (!stop_) {
-      pollfd fd{mailbox_.wake_fd(), POLLIN, 0};
-      poll(&fd, 1, 20);
+      bell_.Wait(20);
       for (server::Input& input : mailbox_.TakeAll().inputs) {
         ++asked_;
         port_->Send({std::get<server::ClientRequest>(input).from, server::EchoOk{"1"}});
@@ -216,6 +218,7 @@ class SecureClientsTest : public ::testing::Test {
     return reply ? *reply : client.problem();
   }
 
+  Doorbell bell_;
   Mailbox mailbox_;
   SharedLimits limits_;
   const std::string tokens_;

@@ -1,4 +1,4 @@
-// Measures how long the steps of the core thread take. Nothing else happens during a step, and no
+// Measures how long the steps of the core take. Nothing else happens during a step, and no
 // heartbeat is sent.
 #ifndef TIDEMARK_NODE_NET_STEP_TIMES_H_
 #define TIDEMARK_NODE_NET_STEP_TIMES_H_

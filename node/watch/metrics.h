@@ -12,12 +12,12 @@
 
 namespace tidemark::watch {
 
-// For the core thread.
+// For the core.
 void ExposeServer(const server::Server& server, Time now, Exposition* out);
 
 void ExposeClients(const net::ClientPort& clients, Exposition* out);
 
-// Not for the core thread, because it asks the file system. `directory` may be empty.
+// Not for the core, because it asks the file system. `directory` may be empty.
 void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out);
 
 }  // namespace tidemark::watch

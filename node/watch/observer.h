@@ -1,4 +1,4 @@
-// Keeps what the metrics need and the node itself does not remember. For the core thread.
+// Keeps what the metrics need and the node itself does not remember. For the core.
 #ifndef TIDEMARK_NODE_WATCH_OBSERVER_H_
 #define TIDEMARK_NODE_WATCH_OBSERVER_H_
 

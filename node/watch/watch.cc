@@ -87,7 +87,7 @@ void Watch::AddRoutes(std::vector<http::Route>* routes) {
        FileRoute("/live.js", "text/javascript; charset=utf-8", kLiveJs)});
 }
 
-// The answer shows that the core thread makes steps.
+// The answer shows that the core makes steps.
 void Watch::ServeLiveness(http::Exchange* exchange) const {
   parts_.core->Put([resume = exchange->Suspend()] {
     resume([](http::Exchange* resumed) { RespondWith("alive", resumed); });

@@ -33,7 +33,7 @@ struct Parts {
   std::string directory;         // empty: the data is in memory
 };
 
-// For the core thread. The routes send errands there.
+// For the core. The routes send errands there.
 class Watch {
  public:
   explicit Watch(Parts parts);

@@ -74,7 +74,7 @@ class ClientConnections {
   const wire::GatewayOptions& gateway_options();
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
-  // AddRequest collects requests, and SubmitRequests gives them to the core thread. `number` is the
+  // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
   // request's in the connection's RequestTable, and `bytes` the length of its line.
   void AddRequest(uint64_t connection, size_t number, size_t bytes, server::ClientRequest request);
   void SubmitRequests();

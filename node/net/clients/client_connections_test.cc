@@ -71,7 +71,7 @@ class PatienceTest : public ::testing::Test {
 
   ClientOptions options_;
   SharedLimits limits_{Limits()};
-  Mailbox core_{size_t{32} << 20};
+  Mailbox core_{size_t{32} << 20, [] {}};
   ClientCounts counts_;
   IoThread thread_;
   std::optional<ClientConnections> connections_;

@@ -39,7 +39,7 @@ struct ClientOptions {
   Duration line_timeout = Duration::Millis(30'000);
 };
 
-// The limits of the cluster that the I/O threads need. The core thread sets them.
+// The limits of the cluster that the I/O threads need. The core sets them.
 class SharedLimits {
  public:
   explicit SharedLimits(const Limits& limits) { Set(limits); }

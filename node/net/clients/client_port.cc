@@ -95,7 +95,7 @@ void ClientPort::Send(server::Reply reply) {
   outbox.replies.push_back(std::move(reply));
 }
 
-void ClientPort::Flush() {
+void ClientPort::HandOver() {
   for (size_t i = 0; i < outboxes_.size(); ++i) {
     if (outboxes_[i].replies.empty()) continue;
     Outbox outbox = std::exchange(outboxes_[i], {});
@@ -106,6 +106,11 @@ void ClientPort::Flush() {
       unencoded_bytes_.notify_one();
     });
   }
+}
+
+bool ClientPort::encoding_lags() const { return unencoded_bytes_ > kMaxUnencodedBytes; }
+
+void ClientPort::AwaitEncoding() const {
   size_t bytes = unencoded_bytes_;
   while (bytes > kMaxUnencodedBytes) {
     unencoded_bytes_.wait(bytes);

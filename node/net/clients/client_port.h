@@ -1,4 +1,4 @@
-// The port for clients, for the core thread: requests arrive through the mailbox, and replies are
+// The port for clients, for the core: requests arrive through the mailbox, and replies are
 // sent here.
 #ifndef TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_
 #define TIDEMARK_NODE_NET_CLIENTS_CLIENT_PORT_H_
@@ -35,10 +35,17 @@ class ClientPort {
   // The same for another protocol. Its connections share all limits with the others.
   void ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol);
 
-  // Send collects replies, and Flush gives them to the I/O threads. Flush waits if these have not
-  // encoded the earlier replies yet. It does not wait for clients.
+  // Send collects replies, and HandOver gives them to the I/O threads.
   void Send(server::Reply reply);
-  void Flush();
+  void HandOver();
+  // Whether these have too many replies to encode. AwaitEncoding waits while that is so, but never
+  // for clients.
+  bool encoding_lags() const;
+  void AwaitEncoding() const;
+  void Flush() {
+    HandOver();
+    AwaitEncoding();
+  }
 
   // To be called when the mailbox was full and has been emptied.
   void ResumeReading();
@@ -74,7 +81,7 @@ class ClientPort {
   ClientCounts counts_;
   std::vector<std::unique_ptr<ClientConnections>> connections_;  // by thread
   std::vector<Outbox> outboxes_;                                 // by thread
-  std::atomic<size_t> unencoded_bytes_ = 0;                      // of replies that were flushed
+  std::atomic<size_t> unencoded_bytes_ = 0;                      // of replies that were handed over
   std::vector<std::shared_ptr<Listener>> listeners_;             // they run in the first thread
   size_t next_thread_ = 0;  // for the next connection; belongs to that thread
 };

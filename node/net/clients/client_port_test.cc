@@ -20,6 +20,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/net/doorbell.h"
 #include "common/net/endpoint.h"
 #include "common/testing/await.h"
 #include "common/testing/client.h"
@@ -47,7 +48,7 @@ std::string RefusedLines(int count) {
 
 class ClientPortTest : public ::testing::Test {
  protected:
-  ClientPortTest() : core_(size_t{32} << 20), limits_(Limits()) {
+  ClientPortTest() : core_(size_t{32} << 20, [this] { bell_.Ring(); }), limits_(Limits()) {
     options_.node = "n1";
     options_.first_requests = 64;
   }
@@ -72,8 +73,7 @@ class ClientPortTest : public ::testing::Test {
   // thirty seconds.
   std::vector<server::ClientRequest> Asked(size_t count) {
     while (asked_.size() < count) {
-      pollfd fd{core_.wake_fd(), POLLIN, 0};
-      TM_ASSERT(poll(&fd, 1, 30'000) == 1);
+      TM_ASSERT(bell_.Wait(30'000).rung);
       MailboxContents mail = core_.TakeAll();
       for (server::Input& input : mail.inputs) {
         asked_.push_back(std::move(std::get<server::ClientRequest>(input)));
@@ -93,6 +93,7 @@ class ClientPortTest : public ::testing::Test {
 
   ClientOptions options_;
   uint16_t at_ = 0;
+  Doorbell bell_;
   Mailbox core_;
   SharedLimits limits_;
   std::vector<std::unique_ptr<IoThread>> threads_;

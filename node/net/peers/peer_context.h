@@ -85,7 +85,7 @@ struct PeerContext {
   bool certificates = false;  // nodes show each other certificates
   std::string shared_uri;     // see MayBeOf
 
-  // Is called by the core thread with each note (wire/peer/frame.h). May be null.
+  // Is called by the core with each note (wire/peer/frame.h). May be null.
   std::function<void(const raft::NodeId& from, const std::string& text)> on_note;
 
   // PeerPort sets these, the last two from its LinkOptions.

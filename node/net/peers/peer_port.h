@@ -1,4 +1,4 @@
-// The connections to and from this node's peers, for the core thread. Links decides about them, and
+// The connections to and from this node's peers, for the core. Links decides about them, and
 // this class has the I/O threads carry that out. Messages arrive through the mailboxes, and this
 // node's own are sent here.
 #ifndef TIDEMARK_NODE_NET_PEERS_PEER_PORT_H_

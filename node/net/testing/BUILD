@@ -22,6 +22,7 @@ cc_library(
     srcs = ["peer_node.cc"],
     hdrs = ["peer_node.h"],
     deps = [
+        "//common/net:doorbell",
         "//common/net:sockets",
         "//common/testing:await",
         "//node/net:peers",

@@ -1,9 +1,7 @@
 #include "node/net/testing/peer_node.h"
 
-#include <poll.h>
 #include <unistd.h>
 
-#include <iterator>
 #include <utility>
 
 namespace tidemark::net {
@@ -34,8 +32,7 @@ void PeerNode::Start() {
 void PeerNode::Run() {
   constexpr int kLookAtTheClockMs = 5;
   while (!ends_) {
-    pollfd fds[] = {{core_.wake_fd(), POLLIN, 0}, {urgent_.wake_fd(), POLLIN, 0}};
-    poll(fds, std::size(fds), kLookAtTheClockMs);
+    bell_.Wait(kLookAtTheClockMs);
     const std::lock_guard lock(mutex_);
     for (Mailbox* mailbox : {&core_, &urgent_}) {
       MailboxContents contents = mailbox->TakeAll();

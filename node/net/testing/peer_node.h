@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/net/doorbell.h"
 #include "common/net/endpoint.h"
 #include "common/testing/await.h"
 #include "node/net/peers/peer_port.h"
@@ -63,8 +64,9 @@ class PeerNode {
 
   raft::Member node_;
   const ListeningSocket listening_;
-  Mailbox core_{size_t{32} << 20};
-  Mailbox urgent_{size_t{32} << 20};
+  Doorbell bell_;
+  Mailbox core_{size_t{32} << 20, [this] { bell_.Ring(); }};
+  Mailbox urgent_{size_t{32} << 20, [this] { bell_.Ring(); }};
   SharedLimits limits_{Limits()};
   IoThread shared_;
   IoThread urgent_thread_;

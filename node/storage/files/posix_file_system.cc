@@ -179,19 +179,20 @@ class PosixLock final : public Lock {
 
   absl::Status Check() const override {
     struct stat now = {};
-    struct stat held = {};
-    if (!file_ || fstat(file_->number(), &held) != 0) return absl::OkStatus();
+    if (!held_) return absl::OkStatus();
     if (stat(path_.c_str(), &now) != 0) {
       if (errno != ENOENT && errno != ENOTDIR) return absl::OkStatus();
       return Gone("is no longer there");
     }
-    const bool same = now.st_dev == held.st_dev && now.st_ino == held.st_ino;
+    const bool same = now.st_dev == held_->st_dev && now.st_ino == held_->st_ino;
     return same ? absl::OkStatus() : Gone("is no longer the file that it was");
   }
 
  private:
   PosixLock(std::string path, Descriptor directory, std::optional<Descriptor> file)
-      : path_(std::move(path)), directory_(std::move(directory)), file_(std::move(file)) {}
+      : path_(std::move(path)), directory_(std::move(directory)), file_(std::move(file)) {
+    if (file_ && fstat(file_->number(), &held_.emplace()) != 0) held_.reset();
+  }
 
   static int Flock(const Descriptor& file, int how) {
     const int result = RetryInterrupted([&] { return flock(file.number(), how | LOCK_NB); });
@@ -208,6 +209,7 @@ class PosixLock final : public Lock {
   const std::string path_;
   const Descriptor directory_;
   const std::optional<Descriptor> file_;
+  std::optional<struct stat> held_;  // says which file that is
 };
 
 int Flags(FileSystem::Mode mode) {

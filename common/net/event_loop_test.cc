@@ -1,0 +1,109 @@
+#include "common/net/event_loop.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <future>
+#include <memory>
+#include <string>
+
+#include "common/net/clock.h"
+#include "common/net/io_thread.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+struct Counter final : ReadyHandler {
+  Counter(EventLoop* loop, int fd) : socket(loop, fd) {}
+  void OnReadable() override { ++reads; }
+  void OnWritable() override { ++writes; }
+
+  Descriptor socket;
+  int reads = 0;
+  int writes = 0;
+};
+
+class EventLoopTest : public ::testing::Test {
+ protected:
+  EventLoopTest() {
+    int fds[2];
+    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    near_ = std::make_shared<Counter>(loop_.get(), fds[0]);
+    far_ = fds[1];
+  }
+  ~EventLoopTest() override { close(far_); }
+
+  void Turn() { loop_->RunOne(Duration()); }
+  // Returns how many turns pass until a timer runs. A loop that does not sleep makes thousands.
+  int TurnsUntilATimer() {
+    bool ran = false;
+    loop_->RunAfter(Duration::Millis(20), [&ran] { ran = true; });
+    int turns = 0;
+    for (; !ran; ++turns) loop_->RunOne(Duration::Millis(1'000));
+    return turns;
+  }
+
+  std::unique_ptr<EventLoop> loop_ = std::make_unique<EventLoop>();
+  std::shared_ptr<Counter> near_;
+  int far_ = -1;
+};
+
+TEST_F(EventLoopTest, EachWaitIsAnsweredOnceAlsoForWhatWasThereBefore) {
+  ASSERT_EQ(write(far_, "x", 1), 1);
+  for (const int waits : {1, 2}) {
+    near_->socket.AwaitReadable(near_);
+    near_->socket.AwaitWritable(near_);
+    for (int i = 0; i < 3; ++i) Turn();
+    EXPECT_EQ(near_->reads, waits);
+    EXPECT_EQ(near_->writes, waits);
+  }
+}
+
+TEST_F(EventLoopTest, ADescriptorThatNobodyWaitsForLetsTheLoopSleep) {
+  near_->socket.AwaitReadable(near_);
+  near_->socket.AwaitWritable(near_);
+  EXPECT_LE(TurnsUntilATimer(), 5);
+  ASSERT_EQ(shutdown(far_, SHUT_RDWR), 0);
+  EXPECT_LE(TurnsUntilATimer(), 5);
+  EXPECT_EQ(near_->reads, 1);
+}
+
+TEST_F(EventLoopTest, AHandlerOutlivesTheCallThatClosesItsDescriptor) {
+  near_->socket.AwaitReadable(near_);
+  const std::weak_ptr<Counter> weak = std::exchange(near_, nullptr);
+  weak.lock()->socket.Close();
+  EXPECT_FALSE(weak.expired());
+  Turn();
+  EXPECT_TRUE(weak.expired());
+}
+
+TEST_F(EventLoopTest, TheEndOfTheLoopClosesWhatWaits) {
+  near_->socket.AwaitReadable(near_);
+  near_.reset();
+  loop_.reset();
+  char byte = 0;
+  EXPECT_EQ(read(far_, &byte, 1), 0);
+}
+
+TEST_F(EventLoopTest, TimersRunInTheirOrderAndNeverEarly) {
+  std::string order;
+  const Time start = Now();
+  loop_->RunAfter(Duration(), [&] { order += "a"; });
+  loop_->RunAfter(Duration{1'500}, [&] { order += "b"; });
+  while (order.size() < 2) loop_->RunOne(Duration::Millis(1'000));
+  EXPECT_EQ(order, "ab");
+  EXPECT_GE((Now() - start).us, 1'500);
+}
+
+TEST(IoThreadTest, NoTaskOfAnotherThreadIsMissed) {
+  IoThread thread;
+  for (int i = 0; i < 2'000; ++i) {
+    const auto ran = std::make_shared<std::promise<void>>();
+    thread.loop()->Post([ran] { ran->set_value(); });
+    ASSERT_EQ(ran->get_future().wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::net
