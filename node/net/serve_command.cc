@@ -52,7 +52,8 @@ struct ServeFlags {
   std::vector<std::string> cluster;
   bool in_memory = false;
   bool bootstrap = false;
-  size_t io_threads = std::min<size_t>(UsableProcessors(), 16);
+  // The core and the disk need processors too, and within one thread a request costs least.
+  size_t io_threads = std::min<size_t>((UsableProcessors() + 1) / 2, 16);
   size_t max_connections = ClientOptions().max_connections;
   uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
   SecurityOptions security;
@@ -162,7 +163,7 @@ void Describe(CLI::App* app, ServeFlags* flags) {
   flags::DescribeMembers(app, &flags->node);
   flags::DescribeTimes(app, &flags->node);
   app->add_option("--io-threads", flags->io_threads,
-                  "how many threads serve the connections; usually one for each processor that "
+                  "how many threads serve the connections; usually one for two processors that "
                   "the affinity and the CPU quota allow")
       ->check(CLI::Range(size_t{1}, size_t{256}))
       ->capture_default_str();
