@@ -20,6 +20,7 @@ filegroup(
     srcs = glob([
         "*.md",
         "*.png",
+        "*.svg",
     ]),
     visibility = [
         "//bench/cluster:__pkg__",

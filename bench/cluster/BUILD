@@ -5,6 +5,11 @@ package(
     default_visibility = ["//visibility:private"],
 )
 
+exports_files(
+    ["slow_links.py"],
+    visibility = ["//bench/compare:__pkg__"],
+)
+
 cc_binary(
     name = "load",
     srcs = ["load.cc"],
@@ -42,14 +47,9 @@ sh_binary(
     visibility = ["//harness/network/benchmark:__pkg__"],
 )
 
-sh_binary(
+alias(
     name = "beside_etcd",
-    srcs = ["beside_etcd.py"],
-    data = [
-        "nodes.py",
-        ":load",
-        "//node",
-    ],
+    actual = "//bench/compare",
     visibility = ["//harness/network/benchmark:__pkg__"],
 )
 
@@ -57,10 +57,8 @@ sh_binary(
     name = "promises",
     srcs = ["promises.py"],
     data = [
-        "beside_etcd.py",
         "lines.py",
         "nodes.py",
-        "scan_beside_etcd.py",
         "slow_links.py",
         "//node",
     ],
@@ -74,17 +72,6 @@ sh_binary(
         ":load",
         "//docs:manual",
         "//node/watch:testing",
-    ],
-)
-
-sh_binary(
-    name = "http_beside_etcd",
-    srcs = ["http_beside_etcd.py"],
-    data = [
-        "beside_etcd.py",
-        "nodes.py",
-        ":load",
-        "//node",
     ],
 )
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Whether real nodes keep the promises about changes, expiry, staleness and scans.
+"""Whether real nodes keep the promises about changes, expiry and staleness.
 
     bazel run --config=opt //bench/cluster:promises -- --seconds 300
 
@@ -9,8 +9,6 @@ lateness  In a healthy cluster, 99 % of the keys expire within 200 ms after thei
           was sent to when a watcher has heard of the expiry.
 fresh     At a follower that is 20 ms away in each direction, 99 % of the reads with max_staleness_ms 1000 do not wait.
           One second after it is cut off, it refuses them.
-scan      A prefix scan of 100,000 among a million keys is at least 3 times as fast as etcd's range, which needs etcd
-          and curl in PATH. Neither client parses the keys while it is timed.
 
 `watch` runs for --seconds, and `lateness` and `fresh` for a fifth of that. The exit status is 1 if a promise is broken.
 """
@@ -33,7 +31,6 @@ from typing import Any
 
 from lines import Lines, ask
 from nodes import Cluster
-from scan_beside_etcd import compare_scans
 from slow_links import SlowLinks
 
 Json = dict[str, Any]
@@ -254,26 +251,15 @@ def check_freshness(seconds: float) -> bool:
                   f"answered: {bounded.get('reason', bounded['type'])}") and fast
 
 
-def check_scan(keys: int) -> bool:
-    ours, theirs = compare_scans(keys)
-    text = f"{keys // 10:,} of {keys:,} keys: Tidemark {ours * 1000:.0f} ms"
-    if theirs is None:
-        print(f"        {text}; not compared, because etcd or curl is not in PATH")
-        return True
-    return report(theirs >= 3 * ours, f"{text}, etcd {theirs * 1000:.0f} ms, {theirs / ours:.1f} times as fast")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=300)
-    parser.add_argument("--keys", type=int, default=1_000_000, help="among which a tenth is scanned")
-    parser.add_argument("--only", choices=["watch", "lateness", "fresh", "scan"], action="append")
+    parser.add_argument("--only", choices=["watch", "lateness", "fresh"], action="append")
     options = parser.parse_args()
     checks = {
         "watch": lambda: check_watch(options.seconds),
         "lateness": lambda: check_lateness(options.seconds / 5),
         "fresh": lambda: check_freshness(options.seconds / 5),
-        "scan": lambda: check_scan(options.keys),
     }
     kept = [checks[name]() for name in options.only or checks]
     sys.exit(0 if all(kept) else 1)

@@ -1,0 +1,41 @@
+# Tidemark beside etcd and Redis, at several sizes and distances. docs/performance.md has the results.
+
+package(
+    default_testonly = True,
+    default_visibility = ["//visibility:private"],
+)
+
+filegroup(
+    name = "modules",
+    srcs = glob(
+        ["*.py"],
+        exclude = ["*_test.py"],
+    ) + [
+        "//:tools/certs",
+        "//bench/cluster:slow_links.py",
+    ],
+)
+
+PROGRAMS = [
+    "//bench/compare/generator",
+    "//client_cli:without_harness",
+    "//node",
+]
+
+sh_binary(
+    name = "compare",
+    srcs = ["compare.py"],
+    data = [":modules"] + PROGRAMS,
+    visibility = ["//bench/cluster:__pkg__"],
+)
+
+sh_test(
+    name = "compare_test",
+    size = "medium",
+    srcs = ["compare_test.py"],
+    data = [
+        "testing/lying_node.py",
+        ":modules",
+    ] + PROGRAMS,
+    tags = ["long"],
+)

@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""Measures Tidemark on this machine, beside etcd and Redis where they are installed, and checks every reply.
+
+    bazel run --config=opt //bench/compare -- [SCENARIO]...
+
+Tables go to stdout as Markdown, and the progress to stderr. The data is in $TMPDIR, whose disk is what is measured.
+The exit status is 1 if a reply was wrong or a scenario could not be measured. docs/performance.md has the methods.
+"""
+import argparse
+import json
+import math
+import pathlib
+import shlex
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import followers
+import rates
+import sizes
+import tasks
+from report import Report, conditions, placed
+from settings import (
+    PROGRAMS,
+    Failed,
+    Json,
+    Settings,
+    find_program,
+    given_program,
+    say,
+    users_path,
+)
+
+
+class Scenario(NamedTuple):
+    measure: Callable[[Settings], Any]
+    report: Callable[[Any], Report]
+    help: str
+
+
+SCENARIOS = {
+    "table": Scenario(rates.measure_table, rates.report_table, "rates beside etcd and Redis (the default)"),
+    "distance": Scenario(followers.measure_distance, followers.report_distance,
+                         "a read after one's own write, 0, 10 and 50 ms from the leader"),
+    "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 replicas"),
+    "sizes": Scenario(sizes.measure_sizes, sizes.report_sizes, "writes, memory, disk, restart and catch-up at --sizes"),
+    "deletion": Scenario(sizes.measure_deletion, sizes.report_deletion, "memory and disk after deleting most keys"),
+    "pipe": Scenario(tasks.measure_pipe, tasks.report_task, "piped gets through client_cli and redis-cli"),
+    "http": Scenario(rates.measure_http, rates.report_rows, "HTTP beside the line protocol and etcd's gateway"),
+    "scan": Scenario(tasks.measure_scan, tasks.report_task, "a scan of a tenth of the keys, beside etcd's range"),
+}
+FORMAT = 1  # of saved results
+
+
+def arguments() -> argparse.Namespace:
+    def numbers(text: str) -> list[int]:
+        return [int(word) for word in text.split(",")]
+
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+        epilog="scenarios:\n" + "".join(f"  {name:10}{one.help}\n" for name, one in SCENARIOS.items()))
+    add = parser.add_argument
+    add("scenarios", nargs="*", metavar="SCENARIO", help="see below; `all` runs each")
+    add("--rounds", type=int, default=5, help="for each contender (5)")
+    add("--seconds", type=float, default=2, help="of a round of the table; all durations grow with it (2)")
+    add("--sizes", type=numbers, default=[100_000, 1_000_000, 10_000_000], metavar="N,N,...",
+        help="numbers of keys (100000,1000000,10000000). The table has the first two, deletion and scan the second")
+    add("--rows", type=lambda text: text.split(","), default=rates.ROWS, metavar="ROW,...",
+        help=f"of the table: {','.join(rates.ROWS)}")
+    add("--results", type=users_path, metavar="DIR", help="save each scenario's rounds and charts here")
+    add("--saved", action="store_true", help="measure nothing, and report what --results has")
+    add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts beside it")
+    for name in PROGRAMS:
+        add(f"--{name}", metavar="PROGRAM", help=f"or ${name.upper()}; by default {PROGRAMS[name][0].split('/')[-1]}")
+    add("--other-node", metavar="PROGRAM", help="in each row of table and http, measure this beside --node")
+    add("--node-flags", type=shlex.split, default=[], metavar="FLAGS", help="for `node serve`: --node-flags='--a 1'")
+    options = parser.parse_intermixed_args()
+
+    for words, known in (options.scenarios, [*SCENARIOS, "all"]), (options.rows, rates.ROWS):
+        if unknown := [word for word in words if word not in known]:
+            parser.error(f"{unknown[0]!r} is none of {', '.join(known)}")
+    if options.rounds < 1 or not 0 < options.seconds < math.inf:
+        parser.error("--rounds and --seconds must be above 0")
+    if len(options.sizes) < 2 or options.sizes != sorted(set(options.sizes)) or options.sizes[0] < 200:
+        parser.error("--sizes needs two or more rising numbers, from 200 on")
+    if options.saved and not options.results:
+        parser.error("--saved needs --results")
+    if options.page and not options.page.is_file():
+        parser.error(f"there is no {options.page}")
+    if options.other_node and not set(options.scenarios) <= {"table", "http"}:
+        parser.error("--other-node is for table and http. Run the other scenarios once with each --node")
+    if "all" in options.scenarios:
+        options.scenarios = list(SCENARIOS)
+    return options
+
+
+def publish(name: str, saved: Json, options: argparse.Namespace) -> None:
+    report = SCENARIOS[name].report(saved["results"])
+    text = f"{report.text}\n\n{conditions(saved)}"
+    print(f"### {name}\n\n{text}\n", flush=True)
+    for file, chart in report.charts.items():
+        if options.results:
+            (options.results / file).write_text(chart, encoding="utf-8")
+        if options.page:
+            options.page.with_name(file).write_text(chart, encoding="utf-8")
+    if options.page:
+        pictures = "".join(f"![A chart of the table below]({file})\n\n" for file in report.charts)
+        page = placed(options.page.read_text(encoding="utf-8"), name, pictures + text)
+        options.page.write_text(page, encoding="utf-8")
+
+
+def report_saved(options: argparse.Namespace) -> None:
+    folder: pathlib.Path = options.results
+    names = options.scenarios or [name for name in SCENARIOS if (folder / f"{name}.json").exists()]
+    if not names:
+        raise Failed(f"{folder} has no results")
+    for name in names:
+        file = folder / f"{name}.json"
+        try:
+            saved = json.loads(file.read_text(encoding="utf-8-sig"))
+            if saved["format"] != FORMAT:
+                raise ValueError(f"the format {saved['format']!r} is unknown")
+            publish(name, saved, options)
+        except (ValueError, LookupError, TypeError, AttributeError, ArithmeticError) as error:
+            raise Failed(f"{file} does not have the results of {name}: {error!r}") from error
+
+
+def measure(options: argparse.Namespace) -> bool:
+    """Goes on after a scenario that fails, and returns whether none did."""
+    settings = Settings(programs={name: find_program(name, getattr(options, name)) for name in PROGRAMS},
+                        other_node=options.other_node and given_program(options.other_node),
+                        node_flags=options.node_flags, rounds=options.rounds, seconds=options.seconds,
+                        sizes=options.sizes, rows=options.rows)
+    run, passed = settings.describe(), True
+    if options.results:
+        options.results.mkdir(parents=True, exist_ok=True)
+    for name in options.scenarios or ["table"]:
+        say(f"== {name}")
+        began = time.monotonic()
+        try:
+            saved = {"format": FORMAT, "run": run, "results": SCENARIOS[name].measure(settings)}
+        except (Failed, OSError, subprocess.TimeoutExpired) as failure:
+            say(f"compare: {name}: {failure}")
+            passed = False
+            continue
+        say(f"== {name} took {time.monotonic() - began:.0f} s")
+        if options.results:
+            (options.results / f"{name}.json").write_text(json.dumps(saved, indent=1) + "\n", encoding="utf-8")
+        publish(name, saved, options)
+    return passed
+
+
+def main() -> int:
+    options = arguments()
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:  # so that the servers are stopped on the way out
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    try:
+        if not options.saved:
+            return 0 if measure(options) else 1
+        report_saved(options)
+    except (Failed, OSError) as failure:
+        say(f"compare: {failure}")
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

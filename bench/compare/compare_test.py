@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""Runs the benchmark with little data and without peers. No time that it measures is judged."""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+from xml.etree import ElementTree
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+# A busy machine must not cause elections.
+SMALL = ["--rounds=1", "--seconds=0.01", "--sizes=200,1500", "--node-flags=--election-timeout-ms 700 1000"]
+
+
+class CompareTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "data").mkdir()
+        # All of PATH but the peers.
+        (self.folder / "bin").mkdir()
+        for folder in os.get_exec_path():
+            for program in pathlib.Path(folder).glob("*"):
+                link = self.folder / "bin" / program.name
+                if not link.is_symlink() and not program.name.startswith(("etcd", "redis", "valkey")):
+                    link.symlink_to(program.absolute())
+
+    def compare(self, *arguments, status=0, **variables):
+        environment = {name: value for name, value in os.environ.items() if name not in ("ETCD", "REDIS")}
+        environment |= {"PATH": str(self.folder / "bin"), "TMPDIR": str(self.folder / "data"), **variables}
+        done = subprocess.run([sys.executable, HERE / "compare.py", *SMALL, *arguments], env=environment,
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done.stderr)
+        self.assertNotIn("Traceback", done.stderr)
+        self.assertEqual(list((self.folder / "data").iterdir()), [])
+        return done
+
+    def test_each_scenario_gives_a_table_that_can_be_made_again_from_its_file(self):
+        results, page = self.folder / "results", self.folder / "page.md"
+        page.write_text("before\n<!-- compare sizes -->\nold\n<!-- end -->\nafter\n")
+        done = self.compare("all", f"--results={results}")
+        self.assertIn("etcd is left out", done.stderr)
+        self.assertIn("redis is left out", done.stderr)
+        self.assertEqual(done.stdout.count("\n|---|"), 8)
+        table = json.loads((results / "table.json").read_text())["results"]
+        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 2, 2])
+
+        self.assertEqual(self.compare("--saved", f"--results={results}", f"--page={page}").stdout, done.stdout)
+        self.assertRegex(page.read_text(), r"(?s)^before\n.*\(sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
+        self.assertNotIn("\nold\n", page.read_text())
+        charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("*.svg")}
+        self.assertEqual(sorted(charts), ["distance.svg", "ratios.svg", "replicas.svg", "sizes.svg"])
+        self.assertIn("7 replicas", charts["replicas.svg"].getroot().itertext())
+
+        (results / "table.json").write_text('{"format": 1, "results": [')
+        self.assertIn("table.json does not have", self.compare("--saved", f"--results={results}", status=1).stderr)
+
+    def test_a_wrong_reply_leaves_no_figures(self):
+        def sessions(lie, status):
+            return self.compare("--rows=sessions", f"--node={HERE}/testing/lying_node.py", status=status, LIE=lie)
+
+        self.assertIn("| sessions of", sessions("none", 0).stdout)
+        for lie, complaint in [("stale", r" 0 wrong and [1-9]\d* stale"), ("changed", r" [1-9]\d* wrong and 0 stale"),
+                               ("missing", r" [1-9]\d* wrong and 0 stale")]:
+            with self.subTest(lie):
+                done = sessions(lie, 1)
+                self.assertRegex(done.stderr, complaint)
+                self.assertEqual(done.stdout, "")
+
+    def test_bad_arguments_are_named(self):
+        self.assertIn("'tabel' is none of table,", self.compare("tabel", status=2).stderr)
+        self.assertIn("--sizes needs", self.compare("--sizes=1000", status=2).stderr)
+        self.assertIn("no-etcd is no program", self.compare(ETCD="no-etcd", status=1).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,77 @@
+// What the load generator needs of a store's protocol.
+#ifndef TIDEMARK_BENCH_COMPARE_GENERATOR_DIALECT_H_
+#define TIDEMARK_BENCH_COMPARE_GENERATOR_DIALECT_H_
+
+#include <charconv>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tidemark::generator {
+
+enum class Verb { kRead, kWrite, kDelete };
+
+// What a read promises: the session's writes, nothing, or all acknowledged writes.
+enum class Reading { kToken, kLocal, kLinearizable };
+
+struct Pair {
+  std::string key;
+  std::string value;  // of a write
+};
+
+// A client's one open request. It stays at its address.
+struct Request {
+  size_t client = 0;
+  Verb verb = Verb::kRead;
+  Reading reading = Reading::kLocal;
+  std::vector<Pair> pairs;  // more than one only in a write, which is a transaction then
+  std::string token;        // with kToken: that of the last reply, kept by the dialect
+  int64_t index = 0;        // that of the last write, likewise
+};
+
+// Its views hold until the next call of the dialect.
+struct Reply {
+  Request* request = nullptr;
+  bool ok = false;
+  std::string_view value;  // of a read
+  std::string_view text;   // to show if it is not as expected
+};
+
+// The state of one connection. It appends what is to be sent to the string that it was made with.
+class Dialect {
+ public:
+  virtual ~Dialect() = default;
+  virtual void Send(Request& request) = 0;
+  // Consumes `in` up to the end of the next reply, or as far as it can if there is none yet.
+  virtual std::optional<Reply> Take(std::string_view& in) = 0;
+};
+
+std::unique_ptr<Dialect> TidemarkLines(std::string& out);
+std::unique_ptr<Dialect> TidemarkHttp(std::string& out);
+std::unique_ptr<Dialect> EtcdGrpc(std::string& out);
+std::unique_ptr<Dialect> EtcdGateway(std::string& out);
+std::unique_ptr<Dialect> RedisResp(std::string& out);
+
+// The number at the start of `text`, or -1.
+inline int64_t Integer(std::string_view text, int base = 10) {
+  int64_t number = -1;
+  std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return number;
+}
+
+// What follows the first `mark`, or nothing.
+inline std::string_view After(std::string_view text, std::string_view mark) {
+  const size_t at = text.find(mark);
+  return at == std::string_view::npos ? std::string_view() : text.substr(at + mark.size());
+}
+
+inline std::string_view Before(std::string_view text, char end) {
+  return text.substr(0, text.find(end));
+}
+
+}  // namespace tidemark::generator
+
+#endif  // TIDEMARK_BENCH_COMPARE_GENERATOR_DIALECT_H_

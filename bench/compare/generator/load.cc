@@ -1,0 +1,201 @@
+#include "bench/compare/generator/load.h"
+
+#include <sys/epoll.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace tidemark::generator {
+namespace {
+
+constexpr double kPatienceSeconds = 60;
+
+void AppendHex(uint64_t number, std::string& to) {
+  for (int shift = 28; shift >= 0; shift -= 4) to += "0123456789abcdef"[number >> shift & 15];
+}
+
+// The same in each run, because one run checks what another has written.
+std::string Noise(size_t size) {
+  std::mt19937 same;
+  std::string noise(size, ' ');
+  for (char& one : noise) {
+    one = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"[same() & 63];
+  }
+  return noise;
+}
+
+}  // namespace
+
+double Now() {
+  return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
+}
+
+Load::Load(Plan plan)
+    : plan_(std::move(plan)),
+      epoll_(epoll_create1(0)),
+      random_(std::random_device()()),
+      noise_(Noise(2 * plan_.bytes + (4 << 20))) {
+  const auto connect = [this](int port) { return &connections_.emplace_back(plan_, port, epoll_); };
+  for (size_t i = 0; i < plan_.connections; ++i) {
+    Client client = {.request = {.reading = plan_.reading}};
+    if (plan_.work != Work::kRead || i == 0) client.writes_at = connect(plan_.write_port);
+    if (plan_.work == Work::kRead || plan_.work == Work::kSession) {
+      client.reads_at = connect(plan_.read_ports[i % plan_.read_ports.size()]);
+    }
+    for (size_t j = 0; j < plan_.depth; ++j) {
+      client.request.client = clients_.size();
+      clients_.push_back(client);
+    }
+  }
+  if (plan_.work == Work::kRead) {
+    Prepare(clients_[0], Verb::kWrite, 0);
+    Drain();
+    if (faults_.errors > 0) Fail("the first write has failed: " + faults_.first);
+    for (Client& client : clients_) {
+      client.request.token = clients_[0].request.token;
+      client.request.index = clients_[0].request.index;
+    }
+  }
+  running_ = true;
+  for (Client& client : clients_) Next(client);
+}
+
+Times Load::Run(double seconds) {
+  times_ = {};
+  last_success_ = Now();
+  const double end = last_success_ + seconds;
+  while (open_ > 0 && (HasEnd() || Now() < end ||
+                       times_.writes.size() + times_.reads.size() < 2 * clients_.size())) {
+    if (Now() > last_success_ + kPatienceSeconds) Fail("no request succeeds: " + faults_.first);
+    Poll();
+  }
+  times_.longest_gap = std::max(times_.longest_gap, Now() - last_success_);
+  return std::exchange(times_, {});
+}
+
+Faults Load::Finish() {
+  running_ = false;
+  Drain();
+  return faults_;
+}
+
+void Load::Drain() {
+  for (const double end = Now() + kPatienceSeconds; open_ > 0 && Now() < end;) Poll();
+  faults_.errors += open_;
+  if (open_ > 0 && faults_.first.empty()) faults_.first = "no reply";
+}
+
+// A value is its key, a version, and this text, which hardly compresses.
+std::string_view Load::Padding(uint32_t version) const {
+  return std::string_view(noise_).substr(version % (noise_.size() - plan_.bytes), plan_.bytes - 16);
+}
+
+// Makes the client's request one for `count` keys from `key` on, and sends it.
+void Load::Prepare(Client& client, Verb verb, uint64_t key, uint64_t count) {
+  client.key = static_cast<uint32_t>(key);
+  client.request.verb = verb;
+  client.request.pairs.resize(count);
+  for (Pair& pair : client.request.pairs) {
+    pair.key = "key:0000";
+    AppendHex(key, pair.key);
+    if (verb == Verb::kWrite) {
+      client.version = static_cast<uint32_t>(random_());
+      pair.value.clear();
+      AppendHex(key, pair.value);
+      AppendHex(client.version, pair.value);
+      pair.value += Padding(client.version);
+    }
+    ++key;
+  }
+  Send(client);
+}
+
+void Load::Send(Client& client) {
+  Connection* const at = client.request.verb == Verb::kRead ? client.reads_at : client.writes_at;
+  client.sent_at = Now();
+  ++open_;
+  if (unflushed_.empty() || unflushed_.back() != at) unflushed_.push_back(at);
+  at->dialect->Send(client.request);
+}
+
+void Load::Next(Client& client) {
+  if (!running_) return;
+  switch (plan_.work) {
+    case Work::kWrite:
+      return Prepare(client, Verb::kWrite, random_() % plan_.keys);
+    case Work::kRead:
+      return Prepare(client, Verb::kRead, random_() % plan_.keys);
+    case Work::kSession: {
+      if (client.reads_left > 0) {
+        --client.reads_left;
+        return Prepare(client, Verb::kRead, client.key);
+      }
+      client.reads_left = plan_.reads;
+      const uint64_t row = random_() % (plan_.keys / clients_.size());
+      return Prepare(client, Verb::kWrite, row * clients_.size() + client.request.client);
+    }
+    case Work::kFill: {
+      const uint64_t count = std::min(plan_.batch, plan_.keys - next_key_);
+      if (count > 0) Prepare(client, Verb::kWrite, next_key_, count);
+      next_key_ += count;
+      return;
+    }
+    case Work::kThin:
+      if (next_key_ % 10 == 0) ++next_key_;
+      if (next_key_ < plan_.keys) Prepare(client, Verb::kDelete, next_key_++);
+      return;
+  }
+}
+
+void Load::Check(const Client& client, const Reply& reply) {
+  const auto count = [&](size_t& faults) {
+    ++faults;
+    if (faults_.first.empty()) faults_.first = reply.text.substr(0, 300);
+  };
+  if (!reply.ok) return count(faults_.errors);
+  if (client.request.verb != Verb::kRead) return;
+  ++faults_.reads;
+  const std::string_view value = reply.value;
+  if (value.size() != plan_.bytes) return count(faults_.wrong);
+  const auto version = static_cast<uint32_t>(Integer(value.substr(8, 8), 16));
+  if (Integer(value.substr(0, 8), 16) != client.key || value.substr(16) != Padding(version)) {
+    return count(faults_.wrong);
+  }
+  if (plan_.work == Work::kSession && version != client.version) count(faults_.stale);
+}
+
+void Load::OnReply(const Reply& reply) {
+  Client& client = clients_[reply.request->client];
+  --open_;
+  Check(client, reply);
+  if (reply.ok) {
+    const double now = Now();
+    (client.request.verb == Verb::kRead ? times_.reads : times_.writes)
+        .push_back(static_cast<float>(now - client.sent_at));
+    times_.longest_gap = std::max(times_.longest_gap, now - std::exchange(last_success_, now));
+  } else if (HasEnd()) {
+    return Send(client);  // no key may be left out
+  } else {
+    client.reads_left = 0;  // nobody knows what the key holds
+  }
+  Next(client);
+}
+
+void Load::Poll() {
+  for (Connection* connection : unflushed_) connection->link.Flush();
+  unflushed_.clear();
+  epoll_event events[512];
+  const int ready = epoll_wait(epoll_, events, 512, 5);
+  for (int i = 0; i < ready; ++i) {
+    Connection& connection = *static_cast<Connection*>(events[i].data.ptr);
+    Link& link = connection.link;
+    link.Receive();
+    std::string_view in = link.in;
+    while (const std::optional<Reply> reply = connection.dialect->Take(in)) OnReply(*reply);
+    link.in.erase(0, link.in.size() - in.size());
+    link.Flush();
+  }
+}
+
+}  // namespace tidemark::generator

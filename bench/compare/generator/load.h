@@ -1,0 +1,109 @@
+// Clients that each send one request after the other, and check every reply.
+#ifndef TIDEMARK_BENCH_COMPARE_GENERATOR_LOAD_H_
+#define TIDEMARK_BENCH_COMPARE_GENERATOR_LOAD_H_
+
+#include <deque>
+#include <random>
+
+#include "bench/compare/generator/dialect.h"
+#include "bench/compare/generator/link.h"
+
+namespace tidemark::generator {
+
+enum class Work {
+  kWrite,    // random keys
+  kRead,     // random keys, after one write that yields a session token
+  kSession,  // writes a key that no other client writes, and then reads it
+  kFill,     // writes each key, and ends
+  kThin,     // deletes all keys but each tenth, and ends
+};
+
+struct Plan {
+  std::unique_ptr<Dialect> (*dialect)(std::string& out) = nullptr;
+  Work work = Work::kWrite;
+  Reading reading = Reading::kLocal;
+  int write_port = 0;
+  std::vector<int> read_ports;
+  int tls = 0;
+  uint64_t connections = 64;
+  uint64_t depth = 1;  // clients on each connection
+  uint64_t keys = 10'000;
+  uint64_t bytes = 128;
+  uint64_t batch = 1;  // keys in a write of kFill
+  uint64_t reads = 1;  // after each write of kSession
+};
+
+// What the checks have found since the start.
+struct Faults {
+  size_t reads = 0;  // whose values were checked
+  size_t errors = 0;
+  size_t wrong = 0;  // values that were never written to that key
+  size_t stale = 0;  // reads of a session that miss its last write
+  std::string first;
+};
+
+// In seconds, of successful requests.
+struct Times {
+  std::deque<float> writes;
+  std::deque<float> reads;
+  double longest_gap = 0;  // in which no client got one answered
+};
+
+double Now();
+
+class Load {
+ public:
+  // Connects, and sends each client's first request.
+  explicit Load(Plan plan);
+
+  // Goes on for `seconds`, and until there were two replies for each client. Work that has an end
+  // goes on until then.
+  Times Run(double seconds);
+  // Waits for the open requests. Those that get no reply are errors.
+  Faults Finish();
+
+ private:
+  struct Connection {
+    Connection(const Plan& plan, int port, int epoll)
+        : link(port, plan.tls != 0, epoll, this), dialect(plan.dialect(link.out)) {}
+    Link link;
+    std::unique_ptr<Dialect> dialect;
+  };
+  struct Client {
+    Request request;
+    Connection* writes_at = nullptr;
+    Connection* reads_at = nullptr;
+    uint32_t key = 0;
+    uint32_t version = 0;  // of its last write
+    uint64_t reads_left = 0;
+    double sent_at = 0;
+  };
+
+  bool HasEnd() const { return plan_.work == Work::kFill || plan_.work == Work::kThin; }
+  std::string_view Padding(uint32_t version) const;
+  void Prepare(Client& client, Verb verb, uint64_t key, uint64_t count = 1);
+  void Send(Client& client);
+  void Next(Client& client);
+  void Check(const Client& client, const Reply& reply);
+  void OnReply(const Reply& reply);
+  void Poll();
+  void Drain();
+
+  const Plan plan_;
+  const int epoll_;
+  std::mt19937_64 random_;
+  std::string noise_;
+  std::deque<Connection> connections_;
+  std::vector<Connection*> unflushed_;
+  std::vector<Client> clients_;
+  uint64_t next_key_ = 0;
+  size_t open_ = 0;
+  bool running_ = false;
+  double last_success_ = Now();
+  Times times_;
+  Faults faults_;
+};
+
+}  // namespace tidemark::generator
+
+#endif  // TIDEMARK_BENCH_COMPARE_GENERATOR_LOAD_H_

@@ -1,0 +1,78 @@
+"""Rounds of the load generator, and contenders in turn."""
+import json
+import os
+import statistics
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from settings import Failed, Json, Settings, run, say
+from stores import Store
+
+Contender = Callable[[], Json]  # measures one round
+Rounds = dict[str, list[Json]]  # by contender
+
+
+def key_name(number: int) -> str:
+    """As the generator names them."""
+    return f"key:{number:012x}"
+
+
+def load(store: Store, *, readers: slice = slice(-1, None), http: bool = False, tolerant: bool = False,
+         **flags: Any) -> Json:
+    """One round with these flags of the generator. Writes go to the leader, and reads to `readers` of `store.order`.
+
+    A wrong value ends the run, and so does a stale one where the read promises otherwise. Requests that fail do not
+    count, and unless the round is `tolerant`, more than 1 % of them end the run too."""
+    store.settle()
+    settings, term = store.settings, store.term
+    ports = [(store.http_ports if http else store.ports)[node] for node in store.order]
+    flags = {"protocol": store.protocol + "-http" * http, "tls": int(store.tls), "write_port": ports[0],
+             "read_port": ports[readers], "pid": [store.processes[node].pid for node in store.order],
+             "keys": settings.keys, "ms": 1000 * settings.seconds, "warm_ms": 100 * settings.seconds} | flags
+    done = run(settings.program("generator"), *(
+        f"--{name.replace('_', '-')}={round(one) if isinstance(one, float) else one}"
+        for name, value in flags.items() for one in (value if isinstance(value, list) else [value])))
+    result: Json = json.loads(done.stdout)
+    if result["wrong"] or (result["stale"] and flags.get("reading", "local") != "local"):
+        raise Failed(f"{store.protocol} has answered with {result['wrong']} wrong and {result['stale']} stale values. "
+                     f"The first reply that was not right: {done.stderr!r}")
+    store.settle()
+    operations, elections = result["writes"] + result["reads"], store.term - term
+    if result["errors"] or elections:
+        say(f"  {store.protocol}: {result['errors']} errors and {elections} elections. {done.stderr!r}")
+    if not tolerant and result["errors"] > operations / 100:
+        raise Failed(f"{store.protocol}: more than 1 % of the requests have failed")
+    cpu_s, seconds = result["cpu_s"], result["seconds"]
+    return result | {"rate": operations / seconds, "elections": elections, "cpu_us": 1e6 * sum(cpu_s[:-1]) / operations,
+                     "other_cores": max(0, (os.cpu_count() or 1) - (result["idle_s"] + sum(cpu_s)) / seconds)}
+
+
+def fill(store: Store, keys: int) -> Json:
+    return load(store, work="fill", keys=keys, warm_ms=0, tolerant=True, **store.filling)
+
+
+def in_turn(settings: Settings, contenders: Mapping[str, Contender], shown: str = "rate") -> Rounds:
+    """Runs A B A B, so that a change of the machine's speed meets all alike. The progress shows the field `shown`."""
+    results: Rounds = {name: [] for name in contenders}
+    for number in range(settings.rounds):
+        for name, contender in contenders.items():
+            results[name].append(contender())
+        say(f"  round {number + 1} of {settings.rounds}, {shown}: "
+            + "; ".join(f"{name} {short(rounds[-1][shown])}" for name, rounds in results.items()))
+    return results
+
+
+def median(rounds: list[Json], field: str) -> float:
+    return statistics.median(one[field] for one in rounds)
+
+
+def ratio(above: list[Json], below: list[Json], field: str = "rate") -> str:
+    """The median of the ratios of neighbouring rounds, with their range."""
+    ratios = [a[field] / b[field] for a, b in zip(above, below)]
+    return f"**{statistics.median(ratios):.2f}** ({min(ratios):.2f} to {max(ratios):.2f})"
+
+
+def short(number: float) -> str:
+    """Three significant digits."""
+    rounded = float(f"{number:.3g}")
+    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"

@@ -1,0 +1,126 @@
+"""Scenarios that compare the rates of two contenders in each row."""
+import contextlib
+import dataclasses
+import statistics
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import charts
+from measure import Contender, fill, in_turn, load, median, ratio, short
+from report import Report, table
+from settings import Json, Settings, say
+from sizes import overwrite
+from stores import Etcd, Redis, Store, Tidemark, TidemarkWithHttp, TidemarkWithTls
+
+
+@dataclasses.dataclass
+class Side:
+    name: str
+    start: Callable[[Settings], contextlib.AbstractContextManager[Contender]]
+    needs: str = "node"
+
+
+def side(name: str, kind: Callable[[Settings], Store], **flags: Any) -> Side:
+    """One cluster for all rounds."""
+    @contextlib.contextmanager
+    def start(settings: Settings) -> Iterator[Contender]:
+        with kind(settings) as store:
+            if flags["work"] == "read":
+                fill(store, settings.keys)
+            yield lambda: load(store, **flags)
+    return Side(name, start, "etcd" if kind is Etcd else "redis" if kind is Redis else "node")
+
+
+def grown(keys: int) -> Side:
+    """A new cluster for each round. One that stayed would write its snapshot during the other's round."""
+    def measure(settings: Settings) -> Json:
+        with Tidemark(settings) as store:
+            fill(store, keys)
+            return overwrite(store, keys, 3 * settings.seconds)
+    return Side(f"{keys:,} keys", lambda settings: contextlib.nullcontext(lambda: measure(settings)))
+
+
+Rows = dict[str, tuple[str, Side, Side]]
+ROWS = ["writes", "lone", "reads", "sessions", "large", "growth", "tls"]
+TOKEN_READS: Json = {"work": "read", "reading": "token"}
+
+
+def main_rows(settings: Settings) -> Rows:
+    def beside_etcd(**flags: Any) -> tuple[Side, Side]:
+        return side("Tidemark", Tidemark, **flags), side("etcd", Etcd, **flags)
+
+    sessions: Json = {"work": "session", "reads": 19, "readers": slice(1, None)}
+    return {
+        "writes": ("durable writes", *beside_etcd(work="write")),
+        "lone": ("durable writes, one connection", *beside_etcd(work="write", connections=1)),
+        "reads": ("token reads at a follower", side("Tidemark", Tidemark, **TOKEN_READS),
+                  side("Redis GET", Redis, work="read")),
+        "sessions": ("sessions of 1 write and 19 reads", side("Tidemark", Tidemark, reading="token", **sessions),
+                     side("etcd", Etcd, reading="linearizable", **sessions)),
+        "large": ("writes of 1 MB",
+                  *beside_etcd(work="write", bytes=1_000_000, connections=8, keys=100, tolerant=True)),
+        "growth": (f"writes with {settings.sizes[1]:,} keys", grown(settings.sizes[1]), grown(settings.sizes[0])),
+        "tls": ("token reads with TLS", side("TLS", TidemarkWithTls, **TOKEN_READS),
+                side("plain TCP", Tidemark, **TOKEN_READS)),
+    }
+
+
+def measure_rows(settings: Settings, rows: list[tuple[str, Side, Side]]) -> list[Json]:
+    results = []
+    for title, ours, theirs in rows:
+        say(title)
+        their_settings = settings
+        if settings.other_node:
+            theirs = dataclasses.replace(ours, name="the other node")
+            their_settings = settings.with_node(settings.other_node)
+        with contextlib.ExitStack() as stack:
+            contenders = {ours.name: stack.enter_context(ours.start(settings))}
+            if settings.has(theirs.needs):
+                contenders[theirs.name] = stack.enter_context(theirs.start(their_settings))
+            results.append({"title": title, "rounds": in_turn(settings, contenders)})
+    return results
+
+
+def measure_table(settings: Settings) -> list[Json]:
+    rows = main_rows(settings)
+    return measure_rows(settings, [rows[name] for name in settings.rows])
+
+
+def measure_http(settings: Settings) -> list[Json]:
+    rows = []
+    for title, flags in ("durable writes", {"work": "write"}), ("token reads at a follower", TOKEN_READS):
+        ours = side("HTTP", TidemarkWithHttp, http=True, **flags)
+        rows += [(title, ours, side("the line protocol", Tidemark, **flags)),
+                 (title, ours, side("etcd's gateway", Etcd, http=True, work=flags["work"]))]
+    return measure_rows(dataclasses.replace(settings, seconds=settings.seconds / 2), rows)
+
+
+def report_rows(results: list[Json]) -> Report:
+    def latency(rounds: list[Json]) -> str:
+        kind = "read" if rounds[0]["reads"] else "write"
+        return " / ".join(short(median(rounds, f"{kind}_{part}_ms")) for part in ("p50", "p99"))
+
+    lines = []
+    for row in results:
+        sides = list(row["rounds"].values())
+        cells = [" vs ".join(map(cell, sides)) for cell in (
+            lambda rounds: short(median(rounds, "rate")), latency, lambda rounds: short(median(rounds, "cpu_us")))]
+        beside = [list(row["rounds"])[1], ratio(*sides)] if len(sides) == 2 else ["-", "-"]
+        lines.append([row["title"], *beside, *cells])
+    return Report(table(["what", "beside", "ratio", "each second", "p50 / p99 in ms", "CPU in µs"], lines, texts=2))
+
+
+def report_table(results: list[Json]) -> Report:
+    report = report_rows(results)
+    for row in results:
+        counts = [[one["snapshots"] for one in rounds if "snapshots" in one] for rounds in row["rounds"].values()]
+        if all(counts):
+            report.text += (f"\n\nIn all rounds of {row['title']}, the leaders completed "
+                            f"{' vs '.join(str(sum(each)) for each in counts)} snapshots.")
+    ratios = {f"{row['title']}, to {list(row['rounds'])[1]}":
+              statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*row["rounds"].values()))
+              for row in results if len(row["rounds"]) == 2}
+    if ratios:
+        report.charts["ratios.svg"] = charts.ratios("Operations each second, as ratios",
+                                                    "Three durable nodes on one machine. Longer is better.", ratios)
+    return report

@@ -1,0 +1,47 @@
+"""Results as Markdown, and their place in a page."""
+import dataclasses
+import re
+import statistics
+import textwrap
+from collections.abc import Iterator, Sequence
+
+from settings import Json
+
+
+@dataclasses.dataclass
+class Report:
+    text: str
+    charts: dict[str, str] = dataclasses.field(default_factory=dict)  # SVG, by the name of its file
+
+
+def table(head: Sequence[str], rows: Sequence[Sequence[str]], texts: int = 1) -> str:
+    """All columns but the first `texts` have numbers."""
+    head_line, *lines = ("| " + " | ".join(row) + " |" for row in [head, *rows])
+    return "\n".join([head_line, "|" + "---|" * texts + "--:|" * (len(head) - texts), *lines])
+
+
+def other_cores(results: object) -> Iterator[float]:
+    if isinstance(results, dict) and "other_cores" in results:
+        yield results["other_cores"]
+    elif isinstance(results, dict | list):
+        for part in results.values() if isinstance(results, dict) else results:
+            yield from other_cores(part)
+
+
+def conditions(saved: Json) -> str:
+    """Where and how the results were measured."""
+    run = saved["run"]
+    versions = ", ".join(f"{name} {version}".strip() for name, version in run["versions"].items())
+    text = f"{run['machine']}; {versions}; `--rounds {run['rounds']} --seconds {run['seconds']:g}`."
+    if run["node_flags"]:
+        text += f" The nodes had `{' '.join(run['node_flags'])}`."
+    # The kernel's work for the disk and the network counts as that of others, so it is never 0.
+    if (others := statistics.median(list(other_cores(saved["results"])) or [0])) > 0.3:
+        text += f" **The machine was not quiet:** other processes used {others:.1f} cores."
+    return textwrap.fill(text, 120)
+
+
+def placed(page: str, scenario: str, text: str) -> str:
+    """Replaces what is between the scenario's two marks, if the page has them."""
+    begin, end = f"<!-- compare {scenario} -->", "<!-- end -->"
+    return re.sub(f"{begin}.*?{end}", lambda _: f"{begin}\n\n{text}\n\n{end}", page, count=1, flags=re.DOTALL)

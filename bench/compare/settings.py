@@ -1,0 +1,107 @@
+"""What a run is given: the programs, and how long it measures."""
+import dataclasses
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+from typing import Any
+
+Json = dict[str, Any]
+
+TOP = pathlib.Path(os.path.abspath(__file__)).parents[2]  # of the sources, or of Bazel's copy of them
+# Without what would configure a server or a client, or send a request elsewhere.
+ENVIRONMENT = {name: value for name, value in os.environ.items()
+               if not name.startswith(("TIDEMARK_", "ETCD_", "REDISCLI_")) and not name.lower().endswith("_proxy")}
+# Each has a flag of this name, and a variable in capitals. Without them, the first of these that exists is taken.
+PROGRAMS = {
+    "node": [f"{TOP}/node/node", f"{TOP}/bazel-bin/node/node", "tidemark-node"],
+    "client": [f"{TOP}/client_cli/client_cli", f"{TOP}/bazel-bin/client_cli/client_cli", "client_cli"],
+    "generator": [f"{TOP}/{folder}bench/compare/generator/generator" for folder in ("", "bazel-bin/")],
+    "etcd": ["etcd"],
+    "redis": ["redis-server", "valkey-server"],
+}
+
+
+class Failed(Exception):
+    """Nothing can be measured, or a reply was wrong."""
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+def run(*command: object, text: str = "", timeout: float = 1800) -> subprocess.CompletedProcess[str]:
+    """Runs a program that must succeed, with `text` as its input."""
+    words = [str(word) for word in command]
+    done = subprocess.run(words, env=ENVIRONMENT, input=text, capture_output=True, text=True, errors="replace",
+                          timeout=timeout, check=False)
+    if done.returncode:
+        raise Failed(f"{os.path.basename(words[0])} has ended with status {done.returncode}: {done.stderr[-500:]!r}")
+    return done
+
+
+def users_path(path: str) -> pathlib.Path:
+    """`bazel run` leaves the directory from which the user means it."""
+    return pathlib.Path(os.environ.get("BUILD_WORKING_DIRECTORY", "."), path).absolute()
+
+
+def given_program(path: str) -> str:
+    if found := shutil.which(str(users_path(path)) if "/" in path else path):
+        return found
+    raise Failed(f"{path} is no program")
+
+
+def find_program(name: str, given: str | None) -> str | None:
+    if given := given or os.environ.get(name.upper()):
+        return given_program(given)
+    return next(filter(None, map(shutil.which, PROGRAMS[name])), None)
+
+
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    programs: dict[str, str | None]
+    other_node: str | None
+    node_flags: list[str]
+    rounds: int
+    seconds: float  # of an ordinary round; all other durations are multiples of it
+    sizes: list[int]
+    rows: list[str]
+
+    @property
+    def keys(self) -> int:
+        """How many there are where the size is not the subject."""
+        return min(10_000, self.sizes[0])
+
+    def program(self, name: str) -> str:
+        if found := self.programs[name]:
+            return found
+        raise Failed(f"{name} is missing: name it with --{name} or ${name.upper()}")
+
+    def has(self, peer: str) -> bool:
+        """Says so if it is missing."""
+        if not self.programs[peer]:
+            say(f"  {peer} is left out: install {peer}-server, or name it with --{peer} or ${peer.upper()}")
+        return bool(self.programs[peer])
+
+    def with_node(self, node: str) -> "Settings":
+        return dataclasses.replace(self, programs=self.programs | {"node": node})
+
+    def describe(self) -> Json:
+        """The machine, the versions and the durations, to be kept with the results."""
+        def field(file: str, pattern: str) -> str:
+            found = os.path.exists(file) and re.search(pattern, pathlib.Path(file).read_text(encoding="utf-8"))
+            return found[1] if found else ""
+
+        versions = {}
+        for name, title in ("node", "Tidemark"), ("etcd", "etcd"), ("redis", "Redis"):
+            if program := self.programs[name]:
+                version = re.search(r"\d+\.\d+[\w.+-]*", run(program, "--version").stdout)
+                versions[title] = version[0] if version else ""
+        memory_gib = int(field("/proc/meminfo", r"MemTotal:\s*(\d+)")) / 2**20
+        processor = field("/proc/cpuinfo", r"model name\s*: (.*)") or os.uname().machine
+        machine = [f"{os.cpu_count()} cores of {processor}", f"{memory_gib:.0f} GiB",
+                   field("/etc/os-release", r'PRETTY_NAME="(.*)"')]
+        return {"machine": ", ".join(filter(None, machine)), "versions": versions, "rounds": self.rounds,
+                "seconds": self.seconds, "node_flags": self.node_flags}

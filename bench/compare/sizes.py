@@ -1,0 +1,152 @@
+"""Scenarios about the amount of data: what grows with it, and what deleting it gives back."""
+import contextlib
+import functools
+import threading
+import time
+
+import charts
+from measure import fill, key_name, load, short
+from report import Report, table
+from settings import Failed, Json, Settings, say
+from stores import HOST, Tidemark
+
+PATIENCE_S = 900
+
+
+def overwrite(store: Tidemark, keys: int, seconds: float) -> Json:
+    """Writes random keys as fast as possible, and counts the snapshots that the leader completes meanwhile."""
+    leader, snapshots, done = store.order[0], set(), threading.Event()
+
+    def look() -> None:
+        with contextlib.suppress(OSError, ValueError):  # the round reports a node that has failed
+            snapshots.add(store.ask(leader, type="status").get("snapshot_index"))
+
+    def watch() -> None:
+        while not done.wait(0.2):
+            look()
+
+    look()
+    watcher = threading.Thread(target=watch)
+    watcher.start()
+    try:
+        result = load(store, work="write", keys=keys, depth=16, ms=1000 * seconds, warm_ms=0, tolerant=True)
+    finally:
+        done.set()
+        watcher.join()
+    return result | {"snapshots": len(snapshots) - 1}
+
+
+def footprint(store: Tidemark) -> Json:
+    """Of the node that takes most."""
+    return {"memory_mib": max(map(store.memory_mib, store.processes)),
+            "peak_mib": max(store.memory_mib(node, "VmHWM") for node in store.processes),
+            "disk_mib": max(map(store.disk_mib, store.processes))}
+
+
+def expect_keys(store: Tidemark, node: int, keys: int) -> None:
+    count = 0
+    after: Json = {}
+    while True:
+        page = store.ask(node, type="scan", count_only=True, last_write_index=0, **after)
+        if page["type"] != "scan_ok":
+            raise Failed(f"n{node} does not count its keys: {page}")
+        count += page["count"]
+        if not page["more"]:
+            break
+        after = {"after": page["next"]}
+    if count != keys:
+        raise Failed(f"n{node} has {count:,} keys instead of {keys:,}")
+
+
+def serves(store: Tidemark, node: int, key: int) -> bool:
+    return store.ask(node, type="read", key=key_name(key)).get("value", "").startswith(f"{key:08x}")
+
+
+def restart(store: Tidemark, keys: int) -> float:
+    """The seconds from starting all nodes after SIGKILL until each has answered a linearizable read."""
+    store.kill_all()
+    began = time.monotonic()
+    for node in store.order:
+        store.start(node)
+    for node in store.order:
+        store.until(functools.partial(serves, store, node, keys - 1), "a read after the restart", PATIENCE_S)
+    store.settle()
+    return time.monotonic() - began
+
+
+def catch_up(store: Tidemark, keys: int) -> float:
+    """The seconds from starting a new member until it has applied all. It replaces a follower, to save memory."""
+    leader, old, new = store.order[0], store.order[-1], store.add_node()
+    applied = store.status(leader).applied
+    store.discard(old)
+    began = time.monotonic()
+    store.start(new)
+    reply = store.ask(leader, type="replace_member", node=f"n{old}", by=f"n{new}",
+                      peer=f"{HOST}:{store.peer_ports[new]}")
+    if reply["type"] != "replace_member_ok":
+        raise Failed(f"the new member was refused: {reply}")
+    store.until(lambda: store.status(new).applied >= applied, "the new member", PATIENCE_S)
+    seconds = time.monotonic() - began
+    store.settle()
+    expect_keys(store, new, keys)
+    return seconds
+
+
+def measure_sizes(settings: Settings) -> list[Json]:
+    results = []
+    for keys in settings.sizes:
+        # More data has its snapshots further apart, and the rate must pay for them.
+        seconds = settings.seconds * (5 + 5 * keys / 1e6)
+        with Tidemark(settings) as store:
+            say(f"{keys:,} keys: loading")
+            filled = fill(store, keys)
+            say(f"  that took {filled['seconds']:.1f} s; writing for {seconds:.0f} s")
+            result = overwrite(store, keys, seconds) | footprint(store)
+            say(f"  {short(result['rate'])} writes each second, {short(result['memory_mib'])} MiB; restarting")
+            result["restart_s"] = restart(store, keys)
+            say(f"  that took {result['restart_s']:.1f} s; adding a member")
+            result["catch_up_s"] = catch_up(store, keys)
+        results.append(result | {"keys": keys, "fill_s": filled["seconds"], "fill_elections": filled["elections"]})
+    return results
+
+
+def report_sizes(results: list[Json]) -> Report:
+    rows = {"rate": "writes each second", "write_p99_ms": "their p99 in ms", "stall_ms": "the longest stall in ms",
+            "cpu_us": "CPU for a write in µs", "snapshots": "snapshots meanwhile", "elections": "elections meanwhile",
+            "errors": "failed writes", "memory_mib": "a node's memory in MiB", "peak_mib": "its peak in MiB",
+            "disk_mib": "a node's disk in MiB", "restart_s": "restart in s",
+            "catch_up_s": "a new member's catch-up in s", "fill_s": "loading the keys in s",
+            "fill_elections": "elections while loading"}
+    groups = [f"{one['keys']:,} keys" for one in results]
+    before, last = results[-2:]
+    text = table(["", *groups, "last to previous"], [
+        [title, *(short(one[field]) for one in results), f"{last[field] / before[field]:.2f}" if before[field] else "-"]
+        for field, title in rows.items()])
+    chart = charts.columns("Durable writes each second, by the amount of data",
+                           "Three nodes on one machine, 1,024 writes of 128 bytes under way.", groups,
+                           {"Tidemark": [one["rate"] for one in results]})
+    return Report(text, {"sizes.svg": chart})
+
+
+def measure_deletion(settings: Settings) -> Json:
+    keys, seconds = settings.sizes[1], 30 * settings.seconds
+    with Tidemark(settings) as store:
+        say(f"loading {keys:,} keys")
+        fill(store, keys)
+        time.sleep(settings.seconds)  # a snapshot that is under way would count twice
+        before = footprint(store)
+        say("deleting nine of each ten")
+        load(store, work="thin", keys=keys, connections=16, depth=64, warm_ms=0, tolerant=True)
+        say(f"waiting for {seconds:g} s")
+        time.sleep(seconds)
+        after = footprint(store)
+        expect_keys(store, store.order[0], len(range(0, keys, 10)))
+    return {"keys": keys, "seconds": seconds, "before": before, "after": after}
+
+
+def report_deletion(result: Json) -> Report:
+    before, after = result["before"], result["after"]
+    head = ["a node's", f"with {result['keys']:,} keys", f"{result['seconds']:g} s after deleting 90 %", "ratio"]
+    return Report(table(head, [
+        [title, short(before[field]), short(after[field]), f"**{after[field] / before[field]:.2f}**"]
+        for field, title in (("memory_mib", "memory in MiB"), ("disk_mib", "disk in MiB"))]))

@@ -1,0 +1,225 @@
+"""Clusters of Tidemark, etcd and Redis on the loopback interface."""
+import contextlib
+import http.client
+import json
+import pathlib
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable
+from typing import ClassVar, NamedTuple, Self
+
+from settings import ENVIRONMENT, TOP, Failed, Json, Settings, run
+
+HOST = "127.0.0.1"
+
+
+class Status(NamedTuple):
+    leads: bool
+    term: int
+    applied: int
+
+
+def reserve_port(stack: contextlib.ExitStack) -> int:
+    """A port that stays bound, so that the system gives it to no other socket. A server can still listen there."""
+    holder = stack.enter_context(socket.socket())
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind((HOST, 0))
+    return holder.getsockname()[1]
+
+
+class Store:
+    """Its nodes run, and one of them leads, inside a `with` statement."""
+
+    protocol: ClassVar[str]
+    filling: ClassVar[Json]  # how the generator loads keys fastest
+    tls = False
+
+    def __init__(self, settings: Settings, size: int = 3, relay: Callable[[int], int] = lambda port: port) -> None:
+        """`relay` returns the port at which the others reach a node that listens for them at the given one."""
+        self.settings, self.size, self.relay = settings, size, relay
+        self.ports: list[int] = []
+        self.http_ports: list[int] = []
+        self.peer_ports: list[int] = []
+        self.relayed_ports: list[int] = []
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.order: list[int] = []  # of the running nodes, with the leader first
+        self.term = 0
+
+    def __enter__(self) -> Self:
+        with contextlib.ExitStack() as self.stack:
+            self.folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="compare-")))
+            self.stack.callback(self.kill_all)
+            self.prepare()
+            for node in [self.add_node() for _ in range(self.size)]:
+                self.start(node)
+            self.settle()
+            self.stack = self.stack.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stack.close()
+
+    def prepare(self) -> None:
+        """Makes the files that the nodes need."""
+
+    def command(self, node: int) -> list[object]:
+        raise NotImplementedError
+
+    def status(self, node: int) -> Status:
+        raise NotImplementedError
+
+    def add_node(self) -> int:
+        for ports in self.ports, self.http_ports, self.peer_ports:
+            ports.append(reserve_port(self.stack))
+        self.relayed_ports.append(self.relay(self.peer_ports[-1]))
+        return len(self.ports) - 1
+
+    def start(self, node: int) -> None:
+        with open(self.folder / f"{node}.log", "ab") as log:
+            self.processes[node] = subprocess.Popen([str(word) for word in self.command(node)], env=ENVIRONMENT,
+                                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def kill(self, node: int) -> None:
+        process = self.processes.pop(node)
+        process.kill()
+        process.wait()
+
+    def kill_all(self) -> None:
+        for process in self.processes.values():
+            process.kill()
+        for node in list(self.processes):
+            self.kill(node)
+
+    def until(self, condition: Callable[[], bool], what: str, seconds: float = 120) -> None:
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            for node, process in self.processes.items():
+                if process.poll() is not None:
+                    log = (self.folder / f"{node}.log").read_text(encoding="utf-8", errors="replace")
+                    raise Failed(f"{self.protocol} n{node} has ended with status {process.returncode}: {log[-500:]!r}")
+            with contextlib.suppress(OSError, ValueError, KeyError, http.client.HTTPException):
+                if condition():
+                    return
+            time.sleep(0.02)
+        raise Failed(f"{self.protocol}: waited {seconds:.0f} s in vain for {what}")
+
+    def settle(self) -> None:
+        """Waits until one node leads and all have applied the same."""
+        def settled() -> bool:
+            states = {node: self.status(node) for node in sorted(self.processes)}
+            self.order = sorted(states, key=lambda node: not states[node].leads)
+            self.term = states[self.order[0]].term
+            return sum(one.leads for one in states.values()) == 1 and len({one[1:] for one in states.values()}) == 1
+        self.until(settled, "a leader, and followers that have its entries")
+
+    def memory_mib(self, node: int, field: str = "VmRSS") -> float:
+        status = pathlib.Path(f"/proc/{self.processes[node].pid}/status").read_text(encoding="utf-8")
+        return int(re.findall(rf"{field}:\s*(\d+)", status)[0]) / 1024
+
+    def disk_mib(self, node: int) -> float:
+        blocks = 0
+        for file in (self.folder / f"n{node}").rglob("*"):
+            with contextlib.suppress(FileNotFoundError):  # the node has just removed it
+                blocks += file.stat().st_blocks
+        return blocks / 2048
+
+
+class Tidemark(Store):
+    protocol = "tidemark"
+    filling: ClassVar[Json] = {"connections": 2, "depth": 2, "batch": 1000}
+
+    def command(self, node: int) -> list[object]:
+        cluster = ",".join(f"n{i}={HOST}:{port}" for i, port in enumerate(self.relayed_ports))
+        return [self.settings.program("node"), "serve", "--id", f"n{node}", "--data-dir", self.folder,
+                "--cluster", cluster, "--client-listen", f"{HOST}:{self.ports[node]}",
+                "--peer-listen", f"{HOST}:{self.peer_ports[node]}", *([] if self.order else ["--bootstrap"]),
+                *self.settings.node_flags]
+
+    def connect(self, node: int) -> socket.socket:
+        return socket.create_connection((HOST, self.ports[node]), timeout=30)
+
+    def ask(self, node: int, /, **body: object) -> Json:
+        with self.connect(node) as link, link.makefile("rb") as replies:
+            link.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
+            return json.loads(replies.readline())["body"]
+
+    def status(self, node: int) -> Status:
+        status = self.ask(node, type="status")
+        return Status(status["role"] == "leader", status["term"], status["applied_index"])
+
+    def discard(self, node: int) -> None:
+        self.kill(node)
+        shutil.rmtree(self.folder / f"n{node}")
+
+
+class TidemarkWithHttp(Tidemark):
+    def command(self, node: int) -> list[object]:
+        return [*super().command(node), "--http-listen", f"{HOST}:{self.http_ports[node]}"]
+
+
+class TidemarkWithTls(Tidemark):
+    """For clients and between the nodes."""
+
+    tls = True
+
+    def prepare(self) -> None:
+        run(TOP / "tools/certs", self.folder / "certs", *(f"n{node}" for node in range(self.size)))
+
+    def command(self, node: int) -> list[object]:
+        own = self.folder / f"certs/n{node}"
+        return [*super().command(node), f"--client-cert={own}-client.pem", f"--client-key={own}-client.key",
+                f"--peer-cert={own}.pem", f"--peer-key={own}.key", f"--peer-ca={self.folder}/certs/peer-ca.pem"]
+
+    def connect(self, node: int) -> socket.socket:
+        context = ssl.create_default_context(cafile=self.folder / "certs/client-ca.pem")
+        return context.wrap_socket(super().connect(node), server_hostname="localhost")
+
+
+class Etcd(Store):
+    protocol = "etcd"
+    filling: ClassVar[Json] = {"connections": 4, "depth": 4, "batch": 100}
+
+    def add_node(self) -> int:
+        node = super().add_node()
+        self.http_ports[node] = self.ports[node]
+        return node
+
+    def command(self, node: int) -> list[object]:
+        client, peers = f"http://{HOST}:{self.ports[node]}", [f"http://{HOST}:{port}" for port in self.relayed_ports]
+        return [self.settings.program("etcd"), "--name", f"n{node}", "--data-dir", self.folder / f"n{node}",
+                "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--listen-peer-urls", f"http://{HOST}:{self.peer_ports[node]}",
+                "--initial-advertise-peer-urls", peers[node],
+                "--initial-cluster", ",".join(f"n{i}={url}" for i, url in enumerate(peers)),
+                "--quota-backend-bytes", 8 << 30, "--logger=zap", "--log-level=error"]
+
+    def status(self, node: int) -> Status:
+        with contextlib.closing(http.client.HTTPConnection(HOST, self.ports[node], timeout=30)) as link:
+            link.request("POST", "/v3/maintenance/status", "{}")
+            status = json.load(link.getresponse())
+        return Status(status["leader"] == status["header"]["member_id"], int(status["raftTerm"]),
+                      int(status["raftAppliedIndex"]))
+
+
+class Redis(Store):
+    """One process that keeps nothing on disk."""
+
+    protocol = "redis"
+    filling: ClassVar[Json] = {"connections": 16, "depth": 64}
+
+    def __init__(self, settings: Settings) -> None:
+        super().__init__(settings, size=1)
+
+    def command(self, node: int) -> list[object]:
+        return [self.settings.program("redis"), "--bind", HOST, "--port", self.ports[node], "--dir", self.folder,
+                "--save", ""]
+
+    def status(self, node: int) -> Status:
+        with socket.create_connection((HOST, self.ports[node]), timeout=30) as link:
+            link.sendall(b"PING\r\n")
+            return Status(link.recv(64) == b"+PONG\r\n", 0, 0)
