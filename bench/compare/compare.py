@@ -74,7 +74,7 @@ def arguments() -> argparse.Namespace:
     add("--saved", action="store_true", help="measure nothing, and report what --results has")
     add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts beside it")
     for name in PROGRAMS:
-        add(f"--{name}", metavar="PROGRAM", help=f"or ${name.upper()}; by default {PROGRAMS[name][0].split('/')[-1]}")
+        add(f"--{name}", metavar="PROGRAM", help=f"or ${name.upper()}; by default {PROGRAMS[name][0]}")
     add("--other-node", metavar="PROGRAM", help="in each row of table and http, measure this beside --node")
     add("--node-flags", type=shlex.split, default=[], metavar="FLAGS", help="for `node serve`: --node-flags='--a 1'")
     options = parser.parse_intermixed_args()

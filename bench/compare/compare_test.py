@@ -46,6 +46,8 @@ class CompareTest(unittest.TestCase):
         table = json.loads((results / "table.json").read_text())["results"]
         self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 2, 2])
 
+        for file in results.glob("*.json"):
+            file.write_text(json.dumps(json.loads(file.read_text()), sort_keys=True))
         self.assertEqual(self.compare("--saved", f"--results={results}", f"--page={page}").stdout, done.stdout)
         self.assertRegex(page.read_text(), r"(?s)^before\n.*\(sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
         self.assertNotIn("\nold\n", page.read_text())

@@ -57,7 +57,7 @@ def report_distance(results: list[Json]) -> Report:
         return short(100 * sum(one["stale"] for one in rounds) / sum(one["checked"] for one in rounds))
 
     groups = [f"{one['round_trip_ms']} ms from the leader" for one in results]
-    sides = {name: [one["rounds"][name] for one in results] for name in results[0]["rounds"]}
+    sides = {name: [dict(one["rounds"])[name] for one in results] for name, _ in results[0]["rounds"]}
     series = {name: [median(rounds, "read_p50_ms") for rounds in each] for name, each in sides.items()}
     text = table(["a read in ms", *groups, "% that miss the write"], [
         [name, *map(short, series[name]), ", ".join(map(stale, each))]
@@ -95,8 +95,8 @@ def measure_replicas(settings: Settings) -> list[Json]:
 
 
 def report_replicas(results: list[Json]) -> Report:
-    groups = list(results[0]["rounds"])
-    series = {one["title"]: [median(rounds, "capacity") for rounds in one["rounds"].values()] for one in results}
+    groups = [name for name, _ in results[0]["rounds"]]
+    series = {one["title"]: [median(rounds, "capacity") for _, rounds in one["rounds"]] for one in results}
     text = table(["reads each second, computed", *groups], [[name, *map(short, each)] for name, each in series.items()])
     chart = charts.columns("Thousands of reads each second, with one core for each replica",
                            "Computed from the measured CPU time of the busiest node. Higher is better.", groups,

@@ -9,7 +9,8 @@ from settings import Failed, Json, Settings, run, say
 from stores import Store
 
 Contender = Callable[[], Json]  # measures one round
-Rounds = dict[str, list[Json]]  # by contender
+# Of each contender, by name. It is a list, because a tool that sorts the keys of saved results would invert the ratios.
+Rounds = list[tuple[str, list[Json]]]
 
 
 def key_name(number: int) -> str:
@@ -53,13 +54,13 @@ def fill(store: Store, keys: int) -> Json:
 
 def in_turn(settings: Settings, contenders: Mapping[str, Contender], shown: str = "rate") -> Rounds:
     """Runs A B A B, so that a change of the machine's speed meets all alike. The progress shows the field `shown`."""
-    results: Rounds = {name: [] for name in contenders}
+    results: dict[str, list[Json]] = {name: [] for name in contenders}
     for number in range(settings.rounds):
         for name, contender in contenders.items():
             results[name].append(contender())
         say(f"  round {number + 1} of {settings.rounds}, {shown}: "
             + "; ".join(f"{name} {short(rounds[-1][shown])}" for name, rounds in results.items()))
-    return results
+    return list(results.items())
 
 
 def median(rounds: list[Json], field: str) -> float:

@@ -102,10 +102,10 @@ def report_rows(results: list[Json]) -> Report:
 
     lines = []
     for row in results:
-        sides = list(row["rounds"].values())
+        sides = list(dict(row["rounds"]).values())
         cells = [" vs ".join(map(cell, sides)) for cell in (
             lambda rounds: short(median(rounds, "rate")), latency, lambda rounds: short(median(rounds, "cpu_us")))]
-        beside = [list(row["rounds"])[1], ratio(*sides)] if len(sides) == 2 else ["-", "-"]
+        beside = [row["rounds"][1][0], ratio(*sides)] if len(sides) == 2 else ["-", "-"]
         lines.append([row["title"], *beside, *cells])
     return Report(table(["what", "beside", "ratio", "each second", "p50 / p99 in ms", "CPU in µs"], lines, texts=2))
 
@@ -113,12 +113,12 @@ def report_rows(results: list[Json]) -> Report:
 def report_table(results: list[Json]) -> Report:
     report = report_rows(results)
     for row in results:
-        counts = [[one["snapshots"] for one in rounds if "snapshots" in one] for rounds in row["rounds"].values()]
+        counts = [[one["snapshots"] for one in rounds if "snapshots" in one] for _, rounds in row["rounds"]]
         if all(counts):
             report.text += (f"\n\nIn all rounds of {row['title']}, the leaders completed "
                             f"{' vs '.join(str(sum(each)) for each in counts)} snapshots.")
-    ratios = {f"{row['title']}, to {list(row['rounds'])[1]}":
-              statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*row["rounds"].values()))
+    ratios = {f"{row['title']}, to {row['rounds'][1][0]}":
+              statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values()))
               for row in results if len(row["rounds"]) == 2}
     if ratios:
         report.charts["ratios.svg"] = charts.ratios("Operations each second, as ratios",

@@ -23,7 +23,7 @@ def table(head: Sequence[str], rows: Sequence[Sequence[str]], texts: int = 1) ->
 def other_cores(results: object) -> Iterator[float]:
     if isinstance(results, dict) and "other_cores" in results:
         yield results["other_cores"]
-    elif isinstance(results, dict | list):
+    elif isinstance(results, dict | list | tuple):
         for part in results.values() if isinstance(results, dict) else results:
             yield from other_cores(part)
 
@@ -36,7 +36,7 @@ def conditions(saved: Json) -> str:
     if run["node_flags"]:
         text += f" The nodes had `{' '.join(run['node_flags'])}`."
     # The kernel's work for the disk and the network counts as that of others, so it is never 0.
-    if (others := statistics.median(list(other_cores(saved["results"])) or [0])) > 0.3:
+    if (others := statistics.median(list(other_cores(saved["results"])) or [0])) > 0.5:
         text += f" **The machine was not quiet:** other processes used {others:.1f} cores."
     return textwrap.fill(text, 120)
 

@@ -10,15 +10,16 @@ from typing import Any
 
 Json = dict[str, Any]
 
-TOP = pathlib.Path(os.path.abspath(__file__)).parents[2]  # of the sources, or of Bazel's copy of them
+TOP = pathlib.Path(os.path.abspath(__file__)).parents[2]  # of the sources
 # Without what would configure a server or a client, or send a request elsewhere.
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.startswith(("TIDEMARK_", "ETCD_", "REDISCLI_")) and not name.lower().endswith("_proxy")}
 # Each has a flag of this name, and a variable in capitals. Without them, the first of these that exists is taken.
+# Bazel runs this in a folder that has its programs.
 PROGRAMS = {
-    "node": [f"{TOP}/node/node", f"{TOP}/bazel-bin/node/node", "tidemark-node"],
-    "client": [f"{TOP}/client_cli/client_cli", f"{TOP}/bazel-bin/client_cli/client_cli", "client_cli"],
-    "generator": [f"{TOP}/{folder}bench/compare/generator/generator" for folder in ("", "bazel-bin/")],
+    "node": ["node/node", f"{TOP}/bazel-bin/node/node", "tidemark-node"],
+    "client": ["client_cli/client_cli", f"{TOP}/bazel-bin/client_cli/client_cli", "client_cli"],
+    "generator": ["bench/compare/generator/generator", f"{TOP}/bazel-bin/bench/compare/generator/generator"],
     "etcd": ["etcd"],
     "redis": ["redis-server", "valkey-server"],
 }

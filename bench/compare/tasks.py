@@ -96,7 +96,7 @@ def measure_scan(settings: Settings) -> Json:
 
 def report_task(result: Json) -> Report:
     rounds: Rounds = result["rounds"]
-    ours = next(iter(rounds.values()))
+    ours = rounds[0][1]
     return Report(table([result["title"], "ms", "times as long"], [
         [name, short(median(each, "ms")), "" if each is ours else ratio(each, ours, "ms")]
-        for name, each in rounds.items()]))
+        for name, each in rounds]))
