@@ -16,12 +16,12 @@ void OnAbort(int) {
 
 }  // namespace
 
-AbortReport::AbortReport(std::function<void()> report) {
-  the_report = std::move(report);
+AbortReport::AbortReport(std::function<void()> report)
+    : outer_(std::exchange(the_report, std::move(report))) {
   // The program still ends: abort() goes on when the handler returns.
-  std::signal(SIGABRT, OnAbort);
+  [[maybe_unused]] static const auto before = std::signal(SIGABRT, OnAbort);
 }
 
-AbortReport::~AbortReport() { the_report = nullptr; }
+AbortReport::~AbortReport() { the_report = std::move(outer_); }
 
 }  // namespace tidemark

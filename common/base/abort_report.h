@@ -6,7 +6,8 @@
 
 namespace tidemark {
 
-// While an object exists, an abort in the thread that made it calls `report` first. Aborts come
+// While an object exists, an abort in the thread that made it calls `report` first, unless
+// that thread has a newer object. Aborts come
 // from assertions, which fail between two statements and not within malloc, so `report` may call
 // any function.
 class AbortReport {
@@ -15,6 +16,9 @@ class AbortReport {
   ~AbortReport();
   AbortReport(const AbortReport&) = delete;
   AbortReport& operator=(const AbortReport&) = delete;
+
+ private:
+  std::function<void()> outer_;
 };
 
 }  // namespace tidemark

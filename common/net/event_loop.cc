@@ -163,7 +163,7 @@ void EventLoop::State::Arm(int fd, uint32_t events) {
   Checked(epoll_ctl(epoll, change, fd, &event));
 }
 
-EventLoop::EventLoop() : state_(std::make_unique<State>()) { state_->way_back->loop = this; }
+EventLoop::EventLoop() : state_(std::make_shared<State>()) { state_->way_back->loop = this; }
 
 // Handlers and tasks own descriptors, which need the loop when they are destroyed.
 EventLoop::~EventLoop() {
@@ -192,12 +192,18 @@ void EventLoop::Stop() {
 
 void EventLoop::Post(std::function<void()> task) {
   TM_ASSERT(task != nullptr);
+  const std::shared_ptr<State> state = state_;  // the task may lead to the end of the loop
   {
-    const std::lock_guard lock(state_->mutex);
-    state_->posted.push_back(std::move(task));
-    if (!std::exchange(state_->sleeps, false)) return;
+    const std::lock_guard lock(state->mutex);
+    state->posted.push_back(std::move(task));
+    if (!std::exchange(state->sleeps, false)) return;
   }
-  eventfd_write(state_->bell, 1);
+  eventfd_write(state->bell, 1);
+}
+
+bool EventLoop::sleeps() const {
+  const std::lock_guard lock(state_->mutex);
+  return state_->sleeps;
 }
 
 void EventLoop::RunAfter(Duration delay, std::function<void()> task) {

@@ -42,6 +42,8 @@ class EventLoop {
   // that were posted before.
   void Stop();
   void Post(std::function<void()> task);
+  // Whether the loop has nothing to do, so that a task would run at once. For any thread.
+  bool sleeps() const;
 
   // These two may only be called by the loop's thread. A delay is rounded up to milliseconds.
   void RunAfter(Duration delay, std::function<void()> task);
@@ -53,7 +55,7 @@ class EventLoop {
  private:
   friend class Descriptor;
   struct State;
-  const std::unique_ptr<State> state_;
+  const std::shared_ptr<State> state_;
 };
 
 // Owns a file descriptor that does not block, and reports when it is ready. From the first wait on

@@ -56,6 +56,7 @@ cc_library(
         ":host",
         ":start",
         "//common/base",
+        "//common/base:abort_report",
         "//node/disk",
         "//node/kv",
         "//node/log:notice",

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/base/abort_report.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "node/host/exit_status.h"
@@ -123,6 +124,10 @@ void LocalNode::Begin(Time now) {
 
 void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   if (!open()) return;
+  // The inputs that lead to a failed assertion are those that a recording is for. Steps may be made
+  // by different threads.
+  std::optional<AbortReport> saves;
+  if (recorder_ != nullptr) saves.emplace([this] { SaveRecording(); });
   now_ = now;
   host_->Step(now, inputs);
   CheckRecording();

@@ -1,10 +1,14 @@
 #include "node/host/local_node.h"
 
 #include <cstdint>
+#include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
+#include <thread>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -27,7 +31,10 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   void Tell(const server::Event& /*event*/) override {}
   void Log(log::Level /*level*/, std::string text) override { log_ += text + '\n'; }
   void Send(server::PeerMessage message) override { sent_.push_back(std::move(message)); }
-  void SendReply(server::Reply&& reply) override { answers_.push_back(std::move(reply.body)); }
+  void SendReply(server::Reply&& reply) override {
+    if (aborts_) std::abort();
+    answers_.push_back(std::move(reply.body));
+  }
   void AdoptLimits(const Limits& limits) override { limits_ = limits; }
 
   absl::Status Start(std::vector<raft::NodeId> node_ids = {"n1"}) {
@@ -129,6 +136,7 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   storage::FileSystem* files_ = &simulated_;
   StartOptions start_options_{.directory = "data"};
   Time now_;
+  bool aborts_ = false;  // at the next reply
   std::unique_ptr<LocalNode> node_;
   std::string log_;
   std::vector<server::PeerMessage> sent_;
@@ -148,6 +156,21 @@ TEST_F(LocalNodeTest, RemembersWhatItHasAnswered) {
   const auto* read = std::get_if<server::ReadOk>(Ask(server::ReadRequest{"\"x\""}));
   ASSERT_NE(read, nullptr);
   EXPECT_EQ(read->value, "7");
+}
+
+TEST_F(LocalNodeTest, AnAbortInAnyThreadsStepSavesTheRecording) {
+  const std::string folder = ::testing::TempDir() + "/aborted/";
+  std::filesystem::remove_all(folder);
+  std::filesystem::create_directories(folder);
+  start_options_.recording.path = folder + "n1";
+  ASSERT_EQ(Start(), absl::OkStatus());
+  aborts_ = true;
+  EXPECT_DEATH(std::thread([this] { Ask(server::EchoRequest{"\"the fatal one\""}); }).join(), "");
+  std::ostringstream recorded;
+  for (const auto& file : std::filesystem::directory_iterator(folder)) {
+    recorded << std::ifstream(file.path()).rdbuf();
+  }
+  EXPECT_THAT(recorded.str(), HasSubstr("the fatal one"));
 }
 
 TEST_F(LocalNodeTest, GoesOnWhenItCannotBeRecorded) {

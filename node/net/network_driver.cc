@@ -133,9 +133,8 @@ absl::Status NetworkDriver::Start() {
   const disk::Runs runs =
       options_.start.directory.empty() ? disk::Runs::kInCall : disk::Runs::kInThread;
   host::FrontEnd* const front_end = this;
-  // The disk's news lead to acknowledgements and replies, which an I/O thread has to send anyway.
-  const auto announce = [this, runs, loop = threads_[options_.io_threads - 1]->loop()] {
-    if (runs == disk::Runs::kInThread) loop->Post([this] { baton_.Announce(); });
+  const auto announce = [this, runs] {
+    if (runs == disk::Runs::kInThread) AnnounceNewsOfDisk();
   };
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end, announce);
@@ -217,6 +216,14 @@ bool NetworkDriver::Wait() {
   // Nothing wakes this thread when the last client has been answered.
   const Time deadline = runs ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
   return baton_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
+}
+
+// They lead to acknowledgements and replies, which an I/O thread has to send anyway. One that is
+// busy must not hold up the clients of the others.
+void NetworkDriver::AnnounceNewsOfDisk() {
+  EventLoop* const loop = threads_[0]->loop();
+  if (options_.io_threads > 1 && !loop->sleeps()) return baton_.Announce();
+  loop->Post([this] { baton_.Announce(); });
 }
 
 // Only the core thread may wait until replies are encoded: this thread might wait for itself.

@@ -86,6 +86,7 @@ class NetworkDriver final : private host::FrontEnd {
   // Waits until there is something to do. Returns whether a signal may have come.
   bool Wait();
   bool HasWork() const;
+  void AnnounceNewsOfDisk();
   std::optional<Time> StepInIoThread();
   Time NextDeadline() const;
   void HandleSignals();

@@ -36,7 +36,6 @@ bundled_library(
     deps = [
         ":options",
         "//common/base",
-        "//common/base:abort_report",
         "//common/base:bytes",
         "//common/json",
         "//node/events",

@@ -17,7 +17,6 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
-#include "common/base/abort_report.h"
 #include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/recording/codec.h"
@@ -79,7 +78,6 @@ class Recorder {
   uint64_t written_ = 0;  // bytes of that file
   std::string buffer_;    // follows them
   absl::Status status_;
-  const AbortReport save_at_abort_{[this] { Save(); }};
 };
 
 }  // namespace tidemark::recording
