@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
 #include "common/text/text_file.h"
+#include "harness/report/mismatch.h"
 #include "harness/report/read_replay.h"
 #include "harness/report_command.h"
 #include "harness/transcript/match/difference_text.h"
@@ -33,12 +35,22 @@ absl::Status Draw(const Result& result, const transcript::PlayOptions& options,
                   const std::string& path) {
   const absl::StatusOr<std::string> text = ReadTextFile(result.path);
   if (!text.ok()) return text.status();
-  absl::StatusOr<report::Run> run = report::ReadReplay(*text, options);
+  report::Problem mismatch = {"mismatch",
+                              Summary(transcript::WithoutColours(result.text)),
+                              report::kNone,
+                              {},
+                              report::DiffIn(result.text)};
+  absl::StatusOr<report::Run> run = report::ReadReplay(*text, options, &mismatch);
   if (!run.ok()) return run.status();
   run->source = result.path;
   if (result.verdict != Verdict::kPassed) {
-    run->problems.push_back(
-        {"mismatch", Summary(transcript::WithoutColours(result.text)), run->end_us(), {}});
+    if (mismatch.at_us == report::kNone) {
+      mismatch.at_us = run->end_us();
+      run->left_out = "The picture shows a second replay, in which no line differed.";
+    }
+    for (const size_t operation : mismatch.operations) run->operations[operation].wrong = true;
+    // The page opens at the first problem.
+    run->problems.insert(run->problems.begin(), std::move(mismatch));
   }
   return WritePage(*run, path);
 }

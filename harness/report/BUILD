@@ -4,6 +4,24 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:harness_users"])
 
+# Modules for the type checker. A page has them as one script, in this order, so their names must differ.
+SCRIPTS = ["page/%s.js" % name for name in [
+    "run",
+    "scale",
+    "shown",
+    "layer",
+    "labels",
+    "axis",
+    "lanes",
+    "messages",
+    "operations",
+    "picture",
+    "strip",
+    "details",
+    "view",
+    "controls",
+]]
+
 # The page's own files, as constants.
 cc_library(
     name = "page_files",
@@ -16,32 +34,29 @@ genrule(
     srcs = [
         "page.html",
         "page.css",
-        "run.js",
-        "layer.js",
-        "picture.js",
-        "strip.js",
-        "controls.js",
-    ],
+    ] + SCRIPTS,
     outs = ["page_files.cc"],
     cmd = """
-        constant() { echo "const std::string_view $$1 = R\\"~~~("; shift; cat "$$@"; echo ')~~~";'; }
+        constant() { echo "const std::string_view $$1 = R\\"~~~("; shift; sed '/^import /d; s/^export //' "$$@"; echo ')~~~";'; }
         {
           echo '// Made from the files of the page.'
           echo '#include "harness/report/page_files.h"'
           echo 'namespace tidemark::report {'
           constant kPageHtml $(location page.html)
           constant kPageCss $(location page.css)
-          constant kPageJs $(location run.js) $(location layer.js) $(location picture.js) $(location strip.js) $(location controls.js)
+          constant kPageJs %s
           echo '}  // namespace tidemark::report'
         } >$@
-    """,
+    """ % " ".join(["$(location %s)" % script for script in SCRIPTS]),
 )
 
 # Runs that were read from a transcript, and their page.
 bundled_library(
     name = "page",
     srcs = [
+        "groups.cc",
         "links.cc",
+        "mismatch.cc",
         "page.cc",
         "read_transcript.cc",
         "run.cc",
@@ -50,7 +65,9 @@ bundled_library(
         "words.cc",
     ],
     hdrs = [
+        "groups.h",
         "links.h",
+        "mismatch.h",
         "page.h",
         "read_transcript.h",
         "run.h",
@@ -77,6 +94,7 @@ cc_library(
     deps = [
         ":page",
         "//cluster:temp_dir",
+        "//common/json",
         "//harness/transcript:player",
         "//harness/transcript:script",
         "//third_party:absl",
@@ -89,7 +107,11 @@ bundled_library(
         "read_file.cc",
         "read_history.cc",
         "svg.cc",
+        "svg_labels.cc",
+        "svg_labels.h",
         "text.cc",
+        "timeline.cc",
+        "timeline.h",
     ],
     hdrs = [
         "read_file.h",
@@ -121,6 +143,7 @@ bundled_library(
         "page_test.py",
         "testdata/stale_read.jsonl",
         "//harness",
+        "//node",
         "//testdata/histories",
     ],
     env = {"TIMED": "1"} if tags else {},

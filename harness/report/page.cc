@@ -9,6 +9,7 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/text/one_line.h"
+#include "harness/report/groups.h"
 #include "harness/report/page_files.h"
 #include "harness/report/texts.h"
 
@@ -109,6 +110,8 @@ class Encoder {
         "to", events, [](const Event& event) { return event.to; }, &out_);
     const auto kind = [this](const Event& event) { return uint64_t{texts_.Number(event.kind)}; };
     AppendColumn("kind", events, kind, &out_);
+    AppendColumn(
+        "group", GroupsOf(run_), [](Group group) { return static_cast<int64_t>(group); }, &out_);
     const auto line = [](const Event& event) { return static_cast<int64_t>(event.line); };
     AppendSteps("line", events, line, &out_);
     AddTexts("text", events, [](const Event& event) { return event.text; });
@@ -179,6 +182,19 @@ class Encoder {
       AppendColumn(
           "operations", problem.operations, [](size_t operation) { return uint64_t{operation}; },
           &out_);
+      Diff(problem.diff);
+      out_.push_back('}');
+    }
+    out_.push_back(']');
+  }
+
+  void Diff(const std::vector<DiffLine>& diff) {
+    out_.append(",\"diff\":[");
+    for (const DiffLine& line : diff) {
+      ConcatTo(&out_, out_.ends_with('[') ? "" : ",", "{\"label\":");
+      AppendString(line.label, &out_);
+      AppendColumn(
+          "parts", line.parts, [](const std::string& part) { return part; }, &out_);
       out_.push_back('}');
     }
     out_.push_back(']');

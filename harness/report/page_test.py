@@ -1,6 +1,7 @@
 """Opens pages of `harness report` in a browser, uses them with mouse and keys, and measures a large one."""
 import json
 import os
+import re
 import subprocess
 import time
 import unittest
@@ -12,6 +13,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 HARNESS = os.path.abspath("harness/harness")
+NODE = os.path.abspath("node/node")
 TMP = os.environ["TEST_TMPDIR"]
 PICTURES = os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR", TMP)
 
@@ -61,11 +63,99 @@ const anew = pixels();
 return shifted.filter((value, i) => Math.abs(value - anew[i]) > 3).length;
 """
 
+# Draws the picture without its letters. Returns where they would be, and whether the ground there is plain.
+TEXTS = """
+const {context} = picture;
+const texts = [];
+context.fillText = (text, x, y) => texts.push({text, left: x, right: x + context.measureText(text).width, top: y - 6, bottom: y + 5});
+picture.draw();
+delete context.fillText;
+const copy = Object.assign(document.createElement('canvas'), {width: picture.width, height: picture.height});
+const pixels = copy.getContext('2d', {willReadFrequently: true});
+pixels.drawImage(picture.canvas, 0, 0);
+return texts.map((one) => {
+  const ground = pixels.getImageData(one.left, one.top, one.right - one.left, one.bottom - one.top).data;
+  return {...one, plain: ground.every((value, i) => value === ground[i % 4])};
+});
+"""
 
-def page_of(source, name):
+# Returns the straight lines that are drawn.
+LINES = """
+const lines = [];
+picture.line = (...ends) => lines.push(ends);
+picture.draw();
+delete picture.line;
+return lines;
+"""
+
+SVG_TEXTS = """
+return [...document.querySelectorAll('text')].map((one) => {
+  const {x, y, width, height} = one.getBBox();
+  return {text: one.textContent, left: x, right: x + width, top: y + 1, bottom: y + height - 1};
+});
+"""
+
+
+def page_of(source, name, *flags):
     path = os.path.join(TMP, name)
-    subprocess.run([HARNESS, "report", source, "-o", path], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([HARNESS, "report", source, "-o", path, *flags], check=True, stdout=subprocess.DEVNULL)
     return path
+
+
+def transcript(name, lines):
+    path = os.path.join(TMP, name + ".jsonl")
+    with open(path, "w", encoding="utf-8") as file:
+        file.writelines(json.dumps(line) + "\n" for line in lines)
+    return path
+
+
+def sent(src, dest, kind, us=None, **body):
+    return {"src": src, "dest": dest, "body": {"type": kind, **body}, **({} if us is None else {"us": us})}
+
+
+def failed_replay(name, last_lines):
+    """Replays a write, two idle seconds, a read and these lines. Returns the path of the page."""
+    source = transcript(name, [
+        {"start": ["n1", "n2", "n3"]},
+        sent("c1", "n1", "write", msg_id=1, key="x", value="new"),
+        sent("n1", "c1", "write_ok", in_reply_to=1, **{"...": "<any>"}),
+        {"advance_ms": 2000},
+        *last_lines,
+    ])
+    path = os.path.join(TMP, name + ".html")
+    done = subprocess.run([HARNESS, "replay", source, "--node", NODE, "--report", path], capture_output=True, check=False)
+    assert done.returncode == 1, done
+    return path
+
+
+def gossip_run():
+    """Writes a merged recording of another program: short exchanges, long pauses, a restart and a second test."""
+    def broadcast(number, us):
+        return [
+            sent("c1", "n1", "broadcast", us, msg_id=number, message=number),
+            sent("n1", "c1", "broadcast_ok", us + 90, in_reply_to=number),
+            sent("n1", "a-long-name", "gossip", [us + 50, us + 300], message=10**22),
+        ]
+    return transcript("gossip", [
+        {"start": ["n1", "a-long-name"]}, *broadcast(1, 0),
+        {"advance_ms": 5000}, {"kill": "n1"}, {"advance_ms": 5000}, {"restart": "n1"},
+        sent("c2", "n1", "read", 11_000_000, msg_id=1), sent("n1", "c2", "read_ok", 15_000_000, in_reply_to=1),
+        {"advance_ms": 3_600_000}, {"note": "test 2 of 2 begins"}, *broadcast(2, 3_611_000_000),
+    ])
+
+
+def busy_run():
+    """Writes a run of 3,000 operations, in which a read misses a write that was 1,000 operations before it."""
+    lines = [{"start": ["n1", "n2", "n3"]}]
+    for i in range(1, 3001):
+        client, us = f"c{i % 12}", i * 1000
+        if i == 2000:
+            lines.append(sent(client, "n3", "ryw_read", us, msg_id=i, key="k", last_write_index=1000))
+            lines.append(sent("n3", client, "ryw_read_ok", us + 500, in_reply_to=i, value=999, follower_applied_index=999))
+        else:
+            lines.append(sent(client, "n1", "write", us, msg_id=i, key="k", value=i))
+            lines.append(sent("n1", client, "write_ok", us + 500, in_reply_to=i, commit_index=i))
+    return transcript("busy", lines)
 
 
 def large_run():
@@ -97,6 +187,15 @@ class Pages(unittest.TestCase):
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         cls.browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
         cls.stale = page_of("harness/report/testdata/stale_read.jsonl", "stale.html")
+        cls.gossip = page_of(gossip_run(), "gossip.html")
+        cls.failed = failed_replay("failed", [
+            sent("c1", "n3", "read", msg_id=2, key="x"),
+            {"advance_ms": 3000},
+            sent("n3", "c1", "read_ok", in_reply_to=2, value="newer", msg_id="<any>"),
+        ])
+        cls.simulated = os.path.join(TMP, "simulated.jsonl")
+        subprocess.run([HARNESS, "simulate", "--seed=7", "--sim-seconds=1", "--nodes=5", "--futures=0", "--no-liveness",
+                        "--transcript", cls.simulated], check=True, stdout=subprocess.DEVNULL)
 
     @classmethod
     def tearDownClass(cls):
@@ -117,6 +216,112 @@ class Pages(unittest.TestCase):
 
     def value(self, expression):
         return self.browser.execute_script("return " + expression)
+
+    def labels(self):
+        return {one["text"]: one for one in self.browser.execute_script(TEXTS)}
+
+    def toggle(self, name):
+        self.browser.find_element(By.XPATH, f"//label[contains(., '{name}')]/input").click()
+
+    def assert_legible(self, texts, width, height):
+        self.assertGreater(len(texts), 3)
+        for i, one in enumerate(texts):
+            self.assertTrue(0 <= one["left"] < one["right"] <= width and 0 <= one["top"] < one["bottom"] <= height, one)
+            self.assertNotRegex(one["text"], r"…$|\de[+-]\d|NaN|undefined")
+            for other in texts[:i]:
+                across = one["left"] < other["right"] and other["left"] < one["right"]
+                self.assertFalse(across and one["top"] < other["bottom"] and other["top"] < one["bottom"], (one, other))
+
+    def test_idle_time_is_folded(self):
+        self.open(self.gossip)
+        self.assertLessEqual({"broadcast 1 → ok", "broadcast 2 → ok", "+5 s", "+3,600 s"}, set(self.labels()))
+        width = "picture.box(0).right - picture.box(0).left"
+        self.assertGreater(self.value(width), 100)
+        self.toggle("fold idle time")
+        self.assertLess(self.value(width), 5)
+        self.assertNotIn("+5 s", self.labels())
+
+    def test_it_opens_at_the_mismatch_with_a_diff(self):
+        self.open(self.failed)
+        marked = [self.browser.find_element(By.CSS_SELECTOR, f"#problems {tag}").text for tag in ("del", "ins")]
+        self.assertEqual(marked, ['"newer"', '"new"'])
+        self.assertIn("n3 → c1: read_ok", self.text("details"))
+        self.assertLessEqual({"✖ mismatch", 'read x → "new"'}, set(self.labels()))
+        self.browser.save_screenshot(os.path.join(PICTURES, "failed.png"))
+
+    def test_it_opens_at_a_request_that_is_not_answered(self):
+        self.open(failed_replay("silent", [{"kill": "n2"}, {"kill": "n3"}, sent("c1", "n1", "write", msg_id=2, key="y", value=1)]))
+        self.assertIn("It got no answer", self.text("details"))
+        self.assertLessEqual({"✖ mismatch", "write y = 1 → no answer"}, set(self.labels()))
+
+    def test_heartbeats_are_hidden_at_first(self):
+        self.open(self.failed)
+        self.press("0")
+        few = self.value("picture.count()")
+        self.assertLess(few, 40)
+        self.assertIn("append_entries", self.text("around"))
+        self.toggle("heartbeats")
+        self.assertGreater(self.value("picture.count()"), few + 100)
+
+    def test_arrows_end_on_the_line_of_the_name(self):
+        self.open(self.gossip)
+        labels, lines = self.labels(), self.browser.execute_script(LINES)
+        heights = {}
+        for name in ("n1", "a-long-name", "c1"):
+            label = labels[name]
+            beside = [y1 for x1, y1, _, y2 in lines if y1 == y2 and 0 < x1 - label["right"] < 8 and label["top"] + 3 < y1 < label["bottom"] - 3]
+            self.assertEqual(len(beside), 1, name)
+            heights[name] = beside[0]
+        arrows = [(y1, y2) for _, y1, _, y2 in lines]
+        for src, dest in (("c1", "n1"), ("n1", "a-long-name"), ("n1", "c1")):
+            self.assertEqual(arrows.count((heights[src], heights[dest])), 2)
+
+    def test_no_label_is_cut_covered_or_struck_through(self):
+        self.addCleanup(self.browser.execute_cdp_cmd, "Emulation.clearDeviceMetricsOverride", {})
+        pages = (self.stale, self.failed, self.gossip, page_of(self.simulated, "simulated.html"))
+        for width in (1400, 400):
+            metrics = {"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": False}
+            self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)
+            for page in pages:
+                self.open(page)
+                self.assertLessEqual(self.value("document.documentElement.scrollWidth"), width)
+                for move in ("0", "pan(0.3)", "zoom(0.1)", "showWholeRun()", "$('fold').click()"):
+                    with self.subTest(page=page, width=width, move=move):
+                        texts = self.browser.execute_script(f"{move}; {TEXTS}")
+                        self.assert_legible(texts, *self.value("[picture.width, picture.height]"))
+                        self.assertEqual([one for one in texts if not one["plain"]], [])
+                        names = self.value("run.lanes.filter((_, lane) => !picture.hidden(lane))")
+                        self.assertLessEqual(set(names), {one["text"] for one in texts})
+
+    def test_no_label_of_an_image_is_cut_or_covered(self):
+        for source in ("harness/report/testdata/stale_read.jsonl", gossip_run(), self.simulated):
+            with self.subTest(source=source):
+                self.open(page_of(source, "image.svg", "--svg"))
+                size = self.value("document.documentElement.getAttribute('viewBox')").split()[2:]
+                self.assert_legible(self.browser.execute_script(SVG_TEXTS), *map(int, size))
+
+    def test_large_numbers_have_no_exponent(self):
+        self.open(self.gossip)
+        self.assertIn("up to 4 s", self.value("strip.caption"))
+        self.press("/", "gossip", Keys.ENTER)
+        self.assertIn(f'"message": {10**22}', self.text("details"))
+
+    def test_unknown_messages_go_by_their_type(self):
+        self.open(self.gossip)
+        self.assertEqual(re.split(r"\s*\n", self.text("groups")), ["clients", "gossip", "logs and faults"])
+        self.open(self.failed)
+        self.assertIn("forwarded requests", self.text("groups"))
+
+    def test_kills_restarts_and_the_border_between_tests(self):
+        self.open(self.gossip)
+        self.assertLessEqual({"n1 is killed", "down", "n1 starts again", "test 2 of 2 begins"}, set(self.labels()))
+
+    def test_distant_operations_of_a_violation_are_shown_together(self):
+        self.open(page_of(busy_run(), "busy.html"))
+        read = {"ryw_read k → 999", "✖ needed ≥ 1000, got 999"}
+        self.assertLessEqual(read | {"write k = 1000 → ok"}, set(self.labels()))
+        self.toggle("only the violation")
+        self.assertLessEqual(read | {"write k = 1999 → ok"}, set(self.labels()))
 
     def test_it_opens_at_the_violation(self):
         self.open(self.stale)

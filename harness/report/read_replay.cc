@@ -1,13 +1,52 @@
 #include "harness/report/read_replay.h"
 
+#include <cstdlib>
+
 #include "cluster/temp_dir.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
 #include "harness/report/read_transcript.h"
+#include "harness/report/words.h"
 #include "harness/transcript/recording.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::report {
+namespace {
 
-absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options) {
+// Returns the message that came, or null. Of several equal ones, it is the nearest in time.
+const Event* EventOf(const transcript::Mismatch& mismatch, const Run& run) {
+  const absl::StatusOr<wire::Json> came = wire::ParseJson(mismatch.came, wire::kFromNode);
+  if (!came.ok() || !came->is_object() || came->Find("body") == nullptr) return nullptr;
+  const std::string body = came->Find("body")->Spaced();
+  const auto is = [&](int64_t lane, std::string_view end) {
+    return lane != kNone && run.lanes[static_cast<size_t>(lane)].name == TextAt(*came, end);
+  };
+  const auto distance = [&](const Event& event) { return std::abs(event.at_us - mismatch.at.us); };
+  const Event* nearest = nullptr;
+  for (const Event& event : run.events) {
+    if (event.text != body || !is(event.from, "src") || !is(event.to, "dest")) continue;
+    if (nearest == nullptr || distance(event) < distance(*nearest)) nearest = &event;
+  }
+  return nearest;
+}
+
+void Locate(const transcript::Mismatch& mismatch, const Run& run, Problem* problem) {
+  using Kind = transcript::Mismatch::Kind;
+  const Event* const event = EventOf(mismatch, run);
+  const bool waits = mismatch.kind == Kind::kNothing || mismatch.kind == Kind::kUnanswered;
+  problem->at_us = event == nullptr ? run.end_us() : event->at_us;
+  for (size_t i = 0; i < run.operations.size(); ++i) {
+    const Operation& operation = run.operations[i];
+    const bool answered =
+        event != nullptr && operation.lane == event->to && operation.returned_us == event->at_us;
+    if (answered || (waits && operation.returned_us == kNone)) problem->operations.push_back(i);
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options,
+                               Problem* mismatch) {
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(transcript);
   if (!script.ok()) return script.status();
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
@@ -15,12 +54,15 @@ absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOpti
   transcript::Recording recording;
   options.dir = dir->path();
   options.recording = &recording;
-  Play(*script, options);
+  const transcript::Played played = Play(*script, options);
   absl::StatusOr<Run> run = ReadTranscript(recording.text());
   if (!run.ok()) return run;
   if (const absl::StatusOr<Run> written = ReadTranscript(transcript); written.ok()) {
     run->title = written->title;
   }
+  // They count the lines of the recording, which nobody sees.
+  for (Event& event : run->events) event.line = 0;
+  if (mismatch != nullptr && played.mismatch) Locate(*played.mismatch, *run, mismatch);
   return run;
 }
 

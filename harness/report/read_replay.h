@@ -12,8 +12,10 @@
 namespace tidemark::report {
 
 // The run has the transcript's title. `options` needs neither a directory nor a recording. Errors:
-// those of ParseScript, and what the system reports.
-absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options);
+// those of ParseScript, and what the system reports. If the play has a mismatch, `*mismatch` gets
+// its time, which is that of the wrong message if one came, and the operations that it concerns.
+absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOptions options,
+                               Problem* mismatch = nullptr);
 
 }  // namespace tidemark::report
 

@@ -53,6 +53,13 @@ int64_t LastsMs(std::string_view note) {
   return ms;
 }
 
+// Returns whether a note is like "test 2 of 3 begins".
+bool IsBorder(std::string_view note) {
+  std::string shape(note);
+  std::erase_if(shape, [](char c) { return c >= '0' && c <= '9'; });
+  return shape == "test  of  begins";
+}
+
 class Reader {
  public:
   explicit Reader(bool has_times) : links_(&run_.bands) { run_.has_times = has_times; }
@@ -230,7 +237,10 @@ class Reader {
     if (name == "kill" && value.is_string()) Stop(value.string_value(), "is killed");
     if (name == "restart" && value.is_string()) Restart(value.string_value());
     if (name == "exit") Stop(TextAt(value, "node"), "ends");
-    if (name == "delay_ms") AddFault(kNone, json.Spaced());
+    if (name == "delay_ms") {
+      AddFault(kNone,
+               value.is_number() ? Concat("messages take ", value.Spaced(), " ms") : json.Spaced());
+    }
     return absl::OkStatus();
   }
 
@@ -244,12 +254,29 @@ class Reader {
     return absl::OkStatus();
   }
 
+  // Nothing of one test lasts into the next.
+  void Border(std::string_view words) {
+    Tick();
+    links_.Cut(now_us_, nodes_, {});
+    for (const auto& [node, lane] : nodes_) {
+      links_.Up(now_us_, lane);
+      states_.Forget(now_us_, lane);
+    }
+    open_.clear();
+    AddWords(kNone, "border", std::string(words));
+  }
+
   absl::Status Partition(const Json& groups) {
     std::map<std::string, size_t> group_of;
+    std::string words = "partition:";
     if (!groups.is_array()) return Wrong("\"partition\" must be a list of groups");
     for (size_t i = 0; i < groups.items().size(); ++i) {
       if (!IsStrings(groups.items()[i])) return Wrong("a group must be a list of names");
-      for (const Json& name : groups.items()[i].items()) group_of[name.string_value()] = i + 1;
+      if (i > 0) words += " |";
+      for (const Json& name : groups.items()[i].items()) {
+        group_of[name.string_value()] = i + 1;
+        ConcatTo(&words, " ", name.string_value());
+      }
     }
     std::set<Links::Link> cut;
     for (const auto& [a, lane_a] : nodes_) {
@@ -258,7 +285,7 @@ class Reader {
       }
     }
     links_.Cut(now_us_, nodes_, std::move(cut));
-    AddFault(kNone, Concat("partition: ", groups.Spaced()));
+    AddFault(kNone, std::move(words));
     return absl::OkStatus();
   }
 
@@ -295,6 +322,10 @@ class Reader {
     if (!note.is_string()) return absl::OkStatus();
     const std::string_view words = WithoutTime(note.string_value());
     if (line_before_ == 0) run_.title = words;
+    if (line_before_ != 0 && IsBorder(words)) {
+      Border(words);
+      return absl::OkStatus();
+    }
     const bool fault = words.size() < note.string_value().size();
     const int64_t lane = LaneIn(words);
     const size_t logs = words.find(" logs: ");

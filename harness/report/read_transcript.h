@@ -10,6 +10,8 @@
 //   {"note": {"cut": [["n1", "n2"]]}}
 //                            no message arrives on these links, each from the first to the second
 //   {"note": {"violation": "Durable Commit", "text": "…"}}
+//   {"note": "test 2 of 3 begins"}
+//                            new nodes take over the lanes
 #ifndef TIDEMARK_HARNESS_REPORT_READ_TRANSCRIPT_H_
 #define TIDEMARK_HARNESS_REPORT_READ_TRANSCRIPT_H_
 

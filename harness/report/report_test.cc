@@ -10,6 +10,8 @@
 #include "common/text/whole_file.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "harness/report/groups.h"
+#include "harness/report/mismatch.h"
 #include "harness/report/page.h"
 #include "harness/report/read_file.h"
 #include "harness/report/read_transcript.h"
@@ -17,6 +19,7 @@
 #include "harness/report/svg.h"
 #include "harness/report/text.h"
 #include "harness/report/texts.h"
+#include "harness/report/timeline.h"
 
 namespace tidemark::report {
 namespace {
@@ -141,6 +144,64 @@ TEST(ReadTranscript, MessagesShowWhoLeads) {
   EXPECT_FALSE(follower.leads);
   EXPECT_EQ(follower.term, 3u);
   EXPECT_EQ(follower.commit, 5u);  // it has no more of what is committed
+}
+
+TEST(ReadTranscript, NothingLastsIntoTheNextTest) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"start": ["n1", "n2"]}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "term": 3}, "us": [10, 20]}
+{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 1}, "us": 30}
+{"kill": "n2"}
+{"advance_ms": 5}
+{"note": "test 2 of 2 begins"}
+{"src": "n1", "dest": "c1", "body": {"type": "read_ok", "in_reply_to": 1}, "us": 6000}
+{"src": "n2", "dest": "n1", "body": {"type": "append_entries", "term": 1}, "us": [7000, 7100]})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_EQ(run->events[3].kind, "border");
+  EXPECT_EQ(run->bands[0].to_us, run->events[3].at_us);
+  EXPECT_EQ(run->operations[0].outcome, Operation::Outcome::kOpen);
+  EXPECT_EQ(run->states.back().term, 1u);
+}
+
+TEST(Groups, AHeartbeatOrItsReplyTellsNothingNew) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"start": ["n1", "n2"]}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "entries": [{}]}}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "entries": []}}
+{"src": "n2", "dest": "n1", "body": {"type": "append_reply", "match_index": 1}}
+{"src": "n2", "dest": "n1", "body": {"type": "append_reply", "match_index": 1}}
+{"src": "n2", "dest": "n1", "body": {"type": "append_reply", "conflict": {}}}
+{"src": "n2", "dest": "n1", "body": {"type": "append_entries_res", "success": true}}
+{"src": "n2", "dest": "n1", "body": {"type": "forward_write"}}
+{"src": "n2", "dest": "n1", "body": {"type": "transfer"}}
+{"src": "c1", "dest": "n1", "body": {"type": "ping"}})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  using enum Group;
+  EXPECT_THAT(GroupsOf(*run), ElementsAre(kReplication, kHeartbeats, kReplication, kHeartbeats,
+                                          kReplication, kHeartbeats, kForwarded, kOther, kClients));
+}
+
+TEST(Mismatch, ColoursAndCaretsMarkTheSameParts) {
+  for (const char* report :
+       {"a:1: x\n  expected  [\"é\", 12]\n                  ^^\n  actual    [\"é\"]\n  differs   "
+        "y\n\n  0 ms  z\n",
+        "a:1: x\n  expected  [\"é\", \033[31m12\033[0m]\n  actual    [\"é\"]\n"}) {
+    const std::vector<DiffLine> diff = DiffIn(report);
+    ASSERT_EQ(diff.size(), 2u);
+    EXPECT_EQ(diff[0].label, "expected");
+    EXPECT_THAT(diff[0].parts, ElementsAre("[\"é\", ", "12", "]"));
+    EXPECT_THAT(diff[1].parts, ElementsAre("[\"é\"]"));
+  }
+}
+
+TEST(Timeline, FoldsIdleTimeAndWidensOperations) {
+  constexpr int64_t kHour = 3'600'000'000;
+  const Timeline timeline({0, 1000}, {{kHour, kHour + 20, 100}});
+  EXPECT_GT(timeline.Place(1000), 10);
+  EXPECT_LT(timeline.Place(kHour), 100);
+  EXPECT_NEAR(timeline.width() - timeline.Place(kHour), 100, 0.01);
+  ASSERT_EQ(timeline.Folds().size(), 1u);
+  EXPECT_EQ(timeline.Folds()[0].from_us, 1000);
 }
 
 TEST(ReadTranscript, WhatCannotBeRead) {

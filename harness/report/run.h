@@ -27,7 +27,7 @@ struct Event {
   int64_t from = kNone;  // a lane; both are kNone for what concerns the whole cluster
   int64_t to = kNone;    // equals `from` if this is no message
   bool lost = false;
-  std::string kind;  // a message's type; "log", "fault" or "note"
+  std::string kind;  // a message's type; "log", "fault", "note" or "border" (of a test)
   std::string text;  // a message's body, or words
   size_t line = 0;   // in the file, from 1
 };
@@ -69,11 +69,18 @@ struct Band {
   std::string text;
 };
 
+// A line of the comparison of what was expected with what came.
+struct DiffLine {
+  std::string label;               // for example "expected"
+  std::vector<std::string> parts;  // of its text; every second one differs
+};
+
 struct Problem {
   std::string check;  // the promise that was broken
   std::string text;
   int64_t at_us = kNone;
   std::vector<size_t> operations;  // places in Run::operations
+  std::vector<DiffLine> diff = {};
 };
 
 struct Run {

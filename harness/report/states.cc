@@ -58,6 +58,12 @@ void States::Restart(int64_t now_us, int64_t lane) {
   }
 }
 
+void States::Forget(int64_t now_us, int64_t lane) {
+  last_.erase(lane);
+  matched_.erase(lane);
+  Restart(now_us, lane);
+}
+
 std::vector<State> States::Take() && {
   std::vector<State> states = std::move(known_.empty() ? inferred_ : known_);
   std::stable_sort(states.begin(), states.end(),

@@ -21,6 +21,8 @@ class States {
 
   // To be called when a node ends: it neither leads nor knows what is committed.
   void Restart(int64_t now_us, int64_t lane);
+  // Another node takes over the lane.
+  void Forget(int64_t now_us, int64_t lane);
 
   // Returns the states in the order of time.
   std::vector<State> Take() &&;

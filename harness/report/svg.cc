@@ -1,37 +1,53 @@
 #include "harness/report/svg.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/concat.h"
-#include "common/text/xml_text.h"
+#include "harness/report/groups.h"
 #include "harness/report/page_files.h"
+#include "harness/report/svg_labels.h"
+#include "harness/report/timeline.h"
 #include "harness/report/words.h"
 
 namespace tidemark::report {
 namespace {
 
+using Point = SvgLabels::Point;
+
 constexpr int64_t kWidth = 1200;
-constexpr int64_t kGutter = 110;
+constexpr int64_t kRightMargin = 110;  // for the labels of the last messages
 constexpr int64_t kNodeHeight = 84;
-constexpr int64_t kSessionHeight = 40;
-constexpr int64_t kCurveHeight = 32;
+constexpr int64_t kSessionHeight = 62;
+constexpr int64_t kCurveHeight = 24;
 constexpr int64_t kLineHeight = 17;
 constexpr size_t kMostSessions = 16;
-constexpr size_t kMostLabels = 50;  // with more messages than this, their types are not written
+constexpr size_t kMostLabels = 100;  // with more messages than this, their types are not written
+constexpr size_t kLongestName = 30;
 
-std::string_view ColourOf(const Run& run, const Event& event) {
-  const auto is_node = [&run](int64_t lane) {
-    return run.lanes[static_cast<size_t>(lane)].is_node;
-  };
-  if (!is_node(event.from) || !is_node(event.to)) return "write";
-  if (event.kind.find("vote") != event.kind.npos) return "vote";
-  const bool replicates = event.kind.starts_with("append_") || event.kind == "commit_notice";
-  return replicates ? "replication" : "read";
+std::string_view ColourOf(Group group) {
+  switch (group) {
+    case Group::kClients:
+      return "write";
+    case Group::kReplication:
+    case Group::kHeartbeats:
+      return "replication";
+    case Group::kElections:
+      return "vote";
+    case Group::kForwarded:
+      return "read";
+    case Group::kOther:
+      return "other";
+    case Group::kWords:
+      return "log";
+  }
+  return "ink";
 }
 
 // Returns an attribute with one of the page's colours, for example ` fill="var(--ink)"`.
@@ -39,39 +55,86 @@ std::string Paint(std::string_view attribute, std::string_view colour) {
   return Concat(" ", attribute, "=\"var(--", colour, ")\"");
 }
 
+std::string WordsOf(const Operation& op) {
+  return op.answered.empty() ? op.asked : Concat(op.asked, " → ", op.answered);
+}
+
+struct Drawn {
+  const Event* event;
+  Group group;
+};
+
+// Heartbeats are left out, unless there is nothing else.
+std::vector<Drawn> EventsToDraw(const Run& run) {
+  const std::vector<Group> groups = GroupsOf(run);
+  std::vector<Drawn> drawn;
+  for (size_t i = 0; i < groups.size(); ++i) drawn.push_back({&run.events[i], groups[i]});
+  const auto beats = [](const Drawn& one) { return one.group == Group::kHeartbeats; };
+  if (!std::all_of(drawn.begin(), drawn.end(), beats)) std::erase_if(drawn, beats);
+  return drawn;
+}
+
+Timeline TimelineOf(const Run& run, const std::vector<Drawn>& events) {
+  std::vector<int64_t> moments = {run.end_us()};
+  for (const Drawn& one : events) {
+    moments.insert(moments.end(), {one.event->sent_us, one.event->at_us});
+  }
+  std::vector<Timeline::Span> spans;
+  for (const Operation& op : run.operations) {
+    const int64_t width = std::min<int64_t>(TextWidth(WordsOf(op)) + 16, 240);
+    spans.push_back({op.invoked_us, op.returned_us == kNone ? run.end_us() : op.returned_us,
+                     static_cast<double>(width)});
+  }
+  return {std::move(moments), spans};
+}
+
 class SvgDrawer {
  public:
-  explicit SvgDrawer(const Run& run) : run_(run) {
-    from_ = run.end_us();
-    for (const Event& event : run.events) from_ = std::min(from_, event.sent_us);
-    for (const Operation& op : run.operations) from_ = std::min(from_, op.invoked_us);
-    to_ = std::max(run.end_us(), from_ + 1);
+  explicit SvgDrawer(const Run& run)
+      : run_(run), events_(EventsToDraw(run)), timeline_(TimelineOf(run, events_)) {
     PlaceLanes();
   }
 
+  // Texts that are added first get the better places.
   std::string Draw() {
-    for (size_t lane = 0; lane < run_.lanes.size(); ++lane) Terms(static_cast<int64_t>(lane));
-    Curves();
-    for (const Band& band : run_.bands) DrawBand(band);
-    for (const auto& [lane, top] : tops_) Name(lane, top);
-    for (const Event& event : run_.events) DrawEvent(event);
-    for (const Operation& operation : run_.operations) DrawOperation(operation);
-    Thread();
     Axis();
-    return Concat(Head(), body_, "</svg>\n");
+    for (const auto& [lane, top] : tops_) Name(lane);
+    for (const Drawn& one : events_) ReserveArrow(*one.event);
+    for (const bool wrong : {true, false}) {
+      for (const Operation& op : run_.operations) {
+        if (op.wrong == wrong) NameOperation(op);
+      }
+    }
+    for (const Band& band : run_.bands) DrawBand(band);
+    for (const auto& [lane, top] : tops_) Terms(lane);
+    Curves();
+    for (const auto& [lane, top] : tops_) {
+      Path(Concat("M", gutter_ - 8, " ", Wire(lane), "H", kWidth), "faint", "");
+    }
+    Thread();
+    for (const Operation& operation : run_.operations) DrawOperation(operation);
+    for (const Drawn& one : events_) {
+      if (one.group == Group::kWords) DrawWords(*one.event);
+    }
+    for (const Drawn& one : events_) {
+      if (one.group != Group::kWords) DrawMessage(*one.event, ColourOf(one.group));
+    }
+    return Concat(Head(), body_, labels_.svg(), "</svg>\n");
   }
 
  private:
   // --- Places ---
 
   void PlaceLanes() {
-    y_ = 12;
-    Line(run_.title.empty() ? run_.source : run_.title, "ink", true);
+    Paragraph(run_.title.empty() ? run_.source : run_.title, {"ink", true});
     for (const Problem& problem : run_.problems) {
-      Line(Concat("✖ ", problem.check, ": ", problem.text), "wrong", true);
+      Paragraph(Concat("✖ ", problem.check, ": ", problem.text), {"wrong", true});
     }
-    if (!run_.left_out.empty()) Line(run_.left_out, "faint", false);
-    y_ += 12;
+    Paragraph(run_.left_out, {"faint"});
+    if (const size_t hidden = run_.events.size() - events_.size(); hidden > 0) {
+      Paragraph(Concat("Heartbeats are not drawn: ", hidden, " messages."), {"faint"});
+    }
+    y_ += 24;
     top_ = y_;
     std::set<int64_t> busy;
     for (const Operation& op : run_.operations) {
@@ -82,31 +145,55 @@ class SvgDrawer {
     }
     for (size_t i = 0; i < run_.lanes.size(); ++i) {
       const auto lane = static_cast<int64_t>(i);
-      if (!run_.lanes[i].is_node && !busy.contains(lane)) continue;
+      if (!IsNode(lane) && !busy.contains(lane)) continue;
       tops_[lane] = y_;
-      y_ += run_.lanes[i].is_node ? kNodeHeight : kSessionHeight;
+      y_ += IsNode(lane) ? kNodeHeight : kSessionHeight;
+      gutter_ = std::max(gutter_, TextWidth(NameOf(lane)) + 28);
     }
     bottom_ = y_;
   }
 
-  void Line(std::string_view text, std::string_view colour, bool bold) {
-    y_ += kLineHeight;
-    Write(10, y_ - 4, Shortened(text, 170), colour, bold);
+  // Breaks the text into lines at spaces, or else between characters.
+  void Paragraph(std::string_view text, const SvgLabels::Style& style) {
+    while (!text.empty()) {
+      size_t end = std::min<size_t>(text.size(), kWidth / kLetterWidth);
+      const auto fits = [&] {
+        const bool whole =
+            end == text.size() || (static_cast<unsigned char>(text[end]) & 0xc0) != 0x80;
+        return whole && TextWidth(text.substr(0, end)) < kWidth - 20;
+      };
+      while (end > 1 && !fits()) --end;
+      const size_t space = text.rfind(' ', end - 1);
+      if (end < text.size() && space != text.npos && space > end / 2) end = space + 1;
+      y_ += kLineHeight;
+      labels_.Add(text.substr(0, end), style, {{10, y_}});
+      text.remove_prefix(end);
+    }
   }
 
   int64_t X(int64_t us) const {
-    return kGutter + (std::clamp(us, from_, to_) - from_) * (kWidth - kGutter - 70) / (to_ - from_);
+    const auto room = static_cast<double>(kWidth - gutter_ - kRightMargin);
+    return gutter_ + std::llround(timeline_.Place(us) * room / std::max(timeline_.width(), 1.0));
   }
+  int64_t EndX(int64_t us) const { return us == kNone ? kWidth - 10 : X(us); }
   bool IsNode(int64_t lane) const { return run_.lanes[static_cast<size_t>(lane)].is_node; }
-  // Where messages begin and end.
-  int64_t Wire(int64_t lane) const { return tops_.at(lane) + (IsNode(lane) ? 30 : 6); }
+  std::string NameOf(int64_t lane) const {
+    return Shortened(run_.lanes[static_cast<size_t>(lane)].name, kLongestName);
+  }
+  // The line that carries the lane's name, where messages begin and end.
+  int64_t Wire(int64_t lane) const { return tops_.at(lane) + (IsNode(lane) ? 36 : 12); }
+  bool HasArrow(const Event& event) const {
+    return event.from != event.to && tops_.contains(event.from) && tops_.contains(event.to);
+  }
+  // Where the arrow of a message ends.
+  Point EndOf(const Event& event) const {
+    const Point end = {X(event.at_us), Wire(event.to)};
+    if (!event.lost) return end;
+    return {X(event.sent_us) + 8, Wire(event.from) + (end.y > Wire(event.from) ? 30 : -30)};
+  }
 
   // --- Shapes ---
 
-  void Write(int64_t x, int64_t y, std::string_view text, std::string_view colour, bool bold) {
-    ConcatTo(&body_, R"(<text x=")", x, R"(" y=")", y, "\"", Paint("fill", colour),
-             bold ? R"( font-weight="bold")" : "", ">", XmlText(text), "</text>\n");
-  }
   void Box(int64_t x, int64_t y, int64_t width, int64_t height, std::string_view rest) {
     ConcatTo(&body_, R"(<rect x=")", x, R"(" y=")", y, R"(" width=")", std::max<int64_t>(width, 1),
              R"(" height=")", height, "\"", rest, "/>\n");
@@ -123,20 +210,19 @@ class SvgDrawer {
     // The colours, for light and dark, are those of the page.
     const std::string_view colours = css.substr(0, css.find("* { box-sizing"));
     return Concat(
-        R"(<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 )", kWidth, " ", bottom_ + 30,
-        R"(" font-family="system-ui, DejaVu Sans, sans-serif" )", "font-size=\"12\">\n<style>",
-        colours, "text { paint-order: stroke; stroke: var(--paper); stroke-width: 3px; }</style>\n",
-        R"(<defs><marker id="head" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" )",
-        R"(markerHeight="7" orient="auto"><path d="M0 1 8 4 0 7z" fill="context-stroke"/>)",
+        R"(<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 )", kWidth, " ", bottom_ + 44,
+        R"(" font-family="ui-monospace, DejaVu Sans Mono, monospace" font-size="11.6">)",
+        "\n<style>", colours, "text { white-space: pre; }</style>\n",
+        R"(<defs><marker id="head" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="9" )",
+        R"(markerHeight="9" orient="auto"><path d="M0 1 8 4 0 7z" fill="context-stroke"/>)",
         R"(</marker><pattern id="hatch" width="6" height="6" )",
         R"x(patternUnits="userSpaceOnUse"><path d="M0 6 6 0" stroke="var(--fault)"/>)x",
         "</pattern></defs>\n", R"x(<rect width="100%" height="100%" fill="var(--paper)"/>)x", "\n");
   }
 
-  void Name(int64_t lane, int64_t top) {
-    Write(10, top + 18, run_.lanes[static_cast<size_t>(lane)].name, "ink", true);
-    const int64_t wire = IsNode(lane) ? Wire(lane) : top;
-    Path(Concat("M", IsNode(lane) ? kGutter : 0, " ", wire, "H", kWidth), "line", "");
+  void Name(int64_t lane) {
+    const std::string name = NameOf(lane);
+    labels_.Add(name, {"ink", true}, {{gutter_ - 14 - TextWidth(name), Wire(lane)}});
   }
 
   void Terms(int64_t lane) {
@@ -149,19 +235,26 @@ class SvgDrawer {
       if (before != nullptr) Term(*before, state.at_us);
       before = &state;
     }
-    if (before != nullptr) Term(*before, to_);
+    if (before != nullptr) Term(*before, kNone);
   }
 
   void Term(const State& state, int64_t until_us) {
-    if (state.term == 0 || until_us < from_) return;
-    const int64_t top = tops_.at(state.lane);
+    const int64_t y = Wire(state.lane);
     const int64_t x = X(state.at_us);
-    const int64_t width = X(until_us) - x;
-    Box(x, top, width, kNodeHeight, Paint("fill", Concat("term", state.term % 4)));
-    if (state.leads) Box(x, top, width, 4, Paint("fill", "ink"));
-    if (width < 80) return;
-    Write(x + 4, top + 17, Concat(state.leads ? "leads term " : "term ", state.term),
-          state.leads ? "ink" : "faint", false);
+    const int64_t width = EndX(until_us) - x;
+    if (state.term == 0 || width <= 0) return;
+    Box(x, y - 6, width, 12, Paint("fill", Concat("term", state.term % 4)));
+    if (state.leads) Box(x, y - 2, width, 4, Paint("fill", "ink"));
+    const std::string text = Concat(state.leads ? "leads term " : "term ", state.term);
+    labels_.Add(text, {state.leads ? "ink" : "faint"}, Along(x, x + width, y - 17, text));
+  }
+
+  // Returns the places in a row at which the text is between these ends.
+  static std::vector<Point> Along(int64_t left, int64_t right, int64_t y, std::string_view text) {
+    std::vector<Point> places;
+    const int64_t last = right - TextWidth(text);
+    for (int64_t x = left + 6; x < last; x += 12) places.push_back({x, y});
+    return places;
   }
 
   void Curves() {
@@ -175,74 +268,125 @@ class SvgDrawer {
     if (most < least) return;
     for (const auto& [lane, top] : tops_) {
       if (!IsNode(lane)) continue;
-      const int64_t base = top + kNodeHeight - 3;
+      const int64_t base = top + kNodeHeight - 6;
       const auto y = [=](uint64_t index) {
-        return base - static_cast<int64_t>((index - least) * uint64_t{kCurveHeight} /
-                                           std::max<uint64_t>(most - least, 1));
+        if (index == 0) return base;
+        return base - 3 -
+               static_cast<int64_t>((index - least) * uint64_t{kCurveHeight} /
+                                    std::max<uint64_t>(most - least, 1));
       };
-      Curve(lane, &State::commit, y, "commit", "");
-      Curve(lane, &State::applied, y, "applied", R"(stroke-dasharray="4 3")");
+      // An area, because a line could be taken for the node's own.
+      if (const std::string steps = Steps(lane, &State::commit, y); !steps.empty()) {
+        ConcatTo(&body_, R"(<path d=")", steps, "V", base, "z\"", Paint("fill", "committed"),
+                 "/>\n");
+      }
+      if (const std::string steps = Steps(lane, &State::applied, y); !steps.empty()) {
+        Path(steps, "applied", R"(stroke-dasharray="2 3")");
+      }
     }
   }
 
   template <typename Height>
-  void Curve(int64_t lane, uint64_t State::*index, const Height& y, std::string_view colour,
-             std::string_view rest) {
+  std::string Steps(int64_t lane, uint64_t State::*index, const Height& y) const {
     std::string path;
     for (const State& state : run_.states) {
-      if (state.lane != lane || state.*index == 0) continue;
-      ConcatTo(&path, path.empty() ? "M" : "H", X(state.at_us), path.empty() ? " " : "V",
-               y(state.*index));
+      if (state.lane != lane || (path.empty() && state.*index == 0)) continue;
+      if (path.empty()) path = Concat("M", X(state.at_us), " ", y(0));
+      ConcatTo(&path, "H", X(state.at_us), "V", y(state.*index));
     }
-    if (!path.empty()) Path(Concat(path, "H", X(to_)), colour, rest);
+    return path.empty() ? path : Concat(path, "H", EndX(kNone));
   }
 
   void DrawBand(const Band& band) {
+    if (band.lane != kNone && !tops_.contains(band.lane)) return;
     const int64_t x = X(band.from_us);
-    const int64_t width = X(band.to_us == kNone ? to_ : band.to_us) - x;
-    const int64_t height = band.lane == kNone ? 14 : kNodeHeight;
-    const int64_t top = band.lane == kNone ? top_ - height : tops_.at(band.lane);
-    const std::string_view opacity = band.text == "down" ? "0.8" : "0.35";
-    Box(x, top, width, height, Concat(R"x( fill="url(#hatch)" opacity=")x", opacity, "\""));
-    if (width > 14) Write(x + 4, top + height - 4, band.text, "fault", true);
+    const int64_t end = EndX(band.to_us);
+    const int64_t y = band.lane == kNone ? top_ - 6 : Wire(band.lane);
+    const int64_t half = band.lane == kNone ? 7 : 26;
+    const std::string_view opacity = band.text == "down" ? "0.7" : "0.35";
+    Box(x, y - half, end - x, 2 * half,
+        Concat(R"x( fill="url(#hatch)" opacity=")x", opacity, "\""));
+    const int64_t row = band.lane == kNone ? y : y + 17;
+    labels_.Add(band.text, {"fault", true},
+                Along(x, std::max(end, x + TextWidth(band.text) + 20), row, band.text));
   }
 
-  void DrawEvent(const Event& event) {
-    if (event.from == event.to || !tops_.contains(event.from) || !tops_.contains(event.to)) return;
-    const std::string_view colour = ColourOf(run_, event);
-    const int64_t x1 = X(event.sent_us);
-    const int64_t y1 = Wire(event.from);
-    int64_t x2 = X(event.at_us);
-    int64_t y2 = Wire(event.to);
-    if (event.lost) {
-      x2 = (2 * x1 + x2) / 3;
-      y2 = (2 * y1 + y2) / 3;
-      Write(x2 - 5, y2 + 4, "✖", "wrong", true);
+  void ReserveArrow(const Event& event) {
+    if (!HasArrow(event)) return;
+    const Point end = EndOf(event);
+    labels_.NoteArrow({X(event.sent_us), Wire(event.from)}, end);
+    const int64_t above = event.lost || Wire(event.from) < end.y ? 8 : 0;
+    labels_.Reserve({end.x - 3, end.y - above}, 6, event.lost ? 16 : 8);
+  }
+
+  void DrawWords(const Event& event) {
+    if (event.kind == "log" || (event.to != kNone && !tops_.contains(event.to))) return;
+    const int64_t x = X(event.at_us);
+    const int64_t y = event.to == kNone ? top_ + 6 : Wire(event.to);
+    Path(Concat("M", x, " ", y - 5, "l5 5-5 5-5-5z"), "log", "");
+    if (event.kind == "border") {
+      Path(Concat("M", x, " ", top_, "V", bottom_), "ink", R"(stroke-width="2")");
     }
-    Path(Concat("M", x1, " ", y1, "L", x2, " ", y2), colour,
+    const int64_t row = event.to == kNone ? y : y - 17;
+    labels_.Add(event.text, {"log", event.kind == "border"},
+                {{x + 9, row}, {x - 9 - TextWidth(event.text), row}, {x + 9, row - 14}});
+  }
+
+  void DrawMessage(const Event& event, std::string_view colour) {
+    if (!HasArrow(event)) return;
+    const Point from = {X(event.sent_us), Wire(event.from)};
+    const Point to = EndOf(event);
+    Path(Concat("M", from.x, " ", from.y, "L", to.x, " ", to.y), colour,
          event.lost ? "" : R"x(marker-end="url(#head)")x");
-    if (run_.events.size() > kMostLabels) return;
-    Write((x1 + x2) / 2 + 5, (y1 + y2) / 2 + 4, event.kind, colour, false);
+    if (event.lost) {
+      Path(Concat("M", to.x - 4, " ", to.y - 4, "l8 8m0-8-8 8"), "wrong", R"(stroke-width="2")");
+    }
+    if (events_.size() > kMostLabels) return;
+    std::vector<Point> places;
+    const int64_t gap = 6 + 7 * std::abs(to.x - from.x) / std::abs(to.y - from.y);
+    for (const int64_t tenths : {5, 4, 6, 3, 7, 2, 8}) {
+      const int64_t y = from.y + (to.y - from.y) * tenths / 10;
+      const bool on_wire = std::any_of(tops_.begin(), tops_.end(), [&](const auto& lane) {
+        return std::abs(Wire(lane.first) - y) < 14;
+      });
+      const int64_t x = from.x + (to.x - from.x) * tenths / 10;
+      if (!on_wire)
+        places.insert(places.end(), {{x + gap, y}, {x - gap - TextWidth(event.kind), y}});
+    }
+    labels_.Add(event.kind, {.colour = colour, .yields = true}, places);
   }
 
-  void DrawOperation(const Operation& operation) {
-    if (!tops_.contains(operation.lane)) return;
-    const std::string_view colour = operation.wrong ? "wrong" : operation.writes ? "write" : "read";
-    const int64_t x = X(operation.invoked_us);
-    const int64_t end = X(operation.returned_us == kNone ? to_ : operation.returned_us);
-    const int64_t top = tops_.at(operation.lane) + 6;
-    const bool ok = operation.outcome == Operation::Outcome::kOk;
-    Box(x, top, std::max<int64_t>(end - x, 3), 20,
-        Concat(R"( fill-opacity="0.2")", Paint("fill", colour), Paint("stroke", colour),
-               ok ? "" : R"( stroke-dasharray="3 3")"));
-    std::string text = operation.asked;
-    if (!operation.answered.empty()) ConcatTo(&text, " → ", operation.answered);
-    const std::string old = TooOld(operation);
-    if (!old.empty()) ConcatTo(&text, "  ✖ ", old);
-    const bool fits = static_cast<int64_t>(text.size()) * 7 < end - x;
-    if (fits || operation.wrong || run_.operations.size() < 12) {
-      Write(x + 4, top + 14, text, operation.wrong ? "wrong" : "ink", operation.wrong);
-    }
+  static std::string_view GroundOf(const Operation& op) {
+    return op.wrong ? "wrong-ground" : op.writes ? "write-ground" : "read-ground";
+  }
+
+  void DrawOperation(const Operation& op) {
+    if (!tops_.contains(op.lane)) return;
+    const int64_t x = X(op.invoked_us);
+    Box(x, Wire(op.lane), std::max<int64_t>(EndX(op.returned_us) - x, 3), 20,
+        Concat(Paint("fill", GroundOf(op)),
+               Paint("stroke", op.wrong    ? "wrong"
+                               : op.writes ? "write"
+                                           : "read"),
+               op.outcome == Operation::Outcome::kOk ? "" : R"( stroke-dasharray="3 3")"));
+  }
+
+  // Writes the words into the box, or else below it.
+  void NameOperation(const Operation& op) {
+    if (!tops_.contains(op.lane)) return;
+    const int64_t x = X(op.invoked_us);
+    const int64_t y = Wire(op.lane) + 10;
+    const auto below = [&](std::string_view text, const SvgLabels::Style& style) {
+      const int64_t left = std::min(x + 6, kWidth - 4 - TextWidth(text));
+      return labels_.Add(text, style, {{left, y + 19}, {left, y + 33}});
+    };
+    const auto inside = [&](std::string_view text) {
+      return TextWidth(text) + 10 <= EndX(op.returned_us) - x &&
+             labels_.Add(text, {"ink", false, GroundOf(op)}, {{x + 6, y}});
+    };
+    const std::string words = WordsOf(op);
+    if (!inside(words) && !below(words, {"ink"})) inside(op.asked);
+    if (const std::string old = TooOld(op); !old.empty()) below(Concat("✖ ", old), {"wrong", true});
   }
 
   // The token of the first session that a violation names, or else of the first session.
@@ -253,47 +397,58 @@ class SvgDrawer {
       if (op.wrong) break;
     }
     if (session == kNone) return;
-    const int64_t y = tops_.at(session) + kSessionHeight - 6;
-    int64_t begin = to_;
+    int64_t begin = INT64_MAX;
     for (const Operation& op : run_.operations) {
       if (op.lane != session) continue;
       if (op.need != 0) begin = std::min(begin, op.invoked_us);
       if (op.index != 0 && op.returned_us != kNone) begin = std::min(begin, op.returned_us);
+      Stitch(op);
     }
-    if (begin == to_) return;
-    Path(Concat("M", X(begin), " ", y, "H", X(to_)), "token", R"(stroke-width="2.5")");
-    for (const Operation& op : run_.operations) {
-      if (op.lane == session) Stitch(op, y);
-    }
+    if (begin == INT64_MAX) return;
+    Path(Concat("M", X(begin), " ", Wire(session), "H", kWidth), "token", R"(stroke-width="3")");
   }
 
   // Draws the thread from the session to the node that is asked, and names a new token.
-  void Stitch(const Operation& op, int64_t y) {
+  void Stitch(const Operation& op) {
+    const int64_t y = Wire(op.lane);
     if (op.need != 0) {
       const int64_t x = X(op.invoked_us);
       const int64_t top = op.node == kNone ? y - 8 : Wire(op.node);
-      Path(Concat("M", x, " ", y, "V", top), "token", R"(stroke-width="2.5")");
-      Write(x + 6, top - 6, Concat("≥ ", op.need), "token", true);
+      Path(Concat("M", x, " ", y, "V", top), "token", R"(stroke-width="6" opacity="0.3")");
+      labels_.Add(Concat("≥ ", op.need), {"token", true},
+                  {{x + 7, op.node == kNone ? y - 10 : top + 17}});
     }
     if (op.writes && op.index != 0 && op.returned_us != kNone) {
-      Write(X(op.returned_us) + 4, y + 4, Concat("token ", op.index), "token", true);
+      const std::string text = Concat("token ", op.index);
+      const int64_t x = X(op.returned_us);
+      labels_.Add(text, {"token", true}, {{x + 7, y - 10}, {x - 7 - TextWidth(text), y - 10}});
     }
   }
 
   void Axis() {
-    constexpr int64_t kTicks = 8;
-    for (int64_t i = 0; i <= kTicks; ++i) {
-      const int64_t us = from_ + (to_ - from_) * i / kTicks;
-      const int64_t tenths = us / 100;
-      Write(X(us), bottom_ + 18,
-            run_.has_times ? Concat(tenths / 10, ".", tenths % 10, " ms") : Concat(us / 1000),
-            "faint", false);
+    for (const Timeline::Span& fold : timeline_.Folds()) {
+      const int64_t left = X(fold.from_us);
+      const int64_t right = X(fold.to_us);
+      const int64_t half = std::min<int64_t>(6, (right - left) / 4);
+      Box((left + right) / 2 - half, top_, 2 * half, bottom_ - top_, Paint("fill", "fold"));
+      const std::string text = Concat("+", (fold.to_us - fold.from_us + 500) / 1000, " ms");
+      labels_.Add(text, {"faint"}, {{(left + right - TextWidth(text)) / 2, bottom_ + 12}});
+    }
+    int64_t next = 0;
+    for (const int64_t us : timeline_.moments()) {
+      const int64_t x = X(us);
+      const std::string text = run_.has_times ? MillisText(us) : Concat("step ", us / 1000);
+      if (x < next || !labels_.Add(text, {"faint"}, {{x + 4, bottom_ + 30}})) continue;
+      Path(Concat("M", x, " ", bottom_ + 22, "v14"), "faint", "");
+      next = x + 130;
     }
   }
 
   const Run& run_;
-  int64_t from_ = 0;
-  int64_t to_ = 1;
+  const std::vector<Drawn> events_;
+  const Timeline timeline_;
+  SvgLabels labels_{kWidth};
+  int64_t gutter_ = 0;
   int64_t y_ = 0;
   int64_t top_ = 0;
   int64_t bottom_ = 0;

@@ -47,6 +47,10 @@ std::string AskedText(const Json& body) {
   }
   if (type == "txn") return Concat("txn ", ValueAt(body, "txn"));
   if (body.Find("prefix") != nullptr) return Concat(type, " prefix ", ValueAt(body, "prefix"));
+  // What the requests of Maelstrom's other workloads carry.
+  for (const std::string_view field : {"message", "element", "delta", "echo"}) {
+    if (key.empty() && body.Find(field) != nullptr) return Concat(type, " ", ValueAt(body, field));
+  }
   return key.empty() ? type : Concat(type, " ", key);
 }
 
@@ -59,6 +63,7 @@ std::string AnsweredText(const Json& body) {
   }
   if (TextAt(body, "type") == "scan_ok") return Counted(NumberAt(body, "count"), "key");
   if (body.Find("value") != nullptr) return ValueAt(body, "value");
+  if (body.Find("messages") != nullptr) return ValueAt(body, "messages");
   return body.Find("txn") == nullptr ? "ok" : ValueAt(body, "txn");
 }
 

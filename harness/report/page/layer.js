@@ -1,28 +1,35 @@
 // A picture of what only moves when the run is moved. It is kept and shifted, so that only the edge
 // that comes into view has to be drawn.
-class Layer {
+export class Layer {
   constructor() {
     this.canvas = document.createElement('canvas');
     this.former = document.createElement('canvas');
     this.looks = '';
-    this.time = 0;  // at the left edge
-    this.pixel = 1;  // how long a pixel lasts
+    this.place = 0;  // at the left edge
+    this.pixel = 1;  // how many places of the scale a pixel has
   }
 
+  /** @param {number} pixel */
   fits(pixel) { return Math.abs(pixel - this.pixel) < pixel * 1e-9; }
 
-  // Returns how much later than `time` the left edge must be, so that this picture can be shifted by
-  // whole pixels.
-  misfit(time, pixel) {
-    const shift = (time - this.time) / pixel;
+  /**
+   * Returns how far behind `place` the left edge must be, so that this picture can be shifted by whole pixels.
+   * @param {number} place @param {number} pixel
+   */
+  misfit(place, pixel) {
+    const shift = (place - this.place) / pixel;
     return this.fits(pixel) ? (Math.round(shift) - shift) * pixel : 0;
   }
 
-  // Puts the picture on the canvas of `target`, from the column `edge` on. Calls draw(context, from, to)
-  // for the columns that are new: all of them, unless the picture has the same looks as before.
-  show(target, {looks, time, pixel, edge}, draw) {
+  /**
+   * Puts the picture on the canvas of `target`, from the column `edge` on. Calls `draw` for the columns that
+   * are new: all of them, unless the picture has the same looks as before.
+   * @param {CanvasRenderingContext2D} target @param {{looks: string, place: number, pixel: number, edge: number}} view
+   * @param {(context: CanvasRenderingContext2D, from: number, to: number) => void} draw
+   */
+  show(target, {looks, place, pixel, edge}, draw) {
     const {width, height} = target.canvas;
-    const shift = Math.round((time - this.time) / pixel);
+    const shift = Math.round((place - this.place) / pixel);
     const keeps = looks === this.looks && this.fits(pixel) && Math.abs(shift) < width - edge;
     if (!keeps || shift !== 0) {
       [this.canvas, this.former] = [this.former, this.canvas];
@@ -36,7 +43,7 @@ class Layer {
       context.clearRect(from, 0, to - from, height);
       draw(context, from, to);
       context.restore();
-      Object.assign(this, {looks, time, pixel});
+      Object.assign(this, {looks, place, pixel});
     }
     target.save();
     target.setTransform(1, 0, 0, 1, 0, 0);
@@ -44,11 +51,12 @@ class Layer {
     target.restore();
   }
 
+  /** @param {number} width @param {number} height */
   clear(width, height) {
     const {canvas} = this;
     if (canvas.width !== width) canvas.width = width;
     if (canvas.height !== height) canvas.height = height;
-    const context = canvas.getContext('2d');
+    const context = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
     context.clearRect(0, 0, width, height);
     return context;
   }

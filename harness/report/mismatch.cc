@@ -1,0 +1,56 @@
+#include "harness/report/mismatch.h"
+
+#include <algorithm>
+#include <string>
+
+namespace tidemark::report {
+namespace {
+
+// Each colour begins or ends a marked part.
+std::vector<std::string> PartsOf(std::string_view text, std::string_view carets) {
+  std::vector<std::string> parts(1);
+  size_t column = 0;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '\033') {
+      i = std::min(text.find('m', i), text.size());
+      parts.emplace_back();
+      continue;
+    }
+    if (!carets.empty() && (static_cast<unsigned char>(text[i]) & 0xc0) != 0x80) {
+      const bool marked = column < carets.size() && carets[column] == '^';
+      if (marked != (parts.size() % 2 == 0)) parts.emplace_back();
+      ++column;
+    }
+    parts.back().push_back(text[i]);
+  }
+  return parts;
+}
+
+std::string_view TakeLine(std::string_view* text) {
+  const std::string_view line = text->substr(0, text->find('\n'));
+  text->remove_prefix(std::min(line.size() + 1, text->size()));
+  return line;
+}
+
+}  // namespace
+
+std::vector<DiffLine> DiffIn(std::string_view report) {
+  std::vector<DiffLine> diff;
+  TakeLine(&report);
+  while (report.starts_with("  ")) {
+    const std::string_view line = TakeLine(&report);
+    const size_t gap = line.find("  ", 2);
+    const size_t begin = line.find_first_not_of(' ', gap);
+    const size_t next = report.find_first_not_of(' ');
+    const bool marked = next != report.npos && report[next] == '^';
+    std::string_view carets = marked ? TakeLine(&report) : "";
+    if (begin == line.npos) continue;
+    carets.remove_prefix(std::min(begin, carets.size()));
+    const std::string label(line.substr(2, gap - 2));
+    // These are in the problem's text.
+    if (label != "differs") diff.push_back({label, PartsOf(line.substr(begin), carets)});
+  }
+  return diff;
+}
+
+}  // namespace tidemark::report

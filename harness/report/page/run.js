@@ -1,0 +1,240 @@
+// The run that the page was made for, in typed arrays. See page.cc for how it is stored.
+
+/** @typedef {Record<string, Float64Array>} Columns */
+/** @typedef {{rows: Int32Array, at: Float64Array}} Series rows of columns, and when each happened */
+/** @typedef {{label: string, parts: string[]}} DiffLine */
+/** @typedef {{check: string, text: string, at: number, operations: number[], diff: DiffLine[]}} Problem */
+
+export const NONE = -1;
+
+// Which messages and events belong together, in the order of groups.h.
+export const GROUPS = [
+  {name: 'clients', colour: '--write'},
+  {name: 'replication', colour: '--replication'},
+  {name: 'elections', colour: '--vote'},
+  {name: 'forwarded requests', colour: '--read'},
+  {name: 'other messages', colour: '--other'},
+  {name: 'heartbeats', colour: '--heartbeat'},
+  {name: 'logs and faults', colour: '--log'},
+];
+export const CLIENTS = 0;
+export const REPLICATION = 1;
+export const OTHER = 4;
+export const HEARTBEATS = 5;
+export const WORDS = 6;
+
+// Outcomes of operations.
+export const OK = 0;
+export const OPEN = 2;
+
+export class Run {
+  /** @param {any} data */
+  constructor(data) {
+    /** @type {string} */ this.title = data.title;
+    /** @type {string} */ this.source = data.source;
+    /** @type {string} */ this.leftOut = data.leftOut;
+    /** @type {boolean} */ this.hasTimes = data.hasTimes;
+    /** @type {number} */ this.nodes = data.nodes;
+    /** @type {string[]} */ this.lanes = data.lanes;
+    /** @type {string[]} */ this.texts = data.texts;
+    /** @type {[lane: number, from: number, to: number, text: string][]} */ this.bands = data.bands;
+    /** @type {Problem[]} */ this.problems = data.problems;
+    /** @type {Record<string, string[]>} */
+    this.words = {text: data.events.textWords, asked: data.operations.askedWords, answered: data.operations.answeredWords};
+    const events = this.events = columnsOf(data.events);
+    const operations = this.operations = columnsOf(data.operations);
+    const states = this.states = columnsOf(data.states);
+    this.groups = Uint8Array.from(events.group);
+
+    this.begin = Math.min(events.at[0] ?? Infinity, operations.at[0] ?? Infinity, states.at[0] ?? Infinity);
+    this.end = 1;
+    this.longest = 0;  // of the messages
+    events.at.forEach((at, i) => {
+      this.begin = Math.min(this.begin, at - tookOf(this, i));
+      this.end = Math.max(this.end, at);
+      this.longest = Math.max(this.longest, tookOf(this, i));
+    });
+    if (this.begin === Infinity) this.begin = 0;
+    operations.at.forEach((_, i) => { this.end = Math.max(this.end, endOf(this, i)); });
+    this.end = Math.max(this.end, this.begin + 1);
+    this.longestOperation = operations.took.reduce((a, b) => Math.max(a, b), 0);
+
+    this.operationsOf = ofEachLane(this.lanes, operations);
+    this.statesOf = ofEachLane(this.lanes, states);
+    const {term, leads, commit, applied} = states;
+    this.terms = this.statesOf.map((own) => changes(states, own, [term, leads]));
+    this.commits = this.statesOf.map((own) => changes(states, own, [commit]));
+    this.applications = this.statesOf.map((own) => changes(states, own, [applied]));
+  }
+}
+
+/** @param {Record<string, number[]>} stored */
+function columnsOf(stored) {
+  /** @type {Columns} */
+  const columns = {};
+  for (const [name, values] of Object.entries(stored)) {
+    if (name.endsWith('Words')) continue;
+    const column = columns[name] = Float64Array.from(values);
+    // These are stored as differences.
+    if (name === 'at' || name === 'line') for (let i = 1; i < column.length; ++i) column[i] += column[i - 1];
+  }
+  return columns;
+}
+
+/** @type {(columns: Columns, rows: number[] | Int32Array) => Series} */
+const series = (columns, rows) => ({rows: Int32Array.from(rows), at: Float64Array.from(rows, (row) => columns.at[row])});
+
+/** @param {string[]} lanes @param {Columns} columns */
+function ofEachLane(lanes, columns) {
+  /** @type {number[][]} */
+  const rows = lanes.map(() => []);
+  columns.lane.forEach((lane, row) => rows[lane].push(row));
+  return rows.map((own) => series(columns, own));
+}
+
+/**
+ * The first row, and those in which one of `watched` differs from the row before.
+ * @param {Columns} columns @param {Series} all @param {Float64Array[]} watched
+ */
+function changes(columns, {rows}, watched) {
+  return series(columns, rows.filter((row, i) => i === 0 || watched.some((values) => values[rows[i - 1]] !== values[row])));
+}
+
+/** How long a message was on its way. @param {Run} run @param {number} i @returns {number} */
+export function tookOf(run, i) {
+  const took = run.events.took[i];
+  return took < 0 ? -1 - took : took;
+}
+
+/** @type {(run: Run, event: number) => boolean} */
+export const isLost = (run, i) => run.events.took[i] < 0;
+/** @type {(run: Run, event: number) => string} */
+export const kindOf = (run, i) => run.texts[run.events.kind[i]];
+/** When it was answered; without an answer, when it began. @type {(run: Run, operation: number) => number} */
+export const endOf = (run, i) => run.operations.at[i] + Math.max(0, run.operations.took[i]);
+
+/**
+ * Puts a text together from its shape and its words.
+ * @param {Run} run @param {Columns} columns @param {string} name @param {number} i
+ */
+function textOf(run, columns, name, i) {
+  const words = run.words[name][i].split(' ');
+  let next = 0;
+  return run.texts[columns[name + 'Shape'][i]].replaceAll('\x01', () => {
+    const word = words[next++];
+    return word[0] === '~' ? run.texts[Number(word.slice(1))] : word;
+  });
+}
+/** @type {(run: Run, event: number) => string} */
+export const eventText = (run, i) => textOf(run, run.events, 'text', i);
+/** @type {(run: Run, operation: number) => string} */
+export const asked = (run, i) => textOf(run, run.operations, 'asked', i);
+/** @type {(run: Run, operation: number) => string} */
+export const answered = (run, i) => textOf(run, run.operations, 'answered', i);
+
+/** An operation in words, and in fewer and fewer. @param {Run} run @param {number} i */
+export function wordsOf(run, i) {
+  const question = asked(run, i);
+  const answer = run.operations.outcome[i] === OPEN ? 'no answer' : answered(run, i);
+  // An error's text that was shortened is left to the details.
+  const brief = /^error \d+/.exec(answer)?.[0] ?? answer;
+  const answers = answer ? [answer.includes('…') ? brief : answer, brief] : [];
+  return [...new Set([...answers.map((one) => `${question} → ${one}`), question, question.split(' ')[0]])];
+}
+
+/**
+ * The place of the first value in a sorted array that is not below `value`.
+ * @param {Float64Array} sorted @param {number} value
+ */
+export function firstFrom(sorted, value) {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (sorted[middle] < value) low = middle + 1; else high = middle;
+  }
+  return low;
+}
+
+/**
+ * The place of the last of these sorted whole numbers that is not above `value`; -1 if there is none.
+ * @type {(sorted: Float64Array, value: number) => number}
+ */
+export const lastUntil = (sorted, value) => firstFrom(sorted, Math.floor(value) + 1) - 1;
+
+/**
+ * The number of the state of a node at this time; undefined before its first.
+ * @param {Run} run @param {number} lane @param {number} time @returns {number | undefined}
+ */
+export function stateAt(run, lane, time) {
+  const {rows, at} = run.statesOf[lane];
+  return rows[lastUntil(at, time)];
+}
+
+/** "needed ≥ 42, got 39", if the answer is older than its request asked for. @param {Run} run @param {number} i */
+export function tooOld(run, i) {
+  const {outcome, writes, need, index} = run.operations;
+  if (outcome[i] !== OK || writes[i] || !index[i] || index[i] >= need[i]) return '';
+  return `needed ≥ ${need[i]}, got ${index[i]}`;
+}
+
+const DECIMALS = new Intl.NumberFormat('en', {maximumFractionDigits: 3});
+const THREE_DIGITS = new Intl.NumberFormat('en', {maximumSignificantDigits: 3});
+
+/** @param {Run} run @param {number} time */
+export function timeText(run, time) {
+  return run.hasTimes ? `${DECIMALS.format(time / 1000)} ms` : `step ${Math.round(time / 1000)}`;
+}
+
+/** @param {number} us */
+export function durationText(us) {
+  return us < 999_500 ? `${THREE_DIGITS.format(us / 1000)} ms` : `${THREE_DIGITS.format(us / 1e6)} s`;
+}
+
+/** The operation whose request or answer this message is; NONE if there is none. @param {Run} run @param {number} event */
+export function operationOf(run, event) {
+  if (run.groups[event] !== CLIENTS) return NONE;
+  const {from, to, at} = run.events;
+  const {took, node} = run.operations;
+  const asks = from[event] >= run.nodes && to[event] < run.nodes;
+  const own = run.operationsOf[asks ? from[event] : to[event]];
+  // A client may have noted its times a little before and after those of the messages.
+  let during = NONE;
+  for (let n = lastUntil(own.at, at[event]); n >= 0 && own.at[n] >= at[event] - run.longestOperation; --n) {
+    const i = own.rows[n];
+    if (node[i] !== (asks ? to[event] : from[event]) || (!asks && took[i] < 0)) continue;
+    if (at[event] === (asks ? own.at[n] : endOf(run, i))) return i;
+    if (during === NONE && (took[i] < 0 || at[event] <= endOf(run, i))) during = i;
+  }
+  return during;
+}
+
+/** The request and the answer of an operation. @param {Run} run @param {number} operation */
+export function messagesOf(run, operation) {
+  const {at, took} = run.operations;
+  const end = at[operation] + (took[operation] < 0 ? run.longestOperation : took[operation]);
+  const messages = [];
+  for (let i = firstFrom(run.events.at, at[operation]); run.events.at[i] <= end; ++i) {
+    if (operationOf(run, i) === operation) messages.push(i);
+  }
+  return messages;
+}
+
+/** The message that came in place of the expected one; NONE if there is none. @param {Run} run @param {Problem} problem */
+export function wrongMessageOf(run, {at, diff}) {
+  if (!diff.some((line) => line.label === 'actual')) return NONE;
+  for (let i = firstFrom(run.events.at, at); run.events.at[i] === at; ++i) if (run.groups[i] !== WORDS) return i;
+  return NONE;
+}
+
+/** The operations that a problem names, and the writes that they had to see. @param {Run} run @param {Problem} problem */
+export function involvedIn(run, {operations}) {
+  const {writes, index, need, at} = run.operations;
+  const involved = new Set(operations);
+  for (const operation of operations) {
+    let i = need[operation] ? lastUntil(at, at[operation]) : NONE;
+    while (i >= 0 && !(writes[i] && index[i] === need[operation])) --i;
+    if (i >= 0) involved.add(i);
+  }
+  return [...involved];
+}

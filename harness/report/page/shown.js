@@ -1,0 +1,45 @@
+// Which events and operations the reader wants to see.
+import {GROUPS, HEARTBEATS, NONE, WORDS, involvedIn, kindOf, messagesOf, wrongMessageOf} from './run.js';
+import {evenScale, foldedScale} from './scale.js';
+
+export class Shown {
+  /** @param {import('./run.js').Run} run */
+  constructor(run) {
+    this.run = run;
+    const onlyHeartbeats = run.groups.every((group) => group === HEARTBEATS || group === WORDS);
+    this.groups = GROUPS.map((_, group) => group !== HEARTBEATS || onlyHeartbeats);
+    this.folds = true;
+    /** @type {import('./run.js').Problem | null} the one that is looked at */
+    this.problem = null;
+    this.onlyProblem = false;
+
+    // These follow from the above.
+    /** @type {number[]} operations of the problem */
+    this.involved = [];
+    /** @type {number[]} */
+    this.involvedEvents = [];
+    this.events = new Uint8Array(run.groups.length);
+    this.operations = new Uint8Array(run.operations.at.length);
+    this.before = new Uint32Array(run.groups.length + 1);  // how many are shown before an event
+    this.scale = evenScale(run);
+    this.version = 0;
+  }
+
+  // To be called after a change.
+  update() {
+    const {run, problem, events, operations} = this;
+    this.involved = problem ? involvedIn(run, problem) : [];
+    const wrong = problem ? wrongMessageOf(run, problem) : NONE;
+    this.involvedEvents = this.involved.flatMap((operation) => messagesOf(run, operation));
+    if (wrong !== NONE && !this.involvedEvents.includes(wrong)) this.involvedEvents.push(wrong);
+    run.groups.forEach((group, i) => {
+      events[i] = Number(this.groups[group] && (!this.onlyProblem || (group === WORDS && kindOf(run, i) !== 'log')));
+    });
+    for (const i of this.involvedEvents) events[i] = 1;
+    events.forEach((shown, i) => { this.before[i + 1] = this.before[i] + shown; });
+    operations.fill(Number(!this.onlyProblem));
+    for (const i of this.involved) operations[i] = 1;
+    this.scale = this.folds ? foldedScale(run, events, operations) : evenScale(run);
+    ++this.version;
+  }
+}

@@ -1,0 +1,63 @@
+// Finds room for the texts of an image, so that none is cut, covered or struck through.
+#ifndef TIDEMARK_HARNESS_REPORT_SVG_LABELS_H_
+#define TIDEMARK_HARNESS_REPORT_SVG_LABELS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace tidemark::report {
+
+// Each character gets this width, whatever fonts the viewer has.
+constexpr int64_t kLetterWidth = 7;
+
+// Returns how wide UTF-8 text is drawn.
+int64_t TextWidth(std::string_view text);
+
+class SvgLabels {
+ public:
+  struct Point {
+    int64_t x = 0;
+    int64_t y = 0;
+  };
+  struct Style {
+    std::string_view colour;
+    bool bold = false;
+    std::string_view ground = "paper";  // covers the lines behind the text
+    bool yields = false;                // it is rather left out than hide an arrow
+  };
+
+  explicit SvgLabels(int64_t width) : width_(width) {}
+
+  // Keeps texts away from a rectangle.
+  void Reserve(Point corner, int64_t width, int64_t height);
+  void NoteArrow(Point from, Point to) { arrows_.emplace_back(from, to); }
+  // Writes the text at the first of these places that is free: its left end, at half its height.
+  // Returns false if there is none.
+  bool Add(std::string_view text, const Style& style, const std::vector<Point>& places);
+
+  // The elements, which belong behind all others.
+  const std::string& svg() const { return svg_; }
+
+ private:
+  struct Area {
+    int64_t left = 0;
+    int64_t top = 0;
+    int64_t right = 0;
+    int64_t bottom = 0;
+  };
+
+  bool IsFree(const Area& area) const;
+  bool HidesArrow(const Area& area) const;
+
+  const int64_t width_;
+  std::vector<Area> taken_;
+  std::vector<std::pair<Point, Point>> arrows_;
+  std::string svg_;
+};
+
+}  // namespace tidemark::report
+
+#endif  // TIDEMARK_HARNESS_REPORT_SVG_LABELS_H_
