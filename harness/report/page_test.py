@@ -133,7 +133,7 @@ def gossip_run():
     def broadcast(number, us):
         return [
             sent("c1", "n1", "broadcast", us, msg_id=number, message=number),
-            sent("n1", "c1", "broadcast_ok", us + 90, in_reply_to=number),
+            sent("n1", "c1", "broadcast_ok", us + 90 * (number - 1), in_reply_to=number),
             sent("n1", "a-long-name", "gossip", [us + 50, us + 300], message=10**22),
         ]
     return transcript("gossip", [

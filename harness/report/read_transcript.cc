@@ -163,6 +163,7 @@ class Reader {
     event.line = line_;
     if (IsNode(from) && IsNode(to)) {
       event.lost |= links_.IsDown(event.to);
+      StopAfter(event);
       states_.Infer(event, *body);
     } else if (IsNode(to)) {
       Ask(event, {from, to, NumberAt(*body, "msg_id")}, *body);
@@ -304,9 +305,21 @@ class Reader {
 
   void Stop(const std::string& node, std::string_view how) {
     if (!IsNode(node)) return;
+    const bool was_up = !links_.IsDown(lanes_[node]);
     links_.Down(now_us_, lanes_[node]);
     states_.Restart(now_us_, lanes_[node]);
     AddFault(lanes_[node], Concat(node, " ", how));
+    if (was_up) stops_[lanes_[node]] = {run_.events.size() - 1, run_.bands.size() - 1};
+  }
+
+  // A stop is stated in whole milliseconds, and above the node's last messages if these arrive
+  // later.
+  void StopAfter(const Event& message) {
+    if (!run_.has_times || !links_.IsDown(message.from)) return;
+    const auto [event, band] = stops_.at(message.from);
+    Event& stop = run_.events[event];
+    if (message.sent_us < stop.at_us || message.sent_us / kMs != stop.at_us / kMs) return;
+    run_.bands[band].from_us = stop.sent_us = stop.at_us = message.sent_us + 1;
   }
 
   void Restart(const std::string& node) {
@@ -390,6 +403,7 @@ class Reader {
   std::map<std::string, int64_t> lanes_;
   std::map<std::string, int64_t> nodes_;
   std::map<RequestName, size_t> open_;
+  std::map<int64_t, std::pair<size_t, size_t>> stops_;  // by lane: the last one's event and band
   size_t line_ = 0;
   size_t line_before_ = 0;  // the last one above it that is not empty
   int64_t now_us_ = 0;

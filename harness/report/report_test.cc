@@ -163,6 +163,17 @@ TEST(ReadTranscript, NothingLastsIntoTheNextTest) {
   EXPECT_EQ(run->states.back().term, 1u);
 }
 
+TEST(ReadTranscript, ANodeIsKilledAfterItsLastMessage) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"start": ["n1", "n2"]}
+{"advance_ms": 5}
+{"kill": "n1"}
+{"src": "n1", "dest": "n2", "body": {"type": "gossip"}, "us": [5700, 6900]})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_EQ(run->events[0].at_us, 5701);
+  EXPECT_EQ(run->bands[0].from_us, 5701);
+}
+
 TEST(Groups, AHeartbeatOrItsReplyTellsNothingNew) {
   const absl::StatusOr<report::Run> run = ReadTranscript(
       R"({"start": ["n1", "n2"]}

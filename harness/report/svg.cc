@@ -21,7 +21,9 @@ namespace {
 
 using Point = SvgLabels::Point;
 
-constexpr int64_t kWidth = 1200;
+// An image grows between these widths, so that its operations have room for their words.
+constexpr int64_t kLeastWidth = 1200;
+constexpr int64_t kMostWidth = 2400;
 constexpr int64_t kRightMargin = 110;  // for the labels of the last messages
 constexpr int64_t kNodeHeight = 84;
 constexpr int64_t kSessionHeight = 62;
@@ -99,7 +101,7 @@ class SvgDrawer {
   std::string Draw() {
     Axis();
     for (const auto& [lane, top] : tops_) Name(lane);
-    for (const Drawn& one : events_) ReserveArrow(*one.event);
+    for (const Drawn& one : events_) Reserve(*one.event);
     for (const bool wrong : {true, false}) {
       for (const Operation& op : run_.operations) {
         if (op.wrong == wrong) NameOperation(op);
@@ -109,7 +111,7 @@ class SvgDrawer {
     for (const auto& [lane, top] : tops_) Terms(lane);
     Curves();
     for (const auto& [lane, top] : tops_) {
-      Path(Concat("M", gutter_ - 8, " ", Wire(lane), "H", kWidth), "faint", "");
+      Path(Concat("M", gutter_ - 8, " ", Wire(lane), "H", width_), "faint", "");
     }
     Thread();
     for (const Operation& operation : run_.operations) DrawOperation(operation);
@@ -156,11 +158,11 @@ class SvgDrawer {
   // Breaks the text into lines at spaces, or else between characters.
   void Paragraph(std::string_view text, const SvgLabels::Style& style) {
     while (!text.empty()) {
-      size_t end = std::min<size_t>(text.size(), kWidth / kLetterWidth);
+      size_t end = std::min(text.size(), static_cast<size_t>(width_ / kLetterWidth));
       const auto fits = [&] {
         const bool whole =
             end == text.size() || (static_cast<unsigned char>(text[end]) & 0xc0) != 0x80;
-        return whole && TextWidth(text.substr(0, end)) < kWidth - 20;
+        return whole && TextWidth(text.substr(0, end)) < width_ - 20;
       };
       while (end > 1 && !fits()) --end;
       const size_t space = text.rfind(' ', end - 1);
@@ -172,10 +174,10 @@ class SvgDrawer {
   }
 
   int64_t X(int64_t us) const {
-    const auto room = static_cast<double>(kWidth - gutter_ - kRightMargin);
+    const auto room = static_cast<double>(width_ - gutter_ - kRightMargin);
     return gutter_ + std::llround(timeline_.Place(us) * room / std::max(timeline_.width(), 1.0));
   }
-  int64_t EndX(int64_t us) const { return us == kNone ? kWidth - 10 : X(us); }
+  int64_t EndX(int64_t us) const { return us == kNone ? width_ - 10 : X(us); }
   bool IsNode(int64_t lane) const { return run_.lanes[static_cast<size_t>(lane)].is_node; }
   std::string NameOf(int64_t lane) const {
     return Shortened(run_.lanes[static_cast<size_t>(lane)].name, kLongestName);
@@ -210,7 +212,7 @@ class SvgDrawer {
     // The colours, for light and dark, are those of the page.
     const std::string_view colours = css.substr(0, css.find("* { box-sizing"));
     return Concat(
-        R"(<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 )", kWidth, " ", bottom_ + 44,
+        R"(<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 )", width_, " ", bottom_ + 44,
         R"(" font-family="ui-monospace, DejaVu Sans Mono, monospace" font-size="11.6">)",
         "\n<style>", colours, "text { white-space: pre; }</style>\n",
         R"(<defs><marker id="head" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="9" )",
@@ -311,7 +313,8 @@ class SvgDrawer {
                 Along(x, std::max(end, x + TextWidth(band.text) + 20), row, band.text));
   }
 
-  void ReserveArrow(const Event& event) {
+  void Reserve(const Event& event) {
+    if (event.to == kNone) labels_.Reserve({X(event.at_us) - 5, top_ + 1}, 10, 10);
     if (!HasArrow(event)) return;
     const Point end = EndOf(event);
     labels_.NoteArrow({X(event.sent_us), Wire(event.from)}, end);
@@ -371,13 +374,13 @@ class SvgDrawer {
                op.outcome == Operation::Outcome::kOk ? "" : R"( stroke-dasharray="3 3")"));
   }
 
-  // Writes the words into the box, or else below it.
+  // Writes the words into the box, or at least the request, or else below it.
   void NameOperation(const Operation& op) {
     if (!tops_.contains(op.lane)) return;
     const int64_t x = X(op.invoked_us);
     const int64_t y = Wire(op.lane) + 10;
     const auto below = [&](std::string_view text, const SvgLabels::Style& style) {
-      const int64_t left = std::min(x + 6, kWidth - 4 - TextWidth(text));
+      const int64_t left = std::min(x + 6, width_ - 4 - TextWidth(text));
       return labels_.Add(text, style, {{left, y + 19}, {left, y + 33}});
     };
     const auto inside = [&](std::string_view text) {
@@ -385,7 +388,7 @@ class SvgDrawer {
              labels_.Add(text, {"ink", false, GroundOf(op)}, {{x + 6, y}});
     };
     const std::string words = WordsOf(op);
-    if (!inside(words) && !below(words, {"ink"})) inside(op.asked);
+    if (!inside(words) && (op.wrong || !inside(op.asked))) below(words, {"ink"});
     if (const std::string old = TooOld(op); !old.empty()) below(Concat("✖ ", old), {"wrong", true});
   }
 
@@ -405,7 +408,7 @@ class SvgDrawer {
       Stitch(op);
     }
     if (begin == INT64_MAX) return;
-    Path(Concat("M", X(begin), " ", Wire(session), "H", kWidth), "token", R"(stroke-width="3")");
+    Path(Concat("M", X(begin), " ", Wire(session), "H", width_), "token", R"(stroke-width="3")");
   }
 
   // Draws the thread from the session to the node that is asked, and names a new token.
@@ -447,7 +450,9 @@ class SvgDrawer {
   const Run& run_;
   const std::vector<Drawn> events_;
   const Timeline timeline_;
-  SvgLabels labels_{kWidth};
+  const int64_t width_ = std::clamp<int64_t>(std::llround(timeline_.width()) + 2 * kRightMargin,
+                                             kLeastWidth, kMostWidth);
+  SvgLabels labels_{width_};
   int64_t gutter_ = 0;
   int64_t y_ = 0;
   int64_t top_ = 0;

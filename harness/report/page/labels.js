@@ -12,6 +12,7 @@
  * @property {string} [font]
  * @property {string} [ground]
  * @property {boolean} [inBox] whether it may cover boxes
+ * @property {Label} [continues] it is left out if that one is
  * @property {number} [hides] how many lines it may hide
  */
 
@@ -57,7 +58,7 @@ export class Labels {
     /** @type {Area[]} no text covers these */ this.reserved = [];
     /** @type {Area[]} of operations */ this.boxes = [];
     /** @type {number[][]} from x and y to x and y; texts avoid them if they can */ this.lines = [];
-    /** @type {(Area & {text: string})[]} */ this.written = [];
+    /** @type {Area[]} */ this.written = [];
   }
 
   clear() {
@@ -70,7 +71,10 @@ export class Labels {
   }
 
   /** @param {Label} label */
-  add(label) { this.wanted.push(label); }
+  add(label) {
+    this.wanted.push(label);
+    return label;
+  }
 
   /** @param {string} text */
   widthOf(text, font = FONT) {
@@ -101,11 +105,14 @@ export class Labels {
   /** @param {number} width @param {number} height @param {(name: string) => string} colour */
   write(width, height, colour) {
     const {context} = this;
+    const done = new Set();
     for (const label of this.wanted.sort((a, b) => a.rank - b.rank)) {
+      if (label.continues && !done.has(label.continues)) continue;
       for (const text of label.texts) {
         const area = this.findRoom(label, this.widthOf(text, label.font), width, height);
         if (!area) continue;
-        this.written.push({...area, text});
+        done.add(label);
+        this.written.push(area);
         context.fillStyle = colour(label.ground ?? '--paper');
         context.fillRect(area.left, area.top, area.right - area.left, area.bottom - area.top);
         context.font = label.font ?? FONT;

@@ -179,20 +179,23 @@ function drawCurves(picture) {
  */
 function trace(picture, {rows, at}, values, height) {
   const {context, from, to} = picture;
+  const places = picture.scale.placesOf(at);
+  const least = 2 * (picture.right - picture.left) / picture.room;
   const steps = [];
   let y = height(0);
   let begun = false;
   context.beginPath();
   for (let i = Math.max(0, lastUntil(at, from)); i < at.length && at[i] <= to;) {
     const value = values[rows[i]];
-    const [left, right] = picture.across(at[i], at[i + 1] ?? NONE);
+    const left = Math.max(picture.gutter, picture.column(places[i]));
+    const right = i + 1 < at.length ? Math.min(picture.width, picture.column(places[i + 1])) : picture.width;
     if (Math.abs(y - height(value)) >= 0.25) {
       context.lineTo(left, y);
       context.lineTo(left, y = height(value));
       begun = true;
     }
     if (value && right - left > 50) steps.push([value, left, right]);
-    i = Math.max(i + 1, firstFrom(at, picture.time(right + 1)) - 1);
+    i = Math.max(i + 1, firstFrom(places, places[i] + least) - 1);
   }
   if (begun) context.lineTo(picture.width, y);
   return steps;

@@ -162,7 +162,7 @@ function nameEvent(picture, i, few) {
   const [, y1, x, y] = arrow;
   if (run.groups[i] === WORDS) {
     labels.reserved.push({left: x - 5, top: y - 5, right: x + 5, bottom: y + 5});
-    if (!['log', 'border'].includes(kindOf(run, i))) nameWords(picture, i, SMALL, RANK.fault);
+    if (!['log', 'border'].includes(kindOf(run, i))) nameWords(picture, i, SMALL, kindOf(run, i) === 'note' ? RANK.term : RANK.fault);
     return;
   }
   labels.lines.push(arrow);
@@ -194,6 +194,7 @@ function nameMessage(picture, i, style) {
   const {run} = picture;
   const [x1, y1, x2, y2] = picture.arrow(i);
   const gap = (isLost(run, i) ? 12 : 9) + Math.abs((x2 - x1) / (y2 - y1)) * 7;
+  if (gap > 40) return;  // so flat that no text is clearly beside it
   let parts = isLost(run, i) ? [1, 0.7] : [0.5, 0.38, 0.62, 0.26, 0.74, 0.15, 0.85];
   // Below the nodes there is more room.
   if (run.groups[i] === CLIENTS && !isLost(run, i)) {

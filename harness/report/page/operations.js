@@ -67,9 +67,12 @@ function drawOperation(picture, i, stressed) {
   const rows = stressed ? 1 : 1 + Math.max(0, Math.floor((picture.sessionHeight - 38) / 14));
   const lines = (stressed ? texts.slice(0, 1) : texts).map((text) => labels.wrap(text, SMALL, end - begin - 8, rows)).find((some) => some.length);
   if (!lines && stressed) labels.add({...style, texts, places: outside});
-  lines?.forEach((line, row) => labels.add({
-    ...style, texts: [line], places: () => [[begin + 5, row ? bottom + 14 * row - 5 : top + 11]], ...(row ? {} : {ground, inBox: true}),
-  }));
+  /** @type {import('./labels.js').Label | undefined} */
+  let above;
+  lines?.forEach((line, row) => {
+    const places = () => [[begin + 5, row ? bottom + 14 * row - 5 : top + 11]];
+    above = labels.add({...style, texts: [line], places, ...(row ? {continues: above} : {ground, inBox: true})});
+  });
   if (!wrong[i]) return;
   const check = run.problems.find((problem) => problem.operations.includes(i))?.check;
   labels.add({texts: [`✖ ${tooOld(run, i) || check || 'violation'}`, '✖'], places: outside, colour: '--wrong', font: BOLD, rank});
@@ -83,7 +86,7 @@ function drawOperation(picture, i, stressed) {
 export function drawThreads(picture) {
   const {context, run, labels} = picture;
   const {at, took, index, need, node, writes} = run.operations;
-  /** @type {(text: string, x: number, rows: number[]) => void} */
+  /** @type {(text: string, x: number, rows: number[]) => unknown} */
   const name = (text, x, rows) => labels.add({
     texts: [text], colour: '--token', font: `bold ${SMALL}`, rank: RANK.token,
     places: (width) => rows.flatMap((y) => [[x + 8, y], [x - 8 - width, y]]).filter(([left]) => left > picture.gutter),

@@ -57,7 +57,9 @@ export class Picture {
   get moment() { return this.cursor === NONE ? Math.floor(this.from) : this.cursor; }
 
   /** @param {number} time */
-  x(time) { return this.gutter + (this.scale.place(time) - this.left - this.misfit) / (this.right - this.left) * this.room; }
+  x(time) { return this.column(this.scale.place(time)); }
+  /** @param {number} place */
+  column(place) { return this.gutter + (place - this.left - this.misfit) / (this.right - this.left) * this.room; }
   /** @param {number} x */
   time(x) { return this.scale.time(this.left + this.misfit + (x - this.gutter) / this.room * (this.right - this.left)); }
 
@@ -130,17 +132,18 @@ export class Picture {
   /** From x and y to x and y. A lost message ends before the next line. @param {number} i */
   arrow(i) {
     const {from, to, at} = this.run.events;
-    const [x1, y1, y2] = [this.x(at[i] - tookOf(this.run, i)), this.wire(from[i]), this.wire(to[i])];
-    if (!isLost(this.run, i)) return [x1, y1, this.x(at[i]), y2];
+    const time = at[i] + (this.run.instantAnswers.has(i) ? 0.5 : 0);
+    const [x1, y1, y2] = [this.x(time - tookOf(this.run, i)), this.wire(from[i]), this.wire(to[i])];
+    if (!isLost(this.run, i)) return [x1, y1, this.x(time), y2];
     return [x1, y1, x1 + 8, y1 + Math.sign(y2 - y1) * Math.max(24, this.nodeHeight * 0.45)];
   }
 
   /** Where an operation is drawn. One without an answer reaches to the next of its session. @param {number} i */
   box(i) {
     const {at, took, lane} = this.run.operations;
-    const left = this.x(at[i]);
+    const left = this.column(this.shown.begins[i]);
     const top = this.wire(lane[i]);
-    let right = this.x(endOf(this.run, i));
+    let right = this.column(this.shown.ends[i]);
     if (took[i] < 0) {
       const own = this.run.operationsOf[lane[i]].at;
       const next = own[firstFrom(own, at[i] + 1)];
@@ -177,8 +180,11 @@ export class Picture {
 
   /** @param {number} lane */
   operationsInView(lane) {
-    const {run, from} = this;
-    return this.operationsUntilEnd(lane).filter((i) => this.shown.operations[i] && (run.operations.took[i] < 0 || endOf(run, i) >= from));
+    const {operations, ends} = this.shown;
+    const {took} = this.run.operations;
+    const inView = [];
+    for (const i of this.operationsUntilEnd(lane)) if (operations[i] && (took[i] < 0 || ends[i] >= this.left)) inView.push(i);
+    return inView;
   }
 
   /** @param {(operation: number) => void} visit */

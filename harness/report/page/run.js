@@ -55,11 +55,16 @@ export class Run {
       this.longest = Math.max(this.longest, tookOf(this, i));
     });
     if (this.begin === Infinity) this.begin = 0;
-    operations.at.forEach((_, i) => { this.end = Math.max(this.end, endOf(this, i)); });
+    operations.at.forEach((_, i) => { this.end = Math.max(this.end, Math.ceil(drawnEndOf(this, i))); });
     this.end = Math.max(this.end, this.begin + 1);
     this.longestOperation = operations.took.reduce((a, b) => Math.max(a, b), 0);
 
     this.operationsOf = ofEachLane(this.lanes, operations);
+    /** @type {Set<number>} the answers that were sent at once */
+    this.instantAnswers = new Set();
+    operations.took.forEach((took, i) => {
+      for (const event of took === 0 ? messagesOf(this, i) : []) if (events.from[event] < this.nodes) this.instantAnswers.add(event);
+    });
     this.statesOf = ofEachLane(this.lanes, states);
     const {term, leads, commit, applied} = states;
     this.terms = this.statesOf.map((own) => changes(states, own, [term, leads]));
@@ -112,6 +117,11 @@ export const isLost = (run, i) => run.events.took[i] < 0;
 export const kindOf = (run, i) => run.texts[run.events.kind[i]];
 /** When it was answered; without an answer, when it began. @type {(run: Run, operation: number) => number} */
 export const endOf = (run, i) => run.operations.at[i] + Math.max(0, run.operations.took[i]);
+/**
+ * Where its box ends. One that is answered at once, as in a simulation, needs a moment of its own for that.
+ * @type {(run: Run, operation: number) => number}
+ */
+export const drawnEndOf = (run, i) => endOf(run, i) + (run.operations.took[i] === 0 ? 0.5 : 0);
 
 /**
  * Puts a text together from its shape and its words.
@@ -183,7 +193,7 @@ const THREE_DIGITS = new Intl.NumberFormat('en', {maximumSignificantDigits: 3});
 
 /** @param {Run} run @param {number} time */
 export function timeText(run, time) {
-  return run.hasTimes ? `${DECIMALS.format(time / 1000)} ms` : `step ${Math.round(time / 1000)}`;
+  return run.hasTimes ? `${DECIMALS.format(Math.floor(time) / 1000)} ms` : `step ${Math.round(time / 1000)}`;
 }
 
 /** @param {number} us */
@@ -209,7 +219,7 @@ export function operationOf(run, event) {
   return during;
 }
 
-/** The request and the answer of an operation. @param {Run} run @param {number} operation */
+/** The request and the answer of an operation. @param {Run} run @param {number} operation @returns {number[]} */
 export function messagesOf(run, operation) {
   const {at, took} = run.operations;
   const end = at[operation] + (took[operation] < 0 ? run.longestOperation : took[operation]);

@@ -1,5 +1,5 @@
 // Gives each moment its place from left to right. A unit of places should have about one pixel.
-import {NONE, endOf, firstFrom, tookOf, wordsOf} from './run.js';
+import {NONE, drawnEndOf, firstFrom, tookOf, wordsOf} from './run.js';
 
 // A step that takes this long is folded to a fixed width. timeline.cc does the same for an image.
 const IDLE_US = 20_000;
@@ -14,6 +14,8 @@ export class Scale {
     this.moments = moments;
     this.places = places;
     this.even = even;
+    /** @type {Map<Float64Array, Float64Array>} */
+    this.known = new Map();
     this.width = places[places.length - 1];
   }
 
@@ -21,6 +23,13 @@ export class Scale {
   place(time) { return translate(time, this.moments, this.places); }
   /** @param {number} place */
   time(place) { return translate(place, this.places, this.moments); }
+
+  /** The places of times that are drawn again and again. @param {Float64Array} times */
+  placesOf(times) {
+    const places = this.known.get(times) ?? times.map((time) => this.place(time));
+    this.known.set(times, places);
+    return places;
+  }
 
   /** The long steps that touch these places, as pairs of times. @param {number} left @param {number} right */
   folds(left, right) {
@@ -60,7 +69,7 @@ export function foldedScale(run, events, operations) {
   operations.forEach((shown, operation) => {
     if (!shown) return;
     const first = firstFrom(moments, run.operations.at[operation]) + 1;
-    const last = firstFrom(moments, endOf(run, operation));
+    const last = firstFrom(moments, drawnEndOf(run, operation));
     // It stands apart from the answer before it.
     if (first > 1) places[first - 1] = Math.max(places[first - 1], 12);
     const most = 240;
@@ -69,7 +78,7 @@ export function foldedScale(run, events, operations) {
     if (width >= most) return;
     const least = wordsOf(run, operation).map((words) => words.length * 7 + 16).find((one) => one <= most) ?? 0;
     for (let i = first; i <= last && width < least; ++i) {
-      places[i] += (least - width) * (moments[i] - moments[i - 1]) / run.operations.took[operation];
+      places[i] += (least - width) * (moments[i] - moments[i - 1]) / (moments[last] - moments[first - 1]);
     }
   });
   for (let i = 1; i < places.length; ++i) places[i] += places[i - 1];
@@ -80,7 +89,7 @@ export function foldedScale(run, events, operations) {
 function momentsOf(run, events, operations) {
   const times = [run.begin, run.end];
   run.events.at.forEach((at, i) => { if (events[i]) times.push(at, at - tookOf(run, i)); });
-  run.operations.at.forEach((at, i) => { if (operations[i]) times.push(at, endOf(run, i)); });
+  run.operations.at.forEach((at, i) => { if (operations[i]) times.push(at, drawnEndOf(run, i)); });
   for (const [, from, to] of run.bands) times.push(from, to === NONE ? run.end : to);
   for (const {at} of run.problems) times.push(at);
   return Float64Array.from(times).sort().filter((time, i, all) => time >= run.begin && time <= run.end && time !== all[i - 1]);

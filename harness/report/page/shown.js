@@ -1,5 +1,5 @@
 // Which events and operations the reader wants to see.
-import {GROUPS, HEARTBEATS, NONE, WORDS, involvedIn, kindOf, messagesOf, wrongMessageOf} from './run.js';
+import {GROUPS, HEARTBEATS, NONE, WORDS, drawnEndOf, involvedIn, kindOf, messagesOf, wrongMessageOf} from './run.js';
 import {evenScale, foldedScale} from './scale.js';
 
 export class Shown {
@@ -22,6 +22,9 @@ export class Shown {
     this.operations = new Uint8Array(run.operations.at.length);
     this.before = new Uint32Array(run.groups.length + 1);  // how many are shown before an event
     this.scale = evenScale(run);
+    /** @type {Float64Array} the places of the operations */
+    this.begins = new Float64Array(0);
+    this.ends = new Float64Array(0);
     this.version = 0;
   }
 
@@ -40,6 +43,8 @@ export class Shown {
     operations.fill(Number(!this.onlyProblem));
     for (const i of this.involved) operations[i] = 1;
     this.scale = this.folds ? foldedScale(run, events, operations) : evenScale(run);
+    this.begins = this.scale.placesOf(run.operations.at);
+    this.ends = run.operations.at.map((_, i) => this.scale.place(drawnEndOf(run, i)));
     ++this.version;
   }
 }
