@@ -54,6 +54,14 @@ absl::StatusOr<uint32_t> FormatOf(const std::string& path, const wire::Json& lin
       by != nullptr ? by->Canonical() : "which it does not name"));
 }
 
+std::optional<Surroundings> SurroundingsIn(const wire::Json& line) {
+  const wire::Json* const stock = line.Find("stock_replies");
+  if (stock == nullptr || !stock->is_bool()) return std::nullopt;
+  const wire::Json* const id = line.Find("init_id");
+  return Surroundings{stock->bool_value(),
+                      id != nullptr && id->is_number() ? id->AsUint64() : std::nullopt};
+}
+
 void FindParts(size_t begin, RecordedFile* file) {
   const std::string_view bytes = file->bytes;
   uint64_t end = begin;
@@ -106,13 +114,15 @@ absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSys
   return found;
 }
 
-std::string FirstLine(const raft::NodeId& node, int64_t unix_us) {
+std::string FirstLine(const raft::NodeId& node, int64_t unix_us, const Surroundings& surroundings) {
   std::string line;
   wire::ObjectWriter object(&line);
   object.Integer("tidemark_recording", kFormatVersion);
   object.String("node", node);
   object.String("version", wire::kVersion);
   object.Integer("unix_us", unix_us);
+  object.Bool("stock_replies", surroundings.stock_replies);
+  if (surroundings.init_id) object.Integer("init_id", *surroundings.init_id);
   object.Close();
   return line + "\n";
 }
@@ -146,6 +156,7 @@ absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSyst
   file->node = node->string_value();
   const wire::Json* const unix_us = line->Find("unix_us");
   if (unix_us != nullptr && unix_us->is_number()) file->unix_us = unix_us->AsInt64().value_or(0);
+  file->surroundings = SurroundingsIn(*line);
   FindParts(end + 1, file.get());
   return file;
 }

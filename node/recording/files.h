@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "node/raft/types.h"
+#include "node/recording/options.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::recording {
@@ -25,7 +27,7 @@ absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSys
                                                           const std::string& path);
 
 // Returns the line that each file of `node` begins with. `unix_us` is the time of day.
-std::string FirstLine(const raft::NodeId& node, int64_t unix_us);
+std::string FirstLine(const raft::NodeId& node, int64_t unix_us, const Surroundings& surroundings);
 
 // Whether a file that begins with `bytes` can be a recording, of any format. So can an empty one:
 // its process ended, or its disk was full, before the first line was written.
@@ -35,9 +37,10 @@ bool CanBeRecording(std::string_view bytes);
 raft::NodeId NodeOf(std::string_view first_line);
 
 struct RecordedFile {
-  raft::NodeId node;    // empty if the first line is incomplete
-  int64_t unix_us = 0;  // when the file was begun, in microseconds since 1970
-  uint32_t format = 0;  // zero if the first line is incomplete
+  raft::NodeId node;                         // empty if the first line is incomplete
+  int64_t unix_us = 0;                       // when the file was begun, in microseconds since 1970
+  uint32_t format = 0;                       // zero if the first line is incomplete
+  std::optional<Surroundings> surroundings;  // older releases do not write them
   std::string bytes;
   std::vector<std::string_view> parts;  // in `bytes`, without the end mark
   // Whether the file ends with its end mark. If not, the process was killed, or the file is cut or

@@ -120,8 +120,8 @@ void AppendHead(const server::Output& output, size_t notes, std::string* out) {
 
 class LineReader {
  public:
-  LineReader(const raft::NodeId& node, std::string_view bytes, uint32_t format)
-      : node_(node), in_(bytes), fields_(&in_, PeerVersionOf(format)) {}
+  LineReader(const raft::NodeId& node, std::string_view bytes, uint32_t format, bool stock)
+      : node_(node), stock_(stock), in_(bytes), fields_(&in_, PeerVersionOf(format)) {}
 
   void All() {
     const uint32_t records = in_.U32("records");
@@ -131,9 +131,9 @@ class LineReader {
     const uint32_t notes = in_.U32("notes");
     Rest();
     for (uint32_t i = 0; i < records && in_.ok(); ++i) Record();
-    for (uint32_t i = 0; i < sent_now && in_.ok(); ++i) Message("sends ");
+    for (uint32_t i = 0; i < sent_now && in_.ok(); ++i) Message("sends ", &said_.messages);
     for (uint32_t i = 0; i < sent_durable && in_.ok(); ++i) {
-      Message("sends when its records are on disk ");
+      Message("sends when its records are on disk ", &said_.promises);
     }
     for (uint32_t i = 0; i < replies && in_.ok(); ++i) Reply();
     for (uint32_t i = 0; i < notes && in_.ok(); ++i) lines_.push_back(in_.String("note"));
@@ -145,13 +145,19 @@ class LineReader {
     return std::move(lines_);
   }
 
+  Said TakeSaid() { return std::move(said_); }
+
  private:
+  uint64_t Number(const char* name) {
+    const uint64_t number = in_.U64(name);
+    lines_.push_back(Concat(name, " ", number));
+    return number;
+  }
   void Rest() {
-    for (const char* const name :
-         {"number of the last step with records:", "the log begins with entry",
-          "committed and on disk up to entry", "next deadline at (µs)"}) {
-      lines_.push_back(Concat(name, " ", in_.U64(name)));
-    }
+    said_.sequence = Number("number of the last step with records:");
+    Number("the log begins with entry");
+    Number("committed and on disk up to entry");
+    said_.deadline = Time{static_cast<int64_t>(Number("next deadline at (µs)"))};
     for (const char* const name :
          {"its disk was rolled back: it says nothing more", "it has more to answer"}) {
       if (in_.Bool(name)) lines_.emplace_back(name);
@@ -164,22 +170,28 @@ class LineReader {
     wire::AppendRecordText(*record, &object);
     object.Close();
   }
-  void Message(std::string_view how) {
+  void Message(std::string_view how, std::vector<std::string>* list) {
     server::PeerMessage message;
     Describe(fields_, message);
-    if (in_.ok()) wire::AppendPeerMessage(message, Begin(how));
+    if (!in_.ok()) return;
+    wire::AppendPeerMessage(message, &list->emplace_back());
+    *Begin(how) += list->back();
   }
   void Reply() {
     server::Reply reply;
     Describe(fields_, reply);
-    if (in_.ok()) wire::AppendReply(node_, 0, reply, /*stock=*/false, Begin("answers "));
+    if (!in_.ok()) return;
+    wire::AppendReply(node_, 0, reply, stock_, &said_.replies.emplace_back());
+    *Begin("answers ") += said_.replies.back();
   }
   std::string* Begin(std::string_view how) { return &lines_.emplace_back(how); }
 
   const raft::NodeId node_;
+  const bool stock_;
   ByteReader in_;
   FieldReader fields_;
   std::vector<std::string> lines_;
+  Said said_;
 };
 
 }  // namespace
@@ -200,9 +212,17 @@ void AppendOutput(const raft::NodeId& node, const server::Output& output, std::s
 
 absl::StatusOr<std::vector<std::string>> OutputLines(const raft::NodeId& node,
                                                      std::string_view bytes, uint32_t format) {
-  LineReader lines(node, bytes, format);
+  LineReader lines(node, bytes, format, /*stock=*/false);
   lines.All();
   return lines.Finish();
+}
+
+absl::StatusOr<Said> ReadSaid(const raft::NodeId& node, std::string_view bytes, uint32_t format,
+                              bool stock) {
+  LineReader lines(node, bytes, format, stock);
+  lines.All();
+  if (const auto read = lines.Finish(); !read.ok()) return read.status();
+  return lines.TakeSaid();
 }
 
 }  // namespace tidemark::recording

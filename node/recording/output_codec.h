@@ -24,6 +24,19 @@ absl::StatusOr<std::vector<std::string>> OutputLines(const raft::NodeId& node,
                                                      std::string_view bytes,
                                                      uint32_t format = kFormatVersion);
 
+// What a step gives to its front end. Messages are lines of JSON.
+struct Said {
+  std::vector<std::string> messages;
+  std::vector<std::string> replies;   // with `msg_id` 0: the front end numbers them
+  std::vector<std::string> promises;  // they leave when the records up to `sequence` are on disk
+  uint64_t sequence = 0;
+  Time deadline;
+};
+
+// Reads the same bytes as OutputLines. For `stock`, see wire::AppendReply.
+absl::StatusOr<Said> ReadSaid(const raft::NodeId& node, std::string_view bytes, uint32_t format,
+                              bool stock);
+
 }  // namespace tidemark::recording
 
 #endif  // TIDEMARK_NODE_RECORDING_OUTPUT_CODEC_H_

@@ -145,7 +145,8 @@ void Recorder::BeginFile(uint64_t bytes) {
   written_ = 0;
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
   buffer_ =
-      FirstLine(node_, std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count());
+      FirstLine(node_, std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count(),
+                options_.surroundings);
 }
 
 absl::Status Recorder::MakeRoom(uint64_t bytes) {

@@ -258,6 +258,7 @@ void StdioDriver::StartNode(const wire::InitRequest& init) {
   if (!directory.ok()) return CannotStart(init, directory.status());
   host::StartOptions options = options_.start;
   options.directory = *std::move(directory);
+  options.recording.surroundings = {options_.stock_replies, incoming_id_};
   const bool is_virtual = options_.gateway.virtual_clock;
   const bool threads = !is_virtual && !options.directory.empty();
   auto start = std::make_unique<host::NodeStart>(storage::PosixFileSystem(), std::move(options),
