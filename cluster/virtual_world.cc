@@ -13,6 +13,7 @@ namespace tidemark::cluster {
 namespace {
 
 constexpr std::string_view kHarness = "harness";
+constexpr Duration kInitPatience = Duration::Millis(10'000);
 
 // Each start of each node gets a seed of its own, so that two incarnations never draw the same
 // random numbers.
@@ -38,9 +39,8 @@ absl::Status BrokenClock(const std::string& name, std::string_view what, std::st
 
 }  // namespace
 
-// Init needs no patience here: Send returns only after the node has said everything, including its
-// init_ok.
-VirtualWorld::VirtualWorld(WorldOptions options) : World(std::move(options), Duration{0}) {}
+// Time passes during Init only if a node holds its answer back, as ours does with --maelstrom.
+VirtualWorld::VirtualWorld(WorldOptions options) : World(std::move(options), kInitPatience) {}
 
 std::vector<std::string> VirtualWorld::ClockArguments(const Node& node) const {
   return {"--clock=virtual", Concat("--seed=", SeedOf(options_.seed, node.name, node.starts))};
