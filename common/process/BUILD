@@ -57,6 +57,17 @@ cc_library(
 )
 
 cc_library(
+    name = "progress",
+    srcs = ["progress.cc"],
+    hdrs = ["progress.h"],
+    linkopts = ["-pthread"],
+    deps = [
+        "//common/base",
+        "//common/text",
+    ],
+)
+
+cc_library(
     name = "counts",
     hdrs = ["counts.h"],
     deps = ["//third_party:cli11"],

@@ -1,0 +1,184 @@
+#include "common/process/progress.h"
+
+#include <pthread.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <cstdlib>
+#include <mutex>
+#include <new>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::chrono::seconds kSilentFor(2);
+constexpr std::chrono::seconds kHiddenFor(1);
+constexpr std::chrono::milliseconds kTerminalInterval(200);
+constexpr std::chrono::seconds kLogInterval(10);
+constexpr std::string_view kEraseLine = "\r\x1b[K";
+
+// A text in memory that processes share. Nobody waits for it, since any of them may be killed.
+class SharedText {
+ public:
+  void Set(std::string_view text) {
+    if (busy_.test_and_set()) return;
+    size_ = text.copy(bytes_.data(), bytes_.size());
+    busy_.clear();
+  }
+  void CopyTo(std::string* text) {
+    if (busy_.test_and_set()) return;
+    text->assign(bytes_.data(), size_);
+    busy_.clear();
+  }
+
+ private:
+  std::atomic_flag busy_;
+  size_t size_ = 0;
+  std::array<char, 240> bytes_ = {};
+};
+
+struct Told {
+  SharedText whole;
+  SharedText part;
+};
+
+bool CanRedraw() {
+  const char* const kind = std::getenv("TERM");
+  return isatty(STDERR_FILENO) != 0 && (kind == nullptr || std::string_view(kind) != "dumb");
+}
+
+// A line that wraps could not be erased.
+std::string CutToTerminal(std::string line) {
+  winsize size = {};
+  const bool known = ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
+  size_t end = known ? size.ws_col - 1U : 79;
+  while (end > 0 && end < line.size() && (line[end] & 0xC0) == 0x80) --end;
+  line.resize(std::min(end, line.size()));
+  return line;
+}
+
+// Without stdio, whose lock a process that is forked meanwhile would inherit.
+void Put(std::string_view text) {
+  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, text.data(), text.size());
+}
+
+}  // namespace
+
+// If the system refuses it memory or a thread, the command runs without showing its progress.
+class Progress::Ticker {
+ public:
+  explicit Ticker(std::string name) : name_(std::move(name)) {
+    void* const memory =
+        mmap(nullptr, sizeof(Told), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (memory == MAP_FAILED) return;
+    told_ = new (memory) Told;
+    // Signals are for the command, which may take them from a descriptor.
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    runs_ = pthread_create(&thread_, nullptr, &Ticker::Main, this) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  }
+
+  ~Ticker() {
+    {
+      const std::lock_guard lock(mutex_);
+      ended_ = true;
+    }
+    ends_.notify_one();
+    if (runs_) pthread_join(thread_, nullptr);
+    Hide();
+    if (told_ != nullptr) munmap(told_, sizeof(Told));
+  }
+  Ticker(const Ticker&) = delete;
+  Ticker& operator=(const Ticker&) = delete;
+
+  Told* told() const { return told_; }
+
+  void Hide() {
+    const std::lock_guard lock(mutex_);
+    if (!terminal_) return;
+    if (std::exchange(drawn_, false)) Put(kEraseLine);
+    due_ = std::max(due_, Clock::now() + kHiddenFor);
+  }
+
+ private:
+  static void* Main(void* ticker) {
+    static_cast<Ticker*>(ticker)->Run();
+    return nullptr;
+  }
+
+  void Run() {
+    std::unique_lock lock(mutex_);
+    while (!ended_) {
+      const Clock::time_point due = due_;
+      if (Clock::now() < due) {
+        ends_.wait_until(lock, due);
+      } else {
+        Show();
+      }
+    }
+  }
+
+  void Show() {
+    told_->whole.CopyTo(&whole_);
+    told_->part.CopyTo(&part_);
+    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(Clock::now() - began_);
+    const std::string line =
+        OneLine(Concat(name_, ": at work for ", seconds.count(), " s", whole_.empty() ? "" : ", ",
+                       whole_, part_.empty() ? "" : ", ", part_));
+    Put(terminal_ ? Concat(kEraseLine, CutToTerminal(line)) : line + "\n");
+    drawn_ = terminal_;
+    due_ = Clock::now() + (terminal_ ? kTerminalInterval : kLogInterval);
+  }
+
+  const std::string name_;
+  const bool terminal_ = CanRedraw();
+  const Clock::time_point began_ = Clock::now();
+  Told* told_ = nullptr;
+  pthread_t thread_ = {};
+  bool runs_ = false;
+  std::mutex mutex_;  // guards all that follows
+  std::condition_variable ends_;
+  Clock::time_point due_ = began_ + kSilentFor;
+  bool ended_ = false;
+  bool drawn_ = false;
+  std::string whole_;
+  std::string part_;
+};
+
+Progress::Ticker* Progress::current_ = nullptr;
+
+Progress::Progress(std::string name) : ticker_(std::make_unique<Ticker>(std::move(name))) {
+  if (ticker_->told() != nullptr) current_ = ticker_.get();
+}
+
+Progress::~Progress() { current_ = nullptr; }
+
+void Progress::Tell(std::string_view whole) {
+  if (current_ != nullptr) current_->told()->whole.Set(whole);
+  TellPart("");
+}
+
+void Progress::TellPart(std::string_view part) {
+  if (current_ != nullptr) current_->told()->part.Set(part);
+}
+
+void Progress::Hide() {
+  if (current_ != nullptr) current_->Hide();
+}
+
+}  // namespace tidemark
