@@ -12,6 +12,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
+#include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
 #include "harness/check/describe.h"
@@ -111,6 +112,7 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   const auto begin = std::chrono::steady_clock::now();
   const std::vector<check::Violation> violations = CheckHistory(*history, options, &ran);
   const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - begin;
+  Progress::Hide();
   std::printf("%s  %s  %zu operations, %.0f ms\n%s%s%s", violations.empty() ? "ok    " : "FAILED",
               OneLine(path).c_str(), history->operations().size(), took.count(),
               CountsText(*history).c_str(), LeftOutText(*history).c_str(),

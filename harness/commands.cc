@@ -1,12 +1,18 @@
 #include "harness/commands.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <cstdio>
+#include <optional>
 #include <string>
+#include <string_view>
 
+#include "common/base/concat.h"
 #include "common/process/command_line.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
+#include "common/process/progress.h"
 #include "harness/check_command.h"
 #include "harness/explore_command.h"
 #include "harness/recording_commands.h"
@@ -20,6 +26,13 @@
 #include "protocol/version.h"
 
 namespace tidemark {
+namespace {
+
+// The other commands are quick, wait for the user, or have a display of their own.
+constexpr std::array<std::string_view, 8> kMayTakeLong = {
+    "check", "explore", "merge", "replay", "report", "rerun", "shrink", "simulate"};
+
+}  // namespace
 
 int RunCommand(int argc, char** argv) {
   constexpr int kWrongArguments = 2;
@@ -45,6 +58,10 @@ int RunCommand(int argc, char** argv) {
   AddReportCommand(&app, &exit_status);
   AddSimulateCommand(&app, &exit_status);
   GuardValues(&app);
+  std::optional<Progress> progress;
+  if (argc > 1 && std::ranges::count(kMayTakeLong, argv[1]) > 0) {
+    progress.emplace(Concat(NameOf(Program::kHarness), " ", argv[1]));
+  }
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

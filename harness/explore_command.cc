@@ -1,11 +1,8 @@
 #include "harness/explore_command.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/process/counts.h"
 #include "common/process/processors.h"
+#include "common/process/progress.h"
 #include "harness/transcript/terminal.h"
 #include "verification/explore/commands.h"
 #include "verification/explore/explorer.h"
@@ -36,8 +34,7 @@ struct ExploreArguments {
 };
 
 void TellProgress(const explore::SoFar& so_far) {
-  std::fprintf(stderr, "\rdepth %d, %.1f million states, %.0f s ", so_far.depth,
-               static_cast<double>(so_far.states) / 1e6, so_far.seconds);
+  Progress::Tell(Concat("depth ", so_far.depth, ", ", so_far.states, " states"));
 }
 
 std::vector<std::string> SearchNames() {
@@ -82,11 +79,8 @@ int Run(ExploreArguments arguments) {
   }
   arguments.limits.jobs =
       arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
-  const bool terminal = isatty(STDERR_FILENO) != 0;
-  std::function<void(const explore::SoFar&)> progress;
-  if (terminal) progress = TellProgress;
-  const explore::Report report = explore::Explore(arguments.world, arguments.limits, progress);
-  if (terminal) std::fprintf(stderr, "\r\033[K");
+  const explore::Report report = explore::Explore(arguments.world, arguments.limits, TellProgress);
+  Progress::Hide();
   std::fputs(TextOf(report).c_str(), stdout);
   return report.end == explore::Report::End::kViolation ? 1 : 0;
 }

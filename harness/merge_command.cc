@@ -1,11 +1,20 @@
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "cluster/temp_dir.h"
+#include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/process/counts.h"
+#include "common/process/processors.h"
 #include "common/process/workspace_path.h"
+#include "harness/player_options.h"
+#include "harness/recording/directive_text.h"
+#include "harness/recording/golden/golden.h"
+#include "harness/recording/golden/schedule.h"
 #include "harness/recording/merge.h"
-#include "harness/recording/read_conversation.h"
+#include "harness/recording/read_lives.h"
 #include "harness/recording_commands.h"
 #include "harness/transcript/terminal.h"
 
@@ -13,30 +22,100 @@ namespace tidemark {
 namespace {
 
 constexpr int kNoConversation = 2;
+constexpr int kNoGolden = 3;
+constexpr int kUsualSeeds = 8;
+constexpr int kUsualConfirmations = 2;
 
 struct MergeArguments {
   std::vector<std::string> paths;
   bool requests = false;
+  bool golden = false;
+  size_t test = 0;  // 0: all, or the last
+  int repeat = 0;   // 0: as usual for the clock
+  PlayerOptions player = {.clock = ""};
 };
 
-int Merge(const MergeArguments& arguments) {
-  std::vector<recording::Conversation> conversations;
-  for (const std::string& path : arguments.paths) {
-    absl::StatusOr<recording::Conversation> read = recording::ReadConversation(WorkspacePath(path));
-    if (!read.ok()) {
-      transcript::Complain("merge", MessageOf(read.status()));
-      return kNoConversation;
-    }
-    for (const std::string& what : read->left_out) {
-      transcript::Complain("merge", what + ". It is left out");
-    }
-    conversations.push_back(*std::move(read));
+int FailMerge(int status, std::string_view what) {
+  transcript::Complain("merge", what);
+  return status;
+}
+
+absl::StatusOr<recording::Golden> MakeGolden(const recording::Schedule& schedule,
+                                             const PlayerOptions& player, int repeat) {
+  absl::StatusOr<transcript::PlayOptions> play = ToPlay(player);
+  if (!play.ok()) return play.status();
+  const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
+  if (!dir.ok()) return dir.status();
+  play->dir = dir->path();
+  if (play->real_clock) {
+    return recording::OneAtATime(schedule, *play, repeat > 0 ? repeat : kUsualConfirmations);
   }
-  const std::string merged =
-      recording::Merge(conversations, arguments.requests ? recording::Show::kRequests
-                                                         : recording::Show::kEverything);
-  transcript::PrintJsonLines(merged);
+  StayOnOneProcessor(0);
+  return recording::AsRecorded(schedule, *play, repeat > 0 ? repeat : kUsualSeeds);
+}
+
+int PrintGolden(const recording::Schedule& schedule, const MergeArguments& arguments) {
+  const auto answers = std::ranges::count_if(
+      schedule.requests, [](const recording::Asked& one) { return one.answer.has_value(); });
+  if (answers == 0) return FailMerge(kNoConversation, "no request of a client was answered");
+  PlayerOptions player = arguments.player;
+  if (player.clock.empty()) player.clock = schedule.launch.own ? "virtual" : "real";
+  // A recording is data, so the command in it is not run unasked.
+  if (!schedule.launch.own && player.node.empty()) {
+    return FailMerge(kNoConversation, Concat("name the node's program with --node. The run had: ",
+                                             schedule.launch.command));
+  }
+  const absl::StatusOr<recording::Golden> golden = MakeGolden(schedule, player, arguments.repeat);
+  if (!golden.ok()) return FailMerge(kNoGolden, MessageOf(golden.status()));
+  std::string summary = Concat("This transcript reproduces ", golden->reproduced, " of the ",
+                               answers, " answers of a recorded run.");
+  for (const std::string& remark : golden->remarks) ConcatTo(&summary, " ", remark);
+  transcript::PrintJsonLines(Concat(recording::NoteLine(summary), "\n", golden->text));
+  transcript::Complain("merge", summary);
+  transcript::Complain(
+      "merge", Concat("to replay it: ", HarnessCommand(), " replay", Repeated(player), " FILE"));
   return 0;
+}
+
+int PrintTranscript(const recording::Timeline& test, const MergeArguments& arguments) {
+  const recording::Schedule schedule = recording::ScheduleOf(test);
+  const auto differs = [&](const recording::Launch& one) {
+    return one.args != schedule.launch.args;
+  };
+  if (std::ranges::any_of(test.launches, differs)) {
+    transcript::Complain("merge", "the nodes had different flags. All get those of the first");
+  }
+  if (arguments.golden) return PrintGolden(schedule, arguments);
+  transcript::PrintJsonLines(recording::RequestsOnly(schedule));
+  transcript::Complain("merge",
+                       "this has no answers yet. With --golden instead of --requests, you get a "
+                       "finished test that keeps closer to the run");
+  return 0;
+}
+
+int Merge(const MergeArguments& arguments) {
+  std::vector<std::string> paths;
+  for (const std::string& path : arguments.paths) paths.push_back(WorkspacePath(path));
+  absl::StatusOr<recording::Lives> read = recording::ReadLives(paths);
+  if (!read.ok()) return FailMerge(kNoConversation, MessageOf(read.status()));
+  for (const std::string& what : read->left_out) {
+    transcript::Complain("merge", what + ". It is left out");
+  }
+  std::vector<recording::Timeline> tests = recording::TimelinesOf(std::move(read->lives));
+  if (arguments.test > tests.size()) {
+    return FailMerge(kNoConversation, Concat("--test ", arguments.test,
+                                             ": the last recorded test is number ", tests.size()));
+  }
+  if (arguments.test > 0) tests = {std::move(tests[arguments.test - 1])};
+  if (!arguments.requests && !arguments.golden) {
+    transcript::PrintJsonLines(recording::Merge(tests));
+    return 0;
+  }
+  if (tests.size() > 1) {
+    transcript::Complain("merge", Concat(tests.size(), " tests were recorded. This is the last; ",
+                                         "--test chooses another"));
+  }
+  return PrintTranscript(tests.back(), arguments);
 }
 
 }  // namespace
@@ -45,15 +124,44 @@ void AddMergeCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<MergeArguments>();
   CLI::App* merge = app->add_subcommand(
       "merge",
-      "Print the recordings of several nodes as one transcript, in which no message arrives before "
-      "it was sent. The command `report` draws it");
+      "Print the recordings of several nodes as one run, in which no message arrives before it was "
+      "sent. The command `report` draws it");
   merge
       ->add_option("recording", arguments->paths,
-                   "One for each node, of `record` or of the node's --record")
+                   "Those of `record` or of the node's --record, or their folder")
       ->required()
-      ->type_name("FILE…");
-  merge->add_flag("--requests", arguments->requests,
-                  "Print only what clients have sent, as a transcript for `replay --update`");
+      ->type_name("FILE…|DIR/");
+  CLI::Option* const requests = merge->add_flag(
+      "--requests", arguments->requests,
+      "Print only the flags, the faults and what clients have sent, for `replay --update`");
+  merge
+      ->add_flag("--golden", arguments->golden,
+                 "Print a transcript that tests this run: with its flags, its faults, and as many "
+                 "of its answers as possible. With the real clock, one request at a time")
+      ->excludes(requests);
+  merge
+      ->add_option("--test", arguments->test,
+                   "Which of several recorded tests [all; the last for a transcript]")
+      ->check(AtLeast(1));
+  merge
+      ->add_option("--node", arguments->player.node,
+                   "With --golden: the node's program, or a command [the one that was built with "
+                   "the harness]")
+      ->envname("HARNESS_NODE");
+  merge
+      ->add_option("--clock", arguments->player.clock,
+                   "With --golden [virtual for Tidemark's node, otherwise real]")
+      ->check(CLI::IsMember({"virtual", "real"}))
+      ->envname("HARNESS_CLOCK");
+  merge
+      ->add_option("--repeat", arguments->repeat,
+                   "With --golden: how many runs to try [8]; with the real clock, how many "
+                   "replays must pass in a row [2]")
+      ->check(AtLeast(1));
+  merge
+      ->add_option("--timeout-ms", arguments->player.timeout_ms,
+                   "With --golden: how long to wait for an answer with the real clock [5000]")
+      ->check(AtLeast(1));
   merge->callback([arguments, exit_status] { *exit_status = Merge(*arguments); });
 }
 

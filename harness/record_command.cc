@@ -1,6 +1,8 @@
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "common/base/status_text.h"
@@ -23,6 +25,8 @@ int Record(const RecordArguments& arguments) {
   std::string out = arguments.out;
   const char* const folder = std::getenv(kFolder);
   if (out.empty()) out = folder == nullptr || *folder == 0 ? "./" : std::string(folder) + "/";
+  std::error_code ignored;
+  if (!out.ends_with('/') && std::filesystem::is_directory(out, ignored)) out += '/';
   const absl::Status status = recording::BecomeRecorded(arguments.command, out);
   transcript::Complain("record", MessageOf(status));
   return kCannotRecord;

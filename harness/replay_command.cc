@@ -9,6 +9,7 @@
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/processors.h"
+#include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "harness/draw_replay.h"
 #include "harness/player_options.h"
@@ -96,9 +97,11 @@ int Replay(const ReplayArguments& arguments) {
   const int jobs = arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
   absl::Status status =
       transcript::ReplayAll(runs, *options, jobs, [&](const transcript::Finished& finished) {
+        Progress::Tell(Concat(finished.file + 1, " of ", runs.size(), " replays done"));
         summary.Add(runs[finished.file], finished.replayed, finished.ms);
       });
   if (absl::IsCancelled(status)) return kInterrupted;
+  Progress::Hide();
   if (status.ok() && !arguments.junit.empty()) {
     status =
         transcript::WriteFileAtomically(arguments.junit, transcript::JunitXml(summary.results()));

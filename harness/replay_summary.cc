@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "common/base/concat.h"
+#include "common/process/progress.h"
 #include "common/text/one_line.h"
 
 namespace tidemark {
@@ -32,6 +33,7 @@ void ReplaySummary::Print() const {
   std::string runs;
   if (runs_ > 1)
     runs = passed ? Concat(runs_, " runs, ") : Concat(failed_runs_, " of ", runs_, " runs, ");
+  Progress::Hide();
   std::printf("%s  %s  %s%.0f ms\n%s%s", passed ? "ok    " : "FAILED", OneLine(result.path).c_str(),
               runs.c_str(), result.ms, result.text.c_str(), passed ? "" : "\n");
   std::fflush(stdout);
@@ -44,6 +46,7 @@ Verdict ReplaySummary::Finish() const {
     worst = std::max(worst, result.verdict);
     passed += result.verdict == Verdict::kPassed ? 1 : 0;
   }
+  Progress::Hide();
   std::printf("%d passed, %d failed\n", passed, static_cast<int>(results_.size()) - passed);
   return worst;
 }

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
+#include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
 #include "harness/report/page.h"
@@ -44,6 +45,7 @@ absl::Status Draw(const Arguments& arguments, const report::Run& run) {
   const report::Run part = report::Excerpt(run, arguments.events);
   const std::string picture = arguments.svg ? report::Svg(part) : report::Text(part);
   if (arguments.text && arguments.out.empty()) {
+    Progress::Hide();
     std::fwrite(picture.data(), 1, picture.size(), stdout);
     return absl::OkStatus();
   }
@@ -70,6 +72,7 @@ int Report(const Arguments& arguments) {
 
 absl::Status WritePage(const report::Run& run, const std::string& path) {
   absl::Status status = transcript::WriteFileAtomically(path, report::Page(run));
+  Progress::Hide();
   if (status.ok()) std::printf("a picture of this run, for a browser: %s\n", OneLine(path).c_str());
   return status;
 }

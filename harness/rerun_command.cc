@@ -8,8 +8,10 @@
 
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
+#include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
+#include "harness/recording/read_lives.h"
 #include "harness/recording/rerun.h"
 #include "harness/transcript/terminal.h"
 #include "node/storage/files/file_system.h"
@@ -26,8 +28,10 @@ struct RerunArguments {
 };
 
 int RerunOne(const std::string& path) {
+  Progress::Tell(path);
   const absl::StatusOr<recording::RerunResult> result =
       recording::Rerun(storage::PosixFileSystem(), WorkspacePath(path), transcript::ShowsColours());
+  Progress::Hide();
   if (!result.ok()) {
     transcript::Complain("rerun", MessageOf(result.status()));
     return kUnreadable;
@@ -45,10 +49,14 @@ int RerunOne(const std::string& path) {
 
 int Rerun(const RerunArguments& arguments) {
   int worst = 0;
-  for (const std::string& path : arguments.paths) {
-    int status = 0;
-    for (int i = 0; i < arguments.repeat && status == 0; ++i) status = RerunOne(path);
-    worst = std::max(worst, status);
+  for (const std::string& given : arguments.paths) {
+    const std::string folder = WorkspacePath(given);
+    for (const std::string& found : recording::RecordingsIn(folder)) {
+      const std::string path = found == folder ? given : found;
+      int status = 0;
+      for (int i = 0; i < arguments.repeat && status == 0; ++i) status = RerunOne(path);
+      worst = std::max(worst, status);
+    }
   }
   return worst;
 }
@@ -63,10 +71,10 @@ void AddRerunCommand(CLI::App* app, int* exit_status) {
       "output");
   rerun
       ->add_option("recording", arguments->paths,
-                   "What --record was given, with the node's name if that was a directory; or one "
-                   "of the files")
+                   "What --record was given; or the recording of one node in that folder, or one "
+                   "of its files")
       ->required()
-      ->type_name("FILE");
+      ->type_name("FILE|DIR/");
   rerun->add_option("--repeat", arguments->repeat, "Run each recording so many times [1]")
       ->check(AtLeast(1));
   rerun->callback([arguments, exit_status] { *exit_status = Rerun(*arguments); });

@@ -6,6 +6,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/processors.h"
+#include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/text_file.h"
 #include "harness/player_options.h"
@@ -31,6 +32,7 @@ int FailShrink(ShrinkExit exit, const absl::Status& status) {
 }
 
 int Write(const transcript::Shrunk& shrunk, const ShrinkArguments& arguments) {
+  Progress::Hide();
   if (arguments.output.empty()) {
     transcript::PrintJsonLines(shrunk.text);
   } else if (absl::Status status = transcript::WriteFileAtomically(arguments.output, shrunk.text);

@@ -1,7 +1,5 @@
 #include "harness/simulate_command.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -16,6 +14,7 @@
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/processors.h"
+#include "common/process/progress.h"
 #include "common/text/one_line.h"
 #include "harness/report/read_file.h"
 #include "harness/report_command.h"
@@ -70,38 +69,9 @@ int FailSimulate(int status, std::string_view what) {
   return status;
 }
 
-class Progress {
- public:
-  explicit Progress(uint64_t seeds) : seeds_(seeds) {}
-
-  double Seconds() const {
-    return std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
-  }
-
-  void Show(uint64_t done, size_t failed) {
-    if (!terminal_ || (Seconds() - shown_ < 0.2 && done < seeds_)) return;
-    shown_ = Seconds();
-    const double rate = static_cast<double>(done) / std::max(Seconds(), 1e-3);
-    const double left = static_cast<double>(seeds_ - done) / std::max(rate, 1e-3);
-    const std::string text = absl::StrFormat(
-        "%d of %d seeds, %.0f a second, %.0f s left, %d failed", done, seeds_, rate, left, failed);
-    std::fprintf(stderr, "\r%s\x1b[K", text.c_str());
-  }
-  void Clear() const {
-    if (terminal_) std::fprintf(stderr, "\r\x1b[K");
-  }
-
- private:
-  const uint64_t seeds_;
-  const bool terminal_ = isatty(STDERR_FILENO) != 0;
-  const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  double shown_ = 0;
-};
-
 class Campaign {
  public:
-  explicit Campaign(const SimulateArguments& arguments)
-      : arguments_(arguments), progress_(arguments.seeds) {}
+  explicit Campaign(const SimulateArguments& arguments) : arguments_(arguments) {}
 
   int Run() {
     Batch batch;
@@ -117,15 +87,16 @@ class Campaign {
       Take(run);
       return failed_.empty() || arguments_.keep_going;
     });
-    progress_.Clear();
+    Progress::Hide();
     if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
-    const double seconds = progress_.Seconds();
+    const double seconds = Seconds();
     PrintSums(seconds, batch.jobs);
     status = TellReached();
     if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
     if (!arguments_.history.empty()) {
       status = simulation::WriteHistory(arguments_.settings, arguments_.history);
       if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
+      Progress::Hide();
       std::printf("the history of the clients in the first seed: %s\n",
                   OneLine(arguments_.history).c_str());
     }
@@ -143,13 +114,20 @@ class Campaign {
     if (arguments_.seeds == 1) last_ = run.result;
     const bool is_new = run.result.violation && failed_.emplace(run.seed, run.result).second;
     if (is_new && failed_.size() <= kShown) {
-      progress_.Clear();
+      Progress::Hide();
       std::printf("seed %llu%s: %s: %s\n", static_cast<unsigned long long>(run.seed),
                   run.is_future ? ", in a future" : "", run.result.violation->check.c_str(),
                   ManyLines(run.result.violation->text).c_str());
       std::fflush(stdout);
     }
-    progress_.Show(done_, failed_.size());
+    const double rate = static_cast<double>(done_) / std::max(Seconds(), 1e-3);
+    const double left = static_cast<double>(arguments_.seeds - done_) / std::max(rate, 1e-3);
+    Progress::Tell(absl::StrFormat("%d of %d seeds, %.0f a second, %.0f s left, %d failed", done_,
+                                   arguments_.seeds, rate, left, failed_.size()));
+  }
+
+  double Seconds() const {
+    return std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
   }
 
   absl::Status TellReached() const {
@@ -219,10 +197,12 @@ class Campaign {
     settings.seed = seed;
     settings.reseeds = result.reseeds;
     std::printf("\nTo repeat it:\n  %s\n", simulation::RepeatCommand(settings).c_str());
+    Progress::Tell("");
     std::printf("looking for a smaller run that fails in the same way …\n");
     std::fflush(stdout);
     const Minimised small =
         simulation::Minimise(settings, result, arguments_.minimise_runs, simulation::RunIsolated);
+    Progress::Hide();
     std::printf(
         "the smallest of %d runs has %lld simulated seconds, %zu of %llu faults, %zu of %u "
         "operations\n"
@@ -240,6 +220,7 @@ class Campaign {
   int Write(const Settings& settings, const std::string& title, const std::string& path) const {
     absl::Status status = simulation::WriteTranscript(settings, title, path);
     if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
+    Progress::Hide();
     std::printf("a transcript of this run: %s\n", OneLine(path).c_str());
     if (arguments_.report.empty()) return 0;
     const absl::StatusOr<report::Run> run = report::ReadRun(path);
@@ -248,7 +229,7 @@ class Campaign {
   }
 
   const SimulateArguments& arguments_;
-  Progress progress_;
+  const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   simulation::Landscape landscape_;
   uint64_t done_ = 0;     // seeds
   uint64_t futures_ = 0;  // runs that branched off these seeds

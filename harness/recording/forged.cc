@@ -21,8 +21,9 @@
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "common/text/atomic_file.h"
+#include "harness/recording/golden/schedule.h"
 #include "harness/recording/merge.h"
-#include "harness/recording/read_conversation.h"
+#include "harness/recording/read_lives.h"
 #include "harness/recording/rerun.h"
 #include "node/recording/codec.h"
 #include "node/recording/files.h"
@@ -110,9 +111,11 @@ int Try(const std::string& path, bool merges) {
   if (child == 0) {
     alarm(kMostSeconds);
     if (merges) {
-      const auto read = ReadConversation(path);
+      const auto read = ReadLives({path});
       if (!read.ok()) _exit(2);
-      for (const Show show : {Show::kEverything, Show::kRequests}) (void)Merge({*read}, show);
+      const std::vector<Timeline> tests = TimelinesOf(read->lives);
+      (void)Merge(tests);
+      (void)RequestsOnly(ScheduleOf(tests.back()));
       _exit(0);
     }
     const auto result = Rerun(storage::PosixFileSystem(), path, /*colour=*/false);

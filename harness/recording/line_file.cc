@@ -7,6 +7,8 @@
 #include <chrono>
 #include <cstdint>
 #include <cstring>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -71,6 +73,9 @@ LineFile::~LineFile() {
 
 absl::Status LineFile::Create() {
   constexpr mode_t kOwner = 0600;
+  // If the folder cannot be made, opening the file says why.
+  std::error_code ignored;
+  std::filesystem::create_directories(std::filesystem::path(path_).parent_path(), ignored);
   fd_ = open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, kOwner);
   if (fd_ < 0) {
     return absl::InternalError(Concat("cannot write ", path_, ": ", std::strerror(errno)));

@@ -27,7 +27,7 @@ class LineFile {
   LineFile(const LineFile&) = delete;
   LineFile& operator=(const LineFile&) = delete;
 
-  // Creates the file. Only its owner can read it.
+  // Creates the file, and its folder. Only its owner can read it.
   absl::Status Create();
   void Add(Direction direction, std::string_view line);
 

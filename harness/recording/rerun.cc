@@ -14,6 +14,7 @@
 #include "common/base/abort_report.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/process/progress.h"
 #include "common/text/one_line.h"
 #include "harness/recording/input_text.h"
 #include "harness/recording/recorded_node.h"
@@ -134,7 +135,7 @@ class Runner {
   }
 
   absl::Status Step(std::string_view bytes) {
-    ++result_.steps;
+    if (++result_.steps % 1024 == 0) Progress::TellPart(Concat("step ", result_.steps));
     absl::StatusOr<StepInputs> step = ReadInputs(bytes, format_);
     if (!step.ok()) return step.status();
     inputs_ = bytes;
@@ -165,6 +166,7 @@ class Runner {
         goes_on ? "The recorded node went on here. So either this program has another node, or the "
                   "recording was changed.\n"
                 : "The recording ends here too: the recorded node has stopped in the same step.\n");
+    Progress::Hide();
     std::fputs(text.c_str(), stderr);
     std::_Exit(kStopped);
   }
@@ -226,8 +228,7 @@ absl::StatusOr<RerunResult> Rerun(storage::FileSystem* files, const std::string&
   if (!found.ok()) return found.status();
   if (found->empty() && files->Exists(path + "/.")) {
     return absl::InvalidArgumentError(
-        Concat(path, " is a directory. Name the recording of one node in it, for example ",
-               PathFor(*files, path, "n1")));
+        Concat(path, " is a directory without a recording of `node --record`"));
   }
   if (found->empty()) (*found)[0] = path;
   Runner runner(files, colour);

@@ -56,6 +56,7 @@ bundled_library(
         "//common/json",
         "//common/process:names",
         "//common/process:processors",
+        "//common/process:progress",
         "//common/text",
         "//common/text:text_file",
         "//common/text:whole_file",
@@ -134,6 +135,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/json",
+        "//common/process:progress",
         "//third_party:absl",
     ],
 )

@@ -12,6 +12,7 @@
 #include "cluster/virtual_world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/process/progress.h"
 #include "harness/transcript/conversation.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/script/fill_in.h"
@@ -48,6 +49,7 @@ class Player {
     blocks_.emplace_back();
     for (size_t i = 0; i < script_.lines.size() && !stop_; ++i) {
       line_ = i;
+      Progress::TellPart(Concat("line ", i + 1, " of ", script_.lines.size()));
       std::visit([this](const auto& step) { Do(step); }, script_.lines[i].step);
       Listen();
     }
@@ -121,7 +123,7 @@ class Player {
     Anchor();
     RecordDirective(world_ == nullptr ? Time() : world_->Now());
     if (world_ == nullptr) {
-      MakeWorld(start.nodes, static_cast<uint64_t>(start.seed));
+      Begin(start);
       names_ = start.nodes;
     } else {
       LetJoin(start.start);
@@ -353,41 +355,18 @@ class Player {
 
   bool EnsureWorld(const std::string& node) {
     if (world_ != nullptr) return true;
-    MakeWorld({node}, 1);
+    Begin({.nodes = {node}});
     return Check(world_->Start(node));
   }
 
-  void MakeWorld(const std::vector<std::string>& names, uint64_t seed) {
-    cluster::WorldOptions options;
-    options.names = names;
-    options.command = options_.command;
-    options.seed = seed;
-    options.stderr_dir = options_.dir;
-    RemoveStderrs();
-    if (script_.restarts_with_data && !options_.real_clock) options.data_dir = MakeDataDir();
-    if (options_.real_clock) {
-      options.patience = std::max(options.patience, options_.wait);
-      world_ = std::make_unique<cluster::RealWorld>(std::move(options));
-    } else {
-      world_ = std::make_unique<cluster::VirtualWorld>(std::move(options));
-    }
-    world_->network().set_observer(options_.recording);
-  }
-
-  // Removes what nodes wrote in an earlier round of an update.
-  void RemoveStderrs() const {
+  void Begin(const Start& start) {
+    // They may be of an earlier round of an update.
     std::error_code error;
     for (const std::string& node : script_.run) {
       std::filesystem::remove(StderrFile(options_, node), error);
     }
-  }
-
-  std::string MakeDataDir() {
-    std::string dir = options_.dir + "/data";
-    std::error_code error;
-    std::filesystem::remove_all(dir, error);  // from an earlier round of an update
-    std::filesystem::create_directory(dir, error);
-    return dir;
+    world_ = MakeWorld(options_, start, script_.restarts_with_data);
+    world_->network().set_observer(options_.recording);
   }
 
   // Takes what the nodes have said since the last call.
@@ -509,6 +488,27 @@ class Player {
 
 Played Play(const Script& script, const PlayOptions& options) {
   return Player(script, options).Play();
+}
+
+std::unique_ptr<World> MakeWorld(const PlayOptions& play, const Start& start, bool keeps_data) {
+  cluster::WorldOptions options;
+  options.names = start.nodes;
+  options.command = play.command;
+  options.seed = static_cast<uint64_t>(start.seed);
+  options.stderr_dir = play.dir;
+  // With --maelstrom alone, all replays of this process would have the same directory.
+  const auto has = [&](std::string_view flag) {
+    return std::ranges::any_of(start.args, [&](const auto& arg) { return arg.starts_with(flag); });
+  };
+  if ((keeps_data && !play.real_clock) || (has("--maelstrom") && !has("--data-dir"))) {
+    options.data_dir = play.dir + "/data";
+    std::error_code error;
+    std::filesystem::remove_all(options.data_dir, error);  // from an earlier round of an update
+    std::filesystem::create_directory(options.data_dir, error);
+  }
+  if (!play.real_clock) return std::make_unique<cluster::VirtualWorld>(std::move(options));
+  options.patience = std::max(options.patience, play.wait);
+  return std::make_unique<cluster::RealWorld>(std::move(options));
 }
 
 std::string StderrFile(const PlayOptions& options, const std::string& node) {

@@ -2,11 +2,13 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAYER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAYER_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cluster/world.h"
 #include "common/base/time.h"
 #include "harness/transcript/exchanges.h"
 #include "harness/transcript/match/comparer.h"
@@ -83,6 +85,11 @@ struct Played {
 // Plays the script. Reads and prints nothing. The nodes that it has started have ended when it
 // returns.
 Played Play(const Script& script, const PlayOptions& options);
+
+// Returns the world in which a script with this first `start` is played; no node runs yet.
+// `keeps_data`: the script restarts a node with its data.
+std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& start,
+                                          bool keeps_data);
 
 // Returns the path of the node's stderr, for the report.
 std::string StderrFile(const PlayOptions& options, const std::string& node);

@@ -10,6 +10,7 @@
 
 #include "common/base/concat.h"
 #include "common/process/names.h"
+#include "common/process/progress.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/lines.h"
 
@@ -43,11 +44,13 @@ char ReadKey() {
 }
 
 void Complain(std::string_view command, std::string_view what) {
+  Progress::Hide();
   std::fprintf(stderr, "%s\n",
                OneLine(Concat(NameOf(Program::kHarness), " ", command, ": ", what)).c_str());
 }
 
 void PrintJsonLines(std::string_view text) {
+  Progress::Hide();
   if (isatty(STDOUT_FILENO) == 0) {
     std::fwrite(text.data(), 1, text.size(), stdout);
     return;

@@ -29,6 +29,18 @@ sh_test(
 )
 
 sh_test(
+    name = "recorded_run_test",
+    size = "medium",
+    srcs = ["recorded_run_test.sh"],
+    data = [
+        "gossip_node.py",
+        "recorded_run_test.py",
+        "//harness",
+        "//node",
+    ],
+)
+
+sh_test(
     name = "recording_test",
     size = "medium",
     srcs = ["recording_test.sh"],

@@ -150,8 +150,12 @@ done
 "$harness" merge recorded/n3.3 >output 2>errors
 ends 2 'only an incomplete first line'
 "$harness" rerun recorded >output 2>errors
-ends 2 'a directory'
-says 'for example recorded/n1' 'a directory'
+ends 0 'a directory'
+[ "$(grep -c '^same' output)" = 5 ] || fail 'a directory: not all nodes are run again' "$(cat output)"
+mkdir nothing
+"$harness" rerun nothing >output 2>errors
+ends 2 'an empty directory'
+says 'without a recording' 'an empty directory'
 
 # Files that are no recordings are not removed to make room.
 head -c 2000000 /dev/zero >other.1

@@ -140,6 +140,12 @@ class Parser {
   }
   absl::Status Check(const Silent&) { return absl::OkStatus(); }
   absl::Status Check(const Expected& expected) {
+    if (expected.json.Find("us") != nullptr) {
+      return absl::InvalidArgumentError(
+          "this message has a time (\"us\"), so the file shows a run and cannot be replayed. "
+          "`harness report FILE` draws it, and `harness merge --golden RECORDINGS` makes a "
+          "transcript of a recorded run");
+    }
     const Json* exit = expected.json.Find("exit");
     const absl::Status status = exit == nullptr ? absl::OkStatus() : CheckSpeaker(*exit, "node");
     return status.ok() ? CheckPatterns(expected.json, &captures_) : status;

@@ -45,6 +45,7 @@ std::string Tolerant(const Script& played, std::string rewritten, bool seen) {
   absl::StatusOr<Script> script = ParseScript(rewritten);
   if (!script.ok()) return rewritten;  // the next round reports it
   if (seen) script = ParseScript(InCommon(played, *script));
+  if (script.ok()) script = ParseScript(LeaveNumbersOpen(played, *script));
   return script.ok() ? LeaveOrderOpen(played, *script) : rewritten;
 }
 
@@ -63,7 +64,8 @@ absl::Status Unsettled(std::string_view before, std::string_view after, bool rea
       "messages whose order does";
   constexpr std::string_view kTime =
       "no transcript fits all runs. Write each answer below its request, so that they do not race. "
-      "{\"retry_ms\": 10000} above a request repeats it until the nodes are ready";
+      "{\"retry_ms\": 10000} above a request repeats it until the nodes are ready. For a "
+      "recorded run, `harness merge --golden` does both";
   return absl::UnavailableError(
       Concat("the nodes gave different answers in each run, the last time ", NewLine(before, after),
              "; ", real_clock ? kTime : kPatterns));

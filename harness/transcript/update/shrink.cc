@@ -10,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/process/progress.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/update/failure.h"
 
@@ -180,6 +181,7 @@ class Shrinker {
     const absl::StatusOr<Script> script = ParseScript(TextOf(units));
     if (!script.ok()) return false;
     ++replays_;
+    Progress::Tell(Concat("replay ", replays_));
     return FailureOf(*script, Play(*script, options_)) == failure_;
   }
 

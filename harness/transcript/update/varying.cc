@@ -101,8 +101,6 @@ std::vector<size_t> Counterparts(const Group& before, const Group& after) {
 
 Json Any() { return Json::String("<any>"); }
 
-Json CommonValue(const Json& before, const Json& after);
-
 Json CommonMembers(const Json& before, const Json& after) {
   std::vector<Json::Member> members;
   for (const auto& [key, value] : after.members()) {
@@ -133,14 +131,6 @@ Json CommonItems(const Json& before, const Json& after) {
   return Json::Array(std::move(items));
 }
 
-// Returns a value with patterns that matches both.
-Json CommonValue(const Json& before, const Json& after) {
-  if (before == after) return after;
-  if (before.is_object() && after.is_object()) return CommonMembers(before, after);
-  const bool lists = before.is_array() && after.is_array() && !IsInAnyOrder(before);
-  return lists ? CommonItems(before, after) : Any();
-}
-
 void Join(const Group& before, const Group& after, Edits* edits) {
   const std::vector<size_t> counterparts = Counterparts(before, after);
   for (size_t i = 0; i < counterparts.size(); ++i) {
@@ -151,7 +141,38 @@ void Join(const Group& before, const Group& after, Edits* edits) {
   if (!std::is_sorted(counterparts.begin(), counterparts.end())) edits->LetComeInAnyOrder(after);
 }
 
+bool TalksToOthers(const Script& script) {
+  return script.run.size() > 1 || std::ranges::any_of(script.lines, [](const ScriptLine& line) {
+           const auto* const start = std::get_if<Start>(&line.step);
+           return start != nullptr && !start->services.empty();
+         });
+}
+
 }  // namespace
+
+Json CommonValue(const Json& before, const Json& after) {
+  if (before == after) return after;
+  if (before.is_object() && after.is_object()) return CommonMembers(before, after);
+  if (IsInAnyOrder(before) && SameJson(before, after, nullptr)) return before;
+  const bool lists = before.is_array() && after.is_array() && !IsInAnyOrder(before);
+  return lists ? CommonItems(before, after) : Any();
+}
+
+std::string LeaveNumbersOpen(const Script& before, const Script& after) {
+  Edits edits(after);
+  if (!TalksToOthers(after)) return edits.Text();
+  std::set<std::string_view> old;
+  for (const ScriptLine& line : before.lines) old.insert(line.text);
+  const Redaction number{{"body", "msg_id"}, "<any>"};
+  for (const ScriptLine& line : after.lines) {
+    if (!std::holds_alternative<Expected>(line.step) || old.contains(line.text)) continue;
+    const Json* const body = JsonOf(&line).Find("body");
+    const Json* const id = body == nullptr ? nullptr : body->Find("msg_id");
+    if (id == nullptr || !id->is_number() || body->Find("in_reply_to") == nullptr) continue;
+    edits.Replace(&line, Redacted(JsonOf(&line), {number}).Spaced());
+  }
+  return edits.Text();
+}
 
 std::string LeaveOrderOpen(const Script& before, const Script& after) {
   const std::vector<Group> olds = GroupsOf(before), news = GroupsOf(after);

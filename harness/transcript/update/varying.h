@@ -5,11 +5,12 @@
 
 #include <string>
 
+#include "common/json/json.h"
 #include "harness/transcript/script/script.h"
 
 namespace tidemark::transcript {
 
-// Both functions take two versions of a transcript that differ only in their expected lines.
+// These functions take two versions of a transcript that differ only in their expected lines.
 
 // Returns `after` with {"any_order": true} above new expected lines that follow each other directly
 // where `before` has none: they belong to requests that were under way at the same time.
@@ -19,6 +20,14 @@ std::string LeaveOrderOpen(const Script& before, const Script& after);
 // each value that differed, and {"any_order": true} above messages that came in another order. What
 // has no counterpart stays as it is: an answer of another type belongs to another course of events.
 std::string InCommon(const Script& before, const Script& after);
+
+// Returns `after` with "<any>" as the `msg_id` of each new answer, if the nodes can talk to others.
+// Most nodes count all their messages, so it depends on how much gossip there has been, even if two
+// runs agree.
+std::string LeaveNumbersOpen(const Script& before, const Script& after);
+
+// Returns a value with patterns that matches both. Only `before` may have patterns of its own.
+wire::Json CommonValue(const wire::Json& before, const wire::Json& after);
 
 }  // namespace tidemark::transcript
 

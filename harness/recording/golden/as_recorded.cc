@@ -1,0 +1,172 @@
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/process/progress.h"
+#include "harness/recording/directive_text.h"
+#include "harness/recording/golden/effect_order.h"
+#include "harness/recording/golden/golden.h"
+#include "harness/recording/golden/stage.h"
+#include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/script/pattern.h"
+
+namespace tidemark::recording {
+namespace {
+
+using wire::Json;
+
+// An election may end so much later than the recorded one.
+constexpr Duration kAnswerPatience = Duration::Millis(1'000);
+constexpr Duration kHandOverPatience = Duration::Millis(100);
+
+// Plays the schedule once, and writes down what it does and what comes.
+class Take {
+ public:
+  Take(const Schedule& schedule, const transcript::PlayOptions& options, int64_t seed)
+      : schedule_(schedule), stage_(schedule, options, seed), stated_(stage_.Now()) {
+    for (const std::string& line : Opening(schedule, seed)) Write(line);
+  }
+
+  // Adds the requests that get another answer than the recorded one to `differ`.
+  absl::StatusOr<Golden> Run(const std::vector<Action>& actions, std::vector<size_t>* differ) && {
+    const Time began = stage_.Now();
+    for (const Action& action : actions) {
+      const Time due = began + Duration::Millis(action.us / 1000);
+      stage_.Pass(due - stage_.Now());
+      Do(action, due);
+    }
+    stage_.Pass(Duration());
+    CatchUp();
+    if (!stage_.status().ok()) return stage_.status();
+    for (const auto& [index, request] : sent_) {
+      const Json* const answer = stage_.answer(index);
+      if (answer == nullptr && request.msg_id) Write(UnansweredLine(request));
+      if (!request.answer) continue;
+      const bool same = answer != nullptr &&
+                        Reproduces(transcript::Literally(*answer->Find("body")), *request.answer);
+      golden_.reproduced += same ? 1 : 0;
+      if (!same) differ->push_back(index);
+    }
+    if (hand_overs_ > 0) {
+      golden_.remarks.push_back(
+          Concat("Added transfer_leader requests: ", hand_overs_,
+                 ", so that faults meet the leader that they met in the run."));
+    }
+    return std::move(golden_);
+  }
+
+ private:
+  void Do(const Action& action, Time due) {
+    switch (action.kind) {
+      case Action::Kind::kRequest:
+        Progress::TellPart(
+            Concat("request ", action.request + 1, " of ", schedule_.requests.size()));
+        return Send(action.request, schedule_.requests[action.request],
+                    stage_.BodyOf(action.request));
+      case Action::Kind::kAnswer:
+        // What followed an answer in the recorded run follows it here, too.
+        if (stage_.Running(schedule_.requests[action.request].node)) {
+          stage_.Await(action.request, due + kAnswerPatience - stage_.Now());
+        }
+        return;
+      case Action::Kind::kFault:
+        HandOverTo(action.leader);
+        for (const std::string& line : action.lines) Fault(line);
+        return;
+    }
+  }
+
+  void Send(size_t index, const Asked& request, const Json& body) {
+    CatchUp();
+    Write(transcript::KeepFromFilling(InputLine(request, body)));
+    stage_.Send(index, request, body);
+    sent_.emplace_back(index, request);
+  }
+
+  // Chance decides elections, and what a fault does depends on whether it hits the leader.
+  void HandOverTo(const std::string& leader) {
+    const std::string now = stage_.Leader();
+    if (now == leader || !stage_.Running(now) || !stage_.Running(leader)) return;
+    const int64_t id = ++hand_overs_;
+    const Json body = Json::Object({{"type", Json::String("transfer_leader")},
+                                    {"msg_id", Json::Number(id)},
+                                    {"to", Json::String(leader)}});
+    const size_t index = schedule_.requests.size() + static_cast<size_t>(id);
+    CatchUp();
+    Write(NoteLine(Concat(leader, " led the recorded run at this point.")));
+    Send(index, {"operator", now, body, id}, body);
+    stage_.Await(index, kHandOverPatience);
+  }
+
+  void Fault(const std::string& line) {
+    CatchUp();
+    Write(line);
+    stage_.Do(line);
+    stated_ = stage_.Now();  // a node may have taken its time to answer `init`
+  }
+
+  // Writes how much time has passed, and what has come. Even 0 ms let messages without delay
+  // arrive, so that line is always there.
+  void CatchUp() {
+    stage_.Pass(Duration());
+    const std::vector<Json> heard = stage_.TakeHeard();
+    if (!caught_up_ || stage_.Now() > stated_)
+      Write(AdvanceLine((stage_.Now() - stated_).ToMillis()));
+    stated_ = stage_.Now();
+    for (const Json& message : heard) Write(transcript::Literally(message).Spaced());
+    caught_up_ = true;
+  }
+
+  void Write(std::string_view line) {
+    ConcatTo(&golden_.text, line, "\n");
+    caught_up_ = caught_up_ && line.starts_with(R"({"note")");
+  }
+
+  const Schedule& schedule_;
+  Stage stage_;
+  Time stated_;
+  bool caught_up_ = false;  // nothing was done since the last CatchUp
+  std::vector<std::pair<size_t, Asked>> sent_;
+  int64_t hand_overs_ = 0;
+  Golden golden_;
+};
+
+}  // namespace
+
+absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::PlayOptions& options,
+                                  int tries) {
+  const auto recorded = static_cast<size_t>(std::ranges::count_if(
+      schedule.requests, [](const Asked& request) { return request.answer.has_value(); }));
+  std::optional<Golden> best;
+  const EffectOrder order(schedule);
+  std::set<size_t> moved;
+  int64_t seed = 1;
+  for (int tried = 0; tried < tries && (!best || best->reproduced < recorded); ++tried) {
+    Progress::Tell(Concat("try ", tried + 1, " of ", tries,
+                          best ? Concat(", best ", best->reproduced, " of ", recorded) : ""));
+    std::vector<size_t> differ;
+    absl::StatusOr<Golden> golden =
+        Take(schedule, options, seed).Run(order.Actions(moved), &differ);
+    if (!golden.ok()) return golden;
+    const size_t count = moved.size();
+    if (count > 0) {
+      golden->remarks.push_back(
+          Concat("Requests that are sent later, so that races end as in the run: ", count, "."));
+    }
+    if (!best || golden->reproduced > best->reproduced) best = *std::move(golden);
+    for (const size_t request : differ) order.AddRivalsOf(request, &moved);
+    if (moved.size() == count) ++seed;
+  }
+  Progress::Tell("replays the transcript");
+  const absl::StatusOr<transcript::Script> script = transcript::ParseScript(best->text);
+  if (!script.ok()) return script.status();
+  const transcript::Played played = transcript::Play(*script, options);
+  if (!played.run.ok()) return played.run;
+  if (!played.mismatch) return *std::move(best);
+  return absl::UnavailableError(Concat(
+      "the nodes do not answer in the same way twice in virtual time: ", played.mismatch->came));
+}
+
+}  // namespace tidemark::recording

@@ -1,0 +1,255 @@
+#include "harness/recording/golden/cuts.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "harness/recording/directive_text.h"
+
+namespace tidemark::recording {
+namespace {
+
+using Link = std::pair<std::string, std::string>;  // from, to
+using Links = std::set<Link>;
+using Group = std::set<std::string>;
+using Groups = std::vector<Group>;
+
+constexpr int64_t kNeverUs = std::numeric_limits<int64_t>::max() / 2;
+// Beyond the usual delays: how long a message may be under way when its node is killed, and after
+// how long it has waited for a node that was paused.
+constexpr int64_t kUnderWayUs = 20'000;
+constexpr int64_t kLateUs = 200'000;
+// A change is put so long before its first sign, if it can be: the request that led to the sign
+// must come after it.
+constexpr int64_t kBeforeSignUs = 5'000;
+
+// What a message says about its link.
+struct Sign {
+  int64_t sent_us = 0;
+  int64_t arrived_us = kNeverUs;
+  bool lost() const { return arrived_us == kNeverUs; }
+};
+using Signs = std::map<Link, std::vector<Sign>>;
+
+// A link has changed after the first time, and by the second.
+struct Window {
+  int64_t after_us = 0;
+  int64_t by_us = kNeverUs;
+};
+
+struct Outage {
+  Link link;
+  Window begins;
+  Window ends;
+};
+
+// When each node ran.
+class Uptimes {
+ public:
+  explicit Uptimes(const Timeline& timeline) {
+    for (const Event& event : timeline.events) {
+      const bool arrives = event.kind == Event::Kind::kPassed;
+      auto& spans = spans_[arrives ? event.dest : event.node];
+      if (spans.empty() || event.kind == Event::Kind::kRestart) spans.emplace_back(event.us, 0);
+      spans.back().second = event.us;
+      last_.erase(event.node);
+      if (event.kind == Event::Kind::kKill || event.kind == Event::Kind::kEnd) {
+        last_.insert(event.node);
+      }
+    }
+    // A node that is cut off may have nothing to do until the end.
+    for (auto& [node, spans] : spans_) {
+      if (!last_.contains(node)) spans.back().second = timeline.events.back().us;
+    }
+  }
+
+  bool Covers(const std::string& node, int64_t from_us, int64_t to_us) const {
+    const auto found = spans_.find(node);
+    return found != spans_.end() && std::ranges::any_of(found->second, [&](const auto& span) {
+             return span.first <= from_us && to_us <= span.second;
+           });
+  }
+
+ private:
+  std::map<std::string, std::vector<std::pair<int64_t, int64_t>>> spans_;
+  std::set<std::string> last_;  // the nodes whose latest event is their end
+};
+
+Signs SignsIn(const Timeline& timeline) {
+  const int64_t delays_us = 10 * std::clamp<int64_t>(UsualDelayUs(timeline), 0, 10'000'000);
+  const Uptimes uptimes(timeline);
+  Signs signs;
+  for (const Event& event : timeline.events) {
+    const bool passed = event.kind == Event::Kind::kPassed;
+    if ((!passed && event.kind != Event::Kind::kLost) || event.node == event.dest) continue;
+    const int64_t sent_us = passed ? event.sent_us : event.us;
+    const int64_t due_us = sent_us + delays_us + kUnderWayUs;
+    if (passed && event.us < due_us + kLateUs) {
+      signs[{event.node, event.dest}].push_back({sent_us, event.us});
+    } else if (uptimes.Covers(event.dest, sent_us, due_us) &&
+               uptimes.Covers(event.node, sent_us, sent_us + kUnderWayUs)) {
+      signs[{event.node, event.dest}].push_back({sent_us});
+    }
+  }
+  for (auto& [link, list] : signs) std::ranges::stable_sort(list, {}, &Sign::sent_us);
+  return signs;
+}
+
+std::vector<Outage> OutagesIn(const Signs& signs) {
+  std::vector<Outage> outages;
+  for (const auto& [link, list] : signs) {
+    int64_t worked_us = -1;
+    Outage* last = nullptr;
+    for (const Sign& sign : list) {
+      if (!sign.lost()) {
+        if (last != nullptr) last->ends.by_us = std::min(last->ends.by_us, sign.arrived_us + 1);
+        worked_us = sign.sent_us;
+        continue;
+      }
+      if (last == nullptr || last->ends.by_us < sign.sent_us) {
+        last = &outages.emplace_back(
+            Outage{link, {std::min(worked_us, sign.sent_us - 1), sign.sent_us}, {}});
+      }
+      last->ends = {sign.sent_us};
+    }
+  }
+  return outages;
+}
+
+// Returns as few windows as possible, such that each of the outages' has one inside it. A fault
+// changes many links at once, but each shows it only with its next message.
+std::vector<Window> SharedWindows(const std::vector<Outage>& outages) {
+  std::vector<Window> windows;
+  for (const Outage& outage : outages) {
+    windows.push_back(outage.begins);
+    if (outage.ends.by_us != kNeverUs) windows.push_back(outage.ends);
+  }
+  std::ranges::sort(windows, {}, &Window::by_us);
+  std::vector<Window> shared;
+  for (const Window& window : windows) {
+    if (shared.empty() || window.after_us >= shared.back().by_us) shared.push_back(window);
+    shared.back().after_us = std::max(shared.back().after_us, window.after_us);
+  }
+  return shared;
+}
+
+// Returns groups of nodes between which all of `cut` lies, and nothing of `working`; no groups if
+// there are none such.
+Groups GroupsOf(const std::set<std::string>& nodes, const Links& cut, const Links& working) {
+  Groups groups;
+  for (const std::string& node : nodes) groups.push_back({node});
+  const auto between = [](const Links& links, const Group& one, const Group& other) {
+    return std::ranges::any_of(links, [&](const Link& link) {
+      return (one.contains(link.first) && other.contains(link.second)) ||
+             (other.contains(link.first) && one.contains(link.second));
+    });
+  };
+  const auto join = [&](const auto& belong_together) {
+    for (size_t i = 0; i < groups.size(); ++i) {
+      for (size_t j = i + 1; j < groups.size(); ++j) {
+        if (!belong_together(groups[i], groups[j])) continue;
+        groups[i].merge(groups[j]);
+        groups.erase(groups.begin() + static_cast<ptrdiff_t>(std::exchange(j, i)));
+      }
+    }
+  };
+  join([&](const Group& one, const Group& other) { return between(working, one, other); });
+  join([&](const Group& one, const Group& other) { return !between(cut, one, other); });
+  const auto torn = [&](const Group& group) { return between(cut, group, group); };
+  if (std::ranges::any_of(groups, torn)) groups.clear();
+  return groups;
+}
+
+// Returns a time shortly before the first message that went from one group to another.
+int64_t FirstCrossing(const Signs& signs, const Groups& groups, int64_t after_us) {
+  int64_t first_us = kNeverUs;
+  for (const auto& [link, list] : signs) {
+    bool crosses = false;
+    for (const Group& group : groups) {
+      crosses |= group.contains(link.first) != group.contains(link.second);
+    }
+    const auto next = std::ranges::upper_bound(list, after_us, {}, &Sign::sent_us);
+    if (!crosses || next == list.end() || next->lost()) continue;
+    first_us = std::min(first_us, std::max(after_us + 1, next->arrived_us - kBeforeSignUs));
+  }
+  return first_us;
+}
+
+std::vector<std::string> LinesFor(const Links& cut, const Groups& parts) {
+  if (cut.empty()) return {};
+  std::string groups;
+  for (const Group& group : parts) {
+    ConcatTo(&groups, groups.empty() ? "" : ", ", ListOf(group));
+  }
+  if (!groups.empty()) return {Concat(R"({"partition": [)", groups, "]}")};
+  std::vector<std::string> drops;
+  for (const auto& [from, to] : cut) {
+    drops.push_back(Concat(R"({"drop": )", ListOf(std::vector{from, to}), "}"));
+  }
+  return drops;
+}
+
+}  // namespace
+
+int64_t UsualDelayUs(const Timeline& timeline) {
+  std::vector<int64_t> delays;
+  for (const Event& event : timeline.events) {
+    if (event.kind == Event::Kind::kPassed) delays.push_back(event.us - event.sent_us);
+  }
+  std::ranges::sort(delays);
+  return delays.empty() ? -1 : delays[delays.size() / 2];
+}
+
+std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
+  const Signs signs = SignsIn(timeline);
+  const std::vector<Outage> outages = OutagesIn(signs);
+  const std::vector<Window> windows = SharedWindows(outages);
+  std::vector<int64_t> moments;
+  for (const Window& one : windows) {
+    moments.push_back(one.by_us - std::min(kBeforeSignUs, (one.by_us - one.after_us) / 2));
+  }
+  // A period is the time after so many moments.
+  const auto period = [&](int64_t us) {
+    return static_cast<size_t>(std::ranges::upper_bound(moments, us) - moments.begin());
+  };
+  std::vector<Links> cut(moments.size() + 1), working(moments.size() + 1);
+  for (const Outage& outage : outages) {
+    const size_t last = period(outage.ends.after_us);
+    for (size_t i = period(outage.begins.by_us); i <= last; ++i) cut[i].insert(outage.link);
+  }
+  for (const auto& [link, list] : signs) {
+    for (const Sign& sign : list) {
+      const size_t when = period(sign.sent_us);
+      // The change may have come at any time within its window.
+      const bool after = when > 0 && sign.sent_us >= windows[when - 1].by_us;
+      const bool before = when == windows.size() || sign.arrived_us <= windows[when].after_us;
+      if (!sign.lost() && after && before) working[when].insert(link);
+    }
+  }
+  std::vector<NetworkChange> changes;
+  std::vector<std::string> before;
+  for (size_t i = 0; i < moments.size(); ++i) {
+    const Groups groups = GroupsOf(timeline.recorded, cut[i + 1], working[i + 1]);
+    // The links that showed a partition may be silent long after it, under another leader.
+    if (i + 1 < moments.size()) {
+      const int64_t after_us = std::max(windows[i + 1].after_us, moments[i]);
+      moments[i + 1] = std::min(moments[i + 1], FirstCrossing(signs, groups, after_us));
+    }
+    std::vector<std::string> lines = LinesFor(cut[i + 1], groups);
+    if (lines == before) continue;
+    NetworkChange& change = changes.emplace_back(NetworkChange{moments[i], lines});
+    // A partition replaces another one.
+    const auto parts = [](const auto& some) {
+      return !some.empty() && some[0].starts_with(R"({"partition")");
+    };
+    if (!before.empty() && !(parts(before) && parts(lines)))
+      change.lines.insert(change.lines.begin(), R"({"heal": true})");
+    before = std::move(lines);
+  }
+  return changes;
+}
+
+}  // namespace tidemark::recording

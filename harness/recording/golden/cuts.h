@@ -1,0 +1,28 @@
+// Infers what the network did. No node knows of a partition, but its messages were sent and never
+// arrived.
+#ifndef TIDEMARK_HARNESS_RECORDING_GOLDEN_CUTS_H_
+#define TIDEMARK_HARNESS_RECORDING_GOLDEN_CUTS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "harness/recording/timeline.h"
+
+namespace tidemark::recording {
+
+struct NetworkChange {
+  int64_t us = 0;
+  std::vector<std::string> lines;  // `partition`, `drop` and `heal`
+};
+
+// Returns the fewest changes that explain the losses, in order. A node that was paused counts as
+// cut off.
+std::vector<NetworkChange> InferCuts(const Timeline& timeline);
+
+// Returns the median of the times that messages between nodes took; -1 if there were none.
+int64_t UsualDelayUs(const Timeline& timeline);
+
+}  // namespace tidemark::recording
+
+#endif  // TIDEMARK_HARNESS_RECORDING_GOLDEN_CUTS_H_

@@ -1,0 +1,327 @@
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/process/progress.h"
+#include "harness/recording/directive_text.h"
+#include "harness/recording/golden/effect_order.h"
+#include "harness/recording/golden/golden.h"
+#include "harness/recording/golden/stage.h"
+#include "harness/recording/message_text.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/match.h"
+#include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/script/pattern.h"
+#include "harness/transcript/update/varying.h"
+
+namespace tidemark::recording {
+namespace {
+
+using wire::Json;
+
+// Maelstrom's codes for "timeout", "temporarily unavailable" and "crash".
+constexpr int64_t kTimedOut = 0, kNotReady = 11, kCrashed = 13;
+constexpr Duration kAskAgainAfter = Duration::Millis(50);
+constexpr Duration kRetryFor = Duration::Millis(10'000);
+// Many nodes send again after a second what was not acknowledged.
+constexpr Duration kLeastRecovery = Duration::Millis(1'200);
+constexpr int kRehearsals = 2;
+constexpr int kMostSetbacks = 5;
+
+std::optional<int64_t> ErrorCodeOf(const Json& body) {
+  return TextAt(body, "type") == "error" ? IntegerAt(body, "code") : std::nullopt;
+}
+
+bool SaysWhenNotWhat(const Json& body) {
+  const std::optional<int64_t> code = ErrorCodeOf(body);
+  return code == kTimedOut || code == kNotReady || code == kCrashed;
+}
+
+bool OnlyReads(const Asked& request) {
+  const std::string type = TextAt(request.body, "type");
+  return type == "read" || type == "ryw_read";
+}
+
+// Returns how long gossip may take to reach all nodes.
+Duration QuietFor(const Schedule& schedule) {
+  if (schedule.lone) return {};
+  const int64_t hop_ms = schedule.usual_silence_us / 1000 + schedule.delay_ms.value_or(0);
+  return Duration::Millis(std::clamp<int64_t>(3 * hop_ms, 100, 1'500));
+}
+
+// What the runs so far have shown about a request.
+struct Learned {
+  bool left_out = false;
+  bool unanswered = false;
+  std::optional<Json> answer;                 // a message with patterns
+  std::map<std::string, std::string> brings;  // by field: the name of a capture
+  std::map<std::string, std::string> gives;   // the same, in the answer
+};
+
+class Serializer {
+ public:
+  Serializer(const Schedule& schedule, const transcript::PlayOptions& options)
+      : schedule_(schedule),
+        options_(options),
+        quiet_(QuietFor(schedule)),
+        learned_(schedule.requests.size()) {
+    // Maelstrom's broadcast and g-set read sets, whose order may differ in one run of a hundred.
+    for (const Asked& request : schedule.requests) {
+      if (TextAt(request.body, "type") == "broadcast") sets_.insert("messages");
+      if (request.body.Find("element") != nullptr) sets_.insert("value");
+    }
+    std::set<size_t> all;
+    for (size_t i = 0; i < learned_.size(); ++i) all.insert(i);
+    // If nothing better is known, a request has its effect when it is answered.
+    for (const Action& action : EffectOrder(schedule).Actions(all)) {
+      if (action.kind != Action::Kind::kFault) {
+        const std::optional<Json>& answer = schedule.requests[action.request].answer;
+        if (answer && action.kind == Action::Kind::kRequest) continue;
+        learned_[action.request].left_out = answer && SaysWhenNotWhat(*answer);
+        may_refuse_ |= answer && ErrorCodeOf(*answer) == kNotReady;
+      }
+      order_.push_back(action);
+    }
+  }
+
+  absl::StatusOr<Golden> Run(int confirmations) {
+    for (int done = 0; done < kRehearsals; ++done) {
+      Progress::Tell(Concat("run ", ++runs_, ", to learn the answers"));
+      const absl::StatusOr<bool> fits = Rehearse();
+      if (!fits.ok()) return fits.status();
+      if (*fits) continue;
+      if (++setbacks_ > kMostSetbacks) return Unstable("other requests were answered each time");
+      for (Learned& one : learned_) one = {.left_out = one.left_out};
+      done = -1;
+    }
+    for (int passed = 0; passed < confirmations; ++passed) {
+      Progress::Tell(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
+      const absl::StatusOr<bool> passes = Confirm();
+      if (!passes.ok()) return passes.status();
+      if (!*passes) passed = -1;
+    }
+    return Result();
+  }
+
+ private:
+  // How long the nodes are left alone after a fault.
+  Duration RecoveryFrom(const Action& fault) const {
+    const bool kills = fault.lines.back().starts_with(R"({"kill")");
+    return schedule_.lone || kills ? Duration() : std::max(quiet_ * 2, kLeastRecovery);
+  }
+
+  // Plays all requests. Returns false if further ones must be left out, which changes what follows.
+  absl::StatusOr<bool> Rehearse() {
+    Stage stage(schedule_, options_, 1);
+    std::set<size_t> open, unfit;
+    bool spreads = false;  // what a request has changed may not have reached all nodes
+    Duration patience = options_.wait;
+    for (const Action& action : order_) {
+      const bool fault = action.kind == Action::Kind::kFault;
+      const size_t index = action.request;
+      if (!fault && learned_[index].left_out) continue;
+      const bool reads = !fault && OnlyReads(schedule_.requests[index]);
+      if (spreads && (fault || reads)) stage.Pass(quiet_);
+      spreads = !fault && !reads;
+      if (fault) {
+        for (const std::string& line : action.lines) stage.Do(line);
+        stage.Pass(RecoveryFrom(action));
+      } else if (!Ask(index, patience, &stage)) {
+        open.insert(index);
+        if (schedule_.requests[index].answer) patience = Duration{options_.wait.us / 10};
+      } else if (SaysWhenNotWhat(*stage.answer(index)->Find("body"))) {
+        unfit.insert(index);
+      } else {
+        if (learned_[index].unanswered) unfit.insert(index);
+        Learn(index, *stage.answer(index));
+      }
+    }
+    stage.Pass(quiet_);
+    if (!stage.status().ok()) return stage.status();
+    // Nobody can say where in a transcript an answer comes that takes so long.
+    for (const size_t index : open) {
+      if (stage.answer(index) != nullptr || learned_[index].answer) unfit.insert(index);
+      learned_[index].unanswered = true;
+    }
+    for (const size_t index : unfit) learned_[index].left_out = true;
+    return unfit.empty();
+  }
+
+  // Returns whether an answer came.
+  bool Ask(size_t index, Duration patience, Stage* stage) {
+    Progress::TellPart(Concat("request ", index + 1, " of ", learned_.size()));
+    const Asked& request = schedule_.requests[index];
+    for (const Copied& copied : request.copied) {
+      const std::optional<size_t> source = stage->SourceOf(index, copied);
+      std::string& name = learned_[index].brings[copied.field];
+      name = source ? Concat("$", copied.source_field, "_", *source + 1) : "";
+      if (source) learned_[*source].gives[copied.source_field] = name;
+    }
+    const Time limit = stage->Now() + patience;
+    while (true) {
+      stage->Send(index, request, stage->BodyOf(index));
+      if (!stage->Await(index, request.answer ? patience : kAskAgainAfter * 4)) return false;
+      const bool refused = ErrorCodeOf(*stage->answer(index)->Find("body")) == kNotReady;
+      may_refuse_ |= refused;
+      if (!refused || !request.answer || stage->Now() >= limit) return true;
+      stage->Pass(kAskAgainAfter);
+    }
+  }
+
+  void Learn(size_t index, const Json& message) {
+    const Asked& request = schedule_.requests[index];
+    passes_on_ |= TextAt(message, "src") != request.node;
+    std::optional<Json>& known = learned_[index].answer;
+    const Json came = transcript::Literally(message);
+    known = known ? transcript::CommonValue(*known, came) : came;
+    // A list that has had another order once is a set, also where the runs agree by chance.
+    const Json& body = *known->Find("body");
+    const Json common = request.answer ? transcript::CommonValue(body, *request.answer) : body;
+    if (!common.is_object()) return;
+    for (const auto& [name, value] : common.members()) {
+      if (transcript::IsInAnyOrder(value)) sets_.insert(name);
+    }
+  }
+
+  Json Expected(size_t index) const {
+    Json message = *learned_[index].answer;
+    Json body = *message.Find("body");
+    for (auto& [name, value] : body.mutable_members()) {
+      if (!sets_.contains(name) || !value.is_array() || transcript::IsInAnyOrder(value)) continue;
+      value.mutable_items().insert(value.mutable_items().begin(), Json::String("<any_order>"));
+    }
+    // It may count gossip, or requests that were repeated.
+    Replace(&body, "msg_id", Json::String("<any>"));
+    for (const auto& [name, capture] : learned_[index].gives) {
+      Replace(&body, name, Json::String(capture));
+    }
+    Replace(&message, "body", std::move(body));
+    if (passes_on_) Replace(&message, "src", Json::String("<any>"));
+    return message;
+  }
+
+  std::string Input(size_t index) const {
+    const Asked& request = schedule_.requests[index];
+    Json body = wire::ParseJson(transcript::KeepFromFilling(request.body.Spaced()), wire::kFromNode)
+                    .value_or(request.body);
+    for (const auto& [field, name] : learned_[index].brings) {
+      const Json nothing = field == "session" ? Json::Object() : Json::Number(int64_t{0});
+      Replace(&body, field, name.empty() ? nothing : Json::String(name));
+    }
+    return InputLine(request, body);
+  }
+
+  // `expecting` gets the request whose answer each expected line is, by the index of the line.
+  std::string Text(std::map<size_t, size_t>* expecting) const {
+    std::vector<std::string> lines = Opening(schedule_), unanswered;
+    const auto wait = [&](Duration span) {
+      if (span > Duration()) lines.push_back(AdvanceLine(span.ToMillis()));
+    };
+    bool changed = false;
+    for (const Action& action : order_) {
+      if (action.kind == Action::Kind::kFault) {
+        // Reads have shown only that some nodes are up to date, so more time than in a rehearsal.
+        if (std::exchange(changed, false)) wait(quiet_ * 2);
+        lines.insert(lines.end(), action.lines.begin(), action.lines.end());
+        wait(RecoveryFrom(action));
+        continue;
+      }
+      const size_t index = action.request;
+      if (learned_[index].left_out) continue;
+      const Asked& request = schedule_.requests[index];
+      const bool answered = learned_[index].answer.has_value();
+      changed |= !OnlyReads(request);
+      if (answered && (may_refuse_ || (!schedule_.lone && OnlyReads(request)))) {
+        lines.push_back(Concat(R"({"retry_ms": )", kRetryFor.ToMillis(), "}"));
+      }
+      lines.push_back(Input(index));
+      if (answered) {
+        (*expecting)[lines.size()] = index;
+        lines.push_back(Expected(index).Spaced());
+      } else {
+        wait(std::max(quiet_, kAskAgainAfter));
+        if (request.msg_id) unanswered.push_back(UnansweredLine(request));
+      }
+    }
+    lines.insert(lines.end(), unanswered.begin(), unanswered.end());
+    return absl::StrJoin(lines, "\n") + "\n";
+  }
+
+  // Replays the transcript. If an answer differs, it is less exact from now on.
+  absl::StatusOr<bool> Confirm() {
+    std::map<size_t, size_t> expecting;
+    const absl::StatusOr<transcript::Script> script = transcript::ParseScript(Text(&expecting));
+    if (!script.ok()) return script.status();
+    const transcript::Played played = transcript::Play(*script, options_);
+    if (!played.run.ok()) return played.run;
+    if (!played.mismatch) return true;
+    const transcript::Mismatch& mismatch = *played.mismatch;
+    const auto index = expecting.find(mismatch.line);
+    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kFromNode);
+    const bool replaces = index != expecting.end() && came.ok() && came->Find("body") != nullptr &&
+                          came->Find("body")->is_object() &&
+                          transcript::SameOccasion(Expected(index->second), *came);
+    if (!replaces || ++setbacks_ > kMostSetbacks) {
+      const std::string what = mismatch.came.empty() ? "an answer did not come" : mismatch.came;
+      return Unstable(Concat("the last time: ", transcript::Shortened(what, 300)));
+    }
+    Learn(index->second, *came);
+    return false;
+  }
+
+  static absl::Status Unstable(std::string_view how) {
+    return absl::UnavailableError(
+        Concat("the nodes answer differently in each run, even to one request at a time (", how,
+               "). Record a run with fewer faults, or begin with --requests and edit that"));
+  }
+
+  Golden Result() const {
+    std::map<size_t, size_t> expecting;
+    Golden golden{Text(&expecting)};
+    std::map<std::string, int> open;
+    for (const auto& [line, index] : expecting) {
+      const std::optional<Json>& recorded = schedule_.requests[index].answer;
+      const Json body = *Expected(index).Find("body");
+      for (const auto& [name, value] : body.members()) {
+        if (name != "msg_id" && transcript::IsAny(value)) ++open[name];
+      }
+      golden.reproduced += recorded && Reproduces(body, *recorded) ? 1 : 0;
+    }
+    golden.remarks.emplace_back("It sends one request at a time, so that none of them race.");
+    for (const auto& [name, count] : open) {
+      golden.remarks.push_back(Concat("Answers that leave ", JsonText(name),
+                                      " open, because it differs from run to run: ", count, "."));
+    }
+    if (const auto count = std::ranges::count(learned_, true, &Learned::left_out); count > 0) {
+      golden.remarks.push_back(Concat(
+          "Requests left out, because they were refused, timed out or answered late: ", count,
+          "."));
+    }
+    return golden;
+  }
+
+  const Schedule& schedule_;
+  const transcript::PlayOptions& options_;
+  const Duration quiet_;  // until the nodes have told each other what they know
+  std::vector<Action> order_;
+  std::vector<Learned> learned_;  // by request
+  std::set<std::string> sets_;    // fields whose lists come in any order
+  bool may_refuse_ = false;       // some node has said that it is not ready
+  bool passes_on_ = false;        // another node has answered than the one that was asked
+  int runs_ = 0;
+  int setbacks_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<Golden> OneAtATime(const Schedule& schedule, const transcript::PlayOptions& options,
+                                  int confirmations) {
+  return Serializer(schedule, options).Run(confirmations);
+}
+
+}  // namespace tidemark::recording

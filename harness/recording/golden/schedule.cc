@@ -1,0 +1,231 @@
+#include "harness/recording/golden/schedule.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "cluster/service.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/object_writer.h"
+#include "harness/recording/directive_text.h"
+#include "harness/recording/golden/cuts.h"
+#include "harness/transcript/script/fill_in.h"
+
+namespace tidemark::recording {
+namespace {
+
+using wire::Json;
+
+constexpr int64_t kLatelyUs = 150'000;
+
+// The fields of answers that clients bring back, and those of requests in which they do.
+constexpr std::array kGiven = {"session", "commit_index", "mod_index", "since",
+                               "follower_applied_index"};
+constexpr std::array kBrought = {"session", "last_write_index", "if_index", "since"};
+
+std::string StartLine(const Schedule& schedule, const std::set<std::string>& nodes, int64_t seed,
+                      const std::set<std::string>& services) {
+  std::string line = Concat(R"({"start": )", ListOf(nodes));
+  if (!services.empty()) ConcatTo(&line, R"(, "services": )", ListOf(services));
+  const std::vector<std::string>& args = schedule.launch.args;
+  if (!args.empty()) ConcatTo(&line, R"(, "args": )", ListOf(args));
+  if (seed != 1) ConcatTo(&line, R"(, "seed": )", seed);
+  return line + "}";
+}
+
+int64_t UsualSilenceUs(const Timeline& timeline) {
+  std::map<std::pair<std::string, std::string>, std::vector<int64_t>> times;
+  for (const Event& event : timeline.events) {
+    if (event.kind == Event::Kind::kPassed) times[{event.node, event.dest}].push_back(event.us);
+  }
+  int64_t longest = 0;
+  for (auto& [link, list] : times) {
+    for (size_t i = 0; i + 1 < list.size(); ++i) list[i] = list[i + 1] - list[i];
+    list.pop_back();
+    std::ranges::sort(list);
+    // Not the median: a message and its acknowledgement come close together.
+    if (!list.empty()) longest = std::max(longest, list[list.size() * 3 / 4]);
+  }
+  return longest;
+}
+
+class Scheduler {
+ public:
+  explicit Scheduler(const Timeline& timeline) : timeline_(timeline), started_(timeline.founders) {
+    schedule_.launch = timeline.launches.front();
+    schedule_.founders = timeline.founders;
+    schedule_.usual_silence_us = UsualSilenceUs(timeline);
+    if (const int64_t us = UsualDelayUs(timeline); us >= 0) schedule_.delay_ms = us / 1000;
+  }
+
+  Schedule Run() && {
+    const std::vector<NetworkChange> changes = InferCuts(timeline_);
+    auto change = changes.begin();
+    for (const Event& event : timeline_.events) {
+      for (; change != changes.end() && change->us <= event.us; ++change) {
+        Fault(change->us, change->lines);
+      }
+      Take(event);
+    }
+    const int64_t first_us = schedule_.actions.empty() ? 0 : schedule_.actions.front().us;
+    for (Action& action : schedule_.actions) action.us -= first_us;
+    schedule_.lone = started_.size() == 1 && schedule_.services.empty();
+    return std::move(schedule_);
+  }
+
+ private:
+  void Take(const Event& event) {
+    switch (event.kind) {
+      case Event::Kind::kNote:
+      case Event::Kind::kLost:
+        return;
+      case Event::Kind::kHeard:
+        return Hear(event);
+      case Event::Kind::kSaid:
+        return Say(event);
+      case Event::Kind::kPassed:
+        if (!schedule_.launch.own) return;
+        return leaders_.Arrived(event.node, event.type,
+                                IntegerAt(BodyOf(event), "term").value_or(0), event.us);
+      case Event::Kind::kKill:
+      case Event::Kind::kEnd:
+        return Fault(event.us, {KillLine(event.node)});
+      case Event::Kind::kRestart:
+        return Fault(event.us,
+                     {started_.insert(event.node).second ? StartLine(schedule_, {event.node}, 1, {})
+                                                         : RestartLine(event.node, event.wipes)});
+    }
+  }
+
+  static Json BodyOf(const Event& event) {
+    return wire::ParseJson(event.text, wire::kFromNode).value_or(Json());
+  }
+
+  // The harness sends `init` itself, and runs Maelstrom's services. What a node has passed on, the
+  // nodes will pass on again.
+  void Hear(const Event& event) {
+    const bool from_node = timeline_.founders.contains(event.src) ||
+                           timeline_.recorded.contains(event.src) ||
+                           cluster::IsServiceName(event.src);
+    const bool for_harness = event.src == "harness" && event.type == "advance";
+    if (from_node || for_harness || event.type == "init" || event.dest != event.node) return;
+    Asked request{event.src, event.node, BodyOf(event), std::nullopt};
+    if (request.body.Find("in_reply_to") == nullptr) {
+      request.msg_id = IntegerAt(request.body, "msg_id");
+    }
+    for (const char* const field : kBrought) {
+      const Json* const value = request.body.Find(field);
+      const auto given = value == nullptr ? given_.end() : given_.find(value->Canonical());
+      if (given != given_.end()) {
+        request.copied.push_back({field, given->second.first, given->second.second});
+      }
+    }
+    const size_t index = schedule_.requests.size();
+    askers_.Add(request, index);
+    schedule_.requests.push_back(std::move(request));
+    schedule_.actions.push_back({Action::Kind::kRequest, event.us, index});
+  }
+
+  void Say(const Event& event) {
+    if (cluster::IsServiceName(event.dest)) schedule_.services.insert(event.dest);
+    Json body = BodyOf(event);
+    const std::optional<size_t> index = askers_.Take(event.node, event.dest, body);
+    if (!index) return;
+    for (const char* const field : kGiven) {
+      const Json* const value = body.Find(field);
+      if (value == nullptr || value->Canonical() == "0") continue;
+      // An index that a write was given stands for this write, whoever has seen it since.
+      auto& given = given_[value->Canonical()];
+      if (given.second != "commit_index") given = {*index, field};
+    }
+    schedule_.requests[*index].answer = std::move(body);
+    schedule_.actions.push_back({Action::Kind::kAnswer, event.us, *index});
+  }
+
+  void Fault(int64_t us, std::vector<std::string> lines) {
+    schedule_.actions.push_back(
+        {Action::Kind::kFault, us, 0, std::move(lines), leaders_.LeaderAt(us)});
+  }
+
+  const Timeline& timeline_;
+  Schedule schedule_;
+  std::set<std::string> started_;
+  Askers askers_;
+  LeaderWatch leaders_;
+  std::map<std::string, std::pair<size_t, std::string>> given_;  // by value: request and field
+};
+
+}  // namespace
+
+Schedule ScheduleOf(const Timeline& timeline) { return Scheduler(timeline).Run(); }
+
+std::vector<std::string> Opening(const Schedule& schedule, int64_t seed) {
+  std::vector<std::string> lines = {
+      StartLine(schedule, schedule.founders, seed, schedule.services)};
+  if (schedule.delay_ms) lines.push_back(Concat(R"({"delay_ms": )", *schedule.delay_ms, "}"));
+  return lines;
+}
+
+std::string InputLine(const Asked& request, const Json& body) {
+  std::string line;
+  wire::AppendEnvelope(request.client, request.node, &line);
+  return Concat(line, body.Spaced(), "}");
+}
+
+std::string RequestsOnly(const Schedule& schedule) {
+  std::string text;
+  for (const std::string& line : Opening(schedule)) ConcatTo(&text, line, "\n");
+  int64_t stated_ms = 0;
+  for (const Action& action : schedule.actions) {
+    if (action.kind == Action::Kind::kAnswer) continue;
+    const int64_t ms = action.us / 1000;
+    // Even 0 ms let messages without delay arrive.
+    const bool fault = action.kind == Action::Kind::kFault;
+    if (ms > stated_ms || fault) ConcatTo(&text, AdvanceLine(ms - stated_ms), "\n");
+    stated_ms = ms;
+    for (const std::string& line : action.lines) ConcatTo(&text, line, "\n");
+    if (fault) continue;
+    const Asked& request = schedule.requests[action.request];
+    ConcatTo(&text, transcript::KeepFromFilling(InputLine(request, request.body)), "\n");
+  }
+  return text;
+}
+
+void Askers::Add(const Asked& request, size_t index) {
+  if (request.msg_id) open_.insert({{request.client, *request.msg_id, request.node}, index});
+}
+
+std::optional<size_t> Askers::Take(const std::string& node, const std::string& client,
+                                   const Json& body) {
+  const std::optional<int64_t> id = IntegerAt(body, "in_reply_to");
+  if (!id) return std::nullopt;
+  for (const std::string& asked : {node, std::string()}) {
+    const auto found = open_.lower_bound({client, *id, asked});
+    if (found == open_.end()) continue;
+    const auto& [its_client, its_id, its_node] = found->first;
+    if (its_client != client || its_id != *id || (!asked.empty() && its_node != asked)) continue;
+    return open_.extract(found).mapped();
+  }
+  return std::nullopt;
+}
+
+void LeaderWatch::Arrived(const std::string& from, std::string_view type, int64_t term,
+                          int64_t us) {
+  if (type != "append_entries" || term < term_) return;
+  leader_ = from;
+  term_ = term;
+  heard_us_ = us;
+}
+
+std::string LeaderWatch::LeaderAt(int64_t us) const {
+  return us < heard_us_ + kLatelyUs ? leader_ : "";
+}
+
+std::optional<int64_t> IntegerAt(const Json& object, std::string_view name) {
+  const Json* const found = object.Find(name);
+  return found != nullptr && found->is_number() ? found->AsInt64() : std::nullopt;
+}
+
+}  // namespace tidemark::recording

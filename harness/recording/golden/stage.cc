@@ -1,0 +1,184 @@
+#include "harness/recording/golden/stage.h"
+
+#include <algorithm>
+#include <array>
+#include <variant>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "harness/recording/directive_text.h"
+#include "harness/recording/message_text.h"
+#include "harness/transcript/lines.h"
+#include "harness/transcript/match/match.h"
+
+namespace tidemark::recording {
+namespace {
+
+using wire::Json;
+
+constexpr size_t kShownBytes = 300;
+
+constexpr std::array<std::string_view, 11> kOfOneRun = {
+    "msg_id", "session", "commit_index", "mod_index", "follower_applied_index",
+    "index",  "since",   "served_by",    "waited_ms", "proved_index",
+    "reason"};
+
+Json Essence(Json body) {
+  if (!body.is_object()) return body;
+  const bool error = TextAt(body, "type") == "error";
+  std::erase_if(body.mutable_members(), [&](const Json::Member& member) {
+    return error ? member.first != "code" : std::ranges::count(kOfOneRun, member.first) > 0;
+  });
+  return body;
+}
+
+}  // namespace
+
+Stage::Stage(const Schedule& schedule, const transcript::PlayOptions& options, int64_t seed)
+    : schedule_(schedule), options_(options), answers_(schedule.requests.size()) {
+  for (const std::string& line : Opening(schedule, seed)) Do(line);
+}
+
+Stage::~Stage() = default;
+
+void Stage::Start(const transcript::Start& start) {
+  if (world_ == nullptr) {
+    const bool keeps_data = std::ranges::any_of(schedule_.actions, [](const Action& action) {
+      if (action.lines.empty()) return false;
+      const absl::StatusOr<transcript::Step> step = transcript::ParseStep(action.lines[0], {});
+      const auto* const restart = step.ok() ? std::get_if<transcript::Restart>(&*step) : nullptr;
+      return restart != nullptr && !restart->wipe;
+    });
+    world_ = transcript::MakeWorld(options_, start, keeps_data);
+    if (!options_.real_clock) world_->network().set_observer(this);
+  } else {
+    for (const std::string& name : start.start) world_->AddName(name);
+  }
+  for (const std::string& name : start.services) world_->AddService(name);
+  for (const std::string& name : start.start) status_.Update(world_->Start(name, start.args));
+  if (status_.ok()) status_ = world_->Init(start.start);
+}
+
+void Stage::Do(const std::string& directive) {
+  if (!status_.ok()) return;
+  const absl::StatusOr<transcript::Step> step = transcript::ParseStep(directive, {});
+  if (!step.ok()) return status_.Update(step.status());
+  if (const auto* const start = std::get_if<transcript::Start>(&*step)) {
+    Start(*start);
+  } else if (const auto* const delay = std::get_if<transcript::DelayMs>(&*step)) {
+    world_->network().SetDelay(Duration::Millis(delay->ms));
+  } else if (const auto* const partition = std::get_if<transcript::Partition>(&*step)) {
+    world_->network().Partition(partition->groups);
+  } else if (const auto* const drop = std::get_if<transcript::Drop>(&*step)) {
+    world_->network().Drop(drop->from, drop->to);
+  } else if (std::holds_alternative<transcript::Heal>(*step)) {
+    world_->network().Heal();
+  } else if (const auto* const kill = std::get_if<transcript::Kill>(&*step)) {
+    status_ = world_->Kill(kill->node);
+  } else {
+    const auto& restart = std::get<transcript::Restart>(*step);
+    using Data = cluster::World::Data;
+    status_ = world_->Restart(restart.node, restart.wipe ? Data::kWipe : Data::kKeep);
+    if (status_.ok()) status_ = world_->Init(restart.node);
+  }
+  Listen();
+}
+
+void Stage::Send(size_t index, const Asked& request, const Json& body) {
+  if (!status_.ok()) return;
+  answers_.resize(std::max(answers_.size(), index + 1));
+  answers_[index].reset();
+  askers_.Add(request, index);
+  status_ = world_->Send(request.node, InputLine(request, body));
+  Listen();
+}
+
+void Stage::Pass(Duration span) {
+  if (!status_.ok() || span < Duration()) return;
+  status_ = world_->Pass(span);
+  Listen();
+}
+
+bool Stage::Await(size_t index, Duration span) {
+  const Time limit = Now() + span;
+  while (status_.ok() && answer(index) == nullptr && Now() < limit) {
+    status_ = world_->Poll(limit - Now());
+    Listen();
+  }
+  // A transcript cannot stop in the middle of an instant.
+  Pass(Duration());
+  return answer(index) != nullptr;
+}
+
+const Json* Stage::answer(size_t index) const {
+  return index < answers_.size() && answers_[index] ? &*answers_[index] : nullptr;
+}
+
+std::optional<size_t> Stage::SourceOf(size_t index, const Copied& copied) const {
+  const auto has_it = [&](size_t one) {
+    return answer(one) != nullptr && answer(one)->Find("body")->Find(copied.source_field);
+  };
+  if (has_it(copied.source)) return copied.source;
+  for (size_t one = index; one-- > 0;) {
+    if (schedule_.requests[one].client == schedule_.requests[index].client && has_it(one)) {
+      return one;
+    }
+  }
+  return std::nullopt;
+}
+
+Json Stage::BodyOf(size_t index) const {
+  Json body = schedule_.requests[index].body;
+  for (const Copied& copied : schedule_.requests[index].copied) {
+    Json value = copied.field == "session" ? Json::Object() : Json::Number(int64_t{0});
+    if (const std::optional<size_t> source = SourceOf(index, copied)) {
+      value = *answer(*source)->Find("body")->Find(copied.source_field);
+    }
+    Replace(&body, copied.field, std::move(value));
+  }
+  return body;
+}
+
+void Stage::Listen() {
+  for (const cluster::Seen& seen : world_->TakeSeen()) {
+    if (const auto* const exit = std::get_if<cluster::Exit>(&seen)) {
+      status_.Update(absl::UnavailableError(Concat(exit->node, " ", exit->status.ToString())));
+      continue;
+    }
+    const auto& line = std::get<cluster::Line>(seen);
+    absl::StatusOr<Json> message = wire::ParseJson(line.text, wire::kFromNode);
+    const Json* const body = message.ok() ? message->Find("body") : nullptr;
+    if (body == nullptr || !body->is_object()) {
+      status_.Update(absl::UnavailableError(Concat(line.node, " printed what is no message: ",
+                                                   transcript::Shortened(line.text, kShownBytes))));
+      continue;
+    }
+    if (const auto index = askers_.Take(line.node, line.to, *body)) answers_[*index] = *message;
+    heard_.push_back(*std::move(message));
+  }
+}
+
+void Stage::Arrived(uint64_t /*number*/, const cluster::Network::Delivery& delivery, Time now) {
+  if (const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(delivery.line)) {
+    leaders_.Arrived(delivery.from, envelope->type(), envelope->Integer("term").value_or(0),
+                     now.us);
+  }
+}
+
+void Replace(Json* object, std::string_view name, Json value) {
+  if (!object->is_object()) return;
+  const auto member = std::ranges::find(object->mutable_members(), name, &Json::Member::first);
+  if (member != object->mutable_members().end()) member->second = std::move(value);
+}
+
+std::string UnansweredLine(const Asked& request) {
+  return Concat(R"({"unanswered": {"src": )", JsonText(request.client), R"(, "dest": )",
+                JsonText(request.node), R"(, "msg_ids": [)", request.msg_id.value_or(0), "]}}");
+}
+
+bool Reproduces(const Json& expected, const Json& recorded) {
+  return transcript::SameJson(Essence(expected), Essence(recorded), nullptr);
+}
+
+}  // namespace tidemark::recording

@@ -1,0 +1,260 @@
+#include "harness/recording/timeline.h"
+
+#include <algorithm>
+#include <deque>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "common/process/progress.h"
+#include "harness/recording/message_text.h"
+
+namespace tidemark::recording {
+namespace {
+
+// A node that misses its deadline by so much, while others go on, counts as killed.
+constexpr int64_t kOverdueUs = 300'000;
+
+// `test` has the lives that began before `life`.
+bool BeginsAnotherTest(const std::vector<Life>& test, const Life& life) {
+  if (life.virtual_seed) {
+    // Each start within a replay has a seed of its own.
+    return std::ranges::any_of(test, [&](const Life& one) {
+      return one.node == life.node && one.virtual_seed == life.virtual_seed;
+    });
+  }
+  const Life* former = nullptr;
+  for (const Life& one : test) {
+    if (one.ended_us > life.began_us) return false;
+    if (one.node == life.node) former = &one;
+  }
+  if (former != nullptr && !(life.init_id && former->init_id)) {
+    return life.incarnation != former->incarnation;
+  }
+  // A test begins with the inits of all nodes and their answers. A node that the test has not had
+  // so far is one of these in any case, unless it names another cluster and is not joining.
+  if (former == nullptr) {
+    const bool all_began = std::ranges::all_of(test.front().cluster, [&](const std::string& name) {
+      return std::ranges::count(test, name, &Life::node) > 0;
+    });
+    return all_began && life.init_id && *life.init_id < 2 * life.cluster.size();
+  }
+  return *life.init_id <= *former->init_id || *life.init_id < 2 * life.cluster.size();
+}
+
+struct Entry {
+  Event event;
+  size_t life = 0;
+  std::string key = {};      // equal for equal messages between recorded nodes; empty for the rest
+  Entry* sending = nullptr;  // of an arrival
+  bool arrives = false;      // of a sending
+  bool done = false;
+};
+
+class Merger {
+ public:
+  explicit Merger(std::vector<Life> lives) : lives_(std::move(lives)) {
+    timeline_.founders.insert(lives_.front().cluster.begin(), lives_.front().cluster.end());
+    for (const Life& life : lives_) {
+      timeline_.recorded.insert(life.node);
+      timeline_.launches.push_back(life.launch);
+    }
+    if (timeline_.founders.empty()) timeline_.founders = timeline_.recorded;
+    for (size_t life = 0; life < lives_.size(); ++life) Add(life);
+  }
+
+  Timeline Run() && {
+    FindSendings();
+    EndThoseOverdue();
+    int64_t now_us = 0;
+    while (Entry* const entry = Next()) {
+      entry->done = true;
+      ++next_[lives_[entry->life].node];
+      entry->event.us = now_us = std::max(now_us, entry->event.us);
+      if (entry->arrives) continue;
+      Event& event = timeline_.events.emplace_back(entry->event);
+      if (entry->sending == nullptr) continue;
+      event.kind = Event::Kind::kPassed;
+      event.node = entry->sending->event.node;
+      event.sent_us = entry->sending->event.us;
+    }
+    return std::move(timeline_);
+  }
+
+ private:
+  void Add(size_t index) {
+    Life& life = lives_[index];
+    Progress::TellPart(Concat("orders the messages of ", life.node));
+    std::deque<Entry>& entries = entries_[life.node];
+    const auto [former, first] = latest_.try_emplace(life.node, index);
+    if (!first) End(former->second);
+    if (!first || !timeline_.founders.contains(life.node)) {
+      const uint64_t had = lives_[former->second].incarnation;
+      const bool wipes = had != 0 && life.incarnation != had;
+      entries.push_back({{Event::Kind::kRestart, life.began_us, life.node}, index});
+      entries.back().event.wipes = wipes;
+    }
+    if (!first) AtLeastAfter(former->second, lives_[former->second].ended_us, index, life.began_us);
+    former->second = index;
+    for (const Life::Line& line : std::exchange(life.lines, {})) {
+      entries.push_back(EntryOf(index, line));
+    }
+  }
+
+  void End(size_t index) {
+    const Life& life = lives_[index];
+    const auto kind = life.ended_itself ? Event::Kind::kEnd : Event::Kind::kKill;
+    entries_[life.node].push_back({{kind, life.ended_us, life.node}, index});
+  }
+
+  void EndThoseOverdue() {
+    int64_t end_us = 0;
+    for (const Life& life : lives_) end_us = std::max(end_us, life.ended_us);
+    for (const auto& [node, index] : latest_) {
+      if (lives_[index].due_us && *lives_[index].due_us + kOverdueUs < end_us) End(index);
+    }
+  }
+
+  Entry EntryOf(size_t life, const Life::Line& line) const {
+    Entry entry{{.us = line.us, .node = lives_[life].node, .text = line.text}, life};
+    const absl::StatusOr<wire::Json> json = wire::ParseJson(line.text, wire::kFromNode);
+    const wire::Json* const body = json.ok() ? json->Find("body") : nullptr;
+    if (body == nullptr || TextAt(*json, "src").empty()) return entry;
+    Event& event = entry.event;
+    event.src = TextAt(*json, "src");
+    event.dest = TextAt(*json, "dest");
+    event.type = TextAt(*body, "type");
+    event.text = body->Spaced();
+    const bool to_node = timeline_.recorded.contains(event.dest);
+    event.kind = !line.sent ? Event::Kind::kHeard
+                 : to_node  ? Event::Kind::kLost
+                            : Event::Kind::kSaid;
+    if (to_node) entry.key = Concat(event.src, "\n", event.dest, "\n", body->Canonical());
+    return entry;
+  }
+
+  void FindSendings() {
+    struct Equal {
+      std::vector<Entry*> sendings;
+      std::vector<Entry*> arrivals;
+    };
+    std::map<std::string, Equal> messages;
+    for (auto& [node, entries] : entries_) {
+      for (Entry& entry : entries) {
+        if (entry.key.empty()) continue;
+        Equal& equal = messages[std::move(entry.key)];
+        (entry.event.kind == Event::Kind::kHeard ? equal.arrivals : equal.sendings)
+            .push_back(&entry);
+      }
+    }
+    // Messages that cannot be mistaken set the clocks, by which the others are told apart.
+    for (const auto& [key, equal] : messages) {
+      if (equal.sendings.size() != 1 || equal.arrivals.size() != 1) continue;
+      const Entry &sending = *equal.sendings[0], &arrival = *equal.arrivals[0];
+      AtLeastAfter(sending.life, sending.event.us, arrival.life, arrival.event.us);
+    }
+    SetClocks();
+    for (const auto& [key, equal] : messages) Pair(equal.sendings, equal.arrivals);
+  }
+
+  // Of equal messages, such as heartbeats, those have arrived that were sent last before an
+  // arrival. Otherwise each loss would make all later ones seem late.
+  static void Pair(const std::vector<Entry*>& all, const std::vector<Entry*>& arrivals) {
+    std::multimap<int64_t, Entry*> sendings, arrived;
+    for (Entry* const sending : all) sendings.emplace(sending->event.us, sending);
+    for (const Entry* arrival : arrivals) {
+      if (sendings.empty()) break;
+      const auto later = sendings.upper_bound(arrival->event.us);
+      arrived.insert(sendings.extract(later == sendings.begin() ? later : std::prev(later)));
+    }
+    auto arrival = arrivals.begin();
+    for (const auto& [us, sending] : arrived) {
+      sending->arrives = true;
+      (*arrival)->sending = sending;
+      ++arrival;
+    }
+  }
+
+  void AtLeastAfter(size_t first, int64_t first_us, size_t second, int64_t second_us) {
+    const auto [lead, added] = leads_.try_emplace({first, second}, first_us - second_us);
+    lead->second = std::max(lead->second, first_us - second_us);
+  }
+
+  // Sets each clock that is behind forward, as little as possible. Those of other machines can be,
+  // and virtual ones are after a restart. Clocks that drift apart stay as they are.
+  void SetClocks() {
+    std::vector<int64_t> forward(lives_.size());
+    bool changed = true;
+    for (size_t round = 0; round <= lives_.size() && changed; ++round) {
+      changed = false;
+      for (const auto& [pair, lead] : leads_) {
+        const int64_t least = std::min(forward[pair.first] + lead, int64_t{1} << 58);
+        changed |= forward[pair.second] < least;
+        forward[pair.second] = std::max(forward[pair.second], least);
+      }
+    }
+    if (changed) return;
+    for (size_t i = 0; i < lives_.size(); ++i) {
+      lives_[i].ended_us += forward[i];
+      if (lives_[i].due_us) *lives_[i].due_us += forward[i];
+    }
+    for (auto& [node, entries] : entries_) {
+      for (Entry& entry : entries) entry.event.us += forward[entry.life];
+    }
+  }
+
+  // The earliest of the nodes' next events that does not wait for a sending. If all wait, which
+  // only happens if messages were mistaken for each other, the earliest.
+  Entry* Next() {
+    const auto rank = [](const Entry& entry) {
+      return std::pair(entry.sending != nullptr && !entry.sending->done, entry.event.us);
+    };
+    Entry* next = nullptr;
+    for (auto& [node, entries] : entries_) {
+      const size_t at = next_[node];
+      if (at == entries.size()) continue;
+      if (next == nullptr || rank(entries[at]) < rank(*next)) next = &entries[at];
+    }
+    return next;
+  }
+
+  std::vector<Life> lives_;
+  Timeline timeline_;
+  std::map<std::string, std::deque<Entry>> entries_;  // by node; pointers to them stay valid
+  std::map<std::string, size_t> latest_;              // of each node's lives so far
+  std::map<std::string, size_t> next_;                // of each node's entries
+  // By how much the clock of one life is at least ahead of that of another.
+  std::map<std::pair<size_t, size_t>, int64_t> leads_;
+};
+
+}  // namespace
+
+std::vector<Timeline> TimelinesOf(std::vector<Life> lives) {
+  std::ranges::stable_sort(lives, {}, &Life::began_us);
+  std::vector<std::vector<Life>> tests;
+  for (Life& life : lives) {
+    if (tests.empty() || BeginsAnotherTest(tests.back(), life)) tests.emplace_back();
+    tests.back().push_back(std::move(life));
+  }
+  std::vector<Timeline> timelines;
+  std::optional<int64_t> zero_us;
+  int64_t last_us = 0;
+  for (std::vector<Life>& test : tests) {
+    std::vector<Event>& events = timelines.emplace_back(Merger(std::move(test)).Run()).events;
+    if (events.empty()) continue;
+    // A virtual clock runs ahead of the next test's beginning.
+    zero_us = std::min(zero_us.value_or(events.front().us), events.front().us - last_us);
+    for (Event& event : events) {
+      event.us -= *zero_us;
+      event.sent_us = std::clamp<int64_t>(event.sent_us - *zero_us, 0, event.us);
+    }
+    last_us = events.back().us;
+  }
+  return timelines;
+}
+
+}  // namespace tidemark::recording
