@@ -241,7 +241,12 @@ std::vector<Timeline> TimelinesOf(std::vector<Life> lives) {
     tests.back().push_back(std::move(life));
   }
   std::vector<Timeline> timelines;
+  if (tests.empty()) return timelines;
   std::optional<int64_t> zero_us;
+  for (const Life& life : tests.front()) {
+    if (life.lines.empty()) continue;
+    zero_us = std::min(zero_us.value_or(life.lines.front().us), life.lines.front().us);
+  }
   int64_t last_us = 0;
   for (std::vector<Life>& test : tests) {
     std::vector<Event>& events = timelines.emplace_back(Merger(std::move(test)).Run()).events;

@@ -328,9 +328,11 @@ class Player {
 
   void CheckAnswers() {
     OpenRequests open = conversation_.requests();
+    bool excuses_lost = false;
     for (size_t i = 0; i < script_.lines.size(); ++i) {
       const auto* unanswered = std::get_if<Unanswered>(&script_.lines[i].step);
       if (unanswered == nullptr) continue;
+      excuses_lost |= unanswered->requests.empty();
       for (const RequestName& name : unanswered->requests) {
         if (open.Remove({name.src, ValueOf(name.dest), name.msg_id})) continue;
         line_ = i;
@@ -338,6 +340,9 @@ class Player {
                              " to ", name.dest),
                       name.dest);
       }
+    }
+    for (const Request& request : std::vector(open.all())) {
+      if (excuses_lost && request.lost) open.Remove(request.name);
     }
     if (open.all().empty()) return;
     const Request& first = open.all().front();

@@ -122,6 +122,15 @@ class OwnNodes(InFolder):
         self.assertIn("reproduces 32 of the 32 answers", self.errors)
         self.harness("replay", "--match", "bytes", "--repeat", "3", "merged.jsonl")
 
+    def test_an_update_completes_requests_of_which_a_kill_took_one(self) -> None:
+        self.record([], [message("c1", "n1", "write", msg_id=1, key="x", value=1), {"advance_ms": 200},
+                         {"partition": [["n3"]]}, message("c1", "n3", "read", msg_id=2, key="x"),
+                         {"advance_ms": 600}, {"kill": "n3"}, {"advance_ms": 1500}, {"unanswered": "killed"}])
+        self.assertEqual(self.merge("--requests", "recorded/")[-1], {"unanswered": "killed"})
+        self.harness("replay", "--update", "merged.jsonl")
+        write("merged.jsonl", [line for line in read("merged.jsonl") if "unanswered" not in line])
+        self.assertIn('"msg_ids": [2]', self.harness("replay", "merged.jsonl", status=1))
+
     def test_races_end_as_they_did(self) -> None:
         """The request that is sent first has the longer way, which the transcript's single delay does not keep."""
         lines: list[Line] = [{"delay_ms": 40, "link": ["n2", "n1"]}]

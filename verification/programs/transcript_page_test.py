@@ -47,6 +47,7 @@ def run(command):
     environment = {key: value for key, value in os.environ.items() if key != "TEST_SRCDIR"}
     done = subprocess.run(["bash", "-c", shell + command], capture_output=True, text=True, env=environment, check=False)
     text = (done.stdout + done.stderr).replace(f" --node={NODE}", "")
+    text = re.sub(r"(?m)^harness \w+: at work for .*\n", "", text)  # on a busy machine
     return [re.sub(r"(jsonl  )\d+ ms$", r"\g<1>7 ms", line) for line in text.splitlines()]
 
 

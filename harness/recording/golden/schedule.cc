@@ -190,6 +190,8 @@ std::string RequestsOnly(const Schedule& schedule) {
     const Asked& request = schedule.requests[action.request];
     ConcatTo(&text, transcript::KeepFromFilling(InputLine(request, request.body)), "\n");
   }
+  // Which requests a kill takes with it may differ from the recorded run.
+  if (text.find("\n{\"kill\"") != text.npos) text += "{\"unanswered\": \"killed\"}\n";
   return text;
 }
 

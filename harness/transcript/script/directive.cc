@@ -91,6 +91,10 @@ absl::StatusOr<Step> ParseExit(Fields& fields) {
 }
 
 absl::StatusOr<Step> ParseUnanswered(Fields& fields) {
+  if (*fields.object().Find("unanswered") == Json::String("killed")) {
+    fields.Anything("unanswered");
+    return Unanswered{};
+  }
   Fields of(fields.Object("unanswered"));
   const std::string src = of.String("src");
   const std::string dest = of.String("dest");

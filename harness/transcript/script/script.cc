@@ -93,8 +93,9 @@ class Parser {
     absl::StatusOr<Step> step = StepOf(line->text, *std::move(json), script_.run);
     if (!step.ok()) return At(*line, MessageOf(step.status()));
     line->step = *std::move(step);
+    const auto* const unanswered = std::get_if<Unanswered>(&line->step);
     script_.expects |= std::holds_alternative<Expected>(line->step) ||
-                       std::holds_alternative<Unanswered>(line->step) ||
+                       (unanswered != nullptr && !unanswered->requests.empty()) ||
                        std::holds_alternative<Never>(line->step);
     const absl::Status status =
         std::visit([this](const auto& one) { return Check(one); }, line->step);
@@ -132,6 +133,7 @@ class Parser {
   absl::Status Check(const Kill& kill) { return CheckNode(kill.node); }
   absl::Status Check(const CloseStdin& close) { return CheckNode(close.node); }
   absl::Status Check(const Unanswered& unanswered) {
+    if (unanswered.requests.empty()) return absl::OkStatus();
     return CheckNode(unanswered.requests.front().dest);
   }
   absl::Status Check(const Restart& restart) {

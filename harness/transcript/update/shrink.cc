@@ -33,6 +33,7 @@ std::string StringIn(const Json& message, std::string_view key) {
 std::optional<RequestName> RequestAt(const ScriptLine& line) {
   if (const auto* input = std::get_if<Input>(&line.step)) return input->request;
   if (const auto* unanswered = std::get_if<Unanswered>(&line.step)) {
+    if (unanswered->requests.empty()) return std::nullopt;
     return unanswered->requests.front();
   }
   const auto* expected = std::get_if<Expected>(&line.step);
