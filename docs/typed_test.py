@@ -100,7 +100,8 @@ class Terminal:
             if not select.select([self.master], [], [], 120)[0]:
                 raise TimeoutError(f"no prompt after: {text}")
             data += os.read(self.master, 65536)
-            text = re.sub(r"\r|\x1b\[[0-9;?]*[A-Za-z]", "", data.decode(errors="replace"))
+            text = re.sub(r"harness \w+: at work for [^\r]*", "", data.decode(errors="replace"))  # which it erases
+            text = re.sub(r"\r|\x1b\[[0-9;?]*[A-Za-z]", "", text)
         self.prompt, self.status = ("$ ", int(prompt[1])) if prompt[1] else (prompt[0], 0)
         return text[:prompt.start()]
 

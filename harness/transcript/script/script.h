@@ -54,7 +54,8 @@ struct Input {
   std::optional<RequestName> request = std::nullopt;  // if it has a msg_id; not for `raw`
   bool has_captures = false;                          // "$name" in `bytes` stands for a value
 };
-// Claims that these requests have no answer at the end of the transcript.
+// Claims that these requests have no answer at the end of the transcript. If it names none, it
+// allows that for all whose node has ended since.
 struct Unanswered {
   std::vector<RequestName> requests;
 };
