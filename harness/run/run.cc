@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -40,6 +42,18 @@ const char* LabelOf(Status status) {
       return "NOT TESTED";
   }
   return "";
+}
+
+// Looks where execvp does.
+bool ProgramExists(const std::string& program) {
+  std::error_code error;
+  if (program.find('/') != std::string::npos) return fs::is_regular_file(program, error);
+  const char* const path = std::getenv("PATH");
+  std::istringstream folders(path != nullptr ? path : "/bin:/usr/bin");
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    if (fs::is_regular_file(fs::path(folder) / program, error)) return true;
+  }
+  return false;
 }
 
 class Runner {
@@ -99,7 +113,8 @@ class Runner {
   // Returns true if the trial is worth another try, under conditions that the node may expect.
   bool MakeAllowance() {
     if (reached_ == Reached::kBadToken && std::exchange(dialect_.try_tokens, false)) {
-      std::fputs("the node cannot take a request with `session`: again without\n", stderr);
+      std::fputs("trouble during a request with `session`: again without, in case that is why\n",
+                 stderr);
       return true;
     }
     if (reached_ == Reached::kNotStarted && crashed_ && std::exchange(own_folder_, false)) {
@@ -159,6 +174,11 @@ class Runner {
 }  // namespace
 
 int RunWorkloads(Options options) {
+  if (!options.like_maelstrom && !ProgramExists(options.command[0])) {
+    transcript::Complain("run", Concat("cannot run ", options.command[0],
+                                       ": there is no such file, and no such program in PATH"));
+    return static_cast<int>(Status::kWrongUsage);
+  }
   CatchSignals();
   const absl::StatusOr<cluster::TempDir> scratch = cluster::TempDir::Create();
   if (!scratch.ok()) {

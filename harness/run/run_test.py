@@ -16,7 +16,7 @@ EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
 BRIEF = ["--hold=0.5", "--time-limit=0.3"]
 
 # A node that is the right one but for these methods.
-VARIANT = """import json, os, subprocess, sys
+VARIANT = """import json, os, subprocess, sys, time
 sys.path.insert(0, {examples!r})
 from right import Node
 class Variant(Node):
@@ -52,6 +52,64 @@ IGNORES_ITS_TOKENS = """
         if "session" in request:
             body["session"] = {"index": self.applied}
         super().reply(request, **body)
+"""
+
+WAITS_FOR_ITS_INDEX = """
+    def may_serve(self, read):
+        return self.applied >= read["last_write_index"]
+    def stop_waiting(self, read, _):
+        self.reply(read, type="error", code=11)
+"""
+
+# The leader commits a write when `enough` says so.
+COMMITS_WHEN = """
+    def write(self, request):
+        request["since"] = time.monotonic()
+        super().write(request)
+    def commit(self):
+        for index, write in sorted(self.writes.items()):
+            copies = 1 + sum(stored >= index for stored in self.stored.values())
+            waited = time.monotonic() - write["since"]
+            if not ({enough}):
+                break
+            self.apply(index)
+            self.reply(self.writes.pop(index), type="write_ok", commit_index=index)
+    def look_at_reads(self):
+        self.commit()
+        super().look_at_reads()
+"""
+
+ACKNOWLEDGES_ALONE = """
+    def commit(self):
+        self.apply(len(self.log))
+        super().commit()
+"""
+
+# Its followers exchange more messages than its leader.
+CHATTERS = """
+    def handle(self, src, body):
+        if body["type"] == "append":
+            for _ in range(5):
+                self.send("n2" if self.name == "n3" else "n3", {{"type": "chat"}})
+        if body["type"] == "write" and self.name != self.leader and {refuses}:
+            self.send(src, {{"type": "error", "code": 11, "in_reply_to": body["msg_id"]}})
+        elif body["type"] != "chat":
+            super().handle(src, body)
+"""
+
+USES_A_SERVICE = """
+    asked = {}
+    def replicate(self):
+        pass
+    def handle(self, src, body):
+        if src == "seq-kv":
+            request = self.asked.pop(body["in_reply_to"])
+            self.reply(request, type=request["type"] + "_ok", value=body.get("value"), commit_index=1)
+        elif body["type"] == "init":
+            super().handle(src, body)
+        else:
+            self.asked[body["msg_id"]] = dict(body, client=src, asked=self.name)
+            self.send("seq-kv", dict(body, type=body["type"].removeprefix("ryw_")))
 """
 
 
@@ -113,14 +171,52 @@ class Run(unittest.TestCase):
         self.convicted(str(EXAMPLES / "acknowledges_early.py"))
 
     def test_a_leader_that_acknowledges_alone_must_keep_the_write(self) -> None:
-        alone = """
-    def commit(self):
-        self.apply(len(self.log))
-        super().commit()"""
-        said = self.convicted(self.variant(alone))
+        said = self.convicted(self.variant(ACKNOWLEDGES_ALONE))
         self.assertRegex(said, "(?s)n1 is killed.*before the write was committed")
-        said = self.verdict(0, self.variant(alone + ON_DISK), "--hold=3", "--time-limit=0.3", "--workload=ryw")
-        self.assertIn("no read missed that write", said)
+        node = self.variant(ACKNOWLEDGES_ALONE + ON_DISK)
+        flags = ["--hold=3", "--time-limit=0.3", "--workload=ryw"]
+        self.assertIn("no read missed that write", self.verdict(0, node, *flags))
+        self.assertIn("acknowledged a write while it was cut off", self.verdict(0, node, *flags, "--nemesis=lag"))
+
+    def test_waiting_for_a_lost_index_does_not_hide_the_loss(self) -> None:
+        self.convicted(self.variant(WAITS_FOR_ITS_INDEX), *BRIEF, "--nemesis=restart")
+
+    def test_a_node_that_serves_nothing_after_a_restart_does_not_pass(self) -> None:
+        node = self.variant("""
+    def handle(self, src, body):
+        if body["type"] == "init":
+            self.restarted = os.path.exists(body["node_id"])
+            open(body["node_id"], "w").close()
+        elif self.restarted:
+            return self.send(src, {"type": "error", "code": 10, "in_reply_to": body["msg_id"]})
+        super().handle(src, body)""")
+        self.assertIn("After a restart, no node served", self.verdict(3, node, "--nodes=1", "--nemesis=restart"))
+
+    def test_a_leader_that_waits_for_all_does_not_shield_its_followers(self) -> None:
+        node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and waited > 3") + """
+    wait = 2.0
+    def stop_waiting(self, read, waited):
+        self.serve(read, waited)""")
+        self.assertIn("was cut off, and answered anyway", self.convicted(node))
+
+    def test_a_step_that_was_not_carried_out_is_named(self) -> None:
+        said = self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, "--workload=ryw")
+        self.assertRegex(said, "Not carried out: reads at a follower that is cut off.*--hold")
+
+    def test_the_leader_is_found_although_others_are_busier(self) -> None:
+        for refuses in True, False:
+            with self.subTest(refuses=refuses):
+                node = self.variant(ACKNOWLEDGES_ALONE + CHATTERS.format(refuses=refuses))
+                self.assertIn("n1 is killed", self.convicted(node))
+
+    def test_a_leader_that_gives_up_waiting_for_a_majority_is_convicted(self) -> None:
+        node = self.variant(COMMITS_WHEN.format(enough="copies >= 2 or waited > 6.6"))
+        self.assertIn("before the write was committed", self.convicted(node, "--hold=8"))
+
+    def test_a_service_is_named_and_a_constant_index_is_not_chased(self) -> None:
+        said = self.verdict(0, self.variant(USES_A_SERVICE), "--time-limit=0.3", "--workload=ryw")
+        self.assertIn("The nodes used seq-kv", said)
+        self.assertRegex(said, r" of \d{1,3} writes")
 
     def test_a_token_promises_monotonic_reads(self) -> None:
         self.assertIn("had already seen something newer", self.verdict(1, self.variant(IGNORES_ITS_TOKENS)))
@@ -155,6 +251,7 @@ class Run(unittest.TestCase):
             ("serve(self, *_): sys.exit('no more memory')", r"(?s)n1 ended by itself, with 1.*no more memory"),
             ("serve(self, *_): print('\\x1b[2Jhello', flush=True)", r"n1 printed .*\\x1[bB]\[2Jhello"),
             ("serve(self, read, _): self.send(read['client'], {'type': 'x'})", "needs the msg_id of its request"),
+            ("serve(self, *_): self.send('n0', {})", "(?s)there is no n0.*The only node is n1"),
             ("serve(self, read, _): self.reply(read, type='error', code=10)", '(?s)served a ryw_read.*"code": 10'),
             ("write(self, write): self.reply(write, type='write_ok')", "needs an integer as its commit_index"),
         ]:
@@ -162,7 +259,6 @@ class Run(unittest.TestCase):
                 said = self.verdict(3, self.variant(f"    def {method}"), "--nodes=1", "--workload=ryw")
                 self.assertRegex(said, words)
         self.assertIn("Does it flush", self.verdict(3, self.file("mute.sh", "cat >/dev/null"), patience=0.2))
-        self.assertIn("cannot run nothing-like-this", self.verdict(3, "nothing-like-this"))
 
     def test_scripts_start_as_their_authors_expect(self) -> None:
         self.variant("    def may_serve(self, _): return True")
@@ -172,6 +268,11 @@ class Run(unittest.TestCase):
     def test_wrong_flags_are_refused(self) -> None:
         for flag in "--rate=0", "--hold=nan", "--nemesis=fire", "--nodes=0", "--store=/dev/null/x":
             self.harness(2, "run", "--bin", NODE, flag)
+
+    def test_a_program_that_is_not_there_is_wrong_usage(self) -> None:
+        for program in "nothing-like-this.py", "./nothing", str(self.folder):
+            self.verdict(2, program)
+        self.assertFalse((self.folder / "harness-run").exists())
 
     def test_ctrl_c_leaves_no_process(self) -> None:
         fifo = self.folder / "alive"

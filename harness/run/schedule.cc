@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/concat.h"
@@ -77,6 +79,7 @@ class Schedule {
     const Call& second = crew.WriteSomewhere(kOverwriter, options_.init_limit);
     if (second.ok) crew.AllowFor(second.ended - second.invoked);
     if (IsRyw()) {
+      if (trial_.over()) return Reached::kNoWrite;  // no token can be the cause yet
       const bool has_index = first.Integer("commit_index").has_value();
       const bool has_tokens =
           dialect_.try_tokens && HasTokens(has_index ? crew.patience() * 2 : Recovery());
@@ -135,17 +138,33 @@ class Schedule {
       if (!trial_.over()) nemesis.EndAll();
     }
     if (!trial_.Begin("no faults again") || !AwaitInits()) return;
-    if (!Serves(std::min(Recovery(), std::max(options_.hold, crew_->patience())))) {
-      return trial_.Note(
+    // A node that has lost writes in a restart may hide that by waiting for their index for ever.
+    if (Has(Fault::kRestart)) {
+      if (!Serves(Recovery())) {
+        return bed_.Fail("The nodes did not serve again after restarts. Have they lost writes?");
+      }
+    } else if (!Serves(std::min(Recovery(), std::max(options_.hold, crew_->patience())))) {
+      trial_.Note(
           "The nodes did not serve again after the random faults. Do they send "
           "again what was lost?");
+      if (KillsLeader()) Skipped("killing the leader", "the nodes no longer served");
+      return;
     }
     // A slow node needs longer to show enough.
     const Time end = bed_.Now() + Recovery();
     while (trial_.served() < 100 && bed_.Now() < end && !trial_.over()) {
       crew_->Roam(crew_->patience() * 2, 100, nullptr);
     }
-    if (options_.nodes > 2 && Has(Fault::kKill)) KillLeader();
+    if (KillsLeader()) KillLeader();
+  }
+
+  bool KillsLeader() const { return options_.nodes > 2 && Has(Fault::kKill); }
+
+  void Skipped(std::string_view step, std::string_view why) {
+    trial_.Note(Concat("Not carried out: ", step, ", because ", why, "."));
+  }
+  std::string NoWriteWithoutIt() const {
+    return Concat("no write was acknowledged without it in ", Seconds(options_.hold), " (--hold)");
   }
 
   // How long nodes get to serve again: enough for some elections with Maelstrom's slow timeouts.
@@ -170,7 +189,29 @@ class Schedule {
     bed_.TakeBusiest();
     crew_->WriteSomewhere(kOverwriter, crew_->patience());
     trial_.Pass(Duration{crew_->patience().us / 4});
-    return bed_.TakeBusiest();
+    return GuessLeader();
+  }
+
+  // Traffic alone misleads if all nodes gossip.
+  std::string GuessLeader() {
+    const std::string busiest = bed_.TakeBusiest();
+    const std::string& guess = found_leader_.empty() ? busiest : found_leader_;
+    if (guess != crew_->writer() && !trial_.over()) {
+      crew_->Await(crew_->Write(kOverwriter, guess, crew_->patience()));
+    }
+    return crew_->writer();
+  }
+
+  // A leader may wait some time for all followers.
+  bool WriteWithout(const std::string& follower, size_t who, const std::string& leader) {
+    Crew& crew = *crew_;
+    const Time end = bed_.Now() + options_.hold;
+    const std::string node = crew.writer() == follower ? leader : crew.writer();
+    if (crew.Await(crew.Write(who, node, Duration{options_.hold.us + crew.patience().us}))) {
+      return true;
+    }
+    return !trial_.over() &&
+           crew.WriteSomewhere(who, std::max(crew.patience(), end - bed_.Now()), follower).ok;
   }
 
   void Isolate(const std::string& node) {
@@ -201,14 +242,15 @@ class Schedule {
   void Isolations() {
     const std::string leader = Settle();
     const bool still_waits = !FollowerBehind(leader, Brief());
-    const bool went_on = LeaderCutOff(leader, Duration{options_.hold.us - Brief().us});
+    const bool went_on = CutOffUntilItLeads(leader);
     if (still_waits && went_on && IsRyw()) {
       FollowerBehind(Settle(), options_.hold);
       Rejoin();
     }
+    if (!follower_was_behind_) Skipped("reads at a follower that is cut off", NoWriteWithoutIt());
   }
 
-  // Leaves the follower isolated. Returns whether all reads at it have ended within `limit`.
+  // Leaves the follower isolated. Returns whether it got reads, and all ended within `limit`.
   bool FollowerBehind(const std::string& leader, Duration limit) {
     Crew& crew = *crew_;
     const std::string& follower = After(leader, bed_.names().size() - 1);
@@ -220,28 +262,48 @@ class Schedule {
     const Duration patience{options_.hold.us + 4 * crew.patience().us};
     // The first read finds the follower only one write behind.
     for (const size_t who : {kOverwriter, kCreator, kSecond}) {
-      // A leader may wait some time for all followers.
-      const Call& write = crew.Write(who, crew.writer() == follower ? leader : crew.writer(),
-                                     std::max(crew.patience(), Brief() * 2));
-      if (!crew.Await(write) && !crew.WriteSomewhere(who, crew.patience(), follower).ok) break;
+      if (!WriteWithout(follower, who, leader)) break;
+      follower_was_behind_ = true;
       crew.Read(who, who, follower, patience, who != kSecond || crew[who].token.has_value());
     }
     if ((crew[kWatcher].token || !IsRyw()) &&
         crew.Await(crew.Read(kWatcher, kSecond, leader, crew.patience()))) {
       crew.Read(kWatcher, kSecond, follower, patience);
     }
-    return AwaitClients(limit);
+    return AwaitClients(limit) && follower_was_behind_;
   }
 
+  // Returns false if the other nodes have stood still all the time.
+  bool CutOffUntilItLeads(std::string node) {
+    constexpr size_t kMostGuesses = 5;
+    std::vector<std::string> untried = bed_.names();
+    for (size_t guesses = 1;; ++guesses) {
+      std::erase(untried, node);
+      const Aftermath aftermath = LeaderCutOff(node);
+      if (aftermath.instead.empty() || untried.empty() || guesses == kMostGuesses) {
+        if (guesses > 1 && !aftermath.went_on) found_leader_ = node;
+        return aftermath.went_on || guesses > 1;
+      }
+      // That one may only have passed the write on.
+      const bool is_new = std::count(untried.begin(), untried.end(), aftermath.instead) != 0;
+      node = is_new ? aftermath.instead : untried.front();
+      Settle();
+    }
+  }
+
+  struct Aftermath {
+    bool went_on = false;  // the other nodes have not stood still
+    std::string instead;   // has acknowledged a write too soon for an election; or empty
+  };
+
   // Nothing leaves the leader after it has got a write, so what it acknowledges is not committed.
-  // Returns false if the other nodes have stood still for all of `limit`.
-  bool LeaderCutOff(const std::string& leader, Duration limit) {
+  Aftermath LeaderCutOff(const std::string& leader) {
     Crew& crew = *crew_;
     if (!trial_.Begin(Concat(leader, ", which seems to lead, is cut off and gets writes"))) {
-      return false;
+      return {};
     }
     Isolate(leader);
-    const Duration patience{limit.us + 4 * crew.patience().us};
+    const Duration patience{options_.hold.us + 4 * crew.patience().us};
     crew.Write(kAtLeader, leader, patience, [this, leader, patience](const Call&) {
       crew_->Read(kAtLeader, kAtLeader, leader, patience);
     });
@@ -250,22 +312,57 @@ class Schedule {
     });
     const Call& doomed = crew.Write(kAfterElection, leader, patience);
 
-    const bool elected = AwaitElection(doomed, limit);
+    const Time end = doomed.invoked + options_.hold;
+    const bool elected = AwaitElection(doomed, end);
+    const bool at_once = elected && !doomed.ok && bed_.Now() < doomed.invoked + crew.patience();
     const bool restarts = !elected && doomed.ok && Has(Fault::kKill);
-    if (restarts) RestartAlone(leader);
-    if (doomed.ok && (elected || restarts)) Overtake(doomed, elected ? leader : "");
-    if (elected) AskOldLeader(leader, patience);
+    const Aftermath aftermath = {elected || restarts, at_once ? crew.writer() : ""};
+    if (restarts) {
+      RestartAlone(leader);
+      Overtake(kAfterElection, "", options_.hold);
+    } else if (elected) {
+      const bool early = doomed.ok;
+      if (early) Overtake(kAfterElection, leader, options_.hold);
+      AskOldLeader(leader, patience);
+      // It may yet lose patience, and acknowledge.
+      if (!at_once) trial_.Until([&] { return doomed.ended != Time::Never(); }, end - bed_.Now());
+      if (doomed.ok && !early) Overtake(kAfterElection, leader, options_.hold);
+    } else if (doomed.ok) {
+      trial_.Note(Concat(leader, " acknowledged a write while it was cut off. Only the fault ",
+                         "kill shows whether such a write can be lost."));
+    }
     Rejoin();
     AwaitClients(Duration{crew.patience().us / 2});
-    for (size_t i = 0; doomed.ok && i < bed_.names().size(); ++i) {
-      crew.Await(crew.Read(kAfterElection, kAfterElection, After(leader, i), crew.patience()));
+    const bool read = doomed.ok && ReadEverywhere(kAfterElection);
+    if (restarts) {
+      trial_.Note(Concat(leader, " acknowledged a write that no other node had. So it was killed ",
+                         "and started again, but no read missed that write."));
+      if (!read) DemandRead(kAfterElection);
     }
-    return elected || restarts;
+    return aftermath;
+  }
+
+  // Returns whether some node has served the read.
+  bool ReadEverywhere(size_t who) {
+    bool served = false;
+    for (const std::string& name : bed_.names()) {
+      if (trial_.over()) break;
+      if (crew_->Await(crew_->Read(who, who, name, crew_->patience()))) served = true;
+    }
+    return served;
+  }
+
+  // A node that has lost the write must not pass by never serving its client again.
+  void DemandRead(size_t who) {
+    if (trial_.over()) return;
+    const Call& read = crew_->ReadSomewhere(who, Recovery());
+    if (read.ok) return;
+    bed_.Fail(Concat("After a restart, no node served a read of an acknowledged write. Is it ",
+                     "lost? The last attempt:", WhatCameOf(read)));
   }
 
   // Returns whether another node than the one that has got `doomed` acknowledges a write.
-  bool AwaitElection(const Call& doomed, Duration limit) {
-    const Time end = bed_.Now() + limit;
+  bool AwaitElection(const Call& doomed, Time end) {
     std::vector<const Call*> attempts;
     const auto elected = [&attempts] {
       return std::any_of(attempts.begin(), attempts.end(),
@@ -289,9 +386,6 @@ class Schedule {
             Concat(leader, " has acknowledged alone, so it is killed and started again"))) {
       return;
     }
-    trial_.Note(Concat(leader,
-                       " acknowledged a write that no other node had. So it was killed and ",
-                       "started again, but no read missed that write."));
     bed_.Kill(leader, Fault::kRestart);
     bed_.LoseHeld();
     Rejoin();
@@ -299,15 +393,20 @@ class Schedule {
     if (AwaitInits()) crew_->Read(kAfterElection, kAfterElection, leader, Recovery());
   }
 
-  // If the write is lost, a read of it waits until other entries have reached its index.
-  void Overtake(const Call& write, const std::string& avoid) {
+  // If the client's last write is lost, its read waits until other entries have reached that index.
+  void Overtake(size_t who, const std::string& avoid, Duration limit) {
+    constexpr int kMostStalls = 5;  // some nodes answer every write with the same index
     Crew& crew = *crew_;
-    const Time end = bed_.Now() + options_.hold;
-    while (IsRyw() && bed_.Now() < end) {
+    const Time end = bed_.Now() + limit;
+    std::optional<int64_t> reached;
+    for (int stalls = 0; IsRyw() && stalls < kMostStalls && bed_.Now() < end && !trial_.over();) {
       const Call& other = crew.WriteSomewhere(kRivals[0], end - bed_.Now(), avoid);
-      if (!other.ok || other.Integer("commit_index") > write.Integer("commit_index")) break;
+      const std::optional<int64_t> index = other.Integer("commit_index");
+      if (!other.ok || index > crew[who].index) break;
+      stalls = index > reached ? 0 : stalls + 1;
+      reached = std::max(reached, index);
     }
-    crew.Await(crew.Read(kAfterElection, kAfterElection, crew.writer(), crew.patience()));
+    if (!trial_.over()) crew.Await(crew.Read(who, who, crew.writer(), crew.patience()));
   }
 
   // It may not know yet that it has been replaced.
@@ -323,38 +422,45 @@ class Schedule {
   // The follower gets a later write, but not the one that is read.
   void LostWrite() {
     Crew& crew = *crew_;
-    const std::string follower = After(Settle(), 1);
+    const std::string leader = Settle();
+    const std::string follower = After(leader, 1);
     if (!trial_.Begin(
             Concat(follower, " misses one write, gets the next, and is asked for the first"))) {
       return;
     }
     CutOff({follower}, &bed_);
-    const bool written = crew.WriteSomewhere(kOverwriter, crew.patience(), follower).ok;
+    const bool written = WriteWithout(follower, kOverwriter, leader);
     trial_.Pass(Duration{options_.latency.us + 20'000});
     bed_.Heal();
-    if (!written || !crew.WriteSomewhere(kCreator, crew.patience(), follower).ok) return;
+    if (!written || !WriteWithout(follower, kCreator, leader)) {
+      return Skipped("a read at a follower that has missed a write",
+                     written ? "the next write was not acknowledged" : NoWriteWithoutIt());
+    }
     trial_.Pass(Duration{options_.latency.us + 20'000});
     crew.Await(crew.Read(kOverwriter, kOverwriter, follower, crew.patience()));
   }
 
   void RestartAll() {
     if (!trial_.Begin("all nodes are killed right after a write, and start again")) return;
-    if (!crew_->WriteSomewhere(kCreator, Recovery()).ok) return;
+    if (const Call& write = crew_->WriteSomewhere(kCreator, Recovery()); !write.ok) {
+      return bed_.Fail(Concat("The nodes stopped acknowledging writes, so a restart can show ",
+                              "nothing:", WhatCameOf(write)));
+    }
     for (const std::string& name : bed_.names()) bed_.Kill(name, Fault::kRestart);
     bed_.LaunchKilled();
     if (!AwaitInits()) return;
-    crew_->WriteSomewhere(kOverwriter, Recovery());
-    for (const std::string& name : bed_.names()) {
-      crew_->Await(crew_->Read(kCreator, kCreator, name, crew_->patience()));
-    }
+    if (crew_->WriteSomewhere(kOverwriter, Recovery()).ok) Overtake(kCreator, "", Recovery());
+    if (!ReadEverywhere(kCreator)) DemandRead(kCreator);
   }
 
   void KillLeader() {
     Crew& crew = *crew_;
     bed_.TakeBusiest();
-    if (!crew.WriteSomewhere(kOverwriter, crew.patience()).ok) return;
+    if (!crew.WriteSomewhere(kOverwriter, std::max(options_.hold, crew.patience())).ok) {
+      return Skipped("killing the leader", "no write was acknowledged");
+    }
     trial_.Pass(Duration{crew.patience().us / 4});
-    const std::string leader = bed_.TakeBusiest();
+    const std::string leader = GuessLeader();
     if (!trial_.Begin(Concat(leader, ", which seems to lead, is killed right after a write")))
       return;
     crew.Await(crew.Write(kCreator, leader, crew.patience()));
@@ -369,6 +475,8 @@ class Schedule {
   Testbed& bed_;
   const Dialect dialect_;
   Crew* crew_ = nullptr;
+  std::string found_leader_;  // where traffic has misled; or empty
+  bool follower_was_behind_ = false;
 };
 
 }  // namespace

@@ -13,8 +13,8 @@ namespace tidemark::run {
 // How far a trial came. If it is not kTested, the testbed's trouble says why.
 enum class Reached : uint8_t {
   kNotStarted,  // a node did not answer init
-  kNoWrite,     // no write was acknowledged
-  kBadToken,    // the request with a session token brought trouble
+  kNoWrite,     // the first writes brought no acknowledgement, or trouble
+  kBadToken,    // trouble came during the request with a session token
   kNotOffered,  // the node writes, but lacks something else that the workload needs
   kTested,
 };

@@ -193,9 +193,13 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
       return complain(line.node,
                       Concat(line.node, " is ignored from now on, because it printed: ", shown));
     }
-    return Fail(Concat(line.node, " printed a line that cannot be delivered: ", shown,
-                       "\nStdout is only for messages, one on each line. Logs belong on stderr."));
+    return Fail(Concat(
+        line.node, " printed a line that cannot be delivered: ", shown, "\n",
+        line.to.empty() ? "Stdout is only for messages, one on each line. Logs belong on stderr."
+                        : Concat(names_.size() == 1 ? "The only node is " : "The nodes are n1 to ",
+                                 names_.back(), ", as node_ids in init says.")));
   }
+  if (cluster::IsServiceName(line.to)) services_used_.insert(line.to);
   if (const auto peer = nodes_.find(line.to); peer != nodes_.end()) {
     ++between_;
     ++node.messages;
@@ -331,8 +335,9 @@ std::string Testbed::TakeBusiest() {
 // --- Faults ---
 
 void Testbed::Hold(const std::string& name) {
-  trace_.End(Fault::kLag, Now());
-  trace_.Begin(Fault::kLag, Now(), name,
+  const Time now = Now();
+  trace_.End(Fault::kLag, now);
+  trace_.Begin(Fault::kLag, now, name,
                Concat("messages between ", name, " and the other nodes are held back"));
   held_node_ = name;
   OfferHeld();
@@ -358,8 +363,10 @@ void Testbed::EndLag() {
 }
 
 void Testbed::Cut(const Links& links, std::string node, std::string text) {
-  Heal();
-  trace_.Begin(Fault::kPartition, Now(), std::move(node), std::move(text));
+  const Time now = Now();
+  trace_.End(Fault::kPartition, now);
+  world_.network().Heal();
+  trace_.Begin(Fault::kPartition, now, std::move(node), std::move(text));
   for (const auto& [from, to] : links) world_.network().Drop(from, to);
 }
 

@@ -80,6 +80,8 @@ class Testbed : private cluster::Network::Observer {
 
   // The messages between nodes so far.
   uint64_t between() const { return between_; }
+  // Maelstrom's services that have got a message.
+  const std::set<std::string>& services_used() const { return services_used_; }
   // Returns the node that has sent and received the most messages since the last call. A leader
   // talks to all others, and they only to it.
   std::string TakeBusiest();
@@ -125,6 +127,7 @@ class Testbed : private cluster::Network::Observer {
   bool some_node_ended_ = false;
   std::map<std::string, Node> nodes_;  // those that were launched
   std::set<std::string> clients_;
+  std::set<std::string> services_used_;
   std::map<uint64_t, Time> sent_;  // of the messages in the network
   Time last_sent_;                 // of the one that has just arrived
   std::multimap<Time, Parcel> delayed_;

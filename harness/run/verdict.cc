@@ -45,12 +45,19 @@ std::string ValueOf(const Call& call) {
   return call.found ? OneLine(call.reply->Find("value")->Spaced(), 60) : "nothing";
 }
 
-// Returns whether nothing passed between the node that was asked and the others during the call.
+// Returns whether the node that was asked was cut off during the whole call. It stays so if the
+// leader is cut off in its place without a gap.
 bool WasIsolated(const Trace& trace, const Call& call) {
-  return std::any_of(trace.spells().begin(), trace.spells().end(), [&](const Trace::Spell& spell) {
-    return (spell.fault == Fault::kLag || spell.fault == Fault::kPartition) &&
-           spell.node == call.node && spell.from <= call.invoked && spell.to >= call.ended;
-  });
+  std::optional<Time> until;
+  for (const Trace::Spell& spell : trace.spells()) {
+    if (spell.node.empty() || (spell.fault != Fault::kLag && spell.fault != Fault::kPartition)) {
+      continue;
+    }
+    const bool begins =
+        spell.node == call.node && spell.from <= call.invoked && spell.to >= call.invoked;
+    if (begins || until == spell.from) until = spell.to;
+  }
+  return until && *until >= call.ended;
 }
 
 std::string Cause(const Trace& trace, const Call& write, const Call& read) {
@@ -208,6 +215,16 @@ std::string FaultsText(const Trial& trial) {
                     : "Nodes did not have to keep anything on disk: --durable demands that.\n");
 }
 
+std::string ServicesText(const Trial& trial) {
+  std::string names;
+  for (const std::string& name : trial.bed().services_used()) {
+    ConcatTo(&names, names.empty() ? "" : ", ", name);
+  }
+  if (names.empty()) return "";
+  return Concat("The nodes used ", names, ". No service is ever stale here, but under Maelstrom ",
+                "seq-kv and lww-kv may be.\n");
+}
+
 std::string SilentNodes(const Trial& trial) {
   std::set<std::string> silent(trial.bed().names().begin(), trial.bed().names().end());
   for (const Call& call : trial.clients().calls()) {
@@ -245,7 +262,7 @@ Verdict VerdictOn(const Trial& trial) {
   verdict.status = Status::kKept;
   verdict.headline = trial.workload() == Workload::kRyw ? "Every client read its own writes."
                                                         : "All answers were linearizable.";
-  verdict.details += Indented(SilentNodes(trial) + FaultsText(trial));
+  verdict.details += Indented(SilentNodes(trial) + FaultsText(trial) + ServicesText(trial));
   for (const std::string& note : trial.notes()) verdict.details += Indented(note);
   return verdict;
 }
