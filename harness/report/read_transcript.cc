@@ -53,6 +53,13 @@ int64_t LastsMs(std::string_view note) {
   return ms;
 }
 
+// Returns whether a note is like "test 2 of 3 begins".
+bool IsBorder(std::string_view note) {
+  std::string shape(note);
+  std::erase_if(shape, [](char c) { return c >= '0' && c <= '9'; });
+  return shape == "test  of  begins";
+}
+
 class Reader {
  public:
   explicit Reader(bool has_times) : links_(&run_.bands) { run_.has_times = has_times; }
@@ -156,6 +163,7 @@ class Reader {
     event.line = line_;
     if (IsNode(from) && IsNode(to)) {
       event.lost |= links_.IsDown(event.to);
+      StopAfter(event);
       states_.Infer(event, *body);
     } else if (IsNode(to)) {
       Ask(event, {from, to, NumberAt(*body, "msg_id")}, *body);
@@ -230,7 +238,10 @@ class Reader {
     if (name == "kill" && value.is_string()) Stop(value.string_value(), "is killed");
     if (name == "restart" && value.is_string()) Restart(value.string_value());
     if (name == "exit") Stop(TextAt(value, "node"), "ends");
-    if (name == "delay_ms") AddFault(kNone, json.Spaced());
+    if (name == "delay_ms") {
+      AddFault(kNone,
+               value.is_number() ? Concat("messages take ", value.Spaced(), " ms") : json.Spaced());
+    }
     return absl::OkStatus();
   }
 
@@ -244,12 +255,29 @@ class Reader {
     return absl::OkStatus();
   }
 
+  // Nothing of one test lasts into the next.
+  void Border(std::string_view words) {
+    Tick();
+    links_.Cut(now_us_, nodes_, {});
+    for (const auto& [node, lane] : nodes_) {
+      links_.Up(now_us_, lane);
+      states_.Forget(now_us_, lane);
+    }
+    open_.clear();
+    AddWords(kNone, "border", std::string(words));
+  }
+
   absl::Status Partition(const Json& groups) {
     std::map<std::string, size_t> group_of;
+    std::string words = "partition:";
     if (!groups.is_array()) return Wrong("\"partition\" must be a list of groups");
     for (size_t i = 0; i < groups.items().size(); ++i) {
       if (!IsStrings(groups.items()[i])) return Wrong("a group must be a list of names");
-      for (const Json& name : groups.items()[i].items()) group_of[name.string_value()] = i + 1;
+      if (i > 0) words += " |";
+      for (const Json& name : groups.items()[i].items()) {
+        group_of[name.string_value()] = i + 1;
+        ConcatTo(&words, " ", name.string_value());
+      }
     }
     std::set<Links::Link> cut;
     for (const auto& [a, lane_a] : nodes_) {
@@ -258,7 +286,7 @@ class Reader {
       }
     }
     links_.Cut(now_us_, nodes_, std::move(cut));
-    AddFault(kNone, Concat("partition: ", groups.Spaced()));
+    AddFault(kNone, std::move(words));
     return absl::OkStatus();
   }
 
@@ -277,9 +305,21 @@ class Reader {
 
   void Stop(const std::string& node, std::string_view how) {
     if (!IsNode(node)) return;
+    const bool was_up = !links_.IsDown(lanes_[node]);
     links_.Down(now_us_, lanes_[node]);
     states_.Restart(now_us_, lanes_[node]);
     AddFault(lanes_[node], Concat(node, " ", how));
+    if (was_up) stops_[lanes_[node]] = {run_.events.size() - 1, run_.bands.size() - 1};
+  }
+
+  // A stop is stated in whole milliseconds, and above the node's last messages if these arrive
+  // later.
+  void StopAfter(const Event& message) {
+    if (!run_.has_times || !links_.IsDown(message.from)) return;
+    const auto [event, band] = stops_.at(message.from);
+    Event& stop = run_.events[event];
+    if (message.sent_us < stop.at_us || message.sent_us / kMs != stop.at_us / kMs) return;
+    run_.bands[band].from_us = stop.sent_us = stop.at_us = message.sent_us + 1;
   }
 
   void Restart(const std::string& node) {
@@ -295,6 +335,10 @@ class Reader {
     if (!note.is_string()) return absl::OkStatus();
     const std::string_view words = WithoutTime(note.string_value());
     if (line_before_ == 0) run_.title = words;
+    if (line_before_ != 0 && IsBorder(words)) {
+      Border(words);
+      return absl::OkStatus();
+    }
     const bool fault = words.size() < note.string_value().size();
     const int64_t lane = LaneIn(words);
     const size_t logs = words.find(" logs: ");
@@ -359,6 +403,7 @@ class Reader {
   std::map<std::string, int64_t> lanes_;
   std::map<std::string, int64_t> nodes_;
   std::map<RequestName, size_t> open_;
+  std::map<int64_t, std::pair<size_t, size_t>> stops_;  // by lane: the last one's event and band
   size_t line_ = 0;
   size_t line_before_ = 0;  // the last one above it that is not empty
   int64_t now_us_ = 0;
