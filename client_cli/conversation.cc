@@ -24,6 +24,7 @@ bool HasCommandsOnStdin(const Flags& flags) {
 
 Mode ModeOf(const Flags& flags) {
   if (!flags.connect.empty()) return Mode::kRemote;
+  if (!flags.data_dir.empty()) return Mode::kKept;
   return flags.replayable ? Mode::kReplayable : Mode::kLocal;
 }
 
@@ -64,6 +65,7 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   options.format = FormatOfResults();
   options.raw = flags_.raw;
   options.mode = ModeOf(flags_);
+  options.resumed = resumed;
   options.fail_on_missing = flags_.fail_on_missing;
   options.commands_from_stdin = HasCommandsOnStdin(flags_);
   options.terminal = interactive_ && !flags_.json;
@@ -78,8 +80,7 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   // of the command says so.
   options.on_answer = [this] { session_file_.Save(&session_).IgnoreError(); };
   Shell shell(options, &session_, cluster, &caller_);
-  // Otherwise a follower could miss what the user has written before the last exit.
-  if (options.mode != Mode::kRemote) shell.AwaitLeader(/*sees_state=*/resumed);
+  if (options.mode != Mode::kRemote) shell.AwaitLeader();
   const int status = flags_.command.empty() ? RunInput(&shell) : RunCommand(&shell);
   if (status != kOk || session_kept_) return status;
   // kFailed would tell a script that it can repeat the command.

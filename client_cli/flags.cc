@@ -181,7 +181,9 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   const std::vector<std::string> behind =
       TakeOptionsBehind(&words, [&app](const std::string& name) -> std::optional<size_t> {
         const CLI::Option* const option = app.get_option_no_throw(name);
-        if (option == nullptr) return std::nullopt;
+        // These would end the client with status 0, and the command would not be carried out.
+        const bool ends = option == app.get_help_ptr() || option == app.get_version_ptr();
+        if (option == nullptr || ends) return std::nullopt;
         return option->get_items_expected_max() == 0 ? 0 : 1;
       });
   if (behind.empty()) return line;
@@ -202,6 +204,7 @@ void Finish(const CLI::App& app, Flags* flags) {
   }
   if (IsBackupCheck(flags->command)) return;
   const bool keeps = !flags->data_dir.empty();
+  if (!keeps && app.count("--data-dir") > 0) Refuse("--data-dir needs the name of a directory");
   if (keeps && !flags->connect.empty()) {
     Refuse(
         "--data-dir is for a cluster that the client starts, not with --connect or "

@@ -4,12 +4,14 @@ import os
 import pty
 import re
 import select
+import socket
 import subprocess
 import tempfile
 import unittest
 
 LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/patient_node.sh", "--nodes=1", "--timeout-ms=60000"]
 PATIENCE_S = 90
+PROMPT = r"(n1|127\.0\.0\.1:\d+) @\d+> \Z"
 
 WORD_LEFT = ["\x1b[1;5D", "\x1b[1;3D", "\x1b[1;9D", "\x1b[5D", "\x1bO5D", "\x1bOd", "\x1b\x1b[D", "\x1b\x1bOD", "\x1bb"]
 WORD_RIGHT = ["\x1b[1;5C", "\x1b[1;3C", "\x1b[5C", "\x1bOc", "\x1b\x1b[C", "\x1bf"]
@@ -35,7 +37,7 @@ class Prompt(unittest.TestCase):
         os.close(other)
         self.addCleanup(self.client.wait)
         self.addCleanup(self.client.terminate)
-        return self.until(r"n1 @\d+> \Z")
+        return self.until(PROMPT)
 
     def until(self, pattern: str) -> str:
         shown = ""
@@ -47,8 +49,8 @@ class Prompt(unittest.TestCase):
     def enter(self, keys: str) -> str:
         """Returns what is shown between the line and the next prompt."""
         os.write(self.terminal, keys.encode() + b"\r")
-        shown = self.until(r"(?s)\n.*n1 @\d+> \Z")
-        return shown[shown.index("\n") + 1:shown.rindex("n1 @")].replace("\r", "")
+        shown = self.until(r"(?s)\n.*" + PROMPT)
+        return re.sub(PROMPT, "", shown[shown.index("\n") + 1:]).replace("\r", "")
 
     def writes(self, keys: str, value: str) -> None:
         self.assertIn("ok at index", self.enter(keys), repr(keys))
@@ -77,6 +79,30 @@ class Prompt(unittest.TestCase):
             self.writes(f"write k a{number}{key}é", f"a{number}é")
         self.writes("write k b\x1b", "b")
         self.writes("\x1b[200~write\tk\tpasted\x1b[201~", "pasted")
+
+    def test_a_key_ends_a_search(self) -> None:
+        self.start(NO_COLOR="1")
+        for number, key in enumerate([WORD_LEFT[0], WORD_RIGHT[0], LEFT[0], HOME[0], END[0], "\x1bb", "\x1bOP"]):
+            self.writes(f"write k v{number}", f"v{number}")
+            os.write(self.terminal, f"\x12k v{number}{key}\x05!".encode())
+            self.until(r"(?s)bck.*!")
+            self.writes("", f"v{number}!")
+
+    def test_hints(self) -> None:
+        self.start(NO_COLOR="1")
+        self.assertIn("no wildcard", self.enter("keys *"))
+        self.assertIn('the ; is part of "k;"', self.enter("get k;"))
+        self.assertIn('the ; is part of "1;"', self.enter("write k 1;"))
+        for meant in "write 'k;' 'a;'", 'write * "a;"', "get k;", "keys *":
+            self.assertNotRegex(self.enter(meant), "is part of|wildcard")
+
+    def test_tab_completes_what_works(self) -> None:
+        self.start(NO_COLOR="1")
+        self.assertIn('"type": "error"', self.enter("get k --j\t"))
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            self.start("--connect", f"127.0.0.1:{closed.getsockname()[1]}", NO_COLOR="1")
+            self.assertIn("read KEY", self.enter("help re\t"))
 
     def test_a_sequence_may_arrive_in_parts(self) -> None:
         self.start(NO_COLOR="1")

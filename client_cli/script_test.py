@@ -51,6 +51,14 @@ class Commands(Case):
         self.kept("keys", f"--session-file={self.folder}/planted", status=2)
         self.assertFalse((self.folder / "planted").exists())
 
+    def test_help_and_version_do_not_take_the_place_of_a_command(self) -> None:
+        for command in "cas k 1 --help", "get --version", "write k 1 --help", "get k --version":
+            self.assertEqual(self.kept(*command.split(), status=2), "")
+
+    def test_a_flag_among_the_arguments(self) -> None:
+        self.kept("get", "--json", "k", status=2)
+        self.assertIn("did you mean --json behind the last argument?", self.errors)
+
     def test_they_hold_for_one_line(self) -> None:
         shown = self.local("--nodes=1", given="txn w a --json\nget a --json\nget a --raw\nget a")
         self.assertRegex(shown, r'\n\{"type": "ryw_read_ok".*\n--json\n"--json"   served.*\n$')
@@ -79,6 +87,12 @@ class Commands(Case):
             closed.bind(("127.0.0.1", 0))
             self.assertEqual(listed("--connect", f"127.0.0.1:{closed.getsockname()[1]}"), {"get"})
 
+    def test_a_guess_works_in_this_mode(self) -> None:
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            self.local("--connect", f"127.0.0.1:{closed.getsockname()[1]}", "-c", "kil n1; help kil; gte", status=1)
+        self.assertEqual(self.errors, "line 3: did you mean get?\n")
+
 
 class Scripts(Case):
     def test_semicolons_separate_only_behind_c(self) -> None:
@@ -99,6 +113,11 @@ class Scripts(Case):
         shown = self.kept("--raw", given="".join(f"write a {one}\n" for one in refused) + "get a", status=1)
         self.assertEqual((shown, len(self.errors.splitlines())), ('{"a": 1}\n', len(refused)))
         self.assertRegex(self.kept("--raw", "-c", "write a --file; get a"), "\n--file\n$")
+
+    def test_raw_has_a_line_for_each_read(self) -> None:
+        script = "write a 1; get a --max-wait 86400000; get; get none; get a; kill n1; read a; count"
+        lines = self.local("--nodes=1", "--raw", "-c", script, status=3).splitlines()
+        self.assertEqual(lines[1:5] + lines[6:], ["", "", "", "1", "", ""])
 
     def test_what_stops_a_script(self) -> None:
         script = "write a 1\n" + "get a\n" * 20 + "get none\n" + "get a\n" * 20 + "write a 2"
@@ -122,6 +141,40 @@ class KeptCluster(Case):
         self.assertRegex(shown, r"^[0-9a-f]{8}:.*\n.*\nusing later\n1   served .*\n(\w+ +voter.*\n){3}$")
         self.local(*data, "--nodes=3", status=3)
         self.assertIn("--nodes 2", self.errors)
+
+    def test_a_node_that_was_left_behind_serves_nothing_old(self) -> None:
+        data = ["--data-dir", str(self.folder / "data"), "--raw"]
+        old = ["--session-file", str(self.folder / "old")]
+        self.local(*data, *old, "--nodes=2", "-c", "write x old; write y 1")
+        self.local(*data, "-c", "members remove n1 --wait; use n2; write x new")
+        self.assertEqual(self.local(*data, *old, "get", "x"), "new\n")
+        self.assertEqual(self.local(*data, "get", "x"), "new\n")
+        foreign = ["--session", "9f3a1c20:10:2:00000002"]
+        shown = self.local(*data, *foreign, "-c", "get x; session reset; get x", status=1)
+        self.assertEqual(shown, "\n\nnew\n")
+
+    def test_nothing_is_read_before_there_is_a_leader(self) -> None:
+        data = ["--data-dir", str(self.folder / "data")]
+        self.local(*data, "--nodes=2", "-c", "write x old; write x new")
+        reads = ["get x", "scan", "count", "watch --for 1ms", "export -", '{"type": "ryw_read", "key": "x"}', "session"]
+        hasty = [CLIENT, "--node=node/node", *data, "--delay-ms=60000", "--timeout-ms=100", "--json"]
+        done = subprocess.run([*hasty, "-c", ";".join(reads)], capture_output=True, check=False)
+        reasons = [json.loads(line).get("reason") for line in done.stdout.splitlines()]
+        self.assertEqual((reasons, done.returncode), (["not_caught_up"] * len(reads), 1))
+
+    def test_it_needs_a_name(self) -> None:
+        self.local("--data-dir", "", "-c", "write a 1", status=2)
+        self.assertIn("--data-dir needs", self.errors)
+
+    def test_it_does_not_advise_what_it_refuses(self) -> None:
+        shown = self.kept("-c", f"help; help record; record {self.folder}/r; diagram {self.folder}/d", status=1)
+        self.assertNotIn("--replayable", shown)
+        self.assertEqual(shown.count("--data-dir has no transcript"), 3)
+
+    def test_node_check_knows_its_files(self) -> None:
+        self.kept("write", "a", "1")
+        done = subprocess.run(["node/node", "check", self.folder / "data"], capture_output=True, check=True)
+        self.assertNotIn(b"cluster.json", done.stderr)
 
     def test_it_leaves_other_folders_alone(self) -> None:
         (self.folder / "data/docs").mkdir(parents=True)
@@ -239,7 +292,7 @@ class ReadAhead(Case):
         b, c = self.node.reads("bc", since=10)
         self.node.serve(c, 12)
         self.node.reply(b, {"type": "error", "code": 12, "text": "no"})
-        self.assertEqual((self.client.communicate()[0], self.client.returncode), (b"a10\n", 1))
+        self.assertEqual((self.client.communicate()[0], self.client.returncode), (b"a10\n\n", 1))
         self.assertEqual(file.read_text(), "9f3a1c20:10:2:00000002\n")
 
     def test_what_another_client_of_the_file_has_seen_counts(self) -> None:

@@ -30,20 +30,6 @@ std::string Padded(std::string_view text, size_t width) {
   return std::string(text).append(std::max(width, WidthOf(text) + 1) - WidthOf(text), ' ');
 }
 
-bool Works(const CommandHelp& command, Mode mode) {
-  switch (command.needs) {
-    case Needs::kNothing:
-      break;
-    case Needs::kOwnCluster:
-      return mode != Mode::kRemote;
-    case Needs::kRealTime:
-      return mode == Mode::kAny || mode == Mode::kLocal;
-    case Needs::kVirtualTime:
-      return mode == Mode::kAny || mode == Mode::kReplayable;
-  }
-  return true;
-}
-
 std::string Overview(Mode mode) {
   constexpr size_t kUsageWidth = 36;
   std::string text;
@@ -322,6 +308,20 @@ const std::vector<CommandHelp>& AllCommands() {
   return commands;
 }
 
+bool Works(const CommandHelp& command, Mode mode) {
+  switch (command.needs) {
+    case Needs::kNothing:
+      break;
+    case Needs::kOwnCluster:
+      return mode != Mode::kRemote;
+    case Needs::kRealTime:
+      return mode == Mode::kAny || mode == Mode::kLocal || mode == Mode::kKept;
+    case Needs::kVirtualTime:
+      return mode == Mode::kAny || mode == Mode::kReplayable;
+  }
+  return true;
+}
+
 const CommandHelp* FindCommand(std::string_view name) {
   const auto is_meant = [name](std::string_view one) {
     return one.size() == name.size() &&
@@ -336,7 +336,11 @@ const CommandHelp* FindCommand(std::string_view name) {
 std::string HelpText(std::string_view topic, Mode mode) {
   if (topic.empty()) return Overview(mode);
   const CommandHelp* command = FindCommand(topic);
-  return command == nullptr ? "" : One(*command);
+  if (command == nullptr) return "";
+  if (mode == Mode::kKept && !Works(*command, mode)) {
+    return Concat(command->usage, "\n  Not possible: ", kKeptIsNotRecorded, ".\n");
+  }
+  return One(*command);
 }
 
 }  // namespace tidemark::cli

@@ -10,7 +10,7 @@ namespace tidemark::cli {
 
 // What a command needs of its cluster.
 enum class Needs { kNothing, kOwnCluster, kRealTime, kVirtualTime };
-enum class Mode { kAny, kRemote, kLocal, kReplayable };
+enum class Mode { kAny, kRemote, kLocal, kKept, kReplayable };  // kept: with --data-dir
 
 struct CommandHelp {
   std::string_view name;
@@ -23,9 +23,13 @@ struct CommandHelp {
 
 inline constexpr char kHowToRecord[] =
     "To `record` or `diagram` a session, start the client with --replayable.";
+inline constexpr char kKeptIsNotRecorded[] =
+    "a session with --data-dir has no transcript, because that begins with empty nodes";
 
 // In the order in which `help` lists them.
 const std::vector<CommandHelp>& AllCommands();
+
+bool Works(const CommandHelp& command, Mode mode);
 
 // Finds a command by its name or an alias, in any letter case; nullptr if there is none.
 const CommandHelp* FindCommand(std::string_view name);

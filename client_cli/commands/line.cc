@@ -5,7 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "client_cli/commands/help.h"
 #include "client_cli/commands/suggestion.h"
 
 namespace tidemark::cli {
@@ -58,19 +57,24 @@ std::vector<std::string> TakeOptionsBehind(std::vector<Word>* words,
   return taken;
 }
 
-Line ParseLine(std::string_view text) {
+Line ParseLine(std::string_view text, Mode mode) {
   absl::StatusOr<std::vector<Word>> words = SplitWords(text);
   if (!words.ok()) return {words.status()};
-  return ParseLine(*std::move(words));
+  return ParseLine(*std::move(words), mode);
 }
 
-Line ParseLine(std::vector<Word> words) {
+Line ParseLine(std::vector<Word> words, Mode mode) {
   const std::vector<std::string> options = TakeOptionsBehind(&words, ValuesInALine);
   const auto has = [&options](std::string_view name) {
     return std::find(options.begin(), options.end(), name) != options.end();
   };
   Line line{ParseCommand(words), "", has("--json"), has("--raw"), has("--fail-on-missing")};
-  if (!line.command.ok()) line.suggestion = SuggestionFor(words);
+  if (!line.command.ok()) line.suggestion = SuggestionFor(words, mode);
+  const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
+  if (help != nullptr) line.name = help->name;
+  for (const Word& word : words) {
+    if (!word.single && word.text.ends_with(';')) line.with_semicolon = word.text;
+  }
   return line;
 }
 

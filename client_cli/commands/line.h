@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "client_cli/commands/commands.h"
+#include "client_cli/commands/help.h"
 #include "client_cli/commands/words.h"
 
 namespace tidemark::cli {
@@ -22,10 +23,12 @@ struct Line {
   bool json = false;
   bool raw = false;
   bool fail_on_missing = false;
+  std::string_view name = {};       // of the command, also if its arguments are wrong; may be empty
+  std::string with_semicolon = {};  // a word without quotes that ends with one; may be empty
 };
 
-Line ParseLine(std::string_view text);
-Line ParseLine(std::vector<Word> words);
+Line ParseLine(std::string_view text, Mode mode = Mode::kAny);
+Line ParseLine(std::vector<Word> words, Mode mode = Mode::kAny);
 
 // Returns how many words the option with this name takes; nullopt if there is no such option.
 using ValuesOfOption = std::function<std::optional<size_t>(const std::string& name)>;

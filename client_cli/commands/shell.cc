@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <numeric>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -16,6 +17,19 @@ namespace tidemark::cli {
 namespace {
 
 using wire::Json;
+
+template <typename T, typename... Types>
+constexpr bool kIsAmong = (std::is_same_v<T, Types> || ...);
+
+// Whether its result may depend on what the session has seen.
+bool NeedsSession(const Command& command) {
+  return std::visit(
+      []<typename T>(const T&) {
+        return kIsAmong<T, client::ReadRequest, ListKeys, CountKeys, WatchKeys, Export, TakeBackup,
+                        Pasted, ShowSession>;
+      },
+      command);
+}
 
 }  // namespace
 
@@ -38,12 +52,12 @@ bool Shell::Execute(std::string_view line, const LineSource* input) {
   line_ = line;
   out_.NextLine();
   cluster_->Type(line_);
-  return Execute(ParseLine(line));
+  return Execute(ParseLine(line, mode()));
 }
 
 bool Shell::Execute(std::vector<Word> words) {
   line_ = absl::StrJoin(words, " ", [](std::string* out, const Word& word) { *out += word.text; });
-  return Execute(ParseLine(std::move(words)));
+  return Execute(ParseLine(std::move(words), mode()));
 }
 
 bool Shell::Execute(const Line& line) {
@@ -51,11 +65,22 @@ bool Shell::Execute(const Line& line) {
   if (line.raw) out_.set_format(OutputFormat::kBare, /*raw=*/true);
   if (line.json) out_.set_format(OutputFormat::kJson);
   fails_on_missing_ = options_.fail_on_missing || line.fail_on_missing;
-  if (line.command.ok()) {
+  with_semicolon_ = line.with_semicolon;
+  const size_t printed = out_.printed();
+  if (!line.command.ok()) {
+    Refuse(line);
+  } else if (const absl::Status ready = NeedsSession(*line.command) ? CatchUp() : absl::OkStatus();
+             !ready.ok()) {
+    out_.Fail("not_caught_up", ready);
+  } else {
     std::visit([this](const auto& one) { Do(one); }, *line.command);
     PrintNews();
-  } else {
-    Refuse(line);
+  }
+  // A program can then count on a line for each read.
+  const bool reads_one = line.name == "get" || line.name == "read" || line.name == "count";
+  if (reads_one && out_.printed() == printed && out_.is_raw() && !options_.one_command &&
+      !options_.terminal) {
+    out_.PrintLine("");
   }
   // Whoever reads the answers may wait for them, so they stay only while more follow at once.
   if (!ahead_.has_next()) out_.set_buffers(false);
@@ -70,6 +95,11 @@ void Shell::Refuse(const Line& line) {
   out_.Fail("syntax", text);
   if (!is_read_by_user && !line.suggestion.empty()) out_.Remark(out_.Where() + line.suggestion);
   if (options_.one_command) out_.Worsen(kUsage);
+}
+
+void Shell::HintAtSemicolon() const {
+  if (!options_.has_prompt || with_semicolon_.empty()) return;
+  out_.Hint(Concat("the ; is part of \"", with_semicolon_, "\": a command needs none at its end"));
 }
 
 std::string Shell::Prompt() const { return Concat(in_use(), " @", session_->index(), "> "); }

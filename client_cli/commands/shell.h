@@ -38,6 +38,7 @@ struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
   bool raw = false;  // see Printer
   Mode mode = Mode::kAny;
+  bool resumed = false;          // the cluster has data of an earlier start
   bool fail_on_missing = false;  // a read that finds no key fails
   bool commands_from_stdin = false;
   bool terminal = false;     // a user can read news at once
@@ -65,9 +66,8 @@ class Shell final : public Host, private Reporter {
   // The same for a command that is split into words already.
   bool Execute(std::vector<Word> words);
   // Reads a key, which makes the cluster elect a leader if it has none. If none is elected in time,
-  // that is printed, and the session starts anyway. With `sees_state`, a session that has no token
-  // begins with all that the cluster has.
-  void AwaitLeader(bool sees_state);
+  // that is printed, and the session starts anyway.
+  void AwaitLeader();
 
   // The exit status after the commands so far.
   ExitStatus status() const { return out_.status(); }
@@ -77,6 +77,7 @@ class Shell final : public Host, private Reporter {
   std::string Prompt() const override;
   std::vector<std::string> TakeNews() override;
   const std::vector<std::string>& nodes() const override { return cluster_->nodes(); }
+  Mode mode() const override { return options_.mode; }
   std::optional<KeyPage> KeysWith(const std::string& prefix) override;
 
  private:
@@ -132,6 +133,10 @@ class Shell final : public Host, private Reporter {
   void Do(const Clear& clear);
   void Do(const Exit& exit);
 
+  // Lets the session see all that a resumed cluster has, unless it has done so. Otherwise a node
+  // could miss what was written before the last exit.
+  absl::Status CatchUp();
+  void HintAtSemicolon() const;
   // Returns whether the write has taken effect.
   bool Deliver(const client::WriteRequest& request);
   void AwaitMembers(AwaitedMembers awaited);
@@ -210,6 +215,8 @@ class Shell final : public Host, private Reporter {
   ReadAhead ahead_;
   const LineSource* input_ = nullptr;  // of the command that is being carried out; may be null
   bool fails_on_missing_ = false;      // that command
+  std::string with_semicolon_;         // see Line
+  bool caught_up_ = !options_.resumed;
   size_t in_use_ = 0;
   std::optional<size_t> deputy_;
   bool chosen_ = false;        // by `use`

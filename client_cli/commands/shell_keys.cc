@@ -80,23 +80,31 @@ void Shell::Do(const ListKeys& list) {
   client::Scan scan = list.scan;
   scan.limit = std::min(kPage, limit);
   uint64_t count = 0;
-  ForEachPage(scan, /*counts=*/false, [&](const Page& page, client::Scan* next) {
-    count += page.ok.page.items.size();
-    next->limit = std::min(kPage, limit - std::min(count, limit));
-    const bool goes_on = next->after && count < limit;
-    std::string lines;
-    if (out_.format() == OutputFormat::kJson) {
-      lines = page.body.Spaced();
-    } else {
-      for (const kv::PageItem& item : page.ok.page.items) AddLine(RenderItem(item, bare), &lines);
-    }
-    if (out_.format() == OutputFormat::kText && !goes_on) {
-      const std::string sum = SoManyKeys(count) + (next->after ? ", and more follow" : "");
-      AddLine(RenderServed(sum, page.asked, page.ok.served), &lines);
-    }
-    if (!lines.empty()) out_.PrintLine(lines);
-    return goes_on && HasReader();
-  });
+  const bool listed =
+      ForEachPage(scan, /*counts=*/false, [&](const Page& page, client::Scan* next) {
+        count += page.ok.page.items.size();
+        next->limit = std::min(kPage, limit - std::min(count, limit));
+        const bool goes_on = next->after && count < limit;
+        std::string lines;
+        if (out_.format() == OutputFormat::kJson) {
+          lines = page.body.Spaced();
+        } else {
+          for (const kv::PageItem& item : page.ok.page.items)
+            AddLine(RenderItem(item, bare), &lines);
+        }
+        if (out_.format() == OutputFormat::kText && !goes_on) {
+          const std::string sum = SoManyKeys(count) + (next->after ? ", and more follow" : "");
+          AddLine(RenderServed(sum, page.asked, page.ok.served), &lines);
+        }
+        if (!lines.empty()) out_.PrintLine(lines);
+        return goes_on && HasReader();
+      });
+  if (!listed || count > 0 || !options_.has_prompt) return;
+  HintAtSemicolon();
+  if (list.scan.prefix.value_or("").find('*') != std::string::npos) {
+    out_.Hint(
+        "* is no wildcard: `keys` lists all keys, and `keys user` those that begin with user");
+  }
 }
 
 void Shell::Do(const CountKeys& command) {
@@ -123,6 +131,7 @@ void Shell::Do(const CountKeys& command) {
 
 std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
   constexpr Duration kLongest = Duration::Millis(900);  // before anything is said about a long wait
+  if (!caught_up_) return std::nullopt;
   const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
   const client::AttemptsResult attempts =
       caller_->Run(PlannedRead(client::CallOf(scan, session_), kLongest)).attempts;

@@ -8,6 +8,7 @@
 #include "client_cli/commands/shell.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
+#include "common/base/status_text.h"
 
 namespace tidemark::cli {
 namespace {
@@ -33,11 +34,37 @@ Duration LongestWait(const client::ReadRequest& request) {
                     request);
 }
 
+std::string WhyItFailed(const client::AttemptsResult& attempts,
+                        const client::EndpointWords& words) {
+  if (!attempts.reply) return client::DescribeProblems(attempts, words);
+  const std::string others = client::SummarizeProblems(attempts, words);
+  return Concat(others, others.empty() ? "" : "; ", client::ErrorTextIn(attempts.reply->typed));
+}
+
 }  // namespace
 
-void Shell::AwaitLeader(bool sees_state) {
+absl::Status Shell::CatchUp() {
+  if (caught_up_) return absl::OkStatus();
+  client::Call call = CallFor(kReadOfNoKey, Endpoints(), options_.patience);
+  call.session = session_;
+  call.plan.repeat = true;
+  const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+  caught_up_ = attempts.reply && client::HasSeenTheState(attempts.reply->typed);
+  if (caught_up_) {
+    if (!chosen_) in_use_ = attempts.reply->endpoint;  // the first may be a member no more
+    return absl::OkStatus();
+  }
+  return absl::UnavailableError(
+      Concat("nothing can be read until a leader confirms what was written before this start: ",
+             WhyItFailed(attempts, cluster_->words())));
+}
+
+void Shell::AwaitLeader() {
+  if (options_.resumed) {
+    if (const absl::Status done = CatchUp(); !done.ok()) out_.Remark(MessageOf(done));
+    return;
+  }
   client::Call call = CallFor(kReadOfNoKey, {in_use_}, options_.patience);
-  if (sees_state && !session_->seen()) call.session = session_;
   if (options_.mode == Mode::kReplayable) {
     // In a transcript, the missing key would look like a failure.
     call.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
@@ -50,9 +77,7 @@ void Shell::AwaitLeader(bool sees_state) {
     attempts = caller_->Run(CallFor(kReadOfNoKey, {in_use_}, options_.patience)).attempts;
   }
   if (attempts.decided) return;
-  const std::string why = attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
-                                         : client::DescribeProblems(attempts, cluster_->words());
-  out_.Remark(Concat("the cluster has no leader yet: ", why));
+  out_.Remark(Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words())));
 }
 
 client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
@@ -76,6 +101,7 @@ bool Shell::Deliver(const client::WriteRequest& request) {
   const ExitStatus status = delivery_.Deliver(line_, request, Endpoints());
   out_.Worsen(status);
   has_changed_ |= status == kOk;
+  if (status == kOk) HintAtSemicolon();
   const auto* change = std::get_if<client::ChangeMember>(&request);
   if (change != nullptr && status == kOk) cluster_->MembersChange(*change);
   return status == kOk;
@@ -256,11 +282,10 @@ void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
   // A read that finds no key has succeeded, unless the user says otherwise.
   const bool missing = error != nullptr && error->code == server::ErrorCode::kKeyMissing;
   if (error != nullptr && (!missing || fails_on_missing_)) out_.Worsen(kFailed);
-  // A program can then count on a line for each read.
-  if (missing && out_.is_raw() && !options_.one_command && !options_.terminal) out_.PrintLine("");
   ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
                client::SummarizeProblems(attempts, cluster_->words())},
               *attempts.reply);
+  if (missing) HintAtSemicolon();
 }
 
 client::Call Shell::PlannedRead(client::Call call, Duration timeout) const {

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "client_cli/commands/help.h"
 #include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
 
@@ -55,21 +54,24 @@ std::string Nearest(const std::string& word, const std::vector<std::string>& kno
   return nearest;
 }
 
-std::string NearestCommand(const std::string& typed) {
+std::string NearestCommand(const std::string& typed, Mode mode) {
   for (const auto& [habit, command] : kHabits) {
     if (absl::AsciiStrToLower(typed) == habit) return std::string(command);
   }
-  return Nearest(typed, Completions("", {}));
+  return Nearest(typed, Completions("", {}, mode));
 }
 
-std::string Meant(const std::vector<Word>& words) {
+std::string Meant(const std::vector<Word>& words, Mode mode) {
   const CommandHelp* const help = FindCommand(words.front().text);
-  if (help == nullptr) return NearestCommand(words.front().text);
-  if (help->name == "help" && words.size() == 2) return NearestCommand(words[1].text);
+  if (help == nullptr) return NearestCommand(words.front().text, mode);
+  if (help->name == "help" && words.size() == 2) return NearestCommand(words[1].text, mode);
   std::vector<std::string> options = Completions(Concat(help->name, " --"), {});
-  options.insert(options.end(), {"--json", "--raw", "--fail-on-missing"});
+  options.insert(options.end(), std::begin(kOptionsOfAll), std::end(kOptionsOfAll));
   for (const Word& word : words) {
     if (word.single || !word.text.starts_with("--")) continue;
+    const bool is_misplaced =
+        &word != &words.back() && std::ranges::count(kOptionsOfAll, word.text) > 0;
+    if (is_misplaced) return Concat(word.text, " behind the last argument");
     if (std::string nearest = Nearest(word.text, options); !nearest.empty()) return nearest;
   }
   return "";
@@ -77,8 +79,8 @@ std::string Meant(const std::vector<Word>& words) {
 
 }  // namespace
 
-std::string SuggestionFor(const std::vector<Word>& words) {
-  const std::string meant = words.empty() ? "" : Meant(words);
+std::string SuggestionFor(const std::vector<Word>& words, Mode mode) {
+  const std::string meant = words.empty() ? "" : Meant(words, mode);
   return meant.empty() ? "" : Concat("did you mean ", meant, "?");
 }
 

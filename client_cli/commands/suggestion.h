@@ -5,13 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "client_cli/commands/help.h"
 #include "client_cli/commands/words.h"
 
 namespace tidemark::cli {
 
 // `words` are a command that was refused. Returns "did you mean get?", or nothing if no guess is
 // good.
-std::string SuggestionFor(const std::vector<Word>& words);
+std::string SuggestionFor(const std::vector<Word>& words, Mode mode);
 
 }  // namespace tidemark::cli
 

@@ -53,7 +53,7 @@ void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resum
                 OneLine(flags.data_dir).c_str());
   }
   if (!flags.log.empty()) std::printf("Their logs are in %s.\n", OneLine(flags.log).c_str());
-  if (!flags.replayable) std::printf("%s\n", kHowToRecord);
+  if (!flags.replayable && flags.data_dir.empty()) std::printf("%s\n", kHowToRecord);
   std::printf("Try: write x new, use n%d, get x. `help` lists all commands.\n", count > 1 ? 2 : 1);
   std::fflush(stdout);
 }
@@ -77,9 +77,10 @@ int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, cons
     return CannotStart(DescribeFailure(status, options));
   }
   SessionTranscript transcript({}, nullptr);
-  transcript.Forget(
-      "the nodes of this session have real clocks, so it cannot be replayed: start the client with "
-      "--replayable");
+  transcript.Forget(kept != nullptr ? kKeptIsNotRecorded
+                                    : "the nodes of this session have real clocks, so it cannot be "
+                                      "replayed: start the client with "
+                                      "--replayable");
   RealPace pace(&world);
   LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
   LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),

@@ -91,6 +91,7 @@ void Printer::PrintLine(std::string_view line, Tone tone) const {
   std::string safe = format_ == OutputFormat::kJson ? OneLineOfJson(line) : ManyLines(line);
   if (is_raw()) safe = IsShown(stdout) ? ManyLines(WithoutQuotes(safe)) : WithoutQuotes(safe);
   PutLine(std::move(safe), format_ == OutputFormat::kText ? tone : Tone::kPlain, stdout);
+  ++printed_;
   if (!buffers_) std::fflush(stdout);
 }
 
@@ -98,6 +99,8 @@ void Printer::Remark(std::string_view line) const {
   PutLine(OneLine(line), Tone::kRemark, terminal_ ? stdout : stderr);
   std::fflush(stdout);
 }
+
+void Printer::Hint(std::string_view line) const { PutLine(OneLine(line), Tone::kRemark, stderr); }
 
 void Printer::Fail(std::string_view reason, const std::string& text) {
   Worsen(kFailed);

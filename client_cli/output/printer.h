@@ -4,6 +4,7 @@
 #define TIDEMARK_CLIENT_CLI_OUTPUT_PRINTER_H_
 
 #include <algorithm>
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,8 +56,12 @@ class Printer {
   // Prints a result, as text or as JSON.
   void Print(std::string_view text, Members own) const;
   void PrintLine(std::string_view line, Tone tone = Tone::kPlain) const;
+  // How often that was called.
+  size_t printed() const { return printed_; }
   // Prints what is no result, so that a program which reads stdout does not get it.
   void Remark(std::string_view line) const;
+  // Tells a user on stderr that the command may not have done what was meant.
+  void Hint(std::string_view line) const;
   // The command has failed.
   void Fail(std::string_view reason, const std::string& text);
   void Fail(std::string_view reason, const absl::Status& status);
@@ -73,6 +78,7 @@ class Printer {
   const bool terminal_;
   ExitStatus status_ = kOk;
   int line_number_ = 0;
+  mutable size_t printed_ = 0;
 };
 
 }  // namespace tidemark::cli

@@ -4,7 +4,6 @@
 #include <initializer_list>
 
 #include "absl/strings/ascii.h"
-#include "client_cli/commands/help.h"
 #include "client_cli/commands/words.h"
 #include "client_cli/output/keys.h"
 #include "common/text/character.h"
@@ -12,9 +11,11 @@
 namespace tidemark::cli {
 namespace {
 
-std::vector<std::string> CommandNames() {
+std::vector<std::string> CommandNames(Mode mode) {
   std::vector<std::string> names;
   for (const CommandHelp& command : AllCommands()) {
+    // In the other modes, such a command tells how to get it.
+    if (mode == Mode::kRemote && !Works(command, mode)) continue;
     names.emplace_back(command.name);
     names.insert(names.end(), command.aliases.begin(), command.aliases.end());
   }
@@ -22,8 +23,8 @@ std::vector<std::string> CommandNames() {
 }
 
 std::vector<std::string> ArgumentsOf(std::string_view command,
-                                     const std::vector<std::string>& nodes) {
-  if (command == "help") return CommandNames();
+                                     const std::vector<std::string>& nodes, Mode mode) {
+  if (command == "help") return CommandNames(mode);
   if (command == "session") return {"reset"};
   if (command == "members") {
     std::vector<std::string> words = {"add",    "remove",    "replace", "promote",
@@ -133,16 +134,21 @@ std::string_view WordBefore(std::string_view line_before_cursor) {
 }
 
 std::vector<std::string> Completions(std::string_view line_before_cursor,
-                                     const std::vector<std::string>& nodes) {
+                                     const std::vector<std::string>& nodes, Mode mode) {
   const size_t begin =
       std::min(line_before_cursor.find_first_not_of(" \t"), line_before_cursor.size());
   const std::string_view line = line_before_cursor.substr(begin);
   const size_t blank = line.find_first_of(" \t");
   std::vector<std::string> candidates =
-      blank == std::string_view::npos ? CommandNames()
-                                      : ArgumentsOf(NameOfCommand(line.substr(0, blank)), nodes);
+      blank == std::string_view::npos
+          ? CommandNames(mode)
+          : ArgumentsOf(NameOfCommand(line.substr(0, blank)), nodes, mode);
   std::string word(WordBefore(line));
   if (blank == std::string_view::npos) absl::AsciiStrToLower(&word);
+  // They would bury the command's own options in each list.
+  if (blank != std::string_view::npos && word.size() > 2) {
+    candidates.insert(candidates.end(), std::begin(kOptionsOfAll), std::end(kOptionsOfAll));
+  }
   std::erase_if(candidates, [&](const std::string& candidate) {
     return std::string_view(candidate).substr(0, word.size()) != word;
   });

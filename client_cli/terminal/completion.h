@@ -7,7 +7,12 @@
 #include <string_view>
 #include <vector>
 
+#include "client_cli/commands/help.h"
+
 namespace tidemark::cli {
+
+// These may follow any command.
+inline constexpr const char* kOptionsOfAll[] = {"--json", "--raw", "--fail-on-missing"};
 
 // Returns the part of the current word that stands before the cursor; empty after a blank.
 std::string_view WordBefore(std::string_view line_before_cursor);
@@ -15,7 +20,7 @@ std::string_view WordBefore(std::string_view line_before_cursor);
 // Returns what the current word can be completed to: the names of commands at the beginning of the
 // line, and after a command its arguments, which may be nodes, commands or options.
 std::vector<std::string> Completions(std::string_view line_before_cursor,
-                                     const std::vector<std::string>& nodes);
+                                     const std::vector<std::string>& nodes, Mode mode = Mode::kAny);
 
 // The first keys that begin with some text.
 struct KeyPage {

@@ -61,6 +61,13 @@ void AppendToHistory(const std::string& path, const std::string& line) {
   history(one.get(), &event, H_SAVE_FP, file.get());
 }
 
+// libedit tells this only by the second line that it shows during a search of the history.
+bool IsSearching(EditLine* edit) {
+  const LineInfoW* const info = el_wline(edit);
+  const std::wstring_view line(info->buffer, info->lastchar);
+  return line.find(L"\nbck") != line.npos || line.find(L"\nfwd") != line.npos;
+}
+
 unsigned char ShowChoices(const std::vector<std::string>& choices) {
   constexpr size_t kLongest = 200;
   std::string line = "\n";
@@ -215,11 +222,17 @@ bool TerminalInput::TakeKey(wchar_t* key) {
 // Returns false if the sequence at the beginning of `keys_` is not complete yet.
 bool TerminalInput::TakeEscape() {
   const std::optional<Escape> escape = ReadEscape(keys_);
+  // A search ends with an ESC and uses it up, so the rest of a sequence would be typed.
+  const bool searching = IsSearching(edit_.get());
+  if (searching && keys_.size() == 1) {  // the Escape key itself
+    escape_ = std::exchange(keys_, "");
+    return true;
+  }
   if (!escape) return false;
   if (escape->key == kPasteBegins || escape->key == kPasteEnds) {
     pasting_ = escape->key == kPasteBegins;
   } else {
-    escape_ = escape->key;
+    escape_ = Concat(searching ? "\033" : "", escape->key);
   }
   keys_.erase(0, escape->length);
   return true;
@@ -252,7 +265,7 @@ unsigned char TerminalInput::Complete() {
   const bool in_quotes = !SplitWords(before).ok();
   if (in_quotes || pasting_) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
   if (const std::optional<std::string> key = KeyBefore(before)) return CompleteKey(*key);
-  const std::vector<std::string> found = Completions(before, host_->nodes());
+  const std::vector<std::string> found = Completions(before, host_->nodes(), host_->mode());
   if (found.empty()) return CC_ERROR;
   const size_t typed = WordBefore(before).size();
   std::string rest = CommonBeginning(found).substr(typed);

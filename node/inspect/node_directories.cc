@@ -53,7 +53,7 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
                                    "when you no longer need it"));
     } else if (IsNodeDirectory(file_system, dir, name)) {
       found.nodes.push_back(dir + "/" + name);
-    } else {
+    } else if (name != "cluster.json") {  // the client needs it, if this is its --data-dir
       found.notes.push_back(StrayNote(file_system, dir, name));
     }
   }
