@@ -6,7 +6,8 @@
 namespace tidemark::net {
 namespace {
 
-// Clients can cause log messages, and each is kept until the core has finished its step.
+// Clients can cause log messages, and each is kept until the core has finished its step. They
+// cannot cause those about states, which are never dropped.
 constexpr size_t kMaxLogMessages = 1'000;
 
 }  // namespace
@@ -33,7 +34,7 @@ void Mailbox::Put(std::vector<server::Input>* inputs, size_t bytes) {
 void Mailbox::Put(LogMessage message) {
   {
     const std::lock_guard lock(mutex_);
-    if (contents_.log_messages.size() < kMaxLogMessages) {
+    if (contents_.log_messages.size() < kMaxLogMessages || !message.notice.subject.empty()) {
       contents_.log_messages.push_back(std::move(message));
     } else {
       ++contents_.log_messages_dropped;

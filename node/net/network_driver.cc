@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_join.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
@@ -133,9 +134,8 @@ absl::Status NetworkDriver::Start() {
   const disk::Runs runs =
       options_.start.directory.empty() ? disk::Runs::kInCall : disk::Runs::kInThread;
   host::FrontEnd* const front_end = this;
-  // The disk's news lead to acknowledgements and replies, which an I/O thread has to send anyway.
-  const auto announce = [this, runs, loop = threads_[options_.io_threads - 1]->loop()] {
-    if (runs == disk::Runs::kInThread) loop->Post([this] { baton_.Announce(); });
+  const auto announce = [this, runs] {
+    if (runs == disk::Runs::kInThread) AnnounceNewsOfDisk();
   };
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end, announce);
@@ -217,6 +217,14 @@ bool NetworkDriver::Wait() {
   // Nothing wakes this thread when the last client has been answered.
   const Time deadline = runs ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
   return baton_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
+}
+
+// They lead to acknowledgements and replies, which an I/O thread has to send anyway. One that is
+// busy must not hold up the clients of the others.
+void NetworkDriver::AnnounceNewsOfDisk() {
+  EventLoop* const loop = threads_[0]->loop();
+  if (options_.io_threads > 1 && !loop->sleeps()) return baton_.Announce();
+  loop->Post([this] { baton_.Announce(); });
 }
 
 // Only the core thread may wait until replies are encoded: this thread might wait for itself.
@@ -338,19 +346,22 @@ void NetworkDriver::UpdateLinks() {
 }
 
 void NetworkDriver::ReloadSecurity(bool always) {
+  constexpr char kSubject[] = "certificates and tokens";
   const Security::Reloaded reloaded = security_->Reload(always);
   if (reloaded.for_clients) {
     clients_->RecheckAccess();
     mailbox_.Put(LogMessage{
-        {log::Level::kInfo, "the certificates or tokens for clients were reloaded"}, ""});
+        {log::Level::kInfo, "the certificates or tokens for clients were reloaded", kSubject}, ""});
   }
   if (reloaded.for_peers) {
     peer_certificates_changed_ = true;  // before the message, which causes a step
-    mailbox_.Put(
-        LogMessage{{log::Level::kInfo, "the certificates for other nodes were reloaded"}, ""});
+    mailbox_.Put(LogMessage{
+        {log::Level::kInfo, "the certificates for other nodes were reloaded", kSubject}, ""});
   }
-  for (const std::string& problem : reloaded.problems) {
-    mailbox_.Put(LogMessage{{log::Level::kError, problem}, ""});
+  if (!reloaded.problems.empty()) {  // in one line, which outdates all that were logged before
+    mailbox_.Put(LogMessage{
+        {log::Level::kError, absl::StrJoin(reloaded.problems, ". "), kSubject, /*recurs=*/true},
+        ""});
   }
   for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
     mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(warning)}, ""});
