@@ -43,6 +43,10 @@ void SnapshotWorker::Keep(std::vector<raft::Snapshot> snapshots) {
   Submit(storage::KeptSnapshots{std::move(snapshots)});
 }
 
+void SnapshotWorker::Free(std::shared_ptr<kv::StateMachine> state) {
+  Submit(storage::ReplacedState{std::move(state)});
+}
+
 void SnapshotWorker::Submit(storage::SnapshotTask task) {
   if (!thread_.joinable()) {
     slices_ = 0;
@@ -67,7 +71,7 @@ void SnapshotWorker::Run() {
   while (true) {
     changed_.wait(lock, [this] { return stop_ || !tasks_.empty(); });
     if (stop_) return;
-    const storage::SnapshotTask task = std::move(tasks_.front());
+    storage::SnapshotTask task = std::move(tasks_.front());
     tasks_.pop_front();
     const auto* slice = std::get_if<storage::EncodedSlice>(&task);
     if (slice != nullptr && !slice->abandoned) {
@@ -76,6 +80,7 @@ void SnapshotWorker::Run() {
     }
     lock.unlock();
     if (!Do(task)) return;
+    task = storage::ReplacedState{};  // frees what it has while nobody waits for the lock
     lock.lock();
   }
 }

@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -39,6 +40,8 @@ class SnapshotWorker {
   void Receive(raft::SnapshotPiece piece);
   void Read(const raft::SnapshotRead& read);
   void Keep(std::vector<raft::Snapshot> snapshots);
+  // Frees a state, which takes as long as it is large.
+  void Free(std::shared_ptr<kv::StateMachine> state);
   // Tells the thread to end after the task that is running. The destructor waits for that.
   void Stop();
 

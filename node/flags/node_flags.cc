@@ -48,6 +48,9 @@ CLI::Option* AddChoice(CLI::App* app, const std::string& name, Value* value,
       ->transform(CLI::IsMember(choices, CLI::ignore_case).description(""));
 }
 
+// Without --snapshot-log-bytes: the least distance between snapshots, and the log in memory.
+constexpr uint64_t kUsualLogBytes = uint64_t{16} << 20;
+
 // A snapshot is taken whenever the log has grown by `bytes`. Of the entries that the snapshot
 // replaces, up to a quarter of `bytes` is kept for peers that are slightly behind. For slower peers
 // more is kept, as long as the log has no more than twice `bytes`.
@@ -76,9 +79,9 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
       ->capture_default_str();
   app->add_option("--snapshot-log-bytes", flags->snapshot_log_bytes,
                   "write a snapshot of the state whenever the log has grown by this many bytes, "
-                  "and drop the entries that it contains")
-      ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40))
-      ->capture_default_str();
+                  "and drop the entries that it contains. By default: by the size of the state, "
+                  "and at least 16 MiB")
+      ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40));
   flags->forces =
       app->add_option(
              "--force-new-cluster", flags->force_new_cluster,
@@ -254,7 +257,8 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.max_waiting_reads = flags.max_waiting_reads;
   options.max_waiting_changes = flags.max_waiting_changes;
   options.change_history_bytes = flags.change_history_bytes;
-  LimitLog(flags.snapshot_log_bytes, &options);
+  LimitLog(flags.snapshot_log_bytes.value_or(kUsualLogBytes), &options);
+  if (!flags.snapshot_log_bytes) options.snapshot_state_percent = 100;
   return options;
 }
 
@@ -266,6 +270,11 @@ host::StartOptions StartOptionsOf(const NodeFlags& flags) {
   // Segments consist of whole blocks, and all of that counts for the cluster's longest line.
   options.storage.segment_bytes =
       (least + storage::kBlockBytes - 1) / storage::kBlockBytes * storage::kBlockBytes;
+  if (!flags.snapshot_log_bytes) {
+    // A recording begins with the snapshot and the whole log, or is given up if they do not fit.
+    const uint64_t recorded = flags.recording.path.empty() ? 0 : flags.recording.max_bytes;
+    options.storage.resident_log_bytes = std::max(kUsualLogBytes, recorded);
+  }
   if (Forces(flags)) {
     options.force_new_cluster = ClusterIdOf(flags.force_new_cluster).value_or(raft::ClusterId());
   }

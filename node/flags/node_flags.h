@@ -21,9 +21,9 @@ namespace tidemark::flags {
 struct NodeFlags {
   std::string data_dir;
   uint64_t segment_bytes = storage::Options().segment_bytes;
-  uint64_t snapshot_log_bytes = uint64_t{16} << 20;
-  std::string force_new_cluster;        // empty: the id was left out
-  const CLI::Option* forces = nullptr;  // whether the flag was given; set by DescribeStorage
+  std::optional<uint64_t> snapshot_log_bytes;  // by default it follows the state
+  std::string force_new_cluster;               // empty: the id was left out
+  const CLI::Option* forces = nullptr;         // whether the flag was given; set by DescribeStorage
   std::string on_rollback = "stop";
   std::string join;  // a cluster id, or empty
   std::string readmit = "auto";

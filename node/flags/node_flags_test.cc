@@ -18,6 +18,19 @@ TEST(NodeFlags, ReachTheServer) {
   EXPECT_EQ(options.max_open_bytes, 2'000'000u);
 }
 
+TEST(NodeFlags, SnapshotsFollowTheStateUnlessTheirDistanceIsGiven) {
+  NodeFlags flags;
+  EXPECT_EQ(ServerOptionsOf(flags).snapshot_state_percent, 100u);
+  EXPECT_EQ(StartOptionsOf(flags).storage.resident_log_bytes, 16u << 20);
+  flags.recording.path = "recorded";
+  EXPECT_EQ(StartOptionsOf(flags).storage.resident_log_bytes, flags.recording.max_bytes);
+  CLI::App app;
+  DescribeStorage(&app, &flags);
+  app.parse("--snapshot-log-bytes 16777216");
+  EXPECT_FALSE(ServerOptionsOf(flags).snapshot_state_percent);
+  EXPECT_EQ(StartOptionsOf(flags).storage.resident_log_bytes, 0u);
+}
+
 TEST(NodeFlags, TimesMustLeaveRoomForAHeartbeat) {
   NodeFlags flags;
   flags.election_timeout_ms = {300, 600};

@@ -1,4 +1,4 @@
-// Which part of the log is deleted after a snapshot, and when (§7).
+// Which part of the log leaves memory, and when (§7).
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -16,6 +16,10 @@ constexpr uint64_t kMostAtOnce = 4000;
 // election timeouts, and this many round trips, which may double the time at most.
 constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
+// To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
+constexpr int64_t kPatiencesForSnapshot = 4;
+// Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
+constexpr uint64_t kPortions = 64;
 
 constexpr Index kEverything(std::numeric_limits<uint64_t>::max());
 
@@ -35,13 +39,57 @@ void Raft::AdoptSnapshot(Snapshot snapshot) {
 }
 
 void Raft::CompactLog() {
-  if (!snapshot_ || log_.bytes() <= options_.keep_log_bytes) return;
-  if (snapshot_->last_included.index == log_.base().index) return;  // until the next snapshot
-  const Index unneeded = std::max(HeldByPeers(), log_.LastWithBytesAfter(options_.max_log_bytes));
-  const Index goal = std::min({snapshot_->last_included.index, unneeded, HeldByThoseCatchingUp(),
-                               log_.LastWithBytesAfter(options_.keep_log_bytes)});
   const Index base = log_.base().index;
+  const Index possible = std::max(snapshot_index(), Releasable());
+  if (possible <= base) return;
+  const uint64_t most = std::max(options_.max_log_bytes, retention_.absent_bytes);
+  const Index unneeded = std::max(HeldByPeers(), log_.LastWithBytesAfter(most));
+  const Index goal = std::min({possible, unneeded, HeldByThoseCatchingUp(), LastWithoutReserve()});
   if (goal > base) log_.CompactTo(std::min(goal, base.Plus(kMostAtOnce)));
+}
+
+// Returns up to where entries may leave memory without being in a snapshot.
+Index Raft::Releasable() const {
+  const uint64_t resident = retention_.resident_bytes;
+  if (resident == 0 || log_.bytes() <= resident + resident / kPortions) return Index();
+  return std::min({retention_.applied, log_.LastWithBytesAfter(resident), HeldForSnapshots()});
+}
+
+// The entries behind the result are a reserve for peers that do not answer now, or that this node
+// may lead later.
+Index Raft::LastWithoutReserve() const {
+  Index last = log_.LastWithBytesAfter(options_.keep_log_bytes);
+  if (leads() && retention_.absent_bytes > 0) {
+    Index held = kEverything;
+    for (const Progress& peer : peers()) {
+      if (!peer.awaits_snapshot()) held = std::min(held, HasOrWillHave(peer));
+    }
+    last = std::min(last, std::max(held, log_.LastWithBytesAfter(retention_.absent_bytes)));
+  }
+  return std::max(last, retention_.outdated);
+}
+
+bool Raft::Answers(const Progress& peer, int64_t patiences) const {
+  return peer.last_answered() + PatienceWith(LastHeartbeat(), peer) * patiences >= LastHeartbeat();
+}
+
+// The log must continue a snapshot that is being taken for a peer, and one that a peer loads. Both
+// take as long as the state is large, and show no progress meanwhile. The last piece is answered
+// only when the snapshot is loaded.
+Index Raft::HeldForSnapshots() const {
+  Index held = kEverything;
+  if (!leads()) return held;
+  const Index base = log_.base().index;
+  for (const Progress& peer : peers()) {
+    if (!Answers(peer, kPatiencesForSnapshot)) continue;
+    if (peer.awaits_snapshot()) return base;
+    const SnapshotTransfer* transfer = peer.transfer();
+    if (transfer == nullptr) continue;
+    const Snapshot& sent = transfer->snapshot();
+    const bool loads = transfer->written() + options_.snapshot_piece_bytes >= sent.bytes;
+    if (loads && sent.last_included.index >= base) held = std::min(held, sent.last_included.index);
+  }
+  return held;
 }
 
 Time Raft::LastHeartbeat() const {
@@ -54,7 +102,7 @@ Index Raft::HeldByPeers() const {
   const auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return held;
   for (const Progress& peer : leader->peers) {
-    if (peer.last_answered() + PatienceWith(LastHeartbeat(), peer) < LastHeartbeat()) continue;
+    if (!Answers(peer)) continue;
     held = std::min(held, HasOrWillHave(peer));
   }
   return held;

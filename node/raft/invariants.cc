@@ -11,10 +11,9 @@ void CheckState(const Raft& raft, LogPosition last) {
   TM_ASSERT(raft.commit_index() <= last.index);
   TM_ASSERT(raft.durable_index() <= last.index);
   TM_ASSERT(last.term <= raft.term());
-  // A snapshot contains what the log no longer has (§7).
-  const Index in_snapshot = raft.snapshot() ? raft.snapshot()->last_included.index : Index();
-  TM_ASSERT(raft.log().base().index <= in_snapshot);
-  TM_ASSERT(in_snapshot <= raft.commit_index());
+  // Only committed entries leave the log (§7).
+  TM_ASSERT(raft.log().base().index <= raft.commit_index());
+  TM_ASSERT(raft.snapshot_index() <= raft.commit_index());
 }
 
 void CheckLeader(const Raft& raft, LogPosition last) {

@@ -1,6 +1,5 @@
-// The log in memory: all entries after its base, and the configurations among them. A snapshot
-// replaces the entries up to the base (§7). Without a snapshot the base is zero, and the log begins
-// with index 1.
+// The log in memory: all entries after its base, and the configurations among them. The
+// entries up to the base are committed. A snapshot replaces them (§7), or they are only on disk.
 #ifndef TIDEMARK_NODE_RAFT_LOG_H_
 #define TIDEMARK_NODE_RAFT_LOG_H_
 

@@ -146,6 +146,13 @@ void Progress::BeginTransfer(Snapshot snapshot) {
   if (receiver_watch_) receiver_watch_->BeginAgain();
 }
 
+void Progress::AwaitSnapshot() {
+  state_ = State::kSnapshot;
+  inflight_.clear();
+  transfer_.reset();
+  receiver_watch_.reset();
+}
+
 // If the peer has no entry there at all, it says exactly where its log ends. Otherwise first_index
 // only says where the term of its entry begins.
 Index FirstLacking(const Conflict& conflict) {

@@ -83,6 +83,11 @@ class Progress {
 
   // The log does not contain next_index - 1 any more, so the peer is sent this snapshot.
   void BeginTransfer(Snapshot snapshot);
+  // The same, but there is nothing to send yet.
+  void AwaitSnapshot();
+  bool awaits_snapshot() const { return state_ == State::kSnapshot && !transfer_; }
+  // From `now` on the peer counts as making progress, although it has not answered yet.
+  void WatchAnew(Time now) { receiver_watch_.emplace(now); }
   // Not null from the peer's first answer about a snapshot until the peer lacks no more than the
   // log keeps anyway.
   const ReceiverWatch* receiver_watch() const {

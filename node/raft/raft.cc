@@ -17,8 +17,8 @@ namespace tidemark::raft {
 namespace {
 
 Log LogOf(Restored* restored) {
-  std::optional<Configuration> configuration;
-  if (restored->snapshot) configuration = restored->snapshot->configuration;
+  std::optional<Configuration> configuration = std::move(restored->configuration);
+  if (!configuration && restored->snapshot) configuration = restored->snapshot->configuration;
   return Log(std::move(restored->log), restored->base, std::move(configuration), restored->hashes);
 }
 
@@ -56,7 +56,8 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
     Report(TermsExhausted{hard_state_.term});
   }
   durable_index_ = log_.last_index();
-  if (snapshot_) {
+  commit_index_ = log_.base().index;
+  if (snapshot_ && snapshot_index() >= commit_index_) {
     TM_ASSERT(log_.Matches(snapshot_->last_included));
     commit_index_ = snapshot_->last_included.index;
     // The node has crashed while it replaced another history with this snapshot.

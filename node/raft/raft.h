@@ -85,15 +85,29 @@ struct Options {
   bool adapts = true;
 };
 
+// For an owner whose snapshots are so far apart that the log between two does not stay in memory
+// (docs/consensus.md, a log that has left memory). With zeros, only what a snapshot replaces goes.
+struct Retention {
+  // Entries up to here may leave memory although no snapshot has them, except the log's last
+  // `resident_bytes`. The disk still needs them.
+  Index applied;
+  uint64_t resident_bytes = 0;
+  // So many bytes stay for a peer that lacks them, even if it does not answer.
+  uint64_t absent_bytes = 0;
+  // Entries up to here stay only for peers that answer.
+  Index outdated;
+};
+
 // What the disk contained when the node started.
 struct Restored {
   HardState hard_state;
-  std::optional<Snapshot> snapshot;  // the state machine has this state
-  LogPosition base;                  // at most snapshot->last_included; zeros without a snapshot
+  std::optional<Snapshot> snapshot;  // the state machine has this state, or that at a later base
+  LogPosition base;                  // committed
   std::vector<EntryRef> log;         // after the base, and at least up to snapshot->last_included
   Index committed;                   // at least this much is committed; not beyond the log
   Index removed_at;                  // as removed_at(); zero: this node was not removed
-  TermHashes hashes;                 // of the snapshot
+  TermHashes hashes;                 // of the state machine
+  std::optional<Configuration> configuration;  // at the base, if that is beyond the snapshot
 };
 
 struct Identity {
@@ -203,6 +217,8 @@ class Raft {
   // `snapshot`, of committed entries, is on disk. From now on it is sent to peers that need one,
   // and the log up to it may be truncated (§7). Has no effect if there is a newer one.
   void AdoptSnapshot(Snapshot snapshot);
+  // Has its effect with the next CollectReady.
+  void SetRetention(const Retention& retention) { retention_ = retention; }
   // Answers a SnapshotRead. No bytes: the file does not exist any more.
   void SnapshotBytes(const SnapshotPiece& piece);
   // The pieces up to `end` are in the file. If not `had_room`, there was no room, and the disk has
@@ -249,6 +265,10 @@ class Raft {
   const Log& log() const { return log_; }
   // The newest snapshot on disk.
   const std::optional<Snapshot>& snapshot() const { return snapshot_; }
+  // Its last entry; zero if there is none.
+  Index snapshot_index() const { return snapshot_ ? snapshot_->last_included.index : Index(); }
+  // A peer waits for a snapshot that reaches at least this far. Zero: none does.
+  Index wanted_snapshot() const;
   // Returns whether the disk has room for `bytes` bytes of entries (RoomFor each).
   bool HasRoomFor(uint64_t bytes) const { return room_.Has(bytes); }
   // Returns whether a command of `bytes` bytes may be appended to the uncommitted entries. Options
@@ -499,6 +519,8 @@ class Raft {
   void SendCommitNotice(Progress* peer);
   void SendHeartbeat(const Progress& peer);
   void SendSnapshot(Progress* peer, bool must_send);
+  bool IsInVain(const Progress& peer) const;
+  void BeginTransferTo(Progress* peer);
   void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
 
   // replication.cc
@@ -531,7 +553,11 @@ class Raft {
 
   // compaction.cc
   void CompactLog();
+  Index Releasable() const;
+  Index LastWithoutReserve() const;
+  bool Answers(const Progress& peer, int64_t patiences = 1) const;
   Index HeldByPeers() const;
+  Index HeldForSnapshots() const;
   Index HeldByThoseCatchingUp() const;
   Time LastHeartbeat() const;
   bool IsCatchingUp(const Progress& peer) const;
@@ -564,6 +590,7 @@ class Raft {
   bool log_changed_ = false;
 
   std::optional<Snapshot> snapshot_;
+  Retention retention_;
   std::vector<Snapshot> kept_snapshots_;  // as last reported in Ready
   std::optional<IncomingSnapshot> incoming_;
   // The last snapshot of which the disk has every piece, until the disk says what became of it.

@@ -107,13 +107,13 @@ void Raft::SendCommitNotice(Progress* peer) {
 }
 
 // For a peer that is sent a snapshot. It is asked whether it still has what it has acknowledged. If
-// that is nothing, it is asked for the snapshot's last entry. Until it has that, it answers with a
-// conflict, which proves the round all the same.
+// that is nothing, it is asked for the snapshot's last entry, or for the base while it waits for a
+// snapshot. Until it has that, it answers with a conflict, which proves the round all the same.
 void Raft::SendHeartbeat(const Progress& peer) {
-  TM_ASSERT(peer.transfer() != nullptr);
+  const LogPosition needed =
+      peer.awaits_snapshot() ? log_.base() : peer.transfer()->snapshot().last_included;
   const LogPosition acknowledged = peer.acknowledged();
-  const LogPosition prev =
-      acknowledged.index ? acknowledged : peer.transfer()->snapshot().last_included;
+  const LogPosition prev = acknowledged.index ? acknowledged : needed;
   Send(peer.peer(),
        AppendEntries{hard_state_.term,
                      prev,
@@ -126,19 +126,47 @@ void Raft::SendHeartbeat(const Progress& peer) {
 }
 
 void Raft::SendSnapshot(Progress* peer, bool must_send) {
-  TM_ASSERT(snapshot_ && snapshot_->last_included.index >= log_.base().index);
   // A transfer continues even if there is a newer snapshot. But if the peer already has all of it,
   // the log has been truncated beyond it meanwhile.
   const SnapshotTransfer* under_way = peer->transfer();
   if (under_way == nullptr || under_way->snapshot().last_included.index <= peer->match_index()) {
-    peer->BeginTransfer(*snapshot_);
+    BeginTransferTo(peer);
+  } else if (IsInVain(*peer)) {
+    peer->AwaitSnapshot();
   }
   if (must_send) SendHeartbeat(*peer);
+  if (peer->awaits_snapshot()) return;
   SnapshotTransfer& transfer = *peer->transfer();
   if (transfer.probe_due()) SendPiece(*peer, transfer.Probe(), {transfer.snapshot(), 0, {}});
   while (auto read = transfer.NextRead(options_.snapshot_piece_bytes, options_.snapshot_window)) {
     ready_.snapshot_reads.push_back(*std::move(read));
   }
+}
+
+// The log does not continue the snapshot any more, and its receiver is away. When it is back, it
+// would get the whole file only to need another one.
+bool Raft::IsInVain(const Progress& peer) const {
+  return retention_.resident_bytes > 0 && !Answers(peer) &&
+         peer.transfer()->snapshot().last_included.index < log_.base().index;
+}
+
+// Where entries leave memory all the time, those behind the snapshot are kept from this moment on,
+// not only from the peer's first answer. That is not done for a peer that is away.
+void Raft::BeginTransferTo(Progress* peer) {
+  const bool releases = retention_.resident_bytes > 0;
+  if (snapshot_index() < log_.base().index) return peer->AwaitSnapshot();
+  if (releases && !Answers(*peer)) return peer->AwaitSnapshot();
+  peer->BeginTransfer(*snapshot_);
+  if (releases) peer->WatchAnew(LastHeartbeat());
+}
+
+Index Raft::wanted_snapshot() const {
+  const Index base = log_.base().index;
+  if (!leads() || snapshot_index() >= base) return Index();
+  const auto waits = [this](const Progress& peer) {
+    return peer.awaits_snapshot() && Answers(peer);
+  };
+  return std::ranges::any_of(peers(), waits) ? base : Index();
 }
 
 void Raft::SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece) {
@@ -161,7 +189,7 @@ void Raft::SnapshotBytes(const SnapshotPiece& piece) {
     } else if (piece.snapshot == *snapshot_) {
       transfer->StartOver();
     } else {
-      peer.BeginTransfer(*snapshot_);
+      BeginTransferTo(&peer);
     }
   }
 }

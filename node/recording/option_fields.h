@@ -3,11 +3,14 @@
 #ifndef TIDEMARK_NODE_RECORDING_OPTION_FIELDS_H_
 #define TIDEMARK_NODE_RECORDING_OPTION_FIELDS_H_
 
+#include <string_view>
+
 #include "common/base/described.h"
 #include "node/raft/raft.h"
 #include "node/server/options.h"
 #include "node/server/server.h"
 #include "node/wire/peer/consensus_fields.h"
+#include "protocol/client_fields.h"
 #include "protocol/limits_fields.h"
 #include "protocol/reply_fields.h"
 
@@ -64,8 +67,8 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   auto& [raft, bootstrap_delay, bootstrap_after, reads_in_order, follower_wait, request_timeout,
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
-         change_history_bytes, snapshot_log_bytes, audit_interval, proved_reads, request_catch_up] =
-      options;
+         change_history_bytes, snapshot_log_bytes, audit_interval, proved_reads, request_catch_up,
+         snapshot_state_percent] = options;
   visit.Object("raft", raft);
   AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
   DescribeOptional(visit, "bootstrap_after", bootstrap_after, AsMicros{});
@@ -86,6 +89,9 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   if (!HasVersion(visit, 3)) return;
   visit.Bits("max_waiting_changes", max_waiting_changes);
   visit.Bits("change_history_bytes", change_history_bytes);
+  DescribeAdded(
+      visit, "snapshot_state_percent", snapshot_state_percent,
+      [](auto& added, std::string_view name, auto& percent) { added.Count(name, percent); });
 }
 
 template <typename Visitor>

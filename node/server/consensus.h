@@ -25,6 +25,8 @@ class Consensus {
     changed_ = true;
     return &raft_;
   }
+  // This can wait until something else changes.
+  void SetRetention(const raft::Retention& retention) { raft_.SetRetention(retention); }
   // Works as raft::Raft::CollectReady, but returns null if nothing has changed since the last call.
   raft::Ready* CollectReady(uint64_t sequence) {
     return std::exchange(changed_, false) ? raft_.CollectReady(sequence) : nullptr;

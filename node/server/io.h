@@ -141,6 +141,8 @@ struct Output {
   // The snapshots that are being sent to other nodes, if that has changed. Their files must stay
   // readable even if newer snapshots replace them.
   std::optional<std::vector<raft::Snapshot>> kept_snapshots;
+  // A state that a snapshot has replaced. To free a large one takes too long for the node's thread.
+  std::shared_ptr<kv::StateMachine> replaced_state;
   // The log may drop all entries before this one.
   raft::Index log_first;
   // The log up to here is committed and was on disk before this step's records. Storage keeps this

@@ -56,6 +56,9 @@ struct Options {
   // is committed, and asking the leader for missing entries.
   bool proved_reads = true;
   bool request_catch_up = true;
+  // If set, snapshots follow the size of the state: the log between two may have this percentage of
+  // it. snapshot_log_bytes is then the least distance, and what stays in memory.
+  std::optional<uint64_t> snapshot_state_percent;
 };
 
 }  // namespace tidemark::server

@@ -60,19 +60,33 @@ struct Removal {
 using Record = std::variant<raft::HardState, raft::EntryRef, WriterNumber, raft::LogBase,
                             Quarantine, raft::NewIncarnation, CommitHint, RolledBack, Removal>;
 
+// Storage has applied the entries behind the snapshot up to the log's base, because there were too
+// many to keep in memory.
+struct AppliedEarly {
+  uint64_t bytes = 0;                                // of these entries
+  std::optional<raft::Configuration> configuration;  // the last one among them
+};
+
 // What a node recovers from its storage: its snapshot, and the result of all its records in order.
 struct Recovered {
   raft::NewIncarnation new_incarnation;  // the last one; zero if there is none
   raft::HardState hard_state;
   std::optional<raft::Snapshot> snapshot;
-  std::shared_ptr<kv::StateMachine> machine;  // the snapshot's state; null if there is no snapshot
-  raft::LogPosition log_base;  // at most snapshot->last_included; zeros if there is no snapshot
-  std::vector<raft::EntryRef> log;  // the entries after log_base
+  std::shared_ptr<kv::StateMachine> machine;  // the state at applied(); null if that is zero
+  raft::LogPosition log_base;                 // beyond the snapshot only with applied_early
+  std::vector<raft::EntryRef> log;            // the entries after log_base
   WriterNumber writer_number;
   Quarantine quarantine;
   raft::Index committed;  // a lower bound, which is within the log
   RolledBack rolled_back;
   Removal removal;
+  AppliedEarly applied_early;
+
+  raft::Index applied() const {
+    return snapshot && snapshot->last_included.index > log_base.index
+               ? snapshot->last_included.index
+               : log_base.index;
+  }
 };
 
 }  // namespace tidemark::server

@@ -60,7 +60,8 @@ void Clear(std::vector<T>* used) {
 // The output of the next step needs most of the memory that this one has.
 void Clear(Output* used) {
   auto& [records, sequence, send_now, send_durable, replies, slice, snapshot_pieces, snapshot_reads,
-         kept_snapshots, log_first, committed, events, rolled_back, unfinished, deadline] = *used;
+         kept_snapshots, replaced_state, log_first, committed, events, rolled_back, unfinished,
+         deadline] = *used;
   Clear(&records);
   sequence = 0;
   Clear(&send_now);
@@ -70,6 +71,7 @@ void Clear(Output* used) {
   Clear(&snapshot_pieces);
   Clear(&snapshot_reads);
   kept_snapshots.reset();
+  replaced_state.reset();
   log_first = committed = raft::Index();
   Clear(&events);
   rolled_back = unfinished = false;
@@ -106,11 +108,12 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
     : options_(options),
       started_(now),
       random_(start_parameters.seed),
-      consensus_(start_parameters.identity, options_.raft,
-                 raft::Restored{std::move(recovered.hard_state), recovered.snapshot,
-                                recovered.log_base, std::move(recovered.log), recovered.committed,
-                                recovered.removal.index, HashesOf(recovered.machine.get())},
-                 &random_, now),
+      consensus_(
+          start_parameters.identity, options_.raft,
+          raft::Restored{std::move(recovered.hard_state), recovered.snapshot, recovered.log_base,
+                         std::move(recovered.log), recovered.committed, recovered.removal.index,
+                         HashesOf(recovered.machine.get()), recovered.applied_early.configuration},
+          &random_, now),
       state_(recovered.machine != nullptr ? std::move(recovered.machine)
                                           : std::make_shared<kv::StateMachine>()),
       node_(&options_, &raft_, state_.get()),
@@ -137,8 +140,10 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
     audit_.Remember(recovered.quarantine);
     consensus_.Change()->Quarantine(now);
   }
-  if (!recovered.snapshot) return;
-  node_.set_applied(recovered.snapshot->last_included.index);
+  if (!recovered.applied()) return;
+  node_.set_applied(recovered.applied());
+  snapshots_.Replaced();
+  snapshots_.Applied(recovered.applied_early.bytes);
   audit_.Replaced(node_.applied(), state_->Hash());
   history_.BeginAfter(node_.applied().value());
   last_standing_.applied = node_.applied();
@@ -172,6 +177,7 @@ void Server::BeginStep(Time now) {
   ryw_reads_.BeginStep();
   freshness_.BeginStep();
   applied_bytes_ = 0;
+  if (options_.snapshot_state_percent) consensus_.SetRetention(snapshots_.retention());
   Clear(&out_);
   out_.sequence = sequence_ + 1;  // in case it gets records
 }
@@ -189,7 +195,8 @@ void Server::EndStep() {
   if (!out_.records.empty()) ++sequence_;
   if (!out_.records.empty() && !timed_sync_) timed_sync_ = {sequence_, node_.now()};
   out_.sequence = sequence_;
-  out_.log_first = raft_.log().first_index();
+  // What has only left memory is needed for the next start.
+  out_.log_first = std::min(raft_.log().base().index, raft_.snapshot_index()).Next();
   // A leader may know entries to be committed that are not on its own disk yet.
   out_.committed = std::min(raft_.commit_index(), raft_.durable_index());
   backups_.EndStep();
@@ -327,25 +334,24 @@ void Server::Receive(const raft::Header& header, Answer& answer) {
 }
 
 StatusOk Server::Status() const {
-  StatusOk status{
-      .node = raft_.self(),
-      .cluster = raft_.cluster(),
-      .role = static_cast<Role>(raft_.role()),
-      .unlisted = !raft_.IsCounted(),
-      .term = raft_.term(),
-      .leader = raft_.leader(),
-      .last_index = raft_.log().last_index(),
-      .commit_index = raft_.commit_index(),
-      .applied_index = node_.applied(),
-      .peers = {},
-      .uptime_ms = (node_.now() - started_).ToMillis(),
-      .rejected_messages = rejected_messages_,
-      .snapshot_index = raft_.snapshot() ? raft_.snapshot()->last_included.index : raft::Index(),
-      .diverged = !sound() && !raft_.removed_at(),
-      .bootstrap_awaits = raft_.bootstrap_awaits(),
-      .learner = !raft_.HasVote(),
-      .level = state_->history().empty() ? 0 : state_->level(),
-      .knows_level = options_.raft.newest_level.value()};
+  StatusOk status{.node = raft_.self(),
+                  .cluster = raft_.cluster(),
+                  .role = static_cast<Role>(raft_.role()),
+                  .unlisted = !raft_.IsCounted(),
+                  .term = raft_.term(),
+                  .leader = raft_.leader(),
+                  .last_index = raft_.log().last_index(),
+                  .commit_index = raft_.commit_index(),
+                  .applied_index = node_.applied(),
+                  .peers = {},
+                  .uptime_ms = (node_.now() - started_).ToMillis(),
+                  .rejected_messages = rejected_messages_,
+                  .snapshot_index = raft_.snapshot_index(),
+                  .diverged = !sound() && !raft_.removed_at(),
+                  .bootstrap_awaits = raft_.bootstrap_awaits(),
+                  .learner = !raft_.HasVote(),
+                  .level = state_->history().empty() ? 0 : state_->level(),
+                  .knows_level = options_.raft.newest_level.value()};
   if (raft_.leads()) {
     for (const raft::Progress& peer : raft_.peers()) {
       status.peers.push_back(
@@ -590,6 +596,7 @@ void Server::Handle(Room& room) {
     events_.Report(room.full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
   }
   log_.set_disk_full(room.full);
+  if (room.full) snapshots_.DiskIsFull();
   writes_.RetryAppending();
   forwarded_.RetryAppending();
 }
@@ -620,10 +627,11 @@ void Server::Handle(SnapshotReceived& received) {
   snapshots_.Abandon(state_.get());
   ryw_reads_.watchers().WakeAll();
   history_.BeginAfter(last.value());
-  state_ = std::move(received.machine);
+  out_.replaced_state = std::exchange(state_, std::move(received.machine));
   node_.set_state(state_.get());
   node_.set_applied(received.snapshot.last_included.index);
   audit_.Replaced(node_.applied(), state_->Hash());
+  snapshots_.Replaced();
   writes_.Replaced();
   ServeApplied();
 }
@@ -676,7 +684,8 @@ void Server::RefuseAll() {
 Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
                   freshness_.deadline(), transfers_.deadline(), backups_.deadline(),
-                  parent_tokens_.deadline(), audit_.deadline(), ticker_.deadline(), bootstrap_at_);
+                  parent_tokens_.deadline(), audit_.deadline(), ticker_.deadline(),
+                  snapshots_.deadline(), bootstrap_at_);
 }
 
 }  // namespace tidemark::server

@@ -16,12 +16,15 @@ constexpr Duration kAfterFailure = Duration::Millis(1'000);
 }  // namespace
 
 bool SnapshotTaker::Due(raft::Index wanted) const {
-  const uint64_t limit = node_.options().snapshot_log_bytes;
-  const bool needed = wanted || (limit > 0 && applied_bytes_ >= limit);
+  const uint64_t limit = pace_.Distance(node_);
+  const raft::Raft& raft = node_.raft();
+  const bool asked = wanted || raft.wanted_snapshot() || pace_.outdated() > raft.snapshot_index();
+  const bool needed = asked || (limit > 0 && applied_bytes_ >= limit);
   return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined();
 }
 
 void SnapshotTaker::Advanced(kv::StateMachine* state, raft::Index wanted) {
+  pace_.Watch(node_);
   if (!Due(wanted)) return;
   TM_ASSERT(!copying_);
   const raft::Log& log = node_.log();
@@ -67,6 +70,7 @@ bool SnapshotTaker::Written(const std::optional<raft::Snapshot>& snapshot) {
   }
   TM_ASSERT(applied_bytes_ >= taking_bytes_);
   applied_bytes_ -= taking_bytes_;
+  pace_.Taken(node_.state());
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include "node/server/io.h"
 #include "node/server/node_view.h"
 #include "node/server/ports.h"
+#include "node/server/snapshot_pace.h"
 
 namespace tidemark::server {
 
@@ -21,9 +22,14 @@ class SnapshotTaker {
 
   // An entry of `bytes` bytes was applied.
   void Applied(size_t bytes) { applied_bytes_ += bytes; }
-  // Call this after everything committed is applied. Begins a snapshot if one is due, or if a
-  // backup has `wanted` an index that the last one lacks.
+  // Call this after everything committed is applied, and at deadline(). Begins a snapshot if one is
+  // due, or if a backup has `wanted` an index that the last one lacks.
   void Advanced(kv::StateMachine* state, raft::Index wanted);
+  Time deadline() const { return pace_.deadline(); }
+  // The node's state was loaded from a snapshot.
+  void Replaced() { pace_.Taken(node_.state()); }
+  void DiskIsFull() { pace_.DiskIsFull(); }
+  raft::Retention retention() const { return pace_.RetentionOf(node_); }
 
   // The disk has accepted the last slice.
   void SliceAccepted() { slice_due_ = copying_; }
@@ -42,6 +48,7 @@ class SnapshotTaker {
 
   const NodeView& node_;
   EventPort& events_;
+  SnapshotPace pace_;
 
   // The bytes of the entries applied since the last snapshot.
   uint64_t applied_bytes_ = 0;

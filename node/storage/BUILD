@@ -14,11 +14,13 @@ exports_files(
 bundled_library(
     name = "storage",
     srcs = [
+        "early_apply.cc",
         "memory_storage.cc",
         "node_directory.cc",
         "node_storage.cc",
     ],
     hdrs = [
+        "early_apply.h",
         "node_directory.h",
         "node_storage.h",
     ],
@@ -28,6 +30,7 @@ bundled_library(
         "//common/process:names",
         "//node/kv",
         "//node/raft:types",
+        "//node/server",
         "//node/server:interface",
         "//node/storage/files",
         "//node/storage/log",

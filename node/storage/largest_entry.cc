@@ -17,6 +17,7 @@ const raft::Configuration* LatestConfiguration(const server::Recovered& recovere
     const auto* body = ConfigurationIn(**entry);
     if (body != nullptr) return &body->configuration;
   }
+  if (recovered.applied_early.configuration) return &*recovered.applied_early.configuration;
   return recovered.snapshot ? &recovered.snapshot->configuration : nullptr;
 }
 

@@ -30,17 +30,6 @@ bool IsOnlyVoter(const raft::Member& self, const raft::Configuration& configurat
   });
 }
 
-bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry) {
-  const raft::LogPosition& last = snapshot.snapshot->last_included;
-  if (entry.at.index == last.index && entry.at.term != last.term) return false;
-  const kv::History& history = snapshot.machine->history();
-  const kv::LogIndex index = entry.at.index.value();
-  if (history.empty() || history.terms().front().first > index) return true;  // It does not say.
-  const kv::Session there = history.At(index);
-  return there.term == entry.at.term.value() &&
-         (!entry.stamp || there.stamp == entry.stamp.value());
-}
-
 // The identity may also belong to a cluster that this one has replaced, or to none yet, because an
 // entry that names a new cluster reaches the disk before the identity does.
 absl::Status CheckCluster(const std::string& node_dir, const Identity& identity,
@@ -95,6 +84,17 @@ absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
 }
 
 }  // namespace
+
+bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry) {
+  const raft::LogPosition& last = snapshot.snapshot->last_included;
+  if (entry.at.index == last.index && entry.at.term != last.term) return false;
+  const kv::History& history = snapshot.machine->history();
+  const kv::LogIndex index = entry.at.index.value();
+  if (history.empty() || history.terms().front().first > index) return true;  // It does not say.
+  const kv::Session there = history.At(index);
+  return there.term == entry.at.term.value() &&
+         (!entry.stamp || there.stamp == entry.stamp.value());
+}
 
 absl::Status CheckLeftovers(FileSystem* file_system, const std::string& node_dir) {
   if (file_system->Exists(node_dir + "/log")) {

@@ -45,6 +45,10 @@ absl::Status CheckTogether(const std::string& node_dir, const Identity& identity
 absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_system,
                                                     const std::string& node_dir);
 
+// Whether the entry is in the history of `snapshot`, as far as that says. REQUIRES: there is a
+// snapshot.
+bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry);
+
 }  // namespace tidemark::storage
 
 #endif  // TIDEMARK_NODE_STORAGE_NODE_DIRECTORY_H_

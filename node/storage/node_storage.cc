@@ -8,6 +8,7 @@
 #include "absl/strings/cord.h"
 #include "common/base/concat.h"
 #include "common/process/names.h"
+#include "node/storage/early_apply.h"
 #include "node/storage/log/format.h"
 #include "node/storage/log/identity.h"
 #include "node/storage/log/read_log.h"
@@ -72,14 +73,17 @@ void Append(std::vector<std::string> more, std::vector<std::string>* notices) {
   std::move(more.begin(), more.end(), std::back_inserter(*notices));
 }
 
-absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, NodeStorage* storage) {
+absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, const Options& options,
+                        NodeStorage* storage) {
   absl::Status prepared = CheckPrepared(file_system, place.node_dir);
   if (prepared.ok()) prepared = CheckWritable(file_system, place.node_dir);
   if (!prepared.ok()) return prepared;
   absl::StatusOr<LoadedSnapshot> newest = ReadNewestSnapshot(file_system, place.node_dir);
   if (!newest.ok()) return newest.status();
+  EarlyApply early(&*newest, options.resident_log_bytes);
   absl::StatusOr<FoundLog> found =
-      ReadLog(file_system, place.node_dir, place.identity.owner.incarnation, newest->snapshot);
+      ReadLog(file_system, place.node_dir, place.identity.owner.incarnation, newest->snapshot,
+              [&early](RecordReplay* replay) { early.Advance(replay); });
   if (!found.ok()) return found.status();
   absl::Status fits = CheckTogether(place.node_dir, place.identity, *newest, *found);
   if (!fits.ok()) return fits;
@@ -95,7 +99,7 @@ absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, NodeStor
   storage->recovered = std::move(found->result.recovered);
   const raft::NewIncarnation& new_incarnation = storage->recovered.new_incarnation;
   if (new_incarnation.incarnation) storage->incarnation = new_incarnation.incarnation;
-  storage->recovered.machine = std::move(snapshots->machine);
+  early.Finish(&storage->recovered);
   storage->log = *std::move(log);
   storage->snapshots = std::move(snapshots->store);
   return absl::OkStatus();
@@ -128,7 +132,8 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
   }
   if (absl::Status ours = CheckOwner(node_dir, place.identity, owner); !ours.ok()) return ours;
   storage.incarnation = place.identity.owner.incarnation;
-  if (absl::Status opened = OpenStores(file_system, place, &storage); !opened.ok()) return opened;
+  if (absl::Status opened = OpenStores(file_system, place, options, &storage); !opened.ok())
+    return opened;
   // An earlier start may have been interrupted before the name of the directory was on disk.
   if (absl::Status synced = file_system->SyncDirectory(dir); !synced.ok()) return synced;
   storage.lock = *std::move(lock);

@@ -59,6 +59,33 @@ TEST_F(Segments, RestateAQuarantineSoThatTheFirstCanGo) {
   EXPECT_EQ(storage_.recovered.quarantine.index, raft::Index(3));
 }
 
+TEST_F(Segments, AreDroppedAFewAtATime) {
+  node_.segment_bytes = uint64_t{4} << 20;
+  Fill(2);
+  Open();
+  while (node_.Segments().size() < 12) Store(EntryOf(++last_, 1, std::string(3'000'000, '7')));
+  DropBelow(last_);
+  EXPECT_EQ(node_.Segments().size(), 4u);
+  while (*storage_.log->MakeRoom()) continue;
+  EXPECT_EQ(node_.Segments().size(), 1u);
+}
+
+TEST_F(Segments, LeaveNoRoomToASnapshotOfAMuchLargerState) {
+  Store(EntryOf(1, 1));
+  const uint64_t before = node_.files.used_bytes();
+  Random random(1);
+  std::string state(1'000'000, '\0');
+  for (char& c : state) c = static_cast<char>(random.Next());
+  raft::Snapshot large{{raft::Term(1), raft::Index(1)},
+                       {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}}};
+  ASSERT_EQ(storage_.snapshots->Begin(large), absl::OkStatus());
+  ASSERT_EQ(storage_.snapshots->Add(state), absl::OkStatus());
+  large = *storage_.snapshots->Finish();
+  Snapshot(1, 2);
+  EXPECT_TRUE(absl::IsNotFound(storage_.snapshots->Read({large, 0, 1}).status()));
+  EXPECT_LT(node_.files.used_bytes(), before + state.size() / 10);
+}
+
 TEST_F(Segments, RestateAMarkSoThatTheFirstCanGo) {
   const server::RolledBack mark{{raft::Term(2), raft::Index(3)}};
   Store(mark);

@@ -91,6 +91,15 @@ class SnapshotFormat : public testing::Test {
   SimulatedFileSystem files_;
 };
 
+TEST_F(SnapshotFormat, WhatHardlyShrinksIsNotCompressedForAWhile) {
+  const std::string noise = RandomText(16 * kSnapshotBlockBytes, 64, 1);
+  EXPECT_GT(Write(SnapshotOf(7, 3), {noise}).bytes, noise.size() * 95 / 100);
+  const std::string digits = RandomText(16 * kSnapshotBlockBytes, 10, 2);
+  const raft::Snapshot both = Write(SnapshotOf(7, 3), {noise, digits});
+  EXPECT_LT(both.bytes, noise.size() + digits.size() * 6 / 10);
+  EXPECT_TRUE(ReadAll(&files_).state == noise + digits);
+}
+
 TEST_F(SnapshotFormat, WhatIsWrittenIsRead) {
   for (const size_t size :
        {size_t{0}, size_t{1}, size_t{1000}, kSnapshotBlockBytes - 1, kSnapshotBlockBytes,

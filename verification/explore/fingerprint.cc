@@ -56,13 +56,14 @@ struct StateView {
 void StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
-               unpersisted, persisted_sequence, written_sequence, log_changed, snapshot,
+               unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
                kept_snapshots, incoming, installing, room, quarantined, contradicted, lost,
                removed_at, was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers,
                refused_terms, refused_entry, refuted_term, timeouts, own_election, gave_way_in,
                blocks_election, next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
+  TM_ASSERT(retention.resident_bytes == 0);
   TM_ASSERT(!hard_state_changed && !log_changed && !incarnation_changed);
   persisted = persisted_sequence;
   digest->Add(identity.self).Add(identity.node_ids).Add(identity.boot_id).Add(hard_state);

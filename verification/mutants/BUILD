@@ -128,6 +128,7 @@ switched_sources(
         "//node/storage/log:record_replay.cc",
         "//node/storage/log:segmented_log.cc",
         "//node/storage:memory_storage.cc",
+        "//node/storage:early_apply.cc",
         "//node/storage:node_directory.cc",
         "//node/storage:node_storage.cc",
         "//node/storage:rolled_back.cc",

@@ -106,6 +106,12 @@ void DrawSnapshots(const Settings& settings, server::Options* options) {
       options->raft.keep_log_bytes + static_cast<uint64_t>(random.Between(1, 50'000));
   options->raft.snapshot_piece_bytes = static_cast<uint64_t>(random.Between(100, 10'000));
   options->raft.snapshot_window = static_cast<size_t>(random.Between(1, 4));
+  if (!Toss(&random, 30)) return;
+  // The states are tiny, so it takes a large percentage for the log to leave memory.
+  options->snapshot_state_percent = static_cast<uint64_t>(random.Between(1'000, 20'000));
+  options->snapshot_log_bytes = static_cast<uint64_t>(random.Between(300, 3'000));
+  options->raft.keep_log_bytes = options->snapshot_log_bytes / 4;
+  options->raft.max_log_bytes = options->snapshot_log_bytes * 2;
 }
 
 void DrawTimes(Random* random, server::Options* options) {

@@ -48,7 +48,7 @@ class LogStore {
   virtual absl::StatusOr<bool> MakeRoom() = 0;
 
   // No entry below `first` is needed any more, because a snapshot that is on disk replaces them.
-  // Segments without other entries are removed or reused.
+  // Segments without other entries are removed or reused; of very many, MakeRoom removes the rest.
   virtual absl::Status DropBelow(raft::Index first) = 0;
 };
 

@@ -308,7 +308,8 @@ void SalvageLog(FileSystem* file_system, const std::string& node_dir, const Reco
 
 absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& node_dir,
                                  raft::Incarnation incarnation,
-                                 const std::optional<raft::Snapshot>& snapshot) {
+                                 const std::optional<raft::Snapshot>& snapshot,
+                                 const std::function<void(RecordReplay*)>& after_segment) {
   absl::StatusOr<std::vector<uint64_t>> numbers = ListSegments(file_system, node_dir);
   if (!numbers.ok()) return numbers.status();
   if (numbers->empty()) return NoSegments(node_dir);
@@ -343,6 +344,7 @@ absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& nod
     }
     if (absl::Status taken = sum.Take(file, known_end); !taken.ok()) return taken;
     if (last && *announces) return NewestMissing(node_dir, number + 1, file);
+    if (after_segment) after_segment(&sum.recovery());
   }
   sum.found().verified = file.bytes().substr(0, sum.found().end);
   sum.found().last = sum.recovery().last();

@@ -41,10 +41,11 @@ struct FoundLog {
 };
 
 // Errors: DataLoss (names file and offset), FailedPrecondition (another format), and those of the
-// file system.
+// file system. `after_segment` may release entries, so that a long log need not fit into memory.
 absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& node_dir,
                                  raft::Incarnation incarnation,
-                                 const std::optional<raft::Snapshot>& snapshot);
+                                 const std::optional<raft::Snapshot>& snapshot,
+                                 const std::function<void(RecordReplay*)>& after_segment = nullptr);
 
 // Describes FoundSegment::flipped for the operator, in one line for each segment that has some.
 std::vector<std::string> DescribeFlipped(const std::string& node_dir, const FoundLog& found);

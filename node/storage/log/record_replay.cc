@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -44,17 +45,27 @@ raft::LogPosition RecordReplay::last() const { return LastOf(recovered_); }
 
 std::optional<raft::Term> RecordReplay::TermAt(raft::Index index) const {
   const uint64_t base = recovered_.log_base.index.value();
-  if (index.value() < base || index > last().index) return std::nullopt;
+  if (index < first_base_.index || index > last().index) return std::nullopt;
   if (index.value() > base) return recovered_.log[index.value() - base - 1]->at.term;
+  const auto mark =
+      std::ranges::find_if(marks_.rbegin(), marks_.rend(),
+                           [&](const raft::EntryRef& entry) { return entry->at.index <= index; });
+  if (mark != marks_.rend()) return (*mark)->at.term;
   if (!base_term_known_) return std::nullopt;
-  return recovered_.log_base.term;
+  return first_base_.term;
+}
+
+void RecordReplay::BeginLogAt(const raft::LogPosition& base) {
+  first_base_ = recovered_.log_base = base;
+  recovered_.log.clear();
+  marks_.clear();
 }
 
 RecordReplay::Stamped RecordReplay::StampedAt(raft::Index index) const {
   const std::optional<raft::Term> term = TermAt(index);
   if (!term) return {};
   Stamped stamped{{*term, index}, {}};
-  for (const raft::EntryRef& entry : recovered_.log) {
+  for (const raft::EntryRef& entry : marks_) {
     if (entry->at.index > index) break;
     if (entry->at.term == *term && !stamped.stamp) stamped.stamp = StampIn(*entry);
   }
@@ -62,7 +73,7 @@ RecordReplay::Stamped RecordReplay::StampedAt(raft::Index index) const {
 }
 
 raft::ClusterId RecordReplay::cluster() const {
-  for (auto entry = recovered_.log.rbegin(); entry != recovered_.log.rend(); ++entry) {
+  for (auto entry = marks_.rbegin(); entry != marks_.rend(); ++entry) {
     if (const auto* body = ConfigurationIn(**entry)) return body->configuration.cluster;
   }
   return base_cluster_;
@@ -72,7 +83,7 @@ raft::ClusterId RecordReplay::cluster() const {
 // predecessor.
 raft::ClusterId RecordReplay::ClusterAt(raft::Index index) const {
   raft::ClusterId cluster = base_cluster_;
-  for (const raft::EntryRef& entry : recovered_.log) {
+  for (const raft::EntryRef& entry : marks_) {
     const auto* body = ConfigurationIn(*entry);
     if (body == nullptr) continue;
     if (entry->at.index > index) {
@@ -86,7 +97,7 @@ raft::ClusterId RecordReplay::ClusterAt(raft::Index index) const {
 absl::Status RecordReplay::BeginSegment(const raft::LogPosition& before, raft::ClusterId cluster) {
   if (!begun_) {
     begun_ = true;
-    recovered_.log_base = before;
+    BeginLogAt(before);
     base_cluster_ = cluster;
     return absl::OkStatus();
   }
@@ -136,9 +147,8 @@ absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
     if (!follows.ok()) return follows;
   }
   if (index <= recovered_.log_base.index.value()) {
-    recovered_.log_base = {raft::Term(), raft::Index(index - 1)};
+    BeginLogAt({raft::Term(), raft::Index(index - 1)});
     base_term_known_ = index == 1;
-    log.clear();
   }
   const std::optional<raft::Term> before = TermAt(raft::Index(index - 1));
   if (before.has_value() && entry->at.term < *before) {
@@ -147,6 +157,11 @@ absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
   }
   log.resize(index - 1 - recovered_.log_base.index.value());
   log.push_back(entry);
+  added_bytes_ += entry->SizeBytes();
+  while (!marks_.empty() && marks_.back()->at.index >= entry->at.index) marks_.pop_back();
+  if (before != entry->at.term || !std::holds_alternative<raft::Payload>(entry->body)) {
+    marks_.push_back(entry);
+  }
   if (body != nullptr && IsForcedHere(*body, recovered_.new_incarnation)) {
     recovered_.quarantine = {};
     recovered_.rolled_back = {};
@@ -186,8 +201,7 @@ absl::Status RecordReplay::AddRecord(const raft::LogBase& base) {
                        " was committed"));
   }
   if (base.cluster) base_cluster_ = base.cluster;
-  recovered_.log_base = base.position;
-  recovered_.log.clear();
+  BeginLogAt(base.position);
   base_term_known_ = true;
   return absl::OkStatus();
 }
@@ -234,12 +248,37 @@ absl::Status RecordReplay::CheckCluster(const raft::Snapshot& snapshot) const {
                      Name(found), ": one of the two was put here from elsewhere"));
 }
 
+std::vector<raft::EntryRef> RecordReplay::Release(raft::Index last, uint64_t kept_bytes) {
+  if (added_bytes_ < kept_bytes / 2) return {};
+  added_bytes_ = 0;
+  last = std::min(last, recovered_.committed);
+  std::vector<raft::EntryRef>& log = recovered_.log;
+  auto end = log.end();
+  for (uint64_t kept = 0; end != log.begin() && (kept <= kept_bytes || end[-1]->at.index > last);) {
+    kept += (*--end)->SizeBytes();
+  }
+  std::vector<raft::EntryRef> released(std::make_move_iterator(log.begin()),
+                                       std::make_move_iterator(end));
+  log.erase(log.begin(), end);
+  if (!released.empty()) recovered_.log_base = released.back()->at;
+  return released;
+}
+
+std::optional<RecordReplay::Stamped> RecordReplay::Continues(
+    const std::optional<raft::Snapshot>& snapshot) const {
+  const raft::LogPosition included = snapshot ? snapshot->last_included : raft::LogPosition();
+  const bool has_it =
+      recovered_.committed >= included.index && TermAt(included.index) == included.term;
+  if (!has_it || (snapshot && !CheckCluster(*snapshot).ok())) return std::nullopt;
+  return StampedAt(included.index);
+}
+
 absl::StatusOr<RecordReplay::Result> RecordReplay::Finish(
     const std::optional<raft::Snapshot>& snapshot) {
   const raft::LogPosition included = snapshot ? snapshot->last_included : raft::LogPosition();
-  if (recovered_.log_base.index > included.index) {
+  if (first_base_.index > included.index) {
     return Loss(
-        Concat("its log begins behind entry ", recovered_.log_base.index.value(),
+        Concat("its log begins behind entry ", first_base_.index.value(),
                ", and what came before should be in a snapshot, but ",
                snapshot ? Concat("the one that is there ends with entry ", included.index.value())
                         : std::string("there is none"),
@@ -251,7 +290,7 @@ absl::StatusOr<RecordReplay::Result> RecordReplay::Finish(
   Result result;
   result.cluster = cluster();
   if (!result.cluster && snapshot) result.cluster = snapshot->configuration.cluster;
-  for (const raft::EntryRef& entry : recovered_.log) {
+  for (const raft::EntryRef& entry : marks_) {
     const auto* body = ConfigurationIn(*entry);
     if (body == nullptr || !body->predecessor) continue;
     result.predecessors.push_back(body->predecessor->cluster);
@@ -262,7 +301,7 @@ absl::StatusOr<RecordReplay::Result> RecordReplay::Finish(
   if (result.reset) {
     recovered_.log_base = included;
     log.clear();
-  } else if (!base_term_known_) {
+  } else if (!base_term_known_ && recovered_.log_base == first_base_) {
     recovered_.log_base = log.front()->at;
     log.erase(log.begin());
   }

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_STORAGE_LOG_RECORD_REPLAY_H_
 #define TIDEMARK_NODE_STORAGE_LOG_RECORD_REPLAY_H_
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -38,6 +39,14 @@ class RecordReplay {
   absl::Status BeginSegment(const raft::LogPosition& before, raft::ClusterId cluster);
   // Adds the next record. Records must come in the order in which they were written.
   absl::Status Add(const server::Record& record);
+
+  // Takes committed entries up to `last` out of the log, and returns them. More than `kept_bytes`
+  // of entries stay. Does nothing until half as many bytes were added since the last time. The
+  // caller must apply those behind the snapshot.
+  std::vector<raft::EntryRef> Release(raft::Index last, uint64_t kept_bytes);
+  // Returns the last entry of `snapshot` as the log has it, if the log so far continues the
+  // snapshot and is committed up to there.
+  std::optional<Stamped> Continues(const std::optional<raft::Snapshot>& snapshot) const;
 
   struct Result {
     server::Recovered recovered;  // without the snapshot's state
@@ -82,9 +91,15 @@ class RecordReplay {
   absl::Status AddRecord(const server::Removal& removal);
   // The term of the entry at `index`, or nullopt if the log does not say.
   std::optional<raft::Term> TermAt(raft::Index index) const;
+  void BeginLogAt(const raft::LogPosition& base);
   Stamped StampedAt(raft::Index index) const;
 
   server::Recovered recovered_;
+  // Where the log begins on disk: its base, unless entries were released.
+  raft::LogPosition first_base_;
+  // The entries behind that which begin a term or are no commands, released or not.
+  std::vector<raft::EntryRef> marks_;
+  uint64_t added_bytes_ = 0;  // since the last Release
   bool begun_ = false;
   // False after entries from before the base on have been replaced: the term at the base is unknown
   // then.

@@ -19,8 +19,11 @@
 namespace tidemark::storage {
 namespace {
 
-// A larger buffer is freed after use, because such batches are rare.
-constexpr size_t kKeptBufferBytes = size_t{4} << 20;
+// A larger buffer is freed after use, because such batches are rare. One that has doubled to take a
+// whole segment of the usual size stays.
+constexpr size_t kKeptBufferBytes = size_t{8} << 20;
+// The next batch waits while segments are removed, and a snapshot may replace hundreds.
+constexpr uint64_t kDroppedAtOnceBytes = uint64_t{32} << 20;
 constexpr uint64_t kLeastSegmentBytes = uint64_t{16} << 10;
 constexpr uint64_t kLeastReserveBytes = uint64_t{16} << 10;
 constexpr uint64_t kMostReserveBytes = uint64_t{256} << 10;
@@ -51,6 +54,13 @@ std::string ReservePath(const LogPlace& place) { return PathOf(place, "reserve")
 bool IsEntry(const server::Record& record) { return EntryIn(record) != nullptr; }
 bool IsHint(const server::Record& record) {
   return std::holds_alternative<server::CommitHint>(record);
+}
+
+// A lower bound for the record that costs no copy of it.
+uint64_t CommandBytes(const server::Record& record) {
+  const raft::EntryRef* const entry = EntryIn(record);
+  const auto* command = entry == nullptr ? nullptr : std::get_if<raft::Payload>(&(*entry)->body);
+  return command == nullptr ? 0 : command->size();
 }
 
 // An upper bound for the record, its frame and the gap before that.
@@ -220,31 +230,33 @@ class SegmentedLog final : public LogStore {
   bool full() const override { return full_; }
 
   absl::StatusOr<bool> MakeRoom() override {
-    if (!status_.ok()) return status_;
+    if (!DropBelow(needed_).ok()) return status_;
     const absl::Status made = Prepare();
     full_ = absl::IsResourceExhausted(made);
-    if (full_) return false;
+    if (full_) return MayDrop();
     if (!made.ok()) {
       status_ = made;
       return status_;
     }
-    return !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
+    return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
   absl::Status DropBelow(raft::Index first) override {
     if (!status_.ok()) return status_;
-    bool dropped = false;
+    needed_ = std::max(needed_, first);
+    uint64_t dropped = 0;
     bool recycled = false;
-    while (segments_.size() > 1 && segments_.front().greatest < first && status_.ok()) {
+    while (MayDrop() && dropped < kDroppedAtOnceBytes && status_.ok()) {
       const std::string path = PathOf(place_, SegmentName(segments_.front().number));
       const bool recycle = !spare_ && !recycled;
       status_ =
           recycle ? file_system_->Rename(path, SparePath(place_)) : file_system_->Remove(path);
       recycled = recycled || recycle;
-      dropped = true;
+      dropped += SegmentBytes(place_);
       segments_.pop_front();
     }
-    if (dropped && status_.ok()) status_ = file_system_->SyncDirectory(place_.node_dir);
+    if (!MayDrop()) needed_ = raft::Index();
+    if (dropped > 0 && status_.ok()) status_ = file_system_->SyncDirectory(place_.node_dir);
     // The file's new name must be durable before its contents are overwritten.
     if (recycled && status_.ok()) {
       status_ = FindPrepared(SparePath(place_), SegmentBytes(place_), &spare_);
@@ -257,6 +269,8 @@ class SegmentedLog final : public LogStore {
     uint64_t number = 0;
     raft::Index greatest;  // the highest of its entries that may still be needed
   };
+
+  bool MayDrop() const { return segments_.size() > 1 && segments_.front().greatest < needed_; }
 
   absl::Status FindPrepared(const std::string& path, uint64_t size,
                             std::optional<PreparedFile>* file) {
@@ -315,6 +329,7 @@ class SegmentedLog final : public LogStore {
   // Returns false if there is no room in this segment.
   bool Place(const server::Record& record) {
     const size_t before = out_.size();
+    if (written_ + before + CommandBytes(record) > header_.TrailerAt()) return false;
     const uint64_t end = header_.start + written_ + before;
     const uint64_t position = PlaceForFrame(end);
     out_.append(position - end, '\0');
@@ -411,12 +426,11 @@ class SegmentedLog final : public LogStore {
     absl::Status prepared = FindSpare();
     if (prepared.ok()) prepared = spare_->PrepareAll();
     if (!prepared.ok() && !absl::IsResourceExhausted(prepared)) return prepared;
+    if (spare_ && spare_->complete()) return *std::exchange(spare_, std::nullopt);
     std::string bytes;
     wire::AppendRecord(record, &bytes);
     const uint64_t needed = HeadBytes() + kSectorBytes + kRecordOverhead + bytes.size();
-    if (spare_ && (spare_->complete() || spare_->ready() >= needed)) {
-      return *std::exchange(spare_, std::nullopt);
-    }
+    if (spare_ && spare_->ready() >= needed) return *std::exchange(spare_, std::nullopt);
     if (!IsEntry(record) && reserve_ && reserve_->ready() >= needed) {
       return *std::exchange(reserve_, std::nullopt);
     }
@@ -440,6 +454,7 @@ class SegmentedLog final : public LogStore {
   uint64_t synced_ = 0;    // the position of the log's end on disk
   Standing standing_;      // includes the records in out_
   raft::Index committed_;  // from NoteCommitted
+  raft::Index needed_;     // from DropBelow, until all segments before it are gone
   std::vector<server::Record> pending_;
   std::string out_;
   std::optional<PreparedFile> spare_;

@@ -11,6 +11,8 @@
 namespace tidemark::storage {
 namespace {
 
+constexpr uint64_t kSmallBytes = uint64_t{64} << 10;
+
 // The error if a received snapshot is not the one that was announced.
 absl::Status Unlike(std::string_view what) { return absl::DataLossError(std::string(what)); }
 
@@ -38,6 +40,12 @@ absl::Status SnapshotDirectory::Adopt(const raft::Snapshot& installed) {
   if (!file.ok()) return file.status();
   if (former_ && Wants(former_->snapshot)) kept_.push_back(*std::move(former_));
   former_ = std::exchange(installed_, Installed{installed, *std::move(file)});
+  // An open file keeps its room on the disk, which should come back after deletions.
+  const bool shrunk =
+      former_ && former_->snapshot.bytes > installed.bytes + installed.bytes / 4 + kSmallBytes;
+  if (!shrunk) return absl::OkStatus();
+  if (Wants(former_->snapshot)) kept_.push_back(*std::move(former_));
+  former_.reset();
   return absl::OkStatus();
 }
 

@@ -82,7 +82,7 @@ class SnapshotDirectory final : public SnapshotStore {
   std::string directory_;
   std::optional<Installed> installed_;
   // The previously installed snapshot, whose file has no name any more. It stays open so that a
-  // node that has received half of it need not start again.
+  // node that has received half of it need not start again, unless it is much larger.
   std::optional<Installed> former_;
   // The snapshots that are being sent, and the open files of those that are older than `former_`.
   std::vector<raft::Snapshot> wanted_;

@@ -11,6 +11,14 @@ namespace tidemark::storage {
 
 EncodedSlice Encode(const server::StateSlice& slice) {
   EncodedSlice encoded{slice.snapshot, slice.first, slice.last, slice.abandoned, ""};
+  // A string that grows would copy a large value again.
+  constexpr size_t kAroundAKey = 40;
+  size_t bytes = 0;
+  for (const kv::StatePart& part : slice.parts) {
+    const auto* const key = std::get_if<kv::KeyPart>(&part);
+    if (key != nullptr) bytes += kAroundAKey + key->key.size() + key->value.size();
+  }
+  encoded.state.reserve(bytes);
   for (const kv::StatePart& part : slice.parts) wire::AppendStatePart(part, &encoded.state);
   return encoded;
 }

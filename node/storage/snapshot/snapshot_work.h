@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_WORK_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_WORK_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -31,8 +32,13 @@ struct KeptSnapshots {
   std::vector<raft::Snapshot> snapshots;
 };
 
-using SnapshotTask =
-    std::variant<EncodedSlice, raft::SnapshotPiece, raft::SnapshotRead, KeptSnapshots>;
+// A state that is freed with its task.
+struct ReplacedState {
+  std::shared_ptr<kv::StateMachine> state;
+};
+
+using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::SnapshotRead,
+                                  KeptSnapshots, ReplacedState>;
 
 // Carries out tasks in the given order. Appends the following inputs for the node to `news`:
 // - For the last slice: SnapshotTaken, which has no snapshot if there was no room for one of the
@@ -42,7 +48,7 @@ using SnapshotTask =
 //   until the snapshot starts again. If there was no room to install the snapshot, a second
 //   PieceWritten says so.
 // - For each read: SnapshotBytes.
-// - For KeptSnapshots: nothing.
+// - For KeptSnapshots and ReplacedState: nothing.
 class SnapshotWork {
  public:
   // `store` must outlive this object.
@@ -57,6 +63,10 @@ class SnapshotWork {
   absl::Status DoOne(const raft::SnapshotPiece& piece, std::vector<server::Input>* news);
   absl::Status DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const KeptSnapshots& kept, std::vector<server::Input>* news);
+  static absl::Status DoOne(const ReplacedState& /*replaced*/,
+                            std::vector<server::Input>* /*news*/) {
+    return absl::OkStatus();
+  }
   absl::Status Write(const EncodedSlice& slice);
   absl::Status Install(const raft::Snapshot& snapshot, std::vector<server::Input>* news);
   void RefusePieces(const raft::Snapshot& snapshot, std::vector<server::Input>* news);

@@ -10,6 +10,10 @@ namespace {
 
 // README.md compares the levels.
 constexpr int kCompressionLevel = 1;
+// Text that is random, such as base64, keeps three quarters of its size. After a block that keeps
+// more than this, the next ones get zstd's lowest level, which hardly does more than copy them.
+constexpr size_t kWorthPercent = 70;
+constexpr int kBlocksBetweenTries = 15;
 
 }  // namespace
 
@@ -30,40 +34,49 @@ SnapshotWriter::SnapshotWriter(SnapshotDraft draft, const raft::Snapshot& snapsh
 
 absl::Status SnapshotWriter::Add(std::string_view state) {
   while (!state.empty()) {
-    const size_t taken = std::min(state.size(), kSnapshotBlockBytes - block_.size());
-    block_.append(state.substr(0, taken));
-    state.remove_prefix(taken);
-    if (block_.size() < kSnapshotBlockBytes) continue;
-    if (absl::Status put = WriteBlock(); !put.ok()) return put;
+    std::string_view part = state.substr(0, kSnapshotBlockBytes - block_.size());
+    state.remove_prefix(part.size());
+    if (part.size() < kSnapshotBlockBytes) part = block_.append(part);
+    if (part.size() < kSnapshotBlockBytes) continue;
+    if (absl::Status put = WriteBlock(part); !put.ok()) return put;
+    block_.clear();
   }
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWriter::WriteBlock() {
-  packed_.resize(std::max(packed_.size(), ZSTD_compressBound(block_.size())));
-  const size_t packed = ZSTD_compressCCtx(context_.get(), packed_.data(), packed_.size(),
-                                          block_.data(), block_.size(), kCompressionLevel);
+absl::Status SnapshotWriter::WriteBlock(std::string_view block) {
+  packed_.resize(std::max(packed_.size(), kBlockFrameBytes + ZSTD_compressBound(block.size())));
+  const bool tries = unpacked_blocks_ == 0;
+  const size_t packed = ZSTD_compressCCtx(
+      context_.get(), packed_.data() + kBlockFrameBytes, packed_.size() - kBlockFrameBytes,
+      block.data(), block.size(), tries ? kCompressionLevel : ZSTD_minCLevel());
   TM_ASSERT(!ZSTD_isError(packed));
-  absl::Status put = WritePayload(block_.size(), std::string_view(packed_).substr(0, packed));
+  if (!tries) {
+    --unpacked_blocks_;
+  } else if (packed * 100 > block.size() * kWorthPercent) {
+    unpacked_blocks_ = kBlocksBetweenTries;
+  }
   ++end_.blocks;
-  end_.state_bytes += block_.size();
-  state_checksum_.Add(block_);
-  block_.clear();
-  return put;
+  end_.state_bytes += block.size();
+  state_checksum_.Add(block);
+  return WritePacked(block.size(), packed);
 }
 
-absl::Status SnapshotWriter::WritePayload(size_t state_bytes, std::string_view payload) {
-  std::string block = EncodeBlockFrame(draft_.bytes(), state_bytes, payload);
-  block.append(payload);
-  return draft_.Append(block);
+// The payload is in packed_, behind the room for its frame.
+absl::Status SnapshotWriter::WritePacked(size_t state_bytes, size_t payload_bytes) {
+  const std::string_view whole(packed_.data(), kBlockFrameBytes + payload_bytes);
+  EncodeBlockFrame(draft_.bytes(), state_bytes, whole.substr(kBlockFrameBytes))
+      .copy(packed_.data(), kBlockFrameBytes);
+  return draft_.Append(whole);
 }
 
 absl::StatusOr<raft::Snapshot> SnapshotWriter::Finish() {
   if (!block_.empty()) {
-    if (absl::Status put = WriteBlock(); !put.ok()) return put;
+    if (absl::Status put = WriteBlock(block_); !put.ok()) return put;
   }
   end_.state_checksum = state_checksum_.value();
-  if (absl::Status put = WritePayload(0, EncodeSnapshotEnd(end_)); !put.ok()) return put;
+  packed_ = std::string(kBlockFrameBytes, '\0') + EncodeSnapshotEnd(end_);
+  if (absl::Status put = WritePacked(0, kSnapshotEndBytes); !put.ok()) return put;
   if (absl::Status synced = draft_.Sync(); !synced.ok()) return synced;
   snapshot_.bytes = draft_.bytes();
   snapshot_.checksum = draft_.checksum();

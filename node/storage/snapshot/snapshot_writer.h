@@ -38,14 +38,15 @@ class SnapshotWriter {
   };
 
   SnapshotWriter(SnapshotDraft draft, const raft::Snapshot& snapshot);
-  absl::Status WriteBlock();
-  absl::Status WritePayload(size_t state_bytes, std::string_view payload);
+  absl::Status WriteBlock(std::string_view block);
+  absl::Status WritePacked(size_t state_bytes, size_t payload_bytes);
 
   SnapshotDraft draft_;
   raft::Snapshot snapshot_;
   std::unique_ptr<ZSTD_CCtx, Free> context_;
-  std::string block_;   // the part of the state that is not written yet
-  std::string packed_;  // buffer for its compressed form
+  std::string block_;        // the part of the state that is not written yet
+  std::string packed_;       // buffer for a frame and its payload
+  int unpacked_blocks_ = 0;  // so many of the next blocks are not worth compressing
   SnapshotEnd end_;
   RunningChecksum state_checksum_;
 };

@@ -305,6 +305,12 @@ constexpr Landmark kOfSnapshots[] = {
                                 [](const Scene& s, const raft::InstallReply& reply) {
                                   return LeadsHere(s) && reply.term < s.raft().term();
                                 }),
+    {"a leader took a snapshot for a peer that lacked entries which had left memory", When::kSteps,
+     [](const Scene& s) {
+       return s.out->slice && s.out->slice->first && s.raft().wanted_snapshot();
+     }},
+    {"a start applied entries while it read the log", When::kStarts,
+     [](const Scene& s) { return s.machine.seen.base > s.raft().snapshot_index(); }},
     {"a node crashed while it was being sent a snapshot", When::kStops,
      [](const Scene& s) { return s.notes.is_sent.has_value(); }},
     {"a leader was deposed while it was sending a snapshot", When::kDeposed,

@@ -65,6 +65,7 @@ void UseUsualLimits(Plan* plan) {
   usual.raft.election_timeout_max = plan->options.raft.election_timeout_max;
   usual.raft.keep_log_bytes = plan->options.raft.keep_log_bytes;
   usual.snapshot_log_bytes = plan->options.snapshot_log_bytes;
+  usual.snapshot_state_percent = plan->options.snapshot_state_percent;
   plan->options = usual;
   plan->client_patience = usual.request_timeout;
 }

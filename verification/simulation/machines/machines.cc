@@ -66,6 +66,9 @@ storage::Owner Simulation::OwnerOf(const Machine& machine) const {
 void Simulation::Start(Machine* machine) {
   ++machine->boot_id;
   std::string problem;
+  if (plan_.options.snapshot_state_percent) {
+    machine->disk.set_resident_log_bytes(plan_.options.snapshot_log_bytes);
+  }
   auto [parameters, recovered] = machine->disk.Open(OwnerOf(*machine), chance_.Next(), &problem);
   if (!problem.empty()) laws_.Fail("Durability", absl::StrCat(machine->id, ": ", problem));
   if (!machine->disk.open()) return;  // the node refuses to start, so the machine stays down
@@ -82,9 +85,7 @@ void Simulation::Start(Machine* machine) {
     machine->seen.log.push_back(entry->at.term);
     if (ConfigurationIn(*entry) != nullptr) machine->seen.last_configuration = entry->at.index;
   }
-  if (recovered.snapshot) {
-    machine->seen.commit_index = machine->seen.applied = recovered.snapshot->last_included.index;
-  }
+  machine->seen.commit_index = machine->seen.applied = recovered.applied();
   machine->hung_until_us = 0;
   machine->work_done_us = 0;
   machine->wake_planned_us = -1;

@@ -94,6 +94,7 @@ host::NodeStart SimulatedDisk::StartOf(const storage::Owner& owner, uint64_t see
   host::StartOptions options;
   options.directory = "disk";
   options.storage.segment_bytes = segment_bytes_;
+  options.storage.resident_log_bytes = resident_log_bytes_;
   options.force_new_cluster = replaced;
   options.seed = seed;
   return {files_.get(), std::move(options), owner, /*entropy=*/nullptr};

@@ -51,6 +51,8 @@ class SimulatedDisk {
  public:
   // `segment_bytes`: the size of the log's segments.
   explicit SimulatedDisk(uint64_t segment_bytes);
+  // As in storage::Options.
+  void set_resident_log_bytes(uint64_t bytes) { resident_log_bytes_ = bytes; }
 
   // The incarnation to which the data belongs, including what is written but not synced yet. Zero
   // until a node has been started on the disk.
@@ -130,6 +132,7 @@ class SimulatedDisk {
 
   raft::Incarnation incarnation_;
   uint64_t segment_bytes_;
+  uint64_t resident_log_bytes_ = 0;
   bool filled_ = false;
   uint64_t synced_ = 0;  // the last sequence of this boot that is on disk
   std::unique_ptr<storage::SimulatedFileSystem> files_;

@@ -1,0 +1,188 @@
+// Tests snapshots that follow the size of the state, and the log that leaves memory between them.
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "node/kv/state_machine.h"
+#include "node/server/testing/cluster.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+namespace {
+
+// A state of 200 kB, in entries of about 1 kB, of which four stay in memory.
+class PacedSnapshots : public ::testing::Test {
+ protected:
+  static constexpr int kKeys = 200;
+  static constexpr uint64_t kResident = 4'000;
+
+  static testing::Cluster::Setup Paced() {
+    testing::Cluster::Setup setup;
+    setup.options.snapshot_log_bytes = kResident;
+    setup.options.snapshot_state_percent = 100;
+    setup.options.raft.keep_log_bytes = kResident / 4;
+    setup.options.raft.max_log_bytes = kResident * 2;
+    setup.options.raft.snapshot_piece_bytes = 10'000;
+    return setup;
+  }
+
+  // Ends just behind a snapshot of all keys, so the next regular one is far away.
+  PacedSnapshots() : cluster_(Paced()) {
+    Write(kKeys);
+    for (const raft::Index before = SnapshotAt("n1"); SnapshotAt("n1") == before;) Write(1);
+    cluster_.Advance(200);
+    cluster_.on_send = [this](const PeerMessage& message) {
+      if (const auto* install = testing::In<raft::InstallSnapshot>(message)) {
+        sent_.insert(install->piece.snapshot.last_included.index);
+      }
+    };
+  }
+
+  static std::string Key(int number) { return absl::StrCat(number % kKeys); }
+  void Write(int count) {
+    for (int i = 0; i < count; ++i) {
+      const std::string value = absl::StrCat("\"", std::string(1'000, 'v'), written_, "\"");
+      cluster_.Write("n1", Key(written_++), value);
+    }
+  }
+  void DeleteMost() {
+    for (int i = 0; i < kKeys * 9 / 10; ++i) {
+      cluster_.Ask("n1", WriteRequest{kv::Delete{Key(i)}, {}});
+    }
+  }
+  const raft::Log& LogAt(const char* node) const { return cluster_.node(node).raft().log(); }
+  raft::Index SnapshotAt(const char* node) const {
+    return cluster_.node(node).raft().snapshot_index();
+  }
+  bool CatchesUp(const char* node) {
+    return cluster_.AdvanceUntil([&] {
+      return cluster_.node(node).machine().Hash() == cluster_.node("n1").machine().Hash();
+    });
+  }
+  // n3 misses so much that it needs a snapshot.
+  void LeaveBehind() {
+    cluster_.Kill("n3");
+    cluster_.Advance(3'000);
+    Write(30);
+  }
+
+  testing::Cluster cluster_;
+  int written_ = 0;
+  std::set<raft::Index> sent_;
+};
+
+TEST_F(PacedSnapshots, AreAsFarApartAsTheStateIsLarge) {
+  std::set<raft::Index> taken;
+  uint64_t most_in_memory = 0;
+  for (int i = 0; i < 3 * kKeys; ++i) {
+    Write(1);
+    taken.insert(SnapshotAt("n1"));
+    most_in_memory = std::max({most_in_memory, LogAt("n1").bytes(), LogAt("n2").bytes()});
+  }
+  EXPECT_EQ(taken.size(), 4u);
+  EXPECT_LT(most_in_memory, 2 * kResident);
+}
+
+TEST_F(PacedSnapshots, LeaveTheLogOnDisk) {
+  Write(50);
+  ASSERT_GT(LogAt("n2").base().index, SnapshotAt("n2").Plus(40));
+  EXPECT_LE(cluster_.disk("n2").Recover().log_base.index, SnapshotAt("n2"));
+}
+
+TEST_F(PacedSnapshots, AreNotSentAfterAShortAbsence) {
+  cluster_.Kill("n3");
+  cluster_.Advance(3'000);
+  Write(10);
+  cluster_.Restart("n3");
+  EXPECT_TRUE(CatchesUp("n3"));
+  EXPECT_TRUE(sent_.empty());
+}
+
+TEST_F(PacedSnapshots, AreTakenForAPeerOnlyWhenItIsBack) {
+  const raft::Index regular = SnapshotAt("n1");
+  LeaveBehind();
+  cluster_.Advance(3'000);
+  EXPECT_EQ(SnapshotAt("n1"), regular);
+  EXPECT_LT(LogAt("n1").bytes(), 2 * kResident);
+  cluster_.Restart("n3");
+  EXPECT_TRUE(CatchesUp("n3"));
+  EXPECT_GT(SnapshotAt("n1"), regular);
+  EXPECT_EQ(sent_, std::set{SnapshotAt("n1")});
+}
+
+// n3 hears and answers heartbeats, but the last piece is not answered for 20 s, as when it loads a
+// large state.
+TEST_F(PacedSnapshots, AreContinuedByTheLogHoweverLongThePeerLoads) {
+  LeaveBehind();
+  cluster_.lose = [](const PeerMessage& message) {
+    const auto* install = testing::In<raft::InstallSnapshot>(message);
+    return install != nullptr && install->piece.end() == install->piece.snapshot.bytes;
+  };
+  cluster_.Restart("n3");
+  for (int second = 0; second < 20; ++second) {
+    cluster_.Advance(1'000);
+    Write(3);
+  }
+  cluster_.lose = nullptr;
+  EXPECT_TRUE(CatchesUp("n3"));
+  EXPECT_EQ(sent_.size(), 1u);
+}
+
+TEST_F(PacedSnapshots, AreContinuedByTheLogFromTheirBeginning) {
+  LeaveBehind();
+  cluster_.lose = [](const PeerMessage& message) {
+    return testing::In<raft::InstallSnapshot>(message) != nullptr;
+  };
+  cluster_.Restart("n3");
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return SnapshotAt("n1") >= LogAt("n1").base().index; }));
+  Write(30);
+  cluster_.lose = nullptr;
+  EXPECT_TRUE(CatchesUp("n3"));
+  EXPECT_EQ(sent_.size(), 1u);
+}
+
+TEST_F(PacedSnapshots, AreNotFinishedIfTheLogHasGoneOnWithoutThePeer) {
+  LeaveBehind();
+  cluster_.Restart("n3");
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !sent_.empty(); }));
+  cluster_.Kill("n3");
+  cluster_.Advance(30'000);
+  Write(30);
+  cluster_.Advance(200);
+  sent_.clear();
+  cluster_.Restart("n3");
+  EXPECT_TRUE(CatchesUp("n3"));
+  EXPECT_EQ(sent_, std::set{SnapshotAt("n1")});
+}
+
+TEST_F(PacedSnapshots, ReplaceTheWholeLogAfterMassDeletions) {
+  DeleteMost();
+  cluster_.Advance(6'000);
+  for (const char* node : {"n1", "n2", "n3"}) {
+    EXPECT_EQ(SnapshotAt(node), LogAt(node).last_index()) << node;
+    EXPECT_EQ(LogAt(node).bytes(), 0u) << node;
+    EXPECT_TRUE(cluster_.disk(node).Recover().log.empty()) << node;
+  }
+}
+
+TEST_F(PacedSnapshots, AreNotTakenOfAQuietStateThatHasNotShrunk) {
+  const raft::Index regular = SnapshotAt("n1");
+  Write(50);
+  cluster_.Advance(60'000);
+  EXPECT_EQ(SnapshotAt("n1"), regular);
+}
+
+TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
+  const raft::Index regular = SnapshotAt("n2");
+  Write(50);
+  cluster_.DeliverTogether("n2", {Room{0, 0, /*full=*/true}});
+  cluster_.Advance(200);
+  EXPECT_GT(SnapshotAt("n2"), regular);
+}
+
+}  // namespace
+}  // namespace tidemark::server

@@ -1,0 +1,40 @@
+// Applies the committed entries of a long log while a start reads it, so that only its end is in
+// memory at once. The node then begins as if it had a snapshot there.
+#ifndef TIDEMARK_NODE_STORAGE_EARLY_APPLY_H_
+#define TIDEMARK_NODE_STORAGE_EARLY_APPLY_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "node/kv/state_machine.h"
+#include "node/raft/types.h"
+#include "node/server/records.h"
+#include "node/storage/log/record_replay.h"
+#include "node/storage/snapshot/open_snapshots.h"
+
+namespace tidemark::storage {
+
+class EarlyApply {
+ public:
+  // Changes the state of `newest`, which must outlive the calls of Advance. The last `kept_bytes`
+  // of the log are left to the node; zero: all of it.
+  EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes);
+
+  // To be called after each segment.
+  void Advance(RecordReplay* replay);
+  // Puts the state, and what was applied to it, into `recovered`.
+  void Finish(server::Recovered* recovered);
+
+ private:
+  bool MayApply(const RecordReplay& replay) const;
+
+  const LoadedSnapshot& newest_;
+  const uint64_t kept_bytes_;
+  std::shared_ptr<kv::StateMachine> machine_;  // null as long as there is nothing in it
+  raft::LogPosition last_;                     // the last entry in it
+  server::AppliedEarly applied_;
+};
+
+}  // namespace tidemark::storage
+
+#endif  // TIDEMARK_NODE_STORAGE_EARLY_APPLY_H_
