@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -77,6 +78,27 @@ int PrintGolden(const recording::Schedule& schedule, const MergeArguments& argum
   return 0;
 }
 
+std::set<std::string> Unrecorded(const recording::Timeline& test) {
+  std::set<std::string> nodes = test.founders;
+  std::erase_if(nodes, [&](const std::string& node) { return test.recorded.contains(node); });
+  return nodes;
+}
+
+std::string RequestsOf(const recording::Timeline& test, const recording::Schedule& schedule) {
+  if (!Unrecorded(test).empty()) {
+    transcript::Complain("merge",
+                         "only the recorded nodes are started, without flags and faults. What the "
+                         "others have sent them is among the requests");
+    return recording::InputsOnly(test);
+  }
+  const bool faults = std::ranges::any_of(schedule.actions, [](const recording::Action& action) {
+    return action.kind == recording::Action::Kind::kFault;
+  });
+  // Scripts rely on the times that one node's requests have in this form.
+  const bool plain = test.recorded.size() == 1 && !faults && schedule.launch.args.empty();
+  return plain ? recording::InputsOnly(test) : recording::RequestsOnly(schedule);
+}
+
 int PrintTranscript(const recording::Timeline& test, const MergeArguments& arguments) {
   const recording::Schedule schedule = recording::ScheduleOf(test);
   const auto differs = [&](const recording::Launch& one) {
@@ -85,8 +107,13 @@ int PrintTranscript(const recording::Timeline& test, const MergeArguments& argum
   if (std::ranges::any_of(test.launches, differs)) {
     transcript::Complain("merge", "the nodes had different flags. All get those of the first");
   }
+  if (!test.had_data.empty()) {
+    transcript::Complain("merge", Concat(recording::ListOf(test.had_data),
+                                         " had data before the recording. The transcript begins "
+                                         "without, so answers may differ"));
+  }
   if (arguments.golden) return PrintGolden(schedule, arguments);
-  transcript::PrintJsonLines(recording::RequestsOnly(schedule));
+  transcript::PrintJsonLines(RequestsOf(test, schedule));
   transcript::Complain("merge",
                        "this has no answers yet. With --golden instead of --requests, you get a "
                        "finished test that keeps closer to the run");
@@ -107,7 +134,15 @@ int Merge(const MergeArguments& arguments) {
                                              ": the last recorded test is number ", tests.size()));
   }
   if (arguments.test > 0) tests = {std::move(tests[arguments.test - 1])};
-  if (!arguments.requests && !arguments.golden) {
+  const bool all = !arguments.requests && !arguments.golden;
+  std::set<std::string> missing;
+  for (size_t i = all ? 0 : tests.size() - 1; i < tests.size(); ++i)
+    missing.merge(Unrecorded(tests[i]));
+  if (!missing.empty()) {
+    transcript::Complain("merge", Concat("there is no recording of ", recording::ListOf(missing),
+                                         ", so requests to them and their faults are missing"));
+  }
+  if (all) {
     transcript::PrintJsonLines(recording::Merge(tests));
     return 0;
   }

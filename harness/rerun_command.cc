@@ -51,7 +51,12 @@ int Rerun(const RerunArguments& arguments) {
   int worst = 0;
   for (const std::string& given : arguments.paths) {
     const std::string folder = WorkspacePath(given);
-    for (const std::string& found : recording::RecordingsIn(folder)) {
+    std::vector<std::string> others;
+    const std::vector<std::string> recordings = recording::RecordingsIn(folder, &others);
+    for (const std::string& name : others) {
+      transcript::Complain("rerun", name + ".* is empty, or no recording. It is left out");
+    }
+    for (const std::string& found : recordings) {
       const std::string path = found == folder ? given : found;
       int status = 0;
       for (int i = 0; i < arguments.repeat && status == 0; ++i) status = RerunOne(path);

@@ -38,6 +38,8 @@ bundled_library(
 bundled_library(
     name = "merge",
     srcs = [
+        "connections.cc",
+        "connections.h",
         "launch.cc",
         "launch.h",
         "merge.cc",
@@ -63,6 +65,7 @@ bundled_library(
         "//node/recording",
         "//node/server:interface",
         "//node/storage/files",
+        "//node/wire/disk:binary",
         "//third_party:absl",
     ],
 )

@@ -12,9 +12,9 @@
 namespace tidemark::recording {
 namespace {
 
-// The harness chooses these itself, or they name the recorded machine's files. Each has a value.
-constexpr std::array<std::string_view, 5> kNotKept = {"--clock", "--seed", "--data-dir", "--record",
-                                                      "--record-bytes"};
+// The harness chooses these itself, or they concern only files and logs. Each has a value.
+constexpr std::array<std::string_view, 7> kNotKept = {
+    "--clock", "--seed", "--data-dir", "--record", "--record-bytes", "--log-level", "--log-format"};
 
 }  // namespace
 
@@ -63,15 +63,12 @@ Launch LaunchOf(const server::Options& options, bool stock_replies) {
 Launch LaunchOf(const std::string& command) {
   Launch launch{.command = command};
   const std::vector<std::string> words = absl::StrSplit(command, ' ', absl::SkipEmpty());
-  if (words.empty()) return launch;
-  const std::string program = words[0].substr(words[0].rfind('/') + 1);
-  // Node.js has the same name, and is given a script.
-  const bool scripted = std::ranges::any_of(
-      words, [](const std::string& word) { return word.ends_with("js") || word.ends_with(".ts"); });
-  const bool only_flags = words.size() == 1 || (words[1].starts_with("--") && !scripted);
-  launch.own = program == "tidemark-node" || (program == "node" && only_flags);
+  // If the node is started by another program, its flags are not known.
+  launch.own = words.size() == 1 || (words.size() > 1 && words[1].starts_with("--"));
+  launch.in_memory = launch.own;
   for (size_t i = 1; launch.own && i < words.size(); ++i) {
     const std::string flag = words[i].substr(0, words[i].find('='));
+    if (flag == "--data-dir" || flag == "--maelstrom") launch.in_memory = false;
     if (std::ranges::count(kNotKept, flag) == 0) {
       launch.args.push_back(words[i]);
     } else if (flag == words[i]) {

@@ -16,7 +16,7 @@ inline bool UnderMaelstrom(const server::Options& options) {
 
 // For a recording of `node --record`. Names only flags that are not at their defaults.
 Launch LaunchOf(const server::Options& options, bool stock_replies);
-// For a file of `harness record`.
+// For a file of `harness record` whose messages show that Tidemark's node has sent them.
 Launch LaunchOf(const std::string& command);
 
 }  // namespace tidemark::recording

@@ -14,6 +14,7 @@ struct Launch {
   bool own = false;               // it is Tidemark's node
   std::vector<std::string> args;  // of Tidemark's node: the flags on which its answers depend
   std::string command;            // as `harness record` was given it
+  bool in_memory = false;         // the command is known to keep no data
 };
 
 // Times are microseconds since 1970, on the clock of the node's machine.
@@ -30,12 +31,14 @@ struct Life {
   int64_t ended_us = 0;  // the last sign of life
   std::vector<Line> lines;
   std::optional<uint64_t> init_id;  // Maelstrom's number of that message
+  uint64_t incarnation = 0;         // of Tidemark's node; 0 if it is not known
 
   // Only `node --record` knows the rest.
-  uint64_t incarnation = 0;
   std::optional<uint64_t> virtual_seed;  // its seed, if its clock was virtual
   std::optional<int64_t> due_us;         // when it would have taken its next step
   bool ended_itself = false;
+  bool had_data = false;  // when its recording began
+  bool connects = false;  // to its peers, as `node serve` does
 };
 
 }  // namespace tidemark::recording

@@ -4,11 +4,14 @@
 #include <charconv>
 #include <cstdint>
 #include <deque>
+#include <filesystem>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <variant>
 
@@ -26,6 +29,7 @@
 #include "node/recording/codec.h"
 #include "node/recording/files.h"
 #include "node/recording/output_codec.h"
+#include "node/wire/disk/binary.h"
 
 namespace tidemark::recording {
 namespace {
@@ -47,7 +51,35 @@ void TakeInit(const wire::Json& message, Life* life) {
   }
 }
 
-absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text) {
+// Returns whether only Tidemark's node sends such a message. Its name is no sign: Node.js and many
+// a node of others are called `node` too.
+bool ShowsOwnNode(const wire::Json& message, Life* life) {
+  const wire::Json* const body = message.Find("body");
+  if (body == nullptr) return false;
+  const std::string type = TextAt(*body, "type");
+  const std::string incarnation = TextAt(*body, "incarnation");
+  const bool of_peer = type == "request_bootstrap" || body->Find("to_incarnation") != nullptr;
+  if (of_peer && incarnation.size() == 16) {
+    std::from_chars(incarnation.data(), incarnation.data() + 16, life->incarnation, 16);
+    return true;
+  }
+  // A lone node has no peers.
+  if (const wire::Json* const token = body->Find("session")) {
+    return TextAt(*token, "cluster").size() == 8 && TextAt(*token, "stamp").size() == 8;
+  }
+  const wire::Json* const number = body->Find("msg_id");
+  return life->cluster.size() == 1 && type == "init_ok" && number != nullptr &&
+         number->Canonical() == "0" &&
+         life->launch.command.find(" --maelstrom") != std::string::npos;
+}
+
+std::string ProgramOf(const Life& life) {
+  return life.launch.command.substr(0, life.launch.command.find(' '));
+}
+
+// Adds the program to `own` if it is Tidemark's node.
+absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text,
+                               std::set<std::string>* own) {
   // The clean text would not show whether its last line was cut off.
   if (const absl::StatusOr<std::string> clean = CleanText(text); !clean.ok()) {
     return absl::InvalidArgumentError(Concat(path, ":", std::string(clean.status().message())));
@@ -67,12 +99,13 @@ absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text) {
     if (life.node.empty()) TakeInit(*json, &life);
     const wire::Json* const time = json->Find("us");
     if (time != nullptr && time->is_number()) us = Plausible(time->AsInt64().value_or(us));
-    if (number == 1) life.launch = LaunchOf(TextAt(*json, "note"));
+    if (number == 1) life.launch.command = TextAt(*json, "note");
     if (us == 0) continue;
     // A follower may pass on a client's request, whose `src` is the client.
     const std::string dest = TextAt(*json, "dest");
     const bool passed_on = !dest.empty() && dest != life.node;
     const bool sent = !life.node.empty() && (TextAt(*json, "src") == life.node || passed_on);
+    if (sent && life.incarnation == 0 && ShowsOwnNode(*json, &life)) own->insert(ProgramOf(life));
     life.lines.push_back({us, sent, std::string(line)});
   }
   if (life.node.empty() || life.lines.empty()) {
@@ -92,6 +125,12 @@ std::string WithoutNumber(std::string reply) {
   return at == reply.npos ? reply : reply.erase(at, kNumber.size());
 }
 
+// An empty store gives back other records too.
+bool IsEntry(std::string_view bytes) {
+  const absl::StatusOr<server::Record> record = wire::DecodeRecord(bytes);
+  return record.ok() && std::holds_alternative<raft::EntryRef>(*record);
+}
+
 // Reads the files of one recording, in order.
 class PartReader {
  public:
@@ -101,7 +140,10 @@ class PartReader {
   absl::Status Read(const std::string& path, const RecordedFile& file, bool follows) {
     if (file.parts.empty()) return absl::OkStatus();
     const bool starts = static_cast<Part>(file.parts.front().front()) == Part::kStart;
-    if (starts || !living_) BeginLife(file);
+    if (starts || !living_) {
+      BeginLife(file);
+      life().had_data = !starts;
+    }
     if (!follows) clock_.reset();
     uint64_t steps = 0;
     for (const std::string_view part : file.parts) {
@@ -109,6 +151,7 @@ class PartReader {
       const std::string_view bytes = part.substr(1);
       absl::Status read;
       if (kind == Part::kStart) read = Take(file, ReadStart(bytes, file.format));
+      life().had_data |= kind == Part::kSnapshot || (kind == Part::kRecovered && IsEntry(bytes));
       if (kind == Part::kInputs) {
         ++steps;
         read = Take(file, ReadInputs(bytes, file.format));
@@ -160,6 +203,7 @@ class PartReader {
       if (const auto* const done = std::get_if<server::Persisted>(&input)) {
         persisted_ = std::max(persisted_, done->sequence);
       }
+      life().connects |= std::holds_alternative<server::PeerConnected>(input);
       const bool shown = std::holds_alternative<server::ClientRequest>(input) ||
                          std::holds_alternative<server::PeerMessage>(input);
       if (shown) Add(false, InputText(file.node, input));
@@ -205,18 +249,46 @@ absl::Status ReadParts(const Files& paths, Lives* to) {
   for (const auto& [number, path] : paths) {
     Progress::TellPart(Concat("reads ", path));
     const auto file = ReadRecordedFile(storage::PosixFileSystem(), path);
-    if (absl::IsDataLoss(file.status()) && paths.size() > 1) {
+    if (absl::IsDataLoss(file.status())) {
       to->left_out.emplace_back(file.status().message());
       continue;
     }
     if (!file.ok()) return file.status();
-    if ((*file)->node.empty()) continue;
+    if ((*file)->node.empty()) {
+      to->left_out.push_back(Concat(path, " is empty, or ends in its first line"));
+      continue;
+    }
     absl::Status parts = reader.Read(path, **file, last == number - 1);
     if (!parts.ok()) return parts;
     last = number;
   }
-  if (last) return absl::OkStatus();
-  return absl::DataLossError(Concat(paths.begin()->second, " is empty, or ends in its first line"));
+  return absl::OkStatus();
+}
+
+// Returns whether both are recordings of the same start: copies, or one of each kind.
+bool Repeats(const Life& life, const Life& kept) {
+  if (life.node != kept.node) return false;
+  const bool outside = !life.launch.command.empty();
+  if (outside == !kept.launch.command.empty()) {
+    return life.began_us == kept.began_us && life.virtual_seed == kept.virtual_seed;
+  }
+  // The node begins its own recording between `init` and its answer.
+  const bool other = life.incarnation != 0 && life.incarnation != kept.incarnation;
+  return outside && !other && life.began_us <= kept.began_us && kept.began_us <= life.ended_us;
+}
+
+// Of both kinds, that of `node --record` stays, because it knows more.
+void LeaveOutRepeats(Lives* read) {
+  std::ranges::stable_partition(read->lives,
+                                [](const Life& life) { return life.launch.command.empty(); });
+  std::set<std::string> nodes;
+  for (Life& life : std::exchange(read->lives, {})) {
+    if (std::ranges::none_of(read->lives, [&](const Life& kept) { return Repeats(life, kept); })) {
+      read->lives.push_back(std::move(life));
+    } else if (nodes.insert(life.node).second) {
+      read->left_out.push_back(Concat(life.node, " has a second recording of the same time"));
+    }
+  }
 }
 
 // --- Paths --------------------------------------------------------------------------------------
@@ -230,6 +302,14 @@ std::optional<std::pair<std::string, uint64_t>> Numbered(const std::string& path
   const auto [read, error] = std::from_chars(path.data() + dot + 1, end, number);
   if (error != std::errc() || read != end) return std::nullopt;
   return std::pair(path.substr(0, dot), number);
+}
+
+// Equal for all spellings of a path.
+std::string Resolved(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::path resolved =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  return error ? path : resolved.string();
 }
 
 Files FilesOf(const std::string& recording) {
@@ -256,7 +336,8 @@ class PathReader {
       if (!Numbered(file) && !file.ends_with(".jsonl")) continue;
       // A folder may have other files too, such as the one to which our output goes.
       const absl::StatusOr<std::string> text = ReadWholeFile(file);
-      if (text.ok() && (text->empty() || text->starts_with(R"({"start")"))) continue;
+      if (text.ok() && !Numbered(file) && (text->empty() || text->starts_with(R"({"start")")))
+        continue;
       const absl::Status added = text.ok() ? AddFile(file, *text) : text.status();
       if (!added.ok()) read_.left_out.emplace_back(added.message());
     }
@@ -267,6 +348,11 @@ class PathReader {
     for (const auto& [name, files] : recordings_) {
       if (absl::Status read = ReadParts(files, &read_); !read.ok()) return read;
     }
+    for (Life& life : read_.lives) {
+      if (!life.launch.own && own_.contains(ProgramOf(life)))
+        life.launch = LaunchOf(life.launch.command);
+    }
+    LeaveOutRepeats(&read_);
     if (!read_.lives.empty()) return std::move(read_);
     return absl::DataLossError(Concat(first_path, " contains no recording",
                                       read_.left_out.empty() ? "" : ": " + read_.left_out[0]));
@@ -275,7 +361,7 @@ class PathReader {
  private:
   absl::Status AddNamed(const std::string& path) {
     if (Files files = FilesOf(path); !files.empty()) {
-      recordings_[path].merge(files);
+      recordings_[Resolved(path)].merge(files);
       return absl::OkStatus();
     }
     const absl::StatusOr<std::string> text = ReadWholeFile(path);
@@ -283,7 +369,8 @@ class PathReader {
     absl::Status added = AddFile(path, *text);
     // `harness record` leaves such a file if its node is killed before `init`.
     const bool unnamed = path.substr(path.rfind('/') + 1).starts_with("process-");
-    if (added.ok() || !unnamed) return added;
+    const bool cut = text->starts_with(R"({"note")") && std::ranges::count(*text, '\n') <= 1;
+    if (added.ok() || !(unnamed || cut)) return added;
     read_.left_out.emplace_back(added.message());
     return absl::OkStatus();
   }
@@ -291,10 +378,10 @@ class PathReader {
   absl::Status AddFile(const std::string& path, std::string_view text) {
     if (CanBeRecording(text)) {
       const auto [name, number] = Numbered(path).value_or(std::pair(path, uint64_t{0}));
-      recordings_[name][number] = path;
-    } else if (lines_.insert(path).second) {
+      recordings_[Resolved(name)][number] = path;
+    } else if (lines_.insert(Resolved(path)).second) {
       Progress::TellPart(Concat("reads ", path));
-      absl::StatusOr<Life> life = ReadLines(path, text);
+      absl::StatusOr<Life> life = ReadLines(path, text, &own_);
       if (!life.ok()) return life.status();
       read_.lives.push_back(*std::move(life));
     }
@@ -303,6 +390,7 @@ class PathReader {
 
   std::map<std::string, Files> recordings_;
   std::set<std::string> lines_;  // the files of `harness record`
+  std::set<std::string> own_;    // the programs in them that are Tidemark's node
   Lives read_;
 };
 
@@ -316,13 +404,22 @@ absl::StatusOr<Lives> ReadLives(const std::vector<std::string>& paths) {
   return std::move(reader).Finish(paths.front());
 }
 
-std::vector<std::string> RecordingsIn(const std::string& path) {
-  std::set<std::string> names;
+std::vector<std::string> RecordingsIn(const std::string& path, std::vector<std::string>* others) {
+  std::map<std::string, bool> names;  // whether any of its files begins like a recording
   for (const std::string& file : PathsIn(path).value_or(std::set<std::string>())) {
-    if (const auto numbered = Numbered(file)) names.insert(numbered->first);
+    const auto numbered = Numbered(file);
+    if (!numbered) continue;
+    std::ifstream stream(file, std::ios::binary);
+    std::string beginning(64, '\0');
+    beginning.resize(static_cast<size_t>(stream.read(beginning.data(), 64).gcount()));
+    // One that cannot be opened is tried, so that the error is shown.
+    names[numbered->first] |=
+        !stream.is_open() || (!beginning.empty() && CanBeRecording(beginning));
   }
-  if (names.empty()) return {path};
-  return {names.begin(), names.end()};
+  std::vector<std::string> found;
+  for (const auto& [name, recorded] : names) (recorded ? found : *others).push_back(name);
+  if (found.empty()) return {path};
+  return found;
 }
 
 }  // namespace tidemark::recording

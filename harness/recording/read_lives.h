@@ -20,8 +20,9 @@ struct Lives {
 absl::StatusOr<Lives> ReadLives(const std::vector<std::string>& paths);
 
 // Returns the recordings of `node --record` in a folder, without the numbers of their files.
-// Returns `path` itself if it is no such folder.
-std::vector<std::string> RecordingsIn(const std::string& path);
+// Returns `path` itself if it is no such folder. `others` gets the names of numbered files that are
+// empty or no recordings.
+std::vector<std::string> RecordingsIn(const std::string& path, std::vector<std::string>* others);
 
 }  // namespace tidemark::recording
 

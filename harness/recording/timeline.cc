@@ -11,6 +11,7 @@
 #include "common/json/from_node.h"
 #include "common/json/json.h"
 #include "common/process/progress.h"
+#include "harness/recording/connections.h"
 #include "harness/recording/message_text.h"
 
 namespace tidemark::recording {
@@ -33,7 +34,8 @@ bool BeginsAnotherTest(const std::vector<Life>& test, const Life& life) {
     if (one.node == life.node) former = &one;
   }
   if (former != nullptr && !(life.init_id && former->init_id)) {
-    return life.incarnation != former->incarnation;
+    return life.incarnation != 0 && former->incarnation != 0 &&
+           life.incarnation != former->incarnation;
   }
   // A test begins with the inits of all nodes and their answers. A node that the test has not had
   // so far is one of these in any case, unless it names another cluster and is not joining.
@@ -60,7 +62,9 @@ class Merger {
   explicit Merger(std::vector<Life> lives) : lives_(std::move(lives)) {
     timeline_.founders.insert(lives_.front().cluster.begin(), lives_.front().cluster.end());
     for (const Life& life : lives_) {
-      timeline_.recorded.insert(life.node);
+      const bool first = timeline_.recorded.insert(life.node).second;
+      if (first && life.had_data) timeline_.had_data.insert(life.node);
+      timeline_.connects |= life.connects;
       timeline_.launches.push_back(life.launch);
     }
     if (timeline_.founders.empty()) timeline_.founders = timeline_.recorded;
@@ -82,6 +86,7 @@ class Merger {
       event.node = entry->sending->event.node;
       event.sent_us = entry->sending->event.us;
     }
+    NameConnections(&timeline_);
     return std::move(timeline_);
   }
 
@@ -94,7 +99,8 @@ class Merger {
     if (!first) End(former->second);
     if (!first || !timeline_.founders.contains(life.node)) {
       const uint64_t had = lives_[former->second].incarnation;
-      const bool wipes = had != 0 && life.incarnation != had;
+      const bool known = had != 0 && life.incarnation != 0;
+      const bool wipes = !first && (known ? life.incarnation != had : life.launch.in_memory);
       entries.push_back({{Event::Kind::kRestart, life.began_us, life.node}, index});
       entries.back().event.wipes = wipes;
     }
@@ -115,7 +121,10 @@ class Merger {
     int64_t end_us = 0;
     for (const Life& life : lives_) end_us = std::max(end_us, life.ended_us);
     for (const auto& [node, index] : latest_) {
-      if (lives_[index].due_us && *lives_[index].due_us + kOverdueUs < end_us) End(index);
+      const Life& life = lives_[index];
+      if (life.due_us && *life.due_us + kOverdueUs < end_us) End(index);
+      if (life.ended_itself || life.due_us.value_or(end_us) < end_us)
+        timeline_.gone_us[node] = life.ended_us;
     }
   }
 
@@ -257,6 +266,7 @@ std::vector<Timeline> TimelinesOf(std::vector<Life> lives) {
       event.us -= *zero_us;
       event.sent_us = std::clamp<int64_t>(event.sent_us - *zero_us, 0, event.us);
     }
+    for (auto& [node, us] : timelines.back().gone_us) us -= *zero_us;
     last_us = events.back().us;
   }
   return timelines;

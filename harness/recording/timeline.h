@@ -3,6 +3,8 @@
 #define TIDEMARK_HARNESS_RECORDING_TIMELINE_H_
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,14 +33,21 @@ struct Event {
   std::string text = {};  // of the body
   int64_t sent_us = 0;
   bool wipes = false;  // of a restart: the node has lost its data
+  // Of a request on a connection, and of its answer. It stands for the msg_id, which `node serve`
+  // does not record.
+  std::optional<int64_t> number = {};
 };
 
 // One test. No message arrives before it was sent, whatever the clocks say.
 struct Timeline {
   std::set<std::string> recorded;
   std::set<std::string> founders;  // the nodes that it began with, whether recorded or not
-  std::vector<Launch> launches;    // of each start
-  std::vector<Event> events;       // in order; times count from the first one of the first test
+  std::set<std::string> had_data;  // the nodes whose recording does not begin with an empty store
+  bool connects = false;  // the nodes connect to each other, which takes a while after a start
+  // The last sign of life of each node that is known not to have run until the end.
+  std::map<std::string, int64_t> gone_us;
+  std::vector<Launch> launches;  // of each start
+  std::vector<Event> events;     // in order; times count from the first one of the first test
 };
 
 // Returns the tests in order.

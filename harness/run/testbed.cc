@@ -148,8 +148,8 @@ Time Testbed::Send(const std::string& client, const std::string& node, const Jso
 }
 
 void Testbed::Write(const std::string& name, std::string_view line) {
-  if (!options_.like_maelstrom) return world_.Send(name, line).IgnoreError();
-  // Maelstrom numbers all messages, and keeps a few for a dead node.
+  // Maelstrom numbers all messages, by which `merge` tells a restart from another test. It keeps a
+  // few for a dead node.
   constexpr size_t kMostMissed = 10;
   std::vector<std::string>& missed = nodes_[name].missed;
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
@@ -157,7 +157,8 @@ void Testbed::Write(const std::string& name, std::string_view line) {
   const std::string numbered =
       Concat(R"({"id": )", next_id_++, R"(, "src": )", Json::String(message->src).Spaced(),
              R"(, "dest": ")", name, R"(", "body": )", message->body, "}");
-  if (!world_.Send(name, numbered).ok() && missed.size() < kMostMissed) missed.emplace_back(line);
+  if (world_.Send(name, numbered).ok() || !options_.like_maelstrom) return;
+  if (missed.size() < kMostMissed) missed.emplace_back(line);
 }
 
 std::vector<Reply> Testbed::Pass(Time until) {
@@ -206,6 +207,7 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
     ++peer->second.messages;
   }
   if (!clients_.contains(line.to)) return;
+  ++next_id_;  // replies have numbers too
   trace_.Add(line.at, line.at, line.text);
   const absl::StatusOr<Json> message = wire::ParseJson(line.text, wire::kFromNode);
   const Json* const body = message.ok() ? message->Find("body") : nullptr;

@@ -8,6 +8,11 @@ exports_files(
     visibility = ["//testdata/protocol:__pkg__"],
 )
 
+exports_files(
+    ["3293cd5b/cluster.tar.xz"],
+    visibility = ["//verification/programs:__pkg__"],
+)
+
 cc_binary(
     name = "example",
     testonly = True,

@@ -37,6 +37,7 @@ sh_test(
         "recorded_run_test.py",
         "//harness",
         "//node",
+        "//testdata/released:3293cd5b/cluster.tar.xz",
     ],
 )
 

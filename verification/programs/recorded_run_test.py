@@ -2,14 +2,17 @@
 import json
 import os
 import pty
+import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import unittest
 from typing import Any
 
 HARNESS, NODE = (os.path.abspath(path) for path in sys.argv[1:3])
 GOSSIP = f"{sys.executable} {os.path.dirname(os.path.abspath(__file__))}/gossip_node.py"
+SERVED = os.path.abspath("testdata/released/3293cd5b/cluster.tar.xz")
 THREE = ["n1", "n2", "n3"]
 Line = dict[str, Any]
 
@@ -24,7 +27,7 @@ def write(path: str, lines: list[Line]) -> None:
 
 
 def parse(text: str) -> list[Line]:
-    return [json.loads(line) for line in text.splitlines()]
+    return [json.loads(line) for line in text.split("\n") if line]
 
 
 def read(path: str) -> list[Line]:
@@ -151,6 +154,70 @@ class OwnNodes(InFolder):
         self.assertEqual(answers(self.merge("--golden", "recorded/"))[-1]["value"], "$$1")
         self.assertIn("reproduces 2 of the 2 answers", self.errors)
 
+    def test_a_node_that_stays_down_is_no_partition(self) -> None:
+        self.record([], [{"delay_ms": 30}, message("c1", "n1", "write", msg_id=1, key="x", value=1),
+                         {"advance_ms": 1000}, message("c1", "n2", "write", msg_id=2, key="x", value=2),
+                         {"advance_ms": 1}, {"kill": "n2"}, {"advance_ms": 2000}, {"unanswered": "killed"}])
+        self.assertEqual(faults(self.merge("--requests", "recorded/")), [{"kill": "n2"}])
+        self.assertNotIn("had data", self.errors)
+
+    def test_a_node_that_ends_shortly_before_the_others_is_no_partition(self) -> None:
+        self.record([], [message("c1", "n1", "write", msg_id=1, key="x", value=1), {"advance_ms": 500},
+                         {"close_stdin": "n3"}, {"exit": {"node": "n3", "status": 0}}, {"advance_ms": 200}])
+        self.assertEqual(faults(self.merge("--requests", "recorded/")), [])
+
+    def test_connections_become_clients(self) -> None:
+        with tarfile.open(SERVED) as archive:
+            for member in archive:
+                source = archive.extractfile(member) if "recordings/" in member.name else None
+                if source:
+                    with open(os.path.basename(member.name), "wb") as file:
+                        shutil.copyfileobj(source, file)
+        talk = [line for line in self.merge(".") if "src" in line and not {line["src"], line["dest"]} <= set(THREE)]
+        self.assertEqual((talk[0]["src"], talk[0]["body"]), ("c1", {"type": "open"}))
+        for line in talk:
+            self.assertRegex(line["src"] + line["dest"], r"^([cn][0-9]+){2}$")
+            self.assertFalse({"msg_id", "in_reply_to"} & set(line["body"]), line)
+        made = self.merge("--golden", "--repeat", "1", "n1", "n2", "n3")
+        self.assertEqual([line for line in faults(made) if not {"kill", "restart"} & set(line)], [])
+        asked = [(line["src"], line["body"]["msg_id"]) for line in made if line.get("dest") in THREE]
+        self.assertEqual(len(asked), len(set(asked)))
+        self.assertIn(f"of the {sum(line['src'] in THREE for line in talk)} answers", self.errors)
+
+    def test_what_is_missing_is_said_and_nothing_counts_twice(self) -> None:
+        self.record_a_restart()
+        whole = self.merge("recorded/")
+        self.assertEqual(self.merge("recorded/", "./recorded/n1.2", "recorded/../recorded/n2"), whole)
+        shutil.copytree("recorded", "copy")
+        self.assertEqual(faults(self.merge("recorded/", "copy/")), faults(whole))
+        write("recorded/notes.1", [{"to do": "nothing"}])
+        self.assertEqual(self.harness("rerun", "recorded/").count("same "), 3)
+        self.assertIn("notes", self.errors)
+        for size in 20, 0:
+            os.truncate("recorded/n3.1", size)
+            self.assertEqual(answers(self.merge("recorded/")), answers(whole))
+            self.assertIn("n3.1 is empty", self.errors)
+            self.assertIn('no recording of ["n3"]', self.errors)
+        self.merge("--requests", "recorded/n1.2")
+        self.assertIn('["n1"] had data before', self.errors)
+
+    def test_a_node_in_memory_comes_back_empty_with_either_kind_of_recording(self) -> None:
+        answer = {"src": "<any>", "dest": "c1", "body": "<any>"}
+        write("run.jsonl", [{"start": THREE}, message("c1", "n2", "write", msg_id=1, key="x", value=1), answer,
+                            {"restart": "n2", "wipe": True}, message("c1", "n1", "read", msg_id=2, key="x"), answer])
+        os.symlink(NODE, "renamed")
+        self.harness("replay", "--clock", "real", "--timeout-ms", "60000", "--node",
+                     f"{HARNESS} record --out out/ -- ./renamed --log-level warning --heartbeat-ms 40 --record out/",
+                     "run.jsonl")
+        outside = ["out/" + name for name in os.listdir("out") if name.endswith(".jsonl")]
+        for paths in outside, ["out/"]:
+            made = self.merge("--requests", *paths)
+            self.assertEqual(made[0], {"start": THREE, "args": ["--heartbeat-ms", "40"]})
+            self.assertEqual([line for line in made if {"kill", "restart"} & set(line)][:2],
+                             [{"kill": "n2"}, {"restart": "n2", "wipe": True}])
+        self.assertIn("second recording", self.errors)
+        self.assertEqual(sum("restart" in line for line in made), 1)
+
 
 class OtherNodes(InFolder):
     def test_concurrent_requests_become_one_at_a_time(self) -> None:
@@ -192,6 +259,46 @@ class OtherNodes(InFolder):
         lines = [line for line in self.merge(".") if not set(line) & {"src", "advance_ms"}]
         self.assertEqual(lines, [{"start": ["n1", "n2"]}, {"kill": "n1"}, {"restart": "n1"},
                                  {"note": "test 2 of 2 begins"}])
+
+    def test_each_workload_of_a_run_is_a_test(self) -> None:
+        for _ in range(2):
+            subprocess.run([HARNESS, "run", "-w", "lin-kv", "--nemesis", "none", "--time-limit", "0.1", "--bin",
+                            f"{HARNESS} record --out {os.getcwd()}/out/ -- {GOSSIP}"], capture_output=True, check=False)
+        lines = self.merge("out/")
+        self.assertEqual(faults(lines), [])
+        self.assertIn({"note": "test 2 of 2 begins"}, lines)
+
+    def record_forwarding(self) -> None:
+        """Every two seconds n1 passes a request on to n2."""
+        one: list[Line] = [{"note": "/bin/node --fast"}, init("n1", 1000, 0)]
+        two: list[Line] = [{"note": "/bin/node --fast"}, init("n2", 1000, 1)]
+        for i in range(1, 5):
+            us, kind = i * 2_000_000, "write" if i % 2 else "read"
+            there = {**message("n1", "n2", kind, msg_id=i, value=i), "us": us + 5000}
+            back = {**message("n2", "n1", kind + "_ok", in_reply_to=i), "us": us + 9000}
+            one += [{**message("c1", "n1", kind, msg_id=i, value=i), "us": us}, there, back,
+                    {**message("n1", "c1", kind + "_ok", in_reply_to=i), "us": us + 9500}]
+            two += [there, back]
+        write("n1.jsonl", one)
+        write("n2.jsonl", two)
+
+    def test_a_program_is_not_ours_because_it_is_called_node(self) -> None:
+        self.record_forwarding()
+        self.assertEqual(self.merge("--requests", "n1.jsonl", "n2.jsonl")[0], {"start": ["n1", "n2"]})
+        self.merge("--golden", "--node", GOSSIP, "n1.jsonl", "n2.jsonl")
+        self.assertIn("--clock=real", self.errors)
+
+    def test_forwarded_requests_are_no_gossip(self) -> None:
+        """A request without an answer is followed by the time that gossip is given."""
+        self.record_forwarding()
+        write("n1.jsonl", [*read("n1.jsonl"), {**message("c1", "n1", "gossip", value=1), "us": 9_000_000}])
+        self.assertEqual(self.merge("--golden", "--node", GOSSIP, "n1.jsonl", "n2.jsonl")[-1], {"advance_ms": 100})
+
+    def test_one_node_alone_gets_the_messages_of_its_peers(self) -> None:
+        self.record_forwarding()
+        self.assertEqual(self.merge("--requests", "n2.jsonl")[:3],
+                         [{"start": ["n2"]}, {"advance_ms": 2004}, message("n1", "n2", "write", msg_id=1, value=1)])
+        self.assertIn('no recording of ["n1"]', self.errors)
 
 
 class Progress(InFolder):

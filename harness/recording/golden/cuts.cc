@@ -22,6 +22,8 @@ constexpr int64_t kNeverUs = std::numeric_limits<int64_t>::max() / 2;
 // how long it has waited for a node that was paused.
 constexpr int64_t kUnderWayUs = 20'000;
 constexpr int64_t kLateUs = 200'000;
+// How long after a start nodes may take to connect.
+constexpr int64_t kConnectingUs = 1'000'000;
 // A change is put so long before its first sign, if it can be: the request that led to the sign
 // must come after it.
 constexpr int64_t kBeforeSignUs = 5'000;
@@ -55,14 +57,18 @@ class Uptimes {
       auto& spans = spans_[arrives ? event.dest : event.node];
       if (spans.empty() || event.kind == Event::Kind::kRestart) spans.emplace_back(event.us, 0);
       spans.back().second = event.us;
-      last_.erase(event.node);
+      // Not at any event of the node: its last messages may arrive after its end.
+      if (event.kind == Event::Kind::kRestart) last_.erase(event.node);
       if (event.kind == Event::Kind::kKill || event.kind == Event::Kind::kEnd) {
         last_.insert(event.node);
       }
     }
     // A node that is cut off may have nothing to do until the end.
     for (auto& [node, spans] : spans_) {
-      if (!last_.contains(node)) spans.back().second = timeline.events.back().us;
+      if (last_.contains(node)) continue;
+      const auto gone = timeline.gone_us.find(node);
+      spans.back().second =
+          gone == timeline.gone_us.end() ? timeline.events.back().us : gone->second;
     }
   }
 
@@ -73,15 +79,32 @@ class Uptimes {
            });
   }
 
+  // Returns the node's latest start by then; kNeverUs if it has had none.
+  int64_t StartBy(const std::string& node, int64_t us) const {
+    int64_t start_us = kNeverUs;
+    const auto found = spans_.find(node);
+    if (found == spans_.end()) return start_us;
+    for (const auto& span : found->second) {
+      if (span.first <= us) start_us = span.first;
+    }
+    return start_us;
+  }
+
  private:
   std::map<std::string, std::vector<std::pair<int64_t, int64_t>>> spans_;
   std::set<std::string> last_;  // the nodes whose latest event is their end
 };
 
-Signs SignsIn(const Timeline& timeline) {
+Signs SignsIn(const Timeline& timeline, const Uptimes& uptimes) {
   const int64_t delays_us = 10 * std::clamp<int64_t>(UsualDelayUs(timeline), 0, 10'000'000);
-  const Uptimes uptimes(timeline);
   Signs signs;
+  std::map<Link, int64_t> worked_us;
+  const auto connecting = [&](const Link& link, int64_t us) {
+    const int64_t start_us =
+        std::max(uptimes.StartBy(link.first, us), uptimes.StartBy(link.second, us));
+    const bool worked = worked_us.contains(link) && worked_us[link] >= start_us;
+    return timeline.connects && !worked && us < start_us + kConnectingUs;
+  };
   for (const Event& event : timeline.events) {
     const bool passed = event.kind == Event::Kind::kPassed;
     if ((!passed && event.kind != Event::Kind::kLost) || event.node == event.dest) continue;
@@ -89,7 +112,9 @@ Signs SignsIn(const Timeline& timeline) {
     const int64_t due_us = sent_us + delays_us + kUnderWayUs;
     if (passed && event.us < due_us + kLateUs) {
       signs[{event.node, event.dest}].push_back({sent_us, event.us});
-    } else if (uptimes.Covers(event.dest, sent_us, due_us) &&
+      worked_us[{event.node, event.dest}] = event.us;
+    } else if (!connecting({event.node, event.dest}, sent_us) &&
+               uptimes.Covers(event.dest, sent_us, due_us) &&
                uptimes.Covers(event.node, sent_us, sent_us + kUnderWayUs)) {
       signs[{event.node, event.dest}].push_back({sent_us});
     }
@@ -204,7 +229,8 @@ int64_t UsualDelayUs(const Timeline& timeline) {
 }
 
 std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
-  const Signs signs = SignsIn(timeline);
+  const Uptimes uptimes(timeline);
+  const Signs signs = SignsIn(timeline, uptimes);
   const std::vector<Outage> outages = OutagesIn(signs);
   const std::vector<Window> windows = SharedWindows(outages);
   std::vector<int64_t> moments;
@@ -232,7 +258,12 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
   std::vector<NetworkChange> changes;
   std::vector<std::string> before;
   for (size_t i = 0; i < moments.size(); ++i) {
-    const Groups groups = GroupsOf(timeline.recorded, cut[i + 1], working[i + 1]);
+    std::set<std::string> started = timeline.recorded;
+    std::erase_if(started, [&](const std::string& node) {
+      return !timeline.founders.contains(node) &&
+             uptimes.StartBy(node, windows[i].by_us) == kNeverUs;
+    });
+    const Groups groups = GroupsOf(started, cut[i + 1], working[i + 1]);
     // The links that showed a partition may be silent long after it, under another leader.
     if (i + 1 < moments.size()) {
       const int64_t after_us = std::max(windows[i + 1].after_us, moments[i]);

@@ -19,6 +19,8 @@ namespace {
 using wire::Json;
 
 constexpr int64_t kLatelyUs = 150'000;
+// What a node sends so soon after it has heard something is a reaction to that.
+constexpr int64_t kAtOnceUs = 1'000;
 
 // The fields of answers that clients bring back, and those of requests in which they do.
 constexpr std::array kGiven = {"session", "commit_index", "mod_index", "since",
@@ -35,13 +37,82 @@ std::string StartLine(const Schedule& schedule, const std::set<std::string>& nod
   return line + "}";
 }
 
+// With a msg_id of our own where the recording has none.
+Json BodyOf(const Event& event) {
+  Json body = wire::ParseJson(event.text, wire::kFromNode).value_or(Json());
+  if (event.number && body.is_object()) {
+    const char* const name = event.kind == Event::Kind::kHeard ? "msg_id" : "in_reply_to";
+    body.mutable_members().emplace_back(name, Json::Number(*event.number));
+  }
+  return body;
+}
+
+// When each node was at work on something that it had heard.
+class Occupation {
+ public:
+  explicit Occupation(const Timeline& timeline) {
+    Askers askers;
+    for (size_t i = 0; i < timeline.events.size(); ++i) {
+      const Event& event = timeline.events[i];
+      if (event.kind == Event::Kind::kPassed) Add(event.dest, event.us, event.us);
+      if (event.kind == Event::Kind::kHeard) {
+        Add(event.node, event.us, event.us);
+        askers.Add({event.src, event.node, Json(), IntegerAt(BodyOf(event), "msg_id")}, i);
+      }
+      if (event.kind != Event::Kind::kSaid) continue;
+      if (const auto asked = askers.Take(event.node, event.dest, BodyOf(event))) {
+        Add(timeline.events[*asked].node, timeline.events[*asked].us, event.us);
+      }
+    }
+    for (auto& [node, spans] : spans_) {
+      std::ranges::sort(spans.begins);
+      std::ranges::sort(spans.ends);
+    }
+  }
+
+  bool Busy(const std::string& node, int64_t us) const {
+    const auto found = spans_.find(node);
+    if (found == spans_.end()) return false;
+    const auto& [begins, ends] = found->second;
+    return std::ranges::upper_bound(begins, us) - begins.begin() >
+           std::ranges::lower_bound(ends, us) - ends.begin();
+  }
+
+ private:
+  struct Spans {
+    std::vector<int64_t> begins;
+    std::vector<int64_t> ends;
+  };
+
+  void Add(const std::string& node, int64_t from_us, int64_t to_us) {
+    spans_[node].begins.push_back(from_us);
+    spans_[node].ends.push_back(to_us + kAtOnceUs);
+  }
+
+  std::map<std::string, Spans> spans_;
+};
+
+// Only what nodes send of their own accord has a period. The gaps between forwarded requests and
+// between replies are those of the clients.
 int64_t UsualSilenceUs(const Timeline& timeline) {
-  std::map<std::pair<std::string, std::string>, std::vector<int64_t>> times;
+  struct Traffic {
+    std::vector<int64_t> times;
+    size_t unprompted = 0;
+  };
+  const Occupation occupation(timeline);
+  std::map<std::pair<std::string, std::string>, Traffic> links;
   for (const Event& event : timeline.events) {
-    if (event.kind == Event::Kind::kPassed) times[{event.node, event.dest}].push_back(event.us);
+    if (event.kind != Event::Kind::kPassed || BodyOf(event).Find("in_reply_to") != nullptr)
+      continue;
+    Traffic& traffic = links[{event.node, event.dest}];
+    traffic.times.push_back(event.us);
+    traffic.unprompted += occupation.Busy(event.node, event.sent_us) ? 0 : 1;
   }
   int64_t longest = 0;
-  for (auto& [link, list] : times) {
+  for (auto& [link, traffic] : links) {
+    std::vector<int64_t>& list = traffic.times;
+    // A few are late reactions.
+    if (traffic.unprompted * 4 < list.size()) continue;
     for (size_t i = 0; i + 1 < list.size(); ++i) list[i] = list[i + 1] - list[i];
     list.pop_back();
     std::ranges::sort(list);
@@ -97,10 +168,6 @@ class Scheduler {
                      {started_.insert(event.node).second ? StartLine(schedule_, {event.node}, 1, {})
                                                          : RestartLine(event.node, event.wipes)});
     }
-  }
-
-  static Json BodyOf(const Event& event) {
-    return wire::ParseJson(event.text, wire::kFromNode).value_or(Json());
   }
 
   // The harness sends `init` itself, and runs Maelstrom's services. What a node has passed on, the
@@ -193,6 +260,27 @@ std::string RequestsOnly(const Schedule& schedule) {
   // Which requests a kill takes with it may differ from the recorded run.
   if (text.find("\n{\"kill\"") != text.npos) text += "{\"unanswered\": \"killed\"}\n";
   return text;
+}
+
+std::string InputsOnly(const Timeline& timeline) {
+  Schedule schedule;
+  std::string text;
+  std::optional<int64_t> began_us;
+  int64_t stated_ms = 0;
+  for (const Event& event : timeline.events) {
+    if (!began_us && event.kind != Event::Kind::kRestart) began_us = event.us;
+    if (cluster::IsServiceName(event.dest)) schedule.services.insert(event.dest);
+    if (event.kind != Event::Kind::kHeard || event.type == "init" ||
+        timeline.recorded.contains(event.src) || cluster::IsServiceName(event.src)) {
+      continue;
+    }
+    const int64_t ms = (event.us - began_us.value_or(0)) / 1000;
+    if (ms > stated_ms) ConcatTo(&text, AdvanceLine(ms - stated_ms), "\n");
+    stated_ms = ms;
+    wire::AppendEnvelope(event.src, event.dest, &text);
+    ConcatTo(&text, transcript::KeepFromFilling(BodyOf(event).Spaced()), "}\n");
+  }
+  return Concat(StartLine(schedule, timeline.recorded, 1, schedule.services), "\n", text);
 }
 
 void Askers::Add(const Asked& request, size_t index) {

@@ -47,7 +47,7 @@ struct Schedule {
   std::set<std::string> services;
   bool lone = false;                // there is one node and no service
   std::optional<int64_t> delay_ms;  // of messages between nodes, if there were any
-  int64_t usual_silence_us = 0;     // between two messages, on the link where it is longest
+  int64_t usual_silence_us = 0;     // of gossip, on the link where it is longest
   std::vector<Asked> requests;
   std::vector<Action> actions;  // in order
 };
@@ -60,6 +60,9 @@ std::vector<std::string> Opening(const Schedule& schedule, int64_t seed = 1);
 std::string InputLine(const Asked& request, const wire::Json& body);
 // Returns a transcript with requests and faults at their times, and without answers.
 std::string RequestsOnly(const Schedule& schedule);
+// Returns one that starts only the recorded nodes, and plays their other peers like clients. It has
+// neither flags nor faults.
+std::string InputsOnly(const Timeline& timeline);
 
 // Finds the request to which an answer belongs. Another node than the asked one may give it.
 class Askers {

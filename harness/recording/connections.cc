@@ -1,0 +1,62 @@
+#include "harness/recording/connections.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+
+namespace tidemark::recording {
+namespace {
+
+struct Connection {
+  std::string name;
+  int64_t requests = 0;
+  std::map<std::string, int64_t> numbers;  // by place, which is used again after the answer
+};
+
+bool IsConnection(const std::string& client) {
+  return client.size() == sizeof(uint64_t) && client.find('\0') != std::string::npos;
+}
+
+// Removes a member of the body, and returns its value as text.
+std::string TakeOut(std::string_view name, std::string* text) {
+  absl::StatusOr<wire::Json> body = wire::ParseJson(*text, wire::kFromNode);
+  const wire::Json* const found = body.ok() ? body->Find(name) : nullptr;
+  if (found == nullptr) return "";
+  std::string value = found->Canonical();
+  std::erase_if(body->mutable_members(), [&](const auto& member) { return member.first == name; });
+  *text = body->Spaced();
+  return value;
+}
+
+}  // namespace
+
+void NameConnections(Timeline* timeline) {
+  std::set<std::string> taken = timeline->founders;
+  for (const Event& event : timeline->events) taken.insert({event.src, event.dest});
+  std::map<std::string, std::map<std::string, Connection>> by_node;
+  int64_t named = 0;
+  for (Event& event : timeline->events) {
+    // Each start counts its connections from the beginning.
+    if (event.kind == Event::Kind::kRestart) by_node.erase(event.node);
+    const bool asks = event.kind == Event::Kind::kHeard;
+    std::string& client = asks ? event.src : event.dest;
+    if (!IsConnection(client)) continue;
+    Connection& connection = by_node[event.node][client];
+    while (connection.name.empty() || taken.contains(connection.name)) {
+      connection.name = Concat("c", ++named);
+    }
+    client = connection.name;
+    int64_t& number = connection.numbers[TakeOut(asks ? "msg_id" : "in_reply_to", &event.text)];
+    if (asks) number = ++connection.requests;
+    event.number = number;
+  }
+}
+
+}  // namespace tidemark::recording
