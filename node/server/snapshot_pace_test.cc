@@ -67,7 +67,7 @@ class PacedSnapshots : public ::testing::Test {
   void LeaveBehind() {
     cluster_.Kill("n3");
     cluster_.Advance(3'000);
-    Write(30);
+    Write(60);
   }
 
   testing::Cluster cluster_;

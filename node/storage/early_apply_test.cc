@@ -35,7 +35,7 @@ class LongLog : public testing::Test {
   void Fill(uint64_t committed) {
     for (uint64_t i = 1; i <= kLast; ++i) {
       const uint64_t term = i < 100 ? 1 : 2;
-      const kv::Command write{{}, kv::Write{Concat(i), std::string(300, '7')}};
+      const kv::Command write{{1, i, i}, kv::Write{Concat(i), std::string(300, '7')}};
       server::Record record = EntryOf(i, term, write);
       if (i == 1 || i == 150) record = Configuring(i, term, i == 1 ? "n2" : "n3");
       if (i == 100) record = StartOf(i, term);
