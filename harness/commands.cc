@@ -1,12 +1,18 @@
 #include "harness/commands.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <cstdio>
+#include <optional>
 #include <string>
+#include <string_view>
 
+#include "common/base/concat.h"
 #include "common/process/command_line.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
+#include "common/process/progress.h"
 #include "harness/check_command.h"
 #include "harness/explore_command.h"
 #include "harness/recording_commands.h"
@@ -14,12 +20,20 @@
 #include "harness/report_command.h"
 #include "harness/rerun_command.h"
 #include "harness/review_command.h"
+#include "harness/run_command.h"
 #include "harness/session_commands.h"
 #include "harness/simulate_command.h"
 #include "harness/transcript_commands.h"
 #include "protocol/version.h"
 
 namespace tidemark {
+namespace {
+
+// The other commands are quick, wait for the user, or have a display of their own.
+constexpr std::array<std::string_view, 8> kMayTakeLong = {
+    "check", "explore", "merge", "replay", "report", "rerun", "shrink", "simulate"};
+
+}  // namespace
 
 int RunCommand(int argc, char** argv) {
   constexpr int kWrongArguments = 2;
@@ -40,11 +54,16 @@ int RunCommand(int argc, char** argv) {
   AddReplayCommand(&app, &exit_status);
   AddRerunCommand(&app, &exit_status);
   AddReviewCommands(&app, &exit_status);
+  AddRunCommand(&app, &exit_status);
   AddSessionCommands(&app, &exit_status);
   AddShrinkCommand(&app, &exit_status);
   AddReportCommand(&app, &exit_status);
   AddSimulateCommand(&app, &exit_status);
   GuardValues(&app);
+  std::optional<Progress> progress;
+  if (argc > 1 && std::ranges::count(kMayTakeLong, argv[1]) > 0) {
+    progress.emplace(Concat(NameOf(Program::kHarness), " ", argv[1]));
+  }
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

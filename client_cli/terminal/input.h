@@ -30,6 +30,7 @@ class Host {
   // Returns the events since the last call that the user should see, one line each.
   virtual std::vector<std::string> TakeNews() = 0;
   virtual const std::vector<std::string>& nodes() const = 0;
+  virtual Mode mode() const { return Mode::kAny; }
   // Asks the cluster. Returns nullopt if that does not answer soon.
   virtual std::optional<KeyPage> KeysWith(const std::string& /*prefix*/) { return std::nullopt; }
 };
@@ -40,6 +41,9 @@ class LineSource {
   // Waits for the next line, and runs the network between the nodes meanwhile. Returns kEnd also
   // when a signal ends the session.
   virtual Input Next(Host* host) = 0;
+  // Returns a line that has arrived already, and comes after so many others; nullptr if there is
+  // none. Does not wait.
+  virtual const std::string* Peek(size_t /*others*/) const { return nullptr; }
   // The reason why reading stopped before the end of the input; empty if it did not.
   virtual std::string failure() const { return ""; }
 };
@@ -53,7 +57,13 @@ ssize_t ReadStdinNow(char* bytes, size_t size);
 class PlainInput final : public LineSource {
  public:
   explicit PlainInput(Pump* pump) : pump_(pump) {}
+  // Has these lines instead, and leaves stdin alone.
+  explicit PlainInput(const std::vector<std::string>& lines)
+      : pump_(nullptr), lines_(lines.begin(), lines.end()), ended_(true) {}
   Input Next(Host* host) override;
+  const std::string* Peek(size_t others) const override {
+    return others < lines_.size() ? &lines_[others] : nullptr;
+  }
   std::string failure() const override { return lines_.empty() ? failure_ : ""; }
 
  private:

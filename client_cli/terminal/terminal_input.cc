@@ -19,6 +19,7 @@
 
 #include "client_cli/commands/words.h"
 #include "client_cli/terminal/completion.h"
+#include "client_cli/terminal/escapes.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 
@@ -26,6 +27,15 @@ namespace tidemark::cli {
 namespace {
 
 constexpr int kHistoryLines = 1000;
+
+constexpr std::pair<const char*, const char*> kBindings[] = {
+    {"^I", "tidemark-complete"},         {"^R", "em-inc-search-prev"},
+    {"^W", "ed-delete-prev-word"},       {"^U", "vi-kill-line-prev"},
+    {kUpKey, "ed-prev-history"},         {kDownKey, "ed-next-history"},
+    {kLeftKey, "ed-prev-char"},          {kRightKey, "ed-next-char"},
+    {kHomeKey, "ed-move-to-beg"},        {kEndKey, "ed-move-to-end"},
+    {kWordLeftKey, "ed-prev-word"},      {kWordRightKey, "em-next-word"},
+    {kDeleteKey, "ed-delete-next-char"}, {kDeleteWordKey, "em-delete-next-word"}};
 
 // Keys and values are UTF-8 in every locale.
 void UseUtf8() {
@@ -49,6 +59,13 @@ void AppendToHistory(const std::string& path, const std::string& line) {
   history(one.get(), &event, H_ENTER, line.c_str());
   std::fseek(file.get(), 0, SEEK_END);  // the heading is written at position 0 only
   history(one.get(), &event, H_SAVE_FP, file.get());
+}
+
+// libedit tells this only by the second line that it shows during a search of the history.
+bool IsSearching(EditLine* edit) {
+  const LineInfoW* const info = el_wline(edit);
+  const std::wstring_view line(info->buffer, info->lastchar);
+  return line.find(L"\nbck") != line.npos || line.find(L"\nfwd") != line.npos;
 }
 
 unsigned char ShowChoices(const std::vector<std::string>& choices) {
@@ -78,8 +95,7 @@ TerminalInput::TerminalInput(Pump* pump, std::string history_file)
   el_set(edit, EL_SETTY, "-x", "-icanon", nullptr);
   // el_set would copy these two texts and never free the copies.
   el_wset(edit, EL_ADDFN, L"tidemark-complete", L"Complete a command, a node or a key", TabHook);
-  el_set(edit, EL_BIND, "^I", "tidemark-complete", nullptr);
-  el_set(edit, EL_BIND, "^R", "em-inc-search-prev", nullptr);
+  for (const auto& [key, action] : kBindings) el_set(edit, EL_BIND, key, action, nullptr);
   LoadHistory();
   el_set(edit, EL_HIST, history, history_.get());
   el_source(edit, nullptr);  // ~/.editrc
@@ -183,7 +199,16 @@ int TerminalInput::NextKey(wchar_t* key) {
 
 // Takes the next character out of `keys_`. Returns false if it is not complete yet.
 bool TerminalInput::TakeKey(wchar_t* key) {
-  while (!keys_.empty()) {
+  while (!keys_.empty() || !escape_.empty()) {
+    if (!escape_.empty()) {
+      *key = static_cast<unsigned char>(escape_.front());
+      escape_.erase(0, 1);
+      return true;
+    }
+    if (keys_.front() == '\033') {
+      if (!TakeEscape()) return false;
+      continue;
+    }
     std::mbstate_t state = {};
     const size_t length = std::mbrtowc(key, keys_.data(), keys_.size(), &state);
     if (length == static_cast<size_t>(-2)) return false;
@@ -192,6 +217,31 @@ bool TerminalInput::TakeKey(wchar_t* key) {
     if (valid) return true;
   }
   return false;
+}
+
+// Returns false if the sequence at the beginning of `keys_` is not complete yet.
+bool TerminalInput::TakeEscape() {
+  const std::optional<Escape> escape = ReadEscape(keys_);
+  // A search ends with an ESC and uses it up, so the rest of a sequence would be typed.
+  const bool searching = IsSearching(edit_.get());
+  if (searching && keys_.size() == 1) {  // the Escape key itself
+    escape_ = std::exchange(keys_, "");
+    return true;
+  }
+  if (!escape) return false;
+  if (escape->key == kPasteBegins || escape->key == kPasteEnds) {
+    pasting_ = escape->key == kPasteBegins;
+  } else {
+    escape_ = Concat(searching ? "\033" : "", escape->key);
+  }
+  keys_.erase(0, escape->length);
+  return true;
+}
+
+void TerminalInput::Drop() {
+  keys_.clear();
+  escape_.clear();
+  pasting_ = false;
 }
 
 bool TerminalInput::ReadKeys() {
@@ -213,9 +263,9 @@ unsigned char TerminalInput::Complete() {
   const LineInfo* info = el_line(edit_.get());
   const std::string_view before(info->buffer, static_cast<size_t>(info->cursor - info->buffer));
   const bool in_quotes = !SplitWords(before).ok();
-  if (in_quotes) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
+  if (in_quotes || pasting_) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
   if (const std::optional<std::string> key = KeyBefore(before)) return CompleteKey(*key);
-  const std::vector<std::string> found = Completions(before, host_->nodes());
+  const std::vector<std::string> found = Completions(before, host_->nodes(), host_->mode());
   if (found.empty()) return CC_ERROR;
   const size_t typed = WordBefore(before).size();
   std::string rest = CommonBeginning(found).substr(typed);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/base/abort_report.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "node/host/exit_status.h"
@@ -35,8 +36,13 @@ bool WinsBootstrap(const server::Event& event) {
 }  // namespace
 
 LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-                     storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end)
-    : options_(options), start_(std::move(start)), runs_(runs), front_end_(front_end) {
+                     storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end,
+                     std::function<void()> announce)
+    : options_(options),
+      start_(std::move(start)),
+      runs_(runs),
+      front_end_(front_end),
+      announce_(std::move(announce)) {
   TM_ASSERT(start_ != nullptr && front_end_ != nullptr);
   Make(std::move(storage), now);
 }
@@ -52,7 +58,8 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   const disk::WorkersOptions work{.log = runs_,
                                   .snapshots = runs_,
                                   .enough_room = start_->options().storage.segment_bytes / 2,
-                                  .lock = storage_.lock.get()};
+                                  .lock = storage_.lock.get(),
+                                  .announce = announce_};
   BeginRecording(parameters, now);
   workers_ = std::make_unique<disk::Workers>(storage_.log.get(), storage_.snapshots.get(), work);
   Ports* const ports = this;
@@ -117,6 +124,10 @@ void LocalNode::Begin(Time now) {
 
 void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   if (!open()) return;
+  // The inputs that lead to a failed assertion are those that a recording is for. Steps may be made
+  // by different threads.
+  std::optional<AbortReport> saves;
+  if (recorder_ != nullptr) saves.emplace([this] { SaveRecording(); });
   now_ = now;
   host_->Step(now, inputs);
   CheckRecording();

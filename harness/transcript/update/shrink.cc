@@ -10,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/process/progress.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/update/failure.h"
 
@@ -32,6 +33,7 @@ std::string StringIn(const Json& message, std::string_view key) {
 std::optional<RequestName> RequestAt(const ScriptLine& line) {
   if (const auto* input = std::get_if<Input>(&line.step)) return input->request;
   if (const auto* unanswered = std::get_if<Unanswered>(&line.step)) {
+    if (unanswered->requests.empty()) return std::nullopt;
     return unanswered->requests.front();
   }
   const auto* expected = std::get_if<Expected>(&line.step);
@@ -180,6 +182,7 @@ class Shrinker {
     const absl::StatusOr<Script> script = ParseScript(TextOf(units));
     if (!script.ok()) return false;
     ++replays_;
+    Progress::Tell(Concat("replay ", replays_));
     return FailureOf(*script, Play(*script, options_)) == failure_;
   }
 
