@@ -183,7 +183,7 @@ absl::Status LogWorker::Sync(const Work& work) {
 std::optional<server::Room> LogWorker::NewRoom() {
   const uint64_t room = log_->room();
   if (room == storage::kUnlimitedRoom) return std::nullopt;
-  const server::Room now{sequence_, room, log_->full()};
+  const server::Room now{sequence_, room, log_->full(), log_->scarce()};
   if (now == told_room_) return std::nullopt;
   return told_room_ = now;
 }

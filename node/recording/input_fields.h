@@ -115,10 +115,11 @@ void Describe(Visitor& visit, Given<Visitor, Persisted> persisted) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Room> room) {
-  auto& [sequence, bytes, full] = room;
+  auto& [sequence, bytes, full, scarce] = room;
   visit.Count("sequence", sequence);
   visit.Count("bytes", bytes, 0, kAnyNumber);
   visit.Bool("full", full);
+  DescribeAddedFlag(visit, "scarce", scarce);
 }
 
 template <typename Visitor>

@@ -73,7 +73,9 @@ void Recorder::Started(const Start& start, const server::Recovered& recovered,
   // A recording that has to be given up would take the place of the former ones, and a node with
   // much data would write all of it before it serves.
   const uint64_t bytes = BytesOf(recovered);
-  if (bytes > options_.max_bytes) return Check(TooLarge(bytes));
+  if (bytes > options_.max_bytes || recovered.applied_early.bytes > 0) {
+    return Check(TooLarge(bytes + recovered.applied_early.bytes));
+  }
   BeginFile(bytes);
   if (!status_.ok()) return;
   Add([&](std::string* out) { AppendStart(start, out); });

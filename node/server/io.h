@@ -45,7 +45,8 @@ struct Persisted {
 struct Room {
   uint64_t sequence = 0;
   uint64_t bytes = 0;
-  bool full = false;  // the disk is full; otherwise more room is being made
+  bool full = false;    // the disk is full; otherwise more room is being made
+  bool scarce = false;  // a longer log might leave no room for a snapshot
   bool operator==(const Room&) const = default;
 };
 // The disk has accepted the last StateSlice and is ready for the next one.

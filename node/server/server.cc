@@ -598,7 +598,7 @@ void Server::Handle(Room& room) {
     events_.Report(room.full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
   }
   log_.set_disk_full(room.full);
-  if (room.full) snapshots_.DiskIsFull();
+  snapshots_.DiskHas(room);
   writes_.RetryAppending();
   forwarded_.RetryAppending();
 }

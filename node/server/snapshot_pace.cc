@@ -27,6 +27,11 @@ void SnapshotPace::Taken(const kv::StateMachine& state) {
   peak_size_ = std::max(peak_size_, snapshot_size_);
 }
 
+void SnapshotPace::DiskHas(const Room& room) {
+  scarce_ = room.scarce;
+  if (room.full) snapshot_size_ = 0;
+}
+
 // The peak outlives the usual snapshots, because one that is taken near the end of the deletions
 // leaves their log behind.
 void SnapshotPace::Watch(const NodeView& node) {
@@ -50,7 +55,7 @@ void SnapshotPace::Watch(const NodeView& node) {
 // By the present size alone, a state that only grows would never be written.
 uint64_t SnapshotPace::Distance(const NodeView& node) const {
   const Options& options = node.options();
-  if (!options.snapshot_state_percent) return options.snapshot_log_bytes;
+  if (!options.snapshot_state_percent || scarce_) return options.snapshot_log_bytes;
   const uint64_t size = std::min(snapshot_size_, SizeOfState(node.state()));
   return std::max(options.snapshot_log_bytes, LogBytesFor(size, options));
 }

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
+#include "node/server/io.h"
 #include "node/server/node_view.h"
 
 namespace tidemark::server {
@@ -16,8 +17,9 @@ class SnapshotPace {
  public:
   // A snapshot of about this state is on disk.
   void Taken(const kv::StateMachine& state);
-  // Until the next snapshot, the distance is the least one.
-  void DiskIsFull() { snapshot_size_ = 0; }
+  // The distance is the least one while room is scarce, and after a full disk until the next
+  // snapshot.
+  void DiskHas(const Room& room);
   // Looks whether the state has shrunk. To be called after entries were applied, and at deadline().
   void Watch(const NodeView& node);
 
@@ -36,6 +38,7 @@ class SnapshotPace {
   uint64_t low_size_ = 0;
   Time settled_at_ = Time::Never();
   raft::Index outdated_;
+  bool scarce_ = false;
 };
 
 }  // namespace tidemark::server

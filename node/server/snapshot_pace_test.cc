@@ -176,6 +176,14 @@ TEST_F(PacedSnapshots, AreNotTakenOfAQuietStateThatHasNotShrunk) {
   EXPECT_EQ(SnapshotAt("n1"), regular);
 }
 
+TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
+  const raft::Index regular = SnapshotAt("n2");
+  Write(50);
+  cluster_.DeliverTogether("n2", {Room{.bytes = 1'000'000, .scarce = true}});
+  cluster_.Advance(200);
+  EXPECT_GT(SnapshotAt("n2"), regular);
+}
+
 TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
   const raft::Index regular = SnapshotAt("n2");
   Write(50);

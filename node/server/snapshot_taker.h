@@ -28,7 +28,7 @@ class SnapshotTaker {
   Time deadline() const { return pace_.deadline(); }
   // The node's state was loaded from a snapshot.
   void Replaced() { pace_.Taken(node_.state()); }
-  void DiskIsFull() { pace_.DiskIsFull(); }
+  void DiskHas(const Room& room) { pace_.DiskHas(room); }
   raft::Retention retention() const { return pace_.RetentionOf(node_); }
 
   // The disk has accepted the last slice.

@@ -63,6 +63,22 @@ class FullDiskTest : public testing::Test {
   uint64_t term_ = 1;
 };
 
+TEST_F(FullDiskTest, RoomIsScarceLongBeforeTheDiskIsFullAndUntilTheLogIsDropped) {
+  constexpr uint64_t kFree = 2 << 20;
+  Open();
+  MakeAllRoom();
+  node_.files.set_capacity(node_.files.used_bytes() + kFree);
+  while (!storage_.log->scarce()) {
+    ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
+    MakeAllRoom();
+  }
+  EXPECT_GT(node_.files.FreeBytes(""), kFree * 3 / 4);
+  EXPECT_LT(node_.files.FreeBytes(""), kFree * 7 / 8);
+  ASSERT_EQ(storage_.log->DropBelow(raft::Index(index_)), absl::OkStatus());
+  MakeAllRoom();
+  EXPECT_FALSE(storage_.log->scarce());
+}
+
 TEST_F(FullDiskTest, EntriesThatFitGoVotesAlwaysGoAndServiceComesBack) {
   for (uint64_t free = 0; free < 80u << 10; free += 4 << 10) {
     SCOPED_TRACE(free);

@@ -82,6 +82,8 @@ class FileSystem {
   // Both names must be in the same directory. Replaces `to` if it exists.
   virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;
   virtual absl::Status Remove(const std::string& path) = 0;
+  // How much is free on the disk of `path`. Very much, if that is unknown.
+  virtual uint64_t FreeBytes(const std::string& /*path*/) const { return ~uint64_t{0}; }
   // Locks the directory of `path`. Also excludes processes that find a new file at `path` because
   // somebody has replaced it. Creates the file if it is missing. Returns an error that IsInUse
   // recognizes if another holder, in this process or another, has the lock.

@@ -1,6 +1,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -286,6 +287,13 @@ class Posix final : public FileSystem {
 
   absl::Status Remove(const std::string& path) override {
     return StatusOf(unlink(path.c_str()), "remove", path);
+  }
+
+  uint64_t FreeBytes(const std::string& path) const override {
+    struct statvfs about = {};
+    if (statvfs(path.c_str(), &about) != 0 || about.f_blocks == 0)
+      return FileSystem::FreeBytes(path);
+    return uint64_t{about.f_bavail} * about.f_frsize;
   }
 
   absl::StatusOr<std::unique_ptr<Lock>> TakeLock(const std::string& path) override {

@@ -42,6 +42,9 @@ class LogStore {
   virtual uint64_t room() const = 0;
   // Whether the disk was full at the last MakeRoom.
   virtual bool full() const { return false; }
+  // Whether the log takes more than a quarter of what was free on the disk at its last change of
+  // segments.
+  virtual bool scarce() const { return false; }
   // Prepares more room, one part at a time. Returns true if there is more to prepare: call it again
   // soon, for example after the next Sync. A full disk is no error: room() stays the same, and the
   // next call tries again.

@@ -228,9 +228,14 @@ class SegmentedLog final : public LogStore {
   }
 
   bool full() const override { return full_; }
+  bool scarce() const override { return scarce_; }
 
   absl::StatusOr<bool> MakeRoom() override {
     if (!DropBelow(needed_).ok()) return status_;
+    if (std::exchange(judged_segments_, segments_.size()) != segments_.size()) {
+      scarce_ =
+          segments_.size() * SegmentBytes(place_) > file_system_->FreeBytes(place_.node_dir) / 4;
+    }
     const absl::Status made = Prepare();
     full_ = absl::IsResourceExhausted(made);
     if (full_) return MayDrop();
@@ -460,7 +465,9 @@ class SegmentedLog final : public LogStore {
   std::optional<PreparedFile> spare_;
   std::optional<PreparedFile> reserve_;
   bool full_ = false;
-  absl::Status status_;  // after an error nothing is written any more
+  bool scarce_ = false;
+  size_t judged_segments_ = 0;  // their number when scarce_ was set
+  absl::Status status_;         // after an error nothing is written any more
 };
 
 absl::Status MakePrepared(FileSystem* file_system, const std::string& path, uint64_t size) {

@@ -435,6 +435,11 @@ uint64_t SimulatedFileSystem::used_bytes() const {
   return state_->used;
 }
 
+uint64_t SimulatedFileSystem::FreeBytes(const std::string& /*path*/) const {
+  const std::lock_guard<std::mutex> hold(state_->mutex);
+  return state_->capacity - std::min(state_->capacity, state_->used);
+}
+
 uint64_t SimulatedFileSystem::operations() const {
   const std::lock_guard<std::mutex> hold(state_->mutex);
   return state_->operations;

@@ -60,6 +60,7 @@ class SimulatedFileSystem final : public FileSystem {
   // The total size that the files may have, each rounded up to 4 KiB. A write beyond that writes
   // what fits and returns ResourceExhausted. `bytes` may be below used_bytes().
   void set_capacity(uint64_t bytes);
+  uint64_t FreeBytes(const std::string& path) const override;
   uint64_t used_bytes() const;
   // How many writes, truncations, syncs and changes of names there have been so far.
   uint64_t operations() const;
