@@ -67,7 +67,7 @@ class PacedSnapshots : public ::testing::Test {
   void LeaveBehind() {
     cluster_.Kill("n3");
     cluster_.Advance(3'000);
-    Write(30);
+    Write(60);
   }
 
   testing::Cluster cluster_;
@@ -174,6 +174,14 @@ TEST_F(PacedSnapshots, AreNotTakenOfAQuietStateThatHasNotShrunk) {
   Write(50);
   cluster_.Advance(60'000);
   EXPECT_EQ(SnapshotAt("n1"), regular);
+}
+
+TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
+  const raft::Index regular = SnapshotAt("n2");
+  Write(50);
+  cluster_.DeliverTogether("n2", {Room{.bytes = 1'000'000, .scarce = true}});
+  cluster_.Advance(200);
+  EXPECT_GT(SnapshotAt("n2"), regular);
 }
 
 TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
