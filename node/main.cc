@@ -39,6 +39,11 @@
 // NOLINTNEXTLINE(readability-identifier-naming)
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_bytes, void* value,
                                      size_t bytes);
+// By default it returns a block of 8 MiB to the system as soon as it is freed, and each batch of
+// large values would need new pages.
+extern "C" {
+const char* malloc_conf = "oversize_threshold:33554432";
+}
 
 namespace tidemark {
 namespace {

@@ -34,6 +34,8 @@ class File {
   virtual absl::Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
   // A hint that these bytes will be synced later, so that writing them to disk can begin now.
   virtual void StartWriting(uint64_t /*offset*/, uint64_t /*bytes*/) {}
+  // Says that the file will not be read soon, so the system may use its pages for something else.
+  virtual void Uncache() {}
   virtual absl::Status Truncate(uint64_t size) = 0;
   // Makes the file's contents durable, and its length as far as the contents need it (fdatasync).
   virtual absl::Status SyncData() = 0;

@@ -136,6 +136,8 @@ class PosixFile final : public File {
                           static_cast<off64_t>(bytes), SYNC_FILE_RANGE_WRITE);
   }
 
+  void Uncache() override { (void)posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED); }
+
   absl::Status Truncate(uint64_t size) override {
     const int result =
         RetryInterrupted([&] { return ftruncate(descriptor_.number(), static_cast<off_t>(size)); });
