@@ -133,7 +133,7 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->type_name("DIR");
   command->add_flag("--like-maelstrom", options.like_maelstrom,
                     "Only send lin-kv's requests as Maelstrom does, and say what it would not "
-                    "accept; for tools/like_maelstrom");
+                    "accept");
   command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
 }
 

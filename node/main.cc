@@ -1,12 +1,14 @@
 // The node's program: reads the flags and runs the driver.
 #include <unistd.h>
 
+#include <cerrno>
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 #include "CLI/CLI.hpp"
@@ -52,14 +54,16 @@ namespace {
 [[gnu::constructor(101)]] void LookForRoomToStart() { RequireAddressSpace(size_t{12} << 20); }
 
 // Without a thread of its own, jemalloc returns freed memory to the system only in later calls: an
-// idle node would keep it, and a busy one would stop for that. If the system refuses the thread, it
-// stays so.
+// idle node would keep it, and a busy one would stop for that.
 void ReturnMemoryInBackground() {
   if (mallctl == nullptr) return;
   size_t threads = 1;
   bool on = true;
   mallctl("max_background_threads", nullptr, nullptr, &threads, sizeof threads);
-  mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
+  // It does not say why a thread could not be started, but a limit is the only likely reason.
+  if (mallctl("background_thread", nullptr, nullptr, &on, sizeof on) == EFAULT) {
+    throw std::system_error(EAGAIN, std::generic_category());
+  }
 }
 
 struct Flags {

@@ -111,6 +111,7 @@ switched_sources(
         "//node/server:reads/ryw_decision.cc",
         "//node/server:server.cc",
         "//node/server:sizes.cc",
+        "//node/server:snapshot_pace.cc",
         "//node/server:snapshot_taker.cc",
         "//node/server:writes/tail_ids.cc",
         "//node/server:writes/ticker.cc",
