@@ -90,7 +90,9 @@ TEST_F(PacedSnapshots, AreAsFarApartAsTheStateIsLarge) {
 TEST_F(PacedSnapshots, LeaveTheLogOnDisk) {
   Write(50);
   ASSERT_GT(LogAt("n2").base().index, SnapshotAt("n2").Plus(40));
-  EXPECT_LE(cluster_.disk("n2").Recover().log_base.index, SnapshotAt("n2"));
+  const Recovered recovered = cluster_.disk("n2").Recover();
+  EXPECT_LE(recovered.log_base.index, SnapshotAt("n2"));
+  EXPECT_EQ(recovered.log_base.index.Plus(recovered.log.size()), LogAt("n2").last_index());
 }
 
 TEST_F(PacedSnapshots, AreNotSentAfterAShortAbsence) {

@@ -71,6 +71,7 @@ TEST_F(LongLog, IsAppliedUpToItsLastPart) {
   EXPECT_EQ(found_.machine->last_applied(), found_.applied().value());
   EXPECT_EQ(found_.machine->history().terms().size(), 2u);
   EXPECT_GT(found_.applied_early.bytes, 280 * 300u);
+  ASSERT_TRUE(LatestConfiguration(found_));
   EXPECT_NE(LatestConfiguration(found_)->Find("n3"), nullptr);
 }
 
