@@ -52,8 +52,9 @@ class LongLog : public testing::Test {
     storage_ = {};
     absl::StatusOr<NodeStorage> opened = OpenNodeStorage(
         &node_.files, "data", {"n1", {"n1"}}, SimulatedNode::kIncarnation, {0, resident});
-    if (opened.ok()) storage_ = *std::move(opened);
-    return opened.status();
+    if (!opened.ok()) return opened.status();
+    storage_ = *std::move(opened);
+    return absl::OkStatus();
   }
 
   SimulatedNode node_;

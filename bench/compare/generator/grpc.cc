@@ -183,7 +183,8 @@ class Grpc : public Dialect {
         PutFrame(kWindowUpdate, 0, 0, BigEndian(std::exchange(consumed_, 0)));
       }
     }
-    if (!stream || !(type == kReset || (type == kHeaders && (flags & kEndStream)))) {
+    const bool ends = type == kReset || (type == kHeaders && (flags & kEndStream) != 0);
+    if (!stream || !ends) {
       return std::nullopt;
     }
     // A call that fails has trailers and no message. Each message begins with a header, field 1.
