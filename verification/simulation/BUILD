@@ -187,6 +187,7 @@ cc_test(
     args = [str(seed)],
     data = ["//harness"],
 ) for seed in [
+    3389,
     7740,
     10506,
     17540,

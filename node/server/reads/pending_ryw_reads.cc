@@ -466,7 +466,14 @@ void PendingRywReads::LogChanged() {
   if (log.last() == log_seen_) return;
   // Replaced entries may now be those that a session names.
   const raft::Index from = log.Matches(log_seen_) ? log_seen_.index : raft::Index();
+  const bool was_empty = !log_seen_.index;
   log_seen_ = log.last();
+  // Only now does the node know the level, and so whether these reads may go to the leader.
+  if (was_empty) {
+    pending_.ForEach([this](Pending* read) {
+      if (read->NeedsLevel2()) DecideAgain(read);
+    });
+  }
   constexpr uint64_t kLastNumber = std::numeric_limits<uint64_t>::max();
   auto at = by_token_.upper_bound({from, kLastNumber});
   while (at != by_token_.end() && at->first <= log_seen_.index) {
