@@ -179,7 +179,7 @@ cc_test(
     ],
 )
 
-# Rare runs: a watcher in a forced cluster, a read that waits in vain, long forwarded writes on a slow link.
+# Rare runs: a scan at an empty node, a watcher in a forced cluster, a read that waits in vain, long forwarded writes on a slow link.
 [sh_test(
     name = "seed_%d_test" % seed,
     size = "small",
