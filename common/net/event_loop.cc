@@ -95,14 +95,12 @@ void EventLoop::State::Turn(Duration longest) {
   epoll_event events[kMostEvents];
   const int count = epoll_wait(epoll, events, std::size(events), SleepMs(longest));
   TM_ASSERT(count >= 0 || errno == EINTR);
-  {
-    const std::lock_guard lock(mutex);
-    sleeps = false;
-  }
   // All before the first call, which may close a descriptor and get its number for another one.
   for (int i = 0; i < count; ++i) {
     if (events[i].data.fd != bell) TakeHandlers(events[i]);
   }
+  // What was posted before a request arrived, such as "refuse from now on", holds for it.
+  RunTasks();
   for (const Watch& one : ready) {
     if (one.writer != nullptr && !stopped) one.writer->OnWritable();
     if (one.reader != nullptr && !stopped) one.reader->OnReadable();
@@ -137,6 +135,7 @@ void EventLoop::State::TakeHandlers(const epoll_event& event) {
 void EventLoop::State::RunTasks() {
   {
     const std::lock_guard lock(mutex);
+    sleeps = false;
     running.swap(posted);
   }
   for (Task& task : running) {

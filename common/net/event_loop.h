@@ -39,7 +39,7 @@ class EventLoop {
   void RunOne(Duration time);
 
   // These two may be called by any thread. Post runs `task` in the loop's thread, after the tasks
-  // that were posted before.
+  // that were posted before, and before the handler of a descriptor that becomes ready later.
   void Stop();
   void Post(std::function<void()> task);
   // Whether the loop has nothing to do, so that a task would run at once. For any thread.

@@ -60,6 +60,17 @@ TEST_F(EventLoopTest, EachWaitIsAnsweredOnceAlsoForWhatWasThereBefore) {
   }
 }
 
+// Whoever has told a thread to refuse something must not find the next request accepted.
+TEST_F(EventLoopTest, ATaskRunsBeforeWhatArrivesAfterIt) {
+  near_->socket.AwaitReadable(near_);
+  int reads_before_task = -1;
+  loop_->Post([&] { reads_before_task = near_->reads; });
+  ASSERT_EQ(write(far_, "x", 1), 1);
+  Turn();
+  EXPECT_EQ(reads_before_task, 0);
+  EXPECT_EQ(near_->reads, 1);
+}
+
 TEST_F(EventLoopTest, ADescriptorThatNobodyWaitsForLetsTheLoopSleep) {
   near_->socket.AwaitReadable(near_);
   near_->socket.AwaitWritable(near_);
