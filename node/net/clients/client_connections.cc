@@ -52,6 +52,7 @@ void ClientConnections::Add(int fd, std::unique_ptr<Transport> transport,
   const auto connection = protocol.serve({this, number, fd, std::move(transport)});
   connections_.emplace(number, connection);
   connection->Start();
+  if (finishing_) connection->Continue();  // another thread has accepted it a moment ago
 }
 
 void ClientConnections::SendReplies(std::vector<server::Reply> replies) {

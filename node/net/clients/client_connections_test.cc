@@ -36,8 +36,11 @@ class PatienceTest : public ::testing::Test {
  protected:
   ~PatienceTest() override { thread_.Stop(); }
 
-  void Connect() {
+  void Begin() {
     connections_.emplace(thread_.io(), ThreadNumber{}, options_, &limits_, &core_, &counts_);
+  }
+  void Connect() {
+    if (!connections_) Begin();
     const ListeningSocket listening = *Listen({"127.0.0.1", 0});
     client_ = std::make_unique<Client>(listening.endpoint.port());
     pollfd arrived{listening.fd, POLLIN, 0};
@@ -107,6 +110,14 @@ TEST_F(PatienceTest, AClientWithMuchToReadStaysAsLongAsItReads) {
     CheckTimeouts();
   }
   EXPECT_EQ(counts_.disconnected, 0u);
+}
+
+// One thread accepts a connection, and another one may get it after it was told to finish.
+TEST_F(PatienceTest, ANodeThatStopsDoesNotWaitForAClientThatWasJustAccepted) {
+  Begin();
+  Run([this] { connections_->Finish(); });
+  Connect();
+  EXPECT_EQ(counts_.connections, 0u);
 }
 
 }  // namespace
