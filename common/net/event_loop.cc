@@ -95,6 +95,8 @@ void EventLoop::State::Turn(Duration longest) {
   epoll_event events[kMostEvents];
   const int count = epoll_wait(epoll, events, std::size(events), SleepMs(longest));
   TM_ASSERT(count >= 0 || errno == EINTR);
+  // A timeout must not strike before the descriptors have been asked once more.
+  const Time now = Now();
   // All before the first call, which may close a descriptor and get its number for another one.
   for (int i = 0; i < count; ++i) {
     if (events[i].data.fd != bell) TakeHandlers(events[i]);
@@ -106,7 +108,6 @@ void EventLoop::State::Turn(Duration longest) {
     if (one.reader != nullptr && !stopped) one.reader->OnReadable();
   }
   ready.clear();
-  const Time now = Now();
   while (!timers.empty() && timers.begin()->first < now && !stopped) {
     timers.extract(timers.begin()).mapped()();
   }

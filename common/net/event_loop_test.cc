@@ -107,6 +107,18 @@ TEST_F(EventLoopTest, TimersRunInTheirOrderAndNeverEarly) {
   EXPECT_GE((Now() - start).us, 1'500);
 }
 
+TEST_F(EventLoopTest, AnAnswerThatCameInTimeIsSeenBeforeItsTimeout) {
+  int reads_at_timeout = -1;
+  near_->socket.AwaitReadable(near_);
+  loop_->Post([&] {
+    loop_->RunAfter(Duration(), [&] { reads_at_timeout = near_->reads; });
+    EXPECT_EQ(write(far_, "x", 1), 1);
+    for (const Time due = Now(); Now() <= due;) continue;
+  });
+  while (reads_at_timeout < 0) Turn();
+  EXPECT_EQ(reads_at_timeout, 1);
+}
+
 TEST(IoThreadTest, NoTaskOfAnotherThreadIsMissed) {
   IoThread thread;
   for (int i = 0; i < 2'000; ++i) {
