@@ -220,10 +220,10 @@ bool NetworkDriver::Wait() {
 }
 
 // They lead to acknowledgements and replies, which an I/O thread has to send anyway. One that is
-// busy must not hold up the clients of the others.
+// busy must not hold up the clients of the others, nor a vote that waits for its sync.
 void NetworkDriver::AnnounceNewsOfDisk() {
   EventLoop* const loop = threads_[0]->loop();
-  if (options_.io_threads > 1 && !loop->sleeps()) return baton_.Announce();
+  if (!knows_leader_ || (options_.io_threads > 1 && !loop->sleeps())) return baton_.Announce();
   loop->Post([this] { baton_.Announce(); });
 }
 
@@ -294,6 +294,7 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
   if (node_->disk_ready()) node_->TakeFromDisk(begun_at);
   if (!inputs.empty()) node_->Step(begun_at, absl::MakeSpan(inputs));
   if (!node_->status().ok()) return;
+  knows_leader_ = !node_->server().raft().leader().empty();
   UpdateLinks();
   if (peer_certificates_changed_.exchange(false)) peers_->RecheckCertificates();
   if (missing_report_at_ <= begun_at) ReportMissingPeers(begun_at);

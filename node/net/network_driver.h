@@ -135,6 +135,7 @@ class NetworkDriver final : private host::FrontEnd {
   watch::Observer observer_;
   std::unique_ptr<watch::Watch> watch_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
+  std::atomic<bool> knows_leader_ = false;               // after the last step
   Time started_at_;
   Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
   bool bootstraps_ = false;
