@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 # A busy machine must not cause elections.
-SMALL = ["--rounds=1", "--seconds=0.01", "--sizes=200,1500", "--node-flags=--election-timeout-ms 700 1000"]
+SMALL = ["--rounds=1", "--seconds=0.01", "--sizes=200,1500", "--node-flags=--election-timeout-ms 2500 3500"]
 
 
 class CompareTest(unittest.TestCase):

@@ -67,7 +67,8 @@ size_t Client::Repeat(const std::function<IoResult()>& io) {
         break;
     }
     pollfd fd{fd_, event, 0};
-    if (poll(&fd, 1, kPatienceMs) != 1) return 0;
+    // Silence must not pass for the end of the connection.
+    TM_ASSERT(poll(&fd, 1, kPatienceMs) != 0);
   }
 }
 

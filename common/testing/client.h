@@ -35,7 +35,7 @@ class Client {
   // Closes this side's output.
   void CloseOutput() { transport_->CloseOutput(); }
   // Returns the next line without its newline. Returns nullopt if the other side has closed the
-  // connection, or if nothing comes within thirty seconds.
+  // connection. Aborts if nothing comes within thirty seconds.
   std::optional<std::string> Line();
   // Returns everything that comes until `complete` is true for it or the connection ends.
   std::string Rest(const std::function<bool(std::string_view)>& complete);
@@ -46,7 +46,7 @@ class Client {
   // Returns false if the connection has failed or ended.
   bool ReadSome();
   // Repeats `io` until it is done, and returns the number of bytes. Returns 0 if the connection has
-  // failed or ended, or nothing happens for thirty seconds.
+  // failed or ended.
   size_t Repeat(const std::function<IoResult()>& io);
 
   int fd_ = -1;

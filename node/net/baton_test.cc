@@ -64,7 +64,7 @@ TEST_F(BatonTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
     }
   });
   for (int rounds = 0; rounds < 200 || steps_ == 0; ++rounds) {
-    baton_.Sleep(Now() + Duration{1}, -1, /*lends=*/true);
+    baton_.Sleep(Now() + Duration::Millis(1), -1, /*lends=*/true);
     const int before = steps_;
     EXPECT_FALSE(in_step_);
     std::this_thread::yield();

@@ -306,8 +306,8 @@ TEST_F(SecureClientsTest, WhoDoesNotFinishTheHandshakeIsDisconnected) {
   StartWithEverything();
   const auto tls = ClientTls("read");
   Client reader(port_number_, tls.get());
-  const Client silent(port_number_);
-  EXPECT_TRUE(Await([this] { return port_->counts().connections == 2; }));
+  Client silent(port_number_);
+  EXPECT_EQ(silent.Line(), std::nullopt);
   EXPECT_TRUE(Await([this] { return port_->counts().connections == 1; }));
   EXPECT_THAT(reader.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
   StopCore();
