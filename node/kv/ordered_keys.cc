@@ -119,8 +119,20 @@ void OrderedKeys::EndLoad() {
     (entry.high != 0 ? entries : without_bytes).push_back(entry);
   }
   Sort(absl::MakeSpan(entries), 0);
-  for (const Entry& entry : entries) tree_.insert(tree_.end(), entry);
+  for (size_t i = 0; i < entries.size(); ++i) {
+    Prefetch(entries, i);
+    tree_.insert(tree_.end(), entries[i]);
+  }
   for (const Entry& entry : without_bytes) tree_.insert(entry);
+}
+
+void OrderedKeys::Prefetch(absl::Span<const Entry> entries, size_t at) const {
+  constexpr size_t kAhead = 16;
+  if (at + 2 * kAhead >= entries.size()) return;
+  __builtin_prefetch(&cells_[entries[at + 2 * kAhead].handle]);
+  const char* const item = reinterpret_cast<const char*>(ItemOf(entries[at + kAhead]));
+  __builtin_prefetch(item);
+  __builtin_prefetch(item + 63);  // the key may be in the next line of the cache
 }
 
 // Many keys begin alike. Each round reads their items once, where comparing them would read each
@@ -141,7 +153,10 @@ void OrderedKeys::Sort(absl::Span<Entry> entries, size_t from) const {
       std::sort(alike.begin(), alike.end(), Less{this});
       continue;
     }
-    for (Entry& one : alike) one = EntryOf(ItemOf(one)->key(), one.handle, from + kBytesInEntry);
+    for (size_t i = 0; i < count; ++i) {
+      Prefetch(alike, i);
+      alike[i] = EntryOf(ItemOf(alike[i])->key(), alike[i].handle, from + kBytesInEntry);
+    }
     Sort(alike, from + kBytesInEntry);
     for (Entry& one : alike) one = {first.high, first.low, one.handle};
   }

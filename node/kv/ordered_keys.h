@@ -80,6 +80,9 @@ class OrderedKeys {
   static Entry EntryOf(std::string_view key, uint32_t handle, size_t from = 0);
   static Sought Seek(std::string_view key) { return {EntryOf(key, 0), key}; }
   Item* ItemOf(const Entry& entry) const { return cells_[entry.handle].item; }
+  // For a loop that is at `entries[at]`: fetches the items that it will soon read. They lie
+  // anywhere, and waiting for each in turn would take half of the time of a start.
+  void Prefetch(absl::Span<const Entry> entries, size_t at) const;
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
   void Sort(absl::Span<Entry> entries, size_t from) const;
   std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const Scan& scan) const;
