@@ -40,6 +40,13 @@ Group GroupOfType(std::string_view type) {
   return forwarded ? Group::kForwarded : Group::kOther;
 }
 
+// Few appends need to be parsed, but a user's value may contain the same words.
+bool HasNoEntries(const std::string& append) {
+  if (append.find("[]") == std::string::npos) return false;
+  const absl::StatusOr<wire::Json> body = wire::ParseJson(append, wire::kFromNode);
+  return body.ok() && body->is_object() && TextAt(*body, "entries") == "[]";
+}
+
 // Finds the appends without entries, and the replies that tell the leader nothing new.
 class Heartbeats {
  public:
@@ -55,8 +62,7 @@ class Heartbeats {
   };
 
   bool TakeAppend(const Event& append) {
-    const bool empty = append.text.find(R"("entries": [])") != std::string::npos ||
-                       append.text.find(R"("entries":[])") != std::string::npos;
+    const bool empty = HasNoEntries(append.text);
     if (!append.lost) followers_[{append.from, append.to}].got_heartbeat = empty;
     return empty;
   }

@@ -192,6 +192,14 @@ TEST(Groups, AHeartbeatOrItsReplyTellsNothingNew) {
                                           kReplication, kHeartbeats, kForwarded, kOther, kClients));
 }
 
+TEST(Groups, AValueDoesNotTurnItsEntryIntoAHeartbeat) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"start": ["n1", "n2"]}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "entries": [{"entries": []}]}})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_THAT(GroupsOf(*run), ElementsAre(Group::kReplication));
+}
+
 TEST(Mismatch, ColoursAndCaretsMarkTheSameParts) {
   for (const char* report :
        {"a:1: x\n  expected  [\"é\", 12]\n                  ^^\n  actual    [\"é\"]\n  differs   "

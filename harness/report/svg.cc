@@ -134,7 +134,7 @@ class SvgDrawer {
     }
     Paragraph(run_.left_out, {"faint"});
     if (const size_t hidden = run_.events.size() - events_.size(); hidden > 0) {
-      Paragraph(Concat("Heartbeats are not drawn: ", hidden, " messages."), {"faint"});
+      Paragraph(Concat("Heartbeats are not drawn: ", Counted(hidden, "message"), "."), {"faint"});
     }
     y_ += 24;
     top_ = y_;

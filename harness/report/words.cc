@@ -16,10 +16,6 @@ std::string ValueAt(const Json& object, std::string_view key) {
   return value == nullptr ? "nothing" : Shortened(value->Canonical());
 }
 
-std::string Counted(uint64_t count, std::string_view thing) {
-  return Concat(count, " ", thing, count == 1 ? "" : "s");
-}
-
 uint64_t SessionIndex(const Json& body) {
   const Json* const session = body.Find("session");
   return session == nullptr ? 0 : NumberAt(*session, "index");
@@ -90,6 +86,10 @@ uint64_t IndexOf(const Json& answer) {
   const uint64_t of_page = TextAt(answer, "type") == "scan_ok" ? NumberAt(answer, "index") : 0;
   return std::max({SessionIndex(answer), of_page, NumberAt(answer, "commit_index"),
                    NumberAt(answer, "follower_applied_index")});
+}
+
+std::string Counted(uint64_t count, std::string_view thing) {
+  return Concat(count, " ", thing, count == 1 ? "" : "s");
 }
 
 std::string Shortened(std::string_view text, size_t most) {

@@ -29,6 +29,8 @@ bool IsWrite(std::string_view type);
 uint64_t NeedOf(const wire::Json& request);
 uint64_t IndexOf(const wire::Json& answer);
 
+// Returns, for example, `1 key` or `2 keys`.
+std::string Counted(uint64_t count, std::string_view thing);
 // Shortens a text in the middle. Never splits a character.
 std::string Shortened(std::string_view text, size_t most = 60);
 
