@@ -225,6 +225,15 @@ class Run(unittest.TestCase):
         said = self.verdict(1, self.variant(SERVES_LIN_KV), "--workload=lin-kv")
         self.assertRegex(said, "(?s)FAILED  lin-kv: .*not linearizable.*that fits nowhere")
 
+    def test_one_cas_that_fails_does_not_spare_a_node_lin_kv(self) -> None:
+        node = self.variant(SERVES_LIN_KV + """
+    def reply(self, request, **body):
+        if request["type"] == "cas":
+            body["code"] = 22 if os.path.exists("refused") else 11
+            open("refused", "w").close()
+        super().reply(request, **body)""")
+        self.assertIn("FAILED  lin-kv", self.verdict(1, node, *BRIEF, "--nodes=3"))
+
     def test_a_strict_node_that_answers_with_its_latest_index_passes(self) -> None:
         node = self.variant("""
     def handle(self, src, body):

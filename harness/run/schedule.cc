@@ -107,10 +107,15 @@ class Schedule {
     }
     if (!optional) return Reached::kTested;
     // Without cas, `read` is not lin-kv's, and may promise less.
-    const Call& cas = crew.Cas(kOverwriter, crew.writer());
-    crew.Await(cas);
-    if (cas.served) return Reached::kTested;
-    bed_.Fail(Concat("No node served a cas:", WhatCameOf(cas)));
+    const Call* cas = &crew.Cas(kOverwriter, crew.writer());
+    crew.Await(*cas);
+    // It may have met an election.
+    if (!cas->served && crew.WriteSomewhere(kOverwriter, Recovery()).ok) {
+      cas = &crew.Cas(kOverwriter, crew.writer());
+      crew.Await(*cas);
+    }
+    if (cas->served) return Reached::kTested;
+    bed_.Fail(Concat("No node served a cas:", WhatCameOf(*cas)));
     return Reached::kNotOffered;
   }
 
