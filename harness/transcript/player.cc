@@ -501,11 +501,13 @@ std::unique_ptr<World> MakeWorld(const PlayOptions& play, const Start& start, bo
   options.command = play.command;
   options.seed = static_cast<uint64_t>(start.seed);
   options.stderr_dir = play.dir;
-  // With --maelstrom alone, all replays of this process would have the same directory.
+  // With --maelstrom alone, all replays of this process would have the same directory. A node in
+  // real time may be anybody's, and not know the flag.
   const auto has = [&](std::string_view flag) {
-    return std::ranges::any_of(start.args, [&](const auto& arg) { return arg.starts_with(flag); });
+    const auto is_flag = [&](const std::string& arg) { return arg.starts_with(flag); };
+    return std::ranges::any_of(start.args, is_flag) || std::ranges::any_of(play.command, is_flag);
   };
-  if ((keeps_data && !play.real_clock) || (has("--maelstrom") && !has("--data-dir"))) {
+  if (!play.real_clock && (keeps_data || (has("--maelstrom") && !has("--data-dir")))) {
     options.data_dir = play.dir + "/data";
     std::error_code error;
     std::filesystem::remove_all(options.data_dir, error);  // from an earlier round of an update

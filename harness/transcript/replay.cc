@@ -42,6 +42,7 @@ class Replay {
   Replayed PlayText(const std::string& text) {
     absl::StatusOr<Script> script = ParseScript(text);
     if (!script.ok()) return Unreadable(script.status());
+    if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return Unreadable(kind);
     const Played played = Play(*script, options_.play);
     Replayed replayed = Judge(*script, played);
     if (replayed.verdict == Verdict::kPassed && options_.keep_pending) ForgetPending(path_);

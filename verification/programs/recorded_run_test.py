@@ -88,6 +88,21 @@ class OwnNodes(InFolder):
                             message("n2", "c1", "cas_ok", in_reply_to=1, msg_id=1)])
         self.harness("replay", "--repeat", "2", "--jobs", "1", "run.jsonl")
 
+    def test_a_node_gets_no_data_directory_that_it_may_not_take(self) -> None:
+        write("run.jsonl", [{"start": ["n1"], "args": ["--maelstrom"]}])
+        os.mkdir("own")
+        self.harness("replay", "--node", f"{NODE} --data-dir own", "run.jsonl")
+        with open("strict.sh", "w", encoding="utf-8") as file:
+            file.write(f'[ "$*" = --maelstrom ] && exec {GOSSIP}')
+        self.harness("replay", "--clock", "real", "--node", "sh strict.sh", "run.jsonl")
+
+    def test_an_update_makes_a_transcript_of_a_merged_run(self) -> None:
+        self.record([], [message("c1", "n2", "write", msg_id=1, key="x", value=1), {"advance_ms": 100}])
+        self.merge("recorded/")
+        self.harness("replay", "--update", "merged.jsonl")
+        self.harness("replay", "merged.jsonl")
+        self.assertIn("write_ok", [body["type"] for body in answers(read("merged.jsonl"))])
+
     def test_merge_shows_restarts_and_only_fields_that_were_sent(self) -> None:
         self.record_a_restart()
         for paths in ["recorded/"], ["recorded/" + name for name in os.listdir("recorded")]:

@@ -142,12 +142,6 @@ class Parser {
   }
   absl::Status Check(const Silent&) { return absl::OkStatus(); }
   absl::Status Check(const Expected& expected) {
-    if (expected.json.Find("us") != nullptr) {
-      return absl::InvalidArgumentError(
-          "this message has a time (\"us\"), so the file shows a run and cannot be replayed. "
-          "`harness report FILE` draws it, and `harness merge --golden RECORDINGS` makes a "
-          "transcript of a recorded run");
-    }
     const Json* exit = expected.json.Find("exit");
     const absl::Status status = exit == nullptr ? absl::OkStatus() : CheckSpeaker(*exit, "node");
     return status.ok() ? CheckPatterns(expected.json, &captures_) : status;
@@ -323,6 +317,19 @@ void ApplyRedactions(Script* script) {
 const std::string& ExpectedText(const ScriptLine& line) {
   const std::string& redacted = std::get<Expected>(line.step).redacted;
   return redacted.empty() ? line.text : redacted;
+}
+
+absl::Status RefuseMergedRun(const Script& script) {
+  for (const ScriptLine& line : script.lines) {
+    const auto* const expected = std::get_if<Expected>(&line.step);
+    if (expected == nullptr || expected->json.Find("us") == nullptr) continue;
+    return absl::InvalidArgumentError(
+        Concat(line.number,
+               ": this message has a time (\"us\"), so the file shows a run and cannot be "
+               "replayed. `harness report FILE` draws it, and `harness merge --golden RECORDINGS` "
+               "makes a transcript of a recorded run"));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Script> ParseScript(std::string_view text) {

@@ -128,6 +128,10 @@ const std::string& ExpectedText(const ScriptLine& line);
 // Errors: InvalidArgument with the text "LINE: what is wrong".
 absl::StatusOr<Script> ParseScript(std::string_view text);
 
+// Returns such an error for what `harness merge` prints: none of its messages can match, and
+// waiting for each would take hours. An update need not ask, because it replaces them.
+absl::Status RefuseMergedRun(const Script& script);
+
 // Parses a single line as ParseScript would, for a run with the nodes `run`.
 absl::StatusOr<Step> ParseStep(std::string_view text, const std::set<std::string>& run);
 
