@@ -39,6 +39,7 @@ class Scenario(NamedTuple):
     measure: Callable[[Settings], Any]
     report: Callable[[Any], Report]
     help: str
+    has_rounds: bool = True
 
 
 SCENARIOS = {
@@ -46,8 +47,10 @@ SCENARIOS = {
     "distance": Scenario(followers.measure_distance, followers.report_distance,
                          "a read after one's own write, 0, 10 and 50 ms from the leader"),
     "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 replicas"),
-    "sizes": Scenario(sizes.measure_sizes, sizes.report_sizes, "writes, memory, disk, restart and catch-up at --sizes"),
-    "deletion": Scenario(sizes.measure_deletion, sizes.report_deletion, "memory and disk after deleting most keys"),
+    "sizes": Scenario(sizes.measure_sizes, sizes.report_sizes, "writes, memory, disk, restart and catch-up at --sizes",
+                      has_rounds=False),
+    "deletion": Scenario(sizes.measure_deletion, sizes.report_deletion, "memory and disk after deleting most keys",
+                         has_rounds=False),
     "pipe": Scenario(tasks.measure_pipe, tasks.report_task, "piped gets through client_cli and redis-cli"),
     "http": Scenario(rates.measure_http, rates.report_rows, "HTTP beside the line protocol and etcd's gateway"),
     "scan": Scenario(tasks.measure_scan, tasks.report_task, "a scan of a tenth of the keys, beside etcd's range"),
@@ -99,7 +102,7 @@ def arguments() -> argparse.Namespace:
 
 def publish(name: str, saved: Json, options: argparse.Namespace) -> None:
     report = SCENARIOS[name].report(saved["results"])
-    text = f"{report.text}\n\n{conditions(saved)}"
+    text = f"{report.text}\n\n{conditions(saved, SCENARIOS[name].has_rounds)}"
     print(f"### {name}\n\n{text}\n", flush=True)
     for file, chart in report.charts.items():
         if options.results:

@@ -28,11 +28,12 @@ def other_cores(results: object) -> Iterator[float]:
             yield from other_cores(part)
 
 
-def conditions(saved: Json) -> str:
+def conditions(saved: Json, has_rounds: bool) -> str:
     """Where and how the results were measured."""
     run = saved["run"]
     versions = ", ".join(f"{name} {version}".strip() for name, version in run["versions"].items())
-    text = f"{run['machine']}; {versions}; `--rounds {run['rounds']} --seconds {run['seconds']:g}`."
+    rounds = f"--rounds {run['rounds']} " if has_rounds else ""
+    text = f"{run['machine']}; {versions}; `{rounds}--seconds {run['seconds']:g}`."
     if run["node_flags"]:
         text += f" The nodes had `{' '.join(run['node_flags'])}`."
     # The kernel's work for the disk and the network counts as that of others, so it is never 0.

@@ -96,7 +96,7 @@ def measure_sizes(settings: Settings) -> list[Json]:
     results = []
     for keys in settings.sizes:
         # More data has its snapshots further apart, and the rate must pay for them.
-        seconds = settings.seconds * (5 + 5 * keys / 1e6)
+        seconds = settings.seconds * (5 + 10 * keys / 1e6)
         with Tidemark(settings) as store:
             say(f"{keys:,} keys: loading")
             filled = fill(store, keys)
