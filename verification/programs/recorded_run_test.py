@@ -89,12 +89,15 @@ class OwnNodes(InFolder):
         self.harness("replay", "--repeat", "2", "--jobs", "1", "run.jsonl")
 
     def test_a_node_gets_no_data_directory_that_it_may_not_take(self) -> None:
-        write("run.jsonl", [{"start": ["n1"], "args": ["--maelstrom"]}])
-        os.mkdir("own")
-        self.harness("replay", "--node", f"{NODE} --data-dir own", "run.jsonl")
+        lines = [{"start": ["n1"], "args": ["--maelstrom"]}, message("c1", "n1", "read", msg_id=1, key=1)]
         with open("strict.sh", "w", encoding="utf-8") as file:
             file.write(f'[ "$*" = --maelstrom ] && exec {GOSSIP}')
-        self.harness("replay", "--clock", "real", "--node", "sh strict.sh", "run.jsonl")
+        os.mkdir("own")
+        for clock, node in ("virtual", f"{NODE} --data-dir own"), ("real", "sh strict.sh"):
+            with self.subTest(clock):
+                write("run.jsonl", lines)
+                self.harness("replay", "--update", "--clock", clock, "--node", node, "run.jsonl")
+                self.assertEqual([body["in_reply_to"] for body in answers(read("run.jsonl"))], [1])
 
     def test_an_update_makes_a_transcript_of_a_merged_run(self) -> None:
         self.record([], [message("c1", "n2", "write", msg_id=1, key="x", value=1), {"advance_ms": 100}])
