@@ -251,8 +251,11 @@ class Caller {
       this.#preferred = { at, until: Math.max(this.#preferred.until, performance.now() + stayMs) };
       if (++failures % count === 0) {
         const backoffMs = Math.min(10 * 2 ** (failures / count), 500) * (0.5 + Math.random() / 2);
-        const pauseMs = Math.min(Math.max(backoffMs, problem?.retry_after_ms ?? 0), deadline - performance.now());
-        await sleep(Math.max(pauseMs, 0), undefined, { ref: !request.inBackground });
+        const pauseMs = Math.max(backoffMs, problem?.retry_after_ms ?? 0);
+        const leftMs = Math.max(deadline - performance.now(), 0);
+        await sleep(Math.min(pauseMs, leftMs), undefined, { ref: !request.inBackground });
+        // A timer may be early, and a try without any time would only leave a refused write in doubt.
+        if (pauseMs >= leftMs) break;
       }
     }
     if (isOpen) throw new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);

@@ -77,6 +77,16 @@ test("when the time is over", async (t) => {
   await assert.rejects(client(nodes.dead, { timeoutMs: 100 }).put(key, 1), Unavailable);
 });
 
+test("no try follows a pause that lasts until the time is over, though timers are early", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  const now = performance.now.bind(performance);
+  t.mock.method(performance, "now", () => now() * 0.9);
+  const busy = { ...BUSY, body: BUSY.body.replace(":1}", ":9000}") };
+  proxy.meddle = ({ method }) => (method === "PUT" ? busy : { status: 200, body: '{"client": 1, "key": "00"}' });
+  await assert.rejects(client(proxy.endpoint, { timeoutMs: 3000 }).put(key, 1), Unavailable);
+  assert.equal(proxy.headers("PUT", "host").length, 1);
+});
+
 test("a forgotten id is replaced", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   proxy.script("PUT", (request) => {

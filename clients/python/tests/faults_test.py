@@ -4,7 +4,9 @@ import concurrent.futures
 import http.client
 import itertools
 import socket
+import time
 import unittest
+from unittest import mock
 
 import nodes
 import tidemark
@@ -88,6 +90,14 @@ class Faults(Case):
             self.faults.meddle = lambda request, answer=answer: answer if request.command == "PUT" else opened
             self.assertRaises(expected, self.client(self.faults.endpoint, timeout=2).put, self.key, 1)
         self.assertRaises(tidemark.Unavailable, self.client(f"127.0.0.1:{STACK.port()}", timeout=0.1).put, self.key, 1)
+
+    def test_no_try_follows_a_pause_that_lasts_until_the_time_is_over_though_timers_are_early(self):
+        opened, busy, now = (200, {}, b'{"client": 1, "key": "00"}'), problem(503, 11), time.monotonic
+        busy = (*busy[:2], busy[2].replace(b'"code"', b'"retry_after_ms": 9000, "code"'))
+        self.faults.meddle = lambda request: busy if request.command == "PUT" else opened
+        with mock.patch("time.monotonic", lambda: now() * 0.9):
+            self.assertRaises(tidemark.Unavailable, self.client(self.faults.endpoint, timeout=3).put, self.key, 1)
+        self.assertEqual(len(self.faults.headers("PUT", "Host")), 1)
 
     def test_a_forgotten_id_is_replaced(self):
         self.through.put(self.key, 1)

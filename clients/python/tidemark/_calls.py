@@ -267,7 +267,11 @@ class Caller:
             if failures % count == 0:
                 pause = min(0.01 * 2 ** min(failures // count, 6), 0.5) * random.uniform(0.5, 1)
                 pause = max(pause, (problem or {}).get("retry_after_ms", 0) / 1000)
-                yield Pause(max(0, min(pause, deadline - time.monotonic())))
+                left = max(0, deadline - time.monotonic())
+                yield Pause(min(pause, left))
+                # A timer may be early, and a try without any time would only leave a refused write in doubt.
+                if pause >= left:
+                    break
         if is_open:
             raise MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
         raise Unavailable(f"no node served the request; last, {why}", problem)
