@@ -496,17 +496,21 @@ for signal in INT TERM HUP KILL; do
   exec 6<>commands 7<results 8<alive
   echo 'write x 1' >&6
   read -r result <&7 # so the nodes are alive, and the client waits for the next command
+  dir=$(head -1 dirs)
+  # Without its marker, the sessions of other tests do not take the folder for a leftover.
+  marker=${dir%/files*}/temporary
+  [ $signal != KILL ] || mv "$marker" "$marker.hidden"
   kill -s $signal $pid
   wait $pid 2>/dev/null
   status=$?
   cat <&8 >/dev/null # ends when the nodes do
   exec 6>&- 7<&- 8<&-
-  dir=$(head -1 dirs)
   grep -q 'ok at index' <<<"$result" || fail "no session to end: $result"
   [ $status -eq $((128 + $(kill -l $signal))) ] || fail "SIG$signal: exited with $status"
   [ $signal = KILL ] || [ ! -e "$dir" ] || fail "SIG$signal: $dir is left"
 done
 [ -e "$dir" ] || fail 'SIGKILL should have left something to clean up'
+mv "$marker.hidden" "$marker" || fail "$marker was not there"
 session 0 --nodes 1 </dev/null
 [ ! -e "$dir" ] || fail "$dir is still there"
 
