@@ -49,7 +49,7 @@ absl::StatusOr<Run> ReadReplay(std::string_view transcript, transcript::PlayOpti
                                Problem* mismatch) {
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(transcript);
   if (!script.ok()) return script.status();
-  if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return kind;
+  if (absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return kind;
   const absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return dir.status();
   transcript::Recording recording;
