@@ -205,6 +205,9 @@ TEST(ServeTest, TheFirstEntryHasTheAddressesOfAllMembers) {
   cluster.Start("n2", {"--bootstrap", "--advertise-client", "n2.example:1"});
   cluster.Start("n3", {"--bootstrap", "--advertise-peer", "n3.example:2"});
   ASSERT_EQ(TypeOf(cluster.Ask("n2", R"("type": "write", "key": "x", "value": 1)")), "write_ok");
+  // The other two may have been that majority. The next one needs the disk of n2.
+  cluster.process("n3").Kill();
+  ASSERT_EQ(TypeOf(cluster.Ask("n2", R"("type": "write", "key": "x", "value": 2)")), "write_ok");
   cluster.process("n2").Kill();
   const std::string dump = DumpOf(cluster, "n2");
   EXPECT_THAT(dump,
