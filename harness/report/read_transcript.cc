@@ -410,11 +410,19 @@ class Reader {
   int64_t stated_us_ = 0;  // the sum of all advance_ms
 };
 
+// Few lines need to be parsed, but a user's value may contain the same word.
+bool HasTime(const TextLine& line) {
+  if (line.text.find(R"("us")") == std::string_view::npos) return false;
+  const absl::StatusOr<Json> json = wire::ParseJson(line.text, wire::kFromNode);
+  return json.ok() && json->is_object() && json->Find("us") != nullptr;
+}
+
 }  // namespace
 
 absl::StatusOr<Run> ReadTranscript(std::string_view text) {
-  Reader reader(text.find(R"(, "us": )") != text.npos);
-  for (const TextLine& line : TextLines(text)) {
+  const std::vector<TextLine> lines = TextLines(text);
+  Reader reader(std::any_of(lines.begin(), lines.end(), HasTime));
+  for (const TextLine& line : lines) {
     if (absl::Status status = reader.Take(line); !status.ok()) return status;
   }
   return std::move(reader).Finish();

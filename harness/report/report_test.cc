@@ -174,6 +174,13 @@ TEST(ReadTranscript, ANodeIsKilledAfterItsLastMessage) {
   EXPECT_EQ(run->bands[0].from_us, 5701);
 }
 
+TEST(ReadTranscript, AValueIsNotTakenForATime) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"src": "c1", "dest": "n1", "body": {"type": "write", "value": {"uk": 1, "us": 2}}})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_FALSE(run->has_times);
+}
+
 TEST(Groups, AHeartbeatOrItsReplyTellsNothingNew) {
   const absl::StatusOr<report::Run> run = ReadTranscript(
       R"({"start": ["n1", "n2"]}
