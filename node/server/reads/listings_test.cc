@@ -71,6 +71,28 @@ TEST_F(Listings, TheLeaderListsForAFollowerThatIsBehind) {
   }
 }
 
+// No entry will ever reach its token, so only the first entry can end its wait.
+TEST_F(Listings, AScanAtAnEmptyNodeGoesToTheLeaderOnceThereIsALog) {
+  kv::Session made_up = Position();
+  made_up.index += 1'000;
+  const Error of_leader = AsError(cluster_.AskInSession("n1", ScanOf("a"), made_up).body);
+  cluster_.Kill("n2");
+  cluster_.lose = [](const PeerMessage& message) {
+    const auto* const append = In<raft::AppendEntries>(message);
+    const bool teaches = In<raft::InstallSnapshot>(message) != nullptr ||
+                         (append != nullptr && !append->entries.empty());
+    return message.header.to.id == "n2" && teaches;
+  };
+  cluster_.Restart("n2", /*wipe=*/true);
+  const int64_t scan = cluster_.Send("n2", ScanRequest{.prefer_follower = false}, made_up);
+  cluster_.Advance(300);
+  ASSERT_TRUE(cluster_.node("n2").raft().log().empty());
+  ASSERT_EQ(cluster_.node("n2").raft().leader(), "n1");
+  ASSERT_EQ(cluster_.Answer(scan), nullptr) << Listed(*cluster_.Answer(scan));
+  cluster_.lose = nullptr;
+  ExpectError(Await(scan), ErrorCode::kPreconditionFailed, *of_leader.reason);
+}
+
 TEST_F(Listings, AnAnswerOfAnotherShapeIsIgnored) {
   cluster_.lose = [this](const PeerMessage& message) {
     if (Asks<ForwardRead>(message)) pull_ = std::get<Question>(message.body);
