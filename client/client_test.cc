@@ -90,6 +90,21 @@ TEST_F(ClientTest, ASessionIsCarriedFromCallToCallAndFromClientToClient) {
   EXPECT_EQ(client_->ContinueSession("9f3a1c20:12"), std::nullopt);
 }
 
+TEST_F(ClientTest, ASecondIndexGoesWithWritesAndLinearizableReads) {
+  FakeConnection connection = OpenClientId();
+  session_ = client_->ContinueSession("9f3a1c20:12-15:2:5be1c09a");
+  const std::string refusal =
+      R"({"type": "error", "code": 22, "text": "lost", "reason": "token_lost_history"})";
+  std::future<WriteResult> write = StartWrite();
+  EXPECT_THAT(connection.Receive(), HasSubstr(R"("last_write_index": 15)"));
+  connection.Reply(refusal);
+  write.wait();
+  std::future<ReadResult> read = StartRead();
+  EXPECT_THAT(connection.Receive(), HasSubstr(R"("last_write_index": 15)"));
+  connection.Reply(refusal);
+  read.wait();
+}
+
 // Both writes were sent before the leader changed. The session cannot know that the second one
 // continues what it has seen, so it keeps both tokens, and so does who continues from it.
 TEST_F(ClientTest, ATokenCoversAllWritesThatWereAnswered) {

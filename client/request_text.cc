@@ -173,18 +173,29 @@ bool IsByIndexAlone(const ReadRequest& request) {
                     request);
 }
 
+// For a request that has no last_write_index of its own. Without it, a cluster that has lost what
+// the session has seen beyond its token would answer with a clean token.
+void AddSeenIndex(const SessionState* session, std::string* body) {
+  const std::optional<Seen> seen = session == nullptr ? std::nullopt : session->seen();
+  if (!seen || seen->index == seen->tokens.back().index) return;
+  body->insert(body->size() - 1, Concat(R"(, "last_write_index": )", seen->index));
+}
+
 }  // namespace
 
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
   Call call{.is_write = true, .session = session, .level = LevelFor(request)};
   call.body = wire::RequestText(
       server::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
+  AddSeenIndex(session, &call.body);
   return call;
 }
 
 Call CallOf(const ReadRequest& request, SessionState* session) {
   const auto convert = [session](const auto& read) { return ToRequest(read, *session); };
-  return {.body = wire::RequestText(std::visit(convert, request)),
+  std::string body = wire::RequestText(std::visit(convert, request));
+  if (std::holds_alternative<Read>(request)) AddSeenIndex(session, &body);
+  return {.body = std::move(body),
           .session = session,
           .shows_token = !IsByIndexAlone(request),
           .level = LevelFor(request)};
@@ -215,9 +226,9 @@ Call CallOf(const Changes& request, SessionState* session) {
 
 Call CallOf(const Fate& request, SessionState* session) {
   const auto [writer, seq, tag] = request.write;
-  return {.body = wire::RequestText(server::WriteRequest{kv::Fate{{writer, seq, tag}}}),
-          .settles = request.write,
-          .session = session};
+  std::string body = wire::RequestText(server::WriteRequest{kv::Fate{{writer, seq, tag}}});
+  AddSeenIndex(session, &body);
+  return {.body = std::move(body), .settles = request.write, .session = session};
 }
 
 std::string TextOf(const ListMembers& /*request*/) {

@@ -45,6 +45,9 @@ struct PageItem {
   bool operator==(const PageItem&) const = default;
 };
 
+// Returns what the JSON of a reply adds to an item's key and value, at most.
+constexpr uint64_t BytesAroundItem(bool meta) { return meta ? 104 : 24; }
+
 struct Page {
   std::vector<PageItem> items;
   uint64_t count = 0;  // the keys that this page covers

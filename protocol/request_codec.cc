@@ -196,7 +196,7 @@ constexpr RequestType kTypes[] = {
     TypeFor<server::TransferRequest>(kRefusesOnce),
     TypeFor<server::ScanRequest>(kTakesSession | kRefusesOnce),
     TypeFor<server::ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
-    TypeFor<server::BackupRequest>(kRefusesOnce),
+    TypeFor<server::BackupRequest>(kTakesSession | kRefusesOnce),
     TypeFor<kv::SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
@@ -229,12 +229,20 @@ void TakeSessionText(const Checked& session, server::ClientRequest* request) {
   const absl::StatusOr<kv::Session> token = ParseSessionText(text, &up_to);
   if (!token.ok()) return session.Complain(std::string(token.status().message()));
   request->session = *token;
-  const auto raise = [up_to](auto& read) {
-    if constexpr (requires { read.last_write_index; }) {
-      read.last_write_index = std::max(read.last_write_index, raft::Index(up_to));
-    }
+  AddSeenIndex(up_to, request);
+}
+
+// A read has such a field of its own. Beside a token, any other request takes it too.
+void TakeLastWriteIndex(const Checked& body, server::ClientRequest* request) {
+  const auto has_own = [](const auto& read) {
+    return requires { read.last_write_index; };
   };
-  std::visit(raise, request->body);
+  if (!request->session || std::visit(has_own, request->body)) return;
+  const Checked field = body.Field("last_write_index");
+  if (!field.present()) return;
+  // Programs may rely on other values being ignored.
+  const uint64_t index = field.json()->AsUint64().value_or(0);
+  if (index <= uint64_t{kMaxSafeInteger}) AddSeenIndex(index, request);
 }
 
 // Flattened as DecodeFields is.
@@ -294,7 +302,20 @@ server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked
   } else {
     request.session = DecodeClientSession(session);
   }
+  TakeLastWriteIndex(body, &request);
   return request;
+}
+
+void AddSeenIndex(uint64_t index, server::ClientRequest* request) {
+  if (index == 0) return;
+  const raft::Index seen(index);
+  request->seen_index = std::max(request->seen_index.value_or(seen), seen);
+  const auto raise = [seen](auto& read) {
+    if constexpr (requires { read.last_write_index; }) {
+      read.last_write_index = std::max(read.last_write_index, seen);
+    }
+  };
+  std::visit(raise, request->body);
 }
 
 ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked& body,

@@ -54,6 +54,8 @@ bool IsForServer(const RequestType& type);
 // result is invalid.
 server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
                                           std::string_view client, int64_t msg_id);
+// The request's session has seen `index` too, beyond what its token proves. Zero is no index.
+void AddSeenIndex(uint64_t index, server::ClientRequest* request);
 ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked& body,
                                           server::ClientRef from);
 

@@ -129,6 +129,9 @@ struct ClientRequest {
   std::optional<kv::Session> session;
   // The client can go on with a token of a cluster that was restored from that of its tokens.
   bool accept_restored = false;
+  // An index that the session has seen, and that its token may not prove: the second index of a
+  // token's text, or a `last_write_index` beside the token.
+  std::optional<raft::Index> seen_index;
 };
 
 // --- Replies ------------------------------------------------------------------------------------

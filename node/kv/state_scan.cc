@@ -12,10 +12,6 @@ namespace {
 // Counting so many keys takes about two milliseconds.
 constexpr size_t kMostCounted = 250'000;
 
-// What the JSON of a reply adds to an item's texts, at most.
-constexpr uint64_t kAroundItem = 24;
-constexpr uint64_t kAroundMeta = 80;
-
 // Items lie all over the memory, so they are fetched this far ahead.
 constexpr size_t kItemsAhead = 8;
 
@@ -30,7 +26,7 @@ Page StateMachine::Scan(const kv::Scan& scan) const {
     if (counted.more) page.next = counted.last->key();
     return page;
   }
-  const uint64_t around = kAroundItem + (scan.meta ? kAroundMeta : 0);
+  const uint64_t around = BytesAroundItem(scan.meta);
   const size_t most = std::min({scan.limit, kMostPageLimit, limits_.answer / around + 1});
   // One more tells whether this is the last page.
   const std::vector<const Item*> items = data_.Select(scan, most + 1);

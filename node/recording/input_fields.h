@@ -80,11 +80,12 @@ void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
-  auto& [from, body, session, accept_restored] = request;
+  auto& [from, body, session, accept_restored, seen_index] = request;
   visit.Object("from", from);
   DescribeAlternative(visit, "type", body, kRequests);
   visit.OptionalObject("session", session);
   DescribeAddedFlag(visit, "accept_restored", accept_restored);
+  DescribeAdded(visit, "seen_index", seen_index, AsCount{});
 }
 
 template <typename Visitor>

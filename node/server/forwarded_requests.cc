@@ -67,13 +67,14 @@ bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
 
 ForwardedRequests::ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log,
                                      ReadIndexPort* read_index, Freshness* freshness,
-                                     const ChangeHistory* history)
+                                     const ChangeHistory* history, AnswerBudget* budget)
     : node_(*node),
       peers_(*peers),
       log_(*log),
       read_index_(*read_index),
       freshness_(*freshness),
-      history_(*history) {}
+      history_(*history),
+      budget_(*budget) {}
 
 void ForwardedRequests::Asked(const raft::NodeId& from, const Question& question) {
   const Asker asker{from, question.boot_id, question.number};
@@ -100,6 +101,10 @@ void ForwardedRequests::Suspend() {
   reads_.ForEach([this](Unconfirmed* read) { Answer(reads_.Remove(read)->asker, NotLeader{}); });
   for (const auto& [need, read] : by_need_) Answer(read.first, NotLeader{});
   by_need_.clear();
+  for (const RequestClass kind : kRequestClasses) {
+    for (const Postponed& read : std::exchange(postponed_[kind], {}))
+      Answer(read.asker, NotLeader{});
+  }
   // Remember the writes in the log. Otherwise each would be appended again when a node repeats its
   // request.
   for (auto& [name, write] : proposed_) write.askers.clear();
@@ -134,12 +139,12 @@ void ForwardedRequests::ProposeFor(const Asker& asker, const ForwardWrite& ask) 
 // the node will ask once more, or apply the entry before that.
 bool ForwardedRequests::AnswersFromState(const Asker& asker, const raft::Payload& command) {
   if (!HasOutcome(node_, command)) return false;
-  if (peers_.said_enough() && !HasShortOutcome(node_, command)) return true;
+  if (budget_.spent(RequestClass::kWrite) && !HasShortOutcome(node_, command)) return true;
   const kv::Command decoded = kv::CommandIn(command);
   const std::optional<kv::ApplyResult> known = node_.state().Known(decoded);
   // The outcome may be that of another operation with the same hash, which the node would refuse.
   if (!known || !CanComeOf(decoded.operation, known->outcome.result)) return false;
-  Answer(asker, *known);
+  Answer(asker, *known, RequestClass::kWrite);
   return true;
 }
 
@@ -231,14 +236,15 @@ void ForwardedRequests::ServeOrRefuse(const Asker& asker, const ForwardRead& ask
     return Answer(asker, ReadRefused{verdict, node_.applied()});
   }
   TM_ASSERT(node_.applied() >= ask.need);
-  if (peers_.said_enough()) {
+  const RequestClass kind = budget_.Effective(ClassOf(ask.scan, ask.watch));
+  if (budget_.spent(kind)) {
     waiting_.insert(asker);
-    by_need_.emplace(ask.need, std::pair{asker, ask});
+    postponed_[kind].push_back({asker, ask, node_.NewExpiry()});
     return;
   }
   // The entry that raises the level is not applied yet. The node asks again.
   if (ask.needs_level_2() && !node_.has_versions()) return Answer(asker, NotLeader{node_.leader()});
-  if (ask.scan || ask.watch) return ServeListing(asker, ask);
+  if (ask.scan || ask.watch) return ServeListing(asker, ask, kind);
   ReadServed served;
   served.value = node_.state().Get(ask.key);
   served.session = node_.session();
@@ -246,17 +252,18 @@ void ForwardedRequests::ServeOrRefuse(const Asker& asker, const ForwardRead& ask
   Answer(asker, std::move(served));
 }
 
-void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask) {
+void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask,
+                                     RequestClass kind) {
   size_t work = 0;
   ReadServed served = ask.scan ? ListKeys(node_, *ask.scan, &work)
                                : ListChanges(node_, history_, *ask.watch, ask.need, &work);
-  peers_.Spend(work);
+  budget_.Spend(kind, work);
   // An entry is never split, and a page has at least one key, so either may be more than a message
   // can hold. The node answers itself when it has caught up.
-  if (AnswerBytes(served) * 3 / 2 > LongestPeerLine(node_.state().limits())) {
+  if (!FitsIntoMessage(served, node_.state().limits())) {
     return Answer(asker, NotLeader{node_.leader()});
   }
-  Answer(asker, std::move(served));
+  Answer(asker, std::move(served), kind);
 }
 
 void ForwardedRequests::Applied(const AppliedCommand& done) {
@@ -270,8 +277,8 @@ void ForwardedRequests::Applied(const AppliedCommand& done) {
       // this leader was deposed in this step, before LeaderChanged is called, it cannot send one.
       const bool sees = node_.leads() && log_.NotifyCommitted(asker.node, node_.applied());
       // If a client has sent the write very often, its node asks again for the others.
-      if (sees || (answered && peers_.said_enough())) continue;
-      Answer(asker, done.applied);
+      if (sees || (answered && budget_.spent(RequestClass::kWrite))) continue;
+      Answer(asker, done.applied, RequestClass::kWrite);
       answered = true;
     }
     proposed_.erase(it);
@@ -314,15 +321,20 @@ bool ForwardedRequests::Lost(uint64_t read_id) {
 }
 
 void ForwardedRequests::Advanced() {
-  while (HasPostponed() && !peers_.said_enough()) {
+  while (!by_need_.empty() && by_need_.begin()->first <= node_.applied()) {
     const auto [asker, ask] = std::move(by_need_.begin()->second);
     by_need_.erase(by_need_.begin());
     ServeOrRefuse(asker, ask);
   }
 }
 
-bool ForwardedRequests::HasPostponed() const {
-  return !by_need_.empty() && by_need_.begin()->first <= node_.applied();
+void ForwardedRequests::AnswerPostponed(RequestClass kind) {
+  while (HasPostponed(kind) && !budget_.spent(kind)) {
+    const Postponed read = std::move(postponed_[kind].front());
+    postponed_[kind].pop_front();
+    waiting_.erase(read.asker);
+    if (node_.now() < read.expires) ServeOrRefuse(read.asker, read.ask);
+  }
 }
 
 // Another leader may still commit the forwarded writes. Their nodes see them in the log or ask

@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_SERVER_FORWARDED_REQUESTS_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "node/server/answer_budget.h"
 #include "node/server/apply.h"
 #include "node/server/node_view.h"
 #include "node/server/outstanding.h"
@@ -25,7 +27,7 @@ namespace tidemark::server {
 class ForwardedRequests {
  public:
   ForwardedRequests(const NodeView* node, PeerPort* peers, LogPort* log, ReadIndexPort* read_index,
-                    Freshness* freshness, const ChangeHistory* history);
+                    Freshness* freshness, const ChangeHistory* history, AnswerBudget* budget);
 
   // Answers the question now or later. A node that does not lead says so; nothing is forwarded
   // twice. A question that is repeated before it is answered (same node, boot id and number) is
@@ -48,10 +50,11 @@ class ForwardedRequests {
   // leadership was lost before that. Returns false if the read does not belong to this table.
   bool Confirmed(uint64_t read_id, raft::Index committed);
   bool Lost(uint64_t read_id);
-  // Answers what could not be answered before: applied() has risen, or a new step has begun.
+  // Answers what could not be answered before applied() rose.
   void Advanced();
-  // Whether some read could be answered but has to wait for the next step.
-  bool HasPostponed() const;
+  // Answers the reads that earlier steps postponed because their class had spent its budget.
+  void AnswerPostponed(RequestClass kind);
+  bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
   // If this node no longer leads, forgets the writes under way.
   void LeaderChanged();
 
@@ -74,6 +77,11 @@ class ForwardedRequests {
     Asker asker;
     ReadAsk ask;
   };
+  struct Postponed {
+    Asker asker;
+    ForwardRead ask;
+    Time expires;  // by then the asking node has given up
+  };
 
   void ProposeFor(const Asker& asker, const ForwardWrite& ask);
   // If the write was applied, answers with its outcome and returns true.
@@ -94,10 +102,11 @@ class ForwardedRequests {
   void ServeConfirmed(const Asker& asker, ForwardRead serve, raft::Index committed);
   // Serves a read whose index is applied, or refuses its session.
   void ServeOrRefuse(const Asker& asker, const ForwardRead& ask);
-  void ServeListing(const Asker& asker, const ForwardRead& ask);
+  void ServeListing(const Asker& asker, const ForwardRead& ask, RequestClass kind);
   template <typename Result>
-  void Answer(const Asker& asker, Result result) {
+  void Answer(const Asker& asker, Result result, RequestClass kind = RequestClass::kRead) {
     waiting_.erase(asker);
+    budget_.Spend(kind, AnswerBytes(result));
     peers_.Answer(asker.node, asker.boot_id, asker.number, std::move(result));
   }
 
@@ -107,6 +116,7 @@ class ForwardedRequests {
   ReadIndexPort& read_index_;
   Freshness& freshness_;
   const ChangeHistory& history_;
+  AnswerBudget& budget_;
 
   // Keyed by the write's id, not by its index in the log: a node that leads twice may have had two
   // entries at one index, and must answer the askers of both. A client may use one id for two
@@ -117,9 +127,10 @@ class ForwardedRequests {
   std::vector<std::pair<Asker, ForwardWrite>> waiting_for_room_;
   uint64_t waiting_bytes_ = 0;
   Outstanding<Unconfirmed> reads_;
-  // Reads whose index is committed but not applied yet, or applied but not answered yet.
+  // Reads whose index is committed but not applied yet.
   std::multimap<raft::Index, std::pair<Asker, ForwardRead>> by_need_;
-  std::set<Asker> waiting_;  // the askers in waiting_for_room_, reads_ and by_need_
+  PerClass<std::deque<Postponed>> postponed_;
+  std::set<Asker> waiting_;  // the askers in waiting_for_room_, reads_, by_need_ and postponed_
 };
 
 }  // namespace tidemark::server

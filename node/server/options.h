@@ -34,7 +34,7 @@ struct Options {
   // The highest number of bytes that they may take. A request that would exceed it is refused,
   // unless it is the only one.
   size_t max_open_bytes = size_t{64} << 20;
-  // After this many bytes of answers, further answers wait for the next step (Output::unfinished).
+  // After this many bytes of answers, further answers wait for a later step (answer_budget.h).
   size_t answer_bytes_per_step = size_t{1} << 20;
   // After this many bytes of applied entries and their outcomes, the next ones wait for a step a
   // microsecond later, so that the node can take what has arrived meanwhile. Zero means no limit.

@@ -11,6 +11,7 @@
 
 #include "common/base/in_place.h"
 #include "node/raft/raft.h"
+#include "node/server/answer_budget.h"
 #include "node/server/consensus.h"
 #include "node/server/io.h"
 #include "node/server/node_view.h"
@@ -21,25 +22,14 @@
 
 namespace tidemark::server {
 
-// Limits the bytes that one step sends to clients, and to nodes that ask on behalf of theirs.
-class AnswerBudget {
- public:
-  explicit AnswerBudget(size_t bytes_per_step) : bytes_per_step_(bytes_per_step) {}
-
-  void BeginStep() { spent_ = 0; }
-  void Spend(size_t bytes) { spent_ += bytes; }
-  // Returns true if answers that contain a value must wait for the next step.
-  bool spent() const { return spent_ >= bytes_per_step_; }
-
- private:
-  const size_t bytes_per_step_;
-  size_t spent_ = 0;
-};
-
-// Replies to this node's clients.
+// Replies to this node's clients, and charges the replies to one RequestClass.
 class ReplyPort {
  public:
-  ReplyPort(AnswerBudget* budget, Output* out) : budget_(budget), out_(out) {}
+  ReplyPort(AnswerBudget* budget, RequestClass kind, Output* out)
+      : budget_(budget), kind_(budget->Effective(kind)), out_(out) {}
+
+  ReplyPort For(RequestClass kind) const { return {budget_, kind, out_}; }
+  RequestClass kind() const { return kind_; }
 
   // `session` is the token that the reply carries: what its receiver has seen. It is left out if
   // the request was in no session. A refusal must have none.
@@ -53,23 +43,23 @@ class ReplyPort {
     const server::Reply& reply = out_->replies.emplace_back(InPlace([&] {
       return server::Reply{std::move(to), make(), in_session ? session : std::nullopt, explanation};
     }));
-    budget_->Spend(AnswerBytes(reply.body));
+    Spend(AnswerBytes(reply.body));
   }
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
-  bool said_enough() const { return budget_->spent(); }
+  bool said_enough() const { return budget_->spent(kind_); }
   // Counts work that the size of a reply does not show.
-  void Spend(size_t bytes) { budget_->Spend(bytes); }
+  void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
 
  private:
   AnswerBudget* const budget_;
+  const RequestClass kind_;
   Output* const out_;
 };
 
 // Sends messages to other nodes, except those of consensus.
 class PeerPort {
  public:
-  PeerPort(const raft::Raft* raft, AnswerBudget* budget, Output* out)
-      : raft_(raft), budget_(budget), out_(out) {}
+  PeerPort(const raft::Raft* raft, Output* out) : raft_(raft), out_(out) {}
 
   // Returns a number that identifies a pending request, and every question asked on its behalf,
   // until this node is restarted.
@@ -81,14 +71,9 @@ class PeerPort {
   // Answers the question `number` that `peer` asked when it ran under `boot_id`.
   template <typename Result>
   void Answer(const raft::NodeId& peer, uint64_t boot_id, uint64_t number, Result result) {
-    budget_->Spend(AnswerBytes(result));
     Send(peer, server::Answer{boot_id, number, std::move(result)});
   }
   void Send(const raft::NodeId& peer, StateHash hash);
-  // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
-  bool said_enough() const { return budget_->spent(); }
-  // Counts work that the size of an answer does not show.
-  void Spend(size_t bytes) { budget_->Spend(bytes); }
 
  private:
   // Not one function that takes a PeerBody: the conversion in the templates above would take the
@@ -98,7 +83,6 @@ class PeerPort {
   void SendBody(const raft::NodeId& peer, PeerBody&& body);
 
   const raft::Raft* const raft_;
-  AnswerBudget* const budget_;
   Output* const out_;
   uint64_t next_number_ = 1;
 };

@@ -117,9 +117,9 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
       state_(recovered.machine != nullptr ? std::move(recovered.machine)
                                           : std::make_shared<kv::StateMachine>()),
       node_(&options_, &raft_, state_.get()),
-      budget_(options_.answer_bytes_per_step),
-      clients_(&budget_, &out_),
-      others_(&raft_, &budget_, &out_),
+      budget_(options_.answer_bytes_per_step, /*interleaves=*/options_.applied_bytes_per_step > 0),
+      clients_(&budget_, RequestClass::kRead, &out_),
+      others_(&raft_, &out_),
       log_(&node_, &consensus_),
       read_index_(&node_, &consensus_),
       storage_(&node_, &consensus_, &out_),
@@ -127,12 +127,12 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
       opening_bits_(start_parameters.secret, start_parameters.identity.boot_id.value()),
       freshness_(&node_, &others_, &read_index_),
       history_(options_.change_history_bytes),
-      writes_(&node_, &clients_, &others_, &log_, &storage_, &events_, &opening_bits_,
+      writes_(&node_, &writers_, &others_, &log_, &storage_, &events_, &opening_bits_,
               recovered.writer_number),
       reads_(&node_, &writes_, &clients_, &others_, &read_index_),
       ryw_reads_(&node_, &clients_, &others_, &read_index_, &freshness_, &history_),
       transfers_(&node_, &clients_, &others_, &log_),
-      forwarded_(&node_, &others_, &log_, &read_index_, &freshness_, &history_),
+      forwarded_(&node_, &others_, &log_, &read_index_, &freshness_, &history_, &budget_),
       snapshots_(&node_, &events_),
       audit_(&node_, &others_, &storage_, &events_) {
   marked_ = static_cast<bool>(recovered.removal.index);
@@ -153,6 +153,12 @@ Server::~Server() = default;
 
 Output& Server::Step(Time now, absl::Span<Input> inputs) {
   BeginStep(now);
+  if (budget_.interleaves()) {
+    // New requests must not use up the budget of those that have waited. Nor must a short read
+    // wait for all long ones that came before it.
+    AnswerPostponed();
+    budget_.Refill(RequestClass::kRead);
+  }
   for (Input& input : inputs) {
     std::visit([this](auto& one) { Handle(one); }, input);
   }
@@ -172,7 +178,7 @@ Output& Server::Step(Time now, absl::Span<Input> inputs) {
 void Server::BeginStep(Time now) {
   TM_ASSERT(now >= node_.now());
   node_.set_now(now);
-  budget_.BeginStep();
+  budget_.BeginStep(now);
   reads_.BeginStep();
   ryw_reads_.BeginStep();
   freshness_.BeginStep();
@@ -183,11 +189,16 @@ void Server::BeginStep(Time now) {
 }
 
 void Server::EndStep() {
-  const bool pauses = options_.applied_bytes_per_step > 0;
-  const bool has_answers = HasPostponedAnswers();
-  out_.unfinished = !pauses && (has_answers || (HasUnapplied() && budget_.spent()));
-  TM_ASSERT(!out_.unfinished || budget_.spent());
-  if (HasUnapplied() || (pauses && has_answers)) out_.deadline = node_.now() + Duration{1};
+  if (budget_.interleaves()) {
+    for (const RequestClass kind : kRequestClasses) {
+      if (HasPostponed(kind)) out_.deadline = std::min(out_.deadline, budget_.NextStep(kind));
+    }
+  } else {
+    const bool spent = budget_.spent(RequestClass::kRead);
+    out_.unfinished = HasPostponed(RequestClass::kRead) || (HasUnapplied() && spent);
+    TM_ASSERT(!out_.unfinished || spent);
+  }
+  if (HasUnapplied()) out_.deadline = node_.now() + Duration{1};
   if (raft_.lost_entry()) SayNothingMore();
   if (raft_.removed_at() && !std::exchange(marked_, true)) {
     out_.records.emplace_back(Removal{raft_.removed_at()});
@@ -216,13 +227,13 @@ void Server::Take(ClientRequest& request) {
   if (Overloads(request)) {
     return clients_.Reply(std::move(request.from), OfThisTry(TooManyOpen(node_), has_clients_id));
   }
-  if (!parent_tokens_.Admit(&request)) return;
+  if (!gate_.Admit(&request)) return;
   std::visit([&](auto& body) { Serve(&request, body); }, request.body);
 }
 
-bool Server::TakeJudgeable() {
-  if (!parent_tokens_.HasReady()) return false;
-  for (ClientRequest& request : parent_tokens_.TakeAll()) Take(request);
+bool Server::TakeAdmitted() {
+  if (!gate_.HasNews()) return false;
+  for (ClientRequest& request : gate_.TakeAdmitted()) Take(request);
   return true;
 }
 
@@ -372,7 +383,7 @@ void Server::PassDeadlines() {
   if (freshness_.deadline() <= now) freshness_.PassDeadlines();
   if (transfers_.deadline() <= now) transfers_.PassDeadlines();
   if (backups_.deadline() <= now) backups_.Expire(now);
-  if (parent_tokens_.deadline() <= now) parent_tokens_.Expire(now);
+  if (gate_.deadline() <= now) gate_.Expire(now);
   if (audit_.deadline() <= now) audit_.PassDeadlines();
   PassBootstrapDeadline();
 }
@@ -383,7 +394,7 @@ void Server::PassDeadlines() {
 void Server::UpdateBootstrapDeadline() {
   const auto asking = [this] {
     return writes_.size() + reads_.size() + ryw_reads_.need_cluster() + backups_.size() +
-           parent_tokens_.size();
+           gate_.size();
   };
   const bool wanted = raft_.log().empty() && (asking() > 0 || options_.bootstrap_after);
   if (!wanted) {
@@ -405,7 +416,7 @@ void Server::PassBootstrapDeadline() {
 // writes that waited for it.
 void Server::RunUntilQuiet() {
   UpdateServing();
-  Continue();
+  AnswerPostponed();
   bool progress = true;
   for (int rounds = 0; progress; ++rounds) {
     TM_ASSERT(rounds < kMostRounds);
@@ -420,7 +431,7 @@ void Server::RunUntilQuiet() {
     progress = UpdateMayPropose() || progress;
     progress = UpdateMembership() || progress;
     progress = ticker_.Advance() || progress;
-    progress = TakeJudgeable() || progress;
+    progress = TakeAdmitted() || progress;
     progress = backups_.Advance() || progress;
     snapshots_.Advanced(state_.get(), backups_.wanted());
     audit_.Advanced();
@@ -433,14 +444,28 @@ void Server::RunUntilQuiet() {
 }
 
 // Gives the answers for which earlier steps had no room.
-void Server::Continue() {
-  reads_.Advanced();
-  ryw_reads_.AnswerPostponed();
-  forwarded_.Advanced();
+void Server::AnswerPostponed() {
+  for (const RequestClass kind : kRequestClasses) {
+    if (HasPostponed(kind)) AnswerPostponed(kind);
+  }
 }
 
-bool Server::HasPostponedAnswers() const {
-  return reads_.HasPostponed() || ryw_reads_.HasPostponed() || forwarded_.HasPostponed();
+// The queues take turns at being first, because the first one may use up the budget.
+void Server::AnswerPostponed(RequestClass kind) {
+  constexpr size_t kQueues = 4;
+  for (size_t i = 0; i < kQueues; ++i) {
+    const size_t queue = (budget_.turn(kind) + i) % kQueues;
+    if (queue == 0 && kind == RequestClass::kRead) reads_.Advanced();
+    if (queue == 1) ryw_reads_.AnswerPostponed(kind);
+    if (queue == 2 && kind == budget_.Effective(RequestClass::kChanges)) ryw_reads_.DecideWoken();
+    if (queue == 3) forwarded_.AnswerPostponed(kind);
+  }
+}
+
+bool Server::HasPostponed(RequestClass kind) const {
+  return (kind == RequestClass::kRead && reads_.HasPostponed()) || ryw_reads_.HasPostponed(kind) ||
+         (kind == budget_.Effective(RequestClass::kChanges) && ryw_reads_.HasWoken()) ||
+         forwarded_.HasPostponed(kind);
 }
 
 bool Server::HasUnapplied() const {
@@ -481,17 +506,17 @@ bool Server::ApplyCommitted() {
     Apply(index);
   }
   if (node_.applied() == before) return false;
+  budget_.NoteActive(RequestClass::kWrite);
   ServeApplied();
   return true;
 }
 
-// With applied_bytes_per_step, new inputs come between the steps. Then a step applies one entry
-// even if it has said enough, or a node that is always asked for more would apply nothing. Without
-// it, Output::unfinished brings the next step before any new input.
+// If new inputs come between the steps, applying has a budget that answers cannot take, or a node
+// that is always asked for more would fall behind its log. If not, Output::unfinished brings the
+// next step before any new input.
 bool Server::MayApplyMore() const {
-  const uint64_t limit = options_.applied_bytes_per_step;
-  if (limit > 0 && applied_bytes_ == 0) return true;
-  return !budget_.spent() && (limit == 0 || applied_bytes_ < limit);
+  if (budget_.interleaves()) return applied_bytes_ < options_.applied_bytes_per_step;
+  return !budget_.spent(RequestClass::kWrite);
 }
 
 void Server::ServeApplied() {
@@ -651,7 +676,7 @@ void Server::Handle(Stopping&) {
   ryw_reads_.Expire(Time::Never());
   transfers_.Expire(Time::Never());
   backups_.Expire(Time::Never());
-  parent_tokens_.Expire(Time::Never());
+  gate_.Expire(Time::Never());
 }
 
 // The caller must also drop the promises of earlier steps that were not sent yet.
@@ -679,15 +704,15 @@ void Server::RefuseAll() {
   freshness_.Suspend();
   transfers_.Suspend();
   backups_.Suspend();
-  parent_tokens_.Suspend();
+  gate_.Suspend();
   forwarded_.Suspend();
 }
 
 Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
                   freshness_.deadline(), transfers_.deadline(), backups_.deadline(),
-                  parent_tokens_.deadline(), audit_.deadline(), ticker_.deadline(),
-                  snapshots_.deadline(), bootstrap_at_);
+                  gate_.deadline(), audit_.deadline(), ticker_.deadline(), snapshots_.deadline(),
+                  bootstrap_at_);
 }
 
 }  // namespace tidemark::server

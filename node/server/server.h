@@ -14,7 +14,6 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
 #include "node/server/audit/audit.h"
-#include "node/server/backup/parent_tokens.h"
 #include "node/server/backup/pending_backups.h"
 #include "node/server/consensus.h"
 #include "node/server/forwarded_requests.h"
@@ -28,6 +27,7 @@
 #include "node/server/reads/freshness.h"
 #include "node/server/reads/pending_reads.h"
 #include "node/server/reads/pending_ryw_reads.h"
+#include "node/server/session_gate.h"
 #include "node/server/snapshot_taker.h"
 #include "node/server/writes/opening_bits.h"
 #include "node/server/writes/pending_writes.h"
@@ -51,7 +51,7 @@ struct OpenRequests {
   size_t transfers = 0;
   size_t changes = 0;  // of the members: they are recorded, and wait for these
   size_t watches = 0;  // requests for the changes of keys
-  size_t others = 0;   // for backups, and those that wait until a parent's token can be judged
+  size_t others = 0;   // for backups, and those that wait until their session can be judged
 
   // Those that count against Options::max_open_requests.
   size_t limited() const { return writes + reads + ryw_reads + transfers + changes + others; }
@@ -87,13 +87,13 @@ class Server {
             transfers_.size(),
             writes_.waiting_changes(),
             ryw_reads_.watches(),
-            backups_.size() + parent_tokens_.size()};
+            backups_.size() + gate_.size()};
   }
   const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
   // The approximate memory that the limited ones take.
   size_t held_bytes() const {
     return writes_.bytes() + reads_.bytes() + ryw_reads_.bytes() + transfers_.bytes() +
-           backups_.bytes() + parent_tokens_.bytes();
+           backups_.bytes() + gate_.bytes();
   }
   // Whether requests can be served without delay: the cluster is bootstrapped, and this node's
   // writer is open.
@@ -160,9 +160,10 @@ class Server {
   void PassBootstrapDeadline();
   // Runs all parts until none of them causes work for another.
   void RunUntilQuiet();
-  void Continue();
+  void AnswerPostponed();
+  void AnswerPostponed(RequestClass kind);
   // Whether an answer had no room in this step, and whether an entry has to wait for a later one.
-  bool HasPostponedAnswers() const;
+  bool HasPostponed(RequestClass kind) const;
   bool HasUnapplied() const;
   void CollectReady();
   bool ApplyCommitted();
@@ -172,7 +173,7 @@ class Server {
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();
-  bool TakeJudgeable();
+  bool TakeAdmitted();
   // These compare the current situation with what the parts know, and tell them what has changed.
   // They return true if a part may have more work now.
   bool UpdateServing();
@@ -198,6 +199,7 @@ class Server {
   NodeView node_;
   AnswerBudget budget_;
   ReplyPort clients_;
+  ReplyPort writers_ = clients_.For(RequestClass::kWrite);
   PeerPort others_;
   LogPort log_;
   ReadIndexPort read_index_;
@@ -216,7 +218,7 @@ class Server {
   Audit audit_;
   Ticker ticker_{&node_, &log_};
   PendingBackups backups_{&node_, &clients_, &freshness_, &out_};
-  ParentTokens parent_tokens_{&node_, &clients_};
+  SessionGate gate_{&node_, &clients_, &freshness_};
 
   bool serving_ = true;  // the value of sound() that the parts know
   // Whether the disk is marked as that of a rolled back, or of a removed, node. One mark is enough:

@@ -325,6 +325,21 @@ TEST(Session, MayBeTheTextThatClientsPrint) {
   }
 }
 
+TEST(Session, KeepsWhatItHasSeenBeyondItsTokenInEveryRequest) {
+  const auto seen_in = [](const std::string& body) {
+    const Incoming in = Decode(Line(body), false, kRealClock);
+    return std::get<server::ClientRequest>(in.message).seen_index;
+  };
+  for (const auto& [body, expected] : TakersOfSessions()) {
+    EXPECT_EQ(seen_in(Concat(body, R"(, "session": "9f3a1c20:12-15:2:5be1c09a")")), raft::Index(15))
+        << body;
+  }
+  const std::string write = R"("type": "write", "key": 1, "value": 2, "last_write_index": )";
+  EXPECT_EQ(seen_in(Concat(write, "15, ", kSessionMember)), raft::Index(15));
+  EXPECT_EQ(seen_in(Concat(write, "null, ", kSessionMember)), std::nullopt);
+  EXPECT_EQ(seen_in(write + "15"), std::nullopt);
+}
+
 TEST(Session, HasNumbersThatJsonCarriesAndMayHaveKeysOfLaterVersions) {
   ExpectRequest(
       R"("type": "read", "key": 1, "session": {"stamp": "00000000", "term": 9007199254740991, )"

@@ -39,6 +39,7 @@ bundled_tests(
         "//common/base",
         "//node/server",
         "//protocol:backup_pieces",
+        "//protocol:codec",
         "//third_party:gtest_main",
     ],
 )

@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "node/server/backup/pending_backups.h"
 #include "protocol/backup_pieces.h"
+#include "protocol/request_codec.h"
 #include "verification/restore/site.h"
 
 namespace tidemark::restore {
@@ -232,6 +233,39 @@ TEST_F(Restores, RefuseAnIndexThatWasLost) {
   EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index))), Reason::kTokenLostHistory);
   // So a client has several tokens judged.
   EXPECT_TRUE(Ask(Get("7", Write("9").index), kept).session);
+}
+
+TEST_F(Restores, RefuseEveryRequestOfASessionWhoseSecondIndexWasLost) {
+  const kv::Session kept = Write("7");
+  const std::string file = Backup("n2");
+  const kv::Session lost = Write("8");
+  Begin({"a", "b"}, file);
+  const kv::LogIndex present = Write("9").index;
+  for (const RequestBody& body : std::vector<RequestBody>{
+           server::ReadRequest{"8"}, Get("8", present), server::WriteRequest{kv::Write{"8", "2"}},
+           server::WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kRead, "8", ""}}}},
+           server::ScanRequest{}, server::ChangesRequest{}, server::BackupRequest{}}) {
+    server::ClientRequest request = InSession(body, kept);
+    wire::AddSeenIndex(lost.index, &request);
+    const server::Reply reply = site_->Ask("b", request).value();
+    EXPECT_EQ(ReasonIn(reply), Reason::kTokenLostHistory) << body.index();
+    EXPECT_FALSE(reply.session);
+  }
+  EXPECT_FALSE(State("b").Get("8"));
+}
+
+TEST_F(Restores, GiveNoBackupToASessionThatTheyRefuse) {
+  const kv::Session kept = Write("7");
+  const std::string file = Backup("n2");
+  const kv::Session lost = Write("8");
+  Begin({"a", "b"}, file);
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{}, lost)), Reason::kTokenLostHistory);
+  kv::Session future = Write("9");
+  future.index += 100;
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{}, future)), Reason::kTokenFromFuture);
+  ++future.cluster;
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{}, future)), Reason::kTokenOtherCluster);
+  EXPECT_TRUE(std::holds_alternative<server::BackupOk>(Ask(server::BackupRequest{}, kept).body));
 }
 
 TEST_F(Restores, RefuseAClientThatWouldKeepItsOldToken) {

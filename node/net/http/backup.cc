@@ -1,5 +1,6 @@
 // GET /v1/backup. The next piece is read from the disk when the client has taken the last one.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -8,6 +9,7 @@
 #include "common/base/concat.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/store.h"
+#include "node/net/http/translation.h"
 #include "protocol/backup_pieces.h"
 #include "protocol/session_text.h"
 
@@ -16,7 +18,7 @@ namespace {
 
 using Pieces = std::shared_ptr<wire::BackupPieces>;
 
-void AskForPiece(const Pieces& pieces, Exchange* exchange);
+void AskForPiece(const Pieces& pieces, server::ClientRequest&& request, Exchange* exchange);
 
 void SendPiece(const Pieces& pieces, const server::BackupOk& piece, Exchange* exchange) {
   const absl::StatusOr<std::string> bytes = pieces->Take(piece);
@@ -33,11 +35,12 @@ void SendPiece(const Pieces& pieces, const server::BackupOk& piece, Exchange* ex
   }
   exchange->Write(*bytes);
   if (pieces->complete()) return exchange->EndBody();
-  exchange->WhenSent([pieces](Exchange* again) { AskForPiece(pieces, again); });
+  exchange->WhenSent(
+      [pieces](Exchange* again) { AskForPiece(pieces, {.body = pieces->request()}, again); });
 }
 
-void AskForPiece(const Pieces& pieces, Exchange* exchange) {
-  exchange->Ask({.body = pieces->request()}, [pieces](server::Reply&& reply, Exchange* again) {
+void AskForPiece(const Pieces& pieces, server::ClientRequest&& request, Exchange* exchange) {
+  exchange->Ask(std::move(request), [pieces](server::Reply&& reply, Exchange* again) {
     if (auto* const error = std::get_if<server::Error>(&reply.body)) {
       return again->Fail(ProblemOf(std::move(*error)));
     }
@@ -48,8 +51,10 @@ void AskForPiece(const Pieces& pieces, Exchange* exchange) {
 }  // namespace
 
 void GetBackup(Exchange* exchange) {
+  std::optional<server::ClientRequest> first = Translate(exchange, "backup", {});
+  if (!first) return;
   exchange->MayWaitLong();
-  AskForPiece(std::make_shared<wire::BackupPieces>(), exchange);
+  AskForPiece(std::make_shared<wire::BackupPieces>(), *std::move(first), exchange);
 }
 
 }  // namespace tidemark::http

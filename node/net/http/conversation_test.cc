@@ -161,6 +161,7 @@ TEST_F(ConversationTest, OnlyAReadWithTheHeaderMayBeStale) {
   EXPECT_EQ(client_.asked.back().session, kToken);
   EXPECT_EQ(std::get<server::RywReadRequest>(client_.asked.back().body).last_write_index.value(),
             15u);
+  EXPECT_EQ(client_.asked.back().seen_index, raft::Index(15));
 }
 
 TEST_F(ConversationTest, AtLevel1AReadIsLinearizableAndKeepsItsSession) {

@@ -124,10 +124,10 @@ void SetSession(const Seen& seen, bool linearizable, const Site& site,
     if constexpr (requires { read.bounds; }) {
       std::optional<Duration>& bound = read.bounds.max_staleness;
       bound = seen.in_session && !linearizable ? bound.value_or(site.max_staleness) : Duration();
-      read.last_write_index = raft::Index(seen.up_to);
     }
   };
   std::visit(set_bounds, request->body);
+  wire::AddSeenIndex(seen.up_to, request);
 }
 
 }  // namespace

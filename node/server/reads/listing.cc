@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/server/sizes.h"
+
 namespace tidemark::server {
 namespace {
 
@@ -9,12 +11,32 @@ namespace {
 constexpr size_t kWorkPerVisit = 16;
 // The same for a request for changes that finds none, so that few thousand of them share a step.
 constexpr size_t kWorkPerWatch = 256;
+// A page of so few keys costs no more than the read of a long value, so it does not queue with
+// scans.
+constexpr size_t kSmallPage = 100;
 
 }  // namespace
 
 size_t Listing::TextBytes() const {
   if (watch) return watch->key.size() + watch->prefix.size();
   return scan->prefix.size() + scan->start.size() + scan->end.size() + scan->after.size();
+}
+
+RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv::Watch>& watch) {
+  if (watch) return RequestClass::kChanges;
+  const bool is_large = scan && (scan->count_only || scan->limit > kSmallPage);
+  return is_large ? RequestClass::kScan : RequestClass::kRead;
+}
+
+// A page counts as its JSON does. In memory, small items take several times as much.
+bool FitsIntoMessage(const ReadServed& served, const Limits& limits) {
+  size_t bytes = served.page ? served.page->next.size() : AnswerBytes(served);
+  if (served.page) {
+    for (const kv::PageItem& item : served.page->items) {
+      bytes += kv::BytesAroundItem(item.meta.has_value()) + item.key.size() + item.value.size();
+    }
+  }
+  return bytes * 3 / 2 <= LongestPeerLine(limits);
 }
 
 bool Answers(const ReadServed& served, const Listing& listing) {

@@ -8,9 +8,11 @@
 
 #include "common/base/time.h"
 #include "node/raft/types.h"
+#include "node/server/answer_budget.h"
 #include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
 #include "node/server/reads/change_history.h"
+#include "protocol/limits.h"
 #include "protocol/query.h"
 
 namespace tidemark::server {
@@ -24,6 +26,12 @@ struct Listing {
 
   size_t TextBytes() const;
 };
+
+// Returns the class of a read that has this scan, this watch, or neither.
+RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv::Watch>& watch);
+
+// Returns whether a message between nodes can hold `served`.
+bool FitsIntoMessage(const ReadServed& served, const Limits& limits);
 
 // Returns whether `served`, which comes from a peer, is an answer to such a question.
 bool Answers(const ReadServed& served, const Listing& listing);

@@ -44,7 +44,7 @@ void PendingRywReads::ServeListing(Read* read, server::Served&& served) {
   size_t work = 0;
   ReadServed found = listing.scan ? ListKeys(node_, *listing.scan, &work)
                                   : ListChanges(node_, history_, *listing.watch, now, &work);
-  clients_.Spend(work);
+  PortFor(*read).Spend(work);
   const bool is_fresh = bound.value_or(Duration()) == Duration() ||
                         freshness_.IsFreshAsOf(freshness_.Demanded(*bound));
   ReplyListing(read, std::move(found), std::move(served), is_fresh);
@@ -91,8 +91,9 @@ bool PendingRywReads::MayWatch(const Read& read) const {
 }
 
 void PendingRywReads::DecideWoken() {
-  while (watchers_.HasWoken() && !clients_.said_enough()) {
-    clients_.Spend(kWorkPerWoken);
+  ReplyPort port = clients_.For(RequestClass::kChanges);
+  while (watchers_.HasWoken() && !port.said_enough()) {
+    port.Spend(kWorkPerWoken);
     Watcher woken = watchers_.TakeWoken();
     Add(std::move(woken.from), std::move(woken.request), woken.token, std::move(woken.listing));
   }

@@ -46,7 +46,7 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
     Bound(&read);
   }
   const RywDecision decision = Decide(read);
-  if (AnsweredAtOnce(decision) && !clients_.said_enough()) {
+  if (AnsweredAtOnce(decision) && !PortFor(read).said_enough()) {
     Explain(decision, &read);
     return Answer(decision, &read);
   }
@@ -98,7 +98,7 @@ std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read)
   by_need_.erase({read->need, number});
   if (read->token) by_token_.erase({raft::Index(read->token->index), number});
   hopeful_.erase({read->need, number});
-  postponed_.erase(number);
+  postponed_[PortFor(*read).kind()].erase(number);
   by_wait_.erase({read->wait_until, number});
   by_wait_.erase({read->patient_until, number});
   by_freshness_.erase({read->fresh_as_of, number});
@@ -172,23 +172,23 @@ void PendingRywReads::DecideAgain(Pending* read) {
   const RywDecision decision = Decide(*read);
   Explain(decision, read);
   if (decision != RywDecision::kWaitForEntries) hopeful_.erase({read->need, read->number});
-  postponed_.erase(read->number);
+  const ReplyPort port = PortFor(*read);
+  postponed_[port.kind()].erase(read->number);
   if (!AnsweredAtOnce(decision)) {
     AwaitWhatIsMissing(decision, read);
     return AwaitFreshness(read);
   }
-  if (clients_.said_enough()) {
-    postponed_.insert(read->number);
+  if (port.said_enough()) {
+    postponed_[port.kind()].insert(read->number);
     return;
   }
   Answer(decision, Remove(read).get());
 }
 
-void PendingRywReads::AnswerPostponed() {
-  while (!postponed_.empty() && !clients_.said_enough()) {
-    DecideAgain(pending_.Find(*postponed_.begin()));
+void PendingRywReads::AnswerPostponed(RequestClass kind) {
+  while (HasPostponed(kind) && !clients_.For(kind).said_enough()) {
+    DecideAgain(pending_.Find(*postponed_[kind].begin()));
   }
-  if (watchers_.HasWoken()) DecideWoken();
 }
 
 void PendingRywReads::Answer(RywDecision decision, Read* read) {
@@ -325,7 +325,7 @@ void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId
 
 void PendingRywReads::Reply(Read* read, ReplyBody&& body,
                             const std::optional<kv::Session>& session) {
-  clients_.Reply(std::move(read->from), std::move(body), session, read->explanation);
+  PortFor(*read).Reply(std::move(read->from), std::move(body), session, read->explanation);
 }
 
 void PendingRywReads::Confirm(Pending* read) {

@@ -61,13 +61,14 @@ class PendingRywReads {
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void Freshened();
-  // Answers the reads that the last step postponed because it had sent enough.
-  void AnswerPostponed();
-  bool HasPostponed() const { return !postponed_.empty() || watchers_.HasWoken(); }
+  // Answers the reads that earlier steps postponed because their class had spent its budget.
+  void AnswerPostponed(RequestClass kind);
+  bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
 
-  // The requests that wait for a change. After some were woken, DecideWoken, AnswerPostponed or
-  // Advanced must be called.
+  // The requests that wait for a change. After some were woken, DecideWoken or Advanced must be
+  // called.
   Watchers& watchers() { return watchers_; }
+  bool HasWoken() const { return watchers_.HasWoken(); }
   void DecideWoken();
   // Wakes them all, and lets none wait for a change from now on.
   void Drain();
@@ -137,6 +138,9 @@ class PendingRywReads {
   };
   using ByIndex = std::set<std::pair<raft::Index, uint64_t>>;
 
+  ReplyPort PortFor(const Read& read) const {
+    return read.listing ? clients_.For(ClassOf(read.listing->scan, read.listing->watch)) : clients_;
+  }
   Pending* Enter(uint64_t number, Read* incoming);
   // Removes the read and returns it.
   std::unique_ptr<Pending> Remove(Pending* read);
@@ -208,7 +212,7 @@ class PendingRywReads {
   ByIndex hopeful_;         // by need: reads that wait for entries, not for the leader's answer
   std::set<std::pair<Time, uint64_t>> by_wait_;
   std::set<std::pair<Moment, uint64_t>> by_freshness_;
-  std::set<uint64_t> postponed_;  // could be answered with a value in the next step
+  PerClass<std::set<uint64_t>> postponed_;  // wait only for a step that has room for their answer
   std::map<uint64_t, uint64_t> by_read_id_;
 
   CatchUpForecast forecast_;

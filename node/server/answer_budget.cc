@@ -1,0 +1,61 @@
+#include "node/server/answer_budget.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace tidemark::server {
+namespace {
+
+// While other classes are active, scans get one part in so many of the time, and so do changes.
+constexpr int64_t kTimeParts = 3;
+// A class counts as active for so long after its last work.
+constexpr Duration kActiveFor = Duration::Millis(100);
+// The time until the next step measures what a step has cost, unless the node was idle or paused
+// meanwhile. So the cost counts as no more than this rate implies.
+constexpr size_t kMinBytesPerMicrosecond = 250;
+
+bool MayBeThrottled(RequestClass kind) {
+  switch (kind) {
+    case RequestClass::kRead:
+    case RequestClass::kWrite:
+      return false;
+    case RequestClass::kChanges:
+    case RequestClass::kScan:
+      break;
+  }
+  return true;
+}
+
+}  // namespace
+
+// A write needs several steps. If each of them also counted keys for milliseconds, writes would
+// make progress, but at a small fraction of their rate.
+void AnswerBudget::BeginStep(Time now) {
+  const Time last_step = now_;
+  now_ = now;
+  if (!interleaves_) return Refill(RequestClass::kRead);
+  for (const RequestClass kind : kRequestClasses) {
+    Account& account = accounts_[kind];
+    if (account.spent > 0) account.active_at = last_step;
+    if (account.spent >= bytes_per_step_) {
+      const Duration max_cost{static_cast<int64_t>(account.spent / kMinBytesPerMicrosecond)};
+      account.throttled_until = last_step + std::min(now - last_step, max_cost) * kTimeParts;
+      ++account.turn;
+    }
+    account.spent = 0;
+  }
+  for (const RequestClass kind : kRequestClasses) {
+    Account& account = accounts_[kind];
+    account.throttled =
+        MayBeThrottled(kind) && now < account.throttled_until && OthersAreActive(kind);
+  }
+}
+
+bool AnswerBudget::OthersAreActive(RequestClass kind) const {
+  return std::ranges::any_of(kRequestClasses, [&](RequestClass other) {
+    const std::optional<Time>& active_at = accounts_[other].active_at;
+    return other != kind && active_at && now_ < *active_at + kActiveFor;
+  });
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,85 @@
+// Limits what one step sends to clients, and to nodes that ask on behalf of theirs, so that no kind
+// of request can starve another (docs/design.md, What clients can make a node hold).
+#ifndef TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
+#define TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
+
+#include <array>
+#include <cstddef>
+#include <optional>
+
+#include "common/base/time.h"
+
+namespace tidemark::server {
+
+// Each class has a budget and queues of its own.
+enum class RequestClass {
+  kRead,  // of a key or a few keys, and all requests that are in no other class
+  kWrite,
+  kChanges,
+  kScan,
+};
+inline constexpr std::array kRequestClasses = {RequestClass::kRead, RequestClass::kWrite,
+                                               RequestClass::kChanges, RequestClass::kScan};
+
+template <typename T>
+class PerClass {
+ public:
+  T& operator[](RequestClass kind) { return values_[static_cast<size_t>(kind)]; }
+  const T& operator[](RequestClass kind) const { return values_[static_cast<size_t>(kind)]; }
+
+ private:
+  std::array<T, kRequestClasses.size()> values_{};
+};
+
+class AnswerBudget {
+ public:
+  // `interleaves`: new inputs may come while answers wait for a later step. If not, nothing can
+  // starve, so all requests are of one class and are answered in one order.
+  AnswerBudget(size_t bytes_per_step, bool interleaves)
+      : bytes_per_step_(bytes_per_step), interleaves_(interleaves) {}
+
+  bool interleaves() const { return interleaves_; }
+  // Returns the class whose budget and queues a request of `kind` uses.
+  RequestClass Effective(RequestClass kind) const {
+    return interleaves_ ? kind : RequestClass::kRead;
+  }
+
+  void BeginStep(Time now);
+  void Spend(RequestClass kind, size_t bytes) { accounts_[Effective(kind)].spent += bytes; }
+  // Notes work of this class that sends nothing.
+  void NoteActive(RequestClass kind) { accounts_[kind].active_at = now_; }
+  // Grants the class a second budget in this step.
+  void Refill(RequestClass kind) { accounts_[kind].spent = 0; }
+
+  // Returns true if answers that contain a value must wait for a later step.
+  bool spent(RequestClass kind) const {
+    const Account& account = accounts_[Effective(kind)];
+    return account.spent >= bytes_per_step_ || account.throttled;
+  }
+  // The earliest time of that step.
+  Time NextStep(RequestClass kind) const {
+    return accounts_[kind].throttled ? accounts_[kind].throttled_until : now_ + Duration{1};
+  }
+  // Rises with each step that has used up the class's budget. Its queues take turns by this.
+  size_t turn(RequestClass kind) const { return accounts_[kind].turn; }
+
+ private:
+  struct Account {
+    size_t spent = 0;
+    size_t turn = 0;
+    std::optional<Time> active_at;
+    Time throttled_until;
+    bool throttled = false;
+  };
+
+  bool OthersAreActive(RequestClass kind) const;
+
+  const size_t bytes_per_step_;
+  const bool interleaves_;
+  Time now_;
+  PerClass<Account> accounts_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_

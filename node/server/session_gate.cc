@@ -1,0 +1,187 @@
+#include "node/server/session_gate.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "absl/container/inlined_vector.h"
+#include "common/base/concat.h"
+#include "node/server/reads/verdict.h"
+#include "node/server/refusals.h"
+#include "node/server/sizes.h"
+
+namespace tidemark::server {
+namespace {
+
+// Returns the tokens that may be a parent's.
+absl::InlinedVector<kv::Session*, 2> TokensToInherit(ClientRequest* request) {
+  absl::InlinedVector<kv::Session*, 2> tokens;
+  if (!request->accept_restored) return tokens;
+  if (request->session) tokens.push_back(&*request->session);
+  auto* const changes = std::get_if<ChangesRequest>(&request->body);
+  if (changes != nullptr && changes->watch.since) tokens.push_back(&*changes->watch.since);
+  return tokens;
+}
+
+raft::Index LastWriteIndexIn(const RequestBody& body) {
+  const auto of = [](const auto& read) {
+    if constexpr (requires { read.last_write_index; }) return read.last_write_index;
+    return raft::Index();
+  };
+  return std::visit(of, body);
+}
+
+// Returns the index that must be applied before the request may pass. Reads that have a
+// last_write_index wait for it in their own table, and a token is judged with the request.
+raft::Index NeedAtGate(const ClientRequest& request) {
+  const raft::Index of_token(request.session ? request.session->index : 0);
+  const raft::Index seen = request.seen_index.value_or(raft::Index());
+  if (std::holds_alternative<BackupRequest>(request.body)) return std::max(seen, of_token);
+  return seen > std::max(of_token, LastWriteIndexIn(request.body)) ? seen : raft::Index();
+}
+
+bool FailsIfBehind(const RequestBody& body) {
+  const auto of = [](const auto& read) {
+    if constexpr (requires { read.bounds; }) return read.bounds.if_behind == IfBehind::kFail;
+    return false;
+  };
+  return std::visit(of, body);
+}
+
+Error IndexWasSkipped(const NodeView& node, raft::Index index) {
+  return {.code = ErrorCode::kPreconditionFailed,
+          .text = Concat("the request needs index ", index.value(),
+                         ", which was lost when this cluster was restored from a backup; begin a "
+                         "new session to use the data that is here now"),
+          .reason = Reason::kTokenLostHistory,
+          .leader = node.leader(),
+          .need = index};
+}
+
+Error ParentsUnknown(const NodeView& node) {
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(node.self(),
+                         " has no data yet, and cannot judge a session token of another cluster; "
+                         "nothing was done: try again, or ask another node"),
+          .reason = Reason::kBehind,
+          .leader = node.leader()};
+}
+
+}  // namespace
+
+bool SessionGate::AdmitSlowly(ClientRequest* request) {
+  const Moment now = freshness_.Demanded(Duration());
+  const Decision decision = Judge(request, now);
+  if (decision == Decision::kWaits) Wait({std::move(*request), now, node_.NewExpiry()});
+  return decision == Decision::kAdmitted;
+}
+
+SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived) {
+  const auto tokens = TokensToInherit(request);
+  if (!node_.applied()) {
+    const auto is_own = [this](const kv::Session* token) {
+      return token->cluster == node_.cluster().value();
+    };
+    if (std::ranges::all_of(tokens, is_own) && !NeedAtGate(*request)) return Decision::kAdmitted;
+    return FailsIfBehind(request->body) ? Refuse(request, ParentsUnknown(node_)) : Decision::kWaits;
+  }
+  const kv::History& history = node_.state().history();
+  for (kv::Session* token : tokens) *token = history.Inherit(*token);
+  // A token that is refused anyway keeps its own verdict.
+  const bool is_foreign = request->session && request->session->cluster != history.cluster();
+  for (const raft::Index index :
+       {LastWriteIndexIn(request->body), request->seen_index.value_or(raft::Index())}) {
+    if (!is_foreign && history.Skipped(index.value())) {
+      return Refuse(request, IndexWasSkipped(node_, index));
+    }
+  }
+  const raft::Index need = NeedAtGate(*request);
+  if (need > node_.applied()) return JudgeAhead(request, need, arrived);
+  if (!std::holds_alternative<BackupRequest>(request->body)) return Decision::kAdmitted;
+  const kv::Verdict verdict = VerdictOn(node_, request->session);
+  if (verdict == kv::Verdict::kHolds) return Decision::kAdmitted;
+  return Refuse(request,
+                RefusedRead(verdict, request->session, need, node_.leader(), node_.applied()));
+}
+
+// A node that is fresh as of the request's arrival has applied all that its client can have seen.
+SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, raft::Index need,
+                                              Moment arrived) {
+  if (!freshness_.IsFreshAsOf(arrived)) {
+    freshness_.Want(arrived);
+    retry_at_ = std::min(retry_at_, node_.NextRetry());
+    return Decision::kWaits;
+  }
+  const Token& token = request->session;
+  kv::Verdict verdict = VerdictOn(node_, token);
+  if (verdict == kv::Verdict::kHolds) {
+    verdict = VerdictBeyond(node_.applied(), node_.cluster(), token);
+  }
+  return Refuse(request, RefusedRead(verdict, token, need, node_.leader(), node_.applied()));
+}
+
+bool SessionGate::HasChanged() const {
+  return node_.applied() != applied_ || node_.cluster() != cluster_ || retry_at_ <= node_.now() ||
+         (node_.applied() && freshness_.IsFreshAsOf(waiting_.front().arrived));
+}
+
+void SessionGate::Wait(Waiting&& waiting) {
+  if (waiting_.empty()) {
+    cluster_ = node_.cluster();
+    applied_ = node_.applied();
+  }
+  bytes_ += sizeof(Waiting) + HeldBytes(waiting.request);
+  waiting_.push_back(std::move(waiting));
+}
+
+SessionGate::Waiting SessionGate::TakeFirst() {
+  Waiting first = std::move(waiting_.front());
+  waiting_.pop_front();
+  bytes_ -= sizeof(Waiting) + HeldBytes(first.request);
+  if (waiting_.empty()) retry_at_ = Time::Never();
+  return first;
+}
+
+std::vector<ClientRequest> SessionGate::TakeAdmitted() {
+  std::vector<Waiting> all;
+  while (!waiting_.empty()) all.push_back(TakeFirst());
+  std::vector<ClientRequest> admitted;
+  for (Waiting& one : all) {
+    const Decision decision = Judge(&one.request, one.arrived);
+    if (decision == Decision::kAdmitted) {
+      admitted.push_back(std::move(one.request));
+    } else if (decision == Decision::kWaits) {
+      Wait(std::move(one));
+    }
+  }
+  return admitted;
+}
+
+SessionGate::Decision SessionGate::Refuse(ClientRequest* request, Error error) {
+  const auto* const write = std::get_if<WriteRequest>(&request->body);
+  clients_.Reply(std::move(request->from),
+                 OfThisTry(std::move(error), write != nullptr && write->once.has_value()));
+  return Decision::kRefused;
+}
+
+void SessionGate::Expire(Time until) {
+  while (!waiting_.empty() && waiting_.front().expires <= until) {
+    ClientRequest request = TakeFirst().request;
+    const bool lacks_data = !node_.leader().empty() && !node_.applied();
+    Refuse(&request, lacks_data ? ParentsUnknown(node_) : NoLeader(node_, {}));
+  }
+}
+
+void SessionGate::Suspend() {
+  while (!waiting_.empty()) {
+    ClientRequest request = TakeFirst().request;
+    Refuse(&request, Untrusted(node_));
+  }
+}
+
+Time SessionGate::deadline() const {
+  return waiting_.empty() ? Time::Never() : std::min(waiting_.front().expires, retry_at_);
+}
+
+}  // namespace tidemark::server
