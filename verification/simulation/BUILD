@@ -30,6 +30,7 @@ bundled_library(
         "faults/direction.cc",
         "faults/disk_faults.cc",
         "faults/faults.cc",
+        "faults/greedy_readers.cc",
         "faults/healing.cc",
         "faults/holds.cc",
         "faults/interruptions.cc",

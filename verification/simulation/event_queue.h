@@ -32,6 +32,7 @@ enum class EventKind : uint8_t {
   kSlowDown,    // links or disks become slow for good
   kPhase,       // faults end, healing is judged, …
   kUpgrade,     // the next node gets the new program, or the leader learns that all have it
+  kGreedy,      // greedy readers begin, or send their next scan; `what`: how many
 };
 
 struct Event {

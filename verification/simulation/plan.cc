@@ -6,6 +6,7 @@
 #include "node/storage/largest_entry.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/faults/mix.h"
+#include "verification/simulation/faults/themes.h"
 
 namespace tidemark::simulation {
 namespace {
@@ -206,6 +207,7 @@ Plan DrawPlan(const Settings& settings) {
   DrawSnapshots(settings, &plan.options);
   DrawMix(settings, &plan);
   DrawStore(settings, &plan);
+  DrawGreedyReaders(settings, &plan);
   plan.options.raft.limits.line = storage::LongestLineFor({plan.segment_bytes});
   return plan;
 }

@@ -50,6 +50,12 @@ struct StorePlan {
   std::optional<int64_t> upgrade_us;
 };
 
+// Clients that keep many scans open at one node, in a cluster without other faults.
+struct GreedyPlan {
+  int node = 0;
+  bool prefer_follower = true;
+};
+
 // What becomes slow, and stays so.
 struct SlowPlan {
   int64_t from_us = 0;
@@ -133,6 +139,7 @@ struct Plan {
   bool addresses = false;  // nodes find each other by the rules of node/net/peers/links
   int spares = 0;          // machines after the `nodes`, for second processes of a name
   std::optional<StorePlan> store;
+  std::optional<GreedyPlan> greedy;
 
   bool Has(ActKind kind) const { return std::find(acts.begin(), acts.end(), kind) != acts.end(); }
 };

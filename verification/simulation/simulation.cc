@@ -70,6 +70,7 @@ Result Simulation::Run() {
   if (plan_.store && plan_.store->upgrade_us) {
     events_.Push(*plan_.store->upgrade_us, EventKind::kUpgrade, 0, 0);
   }
+  if (plan_.greedy) PlanGreedyReaders();
   if (settings_.operations == 0) events_.Push(FaultsEndUs(), EventKind::kPhase, 0, kFaultsEnd);
   while (!Over()) {
     if (events_.next_us() > now_us_) EndMoment();
@@ -205,6 +206,8 @@ void Simulation::Dispatch(const Event& event) {
       return SlowDown();
     case EventKind::kUpgrade:
       return Upgrade();
+    case EventKind::kGreedy:
+      return SendGreedyScans(event.what);
     case EventKind::kPhase:
       if (phase_ == Phase::kFaults) return EndFaults();
       if (event.what == kFaultsEnd) return;

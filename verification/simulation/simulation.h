@@ -54,6 +54,7 @@ struct Result {
   uint64_t elections = 0;
   uint64_t committed = 0;
   uint64_t faults = 0;
+  uint64_t greedy_scans = 0;
   uint64_t lost = 0;  // runs in which no quorum that could recover was left
   std::array<uint64_t, kFaultKinds> played{};  // faults and what clients do, by their bits
   uint32_t operations = 0;                     // how many numbers were drawn so far
@@ -300,6 +301,12 @@ class Simulation {
   void SlowDown();
   bool MustKeepLeader() const;
   void FailSteadyLeader(const std::string& what);
+
+  // greedy_readers.cc: scans that never let up
+  void PlanGreedyReaders();
+  void SendGreedyScans(uint32_t count);
+  void TakeGreedyAnswer(Machine* machine);
+  void CheckProgress(const Machine& machine);
 
   // second_cluster.cc: a new cluster is forced on one disk, and the other members live
   bool MayForceSecond(const Machine& machine) const;

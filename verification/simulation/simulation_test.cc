@@ -2,6 +2,7 @@
 #include "verification/simulation/simulation.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 
 #include "gtest/gtest.h"
@@ -161,6 +162,28 @@ TEST(Simulation, ASlowClusterKeepsItsLeader) {
   });
   EXPECT_EQ(sums.played[Place(kSlow)], 4u);
   EXPECT_GT(sums.clients.ok, 100u);
+}
+
+TEST(Simulation, OthersMakeProgressBesideGreedyReaders) {
+  int runs = 0;
+  for (Settings settings{.sim_seconds = 4}; runs < 5 && settings.seed < 2'000; ++settings.seed) {
+    if (!DrawPlan(settings).greedy) continue;
+    ++runs;
+    const Result result = RunOnce(settings);
+    EXPECT_FALSE(result.violation) << "seed " << settings.seed << ": " << result.violation->text;
+    EXPECT_GT(result.greedy_scans, 200u) << "seed " << settings.seed;
+    EXPECT_GT(result.clients.ok, 50u) << "seed " << settings.seed;
+  }
+  EXPECT_EQ(runs, 5);
+}
+
+TEST(Simulation, AWaitForAMadeUpPositionIsExcusedAsOneForAMadeUpSession) {
+  Call call{.function = check::Function::kChanges, .extras = std::make_unique<Extras>()};
+  call.extras->bounds.if_behind = server::IfBehind::kWait;
+  EXPECT_FALSE(MayWaitInVain(call, /*request_catch_up=*/false));
+  call.extras->since_may_be_refused = true;
+  EXPECT_TRUE(MayWaitInVain(call, /*request_catch_up=*/false));
+  EXPECT_FALSE(MayWaitInVain(call, /*request_catch_up=*/true));
 }
 
 TEST(Simulation, NodesFindEachOtherWhereProcessesMove) {

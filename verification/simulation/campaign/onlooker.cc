@@ -240,7 +240,7 @@ void Onlooker::NoteSnapshots(const Machine& machine, const server::Output& out,
 void Onlooker::NoteReplies(const server::Output& out, Scene scene) {
   Notes& notes = NotesOf(scene.machine);
   for (const server::Reply& reply : out.replies) {
-    if (IsProgram(reply.to)) continue;  // landmarks need the call
+    if (IsProgram(reply.to) || IsGreedyReader(reply.to)) continue;  // landmarks need the call
     NoteTold(reply);
     scene.reply = &reply;
     Look(Number(When::kReplies), scene);

@@ -137,9 +137,7 @@ void Simulation::JudgeEnd() {
     const bool here = healed_[static_cast<size_t>(attempt.node)] && IsWanted(machine) &&
                       machine.up() && attempt.boot_id == machine.boot_id;
     const bool young = now_us_ - attempt.asked_us <= plan_.options.request_timeout.us + settle_us;
-    // A follower that neither asks for entries nor may redirect cannot learn that there are none.
-    const bool waits_in_vain = attempt.call->forged && !plan_.options.request_catch_up &&
-                               ExtrasOf(*attempt.call).bounds.if_behind == server::IfBehind::kWait;
+    const bool waits_in_vain = MayWaitInVain(*attempt.call, plan_.options.request_catch_up);
     if (!here || attempt.answered || ((attempt.call->order || waits_in_vain) && young)) continue;
     laws_.Fail("liveness", absl::StrCat(Describe(*attempt.call), " has had no answer for ",
                                         (now_us_ - attempt.asked_us) / kMs,

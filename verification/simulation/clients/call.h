@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "harness/check/history.h"
 #include "protocol/command.h"
@@ -75,6 +76,21 @@ struct Call {
 inline const Extras& ExtrasOf(const Call& call) {
   static const Extras* const kNone = new Extras();
   return call.extras != nullptr ? *call.extras : *kNone;
+}
+
+// Returns whether the call waits for an index that may never come. A follower that neither asks for
+// entries nor may redirect cannot learn that, and answers only when the request times out.
+inline bool MayWaitInVain(const Call& call, bool request_catch_up) {
+  const Extras& extras = ExtrasOf(call);
+  return (call.forged || extras.since_may_be_refused) && !request_catch_up &&
+         extras.bounds.if_behind == server::IfBehind::kWait;
+}
+
+// The client of the scans of greedy readers, which are no calls.
+inline constexpr std::string_view kGreedyReader = "greedy";
+
+inline bool IsGreedyReader(const server::ClientRef& client) {
+  return client.client == kGreedyReader;
 }
 
 // One request of a call. The call may be repeated at another node, or its fate may be asked for.

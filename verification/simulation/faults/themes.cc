@@ -70,6 +70,13 @@ void UseUsualLimits(Plan* plan) {
   plan->client_patience = usual.request_timeout;
 }
 
+void RemoveAllFaults(Plan* plan) {
+  KeepPlainFaults(plan);
+  plan->acts.clear();
+  plan->network = {plan->network.delay_min, plan->network.delay_max};
+  plan->disk = {plan->disk.sync_min, plan->disk.sync_max};
+}
+
 // A link has room for the usual load, but a large value fills it for up to a second and a half.
 void DrawThinLinks(Random* random, Plan* plan) {
   plan->segment_bytes = uint64_t{1} << 20;
@@ -95,10 +102,7 @@ void DrawSlowness(uint32_t faults, Random* random, Plan* plan) {
   std::erase(plan->acts, ActKind::kOddState);
   slow.healthy = plan->acts.empty() || Toss(random, 50);
   if (!slow.healthy) return;
-  KeepPlainFaults(plan);
-  plan->acts.clear();
-  plan->network = {plan->network.delay_min, plan->network.delay_max};
-  plan->disk = {plan->disk.sync_min, plan->disk.sync_max};
+  RemoveAllFaults(plan);
   plan->addresses = (faults & kMoves) != 0 && Toss(random, 40);
 }
 
@@ -125,6 +129,21 @@ void DrawTheme(const Settings& settings, Plan* plan) {
       return theme.draw(settings.faults, &random, plan);
     }
   }
+}
+
+void DrawGreedyReaders(const Settings& settings, Plan* plan) {
+  Random random = Chance(settings.seed, 32, 0);
+  const bool fits = plan->store && !plan->store->upgrade_us && !plan->slow && !plan->addresses &&
+                    plan->launch_us.empty() && (settings.faults & kLimits) != 0;
+  if (!fits || !Toss(&random, 6)) return;
+  RemoveAllFaults(plan);
+  UseUsualLimits(plan);
+  plan->writers = {};
+  plan->large_permille = 0;
+  // As on a network, but the states are tiny, so few answers must fill a step.
+  plan->options.applied_bytes_per_step = uint64_t{256} << 10;
+  plan->options.answer_bytes_per_step = 2'000;
+  plan->greedy = {static_cast<int>(random.Between(0, plan->nodes - 1)), Toss(&random, 80)};
 }
 
 }  // namespace tidemark::simulation

@@ -11,6 +11,9 @@ namespace tidemark::simulation {
 // random numbers of its own, so that the other seeds stay the same.
 void DrawTheme(const Settings& settings, Plan* plan);
 
+// Gives some seeds of the store's workload to greedy readers (greedy_readers.cc).
+void DrawGreedyReaders(const Settings& settings, Plan* plan);
+
 }  // namespace tidemark::simulation
 
 #endif  // TIDEMARK_VERIFICATION_SIMULATION_FAULTS_THEMES_H_

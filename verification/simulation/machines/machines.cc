@@ -282,6 +282,7 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
 }
 
 void Simulation::Reply(Machine* machine, server::Reply&& reply) {
+  if (IsGreedyReader(reply.to)) return TakeGreedyAnswer(machine);
   if (recorder_ != nullptr) recorder_->Replied(now_us_, machine->number, reply);
   if (IsProgram(reply.to)) {
     // The codec may assert on a reply that was found wrong, and would hide what is wrong with it.
