@@ -131,3 +131,14 @@ sh_binary(
         "//client_cli:without_harness",
     ],
 )
+
+sh_binary(
+    name = "scans",
+    srcs = ["scans.py"],
+    data = [
+        "backup.py",
+        "nodes.py",
+        ":load",
+        "//node",
+    ],
+)
