@@ -275,6 +275,7 @@ host::StartOptions StartOptionsOf(const NodeFlags& flags) {
     const uint64_t recorded = flags.recording.path.empty() ? 0 : flags.recording.max_bytes;
     options.storage.resident_log_bytes = std::max(kUsualLogBytes, recorded);
   }
+  options.storage.change_history_bytes = flags.change_history_bytes;
   if (Forces(flags)) {
     options.force_new_cluster = ClusterIdOf(flags.force_new_cluster).value_or(raft::ClusterId());
   }

@@ -31,6 +31,12 @@ TEST(NodeFlags, SnapshotsFollowTheStateUnlessTheirDistanceIsGiven) {
   EXPECT_EQ(StartOptionsOf(flags).storage.resident_log_bytes, 0u);
 }
 
+TEST(NodeFlags, AStartKeepsAsManyChangesAsTheNode) {
+  NodeFlags flags;
+  flags.change_history_bytes = 512 << 20;
+  EXPECT_EQ(StartOptionsOf(flags).storage.change_history_bytes, 512u << 20);
+}
+
 TEST(NodeFlags, TimesMustLeaveRoomForAHeartbeat) {
   NodeFlags flags;
   flags.election_timeout_ms = {300, 600};

@@ -17,6 +17,8 @@ class StateMachine;
 
 namespace tidemark::server {
 
+class ChangeHistory;
+
 // The highest number under which this node has opened a writer, and the random bits of that
 // opening.
 struct WriterNumber {
@@ -65,6 +67,7 @@ using Record = std::variant<raft::HardState, raft::EntryRef, WriterNumber, raft:
 struct AppliedEarly {
   uint64_t bytes = 0;                                // of these entries
   std::optional<raft::Configuration> configuration;  // the last one among them
+  std::shared_ptr<ChangeHistory> changes;            // the latest of theirs; null without entries
 };
 
 // What a node recovers from its storage: its snapshot, and the result of all its records in order.

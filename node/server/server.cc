@@ -146,6 +146,7 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
   snapshots_.Applied(recovered.applied_early.bytes);
   audit_.Replaced(node_.applied(), state_->Hash());
   history_.BeginAfter(node_.applied().value());
+  if (const auto& changes = recovered.applied_early.changes) history_.TakeOver(changes.get());
   last_standing_.applied = node_.applied();
 }
 
@@ -664,7 +665,7 @@ void Server::Handle(SnapshotReceived& received) {
 }
 
 void Server::Handle(TransferLeadership& transfer) {
-  if (raft_.leads()) consensus_.Change()->TransferLeadership(node_.now(), transfer.to);
+  if (raft_.leads()) log_.HandOver(transfer.to);
 }
 
 void Server::Handle(Stopping&) {

@@ -17,8 +17,8 @@ namespace tidemark::storage {
 class EarlyApply {
  public:
   // Changes the state of `newest`, which must outlive the calls of Advance. The last `kept_bytes`
-  // of the log are left to the node; zero: all of it.
-  EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes);
+  // of the log are left to the node; zero: all of it. Keeps `change_bytes` of the latest changes.
+  EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64_t change_bytes);
 
   // To be called after each segment.
   void Advance(RecordReplay* replay);
@@ -27,9 +27,11 @@ class EarlyApply {
 
  private:
   bool MayApply(const RecordReplay& replay) const;
+  void Apply(const raft::Entry& entry);
 
   const LoadedSnapshot& newest_;
   const uint64_t kept_bytes_;
+  const uint64_t change_bytes_;
   std::shared_ptr<kv::StateMachine> machine_;  // null as long as there is nothing in it
   raft::LogPosition last_;                     // the last entry in it
   server::AppliedEarly applied_;

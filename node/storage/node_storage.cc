@@ -80,7 +80,7 @@ absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, const Op
   if (!prepared.ok()) return prepared;
   absl::StatusOr<LoadedSnapshot> newest = ReadNewestSnapshot(file_system, place.node_dir);
   if (!newest.ok()) return newest.status();
-  EarlyApply early(&*newest, options.resident_log_bytes);
+  EarlyApply early(&*newest, options.resident_log_bytes, options.change_history_bytes);
   absl::StatusOr<FoundLog> found =
       ReadLog(file_system, place.node_dir, place.identity.owner.incarnation, newest->snapshot,
               [&early](RecordReplay* replay) { early.Advance(replay); });

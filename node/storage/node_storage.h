@@ -24,6 +24,8 @@ struct Options {
   // Of a longer log, a start applies the committed entries itself, except about so many bytes at
   // the end (server::AppliedEarly). Zero: it leaves the whole log to the node.
   uint64_t resident_log_bytes = 0;
+  // The memory for the latest changes of the entries that it applies.
+  uint64_t change_history_bytes = uint64_t{16} << 20;
 };
 
 struct Owner {

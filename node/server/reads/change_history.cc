@@ -129,6 +129,14 @@ void ChangeHistory::BeginAfter(kv::LogIndex index) {
   bytes_ = 0;
 }
 
+void ChangeHistory::TakeOver(ChangeHistory* other) {
+  horizon_ = other->horizon_;
+  chunks_ = std::exchange(other->chunks_, {});
+  bytes_ = std::exchange(other->bytes_, 0);
+  growing_ = std::exchange(other->growing_, {});
+  Trim();
+}
+
 // Some changes of the entry at the horizon may stay. Nobody asks for them.
 void ChangeHistory::Trim() {
   while (overfull() && chunks_.front().records.back().index < chunks_.back().records.back().index) {

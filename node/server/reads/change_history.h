@@ -31,6 +31,8 @@ class ChangeHistory {
   void Add(kv::Operation&& operation, const kv::StateMachine& state);
   // Forgets everything. The next changes are those after `index`.
   void BeginAfter(kv::LogIndex index);
+  // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
+  void TakeOver(ChangeHistory* other);
   bool overfull() const { return bytes_ > most_bytes_; }
   // Forgets the oldest changes until it is not overfull, but never those of the last entry.
   void Trim();
