@@ -55,9 +55,10 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   if (had_data()) ForbidBootstrap();
   const server::StartParameters parameters = start_->DrawParameters(storage_.incarnation);
   // Every record fits into half a segment.
+  const uint64_t enough_room = start_->options().storage.segment_bytes / 2 + raft::kReservedRoom;
   const disk::WorkersOptions work{.log = runs_,
                                   .snapshots = runs_,
-                                  .enough_room = start_->options().storage.segment_bytes / 2,
+                                  .enough_room = enough_room,
                                   .lock = storage_.lock.get(),
                                   .announce = announce_};
   BeginRecording(parameters, now);

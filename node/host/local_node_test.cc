@@ -1,5 +1,6 @@
 #include "node/host/local_node.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -467,6 +468,45 @@ TEST_F(LocalNodeTest, EndsWhereItsDiskFails) {
   EXPECT_EQ(Write(), nullptr) << "nothing is acknowledged";
   EXPECT_EQ(ExitStatusOf(node_->status()), kExitDiskFailed);
   EXPECT_THAT(std::string(node_->status().message()), HasSubstr("n1 stops: "));
+}
+
+// The start applies most of this log while it reads it.
+TEST_F(LocalNodeTest, KeepsTheChangesOfALongLogOverARestart) {
+  start_options_.storage.resident_log_bytes = 1'000;
+  ASSERT_EQ(Start(), absl::OkStatus());
+  for (int i = 0; i < 100; ++i) ASSERT_NE(Write(), nullptr);
+  const server::ChangesRequest all{{.from_start = true}};
+  const kv::ChangePage before = std::get<server::ChangesOk>(*Ask(all)).page;
+  ASSERT_EQ(before.changes.size(), 100u);
+  ASSERT_EQ(Start(), absl::OkStatus());
+  ASSERT_GT(node_->server().raft().log().base().index, raft::Index(50));
+  const auto* const after = std::get_if<server::ChangesOk>(Ask(all));
+  ASSERT_NE(after, nullptr);
+  EXPECT_EQ(after->page.changes, before.changes);
+
+  start_options_.storage.change_history_bytes = 1'024;
+  ASSERT_EQ(Start(), absl::OkStatus());
+  EXPECT_EQ(std::get<server::Error>(*Ask(all)).reason, server::Reason::kCompacted);
+}
+
+// Ticks take all the room that they can get, and each start begins a term.
+TEST_F(LocalNodeTest, ServesReadsAfterRestartsOnAFullDisk) {
+  ASSERT_EQ(Start(), absl::OkStatus());
+  ASSERT_NE(Ask(server::WriteRequest{kv::Write{"1", "7", {}, 3'600'000}}), nullptr);
+  simulated_.set_capacity(0);
+  for (const size_t bytes : {500'000, 20'000, 1'000, 1}) {
+    const server::WriteRequest write{kv::Write{"2", std::string(bytes, '7')}};
+    while (std::holds_alternative<server::WriteOk>(*Ask(write))) continue;
+    ASSERT_EQ(std::get<server::Error>(answers_.front()).reason, server::Reason::kNoRoom);
+  }
+  for (int start = 0; start < 5; ++start) {
+    for (const Time end = now_ + Duration::Millis(10'000); now_ < end;) {
+      now_ = std::min(node_->deadline(), end);
+      Give(server::DeadlinePassed{});
+    }
+    ASSERT_EQ(Start(), absl::OkStatus());
+    EXPECT_TRUE(std::holds_alternative<server::ReadOk>(*Ask(server::ReadRequest{"1"}))) << start;
+  }
 }
 
 TEST_F(LocalNodeTest, DoesNotStartWhereItsSegmentsAreTooSmallForTheCluster) {

@@ -288,6 +288,18 @@ bool Raft::MayStand() const {
 // Whether there is room for the entry that begins a term.
 bool Raft::HasRoomToLead() const { return HasRoomFor(RoomFor(Entry{{}, NoOp{}})); }
 
+// A successor that has only the reserved room could write nothing. It would hand over again, until
+// the reserve is used up.
+bool Raft::HasRoomToTakeOver() const { return HasRoomForCommands(RoomFor(Entry{{}, NoOp{}})); }
+
+// Commands of earlier terms may use the reserved room, because they precede the leader's first
+// entry.
+bool Raft::HasRoomToAccept(const Entry& entry) const {
+  const bool is_new_command =
+      std::holds_alternative<Payload>(entry.body) && entry.at.term == hard_state_.term;
+  return is_new_command ? HasRoomForCommands(RoomFor(entry)) : HasRoomFor(RoomFor(entry));
+}
+
 // Whether the disk has not acknowledged everything that was written.
 bool Raft::DiskIsBehind() const {
   return hard_state_changed_ || log_changed_ || persisted_sequence_ < written_sequence_;

@@ -83,6 +83,9 @@ struct Options {
   // Whether a leader pings peers that are late, and the election time-outs above are only the
   // lower bound (timeouts.h). Off for the explorer, and in recordings of format 3.
   bool adapts = true;
+  // Whether commands leave kReservedRoom free, and a leader whose disk is full hands over only to a
+  // majority that can do without it. Off in recordings of the releases that did neither.
+  bool reserves_room = true;
 };
 
 // For an owner whose snapshots are so far apart that the log between two does not stay in memory
@@ -271,6 +274,10 @@ class Raft {
   Index wanted_snapshot() const;
   // Returns whether the disk has room for `bytes` bytes of entries (RoomFor each).
   bool HasRoomFor(uint64_t bytes) const { return room_.Has(bytes); }
+  // The same for new commands, which must leave kReservedRoom free.
+  bool HasRoomForCommands(uint64_t bytes) const {
+    return HasRoomFor(bytes + (options_.reserves_room ? kReservedRoom : 0));
+  }
   // Returns whether a command of `bytes` bytes may be appended to the uncommitted entries. Options
   // limits these, but one command is always allowed, and there is no limit for a node that is
   // alone. Requires leads().
@@ -366,6 +373,8 @@ class Raft {
   Time DrawDeadline(Time from, TimeoutRange range);
   bool MayStand() const;
   bool HasRoomToLead() const;
+  bool HasRoomToTakeOver() const;
+  bool HasRoomToAccept(const Entry& entry) const;
   // Requires a configuration.
   Electorate electorate() const { return Electorate(*log_.configuration()); }
   // The latest configuration that is committed; null if there is none.

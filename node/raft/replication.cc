@@ -111,7 +111,7 @@ std::optional<Index> Raft::AppendNewEntries(const Header& header, AppendEntries&
     at = entry->at;
     if (RefusesEntry(header, *entry, hash)) return std::nullopt;
     if (log_.Holds(at, hash)) continue;
-    if (!HasRoomFor(RoomFor(*entry))) return at.index.Prev();
+    if (!HasRoomToAccept(*entry)) return at.index.Prev();
     if (at.index <= log_.last_index()) TruncateFrom(at.index);
     AppendToLog(std::move(entry));
   }

@@ -7,6 +7,10 @@
 
 namespace tidemark::raft {
 
+// The room that commands leave free, so that a node whose disk is full can still store the first
+// entries of some ten terms. The smallest segment holds this beside the largest entry.
+inline constexpr uint64_t kReservedRoom = uint64_t{4} << 10;
+
 // Until Set is called there is always room.
 class Room {
  public:

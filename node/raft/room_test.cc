@@ -49,6 +49,19 @@ TEST(Room, AFollowerTakesAsManyEntriesAsFitAndAcknowledgesThose) {
   EXPECT_EQ(Acknowledged(n1), Index(4));
 }
 
+EntryRef CommandAt(uint64_t term, uint64_t index) {
+  return std::make_shared<const Entry>(Entry{At(term, index), Payload("8 bytes.")});
+}
+
+TEST(Room, ThatIsReservedIsOnlyForTheFirstEntryOfATermAndThoseBeforeIt) {
+  Played n1(1, {Bootstrap()});
+  SetRoom(&n1, 0, kReservedRoom + RoomFor(*CommandAt(1, 2)));
+  n1.Hear(kN2, Append(1, At(1, 1), {CommandAt(1, 2), CommandAt(1, 3)}));
+  EXPECT_EQ(Acknowledged(n1), Index(2));
+  n1.Hear(kN3, Append(2, At(1, 2), {CommandAt(1, 3), Noop(2, 4), CommandAt(2, 5)}));
+  EXPECT_EQ(Acknowledged(n1), Index(4));
+}
+
 TEST(Room, WithoutItNothingIsTruncatedEither) {
   Played n1(1, {Bootstrap(), Noop(1, 2)});
   SetRoom(&n1, 0, 0);
@@ -144,6 +157,26 @@ TEST_F(FullDiskOfALeader, IsNoReasonToHandOverToThoseThatLackAnEntry) {
   n1_.Propose();
   Run(10'200, 2, 2);
   EXPECT_FALSE(n1_.raft().transfers()) << "it would propose nothing meanwhile";
+}
+
+// n2 would need n1's disk for every entry.
+TEST_F(FullDiskOfALeader, IsNoReasonToHandOverWhileAnotherVoterIsDown) {
+  for (int64_t passed = 0; passed < 11'000; passed += 50) {
+    n1_.Advance(50);
+    n1_.Hear(kN2, Replied(Term(2), n1_.Last<AppendEntries>()->round, Appended{Index(2)}));
+  }
+  ASSERT_TRUE(n1_.raft().leads());
+  EXPECT_EQ(n1_.Count<TimeoutNow>(), 0u);
+  Run(100, 2, 2);
+  EXPECT_EQ(n1_.Count<TimeoutNow>(), 1u) << "n3 is back";
+}
+
+TEST_F(FullDiskOfALeader, IsNoReasonToHandOverWhileAnotherVoterLacksAnEntry) {
+  n1_.Do([](Raft* raft, Time) { raft->SetRoom(101, 3 * kOne, true); });
+  n1_.Propose();
+  n1_.Persist();
+  Run(10'200, 3, 2);
+  EXPECT_EQ(n1_.Count<TimeoutNow>(), 0u);
 }
 
 TEST_F(FullDiskOfALeader, ThatMakesMoreRoomIsWaitedFor) {

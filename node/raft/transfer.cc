@@ -1,5 +1,6 @@
 // A leader hands its leadership over, and another node takes it over (dissertation §3.10;
 // docs/consensus.md, handing over).
+#include <algorithm>
 #include <tuple>
 #include <variant>
 
@@ -45,13 +46,17 @@ const Progress* Raft::ChooseSuccessor(Time now, const NodeId& to) const {
   return best;
 }
 
-// Nothing can be written while the leader's disk is full, but another node may have room. One whose
-// disk is full, too, does not take over, and mostly lacks what was written last.
+// Nothing can be written while the leader's disk is full. Another leader helps only if a majority
+// without this node answers and has room. A node whose disk is full, too, does not take over, and
+// mostly lacks what was written last.
 void Raft::LeaveFullDisk(Time now) {
   auto& leader = std::get<Leader>(role_);
   if (!room_.full() || leader.transfer || now < leader.may_leave_full_disk_at) return;
   const Progress* successor = ChooseSuccessor(now, NodeId());
-  if (successor == nullptr || successor->match_index() < log_.last_index()) return;
+  if (successor == nullptr) return;
+  Index held = successor->match_index();
+  if (options_.reserves_room) held = std::min(held, HeldByOthers(now));
+  if (held < log_.last_index()) return;
   leader.may_leave_full_disk_at = now + kBetweenFullDisks;
   TransferLeadership(now, successor->peer().id);
 }
@@ -85,7 +90,7 @@ void Raft::HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& ti
   if (!AcceptLeader(now, header, timeout.term)) return;
   // If the logs differ, the leader has gone on meanwhile, or this node's disk was rolled back.
   if (log_.last() != timeout.last) return;
-  if (!MayStand() || !HasRoomToLead() || OthersCanReplaceItsDisk()) return;
+  if (!MayStand() || !HasRoomToTakeOver() || OthersCanReplaceItsDisk()) return;
   Campaign(now, Ballot::kTransfer);
 }
 

@@ -210,6 +210,12 @@ TEST_F(Successor, DoesNotStandIfItsDiskIsFull) {
   ExpectFollowsOn();
 }
 
+TEST_F(Successor, DoesNotStandWithOnlyTheReservedRoom) {
+  n1_.Do([](Raft* raft, Time) { raft->SetRoom(100, kReservedRoom); });
+  TimeOut(2, At(2, 2));
+  ExpectFollowsOn();
+}
+
 class UnlistedSuccessor : public Successor {
  protected:
   UnlistedSuccessor() : Successor({"n1", Incarnation(99)}) {}

@@ -23,7 +23,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
-         adapts] = options;
+         adapts, reserves_room] = options;
   AsMicros{}(visit, "heartbeat", heartbeat);
   AsMicros{}(visit, "election_timeout_min", election_timeout_min);
   AsMicros{}(visit, "election_timeout_max", election_timeout_max);
@@ -46,8 +46,9 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   visit.Bool("readmit", readmit);
   AsMicros{}(visit, "readmit_interval", readmit_interval);
   visit.Bits("newest_level", newest_level);
-  if (HasVersion(visit, 2)) return visit.Bool("adapts", adapts);
-  if constexpr (Visitor::kFills) adapts = false;
+  if constexpr (Visitor::kFills) adapts = reserves_room = false;
+  if (HasVersion(visit, 2)) visit.Bool("adapts", adapts);
+  DescribeAddedFlag(visit, "reserves_room", reserves_room);
 }
 
 template <typename Visitor>
@@ -68,8 +69,10 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
          change_history_bytes, snapshot_log_bytes, audit_interval, proved_reads, request_catch_up,
-         snapshot_state_percent] = options;
+         snapshot_state_percent, counts_short_terms] = options;
   visit.Object("raft", raft);
+  if constexpr (Visitor::kFills) counts_short_terms = false;
+  DescribeAddedFlag(visit, "counts_short_terms", counts_short_terms);
   AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
   DescribeOptional(visit, "bootstrap_after", bootstrap_after, AsMicros{});
   visit.Bool("reads_in_order", reads_in_order);

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "node/recording/codec.h"
 #include "node/recording/files.h"
 #include "node/recording/output_codec.h"
 #include "node/storage/files/file_system.h"
@@ -90,6 +91,22 @@ TEST_F(RecorderTest, ACompleteFileEndsWithItsMark) {
   EXPECT_TRUE(file->complete);
   EXPECT_EQ(file->torn_bytes, 0);
   EXPECT_THAT(Times(*file), ElementsAre(5, 6));
+}
+
+// Options that are off take no bytes, as in the recordings of releases that did not have them.
+TEST(RecordedStart, IsRerunWithoutTheRulesThatItsReleaseLacked) {
+  for (const bool had_them : {false, true}) {
+    Start start;
+    start.parameters.identity.self = {"n1", raft::Incarnation(1)};
+    start.options.raft.reserves_room = start.options.counts_short_terms = had_them;
+    std::string bytes;
+    AppendStart(start, &bytes);
+    EXPECT_EQ(bytes.find("reserves_room") != std::string::npos, had_them);
+    const absl::StatusOr<Start> read = ReadStart(std::string_view(bytes).substr(1));
+    ASSERT_EQ(read.status(), absl::OkStatus());
+    EXPECT_EQ(read->options.raft.reserves_room, had_them);
+    EXPECT_EQ(read->options.counts_short_terms, had_them);
+  }
 }
 
 TEST_F(RecorderTest, TheFileOfAKilledNodeHasNoEndMark) {

@@ -59,6 +59,9 @@ struct Options {
   // If set, snapshots follow the size of the state: the log between two may have this percentage of
   // it. snapshot_log_bytes is then the least distance, and what stays in memory.
   std::optional<uint64_t> snapshot_state_percent;
+  // Whether a leader ticks more often early in its term, and before it hands over. Off in
+  // recordings of the releases that did neither.
+  bool counts_short_terms = true;
 };
 
 }  // namespace tidemark::server

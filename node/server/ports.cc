@@ -65,7 +65,8 @@ std::optional<Obstacle> LogPort::ObstacleTo(const raft::Payload& command) const 
 }
 
 std::optional<Obstacle> LogPort::ObstacleToAny() const {
-  if (disk_full_ && !raft_->transfers() && !raft_->HasRoomFor(kLeastRoom)) return Obstacle::kDisk;
+  const bool full = disk_full_ && !raft_->HasRoomForCommands(kLeastRoom);
+  if (full && !raft_->transfers()) return Obstacle::kDisk;
   const bool tail = !raft_->TailHasRoomFor(0) && raft_->term_has_begun();
   return tail ? std::optional(Obstacle::kTail) : std::nullopt;
 }
@@ -80,7 +81,7 @@ bool LogPort::MayForward(const raft::Payload& command) const {
 }
 
 bool LogPort::DiskHasRoomFor(const raft::Payload& command) const {
-  return raft_->HasRoomFor(raft::RoomFor(raft::Entry{{}, command}));
+  return raft_->HasRoomForCommands(raft::RoomFor(raft::Entry{{}, command}));
 }
 
 // Operators are asked to confirm what would leave the cluster without a majority that answers. A

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -121,7 +122,12 @@ class LogPort {
   // Hands the leadership over to `to`, or, if that is empty, to any other voter. Returns false if
   // that is not possible: `to` has no vote or does not answer.
   bool HandOver(const raft::NodeId& to) {
+    if (before_hand_over_) before_hand_over_();
     return consensus_->Change()->TransferLeadership(node_->now(), to);
+  }
+  // HandOver calls `callback` first, while entries can still be proposed.
+  void set_before_hand_over(std::function<void()> callback) {
+    before_hand_over_ = std::move(callback);
   }
 
   // Whether this node's disk has no room and no more room is being made.
@@ -137,6 +143,7 @@ class LogPort {
   Consensus* const consensus_;
   const raft::Raft* const raft_;
   bool disk_full_ = false;
+  std::function<void()> before_hand_over_;
 };
 
 // Confirms with a quorum that this node still leads (ReadIndex, dissertation §6.4). REQUIRES: this

@@ -146,6 +146,26 @@ TEST_F(LittleRoom, LackedByAllStillLetsThemVote) {
   EXPECT_GT(cluster_.node("n3").raft().term().value(), term);
 }
 
+TEST_F(LittleRoom, ThatIsReservedTakesNoWriteAndNoTickButTheNextTerm) {
+  cluster_.Ask("n1", WriteRequest{kv::Write{"y", "1", {}, 3'600'000}, {}});
+  cluster_.Advance(100);
+  cluster_.Kill("n3");
+  const raft::Index last = Log("n1").last_index();
+  cluster_.DeliverTogether("n1", {Room{1'000, raft::kReservedRoom, true}});
+  EXPECT_EQ(AsError(cluster_.Write("n1", "x", "1")).reason, Reason::kNoRoom);
+  cluster_.Advance(25'000);
+  EXPECT_EQ(Log("n1").last_index(), last);
+  ASSERT_EQ(cluster_.leader(), "n1") << "n2 could write nothing without n1";
+  for (int election = 0; election < 5; ++election) {
+    cluster_.Kill("n2");
+    cluster_.Advance(1'000);
+    cluster_.Restart("n2");
+    cluster_.Advance(3'000);
+    EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "0");
+    EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "0");
+  }
+}
+
 // --- Followers' full disks ----------------------------------------------------------------------
 
 // n1 leads, the disks of the others are full, and only five commands may be uncommitted.

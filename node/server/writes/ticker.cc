@@ -14,11 +14,18 @@ namespace {
 constexpr Duration kLeastTickGap = Duration::Millis(20);
 // What has passed since the last tick is lost with the leader.
 constexpr uint64_t kMostTickGapMs = 1'000;
+// So that leaders which last less than that also count their time, a leader that has inherited keys
+// lets at most this part of its time in office pass between two ticks.
+constexpr uint64_t kGapsPerTimeInOffice = 8;
 // While ticks leave work undone, they come faster, and do not wait for each other.
 constexpr Duration kHurriedTickGap = Duration::Millis(1);
 constexpr size_t kMostHurriedTicks = 16;
 
 }  // namespace
+
+Ticker::Ticker(const NodeView* node, LogPort* log) : node_(*node), log_(*log) {
+  log_.set_before_hand_over([this] { BeforeHandOver(); });
+}
 
 bool Ticker::Advance() {
   deadline_ = Time::Never();
@@ -45,9 +52,15 @@ Time Ticker::NextTick() const {
   // So a leader that is cut off does not fill its log, and the state's clock is that of
   // counted_to_.
   if (!unapplied_.empty()) return Time::Never();
-  const uint64_t wait_ms = unfixed != 0 ? 0 : std::min(until_due.value_or(0), kMostTickGapMs);
+  const uint64_t wait_ms = unfixed != 0 ? 0 : std::min(until_due.value_or(0), MaxGapMs());
   return std::max(counted_to_ + Duration::Millis(static_cast<int64_t>(wait_ms)),
                   appended_at_ + kLeastTickGap);
+}
+
+uint64_t Ticker::MaxGapMs() const {
+  if (!inherited_at_) return kMostTickGapMs;
+  const auto in_office_ms = static_cast<uint64_t>((counted_to_ - *inherited_at_).ToMillis());
+  return std::min(in_office_ms / kGapsPerTimeInOffice, kMostTickGapMs);
 }
 
 // A term's first tick carries nothing: other leaders may have counted the time before it.
@@ -58,12 +71,28 @@ bool Ticker::Append() {
   const kv::Tick tick{std::min(static_cast<uint64_t>(elapsed_ms), kv::kMostTtlMs)};
   raft::Payload command = kv::Encode({.operation = tick});
   if (!log_.CanAppend(command)) return false;
-  if (is_first) unapplied_.clear();
+  if (is_first) BeginTerm();
   unapplied_.push_back(log_.Propose(std::move(command)).index);
-  term_ = node_.raft().term();
   appended_at_ = node_.now();
   counted_to_ = from + Duration::Millis(elapsed_ms);
   return true;
+}
+
+void Ticker::BeginTerm() {
+  term_ = node_.raft().term();
+  unapplied_.clear();  // another leader may have replaced them
+  const raft::Index term_start = node_.log().FirstOfTermAt(node_.log().last_index());
+  const bool inherits = node_.state().ms_until_due().has_value() ||
+                        node_.state().first_without_deadline() < term_start.value();
+  inherited_at_.reset();
+  if (inherits && node_.options().counts_short_terms) inherited_at_ = node_.now();
+}
+
+// A request to hand over may be refused and repeated, so this tick keeps the usual distance too.
+void Ticker::BeforeHandOver() {
+  const bool ticks = node_.state().expiring() > 0 && term_ == node_.raft().term();
+  if (!ticks || !node_.options().counts_short_terms) return;
+  if (unapplied_.empty() && node_.now() >= appended_at_ + kLeastTickGap) Append();
 }
 
 }  // namespace tidemark::server

@@ -3,6 +3,8 @@
 #ifndef TIDEMARK_NODE_SERVER_WRITES_TICKER_H_
 #define TIDEMARK_NODE_SERVER_WRITES_TICKER_H_
 
+#include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "common/base/time.h"
@@ -13,7 +15,9 @@ namespace tidemark::server {
 
 class Ticker {
  public:
-  Ticker(const NodeView* node, LogPort* log) : node_(*node), log_(*log) {}
+  Ticker(const NodeView* node, LogPort* log);
+  Ticker(const Ticker&) = delete;
+  Ticker& operator=(const Ticker&) = delete;
 
   // Appends a tick if one is due, and returns whether it has. Call this after everything that may
   // have changed the state or the role, and at the deadline.
@@ -23,13 +27,18 @@ class Ticker {
  private:
   // When the next tick is due. REQUIRES: this node has appended one in its present term.
   Time NextTick() const;
+  uint64_t MaxGapMs() const;
   bool Append();
+  void BeginTerm();
+  void BeforeHandOver();
 
   const NodeView& node_;
   LogPort& log_;
 
   Time deadline_ = Time::Never();
   raft::Term term_;  // in which this node has appended its last tick; the rest is of that term
+  // The time of its first tick, if keys of earlier terms could expire then.
+  std::optional<Time> inherited_at_;
   Time appended_at_;
   // Its ticks have carried the time up to here: less than a millisecond before `appended_at_`.
   Time counted_to_;

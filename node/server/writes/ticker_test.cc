@@ -100,6 +100,106 @@ TEST_F(Ticks, OfALeaderThatIsCutOffRevokeNothing) {
   for (const char* node : {"n1", "n2", "n3"}) EXPECT_TRUE(Has(node)) << node;
 }
 
+// Its last tick was never committed, and had a higher index than the log reaches afterwards.
+TEST_F(Ticks, OfADeposedLeaderGoOnWhenItLeadsAgain) {
+  cluster_.Ask("n1", PutFor(8'000));
+  cluster_.Advance(950);
+  CutOffLeader();
+  const raft::Index before = Log("n1").last_index();
+  // These writes come from an earlier start of n2, so nobody repeats them to the next leader.
+  for (uint64_t i = 1; i <= 200; ++i) {
+    const ForwardWrite write{kv::Encode({{2, 1'000 + i, 1}, kv::Write{"y", "1"}})};
+    cluster_.Deliver(
+        "n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"), Question{1, i, write}});
+  }
+  cluster_.Advance(100);
+  ASSERT_EQ(TicksOf("n1", before.Plus(200)).size(), 1u);
+  const raft::NodeId successor = AwaitSuccessor();
+  cluster_.Heal();
+  cluster_.Advance(500);
+  cluster_.Ask(successor, TransferRequest{"n1"});
+  ASSERT_EQ(cluster_.leader(), "n1");
+  cluster_.Advance(8'000);
+  ASSERT_LT(Log("n1").last_index(), before.Plus(200));
+  EXPECT_FALSE(Has("n1"));
+}
+
+TEST_F(Ticks, CountTheTimeOfLeadersThatCrashWithinASecond) {
+  const int64_t sent = cluster_.now_ms();
+  cluster_.Ask("n1", PutFor(3'000));
+  int terms = 0;
+  for (; terms < 20; ++terms) {
+    cluster_.Restart(cluster_.leader());
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
+    cluster_.Advance(400);
+    if (!Has(cluster_.leader())) break;
+  }
+  EXPECT_GE(terms, 7) << "only the time with a leader counts";
+  EXPECT_LE(terms, 8);
+  EXPECT_GE(cluster_.now_ms() - sent, 3'000);
+}
+
+TEST_F(Ticks, OfANewLeaderSlowDownToOneASecond) {
+  cluster_.Ask("n1", PutFor(60'000));
+  cluster_.Ask("n1", TransferRequest{"n2"});
+  const raft::Index elected = Log("n2").last_index();
+  cluster_.Advance(10'000);
+  EXPECT_LE(TicksOf("n2", elected).size(), 50u);
+  EXPECT_EQ(TicksOf("n2", elected).back(), 1'000u);
+}
+
+// Each leader is asked in another way: by its own client, through a follower, and by its host.
+TEST_F(Ticks, ComeBeforeAHandOver) {
+  const int64_t sent = cluster_.now_ms();
+  cluster_.Ask("n1", PutFor(30'000));
+  cluster_.Advance(900);
+  cluster_.Ask("n1", TransferRequest{"n2"});
+  cluster_.Advance(9'300);
+  cluster_.Ask("n3", TransferRequest{"n3"});
+  cluster_.Advance(9'300);
+  cluster_.DeliverTogether("n3", {TransferLeadership{"n1"}});
+  const int64_t lived = AwaitExpiry("n1") - sent;
+  EXPECT_GE(lived, 30'000);
+  EXPECT_LE(lived, 30'060);
+}
+
+TEST_F(Ticks, BeforeRefusedHandOversAreBoundedInRate) {
+  cluster_.Ask("n1", PutFor(60'000));
+  for (int i = 0; i < 200; ++i) {
+    cluster_.Send("n1", TransferRequest{"n9"});
+    cluster_.Advance(1);
+  }
+  EXPECT_LE(TicksOf("n1").size(), 11u);
+}
+
+TEST_F(Ticks, ForWhichTheDiskHadNoRoomAreMadeUpFor) {
+  cluster_.Ask("n1", PutFor(2'000));
+  cluster_.Advance(100);
+  cluster_.disk("n1").room = 0;
+  cluster_.Advance(5'000);
+  EXPECT_TRUE(Has("n1"));
+  cluster_.disk("n1").room = 1'000'000;
+  cluster_.Advance(100);
+  EXPECT_FALSE(Has("n1"));
+}
+
+TEST_F(Ticks, DoNotReachAFollowerThatIsCutOffSoOnlyABoundHidesItsKey) {
+  cluster_.Ask("n1", PutFor(500));
+  cluster_.Advance(100);
+  const RywReadRequest bounded{
+      .key = "x", .prefer_follower = true, .bounds = {.max_staleness = Duration::Millis(200)}};
+  ASSERT_EQ(ValueOf(cluster_.Ask("n2", bounded)), "1");
+  cluster_.Partition({{"n2"}, {"n1", "n3"}});
+  cluster_.Advance(1'000);
+  const Reply gone = cluster_.AskInSession("n1", Get());
+  ASSERT_EQ(AsError(gone.body).code, ErrorCode::kKeyMissing);
+  EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetOwn())), "1");
+  EXPECT_EQ(AsError(cluster_.Ask("n2", bounded)).reason, Reason::kStale);
+  EXPECT_EQ(AsError(cluster_.AskInSession("n2", GetOwn(), gone.session).body).code,
+            ErrorCode::kUnavailable)
+      << "it does not come back within a session";
+}
+
 TEST_F(Ticks, ThatAreForwardedAreDropped) {
   cluster_.Ask("n1", PutFor(60'000));
   cluster_.Advance(50);
