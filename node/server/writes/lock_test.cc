@@ -1,0 +1,113 @@
+// The recipes for a lock in docs/store.md, under the schedules that break simpler ones.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/queries.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+class LockRecipe : public Queries {
+ protected:
+  LockRecipe() { cluster_.Write("n2", "x", "0"); }  // opens n2's writer
+
+  static RequestBody Acquire(const char* owner, uint64_t version = 0,
+                             std::optional<kv::WriteId> once = {}) {
+    return WriteRequest{kv::Write{Text("lock"), Text(owner), {.index = version}, 10'000}, once};
+  }
+  uint64_t Hold() { return IndexOf(cluster_.Ask("n1", Acquire("holder"))); }
+  uint64_t Release(uint64_t version) {
+    const RequestBody release = WriteRequest{kv::Delete{Text("lock"), {.index = version}}};
+    return cluster_.AskInSession("n1", release).session.value().index;
+  }
+  kv::Session PositionAt(const raft::NodeId& node) {
+    return ChangesIn(cluster_.Ask(node, ChangesRequest{{.key = Text("lock")}})).since;
+  }
+  // Follows the lock's changes until it is deleted or expires. Returns the index of that change, or
+  // 0 if nothing changes for `wait_ms`.
+  uint64_t AwaitRelease(kv::Session since, int64_t wait_ms = 1'000) {
+    while (true) {
+      const ChangesRequest request{.watch = {.key = Text("lock"), .since = since},
+                                   .max_wait = Duration::Millis(wait_ms)};
+      const kv::ChangePage page = ChangesIn(cluster_.Ask("n3", request));
+      if (page.changes.empty()) return 0;
+      const auto frees = [](const kv::Change& one) { return one.kind != kv::Change::Kind::kWrite; };
+      const auto found = std::ranges::find_if(page.changes, frees);
+      if (found != page.changes.end()) return found->index;
+      since = page.since;
+    }
+  }
+  void ExpectSeenFromPositionOnly(const kv::Session& position, const Reply& refusal,
+                                  uint64_t released) {
+    ASSERT_EQ(AsError(refusal.body).reason, Reason::kIndexMismatch);
+    ASSERT_EQ(AwaitRelease(refusal.session.value()), 0u) << "the token is later than the release";
+    EXPECT_EQ(AwaitRelease(position), released);
+    EXPECT_NE(IndexOf(cluster_.Ask("n2", Acquire("waiter"))), 0u);
+  }
+};
+
+// The client sends its request once. The first answer is lost, so n2 asks the leader again.
+TEST_F(LockRecipe, ShowsAReleaseBeforeTheNodeRepeatsTheRequest) {
+  const uint64_t held = Hold();
+  cluster_.Advance(100);
+  const kv::Session position = PositionAt("n2");
+  cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n2"; };
+  const int64_t request = cluster_.Send("n2", Acquire("waiter"), std::nullopt);
+  cluster_.Advance(10);
+  const uint64_t released = Release(held);
+  cluster_.Advance(190);
+  StarveN2();
+  Await(request, 1'000);
+  cluster_.lose = nullptr;
+  ASSERT_NE(cluster_.WholeAnswer(request), nullptr);
+  ExpectSeenFromPositionOnly(position, Reply(*cluster_.WholeAnswer(request)), released);
+}
+
+TEST_F(LockRecipe, ShowsAReleaseBeforeTheClientRetries) {
+  const RequestBody request = Acquire("waiter", 0, Open("n1").Id(1));
+  const uint64_t held = Hold();
+  const kv::Session position = PositionAt("n1");
+  cluster_.AskInSession("n1", request);
+  const uint64_t released = Release(held);
+  ExpectSeenFromPositionOnly(position, cluster_.AskInSession("n1", request), released);
+}
+
+TEST_F(LockRecipe, WaitsThroughRenewalsUntilTheLockExpires) {
+  const uint64_t held = Hold();
+  const kv::Session position = PositionAt("n2");
+  cluster_.Advance(6'000);
+  const int64_t renewed_at = cluster_.now_ms();
+  ASSERT_NE(IndexOf(cluster_.Ask("n1", Acquire("holder", held))), 0u);
+  EXPECT_NE(AwaitRelease(position, 20'000), 0u);
+  EXPECT_GE(cluster_.now_ms() - renewed_at, 10'000);
+}
+
+TEST_F(LockRecipe, TellsARetryThatItHoldsTheLock) {
+  const RequestBody request = Acquire("holder", 0, Open("n1").Id(1));
+  const uint64_t held = IndexOf(cluster_.Ask("n1", request));
+  ASSERT_NE(held, 0u);
+  cluster_.Advance(2'000);
+  EXPECT_EQ(IndexOf(cluster_.Ask("n2", request)), held) << "the fencing token is the first one";
+}
+
+TEST_F(LockRecipe, FencesOffAHolderThatHasStalled) {
+  const auto write_under = [this](uint64_t version, const char* value) {
+    return cluster_.Ask(
+        "n2", WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kWrite, "x", value},
+                                    {kv::TxnOp::Kind::kIfIndex, Text("lock"), Concat(version)}}}});
+  };
+  const uint64_t stalled = Hold();
+  cluster_.Advance(10'100);
+  const uint64_t next = IndexOf(cluster_.Ask("n3", Acquire("waiter")));
+  ASSERT_GT(next, stalled);
+  write_under(next, "1");
+  EXPECT_EQ(AsError(write_under(stalled, "2")).mod_index, next);
+  EXPECT_EQ(AsError(cluster_.Ask("n1", Acquire("holder", stalled))).mod_index, next);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing
