@@ -107,6 +107,52 @@ TEST_F(RecordedChanges, APageIsBoundedAndAnEntryThatIsTooLargeHasNoValues) {
   EXPECT_EQ(PageAfter(4).changes, (std::vector<kv::Change>{{5, write, "1"}, {5, write, "2"}}));
 }
 
+// A page ends after 100,000 changes, even if none of them was selected. Wherever that is, the next
+// page goes on with the entry that was not looked at, and no transaction is split.
+TEST_F(RecordedChanges, APageThatGivesUpSkipsNothing) {
+  ChangeHistory history(size_t{16} << 20);
+  const auto apply = [&](const kv::Operation& operation) {
+    const kv::LogIndex index = state_.last_applied() + 1;
+    state_.Apply(index, kv::Command{.id = {2, index, index}, .operation = operation});
+    history.Add(kv::Operation(operation), state_);
+  };
+  for (int i = 0; i < 100'002; ++i) apply(kv::Write{"1", "0"});
+  apply(kv::Txn{{{Kind::kWrite, "1", "0"}, {Kind::kWrite, "2", "7"}}});
+  apply(kv::Write{"2", "8"});
+  const kv::LogIndex last = state_.last_applied();
+  const auto write = kv::Change::Kind::kWrite;
+  for (kv::LogIndex start = 2; start <= 6; ++start) {
+    std::vector<kv::Change> got;
+    int pages = 0;
+    kv::ChangePage page;
+    for (kv::LogIndex after = start; !page.complete; after = page.since.index, ++pages) {
+      size_t visited = 0;
+      page = history.Page({.key = "2"}, after, state_, last, &visited);
+      got.insert(got.end(), page.changes.begin(), page.changes.end());
+    }
+    EXPECT_EQ(pages, 2) << start;
+    EXPECT_EQ(got, (std::vector<kv::Change>{{last - 1, write, "2", "7"}, {last, write, "2", "8"}}))
+        << start;
+  }
+}
+
+TEST_F(RecordedChanges, AChangeCostsItsKeyItsValueAnd24Bytes) {
+  const std::string value = TextOf(73);  // with the key, 100 bytes
+  for (size_t i = 0; i < kHistoryBytes / 100; ++i) Apply(kv::Write{"1", value});
+  EXPECT_EQ(history_.horizon(), 0u);
+  Apply(kv::Write{"1", value});
+  EXPECT_GT(history_.horizon(), 0u);
+  EXPECT_LE(history_.horizon(), 2 + kHistoryBytes / 100 / 8) << "an eighth goes at a time";
+}
+
+TEST_F(RecordedChanges, TheLastEntryStaysHoweverLargeItIs) {
+  state_.Configure(3, 9, Limits());
+  Apply(kv::Write{"1", "1"});
+  Apply(kv::Write{"2", TextOf(2 * kHistoryBytes)});
+  ASSERT_EQ(history_.horizon(), 4u);
+  EXPECT_EQ(PageAfter(4).changes, std::vector{all_.back()});
+}
+
 TEST(WatchedKeys, FindsWhatALoopFinds) {
   Random random(2);
   const auto key = [&random] {

@@ -1,0 +1,159 @@
+// Promises of docs/watching.md that hold for scans and changes alike, and its recipe for following
+// a prefix.
+#include <cstdint>
+#include <map>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/queries.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+class Watching : public Queries {
+ protected:
+  // A scan and a request for changes, which both list what is written to "a" from now on.
+  std::vector<RequestBody> ListingsWith(const ReadBounds& bounds, uint64_t index = 0) const {
+    ChangesRequest changes = ChangesOf("a", start_, 0, bounds);
+    changes.last_write_index = raft::Index(index);
+    return {ScanRequest{.scan = {.prefix = Text("a")},
+                        .last_write_index = raft::Index(index),
+                        .bounds = bounds},
+            changes};
+  }
+  int64_t MsUntilError(RequestBody request, Reason reason) {
+    const int64_t sent = cluster_.now_ms();
+    ExpectUnavailable(cluster_.Ask("n2", std::move(request)), reason);
+    return cluster_.now_ms() - sent;
+  }
+  void LoseAllQuestions() {
+    cluster_.lose = [](const PeerMessage& message) {
+      return std::holds_alternative<Question>(message.body);
+    };
+  }
+
+  const kv::Session start_ = Position();
+};
+
+TEST_F(Watching, ABoundShowsTheWritesOfOthersAtALaggingFollower) {
+  StarveN2();
+  Set("a", "1");
+  cluster_.Advance(200);
+  for (const RequestBody& request : ListingsWith({})) {
+    EXPECT_EQ(Listed(cluster_.Ask("n2", request)), "") << "without a bound";
+  }
+  for (const int64_t bound_ms : {0, 100}) {
+    for (const RequestBody& request : ListingsWith(Within(bound_ms))) {
+      EXPECT_EQ(Listed(cluster_.Ask("n2", request)), R"("a"=1 )") << bound_ms;
+    }
+  }
+}
+
+TEST_F(Watching, IfBehindKeepsListingsFromTheLeader) {
+  StarveN2();
+  const uint64_t index = Set("a", "1").index;
+  cluster_.on_send = [](const PeerMessage& message) { EXPECT_FALSE(Asks<ForwardRead>(message)); };
+  for (const RequestBody& request : ListingsWith({{}, IfBehind::kFail}, index)) {
+    EXPECT_EQ(MsUntilError(request, Reason::kBehind), 0);
+  }
+  for (const RequestBody& request : ListingsWith({{}, IfBehind::kWait}, index)) {
+    EXPECT_EQ(MsUntilError(request, Reason::kBehind), 10'000);
+  }
+}
+
+TEST_F(Watching, RepliesRepeatTheirBounds) {
+  for (const IfBehind choice : {IfBehind::kWait, IfBehind::kRedirect}) {
+    const ReadBounds bounds = Within(100, choice);
+    const std::vector<RequestBody> requests = ListingsWith(bounds);
+    EXPECT_EQ(std::get<ScanOk>(cluster_.Ask("n2", requests[0])).bounds, bounds);
+    EXPECT_EQ(std::get<ChangesOk>(cluster_.Ask("n2", requests[1])).bounds, bounds);
+    RywReadRequest missing = GetWith(bounds);
+    missing.key = "y";
+    EXPECT_EQ(AsError(cluster_.Ask("n2", missing)).bounds, bounds);
+  }
+}
+
+TEST_F(Watching, StaleComesAfterTwoElectionTimeoutsAndTheRequestsOwnWait) {
+  LoseAllQuestions();
+  RywReadRequest read = GetWith(Within(1'000));
+  EXPECT_EQ(MsUntilError(read, Reason::kStale), 500);
+  read.max_wait = Duration::Millis(700);
+  EXPECT_EQ(MsUntilError(read, Reason::kStale), 1'200);
+  EXPECT_EQ(MsUntilError(GetWith(Within(0)), Reason::kTimedOut), 10'000) << "as long as a read";
+}
+
+TEST_F(Watching, ANodeAsksFourTimesWithinTheBoundForFiveSeconds) {
+  int questions = 0;
+  cluster_.on_send = [&](const PeerMessage& message) {
+    if (Asks<ReadIndexRequest>(message)) ++questions;
+  };
+  cluster_.Ask("n2", GetWith(Within(1'000)));
+  cluster_.Advance(10'000);
+  cluster_.on_send = nullptr;
+  EXPECT_EQ(questions, 20);
+}
+
+// The node's clock may be a tenth too slow, so only 180 ms of a bound of 200 ms count.
+TEST_F(Watching, CompleteLeavesATenthForASlowClock) {
+  const auto is_complete_after = [this](int64_t delay_ms) {
+    Delay<ReadIndexReply>(delay_ms);
+    const ReplyBody reply = cluster_.Ask("n2", ChangesOf("a", {}, 0, Within(200, IfBehind::kWait)));
+    cluster_.Advance(6'000);
+    return ChangesIn(reply).complete;
+  };
+  EXPECT_TRUE(is_complete_after(170));
+  EXPECT_FALSE(is_complete_after(185));
+}
+
+TEST_F(Watching, AChangeHasTheVersionAndThePositionOfItsEntry) {
+  const kv::Session first = Set("a1", "1");
+  const kv::Session second = Set("a2", "2");
+  ChangesRequest request = ChangesOf("a", start_);
+  request.watch.meta = request.watch.keys_only = true;
+  const auto write = kv::Change::Kind::kWrite;
+  const std::vector<kv::Change> expected = {{first.index, write, Text("a1"), "", first},
+                                            {second.index, write, Text("a2"), "", second}};
+  EXPECT_EQ(ChangesIn(cluster_.Ask("n1", request)).changes, expected);
+  EXPECT_EQ(Listed(cluster_.Ask("n1", ChangesOf("a", first))), R"("a2"=2 )");
+}
+
+// Keys change on both sides of the scan between its pages, and each request goes to another node.
+TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
+  for (const char* key : {"a1", "a2", "a3", "a4"}) Set(key, "0");
+  const std::vector<raft::NodeId> nodes = {"n1", "n2", "n3"};
+  std::map<std::string, std::string> copy;
+  ScanRequest scan{{.prefix = Text("a"), .limit = 1}};
+  std::vector<kv::Session> pages;
+  do {
+    const auto session = pages.empty() ? std::nullopt : std::optional(pages.back());
+    const auto ok =
+        std::get<ScanOk>(cluster_.AskInSession(nodes[pages.size() % 3], scan, session).body);
+    for (const kv::PageItem& item : ok.page.items) copy[item.key] = item.value;
+    pages.push_back(ok.since);
+    scan.scan.after = ok.page.next;
+    if (pages.size() == 1) cluster_.Ask("n1", WriteRequest{kv::Delete{Text("a1")}});
+    Set("a3", Concat(pages.size()));
+    Set("a0", Concat(pages.size()));
+  } while (!scan.scan.after.empty());
+
+  ChangesRequest changes = ChangesOf("a", pages.front());
+  changes.watch.limit = 1;
+  const uint64_t last = Position().index;
+  for (size_t turn = 0; changes.watch.since->index < last; ++turn) {
+    ASSERT_LT(turn, 100u);
+    const kv::ChangePage page = ChangesIn(cluster_.Ask(nodes[turn % 3], changes));
+    for (const kv::Change& change : page.changes) {
+      copy[change.key] = change.value;
+      if (change.kind != kv::Change::Kind::kWrite) copy.erase(change.key);
+    }
+    changes.watch.since = page.since;
+  }
+  std::string listed;
+  for (const auto& [key, value] : copy) ConcatTo(&listed, key, "=", value, " ");
+  EXPECT_EQ(listed, R"("a0"=4 "a2"=0 "a3"=4 "a4"=0 )");
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing
