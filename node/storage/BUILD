@@ -106,7 +106,6 @@ bundled_tests(
         "//node/kv:command",
         "//node/kv:command_bytes",
         "//node/raft:types",
-        "//node/server",
         "//node/server:interface",
         "//node/storage/files",
         "//node/storage/snapshot:files",
