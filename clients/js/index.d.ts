@@ -6,6 +6,8 @@ export interface ClientOptions {
   tls?: object;
   /** For a call with all its tries: 10,000 by default. */
   timeoutMs?: number;
+  /** To each endpoint: 64 by default. Further calls wait. Each `changes` and each mirror has one more of its own. */
+  maxConnections?: number;
   /** The staleness bound of reads in a session. By default the node's, which is 1,000. */
   maxStalenessMs?: number;
 }
@@ -22,14 +24,23 @@ export interface ReadOptions extends SessionOption {
 }
 
 export interface DeleteOptions extends SessionOption {
-  /** The `version` of an entry, or "*" if the key only has to exist. */
+  /**
+   * The `version` of an entry, or "*" if the key only has to exist. If it is given as undefined, and without
+   * `ifAbsent`, the key must be missing. `compareAndSet` and `compareAndDelete` are the clearer form.
+   */
   ifVersion?: string | number;
 }
 
-export interface PutOptions extends DeleteOptions {
-  ifAbsent?: boolean;
+export interface WriteOptions extends SessionOption {
   ttlMs?: number;
 }
+
+export interface PutOptions extends DeleteOptions, WriteOptions {
+  ifAbsent?: boolean;
+}
+
+/** The entry that was read, or nothing if the key must be missing. */
+export type Expected = Pick<Entry, "key" | "version"> | undefined | null;
 
 export interface ScanOptions extends ReadOptions {
   /** Inclusive. A range stands in place of the prefix. */
@@ -54,7 +65,7 @@ export interface ChangesOptions extends ReadOptions {
 export interface Entry<T = any> {
   key: string;
   value: T;
-  /** For `ifVersion`. It is missing only while a cluster is upgraded from a release without versions. */
+  /** What `compareAndSet` compares. It is missing only while a cluster is upgraded from a release without versions. */
   version: string;
   /** The index of the key's last change: a fencing number, and what "if_index" in a transaction takes. */
   modIndex: number;
@@ -137,18 +148,22 @@ export class Client {
   put<T>(key: string, value: T, options?: PutOptions): Promise<Entry<T>>;
   /** Whether the key existed. */
   delete(key: string, options?: DeleteOptions): Promise<boolean>;
+  /** Writes only if the key is still as `expected`, and otherwise rejects with `ConditionFailed`. */
+  compareAndSet<T>(key: string, expected: Expected, value: T, options?: WriteOptions): Promise<Entry<T>>;
+  /** Deletes only if the key is still as `expected`, and otherwise rejects with `ConditionFailed`. */
+  compareAndDelete(key: string, expected: Expected, options?: SessionOption): Promise<boolean>;
   /** Carries out all operations or none, and returns them with the values that were read. */
   txn(operations: readonly Operation[], options?: SessionOption): Promise<Operation[]>;
   count(prefix?: string, options?: ReadOptions): Promise<number>;
   /** No page is older than the one before. */
   scan<T = any>(prefix?: string, options?: ScanOptions): Scan<T>;
-  /** The changes behind `since`, or else from now on, with none missing and none twice. */
+  /** The changes after `since`, or else from now on, with none missing and none twice. `close()` ends them. */
   changes<T = any>(prefix?: string, options?: ChangesOptions): Changes<T>;
   /** Calls with the same arguments share one copy. */
   mirror<T = any>(prefix: string, options?: { maxStalenessMs?: number }): Mirror<T>;
   status(): Promise<Record<string, any>>;
   members(): Promise<Record<string, any>>;
-  /** Ends the mirrors, and closes the kept connections. Neither keeps a process alive. */
+  /** Ends the mirrors and the iterators of `changes`, and closes the idle connections. */
   close(): void;
 }
 

@@ -8,8 +8,8 @@ const session = new Session();
 await session.run(async () => {
   const changes = db.changes("tour/");
   await changes.ready;
-  const { version } = await db.put("tour/theme", "dark");
-  await db.put("tour/theme", "light", { ifVersion: version, ttlMs: 60_000 });
+  const entry = await db.put("tour/theme", "dark");
+  await db.compareAndSet("tour/theme", entry, "light", { ttlMs: 60_000 });
   console.log("changes:", (await changes.next()).value.value, (await changes.next()).value.value);
   for await (const { key, value } of db.scan("tour/")) console.log("scan:", key, value);
   console.log("mirror:", await db.mirror("tour/").get("tour/theme"));

@@ -14,6 +14,7 @@ const { Session, parseToken } = require("./session.js");
  * @typedef {object} Request
  * @property {string} method
  * @property {string} target
+ * @property {string} [pathTarget] the same with the key in the path, for an endpoint that lacks the route /v1/key
  * @property {string} [body]
  * @property {boolean} [writes]
  * @property {Headers} [condition]
@@ -34,6 +35,7 @@ const PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0";
 const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
 const BUSY = [11, 13];
+const USE_PATHS_MS = 60_000; // the node may be upgraded meanwhile
 
 /** The cluster does not know the write's id, and no try of it is open. */
 class Forgotten extends NoEffect {}
@@ -70,17 +72,20 @@ class Caller {
   #opening;
 
   /** @param {string | readonly string[]} endpoints @param {import("../index.js").ClientOptions} options */
-  constructor(endpoints, { accessToken, ca, tls, timeoutMs = 10_000 }) {
+  constructor(endpoints, { accessToken, ca, tls, timeoutMs = 10_000, maxConnections = 64 }) {
     const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
     if (!Array.isArray(texts) || !texts.length) throw new TypeError("endpoints must be a string or a list of strings");
     if (!(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < 2 ** 30)) {
       throw new TypeError("timeoutMs must be a positive number");
     }
+    if (!Number.isInteger(maxConnections) || maxConnections < 1) {
+      throw new TypeError("maxConnections must be a positive integer");
+    }
     if (accessToken !== undefined) {
       if (!/^[!-~]+$/.test(accessToken.trim())) throw new TypeError("accessToken must be one word of ASCII");
       this.#headers.Authorization = `Bearer ${accessToken.trim()}`;
     }
-    this.#endpoints = texts.map((text) => new Endpoint(text.trim(), ca ? { ...tls, ca } : tls));
+    this.#endpoints = texts.map((text) => new Endpoint(text.trim(), maxConnections, ca ? { ...tls, ca } : tls));
     this.#timeoutMs = timeoutMs;
   }
 
@@ -104,10 +109,7 @@ class Caller {
         if (request.writes) reply = await this.#write(request, headers, deadline);
         else reply = await this.#try(request, headers, deadline);
       } catch (error) {
-        if (error instanceof MayHaveHappened) {
-          ++session._doubts;
-          session.wrote = true;
-        }
+        if (error instanceof MayHaveHappened) session._addDoubt();
         if (!(error instanceof HistoryLost) || isProbed) throw error;
         if (request.hasPosition && session._onLost) {
           isProbed = true;
@@ -198,24 +200,48 @@ class Caller {
     const headers = { ...this.#headers, ...own, ...request.condition };
     const count = this.#endpoints.length;
     const untrusted = new Set();
+    const lackKeyRoute = new Set();
     let at = performance.now() < this.#preferred.until ? this.#preferred.at : 0;
     let isOpen = false; // an earlier try may have been carried out
-    let patienceMs = this.#timeoutMs / 5;
+    let tryTimeoutMs = this.#timeoutMs / 5;
+    let isRetry = false;
     let failures = 0;
     let why = "the time was over";
     let problem;
     while (performance.now() < deadline) {
       signal?.throwIfAborted();
       const endpoint = this.#endpoints[at];
+      // A long poll takes no slot, because idle watchers would hold them all.
+      const slots = waitsMs ? undefined : endpoint.slots;
+      const preferred = this.#preferred;
+      // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
+      if (slots && !(await slots.take(request, deadline - performance.now() - this.#timeoutMs / 10, isRetry))) {
+        signal?.throwIfAborted();
+        why = `${endpoint.name}: all connections were busy (see maxConnections)`;
+        break;
+      }
       const began = performance.now();
-      const result = await endpoint.exchange(request, headers, Math.min(deadline - began, waitsMs + patienceMs));
+      const byPath = request.pathTarget && (lackKeyRoute.has(at) || began < endpoint.usesPathsUntil);
+      let result;
+      try {
+        signal?.throwIfAborted();
+        if (!isRetry && this.#preferred !== preferred && this.#preferred.at !== at) {
+          at = this.#preferred.at; // the endpoint has failed others while this request waited
+          continue;
+        }
+        isRetry = true;
+        const sent = byPath ? { ...request, target: String(request.pathTarget) } : request;
+        result = await endpoint.exchange(sent, headers, Math.min(deadline - began, waitsMs + tryTimeoutMs));
+      } finally {
+        slots?.release();
+      }
       signal?.throwIfAborted();
       problem = undefined;
       if ("error" in result) {
         isOpen ||= writes && result.sent;
         why = `${endpoint.name}: ${result.error.message || /** @type {any} */ (result.error).code}`;
         if (result.timedOut) {
-          patienceMs *= 2 ** (1 / count);
+          tryTimeoutMs *= 2 ** (1 / count);
         } else if (result.wasKept) {
           endpoint.close();
           continue;
@@ -224,7 +250,15 @@ class Caller {
         }
       } else {
         const answer = understand(result, writes);
-        if (answer.reply) return answer.reply;
+        if (answer.reply) {
+          // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
+          if (lackKeyRoute.has(at)) endpoint.usesPathsUntil = performance.now() + USE_PATHS_MS;
+          return answer.reply;
+        }
+        if (result.status === 404 && request.pathTarget && !byPath) {
+          lackKeyRoute.add(at);
+          continue;
+        }
         problem = answer.problem;
         if (!problem) {
           isOpen ||= writes;
@@ -253,7 +287,8 @@ class Caller {
         const backoffMs = Math.min(10 * 2 ** (failures / count), 500) * (0.5 + Math.random() / 2);
         const pauseMs = Math.max(backoffMs, problem?.retry_after_ms ?? 0);
         const leftMs = Math.max(deadline - performance.now(), 0);
-        await sleep(Math.min(pauseMs, leftMs), undefined, { ref: !request.inBackground });
+        await sleep(Math.min(pauseMs, leftMs), undefined, { ref: !request.inBackground, signal }).catch(() => {});
+        signal?.throwIfAborted();
         // A timer may be early, and a try without any time would only leave a refused write in doubt.
         if (pauseMs >= leftMs) break;
       }

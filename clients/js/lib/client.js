@@ -4,7 +4,7 @@
 const { Caller } = require("./caller.js");
 const { stringify } = require("./json.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, noOthers, pathOf, targetOf, text } = require("./reads.js");
+const { Reads, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 
 /**
@@ -18,8 +18,18 @@ function howOf({ session, maxStalenessMs, signal, ...rest }) {
   return { session: chosen(session), maxStalenessMs, signal };
 }
 
-/** @param {string | number | undefined} ifVersion @param {boolean} [ifAbsent] @returns {Record<string, string>} */
-function conditionOf(ifVersion, ifAbsent) {
+let hasWarned = false;
+
+/** @param {import("../index.js").PutOptions} options @returns {Record<string, string>} */
+function conditionOf(options) {
+  let { ifVersion, ifAbsent } = options;
+  // `{ifVersion: entry?.version}` of a missing key. With `ifAbsent` beside it, the caller has provided for that case.
+  if (ifVersion === undefined && "ifVersion" in options && !("ifAbsent" in options)) {
+    ifAbsent = true;
+    const text = "ifVersion: undefined demands that the key is missing; leave the option out, or use compareAndSet()";
+    if (!hasWarned) process.emitWarning(text, "TidemarkWarning");
+    hasWarned = true;
+  }
   if (ifVersion === undefined) return ifAbsent ? { "If-None-Match": "*" } : {};
   if (ifAbsent) throw new TypeError("give ifVersion or ifAbsent, not both");
   const version = String(ifVersion);
@@ -27,6 +37,15 @@ function conditionOf(ifVersion, ifAbsent) {
     throw new TypeError('ifVersion must be the version of an entry or "*"');
   }
   return version === "0" ? { "If-None-Match": "*" } : { "If-Match": version === "*" ? version : `"${version}"` };
+}
+
+/** @param {string} key @param {import("../index.js").Expected} expected */
+function versionOf(key, expected) {
+  if (expected === undefined || expected === null) return 0;
+  // A value that get() has returned may have a `version` of its own, and one transaction gives its keys the same.
+  if (expected.key !== key) throw new TypeError("expected must be what read() has returned for this key");
+  if (!/^\d/.test(expected.version)) throw new TypeError("expected has no version");
+  return expected.version;
 }
 
 /** @param {string} key @param {unknown} value @param {Record<string, any>} headers @param {number} [ttlMs] */
@@ -46,9 +65,10 @@ class Client {
   #mirrors = new Map();
 
   /** @param {string | readonly string[]} [endpoints] @param {import("../index.js").ClientOptions} [options] */
-  constructor(endpoints = "127.0.0.1:7410", { accessToken, ca, tls, timeoutMs, maxStalenessMs, ...rest } = {}) {
+  constructor(endpoints = "127.0.0.1:7410", options = {}) {
+    const { accessToken, ca, tls, timeoutMs, maxConnections, maxStalenessMs, ...rest } = options;
     noOthers(rest);
-    this.#caller = new Caller(endpoints, { accessToken, ca, tls, timeoutMs });
+    this.#caller = new Caller(endpoints, { accessToken, ca, tls, timeoutMs, maxConnections });
     this.#reads = new Reads(this.#caller, maxStalenessMs);
     this.#maxStalenessMs = maxStalenessMs;
   }
@@ -60,24 +80,43 @@ class Client {
 
   /** @param {string} key @param {ReadOptions} [options] */
   async read(key, options = {}) {
-    const { found, body, headers } = await this.#reads.get(pathOf(key), {}, howOf(options));
+    const { found, body, headers } = await this.#reads.get(key, howOf(options));
     const ttl = headers["tidemark-ttl-ms"];
     return found ? entryOf(key, body, headers, ttl && Number(ttl)) : undefined;
   }
 
   /** @param {string} key @param {unknown} value @param {import("../index.js").PutOptions} [options] */
-  async put(key, value, { ttlMs, ifVersion, ifAbsent, session, ...rest } = {}) {
-    noOthers(rest);
-    const target = targetOf(pathOf(key), { ttl_ms: ttlMs });
-    const request = { method: "PUT", target, body: stringify(value), condition: conditionOf(ifVersion, ifAbsent) };
+  async put(key, value, options = {}) {
+    const { ttlMs, session, ...rest } = options;
+    noOthers(rest, "ifVersion", "ifAbsent");
+    const targets = targetsOf(key, { ttl_ms: ttlMs });
+    const request = { method: "PUT", ...targets, body: stringify(value), condition: conditionOf(options) };
     return entryOf(key, value, (await this.#write(request, session)).headers, ttlMs);
   }
 
   /** @param {string} key @param {import("../index.js").DeleteOptions} [options] */
-  async delete(key, { ifVersion, session, ...rest } = {}) {
+  async delete(key, options = {}) {
+    const { session, ...rest } = options;
+    noOthers(rest, "ifVersion");
+    return (await this.#write({ method: "DELETE", ...targetsOf(key), condition: conditionOf(options) }, session)).found;
+  }
+
+  /**
+   * @param {string} key @param {import("../index.js").Expected} expected @param {unknown} value
+   * @param {import("../index.js").WriteOptions} [options]
+   */
+  async compareAndSet(key, expected, value, { ttlMs, session, ...rest } = {}) {
     noOthers(rest);
-    const request = { method: "DELETE", target: pathOf(key), condition: conditionOf(ifVersion) };
-    return (await this.#write(request, session)).found;
+    return this.put(key, value, { ifVersion: versionOf(key, expected), ttlMs, session });
+  }
+
+  /**
+   * @param {string} key @param {import("../index.js").Expected} expected
+   * @param {import("../index.js").SessionOption} [options]
+   */
+  async compareAndDelete(key, expected, { session, ...rest } = {}) {
+    noOthers(rest);
+    return this.delete(key, { ifVersion: versionOf(key, expected), session });
   }
 
   /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */
@@ -134,6 +173,7 @@ class Client {
 
   close() {
     for (const mirror of this.#mirrors.values()) mirror.close();
+    this.#reads.close();
     this.#caller.close();
   }
 

@@ -4,6 +4,7 @@
 const dns = require("node:dns");
 const http = require("node:http");
 const https = require("node:https");
+const { Slots } = require("./slots.js");
 
 const IDLE_MS = 60_000; // a node waits for 120 s
 
@@ -22,9 +23,13 @@ class Endpoint {
   #port;
   #agent;
   #turn = 0; // among the addresses of the name
+  /** The sockets on which a request leaves at once. @type {WeakSet<object>} */
+  #connected = new WeakSet();
+  /** Until this time, it is taken to lack the route /v1/key. */
+  usesPathsUntil = 0;
 
-  /** @param {string} text @param {object} [tls] */
-  constructor(text, tls) {
+  /** @param {string} text @param {number} maxConnections @param {object} [tls] */
+  constructor(text, maxConnections, tls) {
     const isUrl = text.includes("://");
     const wrong = new TypeError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]");
     try {
@@ -37,7 +42,10 @@ class Endpoint {
     if (tls && !isSecure) throw new TypeError(`there are options for TLS, but ${text} is not https`);
     this.name = text;
     this.#port = Number(this.#url.port) || (!isUrl && !/:\d+(\/|$)/.test(text) ? 7410 : isSecure ? 443 : 80);
-    const options = { keepAlive: true, noDelay: true, timeout: IDLE_MS, maxFreeSockets: 64, autoSelectFamily: true };
+    this.slots = new Slots(maxConnections);
+    const options = {
+      keepAlive: true, noDelay: true, timeout: IDLE_MS, maxFreeSockets: maxConnections, autoSelectFamily: true,
+    };
     this.#agent = isSecure ? new https.Agent({ ...options, ...tls }) : new http.Agent(options);
   }
 
@@ -68,6 +76,7 @@ class Endpoint {
   exchange({ method, target, body, signal, inBackground }, headers, timeoutMs) {
     return new Promise((resolve) => {
       let sent = false;
+      let wasKept = false;
       let timedOut = false;
       // The path is given as it is, because a URL would resolve a key like "..".
       const outgoing = (this.#url.protocol === "https:" ? https : http).request({
@@ -84,7 +93,7 @@ class Endpoint {
       /** @param {Error} error */
       const fail = (error) => {
         const untrusted = Boolean(/** @type {any} */ (outgoing.socket)?.authorizationError);
-        finish({ error, sent, wasKept: outgoing.reusedSocket, timedOut, untrusted });
+        finish({ error, sent, wasKept, timedOut, untrusted });
         outgoing.destroy();
       };
       const abort = () => fail(new Error("the call was aborted"));
@@ -95,8 +104,13 @@ class Endpoint {
       signal?.addEventListener("abort", abort);
       outgoing.on("socket", (socket) => {
         if (inBackground) socket.unref();
-        if (outgoing.reusedSocket) sent = true;
-        else socket.once(this.#url.protocol === "https:" ? "secureConnect" : "connect", () => (sent = true));
+        // Not reusedSocket, which is false if the request has waited in the agent's own queue.
+        sent = wasKept = this.#connected.has(socket);
+        if (wasKept) return;
+        socket.once(this.#url.protocol === "https:" ? "secureConnect" : "connect", () => {
+          this.#connected.add(socket);
+          sent = true;
+        });
       });
       outgoing.on("error", fail);
       outgoing.on("response", (incoming) => {

@@ -4,7 +4,7 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Compacted, HistoryLost } = require("./errors.js");
 const { parse, stringify } = require("./json.js");
-const { noOthers, pathOf, text } = require("./reads.js");
+const { noOthers, text } = require("./reads.js");
 const { Session, chosen, parseToken } = require("./session.js");
 
 /** @typedef {import("./session.js").Token} Token */
@@ -98,7 +98,7 @@ class Mirror {
     const session = chosen(given);
     const values = this.#recall(session, (values) => values.get(key) !== null);
     if (values) return values.has(key) ? parse(String(values.get(key))) : undefined;
-    const reply = await this.#reads.get(pathOf(key), {}, { session, maxStalenessMs: this.#boundMs });
+    const reply = await this.#reads.get(key, { session, maxStalenessMs: this.#boundMs });
     this.#copy?.learn(reply);
     return reply.found ? reply.body : undefined;
   }

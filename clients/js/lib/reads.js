@@ -21,9 +21,9 @@ function text(value, name) {
   return value;
 }
 
-/** Refuses a misspelt option, which might have been a condition. @param {object} rest */
-function noOthers(rest) {
-  const [name] = Object.keys(rest);
+/** Refuses a misspelt option, which might have been a condition. @param {object} rest @param {string[]} known */
+function noOthers(rest, ...known) {
+  const name = Object.keys(rest).find((one) => !known.includes(one));
   if (name !== undefined) throw new TypeError(`there is no option ${name}`);
 }
 
@@ -34,15 +34,21 @@ function targetOf(path, query) {
   return pairs.length ? `${path}?${pairs.join("&")}` : path;
 }
 
-/** @param {string} key */
-function pathOf(key) {
-  // Proxies resolve "." and "..", and merge slashes.
-  return "/v1/keys/" + encodeURIComponent(text(key, "a key")).replaceAll(".", "%2E");
+/**
+ * The key is a parameter, because proxies resolve "." and ".." in a path, and merge slashes.
+ * @param {string} key @param {Query} [query]
+ */
+function targetsOf(key, query = {}) {
+  const path = "/v1/keys/" + encodeURIComponent(text(key, "a key")).replaceAll(".", "%2E");
+  return { target: targetOf("/v1/key", { key, ...query }), pathTarget: targetOf(path, query) };
 }
 
 class Reads {
   #caller;
   #maxStalenessMs;
+  #closes = 0;
+  /** Of the requests for changes that are in flight. @type {Set<AbortController>} */
+  #polls = new Set();
 
   /** @param {import("./caller.js").Caller} caller @param {number} [maxStalenessMs] */
   constructor(caller, maxStalenessMs) {
@@ -50,16 +56,23 @@ class Reads {
     this.#maxStalenessMs = maxStalenessMs;
   }
 
-  /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
-  get(path, query, { session, maxStalenessMs = this.#maxStalenessMs, signal, inBackground }, waitsMs) {
-    const target = targetOf(path, { ...query, max_staleness_ms: maxStalenessMs });
-    const hasPosition = Boolean(query.since);
-    return this.#caller.call({ method: "GET", target, waitsMs, hasPosition, signal, inBackground }, session);
+  /** Ends the iterators of changes that exist now. */
+  close() {
+    ++this.#closes;
+    for (const poll of this.#polls) poll.abort(new NoEffect("the client was closed"));
+  }
+
+  /** @param {string} key @param {How} how */
+  get(key, { session, maxStalenessMs = this.#maxStalenessMs, signal }) {
+    const targets = targetsOf(key, { max_staleness_ms: maxStalenessMs });
+    return this.#caller.call({ method: "GET", ...targets, signal }, session);
   }
 
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
-  async page(path, query, how, waitsMs) {
-    const reply = await this.get(path, query, how, waitsMs);
+  async page(path, query, { session, maxStalenessMs = this.#maxStalenessMs, signal, inBackground }, waitsMs) {
+    const target = targetOf(path, { ...query, max_staleness_ms: maxStalenessMs });
+    const request = { method: "GET", target, waitsMs, hasPosition: Boolean(query.since), signal, inBackground };
+    const reply = await this.#caller.call(request, session);
     if (!reply.body?.since) throw new NoEffect(`the answer to GET ${path} is not a node's`);
     return reply;
   }
@@ -70,11 +83,13 @@ class Reads {
       if (query.limit) query = { ...query, limit: Math.min(Number(query.limit), limit) };
       const reply = await this.page("/v1/keys", query, how);
       yield reply;
-      const { next, count } = reply.body;
+      const { next, cursor, count } = reply.body;
       more = reply.body.more;
       limit -= count;
-      if (typeof next === "string") query = { ...query, after: next, after_json: undefined };
-      else if (more) query = { ...query, after: undefined, after_json: stringify(next) };
+      query = { ...query, cursor, after: undefined, after_json: undefined };
+      if (cursor || !more) continue; // a cursor stands for a key that is too long for a URL
+      if (typeof next === "string") query.after = next;
+      else query.after_json = stringify(next);
     }
   }
 
@@ -96,19 +111,24 @@ class Reads {
 
   /** @param {Query} query @param {How} how @param {string} [since] @returns {import("../index.js").Changes} */
   changes(query, how, since) {
-    let asked = since === undefined ? undefined : parseToken(since).text; // behind what was received
+    let asked = since === undefined ? undefined : parseToken(since).text; // after what was received
+    const closes = this.#closes;
+    const isClosed = () => this.#closes !== closes;
     /** @param {number} waitsMs */
-    const poll = async (waitsMs) =>
-      (await this.page("/v1/changes", { ...query, since: asked, max_wait_ms: waitsMs, meta: true }, how, waitsMs)).body;
+    const poll = (waitsMs) => this.#poll({ ...query, since: asked, max_wait_ms: waitsMs, meta: true }, how, waitsMs);
     // Without a position, the retry of a long poll would skip what has happened since its first try.
     const ready = asked ? Promise.resolve() : poll(0).then((page) => void (changes.since = asked = page.since));
     ready.catch(() => {}); // the iteration reports it
     async function* iterate() {
-      await ready;
-      for (;;) {
-        const page = await poll(POLL_MS);
-        for (const [i, { kind, key, value, index, since: behind }] of page.changes.entries()) {
-          if (page.changes[i + 1]?.index !== index) changes.since = behind;
+      /** @param {unknown} error */
+      const unlessClosed = (error) => (isClosed() ? undefined : Promise.reject(error));
+      await ready.catch(unlessClosed);
+      while (!isClosed()) {
+        const page = await poll(POLL_MS).catch(unlessClosed);
+        if (!page) return;
+        for (const [i, { kind, key, value, index, since: after }] of page.changes.entries()) {
+          if (isClosed()) return;
+          if (page.changes[i + 1]?.index !== index) changes.since = after;
           yield { kind, key, value, index, since: /** @type {string} */ (changes.since) };
         }
         changes.since = asked = page.since;
@@ -118,6 +138,24 @@ class Reads {
     const changes = Object.assign(iterate(), { since: asked, ready });
     return changes;
   }
+
+  /**
+   * One page of changes. Both the caller's signal and close() abort it.
+   * @param {Query} query @param {How} how @param {number} waitsMs
+   */
+  async #poll(query, how, waitsMs) {
+    how.signal?.throwIfAborted();
+    const poll = new AbortController();
+    const abort = () => poll.abort(how.signal?.reason);
+    how.signal?.addEventListener("abort", abort);
+    this.#polls.add(poll);
+    try {
+      return (await this.page("/v1/changes", query, { ...how, signal: poll.signal }, waitsMs)).body;
+    } finally {
+      this.#polls.delete(poll);
+      how.signal?.removeEventListener("abort", abort);
+    }
+  }
 }
 
-module.exports = { Reads, noOthers, pathOf, targetOf, text };
+module.exports = { Reads, noOthers, targetsOf, text };

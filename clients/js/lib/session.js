@@ -35,6 +35,8 @@ class Session {
   _settled = 0;
   /** @type {Set<Promise<unknown>>} */
   _writes = new Set();
+  /** Those of the writes that a session store makes. @type {Set<Promise<unknown>>} */
+  _saves = new Set();
   wrote = false;
 
   /** @param {string | null} [token] @param {{onLost?: (error: any) => unknown}} [options] */
@@ -63,6 +65,12 @@ class Session {
   /** Whether it may have written more than its tokens say. */
   _isUnsure() {
     return this._doubts > this._settled;
+  }
+
+  /** Notes a write for which it has no token. */
+  _addDoubt() {
+    ++this._doubts;
+    this.wrote = true;
   }
 
   _held() {
@@ -96,14 +104,15 @@ class Session {
   }
 
   /**
-   * Notes a write that is under way, for whose token a response has to wait.
-   * @template T @param {Promise<T>} write
+   * Notes a write in flight, for whose token a response has to wait.
+   * @template T @param {Promise<T>} write @param {{isSave?: boolean}} [options]
    */
-  _track(write) {
-    const ended = () => this._writes.delete(tracked);
+  _track(write, { isSave = false } = {}) {
+    const ended = () => [this._writes, this._saves].forEach((set) => set.delete(tracked));
     /** @type {Promise<unknown>} */
     const tracked = write.then(ended, ended);
     this._writes.add(tracked);
+    if (isSave) this._saves.add(tracked);
     return write.then((result) => result); // so that a rejection which nobody handles is still reported
   }
 }

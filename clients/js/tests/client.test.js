@@ -2,10 +2,12 @@
 // The operations and sessions.
 
 const assert = require("node:assert/strict");
+const { execFile } = require("node:child_process");
 const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
+const { promisify } = require("node:util");
 const { Client, ConditionFailed, HistoryLost, NoEffect, Session, currentSession } = require("../index.js");
-const { HOUR, all, control, fixture, foreignToken, nodes, send } = require("./support.js");
+const { HOUR, Queue, all, control, fixture, foreignToken, nodes, send } = require("./support.js");
 
 const valuesOf = async (iterable, most) => (await all(iterable, most)).map((one) => one.value);
 
@@ -59,6 +61,104 @@ test("conditions", async (t) => {
   assert.equal(await db.delete(key, { ifVersion: (await all(db.scan(prefix)))[0].version }), true);
 });
 
+test("of two writers that have read the same, one wins, also if the key was missing", async (t) => {
+  const { db, key } = await fixture(t);
+  for (const value of [1, 2]) {
+    const entry = await db.read(key);
+    assert.equal((await db.compareAndSet(key, entry, value, { ttlMs: HOUR })).value, value);
+    await assert.rejects(db.compareAndSet(key, entry, "lost"), ConditionFailed);
+    await assert.rejects(db.compareAndDelete(key, entry), ConditionFailed);
+  }
+  await assert.rejects(db.compareAndSet(key, null, "lost"), ConditionFailed);
+  const [entry, session] = [await db.read(key), new Session()];
+  assert.ok(entry.value === 2 && entry.ttlMs > 0);
+  for (const wrong of [2, entry.version, { version: entry.version }, { ...entry, key: "other" }, { key, version: "*" },
+    { key }]) {
+    await assert.rejects(db.compareAndSet(key, wrong, "lost"), TypeError);
+    await assert.rejects(db.compareAndDelete(key, wrong), TypeError);
+  }
+  await assert.rejects(db.compareAndSet(key, entry, "lost", { ifVersion: "*" }), TypeError);
+  assert.deepEqual([await db.compareAndDelete(key, entry, { session }), session.wrote], [true, true]);
+  await assert.rejects(db.compareAndSet(key, entry, "lost"), ConditionFailed);
+  assert.deepEqual([await db.compareAndDelete(key, undefined), await db.read(key)], [false, undefined]);
+});
+
+test("ifVersion: undefined demands a missing key, unless ifAbsent is given too", async (t) => {
+  const { db, key } = await fixture(t);
+  const warn = t.mock.method(process, "emitWarning", () => {});
+  await db.put(key, 1, { ifVersion: undefined });
+  await assert.rejects(db.put(key, 2, { ifVersion: undefined }), ConditionFailed);
+  await assert.rejects(db.delete(key, { ifVersion: undefined }), ConditionFailed);
+  await assert.rejects(db.put(key, 2, { ifVersion: undefined, ifAbsent: true }), ConditionFailed);
+  await db.put(key, 3, { ifVersion: undefined, ifAbsent: undefined, ttlMs: undefined });
+  assert.deepEqual([await db.get(key), warn.mock.callCount()], [3, 1]);
+});
+
+test("every call refuses an unknown option", async (t) => {
+  const { db, key } = await fixture(t);
+  const [options, mirror] = [{ misspelt: 1 }, db.mirror(key)];
+  for (const call of [
+    ...["get", "read", "delete", "scan", "count", "changes", "mirror"].map((name) => () => db[name](key, options)),
+    () => db.txn([], options), () => db.compareAndDelete(key, null, options), () => new Client("a", options),
+    () => mirror.get(key, options), () => mirror.items(options), () => mirror.wait(options),
+  ]) await assert.rejects(async () => call(), /^TypeError: there is no option misspelt/);
+  assert.throws(() => new Client("a", { maxConnections: 0 }), TypeError);
+  assert.throws(() => db.mirror(key, { maxStalenessMs: 99 }), RangeError);
+});
+
+test("each kind of read sends the session and the bound, and can be aborted", async (t) => {
+  const { db, client, proxy, key } = await fixture(t);
+  const through = client(proxy.endpoint, { maxStalenessMs: 5000 });
+  const user = new Session();
+  await db.put(key, 1, { session: user });
+  for (const read of [
+    (options) => through.get(key, options), (options) => through.count(key, options),
+    (options) => through.scan(key, options).next(), (options) => through.changes(key, options).ready,
+  ]) {
+    for (const [token, maxStalenessMs] of [[user.token, undefined], ["new", 7000], [undefined, 0]]) {
+      await read({ session: new Session(token), maxStalenessMs });
+      const { url, headers } = proxy.seen.at(-1);
+      assert.deepEqual([headers["tidemark-session"], url.split("max_staleness_ms=")[1]],
+        [token, String(maxStalenessMs ?? 5000)]);
+    }
+    await assert.rejects(read({ signal: AbortSignal.abort() }), { name: "AbortError" });
+  }
+});
+
+test("paging gets past keys that are too long for a URL", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const keys = ["a", ...["1", "2", "3"].map((end) => "b".repeat(70_000) + end), "c"].map((key) => prefix + key);
+  await db.txn(keys.map((key, i) => ["w", key, i]));
+  assert.deepEqual(await valuesOf(db.scan(prefix, { pageSize: 1 })), [0, 1, 2, 3, 4]);
+  assert.deepEqual(await valuesOf(db.scan(prefix, { pageSize: 1, reverse: true, after: keys[4] })), [3, 2, 1, 0]);
+});
+
+test("close() ends changes, whatever they are doing", async (t) => {
+  const { db, through, client, proxy, prefix, key } = await fixture(t);
+  const [idle, amid, waiting] = [0, 1, 2].map(() => through.changes(prefix));
+  await Promise.all([idle.ready, amid.ready, waiting.ready]);
+  await db.txn([["w", key, 1], ["w", prefix, 2]]);
+  await amid.next();
+  const [asked, unreachable] = [new Queue(), client(nodes.dead, { timeoutMs: HOUR })];
+  proxy.meddle = () => new Promise(() => asked.put());
+  const pending = [waiting.next(), through.changes(prefix).next(), unreachable.changes(prefix).next()];
+  await Promise.all([asked.get(), asked.get()]);
+  through.close();
+  unreachable.close();
+  for (const result of [...pending, idle.next(), amid.next()]) assert.equal((await result).done, true);
+  proxy.script("GET");
+  assert.equal((await through.changes(key, { since: waiting.since }).next()).value.value, 1);
+});
+
+test("neither connections nor mirrors keep a process alive, but calls do", async (t) => {
+  const { key } = await fixture(t);
+  const program = `const db = new (require(process.argv[1]).Client)(process.argv[2], { maxConnections: 1 });
+    const key = process.argv[3], mirror = db.mirror(key, { maxStalenessMs: 100_000 });
+    db.put(key, 1).then(() => mirror.wait()).then(() => db.get(key)).then(console.log)`;
+  const all = ["-e", program, require.resolve("../index.js"), nodes.endpoints.join(), key];
+  assert.equal((await promisify(execFile)(process.execPath, all, { timeout: 50_000 })).stdout.trim(), "1");
+});
+
 test("scans go over pages", async (t) => {
   const { db, prefix } = await fixture(t);
   const keys = [0, 1, 2, 3, 4].map((i) => `${prefix}${i} &é`);
@@ -67,8 +167,22 @@ test("scans go over pages", async (t) => {
   assert.deepEqual(await valuesOf(db.scan(prefix, { pageSize: 2, limit: 3, reverse: true })), [4, 3, 2]);
   assert.deepEqual(await valuesOf(db.scan("", { start: keys[1], end: keys[4], pageSize: 2 })), [1, 2, 3]);
   assert.deepEqual(await valuesOf(db.scan(prefix, { after: keys[2] })), [3, 4]);
+  assert.deepEqual(await valuesOf(db.scan(prefix, { keysOnly: true, limit: 1 })), [undefined]);
   assert.equal(await db.count(prefix), 5);
   await assert.rejects(all(db.scan("", { start: "b", end: "a" })), NoEffect);
+});
+
+test("changes from a scan include what was written between its pages", async (t) => {
+  const { db, prefix } = await fixture(t);
+  await db.txn([["w", `${prefix}a`, 1], ["w", `${prefix}b`, 1]]);
+  const scan = db.scan(prefix, { pageSize: 1 });
+  await scan.next();
+  await db.put(`${prefix}a`, 2);
+  await all(scan);
+  await db.put(`${prefix}b`, 3);
+  const changes = db.changes(prefix, { since: scan.since });
+  assert.deepEqual(await valuesOf(changes, 1), [2]);
+  assert.deepEqual(await valuesOf(db.changes(prefix, { since: changes.since }), 1), [3]);
 });
 
 test("changes follow a scan, and can be resumed and aborted", async (t) => {

@@ -6,7 +6,7 @@ const { test } = require("node:test");
 const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Session, Unavailable } =
   require("../index.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, nodes, problem, then,
+  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, monotonicClock, nodes, problem, then,
 } = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
@@ -34,7 +34,7 @@ test("a refusal speaks only of its own try", async (t) => {
     proxy.script("PUT", ...steps);
     await assert.rejects(through.put(key, 1), expected);
   }
-  proxy.script("GET", bare(404));
+  proxy.script("GET", bare(404), bare(404));
   await assert.rejects(through.get(key), NoEffect);
 });
 
@@ -103,6 +103,18 @@ test("dead and silent endpoints are passed over", async (t) => {
   const db = client([nodes.dead, await listen(t, () => ++asked), proxy.endpoint], { timeoutMs: 10_000 });
   await db.put(key, 1);
   assert.deepEqual([await db.get(key), asked], [1, 1]);
+});
+
+test("the client returns to the first endpoint after a while", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  const [db, skip] = [client([proxy.endpoint, nodes.endpoints[0]]), monotonicClock(t)];
+  proxy.script("GET", BUSY);
+  await db.get(key);
+  await db.get(key);
+  assert.equal(proxy.seen.length, 1);
+  skip(60_001);
+  await db.get(key);
+  assert.equal(proxy.seen.length, 2);
 });
 
 test("a connection that is refused leaves no doubt", async (t) => {

@@ -3,8 +3,8 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { HistoryLost, Session } = require("../index.js");
-const { HOUR, Queue, control, fixture, foreignToken, indexOf, problem } = require("./support.js");
+const { HistoryLost, MayHaveHappened, Session } = require("../index.js");
+const { CUT, HOUR, Queue, control, fixture, foreignToken, indexOf, problem, then } = require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
 
@@ -41,10 +41,39 @@ test("it follows writes, and answers without a request", async (t) => {
     assert.deepEqual([await mirror.get(key), await mirror.items()], [undefined, new Map([[other, 2n ** 70n]])]);
   });
   assert.deepEqual([mirror.hits, mirror.misses, open()], [5, 0, mirror]);
-  assert.ok(!proxy.seen.some((one) => one.url.startsWith("/v1/keys/")));
+  assert.ok(!proxy.seen.some((one) => one.url.startsWith("/v1/key?")));
   await assert.rejects(mirror.get("elsewhere"), RangeError);
   mirror.close();
   assert.deepEqual([await mirror.get(other, user), mirror.misses], [2n ** 70n, 1]);
+});
+
+test("a key that expires leaves the copy", async (t) => {
+  const { db, prefix, key, user, loaded, caughtUp } = await begin(t);
+  const [mirror, changes] = [await loaded(), db.changes(prefix, user)];
+  await changes.ready;
+  await db.put(key, "brief", { ttlMs: 1 });
+  for await (const { kind } of changes) if (kind === "expire") break;
+  await db.put(prefix, "later", user);
+  await caughtUp();
+  assert.deepEqual([await mirror.get(key, user), [...(await mirror.items(user)).keys()]], [undefined, [prefix]]);
+  assert.equal(mirror.misses, 0);
+});
+
+test("a session with a write in doubt is served by a node, though the copy covers its token", async (t) => {
+  const { db, through, proxy, key, user, waiting, loaded } = await begin(t, { held: true });
+  const mirror = await loaded();
+  await db.put(`${key}2`, 1);
+  await waiting.get(); // the copy gets no further
+  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  await assert.rejects(through.put(key, "new", user), MayHaveHappened);
+  assert.deepEqual([await mirror.get(key, user), mirror.hits], ["new", 0]);
+});
+
+test("closing the client ends its mirrors", async (t) => {
+  const { through, key, user, loaded } = await begin(t);
+  const mirror = await loaded();
+  through.close();
+  assert.deepEqual([await mirror.get(key, user), mirror.hits, await mirror.wait()], [["old"], 0, false]);
 });
 
 test("who has seen more than the copy is served by a node", async (t) => {

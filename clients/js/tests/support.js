@@ -4,6 +4,7 @@
 const { randomUUID } = require("node:crypto");
 const { once } = require("node:events");
 const http = require("node:http");
+const { createGunzip } = require("node:zlib");
 const { Client, Session } = require("../index.js");
 
 const nodes = JSON.parse(process.env.NODES);
@@ -14,7 +15,8 @@ function send(endpoint, { method = "GET", url, headers, body }) {
   const [host, port] = endpoint.split(":");
   return new Promise((resolve, reject) => {
     http.request({ host, port, method, path: url, headers, agent: false }, (response) => {
-      resolve(whole(response).then((text) => ({ status: response.statusCode, headers: response.headers, body: text })));
+      const body = response.headers["content-encoding"] === "gzip" ? response.pipe(createGunzip()) : response;
+      resolve(whole(body).then((text) => ({ status: response.statusCode, headers: response.headers, body: text })));
     }).on("error", reject).end(body);
   });
 }
@@ -101,8 +103,16 @@ async function foreignToken() {
   return session.token;
 }
 
+/** Stops the clock by which calls measure their time. Returns a function that moves it. */
+function monotonicClock(t) {
+  let now = performance.now();
+  t.mock.method(performance, "now", () => now);
+  return (ms) => (now += ms);
+}
+
 const indexOf = (token) => Number(token.split(":")[1]);
 
 module.exports = {
-  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, listen, nodes, problem, send, then,
+  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, listen, monotonicClock, nodes, problem, send,
+  then,
 };

@@ -1,0 +1,49 @@
+"use strict";
+// Limits the requests in flight. The agent's maxSockets cannot: its wait would count as the node's time to answer.
+
+class Slots {
+  #free;
+  /** Each returns whether it has taken the slot, which it does not after it has given up. @type {(() => boolean)[]} */
+  #waiting = [];
+
+  /** @param {number} count */
+  constructor(count) {
+    this.#free = count;
+  }
+
+  /**
+   * Returns false if no slot was free in time, or the request was aborted.
+   * @param {{signal?: AbortSignal, inBackground?: boolean}} request @param {number} timeoutMs
+   * @param {boolean} goesFirst @returns {boolean | Promise<boolean>}
+   */
+  take({ signal, inBackground }, timeoutMs, goesFirst) {
+    if (this.#free) {
+      --this.#free;
+      return true;
+    }
+    return new Promise((resolve) => {
+      let isWaiting = true;
+      /** @param {boolean} hasSlot */
+      const finish = (hasSlot) => {
+        if (!isWaiting) return false;
+        isWaiting = false;
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", giveUp);
+        resolve(hasSlot);
+        return true;
+      };
+      const giveUp = () => finish(false);
+      const timer = setTimeout(giveUp, Math.max(timeoutMs, 0));
+      if (inBackground) timer.unref();
+      signal?.addEventListener("abort", giveUp);
+      this.#waiting[goesFirst ? "unshift" : "push"](() => finish(true));
+    });
+  }
+
+  release() {
+    for (let offer; (offer = this.#waiting.shift());) if (offer()) return;
+    ++this.#free;
+  }
+}
+
+module.exports = { Slots };
