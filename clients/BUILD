@@ -58,8 +58,10 @@ DATA = [
             [
                 "testing/with_nodes.py",
                 "js/tests/client.test.js",
+                "js/tests/connections.test.js",
                 "js/tests/faults.test.js",
                 "js/tests/mirror.test.js",
+                "js/tests/proxies.test.js",
             ],
         ),
         (
@@ -68,6 +70,8 @@ DATA = [
             [
                 "testing/with_nodes.py",
                 "js/tests/express.test.js",
+                "js/tests/middleware.test.js",
+                "js/tests/store.test.js",
             ],
         ),
         (

@@ -17,10 +17,11 @@ function parse(text) {
     typeof value === "string" && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value);
 }
 
-/** @param {unknown} whole */
-function stringify(whole) {
+/** @param {unknown} whole @param {{isLenient?: boolean}} [options] to do as JSON.stringify with what JSON lacks */
+function stringify(whole, { isLenient = false } = {}) {
   const text = JSON.stringify(whole, (_, value) => {
     if (typeof value === "bigint") return MARK + value;
+    if (isLenient && !Number.isFinite(value)) return value;
     if (value instanceof Map || value instanceof Set) throw new TypeError("JSON has no Map and no Set");
     if (typeof value !== "number") return value;
     if (!Number.isFinite(value)) throw new TypeError(`JSON has no ${value}`);

@@ -3,10 +3,14 @@
 
 const { createHmac, timingSafeEqual } = require("node:crypto");
 const { noOthers } = require("./reads.js");
+const { holdResponse } = require("./response.js");
 const { Session } = require("./session.js");
 
 /** The mark of our session store. */
 const IS_STORE = Symbol("tidemark.store");
+
+/** express-session gives a store only an id, for which the store finds the request here. @type {Map<Session, any>} */
+const openRequests = new Map();
 
 /** The Python package has the same format. @param {string | Uint8Array} secret @param {string} token */
 function signatureOf(secret, token) {
@@ -43,89 +47,11 @@ function bindEvents(emitter, session) {
   emitter.emit = (/** @type {unknown[]} */ ...all) => session.run(() => emit.apply(emitter, all));
 }
 
-/**
- * Adds a cookie to the arguments of writeHead, whose headers would replace those that were set before.
- * @param {any} res @param {any[]} all @param {string} cookie
- */
-function withCookie(res, all, cookie) {
-  const given = all.length > 1 && typeof all.at(-1) === "object" ? all.at(-1) : null;
-  /** @type {any[]} */
-  let pairs = Object.entries(given ?? {});
-  if (Array.isArray(given)) {
-    pairs = Array.isArray(given[0]) ? given : given.flatMap((name, i) => (i % 2 ? [] : [[name, given[i + 1]]]));
-  }
-  for (const [name] of pairs) res.removeHeader(name);
-  for (const [name, value] of [...pairs, ["Set-Cookie", cookie]]) {
-    res.setHeader(name, res.hasHeader(name) ? [res.getHeader(name), value].flat() : value);
-  }
-  return given ? all.slice(0, -1) : all;
-}
-
-/**
- * Holds the headers back while a write of the session is under way. Otherwise: express-session sends them before its
- * save has ended, and the browser follows the redirect with a token from before the login.
- * @param {any} res @param {Session} session @param {() => string | undefined} cookie
- */
-function holdResponse(res, session, cookie) {
-  /** @type {[string, any[]][] | undefined} */
-  let held;
-  let hasBegun = false;
-  const { writeHead, write, end, flushHeaders } = res;
-  /** @type {Record<string, (...all: any[]) => unknown>} */
-  const inner = {
-    write, end, flushHeaders,
-    writeHead(...all) {
-      const value = res.headersSent ? undefined : cookie();
-      return writeHead.apply(res, value ? withCookie(res, all, value) : all);
-    },
-  };
-
-  async function release() {
-    const { statusCode } = res;
-    while (session._writes.size) await Promise.all(session._writes);
-    const calls = held ?? [];
-    held = undefined;
-    delete res.headersSent;
-    res.statusCode = statusCode;
-    try {
-      let hasRoom = true;
-      for (const [name, all] of calls) {
-        // Others ask for the headers again as long as none are stored.
-        if (name === "writeHead" && res.headersSent) continue;
-        const result = inner[name].apply(res, all);
-        if (name === "write") hasRoom = Boolean(result);
-      }
-      if (hasRoom && !res.writableEnded && calls.some(([name]) => name === "write")) res.emit("drain");
-    } catch (error) {
-      res.destroy(error); // its caller has long returned
-    }
-  }
-
-  // To the application, the headers that are held have been sent.
-  for (const name of ["setHeader", "appendHeader", "removeHeader"].filter((one) => res[one])) {
-    const change = res[name];
-    res[name] = (/** @type {any[]} */ ...all) => {
-      if (!held) return change.apply(res, all);
-      const error = new Error("Cannot change headers after they are sent to the client");
-      throw Object.assign(error, { code: "ERR_HTTP_HEADERS_SENT" });
-    };
-  }
-
-  for (const name of Object.keys(inner)) {
-    res[name] = (/** @type {any[]} */ ...all) => {
-      // As Node.js would do, so that other middleware adds its headers in time.
-      if (!hasBegun && session._writes.size && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
-      if (!hasBegun && session._writes.size) {
-        held = [];
-        Object.defineProperty(res, "headersSent", { value: true, configurable: true });
-        release();
-      }
-      hasBegun = true;
-      if (!held) return inner[name].apply(res, all);
-      held.push([name, all]);
-      return name === "write" ? false : res;
-    };
-  }
+/** @param {any} req @param {any} res */
+function noteOpen(req, res) {
+  if (!res.socket || res.socket.destroyed) return; // no event would remove it
+  openRequests.set(req.tidemark, req);
+  for (const event of ["finish", "close"]) res.once(event, () => openRequests.delete(req.tidemark));
 }
 
 /** @param {import("../express.js").MiddlewareOptions} options */
@@ -163,6 +89,7 @@ function middleware({
       return process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
     });
     req.tidemark = session;
+    noteOpen(req, res);
     bindEvents(req, session);
     bindEvents(res, session);
     holdResponse(res, session, () => cookieOf(req, session));
@@ -170,4 +97,4 @@ function middleware({
   };
 }
 
-module.exports = { IS_STORE, middleware };
+module.exports = { IS_STORE, middleware, openRequests };

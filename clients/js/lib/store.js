@@ -3,26 +3,30 @@
 // a logout.
 
 const { createHash } = require("node:crypto");
-const { isDeepStrictEqual } = require("node:util");
+const { inspect, isDeepStrictEqual } = require("node:util");
 const { ConditionFailed, HistoryLost, TidemarkError } = require("./errors.js");
-const { parse, stringify } = require("./json.js");
-const { IS_STORE } = require("./middleware.js");
+const { IS_STORE, openRequests } = require("./middleware.js");
 const { noOthers } = require("./reads.js");
+const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
+const { areEqual, copyOf, decode, encode, encodeShort } = require("./stored_session.js");
 
 /**
  * @typedef {Record<string, any>} Data
  * @typedef {(error?: unknown, result?: unknown) => void} Callback
  * @typedef {{version: string, data: Data, expires: number}} Stored
  *
- * What one request knows of its session. `base` is the data from which its own changes count.
- * @typedef {{sid: string, stored?: Stored, base?: Data, saving?: Promise<unknown>}} Known
+ * @typedef {object} Known what one request knows of its session
+ * @property {string} sid
+ * @property {Stored} [stored]
+ * @property {Data} [base] the data from which its own changes count
+ * @property {Promise<unknown>} [saving]
+ * @property {boolean} [isDestroyed] by this request
+ * @property {Set<string>} [reassigned] the properties that were assigned the value with which they were loaded
+ * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, from the first such assignment
  */
 
-const LONGEST_TTL_MS = 3650 * 86_400_000;
-
-/** @param {unknown} data @returns {Data} */
-const copyOf = (data) => parse(stringify(data));
+const MAX_TTL_MS = 3650 * 86_400_000;
 
 /**
  * Whether two cookies differ only by the time at which they were renewed. express-session loses milliseconds.
@@ -37,6 +41,27 @@ function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
 function cookieOf({ base }, stored, { cookie }) {
   return base && areAlike(cookie, base.cookie) && !areAlike(cookie, stored.data.cookie) ? stored.data.cookie : cookie;
 }
+
+/**
+ * Reports each assignment to one of the object's present properties. A Proxy would break structuredClone.
+ * @param {Data} object @param {(name: string, value: unknown) => void} assigned
+ */
+function watchAssignments(object, assigned) {
+  for (let [name, value] of Object.entries(object)) {
+    if (name === "cookie") continue;
+    /** @param {unknown} next */
+    const set = (next) => {
+      // `cart = cart || []` says nothing about the cart.
+      if (next !== value || typeof next !== "object" || next === null) assigned(name, next);
+      value = next;
+    };
+    Object.defineProperty(object, name, { get: () => value, set, enumerable: true, configurable: true });
+  }
+  Object.defineProperty(object, inspect.custom, { value: () => ({ ...object }) });
+}
+
+/** @param {string} sid */
+const requestsOf = (sid) => [...openRequests.values()].filter((req) => req.sessionID === sid);
 
 /** @param {unknown} error */
 function unlessConditionFailed(error) {
@@ -58,16 +83,19 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
   noOthers(rest);
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
-   * By the object that a request has. A copy of it is known by the cookie that they share, or by the request's session.
+   * By the object that a request has. A copy is known by the cookie that they share, by the request or by its session.
    * @type {WeakMap<object, Known>}
    */
   const knowledge = new WeakMap();
-  let renewsFrom = 0; // after a failure, so that not every page view waits for one
+  let pausedUntil = 0; // of what a page view can do without, so that not every one waits for a failure
 
   /** @param {Known} known @param {unknown[]} holders */
   function remember(known, ...holders) {
     for (const holder of holders) if (holder instanceof Object) knowledge.set(holder, known);
   }
+
+  /** @param {string} sid @param {any[]} holders */
+  const recall = (sid, ...holders) => holders.map((holder) => knowledge.get(holder)).find((one) => one?.sid === sid);
 
   /** Who may list keys does not learn the ids. @param {string} sid */
   const keyOf = (sid) => prefix + createHash("sha256").update(sid).digest("hex");
@@ -76,7 +104,53 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
   async function fetch(sid, how) {
     const entry = await db.read(keyOf(sid), how);
     // A key outlives its time while the cluster has no leader.
-    return entry?.value.expires > Date.now() ? { ...entry.value, version: entry.version ?? "*" } : undefined;
+    return entry?.value.expires > Date.now() ? { ...decode(entry.value), version: entry.version ?? "*" } : undefined;
+  }
+
+  /** @param {string} what @param {unknown} error */
+  function pause(what, error) {
+    pausedUntil = performance.now() + 30_000;
+    process.emitWarning(`a session was not ${what}: ${/** @type {Error} */ (error).message}`, "TidemarkWarning");
+    return null;
+  }
+
+  /** A linearizable read that leaves the user's token alone. Returns null if it fails. @param {string} sid */
+  async function fetchLatest(sid) {
+    if (performance.now() < pausedUntil) return null;
+    return fetch(sid, { session: new Session() }).catch((error) => pause("checked", error));
+  }
+
+  /**
+   * An assignment of the loaded value is a change too, if the load was stale. The read begins at once, so that it does
+   * not take the later save of another request for that.
+   * @param {Known} known @param {Data} object
+   */
+  function watch(known, object) {
+    watchAssignments(object, (name, value) => {
+      if (!isDeepStrictEqual(value, known.base?.[name])) return;
+      (known.reassigned ??= new Set()).add(name);
+      known.latest ??= fetchLatest(known.sid);
+    });
+  }
+
+  /** Returns the properties whose assignment was a change after all. @param {Known} known @param {Data} data */
+  async function hiddenChanges(known, data) {
+    const { reassigned = [], latest } = known;
+    known.reassigned = known.latest = undefined;
+    const stored = await latest;
+    return stored ? [...reassigned].filter((name) => !areEqual(stored.data[name], data[name])) : [];
+  }
+
+  /**
+   * Whether a response may set the cookie of the session that its request has loaded. Otherwise: a login replaces the
+   * session, and a slow page view then puts the old id back into the browser.
+   * @param {Known} known
+   */
+  async function isCurrent(known) {
+    const { stored } = known;
+    await null; // express-session may be about to save
+    await known.saving;
+    return known.isDestroyed || known.stored !== stored || (await fetchLatest(known.sid)) !== undefined;
   }
 
   /** @param {string} sid @param {Session} session */
@@ -99,15 +173,19 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
   /** @param {string} sid @param {Data} data @param {object} how @returns {Promise<Stored>} */
   async function put(sid, data, how) {
     const expires = expiryOf(data);
-    const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), LONGEST_TTL_MS);
-    const { version } = await db.put(keyOf(sid), { data, expires }, { ...how, ttlMs: leftMs });
+    const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
+    const write = (/** @type {object} */ value) => db.put(keyOf(sid), value, { ...how, ttlMs: leftMs });
+    const { version } = await write(encode(data, expires)).catch((/** @type {any} */ error) => {
+      if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
+      return write(encodeShort(data, expires));
+    });
     return { version, data, expires };
   }
 
   /** @param {Known} known @param {Data} data @param {Session} session */
   async function renew(known, data, session) {
     const stored = known.stored ?? (await fetch(known.sid, { session }));
-    if (!stored || performance.now() < renewsFrom) return;
+    if (!stored || performance.now() < pausedUntil) return;
     const cookie = cookieOf(known, stored, data);
     const expires = expiryOf({ cookie });
     if (Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
@@ -119,8 +197,7 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     } catch (error) {
       if (error instanceof ConditionFailed) return; // another write was later
       if (!(error instanceof TidemarkError)) throw error;
-      renewsFrom = performance.now() + 30_000;
-      process.emitWarning(`a session was not renewed: ${error.message}`, "TidemarkWarning");
+      pause("renewed", error);
     }
   }
 
@@ -134,15 +211,33 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
       return;
     }
     const names = Object.keys({ ...base, ...data })
-      .filter((name) => name !== "cookie" && !isDeepStrictEqual(base[name], data[name]));
-    if (!names.length && areAlike(data.cookie, base.cookie)) return renew(known, data, session);
-    // Other requests may have saved meanwhile. Only this one's own changes go on top of that. If the session is gone,
-    // the save counts as made before the logout.
-    const changes = Object.fromEntries(names.map((name) => [name, data[name]]));
+      .filter((name) => name !== "cookie" && !areEqual(base[name], data[name]))
+      .concat(await hiddenChanges(known, data));
+    const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data));
+    return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
+      merge(known, data, names, session);
+  }
+
+  /** @param {Known} known @param {Data} data @param {Session} session */
+  async function touch(known, data, session) {
+    const names = await hiddenChanges(known, data);
+    return names.length ? merge(known, data, names, session) : renew(known, data, session);
+  }
+
+  /**
+   * Other requests may have saved meanwhile. Only this one's own changes go on top of that. If the session is gone, the
+   * save counts as made before the logout.
+   * @param {Known} known @param {Data} data @param {string[]} names of the changed properties @param {Session} session
+   */
+  async function merge(known, data, names, session) {
+    const { sid } = known;
     for (let stored = known.stored; stored; stored = await fetch(sid, { session, maxStalenessMs: 0 })) {
-      const how = { ifVersion: stored.version, session };
-      const merged = { ...stored.data, ...changes, cookie: cookieOf(known, stored, data) };
-      const saved = await put(sid, merged, how).catch(unlessConditionFailed);
+      const theirs = stored.data;
+      /** @param {string} name */
+      const valueOf = (name) => (names.includes(name) ? data : theirs)[name];
+      const merged = Object.fromEntries(Object.keys({ ...data, ...theirs }).map((name) => [name, valueOf(name)]));
+      merged.cookie = cookieOf(known, stored, data);
+      const saved = await put(sid, copyOf(merged), { ifVersion: stored.version, session }).catch(unlessConditionFailed);
       if (saved) return void Object.assign(known, { stored: saved, base: data });
     }
   }
@@ -155,12 +250,36 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     // The request is a surer guide than the context, which is that of whoever ends the response.
     const session = chosen(object.req?.tidemark);
     const data = copyOf(object);
-    const holders = [object, object.cookie, session];
-    const known = holders.map((holder) => knowledge.get(holder)).find((one) => one?.sid === sid) ?? { sid };
-    remember(known, ...holders);
+    let known = recall(sid, object, object.cookie, object.req, session) ?? { sid };
+    if (known.isDestroyed && object.req && !recall(sid, object)) {
+      // It was made after the logout, and `genid` has repeated the id. If the content is the same too, express-session
+      // believes that it is saved, and only touches it.
+      [known, action] = [{ sid }, save];
+    }
+    remember(known, object, object.cookie, object.req, session);
     const work = Promise.resolve(known.saving).then(() => action(known, data, session));
     known.saving = work.catch(() => {});
-    await (action === save ? session._track(work) : work);
+    await (action === save || known.latest ? session._track(work, { isSave: true }) : work);
+  }
+
+  /** @param {string} sid */
+  function destroy(sid) {
+    const context = chosen();
+    const users = requestsOf(sid).filter((req) => recall(sid, req, req.tidemark));
+    // In the callback of a pool the context is lost, or another user's. But a logout removes `req.session` first.
+    const isDestroyed = (/** @type {any} */ req) => recall(sid, req, req.tidemark)?.isDestroyed;
+    const owner = users.find((req) => !req.session && !isDestroyed(req)) ??
+      users.find((req) => req.tidemark === context && isDestroyed(req)) ??
+      users.find((req) => !req.session) ?? users.find((req) => req.tidemark === context);
+    const session = owner?.tidemark ?? context;
+    const known = recall(sid, owner, session);
+    if (known) known.isDestroyed = true;
+    // After a save in flight, which might create the session again.
+    let work = Promise.resolve(known?.saving).then(() => db.delete(keyOf(sid), { session })).then(() => {});
+    // Any of these may have asked for it. Without a token, the next read of its browser is linearizable.
+    const suspects = owner ? [] : users.map((req) => req.tidemark);
+    work = work.finally(() => suspects.forEach((one) => one._addDoubt()));
+    return Promise.all([session, ...suspects].map((one) => one._track(work, { isSave: true }))).then(() => {});
   }
 
   class TidemarkStore extends expressSession.Store {
@@ -168,21 +287,37 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
 
     /** @param {string} sid @param {Callback} done */
     get(sid, done) {
-      const session = chosen();
+      const context = chosen();
+      // After the callback of a pool the context may be another user's, whose token does not cover this one's logout.
+      const isSuspect = openRequests.get(context)?.sessionID !== sid && context.token && requestsOf(sid).length;
+      const session = isSuspect ? new Session() : context;
       report(find(sid, session).then((stored) => {
         if (!stored) return null;
-        const object = copyOf(stored.data);
-        remember({ sid, stored, base: stored.data }, object, object.cookie, session);
+        const [known, object] = [{ sid, stored, base: stored.data }, copyOf(stored.data)];
+        remember(known, object, object.cookie, session);
+        watch(known, object);
         return object;
       }), done);
     }
 
-    /** @param {unknown} req @param {object} loaded */
+    /** @param {any} req @param {object} loaded */
     createSession(req, loaded) {
+      const known = knowledge.get(loaded) ?? recall(req.sessionID, req.tidemark);
       const object = super.createSession(req, loaded);
-      const known = knowledge.get(loaded);
-      if (known) remember(known, object, object.cookie);
+      if (!known) return object;
+      remember(known, object, object.cookie, req, req.tidemark);
+      watch(known, object);
+      const value = `=${encodeURIComponent(`s:${known.sid}.`)}`;
+      addCookieCheck(req.tidemark, (line) => (line.includes(value) ? isCurrent(known) : undefined));
       return object;
+    }
+
+    /** @param {any} req @param {Callback} done */
+    regenerate(req, done) {
+      const session = chosen(req.tidemark);
+      const known = recall(req.sessionID, req);
+      if (known) known.isDestroyed = true;
+      session.run(() => super.regenerate(req, done));
     }
 
     /** @param {string} sid @param {Data} object @param {Callback} [done] */
@@ -192,12 +327,12 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
 
     /** @param {string} sid @param {Data} object @param {Callback} [done] */
     touch(sid, object, done) {
-      report(inTurn(renew, sid, object), done);
+      report(inTurn(touch, sid, object), done);
     }
 
     /** @param {string} sid @param {Callback} [done] */
     destroy(sid, done) {
-      report(db.delete(keyOf(sid)).then(() => {}), done);
+      report(destroy(sid), done);
     }
   }
   return new TidemarkStore();

@@ -8,51 +8,11 @@ const { test } = require("node:test");
 const express = require("express");
 const session = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
-const { Queue, all, control, fixture, foreignToken, indexOf, listen, problem, send } = require("./support.js");
+const { clock, site } = require("./site.js");
+const { control, fixture, foreignToken, indexOf, listen, problem, send } = require("./support.js");
 
 // clients/python/tests/middleware_test.py has the same.
 const SIGNED = "9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0";
-
-async function site(t, options = {}, ofSession = {}) {
-  const given = await fixture(t);
-  const { through, prefix, key } = given;
-  const [app, parked] = [express(), new Queue()];
-  app.use(middleware({ secret: "secret", ...options }));
-  app.get("/token", (req, res) => res.send(req.tidemark.token));
-  app.get("/read", async (req, res) => res.json(await through.get(key)));
-  app.use(session({
-    secret: "secret", store: sessionStore(session, through, { prefix }), resave: false, saveUninitialized: false,
-    cookie: { maxAge: 1_000_000 }, ...ofSession,
-  }));
-  app.get("/login", (req, res) => (Object.assign(req.session, { user: "ada", theme: "dark" }), res.redirect("/me")));
-  app.get("/me", (req, res) => res.send(req.session.user ?? "nobody"));
-  app.get("/logout", (req, res) => req.session.destroy(() => res.end()));
-  app.get("/park", (req, res) => parked.put({ req, res }));
-  const endpoint = await listen(t, app);
-  const cookies = {};
-  async function visit(url, more = {}) {
-    const cookie = Object.entries(cookies).map((pair) => pair.join("=")).join("; ");
-    const response = await send(endpoint, { url, headers: { cookie }, ...more });
-    const set = Object.fromEntries((response.headers["set-cookie"] ?? []).map((line) => line.split(";")[0].split("=")));
-    Object.assign(cookies, set);
-    return { ...response, set };
-  }
-  /** Returns a request that has loaded its session, and that the test ends. */
-  async function park() {
-    const response = visit("/park");
-    const { req, res } = await parked.get();
-    return { req, res, response, end: () => (res.end(), response) };
-  }
-  return { ...given, app, cookies, visit, park, stored: () => all(given.db.scan(prefix)) };
-}
-
-/** Returns a function that moves the clock. */
-function clock(t) {
-  const { now } = Date;
-  const start = now();
-  t.after(() => (Date.now = now));
-  return (seconds) => (Date.now = () => start + seconds * 1000);
-}
 
 test("the headers wait for the save, so the cookie covers the login", async (t) => {
   const { visit, proxy, stored } = await site(t);

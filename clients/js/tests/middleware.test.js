@@ -1,0 +1,149 @@
+"use strict";
+// The response that the middleware holds back, and its cookie.
+
+const assert = require("node:assert/strict");
+const { createHmac } = require("node:crypto");
+const { once } = require("node:events");
+const http = require("node:http");
+const { Readable } = require("node:stream");
+const { pipeline } = require("node:stream/promises");
+const { test } = require("node:test");
+const { createGunzip } = require("node:zlib");
+const compression = require("compression");
+const { middleware } = require("../express.js");
+const { currentSession } = require("../index.js");
+const { site } = require("./site.js");
+const { CUT, Queue, fixture, foreignToken, indexOf, listen, problem, send, then } = require("./support.js");
+
+const GZIP = { headers: { "accept-encoding": "gzip" } };
+const signed = (token, secret) =>
+  `${token}.${createHmac("sha256", secret).update(`tidemark-session:${token}`).digest("base64url")}`;
+
+for (const side of ["before", "after"]) {
+  test(`a response that is held back ends, with compression() ${side} the middleware`, async (t) => {
+    const { app, visit, through, db, key } = await site(t, { [side]: compression() });
+    const ways = {
+      pipe: (res, parts) => Readable.from(parts).pipe(res),
+      pipeline: (res, parts) => pipeline(parts, res).catch(() => {}),
+      async drain(res, parts) {
+        for (const part of parts) if (!res.write(part)) await new Promise((done) => res.once("drain", done));
+        res.end();
+      },
+      send: (res, parts) => res.send(parts.join("")),
+    };
+    const [small, large] = [["a".repeat(2000), "b"], Array(5).fill("x".repeat(70_000))];
+    let handle;
+    app.get("/", (req, res) => (through.put(key, 1), handle(res.type("text"))));
+    for (const [name, way] of Object.entries(ways)) {
+      for (const [parts, more] of [[small, GZIP], [large, GZIP], [small]]) {
+        handle = (res) => way(res, parts);
+        const { body, set, headers } = await visit("/", more);
+        assert.ok(body === parts.join(""), name);
+        assert.equal(headers["content-encoding"], more && "gzip");
+        assert.equal(indexOf(set.tidemark), (await db.read(key)).modIndex);
+      }
+    }
+  });
+}
+
+test("an event that is flushed while the response is held back passes compression()", async (t) => {
+  const { app, through, key } = await site(t, { before: compression() });
+  app.get("/", (req, res) => (through.put(key, 1), res.type("text/event-stream").write("data: 1\n\n"), res.flush()));
+  const [response] = await once(http.get(`http://${await listen(t, app)}`, GZIP), "response");
+  assert.equal(String(await once(response.on("error", () => {}).pipe(createGunzip()), "data")), "data: 1\n\n");
+});
+
+test("a response waits for the writes in flight, and not for later ones", async (t) => {
+  const { app, visit, through, proxy, db, key } = await site(t);
+  const gate = new Queue();
+  let later;
+  proxy.meddle = (request) => (request.body === "2" ? gate.get().then(request.forward) : request.forward());
+  app.get("/", (req, res) => {
+    through.put(key, 1);
+    res.status(202).end();
+    later = through.put(key, 2);
+  });
+  const { status, set } = await visit("/");
+  assert.deepEqual([status, indexOf(set.tidemark)], [202, (await db.read(key)).modIndex]);
+  gate.put();
+  await later;
+});
+
+test("a response that is held back waits for the save at its end too", async (t) => {
+  const { app, visit, through, proxy, key, prefix, db } = await site(t);
+  let first;
+  proxy.meddle = (request) => (request.body.includes("ada") ? first.then(request.forward) : request.forward());
+  app.get("/", (req, res) => ((first = through.put(key, 1)), (req.session.user = "ada"), res.writeHead(200).end()));
+  const { set } = await visit("/");
+  let last = 0;
+  for await (const { modIndex } of db.scan(prefix)) last = Math.max(last, modIndex);
+  assert.deepEqual([await db.count(prefix), indexOf(set.tidemark)], [2, last]);
+});
+
+test("no shared cache may store a response with the cookie", async (t) => {
+  const late = (req, res, next) => {
+    const { writeHead } = res;
+    if (req.query.late) res.writeHead = (...all) => writeHead.apply(res.set("Cache-Control", "public"), all);
+    next();
+  };
+  const { app, visit, through, key } = await site(t, { before: late });
+  const cached = {
+    "cache-control": 'Public, max-age=60, s-maxage=600, private="a, b", no-transform', "cdn-cache-control": "max-age=9",
+    "surrogate-control": 'max-age=9, content="ESI/1.0"', "x-accel-expires": "9",
+  };
+  const headersOf = async (url) => {
+    const { headers } = await visit(url);
+    return Object.keys(cached).map((name) => headers[name]);
+  };
+  app.get("/view", (req, res) => res.set(cached).end());
+  app.get("/set", (req, res) => through.put(key, 1).then(() => res.set(cached).end()));
+  app.get("/head", (req, res) => (through.put(key, 1), res.writeHead(200, cached).end()));
+  assert.deepEqual(await headersOf("/view"), Object.values(cached));
+  for (const url of ["/set", "/head"]) {
+    assert.deepEqual(await headersOf(url),
+      ["private, max-age=60, no-transform", "private, max-age=9", 'no-store, content="ESI/1.0"', "0"]);
+  }
+  assert.deepEqual(await headersOf("/login"), ["private", undefined, undefined, undefined]);
+  assert.equal((await headersOf("/set?late=1"))[0], "private");
+});
+
+test("the cookie has its options, and is Secure if the request was", async (t) => {
+  const { db, key } = await fixture(t);
+  const usual = "Path=/; Max-Age=31536000; HttpOnly; SameSite=Lax";
+  const own = { cookieName: "own", domain: "example.com", sameSite: "Strict", maxAgeMs: 5000 };
+  for (const [options, prepare, expected] of [
+    [{}, () => {}, usual], [{ secure: true }, () => {}, `${usual}; Secure`],
+    [{}, (req) => (req.secure = true), `${usual}; Secure`],
+    [{}, (req) => (req.socket.encrypted = true), `${usual}; Secure`],
+    [{ secure: false }, (req) => (req.secure = true), usual],
+    [{ sameSite: "None" }, () => {}, `${usual.replace("Lax", "None")}; Secure`],
+    [own, () => {}, "Path=/; Max-Age=5; HttpOnly; SameSite=Strict; Domain=example.com"],
+  ]) {
+    const tidemark = middleware({ secret: ["newer", "older"], ...options });
+    const endpoint = await listen(t, (req, res) => tidemark(req, res, async () => {
+      prepare(req);
+      await db.put(key, 1);
+      res.end(currentSession().token);
+    }));
+    const { headers, body } = await send(endpoint, { url: "/" });
+    const { cookieName = "tidemark" } = options;
+    assert.deepEqual(headers["set-cookie"], [`${cookieName}=${signed(body, "newer")}; ${expected}`]);
+  }
+});
+
+test("a read sets no cookie, and a write in doubt removes it", async (t) => {
+  const { app, visit, through, proxy, key } = await site(t);
+  await visit("/login");
+  assert.deepEqual((await visit("/read")).set, {});
+  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  app.get("/", (req, res) => through.put(key, 1).catch(() => res.end()));
+  assert.match((await visit("/")).headers["set-cookie"][0], /^tidemark=; Path=\/; Max-Age=0;/);
+});
+
+test("a hook that throws ends the request of a refused token", async (t) => {
+  const { app, visit, cookies } = await site(t, { onLost: () => assert.fail("restored") });
+  app.set("env", "test");
+  cookies.tidemark = signed(await foreignToken(), "secret");
+  const { status, body } = await visit("/read");
+  assert.deepEqual([status, body.includes("restored")], [500, true]);
+});

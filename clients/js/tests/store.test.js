@@ -1,0 +1,237 @@
+"use strict";
+// What the session store keeps, and logins and logouts that overlap with other requests.
+
+const assert = require("node:assert/strict");
+const { createHash } = require("node:crypto");
+const { test } = require("node:test");
+const { inspect, promisify } = require("node:util");
+const session = require("express-session");
+const { sessionStore } = require("../express.js");
+const { Session } = require("../index.js");
+const { clock, site } = require("./site.js");
+const { HOUR, Queue, fixture, indexOf, problem } = require("./support.js");
+
+async function bareStore(t, options) {
+  const given = await fixture(t);
+  const store = sessionStore(session, given.db, { prefix: given.prefix, ...options });
+  const [get, set, destroy] = ["get", "set", "destroy"].map((name) => promisify(store[name]).bind(store));
+  return { ...given, get, set, destroy, keyOf: (sid) => given.prefix + createHash("sha256").update(sid).digest("hex") };
+}
+
+/** From now on, each read of a key that is not linearizable gets what the last one got, as at a lagging follower. */
+function freeze(proxy) {
+  let frozen;
+  const read = proxy.seen.findLast((one) => one.method === "GET");
+  const answer = read.forward().then((got) => (frozen = got));
+  proxy.meddle = (request) => {
+    const token = request.headers["tidemark-session"];
+    const mayLag = request.method === "GET" && token && !request.url.endsWith("max_staleness_ms=0");
+    return mayLag && indexOf(token) <= indexOf(frozen.headers["tidemark-session"]) ? frozen : request.forward();
+  };
+  return answer;
+}
+
+test("a session comes back as from express-session's own store", async (t) => {
+  const { app, visit } = await site(t);
+  const deep = JSON.parse(`${"[".repeat(200)}1${"]".repeat(200)}`);
+  const values = {
+    z: { z: 1, a: [{ b: 1, a: 2 }] }, nan: NaN, far: [-Infinity],
+    cut: "Ada 😀".slice(0, 5), "\ud83d": { "\ude00": 1 },
+    map: new Map([[1, 2]]), date: new Date(0), large: 1e20, deep, missing: undefined, a: "\0",
+  };
+  app.get("/set", (req, res) => (Object.assign(req.session, values), res.end()));
+  app.get("/get", (req, res) => res.json({ ...req.session, cookie: undefined }));
+  await visit("/set");
+  assert.equal((await visit("/get")).body, JSON.stringify(values));
+});
+
+test("a change of order alone is saved, and a loaded session behaves as a plain object", async (t) => {
+  const { visit, park } = await site(t);
+  await visit("/login");
+  const change = async (how) => {
+    const { req, end } = await park();
+    how(req.session);
+    await end();
+  };
+  await change((data) => (data.recent = { a: 1, b: 2 }));
+  await change((data) => (data.recent = { b: 2, a: 1 }));
+  await change((data) => (delete data.user, (data.user = "ada")));
+  await change((data) => {
+    assert.equal(JSON.stringify({ ...structuredClone(data), cookie: 0 }),
+      '{"cookie":0,"theme":"dark","recent":{"b":2,"a":1},"user":"ada"}');
+    assert.match(inspect(data), /user: 'ada'/);
+  });
+});
+
+test("the first release and this one read each other's sessions", async (t) => {
+  const { db, get, set, keyOf } = await bareStore(t);
+  const data = { cookie: { httpOnly: true, originalMaxAge: null, path: "/" }, user: "ada" };
+  await db.put(keyOf("sid"), { data, expires: Date.now() + HOUR });
+  const loaded = await get("sid");
+  assert.deepEqual(loaded, data);
+  await set("sid", Object.assign(loaded, { name: "\ud83d" }));
+  const stored = await db.get(keyOf("sid"));
+  assert.deepEqual([stored.data, stored.expires > Date.now()], [{ ...data, name: "\ufffd" }, true]);
+});
+
+test("a session may be nearly as large as a value", async (t) => {
+  const { get, set } = await bareStore(t);
+  await set("sid", { cookie: {}, text: "x".repeat(1_000_000) });
+  assert.equal((await get("sid")).text.length, 1_000_000);
+  await assert.rejects(set("other", { cookie: {}, text: "x".repeat(1_100_000) }), { reason: "too_large" });
+});
+
+test("a session without maxAge lives for ttlMs, under sessions/ by default", async (t) => {
+  for (const [options, ttlMs] of [[{}, 24 * HOUR], [{ ttlMs: HOUR, prefix: undefined }, HOUR]]) {
+    const { db, set, destroy, prefix, keyOf } = await bareStore(t, options);
+    await set(prefix, { cookie: {} });
+    const key = options.ttlMs ? keyOf(prefix).replace(prefix, "sessions/") : keyOf(prefix);
+    const entry = await db.read(key);
+    assert.ok(entry.ttlMs > ttlMs * 0.9 && entry.ttlMs <= ttlMs);
+    await destroy(prefix);
+    assert.equal(await db.read(key), undefined);
+  }
+});
+
+const LOGOUTS = {
+  destroy: (req, res) => req.session.destroy(() => res.end()),
+  "destroy without waiting": (req, res) => (req.session.destroy(), res.end()),
+  regenerate: (req, res) => req.session.regenerate(() => res.end()),
+  unset: (req, res) => ((req.session = null), res.end()),
+};
+for (const [name, logout] of Object.entries(LOGOUTS)) {
+  for (const context of ["its own", "none", "another request's"]) {
+    test(`the cookie covers a logout by ${name}; context: ${context}`, async (t) => {
+      const { visit, park, proxy } = await site(t, {}, { unset: "destroy" });
+      await visit("/login");
+      const [other, { req, res, response }] = [await park(), await park()];
+      await freeze(proxy);
+      const run = { "its own": req.tidemark, none: { run: (body) => body() }, "another request's": other.req.tidemark };
+      run[context].run(() => logout(req, res));
+      assert.ok((await response).set.tidemark);
+      assert.deepEqual([(await other.end()).set, (await visit("/me")).body], [{}, "nobody"]);
+    });
+  }
+}
+
+test("a logout that names only the id, outside of any context, holds too", async (t) => {
+  const { visit, park, proxy } = await site(t);
+  await visit("/login");
+  const { req, end } = await park();
+  await freeze(proxy);
+  req.sessionStore.destroy(req.sessionID);
+  assert.deepEqual([(await end()).set, (await visit("/me")).body], [{ tidemark: "" }, "nobody"]);
+});
+
+test("a session is not loaded with the token of another request", async (t) => {
+  let foreign;
+  const pool = (req, res, next) => (foreign ? foreign.run(next) : next());
+  const { visit, proxy } = await site(t, { after: pool });
+  const { set } = await visit("/login");
+  await visit("/me");
+  await freeze(proxy);
+  await visit("/logout");
+  foreign = new Session(set.tidemark.split(".")[0]);
+  assert.equal((await visit("/me")).body, "nobody");
+});
+
+test("a logout follows the save that its request has begun", async (t) => {
+  const { park, proxy, stored } = await site(t);
+  const [{ req, end }, arrived, gate] = [await park(), new Queue(), new Queue()];
+  proxy.script("PUT", (request) => (arrived.put(), gate.get().then(request.forward)));
+  req.session.save();
+  await arrived.get();
+  req.session.destroy();
+  await stored(); // time for a DELETE to overtake
+  gate.put();
+  await end();
+  assert.deepEqual(await stored(), []);
+});
+
+test("regenerate keeps the login if the id is repeated", async (t) => {
+  const { app, visit, stored } = await site(t, {}, { genid: () => "same" });
+  app.get("/as/:user", (req, res) => req.session.regenerate(() => ((req.session.user = req.params.user), res.end())));
+  await visit("/login");
+  for (const user of ["bob", "bob", "ada"]) {
+    await visit(`/as/${user}`);
+    assert.equal((await visit("/me")).body, user);
+  }
+  assert.deepEqual(Object.keys((await stored())[0].value.data), ["cookie", "user"]);
+});
+
+test("the object of a session that its own request has destroyed is not saved", async (t) => {
+  const { visit, park, stored } = await site(t);
+  await visit("/login");
+  const { req, end } = await park();
+  const old = Object.assign(req.session, { seen: 1 });
+  await new Promise((done) => old.destroy(() => old.save(done)));
+  await end();
+  assert.deepEqual(await stored(), []);
+});
+
+for (const rolling of [true, false]) {
+  test(`a slow ${rolling ? "page view" : "save"} does not put the id from before a login back`, async (t) => {
+    const { app, visit, park } = await site(t, {}, { rolling });
+    app.get("/bob", (req, res) => req.session.regenerate(() => ((req.session.user = "bob"), res.end())));
+    await visit("/login");
+    const [early, slow] = [await park(), await park()];
+    for (const { req, res } of [early, slow]) {
+      if (!rolling) req.session.cart = [1];
+      res.cookie("own", "1");
+    }
+    assert.ok((await early.end()).set["connect.sid"]);
+    await visit("/bob");
+    assert.deepEqual([(await slow.end()).set.own, (await visit("/me")).body], ["1", "bob"]);
+  });
+}
+
+test("a rolling page view outlives a check that fails", async (t) => {
+  const { visit, park, proxy } = await site(t, {}, { rolling: true });
+  await visit("/login");
+  const { end } = await park();
+  proxy.script("GET", problem(403, 10, "access_denied"));
+  const { status, set } = await end();
+  assert.deepEqual([status, Object.keys(set)], [200, ["connect.sid"]]);
+});
+
+for (const [name, more] of [["alone", {}], ["beside a change", { cart: [1] }]]) {
+  test(`a value that equals a stale one is saved, ${name}`, async (t) => {
+    const { app, visit, proxy, cookies, stored } = await site(t);
+    app.get("/light", (req, res) => ((req.session.theme = "light"), res.end()));
+    app.get("/dark", (req, res) => (Object.assign(req.session, { theme: "dark", ...more }), res.end()));
+    const older = (await visit("/login")).set.tidemark;
+    await visit("/me");
+    await freeze(proxy);
+    await visit("/light");
+    cookies.tidemark = older; // as after writes that overlap
+    const { set } = await visit("/dark");
+    const [{ value, modIndex }] = await stored();
+    assert.deepEqual([value.data.theme, indexOf(set.tidemark)], ["dark", modIndex]);
+  });
+}
+
+test("an assignment that changes nothing writes nothing, and does not undo a later save", async (t) => {
+  const { visit, park, proxy, stored } = await site(t);
+  await visit("/login");
+  const [slow, other, answered] = [await park(), await park(), new Queue()];
+  proxy.script("GET", (request) => request.forward().finally(() => answered.put()));
+  slow.req.session.theme = "dark";
+  await answered.get();
+  other.req.session.theme = "light";
+  await other.end();
+  assert.deepEqual([(await slow.end()).set, (await stored())[0].value.data.theme], [{}, "light"]);
+});
+
+test("a renewal keeps the session's exact text", async (t) => {
+  const { visit, park, stored } = await site(t);
+  const { req, end } = await park();
+  req.session.user = "\ud83d";
+  await end();
+  const [{ modIndex }] = await stored();
+  clock(t)(500);
+  await visit("/me");
+  assert.ok((await stored())[0].modIndex > modIndex);
+  const again = await park();
+  assert.equal(again.req.session.user, "\ud83d");
+  await again.end();
+});
