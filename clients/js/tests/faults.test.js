@@ -3,8 +3,9 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Session, Unavailable } =
+const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Session, TidemarkError, Unavailable } =
   require("../index.js");
+const { Endpoint } = require("../lib/endpoint.js");
 const {
   CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, monotonicClock, nodes, problem, then,
 } = require("./support.js");
@@ -109,12 +110,21 @@ test("the client returns to the first endpoint after a while", async (t) => {
   const { client, proxy, key } = await fixture(t);
   const [db, skip] = [client([proxy.endpoint, nodes.endpoints[0]]), monotonicClock(t)];
   proxy.script("GET", BUSY);
-  await db.get(key);
-  await db.get(key);
-  assert.equal(proxy.seen.length, 1);
-  skip(60_001);
-  await db.get(key);
-  assert.equal(proxy.seen.length, 2);
+  /** Returns how often the first endpoint has been asked. */
+  const askAfter = async (ms) => (skip(ms), await db.get(key), proxy.seen.length);
+  assert.deepEqual([await askAfter(0), await askAfter(999), await askAfter(2)], [1, 1, 2]);
+  proxy.script("GET", () => (skip(10_000), BUSY));
+  assert.deepEqual([await askAfter(0), await askAfter(59_999), await askAfter(2)], [3, 3, 4]);
+});
+
+test("a try gets a fifth of the timeout, and an error has the node's description", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  const exchange = t.mock.method(Endpoint.prototype, "exchange", async () => DENIED);
+  await assert.rejects(client(proxy.endpoint, { timeoutMs: undefined }).get(key), (error) => {
+    assert.deepEqual([error.code, error.reason, error.problem], [10, "access_denied", JSON.parse(DENIED.body)]);
+    return error instanceof TidemarkError;
+  });
+  assert.equal(exchange.mock.calls[0].arguments[2], 2000);
 });
 
 test("a connection that is refused leaves no doubt", async (t) => {

@@ -69,6 +69,16 @@ test("a session with a write in doubt is served by a node, though the copy cover
   assert.deepEqual([await mirror.get(key, user), mirror.hits], ["new", 0]);
 });
 
+test("a read at a node has the mirror's bound, by default the client's or a second", async (t) => {
+  const { client, proxy, prefix, key } = await fixture(t);
+  for (const [ofClient, ofMirror, expected] of [[undefined, undefined, 1000], [700, undefined, 700], [700, 300, 300]]) {
+    const mirror = client(proxy.endpoint, { maxStalenessMs: ofClient }).mirror(prefix, { maxStalenessMs: ofMirror });
+    await mirror.get(key, fresh());
+    mirror.close();
+    assert.ok(proxy.seen.findLast((one) => one.url.startsWith("/v1/key?")).url.endsWith(`_ms=${expected}`));
+  }
+});
+
 test("closing the client ends its mirrors", async (t) => {
   const { through, key, user, loaded } = await begin(t);
   const mirror = await loaded();

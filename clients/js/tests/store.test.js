@@ -136,16 +136,18 @@ test("a session is not loaded with the token of another request", async (t) => {
 });
 
 test("a logout follows the save that its request has begun", async (t) => {
-  const { park, proxy, stored } = await site(t);
+  const { park, proxy, through, stored } = await site(t);
+  const deletion = t.mock.method(through, "delete");
   const [{ req, end }, arrived, gate] = [await park(), new Queue(), new Queue()];
   proxy.script("PUT", (request) => (arrived.put(), gate.get().then(request.forward)));
   req.session.save();
   await arrived.get();
   req.session.destroy();
-  await stored(); // time for a DELETE to overtake
+  await new Promise(setImmediate);
+  const early = deletion.mock.callCount();
   gate.put();
   await end();
-  assert.deepEqual(await stored(), []);
+  assert.deepEqual([early, await stored()], [0, []]);
 });
 
 test("regenerate keeps the login if the id is repeated", async (t) => {
