@@ -145,7 +145,7 @@ function holdResponse(res, session, cookie) {
       // Middleware that stands before ours sets its headers after ours.
       if (!held) return change.call(res, name, hasCookie ? forOneUser(name, value) : value);
       // To the application, the headers that are held have been sent.
-      const error = new Error("Cannot change headers after they are sent to the client");
+      const error = new Error(`Cannot ${method.replace("Header", "")} headers after they are sent to the client`);
       throw Object.assign(error, { code: "ERR_HTTP_HEADERS_SENT" });
     };
   }

@@ -169,12 +169,12 @@ test("a response that is held back takes no further headers", async (t) => {
     try {
       res.status(500).send("the second");
     } catch (error) {
-      refusal = error.code;
+      refusal = `${error.code} ${error.message.slice(0, 18)}`;
     }
   });
   app.get("/stream", (req, res) => ((req.session.user = "ada"), through.put(key, 1), res.write("a"), res.end("b")));
   const { status, body } = await visit("/twice");
-  assert.deepEqual([status, body, refusal], [200, "first", "ERR_HTTP_HEADERS_SENT"]);
+  assert.deepEqual([status, body, refusal], [200, "first", "ERR_HTTP_HEADERS_SENT Cannot set headers"]);
   assert.deepEqual([(await visit("/stream")).body, (await visit("/me")).body], ["ab", "ada"]);
 });
 
