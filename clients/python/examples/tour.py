@@ -10,7 +10,7 @@ endpoints = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:7410"
 with tidemark.Client(endpoints) as db, tidemark.session() as session:
     changes = db.changes("tour/")
     entry = db.put("tour/theme", "dark")
-    db.put("tour/theme", "light", if_version=entry.version, ttl=60)
+    db.compare_and_set("tour/theme", entry, "light", ttl=60)
     print("changes:", next(changes).value, next(changes).value)
     print("scan:", [(entry.key, entry.value) for entry in db.scan("tour/")])
     print("mirror:", db.mirror("tour/").get("tour/theme"))

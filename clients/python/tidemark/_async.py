@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Generator, Iterable, Sequence
 from typing import Any
 
 from ._base import BaseClient, BaseMirror
-from ._operations import Change, Entry, Scanner, Watcher, entry_of
+from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
 from ._steps import run_async
 
@@ -26,7 +26,7 @@ class AsyncScan(AsyncIterator[Entry]):
 
 
 class AsyncChanges(AsyncIterator[Change]):
-    """Never ends. After an error it can be used again, and goes on where it was."""
+    """Ends when it or its client is closed. After an error it can be used again, and goes on where it was."""
 
     def __init__(self, watcher: Watcher) -> None:
         self._watcher = watcher
@@ -42,7 +42,14 @@ class AsyncChanges(AsyncIterator[Change]):
         return self
 
     async def __anext__(self) -> Change:
-        return await run_async(self._watcher.next())
+        change = await run_async(self._watcher.next())
+        if change is None:
+            raise StopAsyncIteration
+        return change
+
+    def close(self) -> None:
+        """Ends the iteration, also in another thread or task that is waiting for a change."""
+        self._watcher.close()
 
 
 class AsyncMirror(BaseMirror):
@@ -82,6 +89,15 @@ class AsyncClient(BaseClient):
         """Returns whether the key existed."""
         return await run_async(self._operations.delete(key, if_version, chosen(session)))
 
+    async def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: float | None = None,
+                              session: Session | None = None) -> Entry:
+        """Raises ConditionFailed unless the key is unchanged since `expected` was read. None expects no key."""
+        return await self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
+
+    async def compare_and_delete(self, key: str, expected: Entry | None, *, session: Session | None = None) -> bool:
+        """Deletes on the same condition as `compare_and_set`. Returns whether the key existed."""
+        return await self.delete(key, if_version=version_of(key, expected), session=session)
+
     async def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Carries out all operations or none, and returns them with the values that were read."""
         return await run_async(self._operations.txn(operations, chosen(session)))
@@ -100,7 +116,7 @@ class AsyncClient(BaseClient):
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: float | None = None,
                 session: Session | None = None) -> AsyncChanges:
-        """Iterates over the changes behind `since`, or else from `await changes` or the first step of the iteration."""
+        """Iterates over the changes after `since`, or else from `await changes` or the first step of the iteration."""
         return AsyncChanges(Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness))
 
     def mirror(self, prefix: str, *, max_staleness: float | None = None) -> AsyncMirror:
@@ -114,7 +130,7 @@ class AsyncClient(BaseClient):
         return await run_async(self._operations.describe("members"))
 
     async def close(self) -> None:
-        """Ends the mirrors, and closes the kept connections."""
+        """Ends the mirrors and the iterators of `changes`, and closes the kept connections."""
         self._close()
 
     async def __aenter__(self) -> "AsyncClient":  # noqa: PYI034 (Python 3.10 has no Self)

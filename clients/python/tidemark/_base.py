@@ -12,9 +12,9 @@ from ._operations import Operations
 class BaseClient:
     def __init__(self, endpoints: str | Iterable[str] = "127.0.0.1:7410", *, access_token: str | None = None,
                  ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: float = 10,
-                 max_staleness: float | None = None) -> None:
+                 max_staleness: float | None = None, max_connections: int = 64) -> None:
         """Connects only when it is used. Name the nearest endpoint first. All times are in seconds."""
-        self._operations = Operations(Caller(endpoints, access_token, ca, tls, timeout), max_staleness)
+        self._operations = Operations(Caller(endpoints, access_token, ca, tls, timeout, max_connections), max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
 
     def _follower(self, prefix: str, max_staleness: float | None) -> Follower:
@@ -32,8 +32,8 @@ class BaseClient:
 
     def _close(self) -> None:
         for follower in list(self._followers.values()):
-            follower.closed = True
-        self._operations.caller.close()
+            follower.close()
+        self._operations.close()
 
 
 class BaseMirror:
@@ -52,4 +52,4 @@ class BaseMirror:
 
     def close(self) -> None:
         """Gives up the copy. Further reads go to a node."""
-        self._follower.closed = True
+        self._follower.close()

@@ -10,6 +10,7 @@ import re
 import ssl
 import threading
 import time
+import urllib.parse
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
@@ -17,12 +18,14 @@ from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable,
 from ._http import Broken, Endpoint, Response
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps
+from ._waiting import Semaphore
 
 _PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0"
 # These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
+_KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
 
 
 class Request(NamedTuple):
@@ -33,6 +36,16 @@ class Request(NamedTuple):
     waits: float = 0  # for so many seconds at the node
     condition: dict[str, str] | None = None  # as a header
     has_position: bool = False  # which can get a verdict as the session can
+    key: str | None = None  # then `target` is only the query, which may be empty
+
+    def url(self, key_in_path: bool) -> str:
+        if self.key is None:
+            return self.target
+        key = urllib.parse.quote(self.key, safe="")
+        # Proxies resolve "." and ".." in a path and merge slashes, some even if these are encoded. A query is safe.
+        if key_in_path:
+            return "/v1/keys/" + key.replace(".", "%2E") + self.target
+        return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
 
 
 class Reply(NamedTuple):
@@ -106,11 +119,15 @@ def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | No
     return body
 
 
+def _is_unknown_route(response: Response, answer: Reply | dict[str, Any] | None) -> bool:
+    return response.status == 404 and not isinstance(answer, Reply)
+
+
 class Caller:
     """The part of a client that is the same for threads and asyncio."""
 
     def __init__(self, endpoints: str | Iterable[str], access_token: str | None, ca: str | os.PathLike | None,
-                 tls: ssl.SSLContext | None, timeout: float) -> None:
+                 tls: ssl.SSLContext | None, timeout: float, max_connections: int) -> None:
         texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
         if not texts:
             raise ValueError("there is no endpoint")
@@ -118,10 +135,12 @@ class Caller:
             raise ValueError("give ca or tls, not both")
         if milliseconds(timeout, "timeout") == 0:
             raise ValueError("timeout must not be 0")
+        if isinstance(max_connections, bool) or not isinstance(max_connections, int) or max_connections < 1:
+            raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if access_token is not None and not re.fullmatch(r"[!-~]+", access_token.strip()):
             raise ValueError("access_token must be one word of ASCII")
         context = functools.cache(lambda: tls or ssl.create_default_context(cafile=ca))
-        self._endpoints = [Endpoint(text, bool(ca or tls), context) for text in texts]
+        self._endpoints = [Endpoint(text, bool(ca or tls), context, max_connections) for text in texts]
         self._headers = {"Authorization": f"Bearer {access_token.strip()}"} if access_token else {}
         self._timeout = timeout
         self._preferred = (0, 0.0)  # an endpoint, and until when
@@ -216,25 +235,67 @@ class Caller:
             finally:
                 writer.end(seq)
 
+    def _first_choice(self) -> int:
+        at, until = self._preferred
+        return at if time.monotonic() < until else 0
+
+    def _admit(self, at: int, deadline: float) -> Steps[tuple[int, Semaphore | None]]:
+        """Waits until one more connection may be used. Returns the endpoint, and the semaphore if it gave a permit."""
+        while True:
+            endpoint = self._endpoints[at]
+            permits, failures = endpoint.permits.get(), endpoint.failures
+            if not (yield from permits.acquire(deadline)):
+                return at, None
+            # If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
+            better = at if endpoint.failures == failures else self._first_choice()
+            is_late = time.monotonic() >= deadline
+            if better == at and not is_late:
+                return at, permits
+            permits.release()
+            if is_late:
+                return at, None
+            at = better
+
     def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
         """Sends the same request until a node decides it or the time is over."""
-        count = len(self._endpoints)
-        at, until = self._preferred
-        at = at if time.monotonic() < until else 0
+        count, at = len(self._endpoints), self._first_choice()
         is_open = False  # an earlier try may have been carried out
-        patience, failures, untrusted = self._timeout / 5, 0, set()
+        timeout, failures, untrusted = self._timeout / 5, 0, set()
+        lacks_key_route = None  # the endpoint that has just said so
         why, problem = "the time was over", None
         headers = {**self._headers, **headers, **(request.condition or {})}
-        while (now := time.monotonic()) < deadline:
-            endpoint = self._endpoints[at]
-            result = yield from endpoint.exchange(
-                request.method, request.target, headers, request.body, min(deadline, now + request.waits + patience))
+        while time.monotonic() < deadline:
+            permits = None
+            # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
+            if not request.waits:
+                at, permits = yield from self._admit(at, deadline)
+                if not permits:
+                    why = f"{self._endpoints[at].name}: all connections were busy (see max_connections)"
+                    break
+            endpoint, now = self._endpoints[at], time.monotonic()
+            key_in_path = endpoint is lacks_key_route or now < endpoint.lacks_key_route_until
+            try:
+                result = yield from endpoint.exchange(request.method, request.url(key_in_path), headers, request.body,
+                                                      min(deadline, now + request.waits + timeout))
+            finally:
+                if permits:
+                    permits.release()
+            if isinstance(result, Response):
+                answer = _understand(result, request.writes)
+                if request.key is not None and not key_in_path and _is_unknown_route(result, answer):
+                    is_open |= request.writes and (not isinstance(answer, dict) or answer["effect"] != "none")
+                    why, lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint
+                    continue
+                # A proxy that answers 404 to everything says nothing about the nodes.
+                if endpoint is lacks_key_route and answer is not None:
+                    endpoint.lacks_key_route_until = now + _KEY_ROUTE_RETRY_SECONDS
+            lacks_key_route = None
             problem = None
             if isinstance(result, Broken):
                 is_open |= request.writes and result.sent
                 why = f"{endpoint.name}: {result.error}"
                 if isinstance(result.error, TimeoutError):
-                    patience *= 2 ** (1 / count)
+                    timeout *= 2 ** (1 / count)
                 elif result.was_kept:
                     endpoint.close()
                     continue
@@ -242,7 +303,7 @@ class Caller:
                     untrusted.add(at)
                     if len(untrusted) == count:
                         break
-            elif isinstance(answer := _understand(result, request.writes), Reply):
+            elif isinstance(answer, Reply):
                 return answer
             elif answer is None:
                 is_open |= request.writes

@@ -6,7 +6,7 @@ import hmac
 import inspect
 import logging
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from ._errors import HistoryLost
@@ -20,6 +20,18 @@ _log = logging.getLogger("tidemark")
 def _signature(secret: bytes, token: str) -> str:
     digest = hmac.digest(secret, b"tidemark-session:" + token.encode(), "sha256")
     return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
+
+
+def is_cache_header(name: str) -> bool:
+    """Whether the header can let a shared cache store a response. CDNs and nginx prefer theirs to Cache-Control."""
+    return name.lower().endswith("cache-control") or name.lower() in ("surrogate-control", "x-accel-expires")
+
+
+def private(cache_control: Iterable[str]) -> str:
+    """Returns the Cache-Control of a response with the cookie. A shared cache would give the token to other users."""
+    directives = [one.strip() for value in cache_control for one in re.findall(r'(?:[^,"]|"[^"]*")+', value)]
+    shared = ("", "public", "private", "s-maxage")  # `private` with a list of fields leaves the others public
+    return ", ".join([*(one for one in directives if one.partition("=")[0].lower() not in shared), "private"])
 
 
 class Cookie:
@@ -70,13 +82,16 @@ class Cookie:
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
 
-    def headers(self, session: Session, is_https: bool) -> list[tuple[str, str]]:
+    def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool) -> list[tuple[str, str]]:
+        """Returns the headers of a response, with the cookie if it is to be set."""
         # Only after writes. Otherwise the late response to a read would replace the token of a write.
         if not session.wrote:
-            return []
+            return headers
         value = self.value(session)
         parts = [f"{self.name}={value}", "Path=/", f"Max-Age={self.max_age if value else 0}", "HttpOnly",
                  f"SameSite={self.same_site}"]
         parts += [f"Domain={self.domain}"] if self.domain else []
         parts += ["Secure"] if self.is_secure(is_https) else []
-        return [("Set-Cookie", "; ".join(parts))]
+        cache_control = private(value for name, value in headers if name.lower() == "cache-control")
+        kept = [(name, value) for name, value in headers if not is_cache_header(name)]
+        return [*kept, ("Set-Cookie", "; ".join(parts)), ("Cache-Control", cache_control)]

@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import errno
+import functools
 import os
 import re
 import socket
@@ -13,10 +14,10 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from ._steps import PerProcess, Ready, Resolve, Steps, T, is_ready
+from ._waiting import Semaphore
 
-_MOST_IDLE = 64
 _IDLE_SECONDS = 60  # a node waits for 120
-_LONGEST_HEAD = 1 << 17
+_MAX_HEAD_BYTES = 1 << 17
 
 
 class Response(NamedTuple):
@@ -40,20 +41,22 @@ class _Connection:
     def __del__(self) -> None:
         self.sock.close()
 
+    def has_input(self) -> bool:
+        """Between two requests, input means that the other side has closed the connection."""
+        return is_ready(Ready(self.sock, False, 0))
+
     def wait(self, to_write: bool) -> Steps[None]:
         left = self.deadline - time.monotonic()
         if left <= 0 or not (yield Ready(self.sock, to_write, left)):
             raise TimeoutError("no answer in time")
 
-    def do(self, action: Callable[[], T], to_write: bool = False) -> Steps[T]:
+    def _do(self, action: Callable[[], T], to_write: bool = False) -> Steps[T]:
         while True:
             try:
                 return action()
             except BlockingIOError:
-                wants_to_write = to_write
-            except (ssl.SSLWantReadError, ssl.SSLWantWriteError) as wish:
-                wants_to_write = isinstance(wish, ssl.SSLWantWriteError)
-            yield from self.wait(wants_to_write)
+                pass
+            yield from self.wait(to_write)
 
     def send(self, data: bytes) -> Steps[None]:
         rest = memoryview(data)
@@ -64,10 +67,13 @@ class _Connection:
         # A refusal may have come before the other side stopped to read.
         with contextlib.suppress(ConnectionError):
             while rest:
-                rest = rest[(yield from self.do(send_some, to_write=True)):]
+                rest = rest[(yield from self._do(send_some, to_write=True)):]
+
+    def _read(self) -> Steps[bytes]:
+        return self._do(lambda: self.sock.recv(1 << 16))
 
     def _receive(self, may_end: bool = False) -> Steps[bool]:
-        data = yield from self.do(lambda: self.sock.recv(1 << 16))
+        data = yield from self._read()
         if not data and not may_end:
             raise ConnectionError("the connection was closed before the answer was complete")
         self._input += data
@@ -84,7 +90,7 @@ class _Connection:
 
     def _until(self, end: bytes) -> Steps[str]:
         while (length := self._input.find(end)) < 0:
-            if len(self._input) > _LONGEST_HEAD:
+            if len(self._input) > _MAX_HEAD_BYTES:
                 raise ValueError("the answer is no HTTP")
             yield from self._receive()
         return (yield from self._take(length + len(end)))[:length].decode("latin-1")
@@ -116,10 +122,46 @@ class _Connection:
         return Response(status, headers, body), keeps and not self._input
 
 
+class _TlsConnection(_Connection):
+    """Encrypts in memory. A context from before gevent's monkey patch cannot wrap a socket from after it."""
+
+    def __init__(self, sock: socket.socket, deadline: float, context: ssl.SSLContext, host: str) -> None:
+        super().__init__(sock, deadline)
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
+
+    def _pump(self, action: Callable[[], T]) -> Steps[T]:
+        while True:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                return action()
+            yield from super().send(self._outgoing.read())
+            if not (data := (yield from super()._read())):
+                raise ssl.SSLEOFError(ssl.SSL_ERROR_EOF, "the connection was closed")
+            self._incoming.write(data)
+
+    def handshake(self) -> Steps[None]:
+        return self._pump(self._tls.do_handshake)
+
+    def send(self, data: bytes) -> Steps[None]:
+        rest = memoryview(data)
+        while rest:
+            rest = rest[(yield from self._pump(functools.partial(self._tls.write, rest[:1 << 16]))):]
+            yield from super().send(self._outgoing.read())
+
+    def _read(self) -> Steps[bytes]:
+        try:
+            return (yield from self._pump(lambda: self._tls.read(1 << 16)))
+        except (ssl.SSLEOFError, ssl.SSLZeroReturnError):
+            return b""
+
+    def has_input(self) -> bool:
+        return bool(self._incoming.pending or self._tls.pending()) or super().has_input()
+
+
 class Endpoint:
     """A node or a load balancer, with the connections that this process keeps to it."""
 
-    def __init__(self, text: str, has_tls: bool, tls: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, text: str, has_tls: bool, tls: Callable[[], ssl.SSLContext], max_connections: int) -> None:
         is_url = "://" in text
         url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls else 'http'}://{text}")
         if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[@?#]", text):
@@ -131,15 +173,22 @@ class Endpoint:
         self._port = url.port or (7410 if not is_url else 443 if url.scheme == "https" else 80)
         self._tls = tls() if url.scheme == "https" else None
         self._idle: PerProcess[collections.deque[tuple[float, _Connection]]] = PerProcess(
-            lambda: collections.deque(maxlen=_MOST_IDLE))
-        self._turn = 0  # among the addresses of the name
+            lambda: collections.deque(maxlen=max_connections))
+        self.permits = PerProcess(lambda: Semaphore(max_connections))
+        self.failures = 0  # which also selects among the addresses of the name
+        self.lacks_key_route_until = 0.0
+        # An IP address needs no lookup, for which asyncio would take a thread of the application's pool.
+        self._addresses = None
+        with contextlib.suppress(OSError, UnicodeError):
+            self._addresses = socket.getaddrinfo(
+                self._host, self._port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
 
     def close(self) -> None:
         self._idle.get().clear()
 
     def leave(self) -> None:
         """The next request gets a new connection, to the next address of the name."""
-        self._turn += 1
+        self.failures += 1
         self.close()
 
     def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None,
@@ -170,15 +219,15 @@ class Endpoint:
         with contextlib.suppress(IndexError):
             while True:
                 since, connection = self._idle.get().pop()
-                if time.monotonic() - since < _IDLE_SECONDS and not is_ready(Ready(connection.sock, False, 0)):
+                if time.monotonic() - since < _IDLE_SECONDS and not connection.has_input():
                     return connection
         return None
 
     def _connect(self, deadline: float) -> Steps[_Connection]:
-        addresses = yield Resolve(self._host, self._port, deadline - time.monotonic())
+        addresses = self._addresses or (yield Resolve(self._host, self._port, deadline - time.monotonic()))
         if isinstance(addresses, OSError):
             raise addresses
-        first = self._turn % len(addresses)
+        first = self.failures % len(addresses)
         *others, last = addresses[first:] + addresses[:first]
         for family, _, _, _, address in others:
             with contextlib.suppress(OSError):
@@ -186,7 +235,8 @@ class Endpoint:
         return (yield from self._connect_to(last[0], last[4], deadline))
 
     def _connect_to(self, family: int, address: tuple, deadline: float) -> Steps[_Connection]:
-        connection = _Connection(socket.socket(family), deadline)
+        sock = socket.socket(family)
+        connection = _TlsConnection(sock, deadline, self._tls, self._host) if self._tls else _Connection(sock, deadline)
         connection.sock.setblocking(False)
         connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         failure = connection.sock.connect_ex(address)
@@ -195,8 +245,6 @@ class Endpoint:
             failure = connection.sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
         if failure:
             raise OSError(failure, os.strerror(failure))
-        if self._tls:
-            secure = self._tls.wrap_socket(connection.sock, server_hostname=self._host, do_handshake_on_connect=False)
-            connection.sock = secure
-            yield from connection.do(secure.do_handshake)
+        if isinstance(connection, _TlsConnection):
+            yield from connection.handshake()
         return connection

@@ -12,6 +12,7 @@ from ._errors import Compacted, Error, HistoryLost
 from ._operations import Operations, Scanner, text
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, T, run
+from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
 
@@ -29,7 +30,7 @@ def _keep(value: Any) -> str | None:
 
 
 class _Copy:
-    """One scan and the changes behind it. All of it belongs to one history."""
+    """One scan and the changes after it. All of it belongs to one history."""
 
     def __init__(self, values: dict[str, str | None], position: Token) -> None:
         self.values = values  # as JSON, so that no caller changes another's. None: it came without its value
@@ -72,11 +73,18 @@ class Follower:
 
     def __init__(self, operations: Operations, prefix: str, max_staleness: float) -> None:
         self.hits = self.misses = 0
-        self.closed = False
+        self._stop = Stop()
         self._operations, self._prefix, self._bound = operations, text(prefix, "prefix"), max_staleness
         # The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
         self._quarter = int(max_staleness * 250) / 1000
         self._locals = PerProcess(_Local)
+
+    @property
+    def closed(self) -> bool:
+        return self._stop.is_set
+
+    def close(self) -> None:
+        self._stop.set()
 
     def start(self) -> _Local:
         local = self._locals.get()
@@ -157,9 +165,11 @@ class Follower:
             try:
                 if local.copy is None:
                     session = Session()
-                    local.copy = run(self._load(session))
-                run(self._poll(local, local.copy, session))
+                    local.copy = run(self._stop.guard(self._load(session)))
+                run(self._stop.guard(self._poll(local, local.copy, session)))
                 has_warned = False
+            except Stopped:
+                break
             except (Compacted, HistoryLost):
                 local.copy = None
                 time.sleep(0.05)

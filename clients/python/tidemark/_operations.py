@@ -11,7 +11,8 @@ from typing import Any
 from ._calls import Caller, Reply, Request, milliseconds
 from ._errors import NoEffect
 from ._session import Session, Token
-from ._steps import Steps
+from ._steps import Steps, T
+from ._waiting import Stop, Stopped
 
 POLL_SECONDS = 5  # a node that hangs is noticed only after this time
 
@@ -20,13 +21,13 @@ POLL_SECONDS = 5  # a node that hangs is noticed only after this time
 class Entry:
     key: str
     value: Any
-    version: str | None  # for `if_version`; None only while a cluster is upgraded from a release without versions
+    version: str | None  # None only while a cluster is upgraded from a release without versions
     ttl: float | None = None  # the seconds that remain
     served_by: str | None = None
 
     @property
     def mod_index(self) -> int | None:
-        """The index of the key's last change: a fencing number, and what "if_index" in a transaction takes."""
+        """The index of the key's last change: a fencing token, and what "if_index" in a transaction takes."""
         return int(self.version.partition("-")[0]) if self.version else None
 
 
@@ -56,9 +57,30 @@ def _target(path: str, **query: Any) -> str:
     return f"{path}?{urllib.parse.urlencode(given, quote_via=urllib.parse.quote)}" if given else path
 
 
-def _path(key: str) -> str:
-    # Proxies resolve "." and "..", and merge slashes.
-    return "/v1/keys/" + urllib.parse.quote(text(key, "a key"), safe="").replace(".", "%2E")
+def _key(key: str) -> str:
+    text(key, "a key").encode()  # refuses half a surrogate pair before anything is sent
+    return key
+
+
+def version_of(key: str, expected: Entry | None) -> str:
+    """Returns the `if_version` of a compare-and-set, which is never None, so the write is never unconditional."""
+    if expected is None:
+        return "0"
+    if not isinstance(expected, Entry):
+        raise TypeError(f"expected must be the Entry that read() returned, or None, not {type(expected).__name__}")
+    if expected.key != key:
+        raise ValueError(f"expected is an entry of the key {expected.key!r}, not of {key!r}")
+    if expected.version is None:
+        raise ValueError("expected has no version: the cluster is still being upgraded, or a proxy removes the ETag")
+    return expected.version
+
+
+def _continuation(page: dict[str, Any]) -> dict[str, Any]:
+    """Returns the parameter that asks for the next page."""
+    if "cursor" in page:  # the last key is too long for a URL
+        return {"cursor": page["cursor"]}
+    last = page.get("next")
+    return {"after": last} if isinstance(last, str) else {"after_json": encode(last)}
 
 
 def _condition(if_version: str | int | None, if_absent: bool = False) -> dict[str, str]:
@@ -88,25 +110,32 @@ class Operations:
     def __init__(self, caller: Caller, max_staleness: float | None) -> None:
         self.caller = caller
         self.max_staleness = max_staleness
+        self.stop = Stop()  # of the watchers that have begun since the client was last closed
         self.bound(None)
+
+    def close(self) -> None:
+        stop, self.stop = self.stop, Stop()
+        stop.set()
+        self.caller.close()
 
     def bound(self, seconds: float | None) -> int | None:
         seconds = self.max_staleness if seconds is None else seconds
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
     def read(self, key: str, max_staleness: float | None, session: Session) -> Steps[Reply]:
-        target = _target(_path(key), max_staleness_ms=self.bound(max_staleness))
-        return self.caller.call(Request("GET", target), session)
+        target = _target("", max_staleness_ms=self.bound(max_staleness))
+        return self.caller.call(Request("GET", target, key=_key(key)), session)
 
     def put(self, key: str, value: Any, ttl: float | None, if_version: str | int | None, if_absent: bool,
             session: Session) -> Steps[Entry]:
-        target = _target(_path(key), ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
-        request = Request("PUT", target, encode(value), writes=True, condition=_condition(if_version, if_absent))
+        target = _target("", ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
+        request = Request("PUT", target, encode(value), writes=True, condition=_condition(if_version, if_absent),
+                          key=_key(key))
         reply = yield from self.caller.call(request, session)
         return Entry(key, value, _version(reply), ttl)
 
     def delete(self, key: str, if_version: str | int | None, session: Session) -> Steps[bool]:
-        request = Request("DELETE", _path(key), writes=True, condition=_condition(if_version))
+        request = Request("DELETE", "", writes=True, condition=_condition(if_version), key=_key(key))
         return (yield from self.caller.call(request, session)).found
 
     def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
@@ -126,14 +155,15 @@ class Operations:
         return reply
 
     def count(self, prefix: str, max_staleness: float | None, session: Session) -> Steps[int]:
-        total, after = 0, None
+        total = 0
+        after: dict[str, Any] = {}
         while True:
             page = (yield from self.page(
-                "/v1/keys", session, max_staleness, prefix=text(prefix, "prefix"), count_only=True, after=after)).body
+                "/v1/keys", session, max_staleness, prefix=text(prefix, "prefix"), count_only=True, **after)).body
             total += page["count"]
             if not page["more"]:
                 return total
-            after = page["next"]
+            after = _continuation(page)
 
 
 class Scanner:
@@ -172,8 +202,7 @@ class Scanner:
             if self._left is not None:
                 self._left -= len(page["items"])
             self._more = page["more"] and self._left != 0
-            last = page.get("next")
-            self._after = {"after": last} if isinstance(last, str) else {"after_json": encode(last)}
+            self._after = _continuation(page)
         return self._ready.popleft() if self._ready else None
 
 
@@ -185,19 +214,36 @@ class Watcher:
         for name, value in {"prefix": prefix, "key": key}.items():
             if value is not None:
                 text(value, name)
-        self.since = None if since is None else Token.parse(since).text  # behind what was handed out
-        self._asked = self.since  # behind what was received
+        self.since = None if since is None else Token.parse(since).text  # after what was handed out
+        self._asked = self.since  # after what was received
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
         self._query = {"prefix": prefix, "key": key, "keys_only": keys_only}
         self._ready: collections.deque[Change] = collections.deque()
+        self._stop, self._client_stop = Stop(), operations.stop
+
+    def close(self) -> None:
+        self._stop.set()
 
     def begin(self) -> Steps[None]:
+        return self._until_closed(self._begin())
+
+    def next(self) -> Steps[Change | None]:
+        """Returns None once this watcher or its client is closed."""
+        return self._until_closed(self._next())
+
+    def _until_closed(self, steps: Steps[T]) -> Steps[T | None]:
+        try:
+            return (yield from self._client_stop.guard(self._stop.guard(steps)))
+        except Stopped:
+            return None
+
+    def _begin(self) -> Steps[None]:
         # Without a position, the retry of a long poll would skip what has happened since its first try.
         if self._asked is None:
             yield from self._poll(0)
 
-    def next(self) -> Steps[Change]:
-        yield from self.begin()
+    def _next(self) -> Steps[Change]:
+        yield from self._begin()
         while not self._ready:
             yield from self._poll(POLL_SECONDS)
         self.since = self._ready[0].since

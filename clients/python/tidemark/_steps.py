@@ -1,6 +1,7 @@
 """All logic is written once, as generators that yield what they wait for. A thread or asyncio does the waiting."""
 
 import asyncio
+import concurrent.futures
 import contextlib
 import os
 import selectors
@@ -34,7 +35,14 @@ class Resolve(NamedTuple):
     seconds: float
 
 
-Steps = Generator[Ready | Pause | Resolve, Any, T]
+class Wait(NamedTuple):
+    """Ends when the future is done or the time is over."""
+
+    future: concurrent.futures.Future
+    seconds: float
+
+
+Steps = Generator[Ready | Pause | Resolve | Wait, Any, T]
 
 
 def is_ready(step: Ready) -> bool:
@@ -52,6 +60,9 @@ def run(steps: Steps[T]) -> T:
                 answer = is_ready(step)
             elif isinstance(step, Pause):
                 time.sleep(step.seconds)
+            elif isinstance(step, Wait):
+                with contextlib.suppress(concurrent.futures.TimeoutError):
+                    step.future.result(step.seconds)
             else:
                 try:
                     answer = socket.getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
@@ -81,6 +92,21 @@ async def _becomes_ready(step: Ready) -> bool:
         (loop.remove_writer if step.to_write else loop.remove_reader)(descriptor)
 
 
+async def _becomes_done(step: Wait) -> None:
+    loop, done = asyncio.get_running_loop(), asyncio.Event()
+
+    def wake(_: object) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(done.set)
+
+    step.future.add_done_callback(wake)
+    timer = loop.call_later(step.seconds, done.set)
+    try:
+        await done.wait()
+    finally:
+        timer.cancel()
+
+
 async def run_async(steps: Steps[T]) -> T:
     answer: Any = None
     try:
@@ -90,6 +116,8 @@ async def run_async(steps: Steps[T]) -> T:
                 answer = await _becomes_ready(step)
             elif isinstance(step, Pause):
                 await asyncio.sleep(step.seconds)
+            elif isinstance(step, Wait):
+                await _becomes_done(step)
             else:
                 lookup = asyncio.get_running_loop().getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
                 try:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from ._base import BaseClient, BaseMirror
-from ._operations import Change, Entry, Scanner, Watcher, entry_of
+from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
 from ._steps import run
 
@@ -26,7 +26,7 @@ class Scan(Iterator[Entry]):
 
 
 class Changes(Iterator[Change]):
-    """Never ends. After an error it can be used again, and goes on where it was."""
+    """Ends when it or its client is closed. After an error it can be used again, and goes on where it was."""
 
     def __init__(self, watcher: Watcher) -> None:
         self._watcher = watcher
@@ -37,7 +37,14 @@ class Changes(Iterator[Change]):
         return self._watcher.since
 
     def __next__(self) -> Change:
-        return run(self._watcher.next())
+        change = run(self._watcher.next())
+        if change is None:
+            raise StopIteration
+        return change
+
+    def close(self) -> None:
+        """Ends the iteration, also in another thread or task that is waiting for a change."""
+        self._watcher.close()
 
 
 class Mirror(BaseMirror):
@@ -76,6 +83,15 @@ class Client(BaseClient):
         """Returns whether the key existed."""
         return run(self._operations.delete(key, if_version, chosen(session)))
 
+    def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: float | None = None,
+                        session: Session | None = None) -> Entry:
+        """Raises ConditionFailed unless the key is unchanged since `expected` was read. None expects no key."""
+        return self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
+
+    def compare_and_delete(self, key: str, expected: Entry | None, *, session: Session | None = None) -> bool:
+        """Deletes on the same condition as `compare_and_set`. Returns whether the key existed."""
+        return self.delete(key, if_version=version_of(key, expected), session=session)
+
     def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Carries out all operations or none, and returns them with the values that were read."""
         return run(self._operations.txn(operations, chosen(session)))
@@ -92,7 +108,7 @@ class Client(BaseClient):
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: float | None = None, session: Session | None = None) -> Changes:
-        """Iterates over the changes behind `since`, or else from now on, with none missing and none twice."""
+        """Iterates over the changes after `since`, or else from now on, with none missing and none twice."""
         watcher = Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness)
         run(watcher.begin())
         return Changes(watcher)
@@ -108,7 +124,7 @@ class Client(BaseClient):
         return run(self._operations.describe("members"))
 
     def close(self) -> None:
-        """Ends the mirrors, and closes the kept connections."""
+        """Ends the mirrors and the iterators of `changes`, and closes the kept connections."""
         self._close()
 
     def __enter__(self) -> "Client":  # noqa: PYI034 (Python 3.10 has no Self)

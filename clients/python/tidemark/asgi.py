@@ -6,6 +6,8 @@ from typing import Any
 from ._cookie import Cookie, Secret
 from ._session import session as entered
 
+_WITH_HEADERS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
+
 
 class Middleware:
     """`app = Middleware(app, secret)`. The request's session is current, and is `scope["tidemark.session"]`."""
@@ -23,10 +25,11 @@ class Middleware:
         session = scope["tidemark.session"] = self._cookie.session(header.decode("latin-1"), scope)
 
         async def send_with_cookie(message: Any) -> None:
-            if message["type"] in ("http.response.start", "websocket.accept"):
-                cookies = self._cookie.headers(session, scope.get("scheme") in ("https", "wss"))
-                if added := [(name.lower().encode(), value.encode()) for name, value in cookies]:
-                    message = {**message, "headers": [*message.get("headers", ()), *added]}
+            if session.wrote and message["type"] in _WITH_HEADERS:
+                own = [(name.decode("latin-1"), value.decode("latin-1")) for name, value in message.get("headers", ())]
+                headers = self._cookie.add_to(own, session, scope.get("scheme") in ("https", "wss"))
+                message = {**message, "headers": [
+                    (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
             await send(message)
 
         with entered(session):

@@ -11,6 +11,7 @@ import functools
 import hashlib
 import inspect
 import logging
+import pickle
 import time
 from collections.abc import Callable
 from typing import Any
@@ -22,13 +23,15 @@ from django.dispatch import Signal  # type: ignore[import]
 from django.utils.decorators import sync_and_async_middleware  # type: ignore[import]
 
 from ._async import AsyncClient
-from ._cookie import Cookie
+from ._cookie import Cookie, is_cache_header, private
 from ._errors import ConditionFailed, Error, HistoryLost
-from ._session import Session, chosen
+from ._session import Session, chosen, current_session
 from ._session import session as entered
 from ._sync import Client
 
-_LONGEST_TTL = 3650 * 86400
+_log = logging.getLogger("tidemark")
+_MAX_TTL = 3650 * 86400
+_BACKOFF_SECONDS = 30
 _Stored = tuple[str, str | None, dict[str, Any]]  # key, version and value
 
 history_lost = Signal()  # with `request` and `error`, when the cluster refuses a user's token
@@ -87,6 +90,14 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
             value = cookie.value(session)
             response.set_cookie(cookie.name, value, max_age=cookie.max_age if value else 0, domain=cookie.domain,
                                 secure=cookie.is_secure(request.is_secure()), httponly=True, samesite=cookie.same_site)
+            cache_control = private([response.get("Cache-Control", "")])
+            for name in [name for name, _ in response.items() if is_cache_header(name)]:
+                del response[name]
+            response["Cache-Control"] = cache_control
+        if getattr(getattr(request, "session", None), "_may_be_replaced", False):
+            name = settings.SESSION_COOKIE_NAME
+            if name in response.cookies and response.cookies[name].value == request.COOKIES.get(name):
+                del response.cookies[name]
         return response
 
     def handle(request: Any) -> Any:
@@ -102,14 +113,57 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
     return handle_async if judge.iscoroutinefunction(get_response) else handle
 
 
+class _Data(dict):
+    """The entries of a loaded session. It records writes, because a write may equal a value that was loaded stale."""
+
+    def __init__(self, *entries: Any) -> None:
+        super().__init__(*entries)
+        self.written: set[Any] = set()  # assigned or removed
+        self.lent: set[Any] = set()  # read, and the view may have changed the value in place
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (dict(self),)
+
+    def __getitem__(self, name: Any) -> Any:
+        value = super().__getitem__(name)
+        if not isinstance(value, str | bytes | int | float | None):
+            self.lent.add(name)
+        return value
+
+    def get(self, name: Any, default: Any = None) -> Any:
+        return self[name] if name in self else default
+
+    def __setitem__(self, name: Any, value: Any) -> None:
+        super().__setitem__(name, value)
+        self.written.add(name)
+
+    def update(self, *entries: Any, **named: Any) -> None:
+        for name, value in dict(*entries, **named).items():
+            self[name] = value
+
+    def pop(self, name: Any, *default: Any) -> Any:
+        self.written.add(name)
+        return super().pop(name, *default)
+
+
+def _is_same(one: Any, other: Any) -> bool:
+    # Unlike ==, this tells 1 from True, and looks into objects that a custom serializer has made.
+    try:
+        return pickle.dumps(one) == pickle.dumps(other)
+    except (pickle.PicklingError, TypeError, AttributeError):
+        return False
+
+
 class SessionStore(base.SessionBase):
     """An existing session is only ever written on condition of its version, so nothing undoes a logout."""
 
-    _renews_from = 0.0  # after a failure, so that not every page view waits for one
+    # After a failure, so that not every page view waits for one.
+    _renews_from = _checks_from = 0.0
 
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
         self._stored: _Stored | None = None  # as last seen
+        self._may_be_replaced = False  # by a login. Then the middleware keeps Django from setting the old id again
 
     @staticmethod
     def _key(session_key: str) -> str:
@@ -123,8 +177,8 @@ class SessionStore(base.SessionBase):
         return (key, entry.version, entry.value) if entry and entry.value["expires"] > time.time() else None
 
     def _put(self, key: str, data: dict[str, Any], age: float, **options: Any) -> _Stored:
-        value = {"data": self.encode(data), "expires": time.time() + age}
-        return key, client().put(key, value, ttl=min(max(age, 0.001), _LONGEST_TTL), **options).version, value
+        value = {"data": self.encode(dict(data)), "expires": time.time() + age}
+        return key, client().put(key, value, ttl=min(max(age, 0.001), _MAX_TTL), **options).version, value
 
     def _find(self, key: str) -> _Stored | None:
         if token := chosen(None).token:
@@ -135,27 +189,24 @@ class SessionStore(base.SessionBase):
         # A write that overlapped the login may have left an older token, and Django would remove the session's cookie.
         return self._fetch(key, max_staleness=0)
 
-    def _renew(self, key: str, version: str | None, data: dict[str, Any], age: float) -> None:
-        # In a session of its own, so that a page view sets no cookie.
-        try:
-            self._stored = self._put(key, data, age, if_version=version or "*", session=Session(chosen(None).token))
-        except ConditionFailed:
-            pass  # another write was later
-        except Error as error:
-            SessionStore._renews_from = time.monotonic() + 30
-            logging.getLogger("tidemark").warning("a session was not renewed: %s", error)
-
     def load(self) -> dict[str, Any]:
         self._stored = self._find(self._key(self.session_key)) if self.session_key else None
         if self._stored is None:
             self._session_key = None
             return {}
-        return self.decode(self._stored[2]["data"])
+        return _Data(self.decode(self._stored[2]["data"]))
+
+    def clear(self) -> None:
+        super().clear()
+        self._stored = None  # so the save also removes the entries that this request has not seen
 
     def exists(self, session_key: str | None) -> bool:
         return bool(session_key and self._fetch(self._key(session_key)))
 
     def create(self) -> None:
+        # A login copies the session to a new id, and the loaded session may be stale.
+        if self._stored and (present := self._fetch(self._stored[0], max_staleness=0)):
+            self._rebase(present, self._changes(self._stored))
         while True:
             self._session_key = self._get_new_session_key()
             with contextlib.suppress(base.CreateError):
@@ -168,38 +219,83 @@ class SessionStore(base.SessionBase):
         if data is None or self.session_key is None:
             self.create()
             return
-        key, age = self._key(self.session_key), self.get_expiry_age()
+        key = self._key(self.session_key)
         try:
             if must_create:
-                self._stored = self._put(key, data, age, if_absent=True)
-            elif self._stored is None or self._stored[0] != key:  # it was cleared without being read
-                self._stored = self._put(key, data, age, if_version="*")
+                self._write(key, if_absent=True)
+            elif self._stored is None or self._stored[0] != key:  # it was cleared
+                self._write(key, if_version="*")
+            elif changes := self._changes(self._stored):
+                self._update(self._stored, changes)
             else:
-                self._update(*self._stored, data, age)
+                self._touch(self._stored)
         except ConditionFailed:
             raise (base.CreateError if must_create else base.UpdateError) from None
 
-    def _update(self, key: str, version: str | None, value: dict[str, Any], data: dict[str, Any], age: float) -> None:
-        before = self.decode(value["data"])
-        dumps = self.serializer().dumps  # unlike ==, it tells 1 from True, and not a tuple from its list
-        changed = {name: one for name, one in data.items() if name not in before or dumps(one) != dumps(before[name])}
-        removed = before.keys() - data.keys()
-        if not changed and not removed:
-            if abs(time.time() + age - value["expires"]) > age / 10 and time.monotonic() >= self._renews_from:
-                self._renew(key, version, data, age)
-            return
+    def _write(self, key: str, **condition: Any) -> None:
+        self._stored = self._put(key, self._session, self.get_expiry_age(), **condition)
+        self._session_cache, self._may_be_replaced = _Data(self._session), False
+
+    def _changes(self, stored: _Stored) -> set[Any]:
+        """Returns the names of the entries that this request has written or removed."""
+        data, serializer = self._session, self.serializer()
+        before, after = self.decode(stored[2]["data"]), serializer.loads(serializer.dumps(dict(data)))
+        changes = before.keys() ^ after.keys()
+        changes |= {name for name in before.keys() & after.keys() if not _is_same(before[name], after[name])}
+        if self.modified and isinstance(data, _Data):
+            # If nothing else explains `modified`, the view has set it after a change in place.
+            return changes | data.written or set(data.lent)
+        return changes
+
+    def _rebase(self, present: _Stored, changes: set[Any]) -> None:
+        """Puts only this request's changes on top of what other requests have saved."""
+        data, serializer = self._session, self.serializer()
+        # A name may come back in another form: JSON turns 1 into "1".
+        own = serializer.loads(serializer.dumps(dict(data))) | data
+        merged = {name: one for name, one in self.decode(present[2]["data"]).items() if name not in changes}
+        merged |= {name: one for name, one in own.items() if name in changes}
+        data.clear()
+        data.update(merged)
+        self._stored = present
+
+    def _update(self, stored: _Stored, changes: set[Any]) -> None:
         while True:
             try:
-                self._stored = self._put(key, data, age, if_version=version or "*")
-                self._session_cache = data
+                self._write(stored[0], if_version=stored[1] or "*")
                 return
             except ConditionFailed:
-                if (present := self._fetch(key, max_staleness=0)) is None:
+                if (present := self._fetch(stored[0], max_staleness=0)) is None:
                     raise
-            # Another request has saved meanwhile. Only this one's own changes go on top of that.
-            _, version, value = present
-            data = {name: one for name, one in self.decode(value["data"]).items() if name not in removed} | changed
-            age = self.get_expiry_age(expiry=data.get("_session_expiry"))
+            self._rebase(stored := present, changes)
+
+    def _touch(self, stored: _Stored) -> None:
+        """Saves a session without changes. Its calls are outside the user's session, so a page view sets no token."""
+        # Django sets the session's cookie after each save. If a login has replaced the id, that would undo the login.
+        self._may_be_replaced = True
+        if current_session() and time.monotonic() < self._checks_from:
+            return
+        key, version, value = stored
+        try:
+            present = self._fetch(key, session=Session())
+        except Error as error:
+            SessionStore._checks_from = time.monotonic() + _BACKOFF_SECONDS
+            _log.warning("a session was not renewed: %s", error)
+            return
+        if present is None:
+            raise base.UpdateError
+        self._may_be_replaced, age = False, self.get_expiry_age()
+        if abs(time.time() + age - value["expires"]) <= age / 10 or time.monotonic() < self._renews_from:
+            return
+        try:
+            self._stored = self._put(key, self._session, age, if_version=version or "*", session=Session())
+        except ConditionFailed as error:
+            # Another write was later. It has renewed the session, unless it has deleted it.
+            if not error.problem.get("mod_index"):
+                raise
+        except Error as error:
+            SessionStore._renews_from = time.monotonic() + _BACKOFF_SECONDS
+            self._may_be_replaced = True
+            _log.warning("a session was not renewed: %s", error)
 
     def delete(self, session_key: str | None = None) -> None:
         if session_key := session_key or self.session_key:

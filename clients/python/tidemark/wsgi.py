@@ -19,8 +19,12 @@ class Middleware:
         # The thread goes on to other users, perhaps between two parts of this body.
         context = contextvars.copy_context()
         context.run(CURRENT.set, session)
-        response = _Response(
-            context, start_response, lambda: self._cookie.headers(session, environ.get("wsgi.url_scheme") == "https"))
+
+        def start_with_cookie(status: str, headers: list[tuple[str, str]], *exc_info: Any) -> Any:
+            is_https = environ.get("wsgi.url_scheme") == "https"
+            return start_response(status, self._cookie.add_to(headers, session, is_https), *exc_info)
+
+        response = _Response(context, start_with_cookie)
         response.body = context.run(self._app, environ, response.start)
         wrapper = environ.get("wsgi.file_wrapper")
         if type(response.body) in (list, tuple) or type(response.body) is wrapper:
@@ -32,23 +36,22 @@ class Middleware:
 class _Response:
     """Holds the headers back until the body begins, because an application may write after `start_response`."""
 
-    def __init__(self, context: contextvars.Context, start_response: Callable[..., Any],
-                 cookies: Callable[[], list[tuple[str, str]]]) -> None:
+    def __init__(self, context: contextvars.Context, start_response: Callable[..., Any]) -> None:
         self.body: Iterable[bytes] = ()
-        self._context, self._start_response, self._cookies = context, start_response, cookies
+        self._context, self._start_response = context, start_response
         self._held: tuple[str, list[tuple[str, str]]] | None = None
         self._write: Any = None
 
     def start(self, status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], None]:
         if self._write:
-            return self._start_response(status, [*headers, *self._cookies()], exc_info)
+            return self._start_response(status, headers, exc_info)
         self._held = (status, headers)
         return self.write
 
     def flush(self) -> None:
         if self._held:
             (status, headers), self._held = self._held, None
-            self._write = self._start_response(status, [*headers, *self._cookies()])
+            self._write = self._start_response(status, headers)
 
     def write(self, data: bytes) -> None:
         self.flush()

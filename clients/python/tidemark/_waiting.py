@@ -1,0 +1,90 @@
+"""Coordination between calls, whichever threads, event loops or greenlets run them."""
+
+import collections
+import concurrent.futures
+import contextlib
+import socket
+import threading
+import time
+from typing import Any
+
+from ._steps import PerProcess, Ready, Steps, T, Wait
+
+# The locks here are reentrant, because a signal handler or the garbage collector may end a call at any point.
+
+
+class Semaphore:
+    """Serves its waiters in the order of their arrival."""
+
+    def __init__(self, permits: int) -> None:
+        self._lock = threading.RLock()
+        self._permits = permits
+        self._waiters: collections.deque[concurrent.futures.Future[None]] = collections.deque()
+
+    def acquire(self, deadline: float) -> Steps[bool]:
+        """Returns whether it got a permit in time."""
+        with self._lock:
+            if self._permits:
+                self._permits -= 1
+                return True
+            waiter: concurrent.futures.Future[None] = concurrent.futures.Future()
+            self._waiters.append(waiter)
+        # A waiter that can no longer be cancelled has been given a permit.
+        try:
+            yield Wait(waiter, deadline - time.monotonic())
+        except BaseException:
+            if not waiter.cancel():
+                self.release()
+            raise
+        return not waiter.cancel()
+
+    def release(self) -> None:
+        with self._lock:
+            while self._waiters:
+                if (waiter := self._waiters.popleft()).set_running_or_notify_cancel():
+                    break
+            else:
+                self._permits += 1
+                return
+        waiter.set_result(None)
+
+
+class Stopped(Exception):
+    """The call was ended by its `Stop`."""
+
+
+class Stop:
+    """Ends the calls that it guards, even while they wait for a long poll."""
+
+    def __init__(self) -> None:
+        self.is_set = False
+        # The child of a fork must not shut down the sockets of its parent.
+        self._blocked = PerProcess(lambda: (threading.RLock(), set[socket.socket]()))
+
+    def set(self) -> None:
+        self.is_set = True
+        lock, sockets = self._blocked.get()
+        with lock:
+            for sock in list(sockets):
+                with contextlib.suppress(OSError):
+                    sock.shutdown(socket.SHUT_RDWR)
+
+    def guard(self, steps: Steps[T]) -> Steps[T]:
+        lock, sockets = self._blocked.get()
+        answer: Any = None
+        with contextlib.closing(steps):
+            while not self.is_set:
+                try:
+                    step = steps.send(answer)
+                except StopIteration as end:
+                    return end.value
+                waits_for = {step.sock} if isinstance(step, Ready) else set()
+                with lock:
+                    sockets |= waits_for
+                try:
+                    answer = None if self.is_set else (yield step)
+                finally:
+                    # From here on, the socket may return to the pool and serve another call.
+                    with lock:
+                        sockets -= waits_for
+        raise Stopped
