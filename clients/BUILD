@@ -53,6 +53,11 @@ DATA = [
             ["python/tests/django_test.py"],
         ),
         (
+            "gevent_test",
+            ["gevent"],
+            ["python/tests/gevent_test.py"],
+        ),
+        (
             "javascript_test",
             ["node"],
             [

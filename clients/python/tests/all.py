@@ -2,4 +2,5 @@
 
 import unittest
 
-unittest.main(module=None, argv=["all", "client_test", "faults_test", "mirror_test", "middleware_test"])
+unittest.main(module=None, argv=[
+    "all", "client_test", "connections_test", "faults_test", "middleware_test", "mirror_test", "proxies_test"])

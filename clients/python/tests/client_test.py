@@ -2,14 +2,18 @@
 
 import asyncio
 import concurrent.futures
+import dataclasses
 import inspect
 import itertools
 import os
+import re
+import ssl
 import unittest
 
 import nodes
 import tidemark
 from support import HOUR, STACK, Case
+from tidemark._http import Endpoint
 
 
 class Operations(Case):
@@ -39,6 +43,8 @@ class Operations(Case):
         for endpoints in [], "", "ftp://a", "a b", "http://user:word@a", "a:b":
             self.assertRaises(ValueError, tidemark.Client, endpoints)
         self.assertRaises(ValueError, tidemark.Client, access_token="a\r\nB: c")
+        for count in 0, 1.5, None:
+            self.assertRaises(ValueError, tidemark.Client, max_connections=count)
         for token in "1", "a:1:1:b", "3+9f3a1c20:12:2:5be1c09a", "9f3a1c20:12:2:5be1c09a\n":
             self.assertRaises(ValueError, tidemark.Session, token)
 
@@ -54,6 +60,53 @@ class Operations(Case):
         self.assertRaises(tidemark.ConditionFailed, self.db.txn, [("if_index", self.key, first.mod_index)])
         self.db.txn([("if_index", self.key, second.mod_index), ("w", self.key, 3)])
         self.assertTrue(self.db.delete(self.key, if_version=next(self.db.scan(self.prefix)).version))
+
+    def test_compare_and_set_is_conditional_even_if_the_key_was_missing(self):
+        missing = self.db.read(self.key)
+        self.assertFalse(self.db.compare_and_delete(self.key, missing))
+        first = self.db.compare_and_set(self.key, missing, 1)
+        self.assertRaises(tidemark.ConditionFailed, self.db.compare_and_set, self.key, missing, 0)
+        self.assertRaises(tidemark.ConditionFailed, self.db.compare_and_delete, self.key, missing)
+        user = tidemark.Session()
+        second = self.db.compare_and_set(self.key, self.db.read(self.key), 2, ttl=HOUR, session=user)
+        self.assertRaises(tidemark.ConditionFailed, self.db.compare_and_set, self.key, first, 0)
+        self.assertRaises(tidemark.ConditionFailed, self.db.compare_and_delete, self.key, first)
+        for error, expected in [(TypeError, 2), (TypeError, second.version),
+                                (ValueError, dataclasses.replace(second, key="other")),
+                                (ValueError, dataclasses.replace(second, version=None))]:
+            self.assertRaises(error, self.db.compare_and_set, self.key, expected, 0)
+            self.assertRaises(error, self.db.compare_and_delete, self.key, expected)
+        present = self.db.read(self.key)
+        self.assertEqual((present.value, round(present.ttl / HOUR), user.wrote), (2, 1, True))
+        self.assertTrue(self.db.compare_and_delete(self.key, second, session=(other := tidemark.Session())))
+        self.assertTrue(other.wrote)
+        self.assertRaises(tidemark.ConditionFailed, self.db.compare_and_set, self.key, second, 0)
+
+    def test_a_transaction_takes_keys_of_any_type_and_keys_only_leaves_values_out(self):
+        changes = self.db.changes(self.prefix, keys_only=True)
+        key = [self.prefix, 7]
+        self.assertEqual(self.db.txn([("w", key, 1), ("w", self.key, 2), ("r", key, None)])[2], ["r", key, 1])
+        self.assertEqual((next(self.db.scan(self.prefix, keys_only=True)).value, next(changes).has_value),
+                         (None, False))
+
+    def test_each_read_sends_its_staleness_bound_or_that_of_the_client(self):
+        proxy = self.proxy()
+        plain, bounded = self.client(proxy.endpoint), self.client(proxy.endpoint, max_staleness=2)
+        for db, options, sent in (plain, {}, []), (bounded, {}, ["2000"]), (bounded, {"max_staleness": 0}, ["0"]):
+            proxy.seen.clear()
+            db.get(self.key, **options)
+            db.read(self.key, **options)
+            db.count(self.key, **options)
+            list(db.scan(self.key, **options))
+            db.changes(self.key, **options)
+            self.assertEqual([re.findall("max_staleness_ms=([0-9]+)", one.path) for one in proxy.seen], [sent] * 5)
+
+    def test_endpoints_may_be_one_text_and_the_first_is_preferred(self):
+        first, second = self.proxy(), self.proxy()
+        self.client(f"http://{first.endpoint}/, {second.endpoint}").get(self.key)
+        self.assertEqual((len(first.seen), len(second.seen)), (1, 0))
+        ports = [Endpoint(text, False, ssl.create_default_context, 1)._port for text in ("a", "http://a", "https://a")]
+        self.assertEqual(ports, [7410, 80, 443])
 
     def test_scans_go_over_pages(self):
         keys = [f"{self.prefix}{i} &é" for i in range(7)]
@@ -140,6 +193,7 @@ class Operations(Case):
         self.assertEqual((caught.exception.reason, caught.exception.status), ("access_denied", 401))
         with self.assertRaisesRegex(tidemark.NoEffect, "certificate"):
             self.client(f"https://{endpoint}", access_token=token).put("k", 1)
+        self.assertTrue(self.client(endpoint, tls=ssl.create_default_context(cafile=ca), access_token=token).delete("k"))
 
 
 class AsyncOperations(Operations):
@@ -193,6 +247,32 @@ class ManyUsers(Case):
                 return await asyncio.gather(*map(user, range(20)))
 
         self.check(proxy, asyncio.run(users()))
+
+    def test_a_session_ends_with_its_block_and_stays_in_its_thread(self):
+        with tidemark.session() as outer, concurrent.futures.ThreadPoolExecutor() as threads:
+            with tidemark.session() as inner:
+                self.assertIs(tidemark.current_session(), inner)
+            self.assertIs(tidemark.current_session(), outer)
+            self.assertIsNone(threads.submit(tidemark.current_session).result())
+        self.assertIsNone(tidemark.current_session())
+
+    def test_a_cancelled_write_makes_the_next_read_linearizable(self):
+        proxy, arrived, gate, user = self.proxy(), self.gate(), self.gate(), tidemark.Session()
+        self.db.put(self.key, "old", session=user)
+        self.hold_n3()
+        proxy.script("PUT", lambda request: (request.forward(), arrived.set(), gate.wait())[0])
+
+        async def main():
+            async with tidemark.AsyncClient(proxy.endpoint, timeout=100) as db:
+                write = asyncio.create_task(db.put(self.key, "new", session=user))
+                await asyncio.to_thread(arrived.wait)
+                write.cancel()
+                await asyncio.wait([write])
+
+        asyncio.run(main())
+        self.assertIsNone(user.token)
+        late = self.client(self.cluster.endpoints[::-1], max_staleness=HOUR)
+        self.assertEqual(late.get(self.key, session=user), "new")
 
     def test_a_cancelled_call_leaves_its_answer_to_nobody(self):
         proxy, arrived, gate = self.proxy(), self.gate(), self.gate()

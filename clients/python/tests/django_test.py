@@ -1,9 +1,11 @@
 """Django's middleware and session store."""
 
 import asyncio
+import json
 import time
 import unittest
 import unittest.mock
+import uuid
 
 import django
 import tidemark
@@ -14,7 +16,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse
 from django.test import AsyncClient, Client, override_settings
 from django.urls import path
-from support import HOUR, Case, problem
+from support import HOUR, Case, Handler, problem
 from tidemark._cookie import Cookie
 from tidemark.django import SessionStore
 
@@ -25,7 +27,8 @@ django.setup()
 
 
 def view(request):
-    request.session.update(request.GET.dict())
+    if request.GET:
+        request.session.update(request.GET.dict())
     return HttpResponse(request.session.get("user", "nobody"))
 
 
@@ -33,7 +36,21 @@ async def async_view(_):
     return HttpResponse((await tidemark.django.async_client().put("async", 1)).mod_index)
 
 
-urlpatterns = [path("", view), path("async", async_view)]
+def custom_view(request):
+    return request.META["view"](request) or HttpResponse()
+
+
+class EnvelopeSerializer:
+    """Takes only whole sessions, and never gives the same bytes twice, as one that encrypts."""
+
+    def dumps(self, data):
+        return json.dumps([uuid.uuid4().hex, data["user"] if data else None, dict(data.items())]).encode()
+
+    def loads(self, text):
+        return json.loads(text)[2]
+
+
+urlpatterns = [path("", view), path("async", async_view), path("custom", custom_view)]
 
 
 class Django(Case):
@@ -42,6 +59,7 @@ class Django(Case):
         self.faults = self.proxy()
         self.enterContext(override_settings(
             TIDEMARK={"endpoints": self.faults.endpoint, "timeout": 100}, TIDEMARK_SESSION_PREFIX=self.prefix))
+        self.enterContext(unittest.mock.patch.multiple(SessionStore, create=True, _renews_from=0, _checks_from=0))
 
     def later(self, seconds):
         return unittest.mock.patch("time.time", return_value=time.time() + seconds)
@@ -63,7 +81,8 @@ class Django(Case):
         self.assertTrue(cookie["httponly"] and 900 < stored.ttl <= 1000)
         self.assertNotIn(browser.cookies["sessionid"].value, stored.key)
         self.assertEqual(browser.get("/").content, b"ada")
-        self.assertEqual(self.faults.seen[-1].headers["Tidemark-Session"], cookie.value.partition(".")[0])
+        # The load, and the linearizable check of the save.
+        self.assertEqual(self.faults.headers("GET", "Tidemark-Session")[-2:], [cookie.value.partition(".")[0], None])
 
     def test_with_asgi(self):
         response = asyncio.run(AsyncClient().get("/async"))
@@ -88,7 +107,7 @@ class Django(Case):
         late, logout = self.two_requests()
         logout.flush()
         with self.later(500):
-            late.save()
+            self.assertRaises(UpdateError, late.save)
         late["theme"] = "light"
         self.assertRaises(UpdateError, late.save)
         blind = SessionStore(late.session_key)
@@ -129,10 +148,144 @@ class Django(Case):
         browser = Client()
         browser.get("/?user=ada")
         self.faults.script("PUT", problem(403, 10, "access_denied"))
-        self.enterContext(unittest.mock.patch.object(SessionStore, "_renews_from", 0, create=True))
         with self.later(200), self.assertLogs("tidemark"):
             self.assertEqual([browser.get("/").content for _ in range(2)], [b"ada", b"ada"])
         self.assertEqual(len(self.faults.headers("PUT", "Host")), 2)  # the second view does not wait for another
+
+    def test_a_slow_view_does_not_undo_a_login(self):
+        for work in lambda session: None, lambda session: session.update({"language": "en"}):
+            tab, other_tab = Client(), Client()
+            other_tab.cookies = tab.cookies
+            tab.get("/?language=en")
+
+            def slow(request, work=work, other_tab=other_tab):
+                self.assertEqual(request.session["language"], "en")
+                work(request.session)
+                other_tab.get("/custom", view=lambda one: one.session.cycle_key() or one.session.update({"user": "ada"}))
+
+            with self.assertLogs("django.request"):
+                self.assertEqual(tab.get("/custom", view=slow).status_code, 400)
+            self.assertEqual(tab.get("/").content, b"ada")
+
+    def test_a_login_between_the_check_and_the_renewal_is_noticed(self):
+        late, _ = self.two_requests()
+        self.faults.script("PUT", lambda request: self.db.delete(late._key(late.session_key)) and request.forward())
+        with self.later(500):
+            self.assertRaises(UpdateError, late.save)
+
+    def test_a_page_view_that_cannot_check_its_session_does_not_repeat_the_id(self):
+        browser = Client()
+        browser.get("/?user=ada")
+        self.faults.seen.clear()
+        self.faults.script("GET", Handler.forward, problem(403, 10, "access_denied"))
+        with self.assertLogs("tidemark"):
+            responses = [browser.get("/") for _ in range(2)]
+        self.assertEqual([(one.content, list(one.cookies)) for one in responses], [(b"ada", [])] * 2)
+        self.assertEqual(len(self.faults.seen), 3)  # the second view does not wait for another failure
+        self.assertIn("sessionid", browser.get("/custom", view=lambda request: request.session.cycle_key()).cookies)
+        self.assertEqual(browser.get("/").content, b"ada")
+
+    def stale(self, work):
+        """Returns what is stored after `work` on a session that was loaded without the latest save."""
+        first = SessionStore()
+        first.update({"theme": "dark", "prefs": {"size": 1}})
+        first.save()
+        stale = SessionStore(first.session_key)
+        self.assertIn("theme", stale)
+        first.update({"theme": "light", "prefs": {"size": 2}, "user": "ada"})
+        first.save()
+        work(stale)
+        stale.save()
+        return dict(SessionStore(stale.session_key).items())
+
+    def test_a_write_that_equals_a_stale_value_is_stored(self):
+        latest = {"theme": "light", "prefs": {"size": 2}, "user": "ada"}
+
+        def in_place(session):
+            session.get("prefs")["size"] = 1
+            session.modified = True
+
+        for work, expected in [
+                (lambda session: session.__setitem__("theme", "dark"), latest | {"theme": "dark"}),
+                (lambda session: session.update({"theme": "dark", "a": 1}), latest | {"theme": "dark", "a": 1}),
+                (in_place, latest | {"prefs": {"size": 1}}),
+                (lambda session: (session.pop("user", None), session.pop("theme")), {"prefs": {"size": 2}}),
+                (lambda session: session.clear(), {}),
+                (lambda session: session.cycle_key(), latest),
+                (lambda session: (session["theme"], setattr(session, "modified", True)), latest),
+                (lambda session: session.update({1: session["prefs"]}), latest | {"1": {"size": 1}})]:
+            with self.subTest(expected):
+                self.assertEqual(self.stale(work), expected)
+
+    def test_a_change_in_place_is_stored_even_if_only_its_type_differs(self):
+        first = SessionStore()
+        first.update({"flags": [1], "pair": (1, 2)})
+        first.save()
+        self.faults.seen.clear()
+        first.save()
+        self.assertEqual(self.faults.headers("PUT", "Host"), [])
+        first["flags"][0] = True
+        first["other"] = 1
+        first.save()
+        self.assertIs(SessionStore(first.session_key)["flags"][0], True)
+
+    def test_a_custom_serializer_gets_only_whole_sessions(self):
+        with override_settings(SESSION_SERIALIZER=f"{__name__}.EnvelopeSerializer"):
+            late, other = self.two_requests()
+            other["theme"] = "light"
+            other.save()
+            late["cart"] = [1]
+            late.save()
+            self.assertEqual(dict(SessionStore(late.session_key).items()), {"user": "ada", "theme": "light", "cart": [1]})
+
+    def test_a_logout_holds_at_once_for_its_browser_and_after_the_bound_for_a_copy(self):
+        browser, copy = Client(), Client()
+        browser.get("/?user=ada")
+        copy.cookies.load({name: one.value for name, one in browser.cookies.items()})
+        session_id = browser.cookies["sessionid"].value
+        self.hold_n3()
+        browser.get("/custom", view=lambda request: request.session.flush())
+        browser.cookies["sessionid"] = session_id  # the response to an overlapping request has set it again
+        for who, bound in (browser, HOUR), (copy, 0.001):
+            late = {"endpoints": self.cluster.endpoints[::-1], "max_staleness": bound, "timeout": 100}
+            with override_settings(TIDEMARK=late, SESSION_SAVE_EVERY_REQUEST=False):
+                self.assertEqual(who.get("/").content, b"nobody")
+
+    def test_no_shared_cache_stores_a_response_with_the_token(self):
+        def counted(request):
+            self.assertIs(request.tidemark, tidemark.current_session())
+            entry = tidemark.django.client().put(self.key, 1)
+            return HttpResponse(entry.version, headers={"Cache-Control": "public", "CDN-Cache-Control": "max-age=9"})
+
+        cache = "django.middleware.cache."
+        with override_settings(
+                MIDDLEWARE=[cache + "UpdateCacheMiddleware", MIDDLEWARE[0], cache + "FetchFromCacheMiddleware"]):
+            ada, bob = (Client().get("/custom", view=counted) for _ in range(2))
+        self.assertNotEqual(ada.content, bob.content)
+        self.assertEqual((bob["Cache-Control"], "CDN-Cache-Control" in bob), ("private", False))
+        self.assertNotIn("Cache-Control", Client().get("/"))
+
+    def test_the_cookie_follows_the_settings(self):
+        def cookie(name="tidemark", secure=False, **changed):
+            with override_settings(**changed):
+                return Client().get("/?user=ada", secure=secure).cookies[name]
+
+        plain = cookie()
+        self.assertEqual([plain[name] for name in ("secure", "samesite", "max-age")], ["", "Lax", 365 * 86400])
+        self.assertIsNotNone(Cookie("secret").session(f"tidemark={plain.value}", None).token)
+        self.assertTrue(cookie(secure=True)["secure"] and cookie(SESSION_COOKIE_SECURE=True)["secure"])
+        self.assertEqual(cookie(SESSION_COOKIE_DOMAIN="example.com")["domain"], "example.com")
+        self.assertEqual(cookie("t", TIDEMARK_COOKIE={"cookie_name": "t", "max_age": 5})["max-age"], 5)
+
+    def test_a_session_that_release_1d17fce3_stored_still_loads(self):
+        self.db.put(self.prefix + "73337f479fe170d73e53e247f3052e4243cc9c2a0ffa621853d9385c619efb77",
+                    {"data": "eyJ1c2VyIjoiYWRhIiwiY2FydCI6WzFdfQ:1xhYis:JTsoEXFdGKFoDFABgwZfcb5N1xyeyu7ri1MUSsD5u3c",
+                     "expires": 4e9})
+        session = SessionStore("0123456789abcdefghijklmnopqrstuv")
+        self.assertEqual(dict(session.items()), {"user": "ada", "cart": [1]})
+        with override_settings():
+            del settings.TIDEMARK_SESSION_PREFIX
+            self.assertTrue(session._key("id").startswith("sessions/"))
 
     def test_keys(self):
         one, other = self.two_requests()

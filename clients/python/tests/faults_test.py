@@ -79,7 +79,7 @@ class Faults(Case):
         self.assertEqual(mirror.get(self.key, session=tidemark.Session("new")), 10**5000 - 1)
 
     def test_a_proxys_404_is_no_missing_key(self):
-        self.faults.script("GET", bare(404))
+        self.faults.script("GET", bare(404), bare(404))
         self.assertRaises(tidemark.NoEffect, self.through.get, self.key)
 
     def test_when_the_time_is_over(self):
@@ -120,6 +120,22 @@ class Faults(Case):
             silent.setblocking(False)
             silent.accept()[0].close()
             self.assertRaises(BlockingIOError, silent.accept)  # it was asked only once
+
+    def test_the_client_returns_to_the_first_endpoint(self):
+        second, now = self.proxy(), time.monotonic
+        db = self.client([self.faults.endpoint, second.endpoint])
+        self.faults.script("GET", problem(503, 11))
+        with mock.patch("time.monotonic", return_value=now()) as clock:
+            for seconds, requests in (0, (1, 1)), (0.9, (1, 2)), (0.2, (2, 2)):
+                clock.return_value += seconds
+                db.get(self.key)
+                self.assertEqual((len(self.faults.seen), len(second.seen)), requests)
+            # A slow failure keeps the client away for longer, but at most for a minute.
+            self.faults.script("GET", lambda _: setattr(clock, "return_value", clock() + 10) or problem(503, 11))
+            for seconds, requests in (0, (3, 3)), (59, (3, 4)), (2, (4, 4)):
+                clock.return_value += seconds
+                db.get(self.key)
+                self.assertEqual((len(self.faults.seen), len(second.seen)), requests)
 
     def test_a_kept_connection_to_a_dead_node_leaves_no_doubt(self):
         single = nodes.single(self.enterContext(type(STACK)()))

@@ -7,7 +7,7 @@ import wsgiref.util
 import tidemark
 import tidemark.asgi
 import tidemark.wsgi
-from support import Case
+from support import Case, bare
 from tidemark._cookie import Cookie
 
 # clients/js/tests/express.test.js has the same.
@@ -20,12 +20,19 @@ class Wsgi(Case):
         self.faults = self.proxy()
         self.endpoint = self.faults.endpoint
 
-    def request(self, writes, cookie="", scheme="http", secret="secret", **options):
-        """Returns the Set-Cookie headers."""
+    def request(self, writes, cookie="", scheme="http", secret="secret", own=(), **options):
+        """Returns the middleware's Set-Cookie headers, and keeps all others in `self.headers`."""
+        first, *headers = self.respond(writes, cookie, scheme, secret, [("set-cookie", "own=1"), *own], options)
+        self.assertEqual(first, ("set-cookie", "own=1"))
+        self.headers = [(name.lower(), value) for name, value in headers if name.lower() != "set-cookie"]
+        return [value for name, value in headers if name.lower() == "set-cookie"]
+
+    def respond(self, writes, cookie, scheme, secret, own, options):
         db = self.client(self.endpoint)
 
-        def app(_, start_response):
-            start_response("200 OK", [("Set-Cookie", "own=1")])
+        def app(environ, start_response):
+            start_response("200 OK", own)
+            self.assertIs(environ["tidemark.session"], tidemark.current_session())
             db.put(self.key, 1) if writes else db.get(self.key)
             yield b"body"
 
@@ -35,8 +42,7 @@ class Wsgi(Case):
         for part in body:
             self.assertEqual((part, tidemark.current_session()), (b"body", None))
         body.close()
-        self.assertEqual(headers[0], ("Set-Cookie", "own=1"))
-        return [value for _, value in headers[1:]]
+        return headers
 
     def sent(self):
         return self.faults.seen[-1].headers["Tidemark-Session"]
@@ -49,6 +55,35 @@ class Wsgi(Case):
         self.assertEqual(self.request(False, f'a="b; tidemark=wrong; {cookie}; c'), [])
         self.assertEqual(f"tidemark={self.sent()}", cookie.partition(".")[0])
         self.assertTrue(self.request(True, scheme="https")[0].endswith("; Secure"))
+
+    def test_the_options_of_the_cookie(self):
+        header, = self.request(True, cookie_name="t", domain="example.com", same_site="Strict", max_age=5, secure=True)
+        self.assertRegex(header, r"^t=[^;]+; Path=/; Max-Age=5; HttpOnly; SameSite=Strict; Domain=example.com; Secure$")
+        self.request(False, header.partition(";")[0], cookie_name="t")
+        self.assertIsNotNone(self.sent())
+        self.assertNotIn("Secure", self.request(True, scheme="https", secure=False)[0])
+        self.assertIn("SameSite=None; Secure", self.request(True, same_site="None")[0])
+
+    def test_the_first_secret_signs(self):
+        self.request(False, self.request(True, secret=["secret", "old"])[0].partition(";")[0])
+        self.assertIsNotNone(self.sent())
+
+    def test_no_shared_cache_may_store_a_response_with_the_cookie(self):
+        own = [("cache-control", "Public, max-age=60"), ("cache-control", 's-maxage=9, private="a, b", no-transform'),
+               ("cdn-cache-control", "max-age=60"), ("surrogate-control", "max-age=60"), ("x-accel-expires", "60"),
+               ("x-name", "Zoë")]
+        self.request(True, own=own)
+        self.assertEqual(self.headers, [("x-name", "Zoë"), ("cache-control", "max-age=60, no-transform, private")])
+        self.request(True)
+        self.assertEqual(self.headers, [("cache-control", "private")])
+        self.request(False, own=own)
+        self.assertEqual(self.headers, own)
+
+    def test_a_hook_that_raises_fails_the_call(self):
+        cookie = "tidemark=" + Cookie("secret").value(tidemark.Session(self.foreign_token()))
+        with self.assertLogs("tidemark"), self.assertRaises(ZeroDivisionError):
+            self.request(True, cookie, on_lost=lambda request, error: 1 / 0)
+        self.assertIsNone(self.db.read(self.key))
 
     def test_a_cookie_that_is_not_ours_sends_no_token(self):
         cookie = self.request(True)[0].partition(";")[0]
@@ -78,25 +113,83 @@ class Wsgi(Case):
 
 
 class Asgi(Wsgi):
-    def request(self, writes, cookie="", scheme="http", secret="secret", **options):
+    kinds = "http", "http.response.start"
+
+    def respond(self, writes, cookie, scheme, secret, own, options):
         messages = []
 
-        async def app(_scope, _receive, send):
+        async def app(scope, _receive, send):
+            self.assertIs(scope["tidemark.session"], tidemark.current_session())
             async with tidemark.AsyncClient(self.endpoint, timeout=100) as db:
                 await (db.put(self.key, 1) if writes else db.get(self.key))
-            await send({"type": "http.response.start", "status": 200, "headers": [(b"set-cookie", b"own=1")]})
+            await send({"type": self.kinds[1], "headers": [[part.encode("latin-1") for part in one] for one in own]})
 
         async def send(message):
             messages.append(message)
 
         async def main():
-            scope = {"type": "http", "scheme": scheme, "headers": [(b"cookie", b"x=y"), (b"cookie", cookie.encode())]}
+            scope = {"type": self.kinds[0], "headers": [(b"cookie", b"x=y"), (b"cookie", cookie.encode())],
+                     "scheme": scheme if self.kinds[0] == "http" else scheme.replace("http", "ws")}
             await tidemark.asgi.Middleware(app, secret, **options)(scope, None, send)
             self.assertIsNone(tidemark.current_session())
 
         asyncio.run(main())
-        self.assertEqual(messages[0]["headers"][0], (b"set-cookie", b"own=1"))
-        return [value.decode() for _, value in messages[0]["headers"][1:]]
+        return [(name.decode(), value.decode("latin-1")) for name, value in messages[0]["headers"]]
+
+
+class WebSocket(Asgi):
+    kinds = "websocket", "websocket.accept"
+
+
+class WsgiBodies(Case):
+    def call(self, app):
+        started, written = [], []
+
+        def start_response(status, headers, exc_info=None):
+            started.append((status, dict(headers), exc_info))
+            return written.append
+
+        return tidemark.wsgi.Middleware(app, "secret")({}, start_response), started, written
+
+    def test_the_body_is_closed_in_the_session_even_if_it_is_never_read(self):
+        sessions = []
+
+        class Body(list):
+            def close(self):
+                sessions.append(tidemark.current_session())
+
+        self.call(lambda environ, _: sessions.append(environ["tidemark.session"]) or Body())[0].close()
+        self.assertEqual(sessions, [sessions[0]] * 2)
+
+    def test_every_kind_of_body_gets_the_cookie(self):
+        for finish in lambda _: [b"a"], lambda _: iter([]), lambda write: write(b"a") or []:
+            def app(_, start_response, finish=finish):
+                write = start_response("200 OK", [])
+                self.db.put(self.key, 1)
+                return finish(write)
+
+            body, started, _ = self.call(app)
+            list(body)
+            self.assertEqual(["Set-Cookie" in headers for _, headers, _ in started], [True])
+
+    def test_an_error_after_the_headers_reaches_the_server(self):
+        def app(_, start_response):
+            start_response("200 OK", [])(b"a")
+            start_response("500 Oops", [], "the error")
+            return []
+
+        self.assertEqual(self.call(app)[1:], ([("200 OK", {}, None), ("500 Oops", {}, "the error")], [b"a"]))
+
+    def test_a_write_with_an_open_outcome_removes_the_cookie(self):
+        proxy = self.proxy()
+        proxy.script("PUT", bare(400))
+
+        def app(_, start_response):
+            self.assertRaises(tidemark.MayHaveHappened, self.client(proxy.endpoint).put, self.key, 1)
+            start_response("200 OK", [])
+            return []
+
+        self.assertIn("tidemark=; Path=/; Max-Age=0;", self.call(app)[1][0][1]["Set-Cookie"])
 
 
 if __name__ == "__main__":

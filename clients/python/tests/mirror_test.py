@@ -1,12 +1,13 @@
 """When a mirror may answer from memory."""
 
 import queue
+import threading
 import unittest
 import unittest.mock
 
 import nodes
 import tidemark
-from support import HOUR, Case, problem
+from support import CUT, HOUR, Case, problem, then
 from tidemark import Session
 
 
@@ -57,7 +58,7 @@ class Mirror(Case):
             self.assertTrue(mirror.wait(100))
             self.assertEqual((mirror.get(self.key), mirror.items()), (None, {other: 2**70}))
         self.assertEqual((mirror.hits, mirror.misses), (5, 0))
-        self.assertEqual([one.path for one in self.faults.seen if one.path.startswith("/v1/keys/")], [])
+        self.assertEqual([one.path for one in self.faults.seen if one.path.startswith("/v1/key?")], [])
         self.assertEqual(self.through.mirror(self.prefix, max_staleness=HOUR).hits, 5)
         self.assertRaises(ValueError, mirror.get, "elsewhere")
 
@@ -168,6 +169,37 @@ class Mirror(Case):
             self.assertTrue(mirror.wait(100, session=self.user))
             self.assertEqual(mirror.items(session=self.user), {self.prefix: answer[0]})
         self.assertEqual(mirror.misses, 0)
+
+    def test_a_key_that_expires_leaves_the_copy(self):
+        mirror = self.mirror()
+        changes = self.db.changes(key=self.key)
+        self.db.put(self.key, "short-lived", ttl=0.001)
+        self.assertEqual(next(changes).kind, "write")
+        user = Session(next(changes).since)
+        self.assertTrue(mirror.wait(100, session=user))
+        self.assertEqual((mirror.get(self.key, session=user), mirror.items(session=user), mirror.misses), (None, {}, 0))
+
+    def test_a_session_with_an_open_write_is_served_by_a_node(self):
+        mirror, _, _ = self.held_mirror()
+        lossy = self.proxy()
+        lossy.script("PUT", then(CUT), problem(401, 10, "access_denied"))
+        self.assertRaises(tidemark.MayHaveHappened, self.client(lossy.endpoint).put, self.key, "new", session=self.user)
+        self.assertEqual((mirror.get(self.key, session=self.user), mirror.hits), ("new", 0))
+
+    def test_the_bound_is_a_second_by_default_and_at_least_a_tenth(self):
+        self.assertRaises(ValueError, self.through.mirror, self.prefix, max_staleness=0.09)
+        waiting, _ = self.hold_changes()
+        self.through.mirror(self.prefix)
+        waiting.get()
+        self.assertIn("max_staleness_ms=250&", self.faults.seen[-1].path)
+
+    def test_closing_the_client_ends_the_thread(self):
+        before = set(threading.enumerate())
+        mirror, _, _ = self.held_mirror()
+        thread, = (one for one in set(threading.enumerate()) - before if one.name == "tidemark-mirror")
+        self.through.close()
+        thread.join(100)
+        self.assertEqual((thread.is_alive(), mirror.get(self.key, session=self.user), mirror.hits), (False, ["old"], 0))
 
     def test_after_close_a_node_answers(self):
         mirror = self.mirror()
