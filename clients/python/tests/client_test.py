@@ -193,7 +193,8 @@ class Operations(Case):
         self.assertEqual((caught.exception.reason, caught.exception.status), ("access_denied", 401))
         with self.assertRaisesRegex(tidemark.NoEffect, "certificate"):
             self.client(f"https://{endpoint}", access_token=token).put("k", 1)
-        self.assertTrue(self.client(endpoint, tls=ssl.create_default_context(cafile=ca), access_token=token).delete("k"))
+        context = ssl.create_default_context(cafile=ca)
+        self.assertTrue(self.client(endpoint, tls=context, access_token=token).delete("k"))
 
 
 class AsyncOperations(Operations):

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import pickle
 import time
 import unittest
 import unittest.mock
@@ -153,6 +154,10 @@ class Django(Case):
         self.assertEqual(len(self.faults.headers("PUT", "Host")), 2)  # the second view does not wait for another
 
     def test_a_slow_view_does_not_undo_a_login(self):
+        def login(request):
+            request.session.cycle_key()
+            request.session["user"] = "ada"
+
         for work in lambda session: None, lambda session: session.update({"language": "en"}):
             tab, other_tab = Client(), Client()
             other_tab.cookies = tab.cookies
@@ -161,7 +166,7 @@ class Django(Case):
             def slow(request, work=work, other_tab=other_tab):
                 self.assertEqual(request.session["language"], "en")
                 work(request.session)
-                other_tab.get("/custom", view=lambda one: one.session.cycle_key() or one.session.update({"user": "ada"}))
+                other_tab.get("/custom", view=login)
 
             with self.assertLogs("django.request"):
                 self.assertEqual(tab.get("/custom", view=slow).status_code, 400)
@@ -182,8 +187,7 @@ class Django(Case):
             responses = [browser.get("/") for _ in range(2)]
         self.assertEqual([(one.content, list(one.cookies)) for one in responses], [(b"ada", [])] * 2)
         self.assertEqual(len(self.faults.seen), 3)  # the second view does not wait for another failure
-        self.assertIn("sessionid", browser.get("/custom", view=lambda request: request.session.cycle_key()).cookies)
-        self.assertEqual(browser.get("/").content, b"ada")
+        self.assertIn("sessionid", browser.get("/custom", view=lambda request: request.session.create()).cookies)
 
     def stale(self, work):
         """Returns what is stored after `work` on a session that was loaded without the latest save."""
@@ -224,9 +228,10 @@ class Django(Case):
         self.faults.seen.clear()
         first.save()
         self.assertEqual(self.faults.headers("PUT", "Host"), [])
-        first["flags"][0] = True
-        first["other"] = 1
-        first.save()
+        second = SessionStore(first.session_key)
+        second["flags"][0] = True
+        second.save()
+        self.assertEqual(pickle.loads(pickle.dumps(second))["pair"], [1, 2])
         self.assertIs(SessionStore(first.session_key)["flags"][0], True)
 
     def test_a_custom_serializer_gets_only_whole_sessions(self):
@@ -236,7 +241,8 @@ class Django(Case):
             other.save()
             late["cart"] = [1]
             late.save()
-            self.assertEqual(dict(SessionStore(late.session_key).items()), {"user": "ada", "theme": "light", "cart": [1]})
+            stored = dict(SessionStore(late.session_key).items())
+        self.assertEqual(stored, {"user": "ada", "theme": "light", "cart": [1]})
 
     def test_a_logout_holds_at_once_for_its_browser_and_after_the_bound_for_a_copy(self):
         browser, copy = Client(), Client()

@@ -131,7 +131,10 @@ class _Data(dict):
         return value
 
     def get(self, name: Any, default: Any = None) -> Any:
-        return self[name] if name in self else default
+        try:
+            return self[name]
+        except KeyError:
+            return default
 
     def __setitem__(self, name: Any, value: Any) -> None:
         super().__setitem__(name, value)
