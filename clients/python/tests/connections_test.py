@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 import tidemark
-from support import CUT, Case, problem
+from support import CUT, Case, fake_clock, problem
 
 
 class Pool(Case):
@@ -67,6 +67,7 @@ class Pool(Case):
         arrived, _ = self.hold_polls()
         db = self.client(self.faults.endpoint, timeout=1000)
         one, other = db.changes(self.prefix), db.changes(self.prefix)
+        self.addCleanup(other.close)
         first, second = self.threads.submit(list, one), self.threads.submit(list, other)
         arrived.get()
         arrived.get()
@@ -149,7 +150,7 @@ class Tasks(Case):
     def test_the_queue_of_an_endpoint_that_fails_moves_on(self):
         failing = self.proxy()
         failing.meddle = lambda _: problem(503, 11)
-        with mock.patch("time.monotonic", return_value=0):
+        with fake_clock(lambda: 0):
             self.run_with(lambda db: asyncio.gather(*(db.get(self.key) for _ in range(5))),
                           [failing.endpoint, self.cluster.endpoints[0]], max_connections=1)
         self.assertEqual(len(failing.seen), 1)

@@ -10,7 +10,7 @@ from unittest import mock
 
 import nodes
 import tidemark
-from support import CUT, HOUR, STACK, Case, bare, problem, then
+from support import CUT, HOUR, STACK, Case, bare, fake_clock, problem, then
 
 DENIED = problem(401, 10, "access_denied")
 FORGOTTEN = problem(409, 13, "outcome_forgotten", "unknown")
@@ -95,7 +95,7 @@ class Faults(Case):
         opened, busy, now = (200, {}, b'{"client": 1, "key": "00"}'), problem(503, 11), time.monotonic
         busy = (*busy[:2], busy[2].replace(b'"code"', b'"retry_after_ms": 9000, "code"'))
         self.faults.meddle = lambda request: busy if request.command == "PUT" else opened
-        with mock.patch("time.monotonic", lambda: now() * 0.9):
+        with fake_clock(lambda: now() * 0.9):
             self.assertRaises(tidemark.Unavailable, self.client(self.faults.endpoint, timeout=3).put, self.key, 1)
         self.assertEqual(len(self.faults.headers("PUT", "Host")), 1)
 
@@ -125,7 +125,7 @@ class Faults(Case):
         second, now = self.proxy(), time.monotonic
         db = self.client([self.faults.endpoint, second.endpoint])
         self.faults.script("GET", problem(503, 11))
-        with mock.patch("time.monotonic", return_value=now()) as clock:
+        with fake_clock(mock.Mock(return_value=now())) as clock:
             for seconds, requests in (0, (1, 1)), (0.9, (1, 2)), (0.2, (2, 2)):
                 clock.return_value += seconds
                 db.get(self.key)

@@ -4,10 +4,9 @@ import posixpath
 import time
 import unittest
 import urllib.parse
-from unittest import mock
 
 import tidemark
-from support import CUT, Case, bare, problem
+from support import CUT, Case, bare, fake_clock, problem
 
 DENIED = problem(401, 10, "access_denied")
 
@@ -54,6 +53,10 @@ class Proxies(Case):
         for reverse in False, True:
             found = [one.key for one in db.scan(self.prefix, page_size=1, reverse=reverse)]
             self.assertTrue(found == sorted(keys, reverse=reverse))
+        scan = db.scan(self.prefix, page_size=3)
+        self.assertTrue([next(scan).key for _ in range(3)] == keys[:3])
+        self.assertEqual(self.cluster.ask(0, type="delete", key=keys[2])["type"], "delete_ok")
+        self.assertTrue([one.key for one in scan] == keys[3:])
 
     def test_a_count_adds_up_its_pages(self):
         pages = (b'"next": "a", "more": true', b'"next": "b", "cursor": "c", "more": true', b'"more": false')
@@ -72,7 +75,7 @@ class Proxies(Case):
             self.assertIsNotNone(self.db.read(key).ttl)
             self.assertEqual((db.get(key), db.compare_and_delete(key, entry), db.get(key)), (1, True, None))
             self.assertEqual(self.routes(), ["path"] * 3)
-            with mock.patch("time.monotonic", lambda: now() + 61):
+            with fake_clock(lambda: now() + 61):
                 self.assertIsNone(db.get(key))
             self.assertEqual(self.routes(), ["query", "path"])
 

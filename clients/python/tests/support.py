@@ -2,13 +2,16 @@
 
 import asyncio
 import atexit
+import contextlib
 import functools
 import http.client
 import http.server
 import inspect
 import json
 import threading
+import types
 import unittest
+from unittest import mock
 
 import nodes
 import tidemark
@@ -106,6 +109,15 @@ class Seen:
 def then(answer):
     """The node carries the request out, but this answer comes back."""
     return lambda request: request.forward() and answer
+
+
+@contextlib.contextmanager
+def fake_clock(monotonic):
+    """Only for the calls of the package. On a clock that jumps, the link to n3 would sleep for minutes."""
+    with contextlib.ExitStack() as patches:
+        for module in "_calls", "_http", "_waiting":
+            patches.enter_context(mock.patch(f"tidemark.{module}.time", types.SimpleNamespace(monotonic=monotonic)))
+        yield monotonic
 
 
 class Blocking:

@@ -187,6 +187,13 @@ class Scanner:
         self._after: dict[str, Any] = {"after": after}
         self._left, self._page_size, self._more = limit, page_size, limit != 0
         self._ready: collections.deque[Entry] = collections.deque()
+        self._last: Any = None  # the last key that was received
+
+    def _is_new(self, key: Any) -> bool:
+        # If the key of a cursor was deleted, the node repeats the keys that begin like it.
+        if not isinstance(key, str) or not isinstance(self._last, str):
+            return True
+        return key < self._last if self._query["reverse"] else key > self._last
 
     def next(self) -> Steps[Entry | None]:
         while self._more and not self._ready:
@@ -195,12 +202,14 @@ class Scanner:
                 limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
             page = self.reply.body
             self.since = self.since or page["since"]
-            for item in page["items"]:
+            items = [item for item in page["items"] if self._is_new(item["key"])]
+            for item in items:
+                self._last = item["key"]
                 ttl = item["ttl_ms"] / 1000 if "ttl_ms" in item else None
                 version = f"{item['mod_index']}-{item['mod_stamp']}"
                 self._ready.append(Entry(item["key"], item.get("value"), version, ttl, page.get("served_by")))
             if self._left is not None:
-                self._left -= len(page["items"])
+                self._left -= len(items)
             self._more = page["more"] and self._left != 0
             self._after = _continuation(page)
         return self._ready.popleft() if self._ready else None
