@@ -68,4 +68,13 @@ std::optional<AppliedCommand> ApplyAt(const raft::Log& log, raft::Index index,
   return ApplyEntry(entry, log.TermAt(index.Prev()), machine);
 }
 
+raft::TermHashes HashesOf(const kv::StateMachine* state) {
+  raft::TermHashes hashes;
+  if (state == nullptr) return hashes;
+  for (const kv::TermRun& run : state->history().terms()) {
+    hashes.Begin({raft::Term(run.term), raft::Index(run.first)}, raft::Stamp(run.stamp));
+  }
+  return hashes;
+}
+
 }  // namespace tidemark::server

@@ -7,6 +7,7 @@
 
 #include "node/kv/state_machine.h"
 #include "node/raft/log.h"
+#include "node/raft/term_hashes.h"
 #include "node/raft/types.h"
 #include "protocol/command.h"
 
@@ -26,6 +27,9 @@ std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, raft::Term be
 // The same for the entry at `index` of `log`.
 std::optional<AppliedCommand> ApplyAt(const raft::Log& log, raft::Index index,
                                       kv::StateMachine* machine);
+
+// Returns the hashes of the terms that `state` has applied; none if it is null.
+raft::TermHashes HashesOf(const kv::StateMachine* state);
 
 }  // namespace tidemark::server
 

@@ -1,0 +1,113 @@
+// How Server applies committed entries and snapshots, and tells its parts of them.
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "common/base/assert.h"
+#include "node/server/apply.h"
+#include "node/server/server.h"
+#include "node/server/sizes.h"
+
+namespace tidemark::server {
+
+bool Server::HasUnapplied() const {
+  return node_.applied() < raft_.commit_index() && !raft_.lost_entry();
+}
+
+bool Server::ApplyCommitted() {
+  if (!HasUnapplied()) return false;
+  const raft::Index before = node_.applied();
+  // At most so many clients are answered now. A vector that grows would move each reply several
+  // times.
+  const uint64_t committed = raft_.commit_index().value() - before.value();
+  const size_t writes = std::min<uint64_t>(committed, writes_.size());
+  out_.replies.reserve(out_.replies.size() + writes + (writes > 0 ? reads_.size() : 0));
+  while (HasUnapplied() && MayApplyMore()) {
+    const raft::Index index = node_.applied().Next();
+    node_.set_applied(index);
+    Apply(index);
+  }
+  if (node_.applied() == before) return false;
+  budget_.NoteActive(RequestClass::kWrite);
+  ServeApplied();
+  return true;
+}
+
+// If new inputs come between the steps, applying has a budget that answers cannot take, or a node
+// that is always asked for more would fall behind its log. If not, Output::unfinished brings the
+// next step before any new input.
+bool Server::MayApplyMore() const {
+  if (budget_.interleaves()) return applied_bytes_ < options_.applied_bytes_per_step;
+  return !budget_.spent(RequestClass::kWrite);
+}
+
+void Server::ServeApplied() {
+  if (!sound()) return;
+  writes_.Advanced();
+  freshness_.Advanced();
+  reads_.Advanced();
+  ryw_reads_.Advanced();
+  forwarded_.Advanced();
+}
+
+void Server::Apply(raft::Index index) {
+  TM_ASSERT(index == node_.applied());
+  std::optional<AppliedCommand> done = ApplyAt(raft_.log(), index, state_.get());
+  // A node without peers compares its state with nobody's.
+  if (!raft_.leads() || !raft_.peers().empty()) audit_.Applied(index, state_->Hash());
+  const size_t bytes = raft_.log().At(index)->SizeBytes();
+  applied_bytes_ += bytes;
+  snapshots_.Applied(bytes);
+  if (!done) return;
+  // A short command may read much.
+  applied_bytes_ += AnswerBytes(done->applied) + state_->tick_work();
+  // This is also done while the node serves nothing, because the entry may open its own writer.
+  // Nobody gets an answer then: all requests have been refused.
+  TM_ASSERT(serving_ == sound());
+  forwarded_.Applied(*done);
+  writes_.Applied(*done);
+  if (serving_) reads_.WritesFinished();
+  RecordChanges(std::move(done->command.operation));
+}
+
+void Server::RecordChanges(kv::Operation&& operation) {
+  if (!node_.has_versions()) return history_.BeginAfter(node_.applied().value());
+  history_.Add(std::move(operation), *state_);
+  Watchers& watchers = ryw_reads_.watchers();
+  if (watchers.HasWaiting()) {
+    for (const kv::ChangedKey& change : state_->changed()) watchers.Changed(change.key);
+  }
+  if (!history_.overfull()) return;
+  // A step may apply more than the history holds.
+  ryw_reads_.DecideWoken();
+  history_.Trim();
+}
+
+void Server::Handle(SnapshotReceived& received) {
+  if (received.machine == nullptr) {
+    events_.Report(
+        SnapshotDamaged{received.snapshot.last_included.index, std::move(received.problem)});
+    return consensus_.Change()->SnapshotRefused(received.snapshot);
+  }
+  // The log may already contain all of it, and be committed further than it is applied.
+  const raft::TermHashes hashes = HashesOf(received.machine.get());
+  const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot, hashes);
+  const raft::Index last = received.snapshot.last_included.index;
+  const bool applies =
+      last > node_.applied() && !raft::Differ(hashes.At(last), raft_.log().HashAt(last));
+  TM_ASSERT(applies || !ahead);
+  if (!applies) return;
+  snapshots_.Abandon(state_.get());
+  ryw_reads_.watchers().WakeAll();
+  history_.BeginAfter(last.value());
+  out_.replaced_state = std::exchange(state_, std::move(received.machine));
+  node_.set_state(state_.get());
+  node_.set_applied(received.snapshot.last_included.index);
+  audit_.Replaced(node_.applied(), state_->Hash());
+  snapshots_.Replaced();
+  writes_.Replaced();
+  ServeApplied();
+}
+
+}  // namespace tidemark::server

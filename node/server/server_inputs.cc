@@ -1,0 +1,94 @@
+// What Server does with the messages of other nodes, and with what its disk reports.
+#include <cstdint>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/server/server.h"
+
+namespace tidemark::server {
+
+void Server::Handle(PeerMessage& message) {
+  auto* consensus = std::get_if<raft::Body>(&message.body);
+  if (consensus_.Change()->Admit(node_.now(), message.header, consensus) ==
+      raft::Admission::kRefused) {
+    // The heartbeat that comes with a Ping is counted.
+    if (consensus == nullptr || !std::holds_alternative<raft::Ping>(*consensus))
+      ++rejected_messages_;
+    return;
+  }
+  std::visit([&](auto& body) { Receive(message.header, body); }, message.body);
+}
+
+void Server::Receive(const raft::Header& header, raft::Body& consensus) {
+  consensus_.Change()->Receive(node_.now(), header, std::move(consensus));
+}
+
+void Server::Receive(const raft::Header& header, Question& question) {
+  if (!sound()) return forwarded_.Decline(header.from.id, question);
+  forwarded_.Asked(header.from.id, question);
+}
+
+void Server::Receive(const raft::Header& header, StateHash& hash) {
+  audit_.Received(header.from, hash);
+}
+
+void Server::Receive(const raft::Header& header, Answer& answer) {
+  // The answer is to an earlier boot of this node, whose clients no longer wait.
+  if (answer.boot_id != raft_.identity().boot_id.value() || !sound()) return;
+  const raft::NodeId& from = header.from.id;
+  const uint64_t number = answer.number;
+  std::visit(
+      Overloaded{
+          [&](const kv::ApplyResult& applied) { writes_.Answered(number, applied); },
+          [&](const CannotAppend& refused) { writes_.CannotAppend(number, refused.obstacle); },
+          [&](ReadServed& served) { ryw_reads_.Served(number, from, std::move(served)); },
+          [&](const ReadRefused& refused) { ryw_reads_.Refused(number, from, refused); },
+          [&](const CatchUpReply& reply) { ryw_reads_.CatchUpAnswered(number, from, reply); },
+          [&](const ReadIndexReply& confirmed) {
+            reads_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
+            freshness_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
+            ryw_reads_.Freshened();
+          },
+          [&](const TransferRefused&) { transfers_.Refused(number); },
+          // The request is repeated when it is due, or when there is another leader.
+          [](const NotLeader&) {}},
+      answer.result);
+}
+
+void Server::Handle(Persisted& persisted) {
+  TM_ASSERT(persisted.sequence <= sequence_);
+  if (timed_sync_ && timed_sync_->sequence <= persisted.sequence) {
+    consensus_.Change()->SyncTook(node_.now(), node_.now() - timed_sync_->began);
+    timed_sync_.reset();
+  }
+  consensus_.Change()->Persisted(node_.now(), persisted.sequence);
+  writes_.Persisted(persisted.sequence);
+}
+
+void Server::Handle(Room& room) {
+  consensus_.Change()->SetRoom(room.sequence, room.bytes, room.full);
+  if (room.full != log_.disk_full()) {
+    events_.Report(room.full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
+  }
+  log_.set_disk_full(room.full);
+  snapshots_.DiskHas(room);
+  writes_.RetryAppending();
+  forwarded_.RetryAppending();
+}
+
+void Server::Handle(SnapshotTaken& taken) {
+  if (snapshots_.Written(taken.snapshot)) consensus_.Change()->AdoptSnapshot(*taken.snapshot);
+  if (!taken.snapshot) backups_.SnapshotFailed();
+}
+
+void Server::Handle(SnapshotBytes& bytes) {
+  if (!backups_.TakePiece(bytes.piece)) consensus_.Change()->SnapshotBytes(bytes.piece);
+}
+
+void Server::Handle(TransferLeadership& transfer) {
+  if (raft_.leads()) log_.HandOver(transfer.to);
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,195 @@
+// How Server hands its clients' requests to the pending tables, and in which order these answer.
+#include <cstddef>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/server/members/list_members.h"
+#include "node/server/refusals.h"
+#include "node/server/server.h"
+#include "node/server/sizes.h"
+
+namespace tidemark::server {
+namespace {
+
+// Returns whether a node must refuse this request if it cannot trust its state, or was removed. All
+// answers that show something of the state are among these.
+bool NeedsTrust(const RequestBody& body) {
+  return std::visit(
+      Overloaded{
+          [](const ReadRequest&) { return true; }, [](const WriteRequest&) { return true; },
+          [](const RywReadRequest&) { return true; }, [](const StatusRequest&) { return false; },
+          [](const EchoRequest&) { return false; }, [](const TransferRequest&) { return true; },
+          [](const MembersRequest&) { return true; }, [](const ScanRequest&) { return true; },
+          [](const ChangesRequest&) { return true; }, [](const BackupRequest&) { return true; }},
+      body);
+}
+
+// Returns whether the request is a write with an id of its client, who may have sent it before.
+bool HasClientsId(const RequestBody& body) {
+  return std::visit(
+      Overloaded{
+          [](const WriteRequest& write) { return write.once.has_value(); },
+          [](const ReadRequest&) { return false; }, [](const RywReadRequest&) { return false; },
+          [](const StatusRequest&) { return false; }, [](const EchoRequest&) { return false; },
+          [](const TransferRequest&) { return false; }, [](const MembersRequest&) { return false; },
+          [](const ScanRequest&) { return false; }, [](const ChangesRequest&) { return false; },
+          [](const BackupRequest&) { return false; }},
+      body);
+}
+
+}  // namespace
+
+void Server::Handle(ClientRequest& request) {
+  ++requests_taken_;
+  Take(request);
+}
+
+void Server::Take(ClientRequest& request) {
+  const bool has_clients_id = HasClientsId(request.body);
+  if (NeedsTrust(request.body) && !sound()) {
+    return clients_.Reply(std::move(request.from), OfThisTry(Untrusted(node_), has_clients_id));
+  }
+  if (Overloads(request)) {
+    return clients_.Reply(std::move(request.from), OfThisTry(TooManyOpen(node_), has_clients_id));
+  }
+  if (!gate_.Admit(&request)) return;
+  std::visit([&](auto& body) { Serve(&request, body); }, request.body);
+}
+
+bool Server::TakeAdmitted() {
+  if (!gate_.HasNews()) return false;
+  for (ClientRequest& request : gate_.TakeAdmitted()) Take(request);
+  return true;
+}
+
+void Server::Serve(ClientRequest* request, ReadRequest& read) {
+  reads_.Add(std::move(request->from), std::move(read), request->session);
+}
+
+void Server::Serve(ClientRequest* request, WriteRequest& write) {
+  writes_.Add(std::move(request->from), std::move(write), request->session);
+}
+
+void Server::Serve(ClientRequest* request, RywReadRequest& read) {
+  ryw_reads_.Add(std::move(request->from), std::move(read), request->session);
+}
+
+void Server::Serve(ClientRequest* request, StatusRequest& asked) {
+  StatusOk status = Status();
+  if (!asked.meta) status.level = status.knows_level = 0;
+  status.max_data_bytes = state_->max_data_bytes();
+  if (asked.meta || status.max_data_bytes != 0) status.data_bytes = state_->data_bytes();
+  clients_.Reply(std::move(request->from), std::move(status));
+}
+
+void Server::Serve(ClientRequest* request, EchoRequest& echo) {
+  clients_.Reply(std::move(request->from), EchoOk{std::move(echo.echo)});
+}
+
+void Server::Serve(ClientRequest* request, TransferRequest& transfer) {
+  transfers_.Add(std::move(request->from), std::move(transfer.to));
+}
+
+void Server::Serve(ClientRequest* request, MembersRequest&) {
+  clients_.Reply(std::move(request->from), ListMembers(node_));
+}
+
+void Server::Serve(ClientRequest* request, ScanRequest& scan) {
+  ryw_reads_.Add(std::move(request->from), std::move(scan), request->session);
+}
+
+void Server::Serve(ClientRequest* request, ChangesRequest& changes) {
+  ryw_reads_.Add(std::move(request->from), std::move(changes), request->session);
+}
+
+void Server::Serve(ClientRequest* request, BackupRequest& backup) {
+  backups_.Add(std::move(request->from), backup);
+}
+
+// If no other request is open, one is accepted whatever its size.
+bool Server::Overloads(const ClientRequest& request) const {
+  const size_t held = held_bytes();
+  return open_requests().limited() >= options_.max_open_requests ||
+         (held > 0 && held + HeldBytes(request) > options_.max_open_bytes);
+}
+
+StatusOk Server::Status() const {
+  StatusOk status{.node = raft_.self(),
+                  .cluster = raft_.cluster(),
+                  .role = static_cast<Role>(raft_.role()),
+                  .unlisted = !raft_.IsCounted(),
+                  .term = raft_.term(),
+                  .leader = raft_.leader(),
+                  .last_index = raft_.log().last_index(),
+                  .commit_index = raft_.commit_index(),
+                  .applied_index = node_.applied(),
+                  .peers = {},
+                  .uptime_ms = (node_.now() - started_).ToMillis(),
+                  .rejected_messages = rejected_messages_,
+                  .snapshot_index = raft_.snapshot_index(),
+                  .diverged = !sound() && !raft_.removed_at(),
+                  .bootstrap_awaits = raft_.bootstrap_awaits(),
+                  .learner = !raft_.HasVote(),
+                  .level = state_->history().empty() ? 0 : state_->level(),
+                  .knows_level = options_.raft.newest_level.value()};
+  if (raft_.leads()) {
+    for (const raft::Progress& peer : raft_.peers()) {
+      status.peers.push_back(
+          {peer.peer(), peer.match_index(), raft_.Counts(peer), peer.lost_entry().has_value()});
+    }
+  }
+  return status;
+}
+
+// Gives the answers for which earlier steps had no room.
+void Server::AnswerPostponed() {
+  for (const RequestClass kind : kRequestClasses) {
+    if (HasPostponed(kind)) AnswerPostponed(kind);
+  }
+}
+
+// The queues take turns at being first, because the first one may use up the budget.
+void Server::AnswerPostponed(RequestClass kind) {
+  constexpr size_t kQueues = 4;
+  for (size_t i = 0; i < kQueues; ++i) {
+    const size_t queue = (budget_.turn(kind) + i) % kQueues;
+    if (queue == 0 && kind == RequestClass::kRead) reads_.Advanced();
+    if (queue == 1) ryw_reads_.AnswerPostponed(kind);
+    if (queue == 2 && kind == budget_.Effective(RequestClass::kChanges)) ryw_reads_.DecideWoken();
+    if (queue == 3) forwarded_.AnswerPostponed(kind);
+  }
+}
+
+bool Server::HasPostponed(RequestClass kind) const {
+  return (kind == RequestClass::kRead && reads_.HasPostponed()) || ryw_reads_.HasPostponed(kind) ||
+         (kind == budget_.Effective(RequestClass::kChanges) && ryw_reads_.HasWoken()) ||
+         forwarded_.HasPostponed(kind);
+}
+
+void Server::Handle(Stopping&) {
+  node_.set_stopping();
+  writes_.Expire(Time::Never());
+  reads_.Expire(Time::Never());
+  ryw_reads_.Drain();
+  ryw_reads_.DecideWoken();
+  ryw_reads_.Expire(Time::Never());
+  transfers_.Expire(Time::Never());
+  backups_.Expire(Time::Never());
+  gate_.Expire(Time::Never());
+}
+
+void Server::RefuseAll() {
+  TM_ASSERT(!sound());
+  writes_.Suspend();
+  reads_.Suspend();
+  ryw_reads_.Suspend();
+  freshness_.Suspend();
+  transfers_.Suspend();
+  backups_.Suspend();
+  gate_.Suspend();
+  forwarded_.Suspend();
+}
+
+}  // namespace tidemark::server
