@@ -15,12 +15,18 @@ filegroup(
             "python/build/**",
         ],
     ),
-    visibility = ["//examples/web:__pkg__"],
+    visibility = [
+        "//examples/web:__pkg__",
+        "//testdata/released:__pkg__",
+    ],
 )
 
 exports_files(
     ["testing/run"],
-    visibility = ["//examples/web:__pkg__"],
+    visibility = [
+        "//examples/web:__pkg__",
+        "//testdata/released:__pkg__",
+    ],
 )
 
 DATA = [

@@ -43,7 +43,10 @@ sh_test(
     size = "medium",
     srcs = ["run.sh"],
     args = ["$(location stored_test.py)"],
-    data = SHARED + glob(["3293cd5b/*.tar.xz"]) + [
+    data = SHARED + glob([
+        "1d17fce3/*.tar.xz",
+        "3293cd5b/*.tar.xz",
+    ]) + [
         "stored_test.py",
         ":example",
         "//client_cli",
@@ -59,17 +62,67 @@ sh_test(
     data = SHARED + glob(["*/*.tar.xz"]) + ["upgrade_test.py"],
 )
 
-# The test itself builds the release, so it needs the repository and cannot run in a sandbox.
 sh_test(
-    name = "rolling_test",
-    size = "large",
-    timeout = "eternal",
+    name = "offered_test",
+    size = "medium",
     srcs = ["run.sh"],
-    args = ["$(location rolling_test.py)"],
-    data = SHARED + ["rolling_test.py"],
-    tags = [
-        "exclusive",
-        "full",
-        "local",
+    args = ["$(location offered_test.py)"],
+    data = SHARED + glob(["1d17fce3/*.txt"]) + [
+        "offered.py",
+        "offered_test.py",
+        "//client_cli",
     ],
 )
+
+# They are never cached, because they may have been skipped.
+[
+    sh_test(
+        name = language.lower() + "_test",
+        size = "medium",
+        srcs = ["//clients:testing/run"],
+        args = [
+            "--with " + framework,
+            "$(location packages_test.py)",
+            language,
+        ],
+        data = SHARED + glob([
+            "1d17fce3/*",
+            "*_names.*",
+            "*_site.*",
+        ]) + [
+            "offered.py",
+            "packages.py",
+            "packages_test.py",
+            "//clients:files",
+        ],
+        tags = ["external"],
+    )
+    for language, framework in [
+        ("Python", "django"),
+        ("JavaScript", "express"),
+    ]
+]
+
+# The test itself builds the release, so it needs the repository and cannot run in a sandbox.
+[
+    sh_test(
+        name = name,
+        size = "large",
+        timeout = "eternal",
+        srcs = ["run.sh"],
+        args = [
+            "$(location rolling_test.py)",
+            release,
+        ],
+        data = SHARED + ["rolling_test.py"],
+        tags = [
+            "exclusive",
+            "full",
+            "local",
+        ],
+    )
+    for name, release in [
+        ("rolling_test", "3293cd5b"),
+        ("rolling_1d17fce3_test", "1d17fce3"),
+    ]
+]

@@ -29,7 +29,7 @@ class Flags(InFolder):
         return said.splitlines()[0].endswith(("not expected: --unknown", "unknown flag --unknown"))
 
     def test_all_are_accepted(self):
-        tried = list(uses())
+        tried = sorted({(tuple(command), tuple(words)) for command, words in uses()})
         self.assertGreater(len(tried), 400)
         refused = [use for use in tried if not self.complains_of_the_unknown_flag_only(*use)]
         self.assertEqual(refused, [])

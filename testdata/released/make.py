@@ -2,7 +2,9 @@
 
     python3 -B testdata/released/make.py RELEASE PROGRAMS
 
-PROGRAMS is a folder with that release's `node`, and for 3293cd5b its `client_cli` and `token`.
+PROGRAMS is a folder with that release's `node`, from 3293cd5b on its `client_cli`, and for 3293cd5b
+its `token`. For 1d17fce3, the folder `clients` must be that of the release too, and
+`clients/testing/run` stands in place of `python3 -B`.
 """
 
 import json
@@ -15,7 +17,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import offered
 from nodes import Body, Cluster, Piped, Served, wait_for
+from packages import SITES, run_script, visit
 
 THREE = ["n1", "n2", "n3"]
 SNAPSHOTS = ("--snapshot-log-bytes", "65536")
@@ -189,7 +193,111 @@ def piped_long_lines(programs: Path, folder: Path) -> Body:
         return {"keys": cluster.read("n1", keys)}
 
 
+def write_lifetimes(cluster: Cluster, prefix: str) -> None:
+    """Keys with a lifetime, one that has lost it, and one that has expired."""
+    first = cluster.names[0]
+    cluster.call(first, type="write", key=prefix + "lease", value=1, if_index=0, ttl_ms=86_400_000)
+    cluster.call(first, type="write", key=prefix + "lease", value="refused", if_index=0)
+    cluster.call(first, type="write", key=prefix + "kept", value=1, ttl_ms=86_400_000)
+    version = cluster.call(first, type="read", key=prefix + "kept", meta=True)["mod_index"]
+    cluster.call(first, type="txn", txn=[["if_index", prefix + "kept", version],
+                                         ["w", prefix + "kept", 2]])
+    cluster.call(first, type="write", key=prefix + "expired", value=1, ttl_ms=1)
+    wait_for(lambda: cluster.call(first, type="read", key=prefix + "expired").get("code") == 20,
+             "the key does not expire")
+
+
+def client_of(programs: Path, cluster: Served, *words: str) -> str:
+    return subprocess.check_output([programs / "client_cli", "--connect", cluster.address("n1"),
+                                    *words], cwd=cluster.folder, text=True)
+
+
+def write_versions(programs: Path, cluster: Served) -> Body:
+    """Adds versions, lifetimes and a data limit to write_keys, in the snapshot and in the log."""
+    write_lifetimes(cluster, "snapshot/")
+    client_of(programs, cluster, "limit", "1000000000")
+    known = write_keys(cluster)
+    write_lifetimes(cluster, "log/")
+    token = client_of(programs, cluster, "--session-file", "session", "write", "late", "1").strip()
+    with cluster.http("n1", "GET", "/v1/keys/late") as reply:
+        etag = reply.getheader("ETag")
+    return {**known, "token": token, "etag": etag, "keys": cluster.read("n1", KEYS),
+            "items": cluster.call("n1", type="scan", meta=True)["items"]}
+
+
+def versioned_single(programs: Path, folder: Path) -> Body:
+    with Served(programs / "node", folder, ["n1"], *SNAPSHOTS, "--record", "recording",
+                http=True) as cluster:
+        cluster.start_all("--bootstrap")
+        known = write_versions(programs, cluster)
+        client_of(programs, cluster, "export", "export.jsonl")
+        client_of(programs, cluster, "backup", "backup")
+        known["token_after_backup"] = client_of(programs, cluster, "write", "short", "1",
+                                                "--ttl", "3s").strip()
+        cluster.stop("n1")
+    return known
+
+
+def versioned_cluster(programs: Path, folder: Path) -> Body:
+    (folder / "recordings").mkdir()
+    with Served(programs / "node", folder, THREE, *SNAPSHOTS, "--record", "recordings/",
+                http=True) as cluster:
+        cluster.start_all("--bootstrap")
+        known = write_versions(programs, cluster)
+        leader = cluster.leader(THREE)
+        cluster.kill(leader)
+        cluster.start(leader)
+        cluster.call(leader, type="read", key="late")
+        await_equal_logs(cluster)
+        for name in THREE:
+            cluster.stop(name)
+    return known
+
+
+def restored_single(programs: Path, folder: Path) -> Body:
+    """A cluster that was restored from a backup, and so knows the tokens of the cluster before."""
+    known = versioned_single(programs, folder)
+    shutil.rmtree(folder / "data")
+    subprocess.run([programs / "node", "restore", "backup", "--data-dir", "data", "--id", "n1"],
+                   cwd=folder, check=True)
+    for path in folder.iterdir():
+        if path.is_file():
+            path.unlink()
+    with Served(programs / "node", folder, ["n1"]) as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.call("n1", type="read", key="late")
+        cluster.stop("n1")
+    return known
+
+
+def web_sessions(programs: Path, folder: Path) -> Body:
+    session = {"user": "ada", "theme": "dark", "cart": [{"item": "ü😀", "count": 2}, None, 1.5]}
+    known = {}
+    with Served(programs / "node", folder, ["n1"], http=True) as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.call("n1", type="read", key="first")
+        for site in SITES:
+            cookies: dict[str, str] = {}
+            visit(site, cluster.address("n1", "http"), cookies, session)
+            known[site] = {"cookies": cookies, "session": session}
+        known["items"] = cluster.call("n1", type="scan")["items"]
+        cluster.stop("n1")
+    return known
+
+
+LISTINGS: dict[str, dict[str, Callable[[Path, Path], offered.Facts]]] = {
+    "1d17fce3": {
+        "routes": lambda programs, folder: offered.routes(programs / "node", folder),
+        "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
+        "commands": lambda programs, folder: offered.commands(programs / "node",
+                                                              programs / "client_cli", folder),
+        "python": lambda *_: run_script("python_names.py"),
+        "javascript": lambda *_: run_script("javascript_names.js"),
+    },
+}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
+    "1d17fce3": {"single": versioned_single, "cluster": versioned_cluster,
+                 "restored": restored_single, "web": web_sessions},
     "3293cd5b": {"single": served_single, "cluster": served_cluster},
     "2ea0cca": {"single": piped_single, "cluster": piped_cluster, "emptied": piped_emptied,
                 "long_list": piped_long_list, "long_lines": piped_long_lines},
@@ -211,6 +319,10 @@ def main(release: str, programs: str) -> None:
             with tarfile.open(Path(__file__).parent / release / f"{name}.tar.xz", "w:xz") as archive:
                 for path in sorted(folder.iterdir()):
                     archive.add(path, path.name, filter=anonymous)
+    for name, find in LISTINGS.get(release, {}).items():
+        with tempfile.TemporaryDirectory() as temporary:
+            offered.save(find(Path(programs).resolve(), Path(temporary)),
+                         Path(__file__).parent / release / f"{name}.txt")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,14 @@
 """Runs the nodes of any release, and sends them requests."""
 
+import contextlib
 import json
 import queue
 import socket
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from http.client import HTTPConnection, HTTPResponse
 from pathlib import Path
 from typing import IO, Any, Self
 
@@ -154,11 +156,12 @@ class Piped(Cluster):
 class Served(Cluster):
     """Nodes of `node serve` on the loopback interface. Clients show `token`, if there is one."""
 
-    def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str) -> None:
+    def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str,
+                 http: bool = False) -> None:
         super().__init__(program, folder, names, *flags)
         self.token = ""
         self._ports = {(name, use): self._reserve() for name in self.names
-                       for use in ("clients", "peers")}
+                       for use in ("clients", "peers", *["http"] * http)}
 
     def __exit__(self, *_: object) -> None:
         super().__exit__()
@@ -178,6 +181,8 @@ class Served(Cluster):
 
     def start(self, name: str, *flags: str) -> None:
         cluster = ",".join(f"{other}={self.address(other, 'peers')}" for other in self.names)
+        if (name, "http") in self._ports:
+            flags += ("--http-listen", self.address(name, "http"))
         self.processes[name] = subprocess.Popen(
             [self.program, "serve", "--id", name, "--cluster", cluster, "--client-listen",
              self.address(name), "--peer-listen", self.address(name, "peers"), *self.flags, *flags],
@@ -201,6 +206,16 @@ class Served(Cluster):
                 if not line.endswith(b"\n"):
                     raise ConnectionResetError(name)
         return json.loads(line)["body"]
+
+    @contextlib.contextmanager
+    def http(self, name: str, method: str, target: str, headers: dict[str, str] | None = None,
+             body: str | None = None) -> Iterator[HTTPResponse]:
+        """Sends a request over HTTP. The node must have answered another request before."""
+        connection = HTTPConnection(self.address(name, "http"), timeout=PATIENCE_S)
+        with contextlib.closing(connection):
+            connection.request(method, target, body, headers or {})
+            with connection.getresponse() as reply:
+                yield reply
 
     def _connect(self, name: str) -> socket.socket:
         return socket.create_connection(self._ports[name, "clients"].getsockname(), PATIENCE_S)

@@ -1,4 +1,4 @@
-"""Upgrades a cluster of release 3293cd5b node by node, while clients use it.
+"""Upgrades a cluster of a release node by node, while clients use it: rolling_test.py RELEASE
 
 The release is built from git, unless RELEASED_NODE names its node program.
 """
@@ -14,7 +14,8 @@ from pathlib import Path
 from nodes import PATIENCE_S, TEMPORARY, Served, wait_for
 from samples import NODE, THREE, InFolder
 
-RELEASE = "3293cd5b"
+RELEASE = sys.argv.pop(1)
+HAS_VERSIONS = RELEASE != "3293cd5b"
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
 APPENDS_IN_EACH_PHASE = 100
@@ -174,7 +175,11 @@ class RollingUpgrade(InFolder):
                     for leader in (name, order[-1]):
                         self.lead(cluster, leader)
                         self.let_clients_work(clients)
-                        self.expect_new_requests_refused(cluster, name)
+                        if HAS_VERSIONS:
+                            self.expect_new_requests_served(cluster)
+                            cluster.call("n1", type="write", key="old", value=1)
+                        else:
+                            self.expect_new_requests_refused(cluster, name)
             self.expect_new_requests_served(cluster)
             self.let_clients_work(clients)
             for client in clients:
@@ -183,7 +188,9 @@ class RollingUpgrade(InFolder):
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
             self.assertEqual(cluster.stop("n1"), 0)
-            self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
+            if not HAS_VERSIONS:
+                said = self.run_program(released, "check", "data/n1", status=3)
+                self.assertIn("cannot be used", said)
         print(sum(client.acknowledged for client in clients), "appends,",
               sum(client.retries for client in clients), "retries")
 

@@ -1,10 +1,22 @@
-"""Today's programs use what release 3293cd5b has stored, and run its example."""
+"""Today's programs use what the releases 3293cd5b and 1d17fce3 have stored, and run their example."""
 
 import json
 import unittest
 
-from nodes import Piped, Served
+from nodes import Piped, Served, wait_for
 from samples import CLIENT, EXAMPLE, HARNESS, NODE, THREE, InFolder
+
+
+def expect_items(test, cluster, name, known, fields=("key", "value", "mod_index", "mod_stamp")):
+    """The node has the keys that the release has listed, and no others but those written since."""
+    items = [item for item in cluster.call(name, type="scan", meta=True)["items"]
+             if item["key"] not in ("new", "short")]
+    test.assertEqual(*([[item[field] for field in fields] + ["ttl_ms" in item] for item in listed]
+                       for listed in (items, known["items"])))
+    lifetimes = {item["key"]: item["ttl_ms"] for item in items if "ttl_ms" in item}
+    test.assertEqual(list(lifetimes), ["log/lease", "snapshot/lease"])
+    for lifetime in lifetimes.values():
+        test.assertTrue(82_800_000 < lifetime <= 86_400_000, lifetime)
 
 
 class Directories(InFolder):
@@ -55,14 +67,79 @@ class Directories(InFolder):
     def test_of_a_cluster(self):
         self.expect_use("3293cd5b/cluster", THREE)
 
+    def expect_versions_and_lifetimes(self, sample, names):
+        known = self.unpack(sample)
+        self.run_program(NODE, "check", "data")
+        for _ in range(2):
+            with Piped(NODE, self.folder, names) as cluster:
+                cluster.start_all()
+                self.expect_everything(cluster, known)
+                for name in names:
+                    expect_items(self, cluster, name, known)
+                    self.assertEqual(cluster.call(name, type="status", meta=True)["max_data_bytes"], 10**9)
+
+    def test_of_a_single_node_with_versions_and_lifetimes(self):
+        self.expect_versions_and_lifetimes("1d17fce3/single", ["n1"])
+
+    def test_of_a_cluster_with_versions_and_lifetimes(self):
+        self.expect_versions_and_lifetimes("1d17fce3/cluster", THREE)
+
+    def test_a_stored_lifetime_ends_and_an_etag_still_matches(self):
+        known = self.unpack("1d17fce3/single")
+        self.assertIn('"short"', self.run_program(NODE, "dump", "--keys", "data"))
+        with Served(NODE, self.folder, ["n1"], http=True) as cluster:
+            cluster.start_all()
+            wait_for(lambda: cluster.read("n1", ["short"]) == [["short"]], "the key does not expire")
+            for status in (200, 412):
+                with cluster.http("n1", "PUT", "/v1/keys/late", {"If-Match": known["etag"]}, "2") as reply:
+                    self.assertEqual(reply.status, status)
+
+
+class Backups(InFolder):
+    def expect_restored(self, known, *flags):
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all(*flags)
+            expect_items(self, cluster, "n1", known)
+            read = [CLIENT, "--connect", cluster.address("n1"), "--json", "read", "late", "--session"]
+            self.run_program(*read, known["token"])
+            self.assertIn("token_lost_history", self.run_program(*read, known["token_after_backup"], status=1))
+
+    def test_a_backup_is_restored(self):
+        known = self.unpack("1d17fce3/single")
+        self.data.rename(self.folder / "gone")
+        self.run_program(NODE, "check-backup", "backup", "--session", known["token"])
+        self.run_program(NODE, "restore", "backup", "--data-dir", "data", "--id", "n1")
+        self.expect_restored(known, "--bootstrap")
+
+    def test_a_restored_cluster_still_judges_the_tokens_of_its_parent(self):
+        self.expect_restored(self.unpack("1d17fce3/restored"))
+
+    def test_an_export_is_imported(self):
+        known = self.unpack("1d17fce3/single")
+        self.data.rename(self.folder / "gone")
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all("--bootstrap")
+            self.run_program(CLIENT, "--connect", cluster.address("n1"), "import", "export.jsonl")
+            expect_items(self, cluster, "n1", known, fields=["key", "value"])
+
 
 class Recordings(InFolder):
     def test_of_a_single_node(self):
         self.unpack("3293cd5b/single")
         self.assertIn("122 steps", self.run_program(HARNESS, "rerun", "recording"))
 
+    def test_of_a_single_node_with_http_and_a_backup(self):
+        self.unpack("1d17fce3/single")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
     def test_of_a_cluster(self):
-        self.unpack("3293cd5b/cluster")
+        self.expect_cluster("3293cd5b/cluster")
+
+    def test_of_a_cluster_with_versions_and_lifetimes(self):
+        self.expect_cluster("1d17fce3/cluster")
+
+    def expect_cluster(self, sample):
+        self.unpack(sample)
         recordings = [f"recordings/{name}" for name in THREE]
         self.assertIn("before the snapshot", self.run_program(HARNESS, "merge", *recordings))
         self.assertEqual(self.run_program(HARNESS, "rerun", *recordings).count("same "), 3)

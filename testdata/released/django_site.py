@@ -1,0 +1,43 @@
+"""Serves one request of a Django site that keeps its sessions in Tidemark.
+
+    django_site.py ENDPOINT COOKIE_HEADER CHANGES
+
+CHANGES is a JSON object to merge into the session, or null to log out. Prints the session and the session token that
+the request came with, and the cookies that the response sets. express_site.js does the same.
+"""
+
+import json
+import sys
+from typing import Any
+
+import django
+from django.conf import settings
+from django.http import JsonResponse
+from django.test import Client
+from django.urls import path
+
+endpoint, cookie_header, changes = sys.argv[1:]
+settings.configure(
+    TIDEMARK={"endpoints": endpoint, "timeout": 60},
+    SESSION_ENGINE="tidemark.django",
+    SESSION_COOKIE_AGE=100 * 365 * 86400,  # so that the samples do not expire
+    MIDDLEWARE=["tidemark.django.middleware", "django.contrib.sessions.middleware.SessionMiddleware"],
+    SECRET_KEY="the secret of the samples",
+    ALLOWED_HOSTS=["testserver"],
+    ROOT_URLCONF=__name__,
+)
+django.setup()
+
+
+def view(request: Any) -> JsonResponse:
+    found = {"token": request.tidemark.token, "session": dict(request.session.items())}
+    if changes == "null":
+        request.session.flush()
+    elif changes != "{}":
+        request.session.update(json.loads(changes))
+    return JsonResponse(found)
+
+
+urlpatterns = [path("", view)]
+response = Client().get("/", HTTP_COOKIE=cookie_header)
+print(json.dumps({**response.json(), "cookies": {name: one.coded_value for name, one in response.cookies.items()}}))

@@ -1,0 +1,28 @@
+"""Runs the scripts of this folder that use the Python and JavaScript packages of this tree."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+from nodes import Body
+
+HERE = Path(__file__).absolute().parent
+SITES = {"django": "django_site.py", "express": "express_site.js"}
+
+
+def run_script(name: str, *arguments: str) -> Body:
+    """Returns the JSON that the script prints. clients/testing/run makes Django and Express available."""
+    program = [sys.executable, "-B"] if name.endswith(".py") else ["node"]
+    environment = os.environ | {"PYTHONPATH": str(HERE.parents[1] / "clients/python")}
+    return json.loads(subprocess.check_output([*program, HERE / name, *arguments], env=environment))
+
+
+def visit(site: str, endpoint: str, cookies: dict[str, str], changes: dict[str, Any] | None) -> Body:
+    """Sends a request to a site, and updates `cookies` as a browser does. See django_site.py."""
+    header = "; ".join(f"{name}={value}" for name, value in cookies.items())
+    response = run_script(SITES[site], endpoint, header, json.dumps(changes))
+    cookies.update(response["cookies"])
+    return response
