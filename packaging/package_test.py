@@ -115,9 +115,19 @@ class Packages(unittest.TestCase):
 
     def test_the_archive_has_what_is_installed(self):
         (archive,) = self.dir.glob("dist/*.tar.gz")
-        (self.dir / "local").mkdir()
-        self.call("tar", "-C", "local", "--strip-components=1", "-xf", archive)
-        self.assertEqual(files_in(self.dir / "local"), files_in(self.prefix))
+        local = self.dir / "local"
+        # As on Debian, where one of share/man and man is a link to the other.
+        for folder in "bin", "share", "../elsewhere":
+            (local / folder).mkdir(parents=True)
+        (local / "share/man").symlink_to("../../elsewhere")
+        (local / "bin").chmod(0o2775)
+        options = re.search(r"tar -C /usr/local (.*) dist/", (TOP / "docs/install.md").read_text())[1]
+        self.call("tar", "-C", "local", *options.split(), archive)
+        self.assertEqual((local / "bin").stat().st_mode & 0o7777, 0o2775)
+        self.assertTrue((local / "share/man").is_symlink())
+        (local / "share/man").unlink()
+        (self.dir / "elsewhere").rename(local / "share/man")
+        self.assertEqual(files_in(local), files_in(self.prefix))
         self.assertIn("ExecStart=/usr/local/bin/", (self.dir / "local/lib/systemd/system/tidemark.service").read_text())
 
     def test_the_package_names_its_libraries(self):
