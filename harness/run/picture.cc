@@ -26,7 +26,7 @@ class Painter {
     if (!trace.has_all_messages()) run_.left_out = "Only the last messages are shown.";
     std::stable_sort(run_.events.begin(), run_.events.end(),
                      [](const auto& a, const auto& b) { return a.at_us < b.at_us; });
-    if (verdict.status == Status::kBroken) AddProblem(verdict);
+    if (verdict.status != Status::kKept) AddProblem(verdict);
     report::PutNodesFirst(&run_);
     return std::move(run_);
   }
@@ -82,8 +82,9 @@ class Painter {
 
   void AddProblem(const Verdict& verdict) {
     report::Problem& problem = run_.problems.emplace_back();
-    problem.check = verdict.promise;
+    problem.check = verdict.status == Status::kBroken ? verdict.promise : "not tested";
     problem.text = verdict.headline;
+    if (!verdict.cause.empty()) problem.diff.push_back({"cause", {verdict.cause}});
     problem.operations = verdict.calls;
     for (const size_t number : verdict.calls) {
       const report::Operation& op = run_.operations[number];

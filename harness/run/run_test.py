@@ -145,7 +145,16 @@ class Run(unittest.TestCase):
         self.assertGreaterEqual(read["last_write_index"], acknowledgement["commit_index"])
         self.assertIn("read-your-writes", self.harness(1, "check", "harness-run/ryw.history"))
         self.assertIn(write["key"], (self.folder / "harness-run/ryw.html").read_text())
+        self.expect_cause_on_page(said, "ryw")
         return said
+
+    def expect_cause_on_page(self, said: str, workload: str) -> str:
+        """The page has the lines with which the terminal explains the verdict. Returns them."""
+        page = (self.folder / f"harness-run/{workload}.html").read_text()
+        (problem,) = json.loads(re.search(r'id="run">(.*?)</script>', page, re.DOTALL)[1])["problems"]
+        (cause,) = (line["parts"][0] for line in problem["diff"] if line["label"] == "cause")
+        self.assertIn("".join(f"  {line}\n" for line in cause.splitlines()), said)
+        return cause
 
     def test_tidemark_passes(self) -> None:
         said = self.verdict(0, NODE, *BRIEF)
@@ -165,7 +174,8 @@ class Run(unittest.TestCase):
         self.convicted(str(EXAMPLES / "ignores_index.py"))
 
     def test_a_node_that_waits_and_answers_anyway_is_convicted(self) -> None:
-        self.assertRegex(self.convicted(str(EXAMPLES / "answers_anyway.py")), r"after \d{4,} ms")
+        said = self.convicted(str(EXAMPLES / "answers_anyway.py"))
+        self.assertRegex(self.expect_cause_on_page(said, "ryw"), r"after \d{4,} ms")
 
     def test_a_node_that_acknowledges_early_is_convicted(self) -> None:
         self.convicted(str(EXAMPLES / "acknowledges_early.py"))
@@ -224,6 +234,7 @@ class Run(unittest.TestCase):
     def test_a_local_read_is_not_linearizable(self) -> None:
         said = self.verdict(1, self.variant(SERVES_LIN_KV), "--workload=lin-kv")
         self.assertRegex(said, "(?s)FAILED  lin-kv: .*not linearizable.*that fits nowhere")
+        self.expect_cause_on_page(said, "lin-kv")
 
     def test_one_cas_that_fails_does_not_spare_a_node_lin_kv(self) -> None:
         node = self.variant(SERVES_LIN_KV + """
@@ -253,7 +264,14 @@ class Run(unittest.TestCase):
     def serve(self, read, waited):
         self.served += 1
         super().serve(read, waited) if self.served < 3 else self.reply(read, type="error", code=11)""")
-        self.assertIn("too few requests", self.verdict(3, node, *BRIEF, "--nemesis=none", patience=30))
+        said = self.verdict(3, node, *BRIEF, "--nemesis=none", patience=30)
+        self.assertIn("too few requests", said)
+        self.assertIn("reads were served", self.expect_cause_on_page(said, "ryw"))
+
+    def test_the_page_has_the_stderr_of_a_node_that_crashed(self) -> None:
+        node = self.variant("    def serve(self, *_): sys.exit('no more </script> memory')")
+        said = self.verdict(3, node, "--nodes=1", "--workload=ryw")
+        self.assertIn("no more </script> memory", self.expect_cause_on_page(said, "ryw"))
 
     def test_what_keeps_a_node_from_being_tested_is_named(self) -> None:
         for method, words in [

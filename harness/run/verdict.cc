@@ -120,12 +120,14 @@ Verdict WrongRead(const Trial& trial, const check::Violation& violation,
     if (&calls[i] == other) verdict.calls.push_back(i);
   }
   const Trace& trace = trial.bed().trace();
-  verdict.details = Concat(
-      Exchange(IsRead(*other) ? "the earlier read" : "the write", *other),
-      Exchange("the read", read), Meanwhile(trace, other->invoked, read.ended),
-      Indented(refused ? "That error promises that nothing happens. If the outcome is open, use 13."
-               : violation.check == "read-your-writes" ? Cause(trace, *other, read)
-                                                       : ""));
+  if (refused) {
+    verdict.cause = "That error promises that nothing happens. If the outcome is open, use 13.";
+  } else if (violation.check == "read-your-writes") {
+    verdict.cause = Cause(trace, *other, read);
+  }
+  verdict.details = Concat(Exchange(IsRead(*other) ? "the earlier read" : "the write", *other),
+                           Exchange("the read", read), Meanwhile(trace, other->invoked, read.ended),
+                           Indented(verdict.cause));
   return verdict;
 }
 
@@ -152,7 +154,8 @@ Verdict NoOrder(const Trial& trial, const check::Violation& violation) {
         Exchange(Concat("the ", check::FunctionName(wrong.function), " that fits nowhere"), wrong),
         Meanwhile(trial.bed().trace(), calls[verdict.calls.back()].invoked, wrong.ended));
   }
-  verdict.details += Indented(ManyLines(text));
+  verdict.cause = ManyLines(text);
+  verdict.details += Indented(verdict.cause);
   return verdict;
 }
 
@@ -171,6 +174,10 @@ Verdict Broken(const Trial& trial) {
 }
 
 // --- No broken promise ---
+
+Verdict NotTested(std::string headline, const std::string& cause) {
+  return {.headline = std::move(headline), .details = Indented(cause), .cause = cause};
+}
 
 struct Tally {
   size_t asked = 0;
@@ -242,19 +249,20 @@ Verdict VerdictOn(const Trial& trial) {
   if (CaughtSignal() != 0) return {.headline = "Interrupted. No answer so far was wrong."};
   if (const std::string& trouble = trial.bed().trouble(); !trouble.empty()) {
     const size_t end = std::min(trouble.find('\n'), trouble.size());
-    return {.headline = trouble.substr(0, end),
-            .details = Indented(trouble.substr(std::min(end + 1, trouble.size())))};
+    return NotTested(trouble.substr(0, end), trouble.substr(std::min(end + 1, trouble.size())));
   }
   if (!trial.unjudged().empty()) {
-    return {.headline = "The answers could not be judged.", .details = Indented(trial.unjudged())};
+    return NotTested("The answers could not be judged.", trial.unjudged());
   }
   const Tally writes = Count(trial, false);
   const Tally reads = Count(trial, true);
   Verdict verdict;
-  verdict.details = Concat("  ", writes.served, " of ", writes.asked, " writes and ", reads.served,
-                           " of ", reads.asked, " reads were served.\n");
+  const std::string served = Concat(writes.served, " of ", writes.asked, " writes and ",
+                                    reads.served, " of ", reads.asked, " reads were served.");
+  verdict.details = Indented(served);
   if (!writes.Enough() || !reads.Enough()) {
     verdict.headline = "No answer was wrong, but too few requests were served to tell.";
+    verdict.cause = served;
     const Call* const failure = writes.Enough() ? reads.failure : writes.failure;
     if (failure != nullptr) verdict.details += Exchange("one that was not", *failure);
     return verdict;

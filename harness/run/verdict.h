@@ -19,6 +19,8 @@ struct Verdict {
   // Of a broken promise: its name, and the numbers of the calls that show it, the wrong one first.
   std::string promise;
   std::vector<size_t> calls;
+  // The lines of `details` that explain the headline, not indented. May be empty.
+  std::string cause;
 };
 
 // The trial must be finished.
