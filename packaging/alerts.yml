@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. docs/monitor.md has a section for each. They expect one job for each cluster.
+# Prometheus must scrape the nodes at least every minute, which is its default.
 groups:
   - name: tidemark
     rules:
@@ -10,28 +11,34 @@ groups:
           summary: "{{ $labels.instance }} does not answer Prometheus"
           manual: docs/monitor.md#tidemarknodedown
 
+      # One sample may fall into an ordinary election, and Prometheus uses it until the next scrape. So this needs two.
       - alert: TidemarkNoLeader
-        expr: tidemark_has_leader == 0 unless tidemark_removed == 1
+        expr: >-
+          tidemark_has_leader == 0
+          and count_over_time(tidemark_has_leader[150s]) - sum_over_time(tidemark_has_leader[150s]) >= 2
+          unless tidemark_removed == 1
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} knows no leader"
           manual: docs/monitor.md#tidemarknoleader
 
+      # increase() extrapolates, and so reports five elections as a little more than five.
       - alert: TidemarkFrequentElections
-        expr: sum by (job) (increase(tidemark_elections_won_total[15m])) > 5
+        expr: round(sum by (job) (increase(tidemark_elections_won_total[15m]))) > 5
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.job }} has had {{ printf "%.0f" $value }} elections in 15 minutes'
           manual: docs/monitor.md#tidemarkfrequentelections
 
-      # A busy follower is always some entries behind. This one lacks what was committed half a minute ago.
+      # A busy follower is always some entries behind. This one lacks what was committed 90 seconds ago. The offset
+      # must be longer than the scrape interval, or both sides could come from the same scrape.
       - alert: TidemarkFollowerLags
-        expr: tidemark_peer_match_index < on (job, instance) group_left () tidemark_commit_index offset 30s
+        expr: tidemark_peer_match_index < on (job, instance) group_left () tidemark_commit_index offset 90s
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.peer }} is more than 30 seconds behind its leader {{ $labels.instance }}"
+          summary: "{{ $labels.peer }} is a minute or more behind its leader {{ $labels.instance }}"
           manual: docs/monitor.md#tidemarkfollowerlags
 
       - alert: TidemarkDiskFull
@@ -92,3 +99,12 @@ groups:
         annotations:
           summary: 'A certificate for the {{ $labels.port }} of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
           manual: docs/monitor.md#tidemarkcertificateexpires
+
+      # A certificate and its key do not match for a moment while they are being replaced.
+      - alert: TidemarkReloadFailed
+        expr: tidemark_reload_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its certificates or access tokens, and still uses the old ones"
+          manual: docs/monitor.md#tidemarkreloadfailed

@@ -18,7 +18,11 @@ void WatchedFiles::Reload(bool always, absl::FunctionRef<absl::Status()> read, R
   }
   if (!always && versions == read_versions_) return;
   absl::Status status = read();
-  if (!status.ok()) return reloaded->problems.push_back(std::move(status));
+  if (!status.ok()) {
+    // No files have this version, so each call tries again, and reports the problem while it lasts.
+    read_versions_ = "failed";
+    return reloaded->problems.push_back(std::move(status));
+  }
   read_versions_ = std::move(versions);
   reloaded->taken = true;
 }

@@ -1,5 +1,7 @@
 #include "node/flags/settings.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
@@ -19,6 +21,7 @@
 #include "common/process/variables.h"
 #include "common/text/one_line.h"
 #include "node/flags/config_file.h"
+#include "node/log/journal.h"
 #include "node/log/line.h"
 
 namespace tidemark::flags {
@@ -185,7 +188,7 @@ void Settings::LogWarnings() const {
   for (const std::string& warning : warnings_) {
     const std::string line = log::Line(options.format, now / std::chrono::milliseconds(1), "",
                                        {.notice = {log::Level::kWarning, warning}});
-    std::fputs(line.c_str(), stderr);
+    std::fputs(log::WithJournalPriority(STDERR_FILENO, log::Level::kWarning, line).c_str(), stderr);
   }
 }
 

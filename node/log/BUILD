@@ -13,6 +13,7 @@ cc_library(
 bundled_library(
     name = "log",
     srcs = [
+        "journal.cc",
         "line.cc",
         "log.cc",
         "repetitions.cc",
@@ -20,6 +21,7 @@ bundled_library(
         "writer.cc",
     ],
     hdrs = [
+        "journal.h",
         "line.h",
         "log.h",
         "repetitions.h",

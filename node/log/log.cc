@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/last_words.h"
+#include "node/log/journal.h"
 
 namespace tidemark::log {
 namespace {
@@ -35,9 +36,10 @@ std::string LostLine(Format format, uint64_t dropped) {
 
 Log::Log(int fd, const Options& options) : fd_(fd), options_(options) {
   if (options_.virtual_time) return;
-  writer_ = std::make_unique<Writer>(
-      fd, Writer::Options(),
-      [format = options_.format](uint64_t dropped) { return LostLine(format, dropped); });
+  const auto lost = [fd, format = options_.format](uint64_t dropped) {
+    return WithJournalPriority(fd, Level::kWarning, LostLine(format, dropped));
+  };
+  writer_ = std::make_unique<Writer>(fd, Writer::Options(), lost);
   TM_ASSERT(the_writer == nullptr);
   the_writer = writer_.get();
   SetBeforeLastWords(LetOut);
@@ -76,7 +78,8 @@ void Log::Finish(Time now) {
 void Log::Write(Time now) {
   for (const Told& told : told_) {
     const int64_t unix_ms = options_.virtual_time ? now.us / 1000 : UnixMs();
-    std::string line = Line(options_.format, unix_ms, node_, told);
+    std::string line =
+        WithJournalPriority(fd_, told.notice.level, Line(options_.format, unix_ms, node_, told));
     if (writer_ != nullptr) {
       writer_->Write(std::move(line));
     } else {

@@ -179,6 +179,7 @@ bundled_library(
         "//node/server",
         "//node/server:interface",
         "//node/storage/files",
+        "//node/storage/log",
         "//node/watch",
         "//node/wire/peer:frame",
         "//protocol",

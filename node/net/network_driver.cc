@@ -16,6 +16,7 @@
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"
 #include "node/storage/files/file_system.h"
+#include "node/storage/log/identity.h"
 #include "node/watch/service_manager.h"
 #include "node/wire/peer/frame.h"
 
@@ -170,10 +171,11 @@ void NetworkDriver::Serve(const Ports& ports) {
   security_->Configure(&clients_options);
   clients_ = std::make_unique<ClientPort>(threads, clients.fd, clients_options, &limits_,
                                           security_->client_transport(), &client_mailbox_);
-  const std::string& directory = options_.start.directory;
-  watch_ = std::make_unique<watch::Watch>(
-      watch::Parts{node_.get(), &observer_, clients_.get(), peers_.get(), security_.get(),
-                   &mailbox_, directory.empty() ? "" : Concat(directory, "/", options_.id)});
+  std::string directory = options_.start.directory;
+  if (!directory.empty()) ConcatTo(&directory, "/", storage::DirectoryName(options_.id));
+  watch_ = std::make_unique<watch::Watch>(watch::Parts{node_.get(), &observer_, clients_.get(),
+                                                       peers_.get(), security_.get(), &mailbox_,
+                                                       std::move(directory)});
   threads_[0]->RunEverySecond([this] { ReloadSecurity(/*always=*/false); });
   const auto add_others = [this](const std::vector<ListeningSocket>& all, auto& port, auto whom) {
     for (size_t i = 1; i < all.size(); ++i) {
@@ -349,20 +351,15 @@ void NetworkDriver::UpdateLinks() {
 void NetworkDriver::ReloadSecurity(bool always) {
   constexpr char kSubject[] = "certificates and tokens";
   const Security::Reloaded reloaded = security_->Reload(always);
-  if (reloaded.for_clients) {
-    clients_->RecheckAccess();
-    mailbox_.Put(LogMessage{
-        {log::Level::kInfo, "the certificates or tokens for clients were reloaded", kSubject}, ""});
-  }
-  if (reloaded.for_peers) {
-    peer_certificates_changed_ = true;  // before the message, which causes a step
-    mailbox_.Put(LogMessage{
-        {log::Level::kInfo, "the certificates for other nodes were reloaded", kSubject}, ""});
+  if (reloaded.for_clients) clients_->RecheckAccess();
+  // Before the messages, of which there is at least one then, and which cause a step.
+  if (reloaded.for_peers) peer_certificates_changed_ = true;
+  for (const std::string_view files : reloaded.succeeded) {
+    mailbox_.Put(LogMessage{{log::Level::kInfo, Concat(files, " were reloaded"), kSubject}, ""});
   }
   if (!reloaded.problems.empty()) {  // in one line, which outdates all that were logged before
-    mailbox_.Put(LogMessage{
-        {log::Level::kError, absl::StrJoin(reloaded.problems, ". "), kSubject, /*recurs=*/true},
-        ""});
+    std::string text = Concat("a reload has failed: ", absl::StrJoin(reloaded.problems, ". "));
+    mailbox_.Put(LogMessage{{log::Level::kError, std::move(text), kSubject, /*recurs=*/true}, ""});
   }
   for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
     mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(warning)}, ""});

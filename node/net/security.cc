@@ -115,24 +115,29 @@ TransportFactory Security::client_transport(const std::string* refusal) const {
 
 Security::Reloaded Security::Reload(bool always) {
   Reloaded all;
-  const auto note = [&all](const net::Reloaded& part, std::string_view former, bool* taken) {
+  const auto note = [&all](const net::Reloaded& part, std::string_view files,
+                           std::string_view former, bool* taken) {
     *taken |= part.taken;
+    if (part.taken && part.problems.empty()) all.succeeded.push_back(files);
     for (const absl::Status& problem : part.problems) {
       all.problems.push_back(Concat(MessageOf(problem), ". The former ", former, " in use"));
     }
   };
   if (clients_ != nullptr) {
-    note(clients_->Reload(always), "certificate for clients stays", &all.for_clients);
+    note(clients_->Reload(always), "the certificates for clients", "certificate for clients stays",
+         &all.for_clients);
   }
   if (tokens_ != nullptr) {
     net::Reloaded tokens;
     token_file_.Reload(
         always, [this] { return tokens_->Reload(); }, &tokens);
-    note(tokens, "tokens stay", &all.for_clients);
+    note(tokens, "the access tokens", "tokens stay", &all.for_clients);
   }
   if (peers_ != nullptr) {
-    note(peers_->Reload(always), "certificate for other nodes stays", &all.for_peers);
+    note(peers_->Reload(always), "the certificates for other nodes",
+         "certificate for other nodes stays", &all.for_peers);
   }
+  reload_failed_ = !all.problems.empty();
   return all;
 }
 

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_NET_SECURITY_H_
 #define TIDEMARK_NODE_NET_SECURITY_H_
 
+#include <atomic>
 #include <ctime>
 #include <memory>
 #include <set>
@@ -52,6 +53,8 @@ class Security {
   struct Reloaded {
     bool for_clients = false;  // their certificates or tokens were read, and are in use now
     bool for_peers = false;    // likewise the certificates of nodes
+    // The groups of files that were read without any problem, such as "the access tokens".
+    std::vector<std::string_view> succeeded;
     // What is wrong with files that are unusable now, and what stays in use in their place.
     std::vector<std::string> problems;
   };
@@ -59,7 +62,9 @@ class Security {
   // a problem, or all if `always`. What is usable is in use when this returns, even if there are
   // problems: a new file may revoke something.
   Reloaded Reload(bool always);
-  // For the same thread. Returns each warning about the certificates once while it holds.
+  // For any thread. Whether the last Reload had problems.
+  bool reload_failed() const { return reload_failed_; }
+  // For the thread of Reload. Returns each warning about the certificates once while it holds.
   std::vector<std::string> NewWarnings(std::time_t now);
 
  private:
@@ -71,6 +76,7 @@ class Security {
   std::unique_ptr<Tokens> tokens_;
   WatchedFiles token_file_;
   std::set<std::string> warned_;
+  std::atomic<bool> reload_failed_ = false;
 };
 
 }  // namespace tidemark::net

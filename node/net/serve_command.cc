@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
+#include <iostream>
+#include <sstream>
 #include <utility>
 
 #include "CLI/CLI.hpp"
@@ -21,6 +23,7 @@
 #include "node/flags/node_flags.h"
 #include "node/flags/settings.h"
 #include "node/host/node_start.h"
+#include "node/log/journal.h"
 #include "node/log/log.h"
 #include "node/net/network_driver.h"
 #include "node/net/peers/hello.h"
@@ -422,8 +425,12 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads) {
   return {.clients = std::max<size_t>(left - std::min(left, peers), 1), .peers = peers};
 }
 
+void PrintError(std::string lines) {
+  SayLast(log::WithJournalPriority(STDERR_FILENO, log::Level::kError, std::move(lines)));
+}
+
 int Fail(const Problem& problem) {
-  SayLast(Concat(NodePrefix(), " error: ", OneLine(problem), "\n"));
+  PrintError(Concat(NodePrefix(), " error: ", OneLine(problem), "\n"));
   return host::kExitUsage;
 }
 
@@ -440,7 +447,9 @@ int RunServe(std::vector<std::string> arguments) {
     settings.Parse(std::move(arguments));
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;  // --help
-    app.exit(error);
+    std::ostringstream message;
+    app.exit(error, std::cout, message);
+    PrintError(message.str());
     return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
   }
   if (settings.prints()) {

@@ -40,6 +40,7 @@ WELL = {
     'tidemark_requests_total,type="read",outcome="key_missing"': "0+100x40",
     'tidemark_requests_total,type="probe",outcome="unavailable"': "0+30x40",
     'tidemark_certificate_remaining_seconds,port="peers"': "2000000x40",
+    "tidemark_reload_failed": "0x10 1 0x28",
 }
 FAULTS = [
     (None, {}),
@@ -60,26 +61,56 @@ FAULTS = [
     ("TidemarkStateDiverged", {"tidemark_diverged": "0x38 1 1"}),
     ("TidemarkRequestsFail", {'tidemark_requests_total,type="write",outcome="unavailable"': "0+20x40"}),
     ("TidemarkCertificateExpires", {'tidemark_certificate_remaining_seconds,port="peers"': "1000000x40"}),
+    ("TidemarkReloadFailed", {"tidemark_reload_failed": "0x30 1x9"}),
+]
+# The same for twenty minutes with a value each minute, which is Prometheus' default.
+SLOW_SCRAPES = [
+    (None, {"tidemark_has_leader": "1x10 0 1x9", "up": "1x10 0 1x9", "tidemark_reload_failed": "0x10 1 0x9"}),
+    (None, {"tidemark_commit_index": "1000+1000x20", 'tidemark_peer_match_index,peer="n2"': "999+1000x20"}),
+    (None, {"tidemark_elections_won_total": "1x10 2+1x4 6x5"}),
+    ("TidemarkNoLeader", {"tidemark_has_leader": "1x10 0x9"}),
+    ("TidemarkFollowerLags", {"tidemark_commit_index": "1000+1000x20", 'tidemark_peer_match_index,peer="n2"': "999x20"}),
+    ("TidemarkFrequentElections", {"tidemark_elections_won_total": "1x10 2+1x5 7x4"}),
 ]
 
 
-def case(alert, changes):
+def case(alert, metrics, interval="15s", at="10m", firing='ALERTS{alertstate="firing"}'):
     series = []
-    for text, values in (WELL | changes).items():
+    for text, values in metrics.items():
         name, _, labels = text.partition(",")
         series.append({"series": f'{name}{{job="tidemark",instance="db1",{labels}}}', "values": values})
-    firing = [{"labels": f'{{alertname="{alert}"}}', "value": 1}] if alert else []
-    check = {"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "10m", "exp_samples": firing}
-    return {"interval": "15s", "input_series": series, "promql_expr_test": [check]}
+    expected = [{"labels": f'{{alertname="{alert}"}}', "value": 1}] if alert else []
+    check = {"expr": f"count by (alertname) ({firing})", "eval_time": at, "exp_samples": expected}
+    return {"interval": interval, "input_series": series, "promql_expr_test": [check]}
+
+
+def scraped_each_minute(values, second):
+    """Turns promtool's values for each minute into values for each 5 s, of which only one in a minute is there."""
+    expanded = []
+    for word in values.split():
+        first, step, more = re.fullmatch(r"(\d+)(?:\+(\d+))?(?:x(\d+))?", word).groups("0")
+        expanded += [int(first) + i * int(step) for i in range(int(more) + 1)]
+    return " ".join(str(value) if at == second else "_" for value in expanded for at in range(0, 60, 5))
 
 
 class Alerts(unittest.TestCase):
-    def test_each_fault_fires_its_rule_and_no_other(self):
-        self.assertEqual({alert for alert, _ in FAULTS}, {None, *ALERTS})
+    def check(self, evaluation_interval, cases):
         with tempfile.NamedTemporaryFile("w", suffix=".yml", dir=os.environ.get("TEST_TMPDIR")) as file:
-            json.dump({"rule_files": [str(RULES)], "evaluation_interval": "15s", "tests": [case(*one) for one in FAULTS]}, file)
+            json.dump({"rule_files": [str(RULES)], "evaluation_interval": evaluation_interval, "tests": cases}, file)
             file.flush()
             subprocess.run(["promtool", "test", "rules", file.name], check=True)
+
+    def test_each_fault_fires_its_rule_and_no_other(self):
+        self.assertEqual({alert for alert, _ in FAULTS}, {None, *ALERTS})
+        self.check("15s", [case(alert, WELL | changes) for alert, changes in FAULTS])
+
+    def test_a_scrape_each_minute_gives_no_false_alarm_and_misses_no_fault(self):
+        ever = 'max_over_time(ALERTS{alertstate="firing"}[20m])'
+        cases = [case(alert, {name: scraped_each_minute(values, second) for name, values in metrics.items()}, "5s", "20m", ever)
+                 for alert, metrics in SLOW_SCRAPES for second in (0, 20, 50)]
+        for evaluation_interval in "15s", "1m":
+            with self.subTest(evaluation_interval):
+                self.check(evaluation_interval, cases)
 
     def test_each_rule_has_its_section_and_names_only_metrics_of_the_manual(self):
         manual = pathlib.Path("docs/monitor.md").read_text()

@@ -2,10 +2,11 @@
 // Text from a node only ever becomes textContent.
 
 /** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */
-/** @typedef {{node: string, silent_ms: number, metrics: string}} Member */
+/** @typedef {{node: string, silent_ms: number, metrics: string, voter: boolean}} Member */
 
 const POLL_MS = 1000;
 const SILENT_MS = 2500; // a round trip may take a second
+const STARTUP_POLLS = 4; // they take about SILENT_MS
 const WINDOW_S = 5;
 const POINTS = 61;
 
@@ -129,17 +130,48 @@ const rates = [];
 let token = "";
 
 /**
+ * Returns why a member cannot serve reads, or "" if nothing is known against it.
  * @param {Member} member
  * @param {Metrics | undefined} metrics
  */
-function troubleOf(member, metrics) {
+function whyNotReady(member, metrics) {
   if (member.silent_ms >= SILENT_MS) return `No answer for ${Math.round(member.silent_ms / 1000)} s`;
   if (!metrics) return "";
   if (metrics.sum("removed")) return "It was removed from the cluster";
   if (metrics.sum("diverged")) return "Its state may differ, so it serves nothing";
-  if (metrics.sum("disk_full")) return "Its disk is full";
   if (!metrics.all("info")[0]?.labels.cluster_id) return "It has no cluster yet. A new one needs --bootstrap at all nodes";
-  return metrics.sum("has_leader") ? "" : "It knows no leader";
+  if (!metrics.sum("has_leader")) return "It knows no leader";
+  return member.voter && metrics.role === "learner" ? "It has yet to catch up, and has no vote until then" : "";
+}
+
+/**
+ * @param {Member} member
+ * @param {Metrics | undefined} metrics
+ */
+function troubleOf(member, metrics) {
+  return [
+    whyNotReady(member, metrics),
+    metrics?.sum("disk_full") && "Its disk is full",
+    metrics?.sum("reload_failed") && "It cannot reload its certificates or access tokens: see its log",
+  ].filter(Boolean).join(". ");
+}
+
+/**
+ * Uses the states of the command `health`.
+ * @param {{member: Member, metrics: Metrics | undefined}[]} all
+ */
+function drawVerdict(all) {
+  // When the page opens, the other members have not been asked yet.
+  const isPending = all.some(({ member, metrics }) => !metrics && member.silent_ms < SILENT_MS);
+  if (isPending && rates.length < STARTUP_POLLS) return say("#verdict", "");
+  const notReady = all.filter(({ member, metrics }) => !metrics || whyNotReady(member, metrics)).map(({ member }) => member);
+  const voters = all.filter(({ member }) => member.voter).length;
+  const readyVoters = voters - notReady.filter(({ voter }) => voter).length;
+  const state = notReady.length === 0 ? "healthy" : notReady.length < all.length ? "degraded" : "unavailable";
+  const count = voters ? `${readyVoters} of ${voters} ${voters === 1 ? "voter is" : "voters are"} ready` : "no voters are known yet";
+  const names = notReady.length ? `; not ready: ${notReady.map(({ node }) => node).join(", ")}` : "";
+  find("#verdict").dataset.state = state;
+  say("#verdict", `${state}: ${count}${names}`);
 }
 
 /**
@@ -226,6 +258,7 @@ function draw({ node: self, members }) {
     find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
   }
   drawTotals(shown.map(({ node }) => node.recent));
+  drawVerdict(shown.map(({ member, node }) => ({ member, metrics: node.recent.last })));
   const own = nodes.get(self)?.recent.last;
   const { cluster_id: cluster = "", version = "" } = own?.all("info")[0]?.labels ?? {};
   say("#about", `${cluster ? `cluster ${cluster}` : "no cluster"}, seen from ${self}, release ${version}`);
@@ -274,6 +307,7 @@ async function run() {
       if (!document.hidden) pause = await refresh();
     } catch (error) {
       say("#problem", `This node does not answer (${error instanceof Error ? error.message : error}). The page keeps trying.`);
+      say("#verdict", "");
       find("main").classList.add("old");
     }
     await new Promise((resolve) => setTimeout(resolve, pause));

@@ -112,12 +112,27 @@ class Page(unittest.TestCase):
         wait_for(lambda: self.texts(".role") == ["learner", "leader", "learner"])
         self.assertEqual(self.texts(".name"), sorted(names))
         self.assertEqual(self.texts("img"), [])
+        wait_for(lambda: self.texts("#verdict") == ["healthy: 1 of 1 voter is ready"])
         other.relay.open.clear()
         before = json.loads(leader.put("x", 1)[1])["commit_index"]
         wait_for(lambda: self.texts(".trouble")[0].startswith("No answer for") and self.numbers(".lag")[0] > 0)
         wait_for(lambda: self.numbers(".applied")[1:] == [before, before])
+        wait_for(lambda: self.texts("#verdict") == [f"degraded: 1 of 1 voter is ready; not ready: {names[2]}"])
+        self.assertEqual(self.texts("img"), [])
         own.process.kill()
         wait_for(lambda: "This node does not answer" in self.texts("#problem")[0])
+        self.assertEqual(self.texts("#verdict"), [""])
+
+    def test_the_verdict_counts_the_voters_that_are_ready(self):
+        own, second, third = self.enterContext(Cluster()).nodes
+        self.open(own)
+        wait_for(lambda: self.texts("#verdict") == ["healthy: 3 of 3 voters are ready"])
+        third.process.kill()
+        for _ in "with the page open", "before the page opens":
+            wait_for(lambda: self.texts("#verdict") == ["degraded: 2 of 3 voters are ready; not ready: n3"])
+            self.browser.refresh()
+        second.process.kill()
+        wait_for(lambda: self.texts("#verdict") == ["unavailable: 0 of 3 voters are ready; not ready: n1, n2, n3"])
 
     def test_it_asks_for_an_access_token(self):
         cluster = self.enterContext(Cluster(["n1"], tokens=True))
@@ -130,6 +145,9 @@ class Page(unittest.TestCase):
         field.send_keys(f" {cluster.token}\n")
         wait_for(lambda: self.texts(".role") == ["leader"])
         self.assertEqual(self.browser.execute_script("return [location.search, localStorage.length, document.cookie]"), ["", 0, ""])
+        (cluster.dir / "tokens").unlink()
+        wait_for(lambda: "cannot reload" in self.texts(".trouble")[0])
+        self.assertEqual(self.texts("#verdict"), ["healthy: 1 of 1 voter is ready"])
 
 
 if __name__ == "__main__":

@@ -124,6 +124,8 @@ std::string Watch::MetricsOfCore(Exposition::Form form) const {
   ExposeServer(parts_.node->server(), now, &out);
   parts_.observer->Expose(now, &out);
   ExposeClients(*parts_.clients, &out);
+  out.Metric("tidemark_reload_failed", "1 while a file of certificates or tokens is unusable.")
+      .Add(parts_.security->reload_failed());
   return out.Take();
 }
 
@@ -158,12 +160,17 @@ std::string Watch::ClusterJson(Time now, const std::string& own) const {
   std::map<raft::NodeId, Heard> all = heard_;
   all[self] = {.metrics = own};
   std::string json = Concat(R"({"node": )", JsonString(self), R"(, "members": [)");
+  const raft::Configuration* const configuration =
+      parts_.node->server().raft().log().configuration();
   std::string_view before;
   for (const auto& [node, heard] : all) {
     const Duration silent = now - std::min(heard.asked_at, now);
+    const raft::ConfiguredMember* const member =
+        configuration != nullptr ? configuration->Find(node) : nullptr;
+    const bool votes = member != nullptr && member->votes();
     ConcatTo(&json, std::exchange(before, ", "), R"({"node": )", JsonString(node),
              R"(, "silent_ms": )", silent.ToMillis(), R"(, "metrics": )", JsonString(heard.metrics),
-             "}");
+             R"(, "voter": )", votes ? "true" : "false", "}");
   }
   return json + "]}\n";
 }

@@ -75,6 +75,34 @@ class Health(unittest.TestCase):
         (node,) = self.enterContext(Cluster(["n1"], environment={"NOTIFY_SOCKET": "/" + "x" * 200})).nodes
         wait_for(lambda: "cannot send READY=1" in node.log())
 
+    def test_the_journal_gets_a_priority_with_each_line(self):
+        folder = self.enterContext(Cluster([])).dir
+        address = own_address()
+        (folder / "unquoted.toml").write_text("log-level = info\n")
+        (folder / "unknown.toml").write_text("no-such-option = 1\n")
+
+        def logged(*flags, journal="stderr"):
+            with (folder / "stderr").open("w") as stderr:
+                stream = (folder / journal).stat()
+                with subprocess.Popen(
+                        [NODE, "serve", "--id=n1", f"--cluster=n1={address},n2={own_address()}", "--in-memory", "--bootstrap",
+                         f"--client-listen={address}", f"--peer-listen={address}", *flags],
+                        stderr=stderr, env={"JOURNAL_STREAM": f"{stream.st_dev}:{stream.st_ino}"}) as node:
+                    try:
+                        wait_for(lambda: node.poll() is not None or "no connection to n2" in (folder / "stderr").read_text())
+                    finally:
+                        node.kill()
+            return (folder / "stderr").read_text().splitlines()
+
+        def levels(lines):
+            return {re.match(r'(<\d>|)(?:\S+ tidemark |\{.*?"level": ")(\w+)', line).groups() for line in lines}
+
+        for flag in f"--config={folder}/unquoted.toml", "--log-format=json":
+            self.assertEqual(levels(logged(flag)), {("<6>", "info"), ("<4>", "warning")})
+        self.assertEqual(levels(logged(journal=".")), {("", "info"), ("", "warning")})  # stderr was redirected
+        for flag in f"--config={folder}/unknown.toml", "--client-key=alone", f"--tokens={folder}/missing":
+            self.assertEqual({line[:3] for line in logged(flag, "--insecure-network")}, {"<3>"}, flag)
+
     @unittest.skipUnless(HAPROXY, "haproxy is not installed")
     def test_haproxy_takes_a_follower_out_of_service_and_back(self):
         cluster = self.enterContext(Cluster(one_voter=True))
@@ -158,6 +186,50 @@ class Metrics(unittest.TestCase):
         node.send_signal(signal.SIGHUP)
         wait_for(lambda: days() == {"clients": 365, "peers": 365})
 
+    def test_a_failed_reload_shows_until_the_file_is_repaired(self):
+        folder = self.enterContext(Cluster([])).dir
+        subprocess.run([NODE, "certs", folder, "n1"], check=True)
+        flags = ["--bootstrap", f"--peer-cert={folder}/n1.pem", f"--peer-key={folder}/n1.key", f"--peer-ca={folder}/peer-ca.pem"]
+        cluster = self.enterContext(Cluster(["n1"], flags, tokens=True))
+        (node,) = cluster.nodes
+        tokens, certificates = "the access tokens were reloaded", "the certificates for other nodes were reloaded"
+
+        def replace(path, text):
+            path.with_name("next").write_text(text)
+            path.with_name("next").replace(path)
+
+        self.assertEqual(node.metrics()["reload_failed"], 0)
+        for path, false_line, true_line in [(cluster.dir / "tokens", tokens, certificates), (folder / "n1.pem", certificates, tokens),
+                                            (folder / "peer-ca.pem", certificates, tokens)]:
+            good, start = path.read_text(), len(node.log())
+            replace(path, "nonsense\n")
+            node.process.send_signal(signal.SIGHUP)
+            wait_for(lambda start=start, line=true_line: re.search(f"(?s){line}.*error: a reload has failed", node.log()[start:]))
+            self.assertNotIn(false_line, node.log()[start:])
+            self.assertEqual(node.metrics()["reload_failed"], 1)
+            replace(path, good)
+            wait_for(lambda start=start, line=false_line: line in node.log()[start:])
+            self.assertEqual(node.metrics()["reload_failed"], 0)
+
+    def test_a_file_that_is_back_unchanged_ends_a_failed_reload(self):
+        folder = self.enterContext(Cluster([])).dir
+        (folder / "mounted").mkdir()
+        token = subprocess.check_output([NODE, "token", folder / "mounted/tokens", "test", "read"], text=True).strip()
+        (node,) = self.enterContext(Cluster(["n1"], ["--bootstrap", f"--tokens={folder}/mounted/tokens", "--insecure-network"])).nodes
+        node.headers = {"Authorization": f"Bearer {token}"}
+        (folder / "mounted").rename(folder / "away")
+        wait_for(lambda: node.metrics()["reload_failed"])
+        (folder / "away").rename(folder / "mounted")
+        wait_for(lambda: "were reloaded" in node.log().splitlines()[-1])
+        self.assertEqual(node.metrics()["reload_failed"], 0)
+
+    def test_the_disk_is_found_whatever_the_id_of_the_node(self):
+        for name in "n1", "db1.example.com", "ü%":
+            (node,) = self.enterContext(Cluster([name], on_disk=True)).nodes
+            metrics = node.metrics()
+            self.assertGreater(metrics["disk_free_bytes"], 0, name)
+            self.assertGreaterEqual(metrics["disk_size_bytes"], metrics["disk_free_bytes"], name)
+
     def test_the_manual_has_every_metric_and_promtool_accepts_them(self):
         leader, _ = self.enterContext(Cluster(['n"1\\', "n2"], one_voter=True)).nodes
         text = leader.get("/metrics")[1]
@@ -179,6 +251,7 @@ class Metrics(unittest.TestCase):
         wait_for(lambda: all(member["metrics"] for member in members().values()))
         seen = members()
         self.assertEqual(list(seen), ["n1", "n2", "n3"])
+        self.assertEqual([member["voter"] for member in seen.values()], [True, False, False])
         self.assertIn('requests_total{type="write",outcome="ok"} 1\n', seen["n1"]["metrics"])
         self.assertIn('role{role="learner"} 1\n', seen["n3"]["metrics"])
         silent.relay.open.clear()

@@ -91,7 +91,7 @@ class Node:
         self.headers: dict[str, str] = {}
         folder.mkdir()
 
-    def start(self, flags: Sequence[str], small_disk: bool, environment: dict[str, str]) -> None:
+    def start(self, flags: Sequence[str], on_disk: bool, small_disk: bool, environment: dict[str, str]) -> None:
         command = [NODE, "serve", "--id", self.name, "--io-threads=2", *flags]
         command += [f"--{port}-listen={self.address}" for port in ("client", "peer", "http")]
         if small_disk:
@@ -99,7 +99,7 @@ class Node:
             command = [*ON_A_SMALL_DISK, f"{self.folder}/disk", *command, f"--data-dir={self.folder}/disk"]
             command += ["--segment-bytes=262144", "--max-line-bytes=65536"]
         else:
-            command.append("--in-memory")
+            command.append(f"--data-dir={self.folder}" if on_disk else "--in-memory")
         with (self.folder / "log").open("w") as log:
             self.process = subprocess.Popen(command, stderr=log, env=os.environ | environment)
 
@@ -136,7 +136,8 @@ class Cluster(contextlib.ExitStack):
     """All nodes but the first are learners with `one_voter`, so that a busy machine cannot change the leader."""
 
     def __init__(self, names: Sequence[str] = ("n1", "n2", "n3"), flags: Sequence[str] = ("--bootstrap",), *,
-                 one_voter: bool = False, small_disks: bool = False, tokens: bool = False, environment: dict[str, str] | None = None):
+                 one_voter: bool = False, on_disk: bool = False, small_disks: bool = False, tokens: bool = False,
+                 environment: dict[str, str] | None = None):
         super().__init__()
         with contextlib.ExitStack() as until_started:
             until_started.push(self)
@@ -151,7 +152,7 @@ class Cluster(contextlib.ExitStack):
             for node in self.nodes:
                 self.callback(node.relay.close)
                 node.headers = {"Authorization": f"Bearer {self.token}"} if tokens else {}
-                node.start(flags, small_disks, environment or {})
+                node.start(flags, on_disk, small_disks, environment or {})
                 self.ends(node.process)
             for node in self.nodes:
                 wait_for(node.is_ready if "--bootstrap" in flags else lambda node=node: node.get("/livez")[0])
