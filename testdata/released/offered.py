@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+import string
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -88,7 +89,7 @@ def routes(node: Path, folder: Path) -> Facts:
         cluster.start_all("--bootstrap")
         cluster.call("n1", type="write", key="first", value=1)
         for request in REQUESTS:
-            line, *parts = re.sub(r"\$(\w+)", lambda found: str(said[found[1]]), request).split(" | ")
+            line, *parts = string.Template(request).substitute(said).split(" | ")
             method, target = line.split()
             body = parts.pop() if parts and method in ("PUT", "POST") else None
             with cluster.http("n1", method, target, dict(part.split(": ") for part in parts), body) as reply:
