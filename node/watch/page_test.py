@@ -92,7 +92,7 @@ class Page(unittest.TestCase):
         for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
             self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
-                "width": width, "height": 500 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
+                "width": width, "height": 540 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
             self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
             for text, behind in self.browser.execute_script(COLOURS):
                 darker, lighter = sorted([luminance(text), luminance(behind)])
