@@ -90,7 +90,11 @@ class Painter {
       const report::Operation& op = run_.operations[number];
       problem.at_us = std::max({problem.at_us, op.invoked_us, op.returned_us});
     }
-    if (!verdict.calls.empty()) run_.operations[verdict.calls.front()].wrong = true;
+    if (verdict.calls.empty()) {
+      problem.at_us = run_.end_us();
+    } else {
+      run_.operations[verdict.calls.front()].wrong = true;
+    }
   }
 
   const Trial& trial_;

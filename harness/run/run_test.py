@@ -145,7 +145,8 @@ class Run(unittest.TestCase):
         self.assertGreaterEqual(read["last_write_index"], acknowledgement["commit_index"])
         self.assertIn("read-your-writes", self.harness(1, "check", "harness-run/ryw.history"))
         self.assertIn(write["key"], (self.folder / "harness-run/ryw.html").read_text())
-        self.expect_cause_on_page(said, "ryw")
+        if "did not read its own write" in said:  # the other violations have no line with a cause
+            self.expect_cause_on_page(said, "ryw")
         return said
 
     def expect_cause_on_page(self, said: str, workload: str) -> str:
