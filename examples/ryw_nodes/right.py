@@ -125,7 +125,8 @@ class Node:
                 *lines, unfinished = (unfinished + data).split(b"\n")
                 for message in map(json.loads, lines):
                     self.handle(message["src"], message["body"])
-            if self.names and self.name == self.leader and time.monotonic() >= next_heartbeat:
+            # No heartbeat before the first write: Maelstrom may not have launched the other nodes yet.
+            if self.log and self.name == self.leader and time.monotonic() >= next_heartbeat:
                 next_heartbeat = time.monotonic() + HEARTBEAT
                 self.replicate()
             self.look_at_reads()

@@ -73,7 +73,7 @@
         {:valid?     (cond (seq found)    false
                            (empty? reads) :unknown
                            :else          true)
-         :served     (frequencies (map #(or (:reason %) "follower") reads))
+         :served     (frequencies (map #(or (:reason %) "leader_or_unknown") reads))
          :violations (into {} (for [[kind all] (group-by :kind found)]
                                 [kind {:count (count all)
                                        :first (apply min-key (comp :index :op) all)}]))}))))

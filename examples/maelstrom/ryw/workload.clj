@@ -33,7 +33,8 @@
                                             (:follower_applied_index reply)
                                             (get (:session reply) "index"))
                              :served-by (:served_by reply)
-                             :reason    (:reason reply)))
+                             :reason    (or (:reason reply)
+                                            (when (:follower_applied_index reply) "follower"))))
     true      (assoc :type :ok)
     sessions? (assoc :session (:session reply {}))))
 
@@ -59,7 +60,7 @@
   (teardown! [_ _])
   (close! [_ _] (c/close! conn))
 
-  ; After a time-out, the client goes on with what it remembers.
+  ; After a timeout, the client goes on with what it remembers.
   client/Reusable
   (reusable? [_ _] true))
 
