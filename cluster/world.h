@@ -3,9 +3,10 @@
 // only this interface.
 //
 //   cluster::RealWorld world(options);                      // three nodes, in real time
-//   RETURN_IF_ERROR(world.StartAndInit(options.names));
-//   RETURN_IF_ERROR(world.Send("n1", R"({"src": "c1", "dest": "n1", "body": {…}})"));
-//   RETURN_IF_ERROR(world.Poll(Duration::Millis(1000)));    // until something came
+//   absl::Status status = world.StartAndInit(options.names);
+//   if (status.ok()) status = world.Send("n1", R"({"src": "c1", "dest": "n1", "body": {…}})");
+//   if (status.ok()) status = world.Poll(Duration::Millis(1000));  // until something arrives
+//   if (!status.ok()) return status;
 //   for (const cluster::Seen& seen : world.TakeSeen()) …
 //
 // Messages between nodes that were started here go through the network; everything else that nodes
