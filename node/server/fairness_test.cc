@@ -149,5 +149,14 @@ TEST_F(LargePages, AreForwarded) {
   EXPECT_TRUE(std::holds_alternative<ServedByLeader>(ok->served));
 }
 
+TEST_F(LargePages, OfLongKeysAreForwardedInParts) {
+  for (const char c : {'a', 'b', 'c'}) Set(std::string(1'000'000, c), "1");
+  const ReplyBody reply = cluster_.Ask("n2", ScanRequest{.prefer_follower = false});
+  const auto* const ok = std::get_if<ScanOk>(&reply);
+  ASSERT_NE(ok, nullptr) << AsError(reply).text;
+  ASSERT_EQ(ok->page.items.size(), 1u);
+  EXPECT_TRUE(ok->page.next == ok->page.items[0].key);
+}
+
 }  // namespace
 }  // namespace tidemark::server::testing

@@ -260,7 +260,7 @@ void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask,
   budget_.Spend(kind, work);
   // An entry is never split, and a page has at least one key, so either may be more than a message
   // can hold. The node answers itself when it has caught up.
-  if (!FitsIntoMessage(served, node_.state().limits())) {
+  if (!FitIntoMessage(&served, node_.state().limits())) {
     return Answer(asker, NotLeader{node_.leader()});
   }
   Answer(asker, std::move(served), kind);

@@ -29,14 +29,23 @@ RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv
 }
 
 // A page counts as its JSON does. In memory, small items take several times as much.
-bool FitsIntoMessage(const ReadServed& served, const Limits& limits) {
-  size_t bytes = served.page ? served.page->next.size() : AnswerBytes(served);
-  if (served.page) {
-    for (const kv::PageItem& item : served.page->items) {
-      bytes += kv::BytesAroundItem(item.meta.has_value()) + item.key.size() + item.value.size();
-    }
+bool FitIntoMessage(ReadServed* served, const Limits& limits) {
+  const size_t max_bytes = LongestPeerLine(limits) / 3 * 2;
+  if (!served->page) return AnswerBytes(*served) <= max_bytes;
+  kv::Page& page = *served->page;
+  const auto bytes_of = [](const kv::PageItem& item) {
+    return kv::BytesAroundItem(item.meta.has_value()) + item.key.size() + item.value.size();
+  };
+  size_t bytes = 0;
+  for (const kv::PageItem& item : page.items) bytes += bytes_of(item);
+  // `next` repeats the last key, which may be very long.
+  while (bytes + page.next.size() > max_bytes && page.items.size() > 1) {
+    bytes -= bytes_of(page.items.back());
+    page.items.pop_back();
+    page.count = page.items.size();
+    page.next = page.items.back().key;
   }
-  return bytes * 3 / 2 <= LongestPeerLine(limits);
+  return bytes + page.next.size() <= max_bytes;
 }
 
 bool Answers(const ReadServed& served, const Listing& listing) {

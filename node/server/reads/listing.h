@@ -30,8 +30,8 @@ struct Listing {
 // Returns the class of a read that has this scan, this watch, or neither.
 RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv::Watch>& watch);
 
-// Returns whether a message between nodes can hold `served`.
-bool FitsIntoMessage(const ReadServed& served, const Limits& limits);
+// Shortens a page until a message between nodes can hold it. Returns false if that is impossible.
+bool FitIntoMessage(ReadServed* served, const Limits& limits);
 
 // Returns whether `served`, which comes from a peer, is an answer to such a question.
 bool Answers(const ReadServed& served, const Listing& listing);
