@@ -1,5 +1,6 @@
 #include "node/net/http/exchange.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -30,6 +31,14 @@ const std::string* Exchange::Find(std::string_view parameter) const {
     if (given.name == parameter) return &given.value;
   }
   return nullptr;
+}
+
+bool Exchange::TakeKeyFrom(std::string_view parameter) {
+  const auto given = std::ranges::find(parameters_, parameter, &Parameter::name);
+  if (given == parameters_.end()) return false;
+  key_ = std::move(given->value);
+  parameters_.erase(given);
+  return true;
 }
 
 void Exchange::WriteHead(int status, std::string_view content_type) {

@@ -64,6 +64,8 @@ class Exchange {
   const std::vector<Parameter>& parameters() const { return parameters_; }
   // Returns null if the request has no such parameter.
   const std::string* Find(std::string_view parameter) const;
+  // Removes this parameter and makes its value the key. Returns false if the request has none.
+  [[nodiscard]] bool TakeKeyFrom(std::string_view parameter);
   uint64_t max_line_bytes() const { return channel_->MaxBodyBytes(); }
 
   // Further headers of the response are appended to this, each with its "\r\n". Text from outside

@@ -25,6 +25,13 @@ void AskFor(std::string_view type, Exchange* exchange) {
   });
 }
 
+// Proxies and clients normalize a path (`//`, `/../`, `.`), but they leave the query as it is.
+template <void (*Start)(Exchange*)>
+void WithKeyParameter(Exchange* exchange) {
+  if (exchange->TakeKeyFrom("key")) return Start(exchange);
+  exchange->Fail(Malformed("the parameter key is missing; the empty key is ?key="));
+}
+
 }  // namespace
 
 std::vector<Route> StoreRoutes() {
@@ -37,6 +44,13 @@ std::vector<Route> StoreRoutes() {
        GetKey},
       {"PUT", "/v1/keys/{key}", Access::kWrite, {"ttl_ms", "if_index"}, PutKey},
       {"DELETE", "/v1/keys/{key}", Access::kWrite, {"if_index"}, DeleteKey},
+      {"GET",
+       "/v1/key",
+       Access::kRead,
+       {"key", "max_staleness_ms", "if_behind", "max_wait_ms", "prefer_follower", "linearizable"},
+       WithKeyParameter<GetKey>},
+      {"PUT", "/v1/key", Access::kWrite, {"key", "ttl_ms", "if_index"}, WithKeyParameter<PutKey>},
+      {"DELETE", "/v1/key", Access::kWrite, {"key", "if_index"}, WithKeyParameter<DeleteKey>},
       {"GET",
        "/v1/keys",
        Access::kRead,
