@@ -411,15 +411,15 @@ struct ConnectionLimits {
   size_t clients = 0;
   size_t peers = 0;
 };
-ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads) {
+ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_http) {
   constexpr size_t kPerThread = 4;  // what an event loop needs
   // The node connects to each of the others three times. Of a low limit this gets half,
   // which suffices unless the cluster is huge.
   constexpr size_t kToOthers = 3 * (kMostMembers + Links::kMostStrangers);
   constexpr size_t kForTheRest = 64;  // files, the standard streams
   constexpr size_t kLeastPeers = 16;
-  const size_t reserved =
-      std::min(kToOthers, descriptors / 2) + kForTheRest + kPerThread * (io_threads + 1);
+  const size_t reserved = std::min(kToOthers, descriptors / 2) + kForTheRest +
+                          kPerThread * (io_threads + 1) + (serves_http ? kSpareConnections : 0);
   const size_t left = descriptors - std::min(descriptors, reserved);
   const size_t peers = std::clamp(left / 4, kLeastPeers, PeerOptions().max_incoming);
   return {.clients = std::max<size_t>(left - std::min(left, peers), 1), .peers = peers};
@@ -465,7 +465,8 @@ int RunServe(std::vector<std::string> arguments) {
     log.Tell(Now(), {log::Level::kWarning, std::move(warning)});
   }
   ForbidSecondBootstrap(&options, &log);
-  const ConnectionLimits room = LimitsFor(RaiseDescriptorLimit(), options.io_threads);
+  const ConnectionLimits room =
+      LimitsFor(RaiseDescriptorLimit(), options.io_threads, options.http_listen.has_value());
   options.peers.max_incoming = room.peers;
   if (room.clients < options.clients.max_connections) {
     log.Tell(Now(), {log::Level::kWarning,

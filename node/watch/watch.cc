@@ -76,11 +76,21 @@ Watch::Watch(Parts parts) : parts_(std::move(parts)), started_at_(net::Now()) {}
 
 void Watch::AddRoutes(std::vector<http::Route>* routes) {
   using net::Access;
+  const auto liveness = [this](http::Exchange* one) { ServeLiveness(one); };
+  const auto metrics = [this](http::Exchange* one) { ServeMetrics(one); };
+  constexpr http::RouteTraits kLiveness{.any_host = true, .for_monitoring = true};
+  // A node that accepts no further client is not ready for one.
+  constexpr http::RouteTraits kReadiness{.any_host = true};
   routes->insert(
       routes->end(),
-      {{"GET", "/livez", Access::kNone, {}, [this](http::Exchange* one) { ServeLiveness(one); }},
-       {"GET", "/readyz", Access::kNone, {}, ServeReadiness},
-       {"GET", "/metrics", Access::kRead, {}, [this](http::Exchange* one) { ServeMetrics(one); }},
+      {{"GET", "/livez", Access::kNone, {}, liveness, kLiveness},
+       {"GET", "/readyz", Access::kNone, {}, ServeReadiness, kReadiness},
+       // haproxy probes with OPTIONS unless it is given a method, and at / unless it is given a
+       // path.
+       {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
+       {"OPTIONS", "/readyz", Access::kNone, {}, ServeReadiness, kReadiness},
+       {"OPTIONS", "/", Access::kNone, {}, ServeReadiness, kReadiness},
+       {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}},
        {"GET", "/live.json", Access::kRead, {}, [this](http::Exchange* one) { ServeCluster(one); }},
        FileRoute("/", "text/html; charset=utf-8", kLiveHtml),
        FileRoute("/live.css", "text/css; charset=utf-8", kLiveCss),

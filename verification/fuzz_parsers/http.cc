@@ -68,7 +68,7 @@ void CheckResponses(std::string_view output) {
     bool is_stream = false;
     for (std::string_view line; (line = http::TakeUntil('\n', &output)) != "\r";) {
       TM_ASSERT(line.ends_with('\r') && http::IsPrintable(line.substr(0, line.size() - 1)));
-      is_stream |= line == "Content-Type: text/event-stream\r";
+      is_stream |= line.starts_with("Content-Type: text/event-stream");
       if (http::TakeUntil(':', &line) == "Content-Length") length = std::stoul(std::string(line));
     }
     if (output.empty() || output.starts_with("HTTP/1.1 ")) continue;  // HEAD, 100, 304
@@ -129,6 +129,9 @@ std::vector<std::string> ValidHttp() {
       Message("DELETE /v1/keys/x?if_index=3", "Tidemark-Once: 3:2:ce54df8f78199f01:1\r\n"),
       Message("GET /v1/keys?prefix=a+%0A%3E&limit=5&reverse=1&meta", "Tidemark-Session: new\r\n"),
       Message("GET /v1/keys?start=a&end=b&after_json=[1,%22%5Cn%22]&count_only=false"),
+      Message("GET /v1/keys?cursor=12.600.a%22%0A&reverse", "X-Forwarded-Prefix: /a/, /b\r\n"),
+      Message("GET /v1/keys?cursor=12.600.b", "Accept: */*;q=0.5, text/event-stream\r\n"),
+      Message("PUT /v1/key?key=a/../b", "If-Match: W/\"12-5be1c09a-gzip\"\r\n", "\xEF\xBB\xBF[]"),
       Message("GET /v1/changes?key=%0A&since=9f3a1c20:12:2:5be1c09a&max_wait_ms=9", kSession),
       Message("GET /v1/changes?prefix=a",
               "Accept: text/event-stream\r\nLast-Event-ID: 9f3a1c20:12:2:5be1c09a\r\n"),

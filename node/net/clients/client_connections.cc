@@ -48,9 +48,32 @@ size_t ClientConnections::ThreadOf(const server::ClientRef& client, size_t threa
 
 void ClientConnections::Add(int fd, std::unique_ptr<Transport> transport,
                             const Protocol& protocol) {
-  const uint64_t number = std::exchange(next_number_, next_number_ + thread_.count);
-  const auto connection = protocol.serve({this, number, fd, std::move(transport)});
-  connections_.emplace(number, connection);
+  Start({.owner = this, .fd = fd, .transport = std::move(transport)}, protocol);
+}
+
+// The oldest one gives way, so that clients that connect and send nothing cannot keep a probe out.
+void ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
+                                 const Protocol& protocol) {
+  if (spare_.size() >= kSpareConnections) {
+    const std::shared_ptr<ServedConnection> oldest = spare_.front();
+    oldest->Drop(TooManyConnections());
+  }
+  Start({.owner = this, .fd = fd, .transport = std::move(transport), .is_spare = true}, protocol);
+}
+
+server::Error ClientConnections::TooManyConnections() const {
+  return {.code = server::ErrorCode::kUnavailable,
+          .text = Concat(options_.node, " has as many connections as it accepts (",
+                         options_.max_connections, "): ask another node, or try later"),
+          .reason = server::Reason::kOverloaded,
+          .retry_after_ms = 1'000};
+}
+
+void ClientConnections::Start(NewConnection accepted, const Protocol& protocol) {
+  accepted.number = std::exchange(next_number_, next_number_ + thread_.count);
+  const auto connection = protocol.serve(std::move(accepted));
+  connections_.emplace(connection->number(), connection);
+  if (connection->is_spare()) spare_.push_back(connection);
   connection->Start();
   if (finishing_) connection->Continue();  // another thread has accepted it a moment ago
 }
@@ -161,7 +184,11 @@ void ClientConnections::Linger(int fd, bool still_writes) {
 
 void ClientConnections::Remove(ServedConnection* connection) {
   CountBufferedBytes(connection, 0);
-  --counts_->connections;
+  if (connection->is_spare()) {
+    std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });
+  } else {
+    --counts_->connections;
+  }
   const size_t removed = connections_.erase(connection->number());
   TM_ASSERT(removed == 1);
 }

@@ -49,6 +49,9 @@ class ClientConnections {
 
   // Takes ownership of `fd`, a new connection.
   void Add(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol = LineProtocol());
+  // The same for a connection beyond --max-connections, which is not counted. It gets one answer,
+  // and is closed earlier if kSpareConnections newer ones are open.
+  void AddSpare(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol);
   // Sends each reply to the connection that the request came from. If that is closed, the reply is
   // dropped.
   void SendReplies(std::vector<server::Reply> replies);
@@ -72,6 +75,7 @@ class ClientConnections {
   const ClientOptions& options() const { return options_; }
   const SharedLimits& limits() const { return *limits_; }
   const wire::GatewayOptions& gateway_options();
+  server::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
   // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
@@ -91,6 +95,7 @@ class ClientConnections {
   void Remove(ServedConnection* connection);
 
  private:
+  void Start(NewConnection accepted, const Protocol& protocol);
   // Returns a copy, because a call to a connection may remove it.
   std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
   void CountBufferedBytes(ServedConnection* connection, size_t now);
@@ -104,6 +109,7 @@ class ClientConnections {
   ClientCounts* const counts_;
   wire::GatewayOptions gateway_options_;
   absl::flat_hash_map<uint64_t, std::shared_ptr<ServedConnection>> connections_;  // by number
+  std::vector<std::shared_ptr<ServedConnection>> spare_;  // those of them, the oldest first
   uint64_t next_number_;
   size_t buffered_bytes_ = 0;  // of this thread's connections
   bool finishing_ = false;

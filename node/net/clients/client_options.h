@@ -14,6 +14,9 @@
 
 namespace tidemark::net {
 
+// Connections of HTTP that are accepted beyond max_connections, for health probes and metrics.
+inline constexpr size_t kSpareConnections = 32;
+
 struct ClientOptions {
   raft::NodeId node;  // this node's name
   // How clients authenticate. If there are neither tokens nor certificates, every client may do

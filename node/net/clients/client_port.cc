@@ -61,7 +61,7 @@ void ClientPort::ListenOn(int listening_fd, TransportFactory new_transport, Prot
 
 void ClientPort::Accept(int fd, const std::shared_ptr<const Entrance>& entrance) {
   if (counts_.sockets() >= options_.max_connections) {
-    return RefuseConnection(fd, entrance->protocol);
+    return RefuseConnection(fd, *entrance);
   }
   ++counts_.connections;
   ConfigureSocket(fd, kClientLiveness);
@@ -71,19 +71,21 @@ void ClientPort::Accept(int fd, const std::shared_ptr<const Entrance>& entrance)
   });
 }
 
-// Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
-void ClientPort::RefuseConnection(int fd, const Protocol& protocol) {
-  server::Error error;
-  error.code = server::ErrorCode::kUnavailable;
-  error.text = Concat(options_.node, " has as many connections as it accepts (",
-                      options_.max_connections, "): ask another node, or try later");
-  error.reason = server::Reason::kOverloaded;
-  error.retry_after_ms = 1'000;
+void ClientPort::RefuseConnection(int fd, const Entrance& entrance) {
+  ClientConnections* const of_this_thread = connections_[0].get();
+  const server::Error error = of_this_thread->TooManyConnections();
+  const bool is_spare = entrance.protocol.refusal == nullptr;
   core_->Put(LogMessage{
       {log::Level::kWarning,
-       Concat("refused a connection of ", RemoteEndpoint(fd).ToString(), ": ", error.text)},
+       Concat("refused a connection of ", RemoteEndpoint(fd).ToString(),
+              is_spare ? ", unless it asks for /livez or /metrics" : "", ": ", error.text)},
       "too many connections"});
-  const std::string refusal = protocol.refusal(error);
+  if (is_spare) {
+    ConfigureSocket(fd, kClientLiveness);
+    return of_this_thread->AddSpare(fd, entrance.new_transport(fd), entrance.protocol);
+  }
+  // Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
+  const std::string refusal = entrance.protocol.refusal(error);
   (void)send(fd, refusal.data(), refusal.size(), MSG_NOSIGNAL);
   DiscardInput(fd);
   close(fd);

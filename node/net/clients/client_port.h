@@ -70,7 +70,7 @@ class ClientPort {
   };
 
   void Accept(int fd, const std::shared_ptr<const Entrance>& entrance);
-  void RefuseConnection(int fd, const Protocol& protocol);
+  void RefuseConnection(int fd, const Entrance& entrance);
   // Runs `task` in each thread with its connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 

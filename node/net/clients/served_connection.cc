@@ -14,7 +14,8 @@ ServedConnection::ServedConnection(NewConnection accepted)
                  RemoteEndpoint(accepted.fd).ToString()),
       owner_(accepted.owner),
       number_(accepted.number),
-      opened_at_(Now()) {}
+      opened_at_(Now()),
+      is_spare_(accepted.is_spare) {}
 
 Access ServedConnection::AccessWithoutToken() const {
   return owner_->options().authenticates() ? AccessOfCertificate(transport().CertificateUris())
@@ -86,7 +87,10 @@ void ServedConnection::LogDisconnected(const std::string& reason) {
               was_lost() ? "lost" : "disconnected");
 }
 
-void ServedConnection::CloseSocket(int fd) { owner_->Linger(fd, StillWrites()); }
+// A socket that lingers would take the place of a client's.
+void ServedConnection::CloseSocket(int fd) {
+  is_spare_ ? Connection::CloseSocket(fd) : owner_->Linger(fd, StillWrites());
+}
 
 void ServedConnection::OnClosed(const std::string& reason) {
   if (!reason.empty() && !disconnects_) LogDisconnected(reason);

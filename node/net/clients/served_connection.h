@@ -22,6 +22,7 @@ struct NewConnection {
   uint64_t number = 0;                 // no other connection has it during the life of the process
   int fd = -1;
   std::unique_ptr<Transport> transport;
+  bool is_spare = false;  // see ClientConnections::AddSpare
 };
 
 class ServedConnection : public Connection {
@@ -29,6 +30,7 @@ class ServedConnection : public Connection {
   explicit ServedConnection(NewConnection accepted);
 
   uint64_t number() const { return number_; }
+  bool is_spare() const { return is_spare_; }
 
   // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
   virtual void AddReply(server::Reply reply) = 0;
@@ -54,6 +56,7 @@ class ServedConnection : public Connection {
   static constexpr size_t kMaxUnsentToRead = size_t{256} << 10;
 
   ClientConnections* owner() const { return owner_; }
+  Time opened_at() const { return opened_at_; }
   Access AccessWithoutToken() const;
   server::Error ShuttingDown() const;
   static server::Error Denied(std::string text);
@@ -82,6 +85,7 @@ class ServedConnection : public Connection {
   ClientConnections* const owner_;
   const uint64_t number_;
   const Time opened_at_;
+  const bool is_spare_;
   bool continues_later_ = false;
   bool disconnects_ = false;
   // What the client had to read at the last CloseIfItStaysSlow; zero if that was not too much.
@@ -92,7 +96,8 @@ class ServedConnection : public Connection {
 // What a port speaks. Both are called by several threads.
 struct Protocol {
   std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
-  // Returns what is sent to a connection that is not accepted.
+  // Returns what is sent to a connection beyond --max-connections. If this is null, such a
+  // connection is served as a spare one.
   std::function<std::string(const server::Error&)> refusal;
 };
 

@@ -43,7 +43,11 @@ bundled_library(
     srcs = [
         "backup.cc",
         "conversation.cc",
+        "cursor.cc",
+        "cursor.h",
         "exchange.cc",
+        "headers.cc",
+        "headers.h",
         "keys.cc",
         "lists.cc",
         "problem.cc",

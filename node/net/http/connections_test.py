@@ -1,16 +1,20 @@
 """HTTP itself at real nodes: framing, limits, browsers, access, and stopping."""
+import email.utils
 import http.client
 import json
+import os
 import re
 import signal
 import socket
 import subprocess
+import time
 import unittest
 
 from nodes import NODE, PATIENCE, Cluster, Events, free_ports, wait_for
 
 HOST = b" HTTP/1.1\r\nHost: localhost\r\n"
 PUT = b"PUT /v1/keys/never" + HOST
+CHALLENGE = 'Bearer realm="tidemark"'
 CHUNKED = b"Transfer-Encoding: chunked\r\n\r\n"
 
 
@@ -153,6 +157,31 @@ class Framing(WithCluster):
         form = {"Content-Type": "application/x-www-form-urlencoded"}  # as `curl -d` sends it
         self.assertEqual(self.node.put("x", b'"x"', form).status, 200)
 
+    def test_probes_may_use_options_and_any_name(self):
+        service = {"Host": "tidemark.default.svc:7410"}
+        for method in "GET", "HEAD", "OPTIONS":
+            for path in "/livez", "/readyz":
+                self.assertEqual(self.node.ask(method, path, None, service).status, 200, (method, path))
+        for request in b"OPTIONS / HTTP/1.0\r\n\r\n", b"OPTIONS *" + HOST + b"\r\n", b"GET /livez HTTP/1.1\r\n\r\n":
+            self.assertEqual(statuses(self.say(request)), [200], request)
+        for path in "/", "/metrics", "/live.json", "/v1/keys":
+            self.assertEqual(self.node.get(path, service).status, 421, path)
+
+    def test_headers_that_http_demands(self):
+        before = int(time.time())
+        date = self.node.get("/livez").headers["Date"]
+        self.assertIn(date, [email.utils.formatdate(second, usegmt=True) for second in range(before - 1, int(time.time()) + 1)])
+        compressed = self.node.put("x", 1, {"Content-Encoding": "gzip"})
+        self.assertEqual((compressed.status, compressed.headers["Accept-Encoding"]), (415, "identity"))
+
+    def test_a_client_that_has_closed_its_side_gets_a_whole_backup_but_no_long_poll(self):
+        for key in range(4):
+            self.node.put(str(key), os.urandom(400_000).hex())
+        head, _, body = self.say(b"GET /v1/backup" + HOST + b"\r\n").partition(b"\r\n\r\n")
+        self.assertEqual(statuses(head), [200])
+        self.assertIn(b"Content-Length: %d\r" % len(body), head + b"\r")
+        self.assertEqual(statuses(self.say(b"GET /v1/changes?max_wait_ms=45000" + HOST + b"\r\n")), [400])
+
     def test_a_stop_ends_streams_and_polls_at_once(self):
         stream = self.events("max_wait_ms=60000")
         stream.next()
@@ -186,7 +215,7 @@ class Limits(WithCluster):
         def admitted():
             connection = self.send(b"GET /v1/changes HTTP/1.1\r\nHost: any.example\r\nAccept: text/event-stream\r\n\r\n")
             try:
-                return connection.recv(12) == b"HTTP/1.1 200" and connection
+                return b"Tidemark-Session" in connection.recv(1000) and connection
             except ConnectionResetError:
                 return False
 
@@ -196,6 +225,23 @@ class Limits(WithCluster):
         self.assertIn(b'"reason": "overloaded"', refused)
         stream.close()
         wait_for(admitted)
+
+    def test_a_node_without_room_for_a_client_is_alive_and_has_metrics(self):
+        self.start("--max-connections", "1")
+        kept = self.node.connect()
+        self.addCleanup(kept.close)
+        wait_for(lambda: self.node.ask("PUT", "/v1/keys/x", 1, over=kept).status == 200)
+        silent = [self.send(b"") for _ in range(100)]
+        for method in "GET", "OPTIONS":
+            alive = self.node.ask(method, "/livez")
+            self.assertEqual((alive.status, alive.headers["Connection"]), (200, "close"))
+        self.assertIn(b"\ntidemark_connections 1\n", self.node.get("/metrics").body)
+        for refused in self.node.get("/readyz"), self.node.put("x", 2):
+            self.assertEqual((refused.status, refused.json["reason"]), (503, "overloaded"))
+        self.assertEqual(self.events("").next()["data"]["reason"], "overloaded")
+        self.assertEqual(statuses(self.say(b"GET /livez" + HOST + b"\r\n" + PUT + b"Content-Length: 1\r\n\r\n1")), [200])
+        self.assertEqual([statuses(rest(connection)) for connection in silent], [[503]] * 100)
+        self.assertEqual(self.node.ask("GET", "/v1/keys", over=kept).json["items"], [{"key": "x", "value": 1}])
 
     def test_a_node_that_is_cut_off_says_so(self):
         self.start(size=3)
@@ -209,6 +255,9 @@ class Limits(WithCluster):
         self.assertEqual(stream.next_but_keep_alives()["data"]["code"], 11)
         stale = self.node.get("/v1/keys/x?max_wait_ms=10", session)
         self.assertEqual((stale.status, stale.json["reason"], stale.json["effect"]), (503, "stale", "none"))
+        again = self.events("", session)
+        self.assertEqual((again.next()["data"]["status"], again.next()), (503, None))
+        self.assertEqual(self.node.ask("OPTIONS", "/").status, 503)
 
     def test_wrong_flags(self):
         client, peer, port = free_ports(3)
@@ -229,7 +278,7 @@ class Limits(WithCluster):
 
 class Access(WithCluster):
     def setUp(self):
-        self.start(secure=True)
+        self.start("--io-threads", "1", secure=True)
         self.tokens = self.cluster.tokens
 
     def test_each_request_of_a_connection_shows_its_own_token(self):
@@ -243,11 +292,41 @@ class Access(WithCluster):
                 (401, "GET", {"Cookie": "Authorization=" + self.tokens["admin"]["Authorization"]})]:
             response = self.node.ask(method, "/v1/keys/x", 1 if method == "PUT" else None, headers, over=connection)
             self.assertEqual(response.status, status, (method, headers))
-            self.assertEqual(response.headers["WWW-Authenticate"], "Bearer" if status == 401 else None)
+            error = ', error="insufficient_scope"' if status == 403 else ', error="invalid_token"' if headers is wrong else ""
+            self.assertEqual(response.headers["WWW-Authenticate"], None if status == 200 else CHALLENGE + error)
         for target in "/v1/keys", "/v1/changes", "/v1/status", "/v1/members":
             self.assertEqual(self.node.get(target).json["reason"], "access_denied")
         for target in "/v1/txn", "/v1/clients":
             self.assertEqual(self.node.ask("POST", target, {}, self.tokens["read"]).status, 403)
+
+    def test_each_route_needs_its_access(self):
+        for access, lower, method, target in [
+                ("read", None, "GET", "/v1/key?key=x"), ("read", None, "GET", "/metrics"),
+                ("write", "read", "PUT", "/v1/key?key=x"), ("write", "read", "DELETE", "/v1/key?key=x"),
+                ("admin", "write", "PUT", "/v1/limit"), ("admin", "write", "GET", "/v1/backup")]:
+            body = {"max_data_bytes": 0} if method == "PUT" else None
+            self.assertEqual(self.node.ask(method, target, body, self.tokens.get(lower)).status, 403 if lower else 401, target)
+            self.assertIn(self.node.ask(method, target, body, self.tokens[access]).status, (200, 404), target)
+
+    def replace_in_tokens(self, old, new):
+        file = self.cluster.dir / "tokens"
+        (self.cluster.dir / "changed").write_text(file.read_text().replace(old, new))
+        (self.cluster.dir / "changed").replace(file)
+        self.node.process.send_signal(signal.SIGHUP)
+
+    def test_a_token_that_is_lowered_stops_writing_on_a_kept_connection(self):
+        kept = self.node.connect()
+        self.addCleanup(kept.close)
+        self.assertEqual(self.node.ask("PUT", "/v1/keys/x", 1, self.tokens["write"], over=kept).status, 200)
+        first = kept.sock
+        # The node has one I/O thread, so when this stream ends, it has checked both connections again.
+        stream = self.events("key=other", self.tokens["admin"])
+        self.replace_in_tokens("write write", "write read")
+        self.replace_in_tokens("admin admin", "gone admin")
+        self.assertEqual(stream.next_but_keep_alives()["data"]["reason"], "access_denied")
+        self.assertEqual(self.node.ask("PUT", "/v1/keys/x", 2, self.tokens["write"], over=kept).status, 403)
+        self.assertEqual(self.node.ask("GET", "/v1/keys/x", None, self.tokens["write"], over=kept).json, 1)
+        self.assertIs(kept.sock, first)
 
     def test_certificates_have_roles(self):
         for role, status in ("read", 403), ("write", 200):

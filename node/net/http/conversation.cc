@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/net/http/headers.h"
 #include "node/net/http/url.h"
 #include "node/net/http/words.h"
 #include "protocol/limits.h"
@@ -47,9 +48,11 @@ std::optional<Problem> ProblemWithHost(const Site& site, const Request& request,
                                  ". Use its address, or add the name to --http-hosts"));
 }
 
-std::optional<Problem> ProblemWithContent(const Request& request) {
+// Adds to `*headers` what the client should have sent.
+std::optional<Problem> ProblemWithContent(const Request& request, std::string* headers) {
   const std::optional<std::string_view> encoding = request.Find(Header::kContentEncoding);
   if (encoding && !SameWord(*encoding, "identity")) {
+    headers->append("Accept-Encoding: identity\r\n");
     return Unsupported(415, "Content-Encoding: a body must not be compressed");
   }
   if (request.Find(Header::kContentRange)) {
@@ -58,6 +61,7 @@ std::optional<Problem> ProblemWithContent(const Request& request) {
   // Any page can send a POST of a form's types, but it needs our consent for JSON, as for a PUT.
   if (request.method == "POST" &&
       !SameWord(MediaType(request.Find(Header::kContentType).value_or("")), kJson)) {
+    ConcatTo(headers, "Accept: ", kJson, "\r\n");
     return Unsupported(415, "a POST needs the header Content-Type: application/json");
   }
   const std::optional<std::string_view> expect = request.Find(Header::kExpect);
@@ -72,8 +76,15 @@ bool Serves(const Route& route, std::string_view path) {
   return path.starts_with(route.path.substr(0, route.path.size() - kRestOfPath.size()));
 }
 
-Problem Denied(int status, std::string text) {
+// A client may append a link, which begins with the proxy's prefix, to a base URL that ends in it.
+bool ServesLink(const Route& route, std::string_view path, const Request& request) {
+  return route.traits.has_links && path.ends_with(route.path) &&
+         path.substr(0, path.size() - route.path.size()) == ProxyPrefix(request);
+}
+
+Problem Denied(int status, std::string text, std::string_view token_error = "") {
   Problem problem = Unsupported(status, std::move(text));
+  problem.token_error = token_error;
   problem.error.reason = server::Reason::kAccessDenied;
   return problem;
 }
@@ -128,6 +139,11 @@ void Conversation::Finish(Problem why) {
   exchange_.closes_ = true;
 }
 
+void Conversation::ServeOnlyMonitoring(Problem why) {
+  only_monitoring_ = std::move(why);
+  exchange_.closes_ = true;
+}
+
 void Conversation::Revoke(Problem why) {
   Finish(std::move(why));
   revoked_ = true;
@@ -139,14 +155,16 @@ bool Conversation::Advance() {
     TM_ASSERT(state != State::kInStep);
     if (state == State::kEnded) {
       EndExchange();
-    } else if (state != State::kIdle && exchange_.waits_long_ && (finish_ || input_ended_)) {
+    } else if (state != State::kIdle && ((exchange_.waits_long_ && finish_) ||
+                                         (exchange_.waits_silently_ && input_ended_))) {
       Break(finish_ ? *finish_ : Malformed("the client has closed its side while it waited"));
     } else if (revoked_ && exchange_.in_body()) {
       Break(*finish_);
     } else if (state == State::kAsked || state == State::kSuspended) {
       return false;
     } else if (state == State::kIdle && finish_) {
-      if (parser_.begun() || !unread().empty()) Break(*finish_);
+      if (ReadRequest()) continue;  // it is refused in the form that it asks for
+      if (parser_.begun()) Break(*finish_);
       over_ = true;
     } else if (channel_->Congested()) {
       return true;
@@ -200,7 +218,7 @@ void Conversation::HandleHead() {
   exchange_.closes_ = true;
   ended_within_request_ = Admit() == nullptr;
   if (ended_within_request_) return;
-  exchange_.closes_ = false;
+  exchange_.closes_ = only_monitoring_.has_value();
   exchange_.state_ = State::kIdle;
   channel_->Output()->append("HTTP/1.1 100 Continue\r\n\r\n");
 }
@@ -215,15 +233,27 @@ const Route* Conversation::Admit() {
   const Request& request = parser_.request();
   std::string_view target = request.target;
   const std::optional<std::string_view> host = HostOf(request, &target);
-  if (const std::optional<Problem> problem = ProblemWithHost(*site_, request, host)) {
+  if (target == "*" && request.method == "OPTIONS") target = "/";
+  const std::string_view path = target.substr(0, target.find('?'));
+  const Route* const route = FindRoute(path);
+  const RouteTraits traits = route == nullptr ? RouteTraits() : route->traits;
+  exchange_.wants_events_ = traits.has_events && WantsEvents(request);
+  if (finish_ || (only_monitoring_ && !traits.for_monitoring)) {
+    exchange_.Fail(finish_ ? *finish_ : *only_monitoring_);
+    return nullptr;
+  }
+  if (const std::optional<Problem> problem =
+          traits.any_host ? std::nullopt : ProblemWithHost(*site_, request, host)) {
     channel_->Report(problem->error.text);
     exchange_.Fail(*problem);
     return nullptr;
   }
-  const std::string_view path = target.substr(0, target.find('?'));
-  const Route* const route = FindRoute(path);
-  if (route == nullptr || !CheckAccess(*route)) return nullptr;
-  std::optional<Problem> problem = ProblemWithContent(request);
+  if (route == nullptr) {
+    RefuseRoute(path);
+    return nullptr;
+  }
+  if (!CheckAccess(*route)) return nullptr;
+  std::optional<Problem> problem = ProblemWithContent(request, exchange_.headers());
   if (!problem && route->path.ends_with(kRestOfPath)) {
     const std::string_view key = path.substr(route->path.size() - kRestOfPath.size());
     const std::string_view wrong = Unescape(key, Plus::kIsItself, &exchange_.key_);
@@ -237,12 +267,19 @@ const Route* Conversation::Admit() {
                                                                                          : nullptr;
 }
 
-const Route* Conversation::FindRoute(std::string_view path) {
-  std::string_view method = parser_.request().method;
+const Route* Conversation::FindRoute(std::string_view path) const {
+  const Request& request = parser_.request();
+  std::string_view method = request.method;
   if (method == "HEAD") method = "GET";
   for (const Route& route : site_->routes) {
-    if (route.method == method && Serves(route, path)) return &route;
+    if (route.method != method) continue;
+    if (Serves(route, path) || ServesLink(route, path, request)) return &route;
   }
+  return nullptr;
+}
+
+void Conversation::RefuseRoute(std::string_view path) {
+  const std::string_view method = parser_.request().method;
   std::string allowed;
   std::string known;
   for (const Route& route : site_->routes) {
@@ -258,7 +295,6 @@ const Route* Conversation::FindRoute(std::string_view path) {
     exchange_.Fail(
         Unsupported(405, Concat("this path takes ", allowed, ", not ", Excerpt(method))));
   }
-  return nullptr;
 }
 
 bool Conversation::CheckAccess(const Route& route) {
@@ -273,18 +309,20 @@ bool Conversation::CheckAccess(const Route& route) {
     problem = Denied(403, "a page of another site must not use a node");
   } else if (!access) {
     exchange_.closes_ = true;  // so each guess costs a handshake
+    std::string_view credentials = authorization.value_or("");
     problem =
-        Denied(401, "the access token is not valid; it is sent as Authorization: Bearer TOKEN");
+        Denied(401, "the access token is not valid; it is sent as Authorization: Bearer TOKEN",
+               SameWord(TakeUntil(' ', &credentials), "Bearer") ? "invalid_token" : "");
   } else if (*access >= route.access) {
     return true;
   } else {
     problem = Denied(*access == net::Access::kNone && !authorization ? 401 : 403,
                      Concat("this request needs the access \"", NameOf(route.access),
                             "\", and has \"", NameOf(*access),
-                            "\": send Authorization: Bearer TOKEN, or a certificate that has it"));
+                            "\": send Authorization: Bearer TOKEN, or a certificate that has it"),
+                     authorization ? "insufficient_scope" : "");
   }
   channel_->Report(problem.error.text);
-  if (problem.status == 401) exchange_.headers()->append("WWW-Authenticate: Bearer\r\n");
   exchange_.Fail(problem);
   return false;
 }
@@ -294,6 +332,7 @@ bool Conversation::ReadParameters(const Route& route, std::string_view query) {
   while (!query.empty()) {
     std::string_view value = TakeUntil('&', &query);
     if (value.empty()) continue;
+    const bool has_value = value.find('=') != std::string_view::npos;
     const std::string_view name = TakeUntil('=', &value);
     const auto known = std::ranges::find(route.parameters, name);
     std::string problem;
@@ -307,7 +346,7 @@ bool Conversation::ReadParameters(const Route& route, std::string_view query) {
     } else if (exchange_.Find(name) != nullptr) {
       problem = Concat("the parameter ", name, " is given twice");
     } else {
-      Parameter& parameter = exchange_.parameters_.emplace_back(Parameter{*known});
+      Parameter& parameter = exchange_.parameters_.emplace_back(Parameter{*known, "", has_value});
       const std::string_view wrong = Unescape(value, Plus::kIsSpace, &parameter.value);
       if (wrong.empty()) continue;
       problem = Concat(name, ": ", wrong);

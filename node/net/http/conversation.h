@@ -38,7 +38,10 @@ class Conversation {
   // The connection ends after the open request. If that may wait for long, or has not arrived
   // whole, it gets `why`.
   void Finish(Problem why);
-  // The same, but the body of a response is not completed either.
+  // For a spare connection: it ends after one request, which gets `why` unless it is for
+  // monitoring.
+  void ServeOnlyMonitoring(Problem why);
+  // The same as Finish, but the body of a response is not completed either.
   void Revoke(Problem why);
   // To be called once a second. `reads` is false if the node has not read from the client. Returns
   // false if the connection is to be closed, without sending the rest.
@@ -70,7 +73,9 @@ class Conversation {
   void HandleRequest();
   // Checks all but the body. Returns null after it has refused the request.
   const Route* Admit();
-  const Route* FindRoute(std::string_view path);
+  // Returns null if there is none.
+  const Route* FindRoute(std::string_view path) const;
+  void RefuseRoute(std::string_view path);
   bool CheckAccess(const Route& route);
   bool ReadParameters(const Route& route, std::string_view query);
   // Answers with `problem`, whatever the exchange waits for, and ends the connection.
@@ -86,6 +91,7 @@ class Conversation {
   bool in_body_ = false;
   bool input_ended_ = false;
   std::optional<Problem> finish_;
+  std::optional<Problem> only_monitoring_;
   bool revoked_ = false;
   bool over_ = false;
   bool ended_within_request_ = false;

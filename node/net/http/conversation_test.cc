@@ -175,6 +175,109 @@ TEST_F(ConversationTest, AtLevel1AReadIsLinearizableAndKeepsItsSession) {
               AllOf(StartsWith("HTTP/1.1 200"), Not(HasSubstr("ETag")), EndsWith("\r\n7\n")));
 }
 
+// The stamp of a later entry may be of another term, and If-Match would then never hold.
+TEST_F(ConversationTest, TheETagOfARetriedWriteHasNoStampOfAnotherEntry) {
+  Put();
+  client_.Answer(server::WriteOk{raft::Index(12)}, kToken);
+  EXPECT_THAT(client_.Take(), HasSubstr("ETag: \"12-5be1c09a\"\r"));
+  Put();
+  client_.Answer(server::WriteOk{raft::Index(7)}, kToken);
+  EXPECT_THAT(client_.Take(), AllOf(HasSubstr("ETag: \"7\"\r"), HasSubstr("Tidemark-Index: 7\r")));
+}
+
+TEST_F(ConversationTest, NoWaitOutlastsTheTimeoutOfAProxy) {
+  const auto ask = [this](std::string_view line) {
+    Ask(line);
+    client_.Answer(server::Error{ErrorCode::kUnavailable, "none"});
+    return client_.asked.back().body;
+  };
+  constexpr Duration kMax = Duration::Millis(45'000);
+  EXPECT_EQ(std::get<server::ChangesRequest>(ask("GET /v1/changes?max_wait_ms=60000")).max_wait,
+            kMax);
+  EXPECT_EQ(std::get<server::ChangesRequest>(ask("GET /v1/changes?max_wait_ms=9")).max_wait,
+            Duration::Millis(9));
+  EXPECT_EQ(std::get<server::RywReadRequest>(ask("GET /v1/keys/x?max_wait_ms=60000")).max_wait,
+            kMax);
+  EXPECT_EQ(std::get<server::ScanRequest>(ask("GET /v1/keys")).max_wait, std::nullopt);
+  Ask("GET /v1/changes?max_wait_ms=60000", "Accept: text/event-stream\r\n");
+  AnswerWithAChange(13);
+  EXPECT_EQ(std::get<server::ChangesRequest>(client_.asked.back().body).max_wait, kMax);
+}
+
+TEST_F(ConversationTest, TheWeightsOfAcceptChooseBetweenJsonAndEvents) {
+  const auto gets_events = [this](std::string_view accept) {
+    Ask("GET /v1/changes", Concat("Accept: ", accept, "\r\n"));
+    client_.Answer(server::Error{ErrorCode::kUnavailable, "none"});
+    return client_.Take().find("event: problem") != std::string::npos;
+  };
+  for (const char* accept : {"application/json, Text/Event-Stream", "text/event-stream;q=0.001",
+                             "*/*;q=0.1, text/event-stream; charset=utf-8; q=0.5",
+                             "*/*, application/json;q=0, text/event-stream;q=0.5"}) {
+    EXPECT_TRUE(gets_events(accept)) << accept;
+  }
+  for (const char* accept :
+       {"*/*", "text/event-stream;q=0", "text/event-stream ; Q=0.000",
+        "application/json, text/event-stream;q=0.9", "text/event-stream;q=0.5, */*"}) {
+    EXPECT_FALSE(gets_events(accept)) << accept;
+  }
+}
+
+// An EventSource reconnects only after a stream with status 200.
+TEST_F(ConversationTest, OnlyATemporaryErrorOfAStreamComesAsAnEvent) {
+  constexpr std::string_view kEvents = "Accept: text/event-stream\r\n";
+  const auto as_event = AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("no-store, no-transform\r"),
+                              HasSubstr("X-Accel-Buffering: no\r"), HasSubstr("event: problem\n"),
+                              EndsWith("\r\n0\r\n\r\n"));
+  Ask("GET /v1/changes", kEvents);
+  client_.Answer(server::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  EXPECT_THAT(client_.Take(), as_event);
+  Ask("GET /v1/changes", kEvents);
+  client_.Answer(server::Error{ErrorCode::kPreconditionFailed, "gone", {}, Reason::kCompacted});
+  EXPECT_THAT(client_.Take(), StartsWith("HTTP/1.1 410"));
+  Ask("GET /v1/keys/x", kEvents);
+  client_.Answer(server::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  EXPECT_THAT(client_.Take(), StartsWith("HTTP/1.1 503"));
+  client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
+  Ask("GET /v1/changes", kEvents);
+  EXPECT_THAT(client_.Take(), as_event);
+  EXPECT_EQ(client_.asked.size(), 3u);
+  EXPECT_TRUE(client_.conversation.over());
+}
+
+TEST_F(ConversationTest, AStreamKeepsItsSessionAndSendsKeepAlivesAtItsPace) {
+  Ask("GET /v1/changes?max_wait_ms=1", "Accept: text/event-stream\r\nTidemark-Session: new\r\n");
+  AnswerWithAChange(13);
+  EXPECT_EQ(client_.asked.back().session->index, 13u);
+  EXPECT_EQ(std::get<server::ChangesRequest>(client_.asked.back().body).max_wait,
+            Duration::Millis(100));
+}
+
+TEST_F(ConversationTest, AStreamThatHasNotCaughtUpSendsNoKeepAlive) {
+  Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
+  client_.Answer(server::ChangesOk{{{}, kToken, false}, server::ServedByLeader{"n1"}}, kToken);
+  EXPECT_THAT(client_.Take(), Not(HasSubstr("event: keep-alive")));
+  client_.Answer(server::ChangesOk{{{}, kToken, true}, server::ServedByLeader{"n1"}}, kToken);
+  EXPECT_THAT(client_.Take(), HasSubstr("event: keep-alive"));
+}
+
+TEST_F(ConversationTest, ARevokedLongPollGetsAChallenge) {
+  Ask("GET /v1/changes?max_wait_ms=1000");
+  client_.conversation.Revoke(Unsupported(401, "revoked"));
+  client_.conversation.Advance();
+  EXPECT_THAT(client_.output,
+              AllOf(StartsWith("HTTP/1.1 401"), HasSubstr("WWW-Authenticate: Bearer realm=")));
+}
+
+TEST_F(ConversationTest, AClientThatReadsSlowlyIsNotIdle) {
+  client_.most_unsent = 1;
+  Ask("GET /v1/openapi.json");
+  EXPECT_TRUE(CheckAt(0));
+  client_.conversation.NoteSent();
+  EXPECT_TRUE(CheckAt(119));
+  EXPECT_TRUE(CheckAt(238));
+  EXPECT_FALSE(CheckAt(239));
+}
+
 TEST_F(ConversationTest, AnEmptyChunkedBodyMayComeByteByByte) {
   Ask("GET /v1/status", "Transfer-Encoding: chunked\r\n");
   for (const char byte : std::string_view("0\r\n\r\n")) client_.Send({&byte, 1});

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 
@@ -17,7 +18,7 @@ void Exchange::Begin() {
   TM_ASSERT(state_ == State::kIdle);
   state_ = State::kInStep;
   body_ = Body::kNotBegun;
-  sends_events_ = waits_long_ = false;
+  wants_events_ = waits_long_ = waits_silently_ = false;
   closes_ |= !request_->keep_alive;
 }
 
@@ -44,9 +45,13 @@ bool Exchange::TakeKeyFrom(std::string_view parameter) {
 void Exchange::WriteHead(int status, std::string_view content_type) {
   TM_ASSERT(state_ == State::kInStep && !in_body());
   std::string* const out = channel_->Output();
+  // A proxy that compresses or buffers would hold events back.
+  const std::string_view for_proxies =
+      content_type == kEventStream ? ", no-transform\r\nX-Accel-Buffering: no" : "";
   // Without nosniff, a page could run a value as its script.
-  ConcatTo(out, "HTTP/1.1 ", status, " ", TitleOf(status),
-           "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n", headers_);
+  ConcatTo(out, "HTTP/1.1 ", status, " ", TitleOf(status), "\r\nDate: ", channel_->Date(),
+           "\r\nCache-Control: no-store", for_proxies, "\r\nX-Content-Type-Options: nosniff\r\n",
+           headers_);
   headers_.clear();
   if (!content_type.empty()) ConcatTo(out, "Content-Type: ", content_type, "\r\n");
   if (closes_) {
@@ -58,7 +63,7 @@ void Exchange::WriteHead(int status, std::string_view content_type) {
 
 void Exchange::Respond(int status, std::string_view content_type, std::string_view body) {
   std::string* const out = channel_->Output();
-  constexpr size_t kOtherHeaderBytes = 200;
+  constexpr size_t kOtherHeaderBytes = 240;
   if (out->empty()) out->reserve(kOtherHeaderBytes + headers_.size() + body.size());
   WriteHead(status, content_type);
   const bool has_body = status != 204 && status != 304;
@@ -69,11 +74,18 @@ void Exchange::Respond(int status, std::string_view content_type, std::string_vi
 }
 
 void Exchange::Fail(const Problem& problem) {
-  if (sends_events_) {
-    Write(Concat("event: problem\ndata: ", JsonOf(problem), "\n\n"));
+  // An EventSource reconnects when a stream ends, but never after a status other than 200.
+  const bool is_temporary = problem.status == 503 && request_->method == "GET";
+  if (wants_events_ && (in_body() || (is_temporary && BeginEvents()))) {
+    WriteEvents(Concat("event: problem\ndata: ", JsonOf(problem), "\n\n"));
     return EndBody();
   }
   if (in_body()) return Abort();
+  if (problem.status == 401 || !problem.token_error.empty()) {
+    headers_.append(R"(WWW-Authenticate: Bearer realm="tidemark")");
+    if (!problem.token_error.empty()) ConcatTo(&headers_, ", error=\"", problem.token_error, "\"");
+    headers_.append("\r\n");
+  }
   if (problem.status == 503) {
     const int64_t ms = problem.error.retry_after_ms.value_or(1'000);
     ConcatTo(&headers_, "Retry-After: ", (ms + 999) / 1'000, "\r\n");
@@ -109,7 +121,6 @@ bool Exchange::BeginBody(std::string_view content_type, std::optional<uint64_t> 
     return false;
   }
   body_ = chunked ? Body::kChunked : Body::kPlain;
-  sends_events_ = content_type == kEventStream;
   return true;
 }
 
@@ -121,6 +132,18 @@ void Exchange::Write(std::string_view piece) {
   char digits[16];
   out->append(digits, std::to_chars(digits, digits + sizeof digits, piece.size(), 16).ptr);
   ConcatTo(out, "\r\n", piece, "\r\n");
+}
+
+bool Exchange::BeginEvents() {
+  TM_ASSERT(wants_events_);
+  return BeginBody(kEventStream);
+}
+
+// Some readers also end a line at these characters, which can only be within strings of JSON.
+void Exchange::WriteEvents(std::string_view events) {
+  Write(absl::StrReplaceAll(
+      {events.data(), events.size()},
+      {{"\xC2\x85", "\\u0085"}, {"\xE2\x80\xA8", "\\u2028"}, {"\xE2\x80\xA9", "\\u2029"}}));
 }
 
 void Exchange::EndBody() {

@@ -19,7 +19,7 @@
 namespace tidemark::http {
 
 inline constexpr std::string_view kJson = "application/json";
-inline constexpr std::string_view kEventStream = "text/event-stream";
+inline constexpr std::string_view kEventStream = "text/event-stream; charset=utf-8";
 
 // A further step of a route. It is dropped if the connection has ended meanwhile.
 using Step = std::function<void(Exchange*)>;
@@ -35,6 +35,8 @@ class Channel {
   // Whether the client has so much to read that nothing more is to be prepared for it.
   virtual bool Congested() const = 0;
   virtual uint64_t MaxBodyBytes() const = 0;
+  // The present time, as the header Date has it.
+  virtual std::string_view Date() const = 0;
   // Returns what a request with this Authorization may do; nullopt if that is not valid.
   virtual std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) = 0;
   // `bytes` is about what the request holds. The reply goes to Conversation::Answer.
@@ -48,6 +50,7 @@ class Channel {
 struct Parameter {
   std::string_view name;  // the route's
   std::string value;      // UTF-8, without escapes
+  bool has_value = true;  // false for a name without "="
 };
 
 // Each step of a route ends with exactly one of Respond, Fail, EndBody and Abort, which end the
@@ -66,13 +69,16 @@ class Exchange {
   const std::string* Find(std::string_view parameter) const;
   // Removes this parameter and makes its value the key. Returns false if the request has none.
   [[nodiscard]] bool TakeKeyFrom(std::string_view parameter);
+  // Whether the route has server-sent events, and the client prefers them.
+  bool wants_events() const { return wants_events_; }
   uint64_t max_line_bytes() const { return channel_->MaxBodyBytes(); }
 
   // Further headers of the response are appended to this, each with its "\r\n". Text from outside
   // must be escaped (url.h).
   std::string* headers() { return &headers_; }
   void Respond(int status, std::string_view content_type, std::string_view body);
-  // After BeginBody, a stream of events gets it as its last event, and another body is cut off.
+  // After BeginBody, a stream of events gets it as its last event, and another body is cut off. So
+  // does a stream that has not begun, if the problem is temporary.
   void Fail(const Problem& problem);
 
   // Gives a request to the node, whatever the client's access is: the route's has been checked.
@@ -81,9 +87,12 @@ class Exchange {
   void WhenSent(Step then);
   // For what another thread has to do.
   Resume Suspend();
-  // From now on the exchange may wait for long. So it is ended if the client closes its side or the
-  // node is told to stop. Only for requests without an effect.
+  // From now on the exchange may take long, so it is ended if the node is told to stop. Only for
+  // requests without an effect.
   void MayWaitLong() { waits_long_ = true; }
+  // The same, and it is also ended if the client closes its side. While nothing is sent, that is
+  // the only sign that the client has gone.
+  void MayWaitSilently() { waits_long_ = waits_silently_ = true; }
 
   // Begins a response with status 200 whose body follows in pieces. Returns false for a HEAD
   // request: the exchange has ended then.
@@ -91,6 +100,9 @@ class Exchange {
                                std::optional<uint64_t> length = std::nullopt);
   bool in_body() const { return body_ != Body::kNotBegun; }
   void Write(std::string_view piece);
+  // The same two for server-sent events.
+  [[nodiscard]] bool BeginEvents();
+  void WriteEvents(std::string_view events);
   void EndBody();
   // Closes the connection, so that the client sees that the body is incomplete.
   void Abort();
@@ -118,8 +130,9 @@ class Exchange {
   OnReply on_reply_;
   Step on_room_;
   Body body_ = Body::kNotBegun;
-  bool sends_events_ = false;
+  bool wants_events_ = false;
   bool waits_long_ = false;
+  bool waits_silently_ = false;
   bool closes_ = false;  // the connection ends with this exchange
 };
 

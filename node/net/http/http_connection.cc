@@ -1,11 +1,13 @@
 #include "node/net/http/http_connection.h"
 
+#include <ctime>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/http/conversation.h"
 #include "node/net/http/words.h"
@@ -21,10 +23,37 @@ bool SameSecret(std::string_view one, std::string_view other) {
   return difference == 0;
 }
 
+// A probe sends its request at once.
+constexpr Duration kSpareTimeout = Duration::Millis(2'000);
+
+std::string_view CurrentDate() {
+  thread_local time_t formatted = 0;
+  thread_local std::string text;
+  if (const time_t now = time(nullptr); now != formatted) {
+    // Unlike strftime, this does not depend on the locale.
+    constexpr std::string_view kDays = "SunMonTueWedThuFriSat";
+    constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    tm utc{};
+    gmtime_r(&now, &utc);
+    char day[4];
+    char rest[32];
+    strftime(day, sizeof day, "%d", &utc);
+    strftime(rest, sizeof rest, "%Y %H:%M:%S", &utc);
+    text =
+        Concat(kDays.substr(3 * static_cast<size_t>(utc.tm_wday), 3), ", ", std::string_view(day),
+               " ", kMonths.substr(3 * static_cast<size_t>(utc.tm_mon), 3), " ",
+               std::string_view(rest), " GMT");
+    formatted = now;
+  }
+  return text;
+}
+
 class HttpConnection final : public net::ServedConnection, private Channel {
  public:
   HttpConnection(net::NewConnection accepted, const Site* site)
-      : ServedConnection(std::move(accepted)), conversation_(site, this) {}
+      : ServedConnection(std::move(accepted)), conversation_(site, this) {
+    if (is_spare()) conversation_.ServeOnlyMonitoring(ProblemOf(owner()->TooManyConnections()));
+  }
 
   void AddReply(server::Reply reply) override {
     owner()->answered()->Add(asked_type_, reply.body);
@@ -45,7 +74,12 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   }
 
   void CheckTimeouts(Time now) override {
+    if (is_spare() && now >= opened_at() + kSpareTimeout && !owner()->core_is_busy() &&
+        !conversation_.is_answering() && !conversation_.over()) {
+      return Drop(owner()->TooManyConnections());
+    }
     if (AwaitsHandshake(now) || CloseIfItStaysSlow()) return;
+    NoteSlowReading();
     if (conversation_.CheckTime(now, MayRead())) return Continue();
     Close(unsent_bytes() == 0 ? "" : "it does not read its answers");
   }
@@ -58,17 +92,19 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     const bool is_valid = transport().CertificateStillValid();
     // The next request shows its access token anew, but a body that is under way does not.
     if (is_valid && !(changed && conversation_.is_answering())) return;
-    conversation_.Revoke({401, Revoked()});
+    conversation_.Revoke({401, Revoked(), changed ? "invalid_token" : ""});
     Continue();
   }
 
   void Drop(const server::Error& error) override {
     if (!open()) return;
     // An open request may still take effect, which the error would deny.
-    if (handshake_done() && unsent_bytes() == 0 && !conversation_.is_answering()) {
+    if (handshake_done() && unsent_bytes() == 0 && !conversation_.is_answering() &&
+        !conversation_.over()) {
       out()->append(LastResponse(ProblemOf(error)));
       Flush();
     }
+    if (is_spare()) return Close("");  // it was logged when it came
     Close(error.text);
     owner()->CountDisconnected();
   }
@@ -76,6 +112,14 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   size_t buffered_bytes() const override { return conversation_.buffered_bytes() + unsent_bytes(); }
 
  private:
+  // The system calls a socket writable only when a third of its buffer is free, which takes a slow
+  // reader minutes.
+  void NoteSlowReading() {
+    if (unsent_bytes() == 0 && undelivered_bytes_ == 0) return;
+    const size_t now = net::UndeliveredBytes(fd());
+    if (now != std::exchange(undelivered_bytes_, now)) conversation_.NoteSent();
+  }
+
   // Connection
   void OnOpen() override { own_access_ = AccessWithoutToken(); }
   void OnBytes(std::string_view bytes) override {
@@ -99,6 +143,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   std::string* Output() override { return out(); }
   bool Congested() const override { return unsent_bytes() >= kMaxUnsentToRead; }
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
+  std::string_view Date() const override { return CurrentDate(); }
 
   std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) override {
     const net::Tokens* const tokens = owner()->options().tokens;
@@ -140,6 +185,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   // Of the last request, so that its token is not hashed again and again.
   std::optional<net::Tokens::Holder> holder_;
   std::string authorization_;
+  size_t undelivered_bytes_ = 0;  // at the last NoteSlowReading
   bool has_asked_ = false;
   net::RequestType asked_type_ = net::RequestType::kEcho;
 };
@@ -151,7 +197,7 @@ net::Protocol ProtocolOf(const Site* site) {
               [site](net::NewConnection accepted) {
                 return std::make_shared<HttpConnection>(std::move(accepted), site);
               },
-          .refusal = [](const server::Error& error) { return LastResponse(ProblemOf(error)); }};
+          .refusal = nullptr};
 }
 
 }  // namespace tidemark::http

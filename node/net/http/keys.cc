@@ -37,10 +37,15 @@ bool IsETag(std::string_view tag) {
   return tag.starts_with('"') && tag.find('"', 1) == tag.size() - 1;
 }
 
-// Returns nullopt for an ETag that no node gives out, such as a weak one.
+// Returns nullopt for an ETag that no node gives out. A proxy that compresses makes an ETag weak
+// (nginx, haproxy) or appends the encoding (Apache, Caddy). It still names the same version.
 std::optional<Version> VersionIn(std::string_view tag) {
-  if (!IsETag(tag) || tag.starts_with("W/")) return std::nullopt;
-  tag = tag.substr(1, tag.size() - 2);
+  if (!IsETag(tag)) return std::nullopt;
+  tag.remove_prefix(tag.find('"') + 1);
+  tag.remove_suffix(1);
+  for (const std::string_view encoding : {"-gzip", "-deflate", "-br", "-zstd"}) {
+    if (tag.ends_with(encoding)) tag.remove_suffix(encoding.size());
+  }
   const bool has_stamp = tag.find('-') != std::string_view::npos;
   const std::string_view index = TakeUntil('-', &tag);
   if (index.starts_with('0')) return std::nullopt;
@@ -53,13 +58,10 @@ std::optional<Version> VersionIn(std::string_view tag) {
   return problem.found() ? std::nullopt : std::optional(version);
 }
 
-enum class Weak { kMatches, kDiffers };
-
-bool ListsVersion(std::string_view tags, const std::optional<kv::KeyMeta>& meta, Weak weak) {
+bool ListsVersion(std::string_view tags, const std::optional<kv::KeyMeta>& meta) {
   if (tags == "*") return true;
   while (meta && !tags.empty()) {
-    std::string_view tag = WithoutSpaces(TakeUntil(',', &tags));
-    if (weak == Weak::kMatches && tag.starts_with("W/")) tag.remove_prefix(2);
+    const std::string_view tag = WithoutSpaces(TakeUntil(',', &tags));
     const std::optional<Version> version = IsPrintable(tag) ? VersionIn(tag) : std::nullopt;
     if (version && version->index == meta->mod_index &&
         version->stamp.value_or(meta->mod_stamp) == meta->mod_stamp) {
@@ -110,12 +112,12 @@ void RespondWithValue(std::string value, const std::optional<kv::KeyMeta>& meta,
     ConcatTo(exchange->headers(), "Tidemark-Ttl-Ms: ", *meta->ttl_ms, "\r\n");
   }
   const std::optional<std::string_view> match = exchange->request().Find(Header::kIfMatch);
-  if (match && !ListsVersion(*match, meta, Weak::kDiffers)) {
+  if (match && !ListsVersion(*match, meta)) {
     return exchange->Fail(OtherVersion("If-Match: the key has another version",
                                        meta ? std::optional(meta->mod_index) : std::nullopt));
   }
   const std::optional<std::string_view> known = exchange->request().Find(Header::kIfNoneMatch);
-  if (known && ListsVersion(*known, meta, Weak::kMatches)) return exchange->Respond(304, "", "");
+  if (known && ListsVersion(*known, meta)) return exchange->Respond(304, "", "");
   RespondWithJson(std::move(value), exchange);
 }
 

@@ -9,11 +9,12 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/net/http/cursor.h"
+#include "node/net/http/headers.h"
 #include "node/net/http/reply_json.h"
 #include "node/net/http/store.h"
 #include "node/net/http/translation.h"
 #include "node/net/http/url.h"
-#include "node/net/http/words.h"
 #include "protocol/key_order.h"
 
 namespace tidemark::http {
@@ -26,24 +27,44 @@ constexpr Duration kShortestKeepAlive = Duration::Millis(100);
 
 // --- Scans --------------------------------------------------------------------------------------
 
-std::string NextUrl(const Exchange& exchange, const std::string& next) {
-  std::string url = "/v1/keys?";
-  for (const auto& [name, value] : exchange.parameters()) {
-    if (name == "after" || name == "after_json") continue;
-    ConcatTo(&url, name, "=");
-    AppendEscaped(value, &url);
+bool NamesLastKey(const Parameter& parameter) {
+  return parameter.name == "after" || parameter.name == "after_json" || parameter.name == "cursor";
+}
+
+// Returns the URL of the request, with this parameter for the last key.
+std::string UrlWith(std::string_view name, std::string_view last, const Exchange& exchange) {
+  std::string url = Concat(ProxyPrefix(exchange.request()), "/v1/keys?");
+  for (const Parameter& parameter : exchange.parameters()) {
+    if (NamesLastKey(parameter)) continue;
+    ConcatTo(&url, parameter.name, parameter.has_value ? "=" : "");
+    AppendEscaped(parameter.value, &url);
     url.push_back('&');
   }
-  if (!kv::IsStringKey(next)) {
-    url.append("after_json=");
-    AppendEscaped(next, &url);
-    return url;
-  }
-  const std::optional<wire::JsonScan> key = wire::ScanJson(next, /*max_depth=*/1);
-  TM_ASSERT(key.has_value());
-  url.append("after=");
-  AppendEscaped(key->root().string_value(), &url);
+  ConcatTo(&url, name, "=");
+  AppendEscaped(last, &url);
   return url;
+}
+
+std::string UrlAfter(const std::string& key, const Exchange& exchange) {
+  if (!kv::IsStringKey(key)) return UrlWith("after_json", key, exchange);
+  const std::optional<wire::JsonScan> scan = wire::ScanJson(key, /*max_depth=*/1);
+  TM_ASSERT(scan.has_value());
+  return UrlWith("after", scan->root().string_value(), exchange);
+}
+
+struct NextPage {
+  std::string url;     // empty if there is none
+  std::string cursor;  // empty if the URL has the whole key
+};
+
+NextPage PageAfter(const std::string& key, const Exchange& exchange) {
+  if (key.empty()) return {};
+  std::string url = UrlAfter(key, exchange);
+  if (url.size() <= kLongestLink) return {std::move(url), ""};
+  const std::string* const prefix = exchange.Find("prefix");
+  const std::optional<std::string> cursor = CursorFor(key, prefix == nullptr ? "" : *prefix);
+  if (!cursor) return {std::move(url), ""};
+  return {UrlWith("cursor", *cursor, exchange), *cursor};
 }
 
 void AnswerScan(bool count_only, server::Reply reply, Exchange* exchange) {
@@ -51,7 +72,8 @@ void AnswerScan(bool count_only, server::Reply reply, Exchange* exchange) {
   const auto& ok = std::get<server::ScanOk>(reply.body);
   TellSession(reply, exchange, ok.since.index);
   TellServed(ok.served, exchange);
-  const std::string url = ok.page.next.empty() ? "" : NextUrl(*exchange, ok.page.next);
+  const NextPage next = PageAfter(ok.page.next, *exchange);
+  const std::string& url = next.url;
   if (!url.empty() && url.size() <= kLongestLink) {
     ConcatTo(exchange->headers(), "Link: <", url, ">; rel=\"next\"\r\n");
   }
@@ -64,6 +86,7 @@ void AnswerScan(bool count_only, server::Reply reply, Exchange* exchange) {
     fields.Object("since", ok.since);
     fields.Name("served_by", NodeOf(ok.served));
     fields.OptionalText("next_url", url);
+    fields.OptionalText("cursor", next.cursor);
   };
   RespondWithJson(JsonObject(write), exchange);
 }
@@ -80,14 +103,6 @@ void AnswerPoll(server::Reply&& reply, Exchange* exchange) {
     fields.Name("served_by", NodeOf(ok.served));
   };
   RespondWithJson(JsonObject(write), exchange);
-}
-
-bool WantsEvents(const Request& request) {
-  std::string_view types = request.Find(Header::kAccept).value_or("");
-  while (!types.empty()) {
-    if (SameWord(MediaType(TakeUntil(',', &types)), kEventStream)) return true;
-  }
-  return false;
 }
 
 // A stream is one poll after the other, so the node knows nothing of streams, and holds nothing for
@@ -118,17 +133,16 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     if (!exchange->in_body()) {
       TellSession(reply, exchange, ok.page.since.index);
       TellServed(ok.served, exchange);
-      exchange->headers()->append("X-Accel-Buffering: no\r\n");  // or nginx holds the events back
-      if (!exchange->BeginBody(kEventStream)) return;
+      if (!exchange->BeginEvents()) return;
     }
-    exchange->MayWaitLong();
+    exchange->MayWaitSilently();
     const bool has_caught_up = next().max_wait == keep_alive_;
     std::string events = EventsOf(&ok.page.changes);
     if (ok.page.complete && (events.empty() || !has_caught_up)) {
       AppendEvent(ok.page.since, {}, &events);
       next().max_wait = keep_alive_;
     }
-    exchange->Write(events);
+    exchange->WriteEvents(events);
     next().watch.since = ok.page.since;
     if (reply.session) request_.session = reply.session;
     exchange->WhenSent([self = shared_from_this()](Exchange* again) { self->Poll(again); });
@@ -171,19 +185,23 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
 }  // namespace
 
 void GetKeys(Exchange* exchange) {
+  if (std::ranges::count_if(exchange->parameters(), NamesLastKey) > 1) {
+    return exchange->Fail(Malformed("a scan takes only one of after, after_json and cursor"));
+  }
   std::optional<server::ClientRequest> request;
   if (const std::string* const text = exchange->Find("after_json"); text == nullptr) {
     request = Translate(exchange, "scan");
-  } else if (exchange->Find("after") != nullptr) {
-    exchange->Fail(Malformed("a scan takes only one of after and after_json"));
   } else if (const std::optional<wire::JsonScan> after = ReadJson(exchange, "after_json", *text)) {
     request = Translate(exchange, "scan", {{"after", after->root()}});
   }
   if (!request) return;
   const bool count_only = std::get<server::ScanRequest>(request->body).scan.count_only;
-  exchange->Ask(*std::move(request), [count_only](server::Reply&& reply, Exchange* again) {
+  const auto answer = [count_only](server::Reply&& reply, Exchange* again) {
     AnswerScan(count_only, std::move(reply), again);
-  });
+  };
+  const std::string* const cursor = exchange->Find("cursor");
+  if (cursor == nullptr) return exchange->Ask(*std::move(request), answer);
+  AskAfterCursor(*cursor, *std::move(request), answer, exchange);
 }
 
 void GetChanges(Exchange* exchange) {
@@ -196,11 +214,11 @@ void GetChanges(Exchange* exchange) {
       last_id.empty() ? Translate(exchange, "changes")
                       : Translate(exchange, "changes", {{"since", TextView(last_id)}});
   if (!request) return;
-  if (WantsEvents(exchange->request())) {
+  if (exchange->wants_events()) {
     const bool names_wait = exchange->Find("max_wait_ms") != nullptr;
     return std::make_shared<EventStream>(*std::move(request), names_wait)->Poll(exchange);
   }
-  if (std::get<server::ChangesRequest>(request->body).max_wait.us > 0) exchange->MayWaitLong();
+  if (std::get<server::ChangesRequest>(request->body).max_wait.us > 0) exchange->MayWaitSilently();
   exchange->Ask(*std::move(request), AnswerPoll);
 }
 

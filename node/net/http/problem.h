@@ -14,6 +14,7 @@ inline constexpr std::string_view kProblemJson = "application/problem+json";
 struct Problem {
   int status = 400;
   server::Error error;
+  std::string_view token_error = {};  // for WWW-Authenticate (RFC 6750, section 3.1)
 };
 
 // Gives the error the status that users of HTTP expect for it.

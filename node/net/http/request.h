@@ -28,12 +28,13 @@ enum class Header {
   kAccept,
   kIfMatch,
   kIfNoneMatch,
+  kForwardedPrefix,
 };
-inline constexpr std::array<std::string_view, 14> kHeaderNames = {
-    "Host",         "Tidemark-Session", "Tidemark-Once",  "Authorization",
-    "Content-Type", "Content-Encoding", "Content-Range",  "Transfer-Encoding",
-    "Expect",       "Last-Event-ID",    "Sec-Fetch-Site", "Accept",
-    "If-Match",     "If-None-Match"};
+inline constexpr std::array<std::string_view, 15> kHeaderNames = {
+    "Host",         "Tidemark-Session", "Tidemark-Once",     "Authorization",
+    "Content-Type", "Content-Encoding", "Content-Range",     "Transfer-Encoding",
+    "Expect",       "Last-Event-ID",    "Sec-Fetch-Site",    "Accept",
+    "If-Match",     "If-None-Match",    "X-Forwarded-Prefix"};
 
 constexpr std::string_view NameOf(Header header) {
   return kHeaderNames[static_cast<size_t>(header)];

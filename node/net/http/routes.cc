@@ -1,10 +1,13 @@
 #include "node/net/http/routes.h"
 
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
+#include "common/base/concat.h"
 #include "node/net/http/exchange.h"
+#include "node/net/http/headers.h"
 #include "node/net/http/openapi.h"
 #include "node/net/http/reply_json.h"
 #include "node/net/http/store.h"
@@ -32,6 +35,13 @@ void WithKeyParameter(Exchange* exchange) {
   exchange->Fail(Malformed("the parameter key is missing; the empty key is ?key="));
 }
 
+void GetDescription(Exchange* exchange) {
+  const std::string prefix = ProxyPrefix(exchange->request());
+  if (prefix.empty()) return exchange->Respond(200, kJson, kOpenApi);
+  exchange->Respond(200, kJson,
+                    Concat(R"({"servers": [{"url": ")", prefix, R"("}],)", kOpenApi.substr(1)));
+}
+
 }  // namespace
 
 std::vector<Route> StoreRoutes() {
@@ -54,16 +64,18 @@ std::vector<Route> StoreRoutes() {
       {"GET",
        "/v1/keys",
        Access::kRead,
-       {"prefix", "start", "end", "after", "after_json", "limit", "reverse", "keys_only",
+       {"prefix", "start", "end", "after", "after_json", "cursor", "limit", "reverse", "keys_only",
         "count_only", "meta", "max_staleness_ms", "if_behind", "max_wait_ms", "prefer_follower",
         "linearizable"},
-       GetKeys},
+       GetKeys,
+       {.has_links = true}},
       {"GET",
        "/v1/changes",
        Access::kRead,
        {"key", "prefix", "since", "limit", "keys_only", "meta", "max_staleness_ms", "if_behind",
         "max_wait_ms"},
-       GetChanges},
+       GetChanges,
+       {.has_events = true}},
       {"POST", "/v1/txn", Access::kWrite, {}, PostTxn},
       {"POST", "/v1/clients", Access::kWrite, {}, PostClient},
       {"GET",
@@ -78,11 +90,7 @@ std::vector<Route> StoreRoutes() {
        [](Exchange* exchange) { AskFor<server::MembersOk>("members", exchange); }},
       {"PUT", "/v1/limit", Access::kAdmin, {}, PutLimit},
       {"GET", "/v1/backup", Access::kAdmin, {}, GetBackup},
-      {"GET",
-       "/v1/openapi.json",
-       Access::kNone,
-       {},
-       [](Exchange* exchange) { exchange->Respond(200, kJson, kOpenApi); }},
+      {"GET", "/v1/openapi.json", Access::kNone, {}, GetDescription},
   };
 }
 

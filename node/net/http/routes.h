@@ -15,6 +15,16 @@ namespace tidemark::http {
 
 class Exchange;
 
+struct RouteTraits {
+  // Health probes call a node by the name of a service, which the node cannot know.
+  bool any_host = false;
+  // Is also served on a spare connection, so that a node at --max-connections is not taken for
+  // dead.
+  bool for_monitoring = false;
+  bool has_events = false;
+  bool has_links = false;  // to the same route
+};
+
 // openapi.json describes each route, and a test holds the two against each other.
 struct Route {
   std::string_view method;  // a GET serves HEAD too
@@ -23,6 +33,7 @@ struct Route {
   std::vector<std::string_view> parameters;  // all others are refused
   // Is called by all I/O threads, and must not block.
   std::function<void(Exchange*)> start;
+  RouteTraits traits = {};
 };
 
 // The routes of docs/http.md that the store itself answers.

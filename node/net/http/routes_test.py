@@ -75,6 +75,95 @@ class Routes(unittest.TestCase):
             self.assertEqual(page.headers["Link"], url and f'<{url}>; rel="next"')
         self.assertEqual(found, [(key, key) for key in sorted(keys)])
 
+    def test_a_key_in_the_query_is_the_key_in_the_path(self):
+        for key in "", ".", "..", "query/a/../b//", "query/+ %&=#", "query/ü\0":
+            target = "/v1/key?" + urllib.parse.urlencode({"key": key})
+            written = self.node.ask("PUT", target + "&ttl_ms=600000", [key], {"If-None-Match": "*"})
+            for read in self.other.get(target, written.session), self.other.get("/v1/keys/" + quoted(key)):
+                self.assertEqual((read.json, read.headers["ETag"]), ([key], written.headers["ETag"]))
+                self.assertIn("Tidemark-Ttl-Ms", read.headers)
+            self.assertEqual(self.node.ask("HEAD", target + "&linearizable").status, 200)
+            self.assertEqual(self.node.ask("DELETE", target + "&if_index=1").status, 412)
+            self.assertEqual(self.node.ask("DELETE", target).status, 200)
+            self.assert_problem(self.node.get(target), 404, 20)
+        for method, body in ("GET", None), ("PUT", 1), ("DELETE", None):
+            self.assert_problem(self.node.ask(method, "/v1/key", body), 400, 12, detail="key is missing")
+
+    def pages(self, query, after_each=lambda page: None):
+        pages = [self.node.get("/v1/keys?" + query)]
+        while pages[-1].json["more"]:
+            url = pages[-1].json["next_url"]
+            self.assertEqual(pages[-1].headers["Link"], f'<{url}>; rel="next"')
+            after_each(pages[-1].json)
+            pages.append(self.other.get(url, pages[-1].session))
+        return [item["key"] for page in pages for item in page.json["items"]]
+
+    def write_all(self, keys):
+        for key in keys:
+            self.assertEqual(self.node.ask("POST", "/v1/txn", [["w", key, 1]]).status, 200)
+
+    def test_paging_gets_past_long_keys(self):
+        alike = "long/" + "ü" * 35_000
+        keys = ["long/a", "long/b" + '"' * 900, alike + "1", alike + "2", alike + "3", "long/😀"]
+        self.write_all(keys)
+        self.assertEqual(self.pages("prefix=long/&limit=1"), keys)
+        self.assertEqual(self.pages("prefix=long/&limit=1&reverse&keys_only"), keys[::-1])
+        page = self.node.get("/v1/keys?prefix=long/&limit=3").json
+        self.assertEqual(page["next"], keys[2])
+        self.assertEqual(self.node.get("/v1/keys?prefix=long/&count_only&cursor=" + quoted(page["cursor"])).json["count"], 3)
+
+    def test_paging_gets_past_many_long_keys_that_begin_alike(self):
+        keys = [f"many/{'x' * 2_000}{i:03}" for i in range(250)]
+        self.node.ask("POST", "/v1/txn", [["w", key, 1] for key in keys])
+        self.assertEqual(self.pages("prefix=many/&limit=110"), keys)
+
+    def test_paging_gets_past_long_keys_that_were_deleted_meanwhile(self):
+        keys = ["del/a", *(f"del/{first}{'x' * 3_000}{last}" for first in "bc" for last in "12"), "del/d"]
+        for query, expected in ("", keys), ("&reverse", keys[::-1]):
+            self.write_all(keys)
+            found = self.pages("prefix=del/&limit=1" + query, lambda page: self.node.ask("DELETE", "/v1/keys/" + page["next"]))
+            self.assertEqual(found, expected)
+
+    def test_paging_gets_past_long_keys_that_are_no_strings(self):
+        cluster = Cluster(1)
+        self.addCleanup(cluster.close)
+        self.node = self.other = cluster.nodes[0]
+        keys = ["a", 1, ["x" * 70_000, 1], ["x" * 70_000, 2], ["x" * 70_001, 1]]
+        self.write_all(keys)
+        self.assertEqual(self.pages("limit=1"), keys)
+        self.assertEqual(self.pages("limit=1&reverse"), keys[::-1])
+
+    def test_links_begin_with_the_path_of_a_proxy(self):
+        self.write_all(["link/a", "link/b"])
+        for header, prefix in [("/kv", "/kv"), ("/kv/", "/kv"), ("/a, /b", "/a/b"), ("/", ""), ("//other.example", ""),
+                               ("https://other.example", ""), ('/a>; rel="x"', ""), ("/\\other.example", "")]:
+            page = self.node.get("/v1/keys?prefix=link/&limit=1", {"X-Forwarded-Prefix": header})
+            url = prefix + "/v1/keys?prefix=link%2F&limit=1&after=link%2Fa"
+            self.assertEqual((page.json["next_url"], page.headers["Link"]), (url, f'<{url}>; rel="next"'))
+        self.assertEqual(self.node.get("/kv/v1/backup", {"X-Forwarded-Prefix": "/kv"}).status, 404)
+
+    def test_the_link_of_an_older_node_may_have_an_empty_flag(self):
+        self.write_all(["older/a", "older/b"])
+        page = self.node.get("/v1/keys?prefix=older%2F&reverse=&keys_only=&after=older%2Fb")
+        self.assertEqual(page.json["items"], [{"key": "older/a"}])
+
+    def test_an_etag_that_a_compressing_proxy_has_changed_names_the_same_version(self):
+        for changed in 'W/"{}"', '"{}-gzip"', 'W/"{}-zstd"':
+            tag = changed.format(self.node.put("weak", 1).headers["ETag"].strip('"'))
+            self.assertEqual(self.node.get("/v1/keys/weak", {"If-Match": tag}).status, 200)
+            self.assertEqual(self.node.get("/v1/keys/weak", {"If-None-Match": tag}).status, 304)
+            self.assertEqual([self.node.put("weak", 2, {"If-Match": tag}).status for _ in range(2)], [200, 412])
+
+    def test_a_body_may_have_a_byte_order_mark_and_another_encoding_is_named(self):
+        self.assertEqual(self.node.put("bom", '"Köln"'.encode("utf-8-sig")).status, 200)
+        self.assertEqual(self.node.ask("POST", "/v1/clients", "{}".encode("utf-8-sig"), JSON).status, 200)
+        for encoding in "utf-16", "utf-16-le", "utf-16-be", "utf-32", "utf-32-le", "utf-32-be", "latin-1":
+            named = "not UTF-8" if encoding == "latin-1" else "UTF-16 or UTF-32"
+            self.assert_problem(self.node.put("bom", '"Åre"'.encode(encoding)), 400, 12, detail=named)
+            self.assert_problem(self.node.ask("POST", "/v1/txn", '[["w", "bom", "Åre"]]'.encode(encoding), JSON), 400, 12, detail=named)
+        read = self.node.ask("POST", "/v1/txn", '[["r", "bom", null]]'.encode("utf-8-sig"), JSON)
+        self.assertEqual(read.json["txn"], [["r", "bom", "Köln"]])
+
     def test_conditions(self):
         self.assert_problem(self.node.put("c", 0, {"If-Match": "*"}), 412, 22, "index_mismatch")
         first = self.node.put("c", 1, {"If-None-Match": "*"})
@@ -85,13 +174,14 @@ class Routes(unittest.TestCase):
         self.assertEqual(taken.json["mod_index"], index)
         self.assertIn("Tidemark-Session", taken.headers)
         other_stamp = f'"{index}-{int(tag[-9:-1], 16) ^ 1:08x}"'
-        for wrong in other_stamp, f'"{index + 1}"', "W/" + tag, '"0"', '""', '"cake"':
+        for wrong in other_stamp, f'"{index + 1}"', "W/" + other_stamp, tag[:-1] + '-x"', '"0"', '""', '"cake"':
             self.assert_problem(self.node.put("c", 2, {"If-Match": wrong}), 412, 22, "index_mismatch")
             self.assert_problem(self.node.ask("DELETE", "/v1/keys/c", None, {"If-Match": wrong}), 412, 22, "index_mismatch")
         self.assertEqual(self.node.get("/v1/keys/c").json, 1)
         for known in tag, "*", f'"x", W/{tag}':
             unchanged = self.node.get("/v1/keys/c", {"If-None-Match": known})
             self.assertEqual((unchanged.status, unchanged.body, unchanged.headers["ETag"]), (304, b"", tag))
+            self.assertIn("Tidemark-Session", unchanged.headers)
         self.assertEqual(self.node.get("/v1/keys/c", {"If-None-Match": other_stamp, "If-Match": tag}).status, 200)
         self.assertEqual(self.node.get("/v1/keys/c", {"If-Match": other_stamp}).status, 412)
         second = self.node.put("c", 2, {"If-Match": tag})
@@ -102,6 +192,8 @@ class Routes(unittest.TestCase):
     def test_expiry(self):
         self.node.put("long?ttl_ms=600000", 1)
         self.assertTrue(0 < int(self.node.get("/v1/keys/long").headers["Tidemark-Ttl-Ms"]) <= 600000)
+        self.node.put("long", 2)
+        self.assertNotIn("Tidemark-Ttl-Ms", self.node.get("/v1/keys/long").headers)
         since = self.node.put("short?ttl_ms=1", 1).headers["Tidemark-Session"]
         changes = self.node.get(f"/v1/changes?key=short&since={since}&max_wait_ms=60000").json["changes"]
         self.assertEqual([change["kind"] for change in changes], ["expire"])
@@ -169,6 +261,28 @@ class Routes(unittest.TestCase):
         from_start = self.events(self.other, f"prefix=sse/&limit=1&since={start['id']}")
         self.assertEqual([from_start.next(), from_start.next()], [both, deletion])
 
+    def test_no_character_of_a_value_ends_the_line_of_an_event(self):
+        stream = self.events(self.node, "prefix=lines/")
+        stream.next()
+        value = "Å\x85\u2028\u2029\x0b\x1c\r"
+        self.node.put("lines/" + quoted(value), value)
+        while not (line := stream.response.readline().decode()).startswith('data: {"changes"'):
+            pass
+        (change,) = json.loads(line.splitlines()[0].removeprefix("data: "))["changes"]
+        self.assertEqual((change["key"], change["value"]), ("lines/" + value, value))
+
+    def test_changes_without_a_position_begin_now_and_may_leave_out_values(self):
+        self.node.put("now/old", 1)
+        first = self.node.get("/v1/changes?prefix=now/").json
+        self.assertEqual((first["changes"], first["complete"]), ([], True))
+        indexes = [self.node.put("now/new", value).json["commit_index"] for value in range(2)]
+        since = first["since"]
+        for index in indexes:
+            page = self.other.get(f"/v1/changes?prefix=now/&since={since}&keys_only&limit=1").json
+            self.assertEqual(page["changes"], [{"index": index, "kind": "write", "key": "now/new"}])
+            self.assertEqual(page["complete"], index == indexes[-1])
+            since = page["since"]
+
     def test_keep_alives_move_the_position_of_a_quiet_stream(self):
         stream = self.events(self.node, "prefix=quiet/&max_wait_ms=100", NEW)
         index = self.leader.put("loud", 1).json["commit_index"]
@@ -209,6 +323,11 @@ class Routes(unittest.TestCase):
                 ("limit: ", "GET", "/v1/keys?limit=0", None, {}),
                 ("end: ", "GET", "/v1/keys?start=b&end=a", None, {}),
                 ("reverse: ", "GET", "/v1/keys?reverse=yes", None, {}),
+                ("count_only: ", "GET", "/v1/keys?count_only=", None, {}),
+                ("linearizable: ", "GET", key + "?linearizable=", None, {}),
+                ("key is given twice", "PUT", "/v1/key?key=bad&key=bad2", 1, {}),
+                ("only one of", "GET", "/v1/keys?after=a&cursor=1.600.a", None, {}),
+                *(("cursor: ", "GET", "/v1/keys?cursor=" + text, None, {}) for text in ("", "a", "1.2.", "1.99999999999.")),
                 ("if_behind: ", "GET", key + "?if_behind=hope", None, {}),
                 ("since: ", "GET", "/v1/changes?since=12", None, {}),
                 ("Last-Event-ID", "GET", "/v1/changes", None, {"Last-Event-ID": "12"})]:
@@ -245,6 +364,10 @@ class Routes(unittest.TestCase):
             described = [parameter["name"] for parameter in parameters if parameter["in"] == "query"]
             refused = self.node.ask(method, path + "?unheard_of", None, JSON).json["detail"]
             self.assertCountEqual(described or ["none"], refused.partition("; known: ")[2].split(", "), path)
+
+    def test_the_description_has_a_type_for_each_place_of_an_operation(self):
+        operation = self.node.description.document["components"]["schemas"]["Operations"]["items"]
+        self.assertEqual(len(operation["prefixItems"]), operation["maxItems"])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstdint>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "common/base/assert.h"
@@ -20,19 +21,29 @@ namespace {
 
 using wire::JsonView;
 
+// Proxies give up after 60 s (nginx) or 50 s (Debian's haproxy.cfg), and take the node for failed.
+constexpr Duration kLongestWait = Duration::Millis(45'000);
+
 // What is no number stays a text, so that the decoder says what it has expected.
 JsonView NumberView(std::string_view text) {
   const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
   return digits ? JsonView::Number(text) : TextView(text);
 }
 
-JsonView ViewOf(const Parameter& parameter) {
-  const auto& [name, value] = parameter;
+// The next_url of an older node ends in its `after`, and has "flag=" for a flag without a value.
+bool MayBeLinkOfOlderNode(const std::vector<Parameter>& parameters) {
+  return parameters.back().name.starts_with("after") && !parameters.back().value.empty();
+}
+
+// An empty flag is refused: some clients send "flag=" for a missing value, and others for "flag".
+JsonView ViewOf(const Parameter& parameter, const std::vector<Parameter>& all) {
+  const auto& [name, value, has_value] = parameter;
   if (name.ends_with("_ms") || name == "limit" || name == "if_index") return NumberView(value);
   constexpr std::string_view kFlags[] = {"reverse", "keys_only",       "count_only",
                                          "meta",    "prefer_follower", "linearizable"};
   if (std::ranges::find(kFlags, name) != std::end(kFlags)) {
-    if (value == "true" || value == "1" || value.empty()) return JsonView::Bool(true);
+    const bool is_only_named = value.empty() && (!has_value || MayBeLinkOfOlderNode(all));
+    if (value == "true" || value == "1" || is_only_named) return JsonView::Bool(true);
     if (value == "false" || value == "0") return JsonView::Bool(false);
   }
   return TextView(value);
@@ -130,6 +141,28 @@ void SetSession(const Seen& seen, bool linearizable, const Site& site,
   wire::AddSeenIndex(seen.up_to, request);
 }
 
+void LimitWait(server::ClientRequest* request) {
+  const auto limit = [](auto& read) {
+    if constexpr (requires { read.max_wait; }) {
+      if (read.max_wait > kLongestWait) read.max_wait = kLongestWait;
+    }
+  };
+  std::visit(limit, request->body);
+}
+
+// Returns what the sender should know about a text that is no JSON, or an empty text.
+std::string_view HintFor(std::string_view text) {
+  // JSON begins with an ASCII character, which has a zero byte in these encodings.
+  const bool is_wide = text.size() % 2 == 0 && text.substr(0, 2).find('\0') != text.npos;
+  if (is_wide || text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
+    return ". Its encoding is UTF-16 or UTF-32: send it as UTF-8";
+  }
+  if (text.starts_with("\x1F\x8B")) return ". It is compressed with gzip: send it as plain UTF-8";
+  if (!IsUtf8(text)) return ". Its encoding is not UTF-8, but perhaps Latin-1: send it as UTF-8";
+  const bool is_word = !text.empty() && absl::ascii_isalpha(static_cast<uint8_t>(text[0]));
+  return is_word ? ". A string needs its quotes" : "";
+}
+
 }  // namespace
 
 bool IsPrintable(std::string_view text) {
@@ -159,7 +192,7 @@ std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_v
   for (const Parameter& parameter : exchange->parameters()) {
     if (std::ranges::find(fields, parameter.name, &Field::first) != fields.end()) continue;
     views.Add(TextView(parameter.name));
-    views.Add(ViewOf(parameter));
+    views.Add(ViewOf(parameter, exchange->parameters()));
   }
   // Every request is in a session, so that its reply has a token.
   views.Add(TextView("session"));
@@ -179,6 +212,7 @@ std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_v
   const bool linearizable = body.Field("linearizable").BoolOr(false);
   if (problem.text.starts_with("once")) problem.text.replace(0, 4, NameOf(Header::kOnce));
   if (problem.found()) return refuse(std::move(problem.text));
+  LimitWait(&request);
   if (request.from.in_session) {
     SetSession(seen, linearizable, exchange->site(), &request);
     request.accept_restored = true;
@@ -190,13 +224,16 @@ std::optional<wire::JsonScan> ReadJson(Exchange* exchange, std::string_view what
                                        std::string_view text) {
   // In a message between nodes, a value lies as deep as one that came in a line.
   constexpr int kMaxDepth = wire::ParseLimits().max_depth - 1;
+  // Editors and shells on Windows write a byte-order mark (RFC 8259, section 8.1).
+  constexpr std::string_view kMark = "\xEF\xBB\xBF";
+  const size_t skipped = text.starts_with(kMark) ? kMark.size() : 0;
+  text.remove_prefix(skipped);
   wire::BrokenScan broken;
   std::optional<wire::JsonScan> scan = wire::ScanJson(text, kMaxDepth, &broken);
   if (scan) return scan;
-  const bool is_word = !text.empty() && absl::ascii_isalpha(static_cast<uint8_t>(text[0]));
-  exchange->Fail(Malformed(Concat(what, " is malformed JSON: ", broken.what, " at byte ",
-                                  broken.offset, "; it begins ", Excerpt(text),
-                                  is_word ? ". A string needs its quotes" : "")));
+  exchange->Fail(
+      Malformed(Concat(what, " is malformed JSON: ", broken.what, " at byte ",
+                       skipped + broken.offset, "; it begins ", Excerpt(text), HintFor(text))));
   return std::nullopt;
 }
 

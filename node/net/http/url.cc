@@ -7,7 +7,6 @@
 #include "common/text/character.h"
 
 namespace tidemark::http {
-namespace {
 
 bool IsUtf8(std::string_view text) {
   while (!text.empty()) {
@@ -16,8 +15,6 @@ bool IsUtf8(std::string_view text) {
   }
   return true;
 }
-
-}  // namespace
 
 std::string_view Unescape(std::string_view escaped, Plus plus, std::string* text) {
   text->clear();

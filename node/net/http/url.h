@@ -7,6 +7,8 @@
 
 namespace tidemark::http {
 
+bool IsUtf8(std::string_view text);
+
 enum class Plus { kIsItself, kIsSpace };
 
 // Sets `*text` to what `escaped` stands for. Returns what is wrong with it, or an empty text: each

@@ -1,5 +1,6 @@
 """Clusters of `node serve` with HTTP on the loopback interface, and a client that holds each response against openapi.json."""
 import dataclasses
+import email.utils
 import http.client
 import json
 import os
@@ -15,7 +16,7 @@ from typing import Any
 NODE = os.environ.get("NODE_PROGRAM", "node/node")
 PATIENCE = 120  # seconds; only a test that fails waits so long
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
-OF_EVERY_RESPONSE = {"cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
+OF_EVERY_RESPONSE = {"date", "cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
 
 
 def free_ports(count: int) -> list[int]:
@@ -81,6 +82,7 @@ class Description:
         assert str(response.status) in responses or response.status >= 400, response
         described = self.resolved(responses.get(str(response.status), {"$ref": "responses/Problem"}))
         assert response.headers["Cache-Control"] == "no-store"
+        assert email.utils.parsedate_to_datetime(response.headers["Date"]).tzname() == "UTC"
         if path.startswith("/v1/"):
             known = OF_EVERY_RESPONSE | {name.lower() for name in described.get("headers", {})}
             assert {name.lower() for name in response.headers} <= known, response.headers.items()
@@ -91,17 +93,13 @@ class Description:
                 self.check_value(response.json, schema)
 
 
-class Node:
-    def __init__(self, command: list[str], port: int, log: pathlib.Path):
-        self.port, self.log = port, log
+class Server:
+    """A node, or a proxy in front of nodes."""
+
+    def __init__(self, port: int):
+        self.port = port
         self.tls: ssl.SSLContext | None = None
         self.description: Description | None = None
-        with log.open("w") as file:
-            self.process = subprocess.Popen(command, stderr=file)
-
-    def listens(self) -> bool:
-        assert self.process.poll() is None, self.log.read_text()
-        return "serves HTTP on" in self.log.read_text()
 
     def connect(self, tls: ssl.SSLContext | None = None) -> http.client.HTTPConnection:
         if tls or self.tls:
@@ -133,6 +131,18 @@ class Node:
 
     def put(self, key: str, value: Any, headers: dict[str, str] | None = None) -> Response:
         return self.ask("PUT", "/v1/keys/" + key, value, headers)
+
+
+class Node(Server):
+    def __init__(self, command: list[str], port: int, log: pathlib.Path):
+        super().__init__(port)
+        self.log = log
+        with log.open("w") as file:
+            self.process = subprocess.Popen(command, stderr=file)
+
+    def listens(self) -> bool:
+        assert self.process.poll() is None, self.log.read_text()
+        return "serves HTTP on" in self.log.read_text()
 
 
 class Cluster:
@@ -195,12 +205,12 @@ class Cluster:
 class Events:
     """A stream of server-sent events."""
 
-    def __init__(self, node: Node, query: str, headers: dict[str, str] | None = None):
+    def __init__(self, node: Server, query: str, headers: dict[str, str] | None = None):
         self.connection = node.connect()
         self.connection.request("GET", "/v1/changes?" + query, headers={"Accept": "text/event-stream", **(headers or {})})
         self.response = self.connection.getresponse()
         assert self.response.status == 200, self.response.read()
-        assert self.response.headers["Content-Type"] == "text/event-stream"
+        assert self.response.headers["Content-Type"] == "text/event-stream; charset=utf-8"
 
     def next(self) -> dict | None:
         """Returns None at the end of the stream."""

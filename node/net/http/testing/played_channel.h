@@ -38,6 +38,7 @@ class PlayedChannel final : public Channel {
   std::string* Output() override { return &output; }
   bool Congested() const override { return output.size() >= most_unsent; }
   uint64_t MaxBodyBytes() const override { return max_body_bytes; }
+  std::string_view Date() const override { return "Sun, 06 Nov 1994 08:49:37 GMT"; }
   // The name of a role is its access token.
   std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) override {
     return net::AccessNamed(authorization.value_or("admin"));

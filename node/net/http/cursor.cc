@@ -1,0 +1,139 @@
+#include "node/net/http/cursor.h"
+
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/siphash.h"
+#include "common/json/json.h"
+#include "common/json/scan.h"
+#include "node/net/http/translation.h"
+#include "node/net/http/words.h"
+#include "protocol/key_order.h"
+
+namespace tidemark::http {
+namespace {
+
+// Of a string key, beyond the scan's prefix. In a URL they take up to three times as many.
+constexpr size_t kKeptBytes = 400;
+constexpr size_t kShortestKey = kKeptBytes + 100;
+constexpr uint64_t kKeysPerSearch = 100;
+
+// Its text is HASH.LENGTH.BEGINNING.
+struct Cursor {
+  uint64_t hash = 0;
+  size_t length = 0;      // of the key's canonical text
+  std::string beginning;  // of a string key, as a canonical text; empty for other keys
+
+  // The keys of which this is true are adjacent (protocol/key_order.h).
+  bool IsAlike(std::string_view key) const {
+    return beginning.empty() ? !kv::IsStringKey(key) && key.size() == length
+                             : kv::HasKeyPrefix(key, beginning);
+  }
+  // Other keys are ordered by length and then by bytes.
+  std::string FirstAlike() const {
+    return beginning.empty() ? Concat("-0.", std::string(length - 3, '0')) : beginning;
+  }
+};
+
+uint64_t HashOfKey(std::string_view key) { return SipHash24(SipKey(), key); }
+
+std::optional<Cursor> ParseCursor(std::string_view text, uint64_t max_length) {
+  const auto take = [&text](auto* number) {
+    const std::string_view digits = TakeUntil('.', &text);
+    const char* const end = digits.data() + digits.size();
+    const auto [stop, error] = std::from_chars(digits.data(), end, *number);
+    return stop == end && error == std::errc();
+  };
+  Cursor cursor;
+  if (!take(&cursor.hash) || !take(&cursor.length) || cursor.length < kShortestKey) {
+    return std::nullopt;
+  }
+  if (text.empty()) return cursor.length <= max_length ? std::optional(cursor) : std::nullopt;
+  wire::AppendQuoted(text, &cursor.beginning);
+  return cursor;
+}
+
+class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
+ public:
+  CursorSearch(Cursor cursor, server::ClientRequest request, Exchange::OnReply then)
+      : cursor_(std::move(cursor)), request_(std::move(request)), then_(std::move(then)) {}
+
+  void Start(Exchange* exchange) {
+    Search({.start = cursor_.FirstAlike(), .limit = kKeysPerSearch, .keys_only = true}, exchange);
+  }
+
+ private:
+  static kv::Scan& ScanOf(server::ClientRequest* request) {
+    return std::get<server::ScanRequest>(request->body).scan;
+  }
+
+  void Search(kv::Scan scan, Exchange* exchange) {
+    server::ClientRequest search = request_;
+    ScanOf(&search) = std::move(scan);
+    exchange->Ask(std::move(search),
+                  [self = shared_from_this()](server::Reply&& reply, Exchange* again) {
+                    self->Examine(std::move(reply), again);
+                  });
+  }
+
+  void Examine(server::Reply reply, Exchange* exchange) {
+    if (RespondIfError(&reply, exchange)) return;
+    kv::Page& page = std::get<server::ScanOk>(reply.body).page;
+    for (kv::PageItem& item : page.items) {
+      if (!cursor_.IsAlike(item.key)) return ContinueWithAllAlike(std::move(item.key), exchange);
+      if (item.key.size() == cursor_.length && HashOfKey(item.key) == cursor_.hash) {
+        return ContinueAfter(std::move(item.key), exchange);
+      }
+    }
+    if (page.next.empty()) return ContinueWithAllAlike("", exchange);
+    Search({.after = std::move(page.next), .limit = kKeysPerSearch, .keys_only = true}, exchange);
+  }
+
+  // `above` is the first key above those that are alike; empty if there is none.
+  void ContinueWithAllAlike(std::string above, Exchange* exchange) {
+    ContinueAfter(ScanOf(&request_).reverse ? std::move(above) : cursor_.FirstAlike(), exchange);
+  }
+
+  void ContinueAfter(std::string key, Exchange* exchange) {
+    ScanOf(&request_).after = std::move(key);
+    exchange->Ask(std::move(request_), std::move(then_));
+  }
+
+  const Cursor cursor_;
+  server::ClientRequest request_;
+  Exchange::OnReply then_;
+};
+
+}  // namespace
+
+std::optional<std::string> CursorFor(std::string_view key, std::string_view prefix) {
+  std::string cursor = Concat(HashOfKey(key), ".", key.size(), ".");
+  if (!kv::IsStringKey(key))
+    return key.size() < kShortestKey ? std::nullopt : std::optional(cursor);
+  const std::optional<wire::JsonScan> scan = wire::ScanJson(key, /*max_depth=*/1);
+  TM_ASSERT(scan.has_value());
+  const std::string_view text = scan->root().string_value();
+  if (text.size() < prefix.size() + kShortestKey) return std::nullopt;
+  size_t kept = prefix.size() + kKeptBytes;
+  while ((static_cast<uint8_t>(text[kept]) & 0xC0) == 0x80) ++kept;  // to the end of a character
+  return cursor.append(text.substr(0, kept));
+}
+
+void AskAfterCursor(std::string_view cursor, server::ClientRequest request, Exchange::OnReply then,
+                    Exchange* exchange) {
+  std::optional<Cursor> parsed = ParseCursor(cursor, exchange->max_line_bytes());
+  if (!parsed) {
+    return exchange->Fail(
+        Malformed(Concat("cursor: expected the cursor of a page, got ", Excerpt(cursor))));
+  }
+  std::make_shared<CursorSearch>(*std::move(parsed), std::move(request), std::move(then))
+      ->Start(exchange);
+}
+
+}  // namespace tidemark::http

@@ -1,0 +1,66 @@
+#include "node/net/http/headers.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "node/net/http/words.h"
+
+namespace tidemark::http {
+namespace {
+
+// Returns the weight that Accept gives to exactly this range of types.
+std::optional<double> WeightOf(std::string_view type, std::string_view accept) {
+  while (!accept.empty()) {
+    std::string_view range = TakeUntil(',', &accept);
+    if (!SameWord(WithoutSpaces(TakeUntil(';', &range)), type)) continue;
+    double weight = 1;
+    while (!range.empty()) {
+      std::string_view value = WithoutSpaces(TakeUntil(';', &range));
+      if (SameWord(TakeUntil('=', &value), "q")) {
+        std::from_chars(value.data(), value.data() + value.size(), weight);
+      }
+    }
+    return weight;
+  }
+  return std::nullopt;
+}
+
+// A link that begins with "//" would lead to another host.
+bool IsPlainPath(std::string_view path) {
+  constexpr std::string_view kMarks = "/-._~%!$&'()*+=:@";
+  return path.starts_with('/') && !path.starts_with("//") &&
+         std::ranges::all_of(path, [kMarks](char c) {
+           return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+                  kMarks.find(c) != std::string_view::npos;
+         });
+}
+
+}  // namespace
+
+bool WantsEvents(const Request& request) {
+  const std::string_view accept = request.Find(Header::kAccept).value_or("");
+  const double events = WeightOf("text/event-stream", accept).value_or(0);
+  if (events <= 0) return false;
+  // The most specific range counts (RFC 9110, section 12.5.1).
+  for (const std::string_view range : {"application/json", "application/*", "*/*"}) {
+    if (const std::optional<double> json = WeightOf(range, accept)) return events >= *json;
+  }
+  return true;
+}
+
+std::string ProxyPrefix(const Request& request) {
+  std::string prefix;
+  // Each proxy of a chain may add its own.
+  for (std::string_view list = request.Find(Header::kForwardedPrefix).value_or("");
+       !list.empty();) {
+    const std::string_view path = WithoutSpaces(TakeUntil(',', &list));
+    if (!IsPlainPath(path)) return "";
+    prefix.append(path.substr(0, path.find_last_not_of('/') + 1));
+  }
+  return prefix;
+}
+
+}  // namespace tidemark::http
