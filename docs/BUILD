@@ -24,6 +24,7 @@ filegroup(
     ]),
     visibility = [
         "//bench/cluster:__pkg__",
+        "//node/net/http:__pkg__",
         "//node/watch:__pkg__",
         "//packaging:__pkg__",
     ],

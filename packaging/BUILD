@@ -5,6 +5,11 @@ exports_files(
     visibility = ["//node/watch:__pkg__"],
 )
 
+exports_files(
+    ["nginx.conf"],
+    visibility = ["//node/net/http:__pkg__"],
+)
+
 FILES = glob(["**"]) + [
     "//:LICENSE",
     "//:README.md",

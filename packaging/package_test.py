@@ -130,6 +130,9 @@ class Packages(unittest.TestCase):
         self.assertEqual(files_in(local), files_in(self.prefix))
         self.assertIn("ExecStart=/usr/local/bin/", (self.dir / "local/lib/systemd/system/tidemark.service").read_text())
 
+    def test_the_configuration_for_nginx_is_installed(self):
+        self.assertIn("proxy_next_upstream off;", (self.prefix / "share/tidemark/nginx.conf").read_text())
+
     def test_the_package_names_its_libraries(self):
         self.assertRegex(self.call("dpkg-deb", "--field", self.package(), "Depends"), r"libc6 \(>= 2\.\d+\), libedit2, .*libssl3")
 

@@ -46,7 +46,7 @@ stage() {
   copy_program tidemark-node node "$tree/bin"
   copy_program tidemark-harness harness "$tree/bin"
   python3 "$root/packaging/manuals.py" "$tree/bin" "$tree/share"
-  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,alerts.yml}
+  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,alerts.yml,nginx.conf}
   install -D -m 644 "$root/packaging/tidemark.sysusers" "$tree/lib/sysusers.d/tidemark.conf"
   install -D -m 644 -t "$tree/share/doc/tidemark" "$root"/{README.md,LICENSE}
   install -D -m 644 -t "$tree/share/doc/tidemark/docs" "$root"/docs/*.{md,png}

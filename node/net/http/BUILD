@@ -109,6 +109,22 @@ cc_library(
     "routes_test",
 ]]
 
+sh_test(
+    name = "proxies_test",
+    size = "medium",
+    srcs = ["//node/net/http/testing:run.sh"],
+    args = ["$(location proxies_test.py)"],
+    data = [
+        "proxies_test.py",
+        "//:tools/certs",
+        "//:tools/token",
+        "//docs:manual",
+        "//node",
+        "//node/net/http/testing:nodes.py",
+        "//packaging:nginx.conf",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",
