@@ -73,6 +73,8 @@ class Framing(WithCluster):
         self.assertEqual((head.status, head.headers["Content-Length"]), (200, "6"))
         self.assertEqual(self.node.ask("HEAD", "/v1/keys/y", over=connection).status, 404)
         self.assertEqual(self.node.ask("HEAD", "/v1/changes", None, {"Accept": "*/*"}, over=connection).status, 200)
+        connection.request("HEAD", "/v1/changes", headers={"Accept": "text/event-stream"})
+        self.assertEqual(connection.getresponse().read(), b"")
         wrong = self.node.ask("PATCH", "/v1/keys/x", 1, over=connection)
         self.assertEqual((wrong.status, wrong.headers["Allow"]), (405, "GET, HEAD, PUT, DELETE"))
         self.assertEqual(self.node.ask("GET", "/v1/keys/x", over=connection).json, "abc")
@@ -294,6 +296,7 @@ class Access(WithCluster):
             self.assertEqual(response.status, status, (method, headers))
             error = ', error="insufficient_scope"' if status == 403 else ', error="invalid_token"' if headers is wrong else ""
             self.assertEqual(response.headers["WWW-Authenticate"], None if status == 200 else CHALLENGE + error)
+            self.assertEqual(response.headers["Connection"] == "close", status == 401 and "Authorization" in headers)
         for target in "/v1/keys", "/v1/changes", "/v1/status", "/v1/members":
             self.assertEqual(self.node.get(target).json["reason"], "access_denied")
         for target in "/v1/txn", "/v1/clients":

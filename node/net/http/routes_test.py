@@ -185,6 +185,7 @@ class Routes(unittest.TestCase):
         self.assertEqual(self.node.get("/v1/keys/c", {"If-None-Match": other_stamp, "If-Match": tag}).status, 200)
         self.assertEqual(self.node.get("/v1/keys/c", {"If-Match": other_stamp}).status, 412)
         second = self.node.put("c", 2, {"If-Match": tag})
+        self.assertEqual(self.node.put(f"c?if_index={index}", 3).status, 412)
         third = self.node.put(f"c?if_index={second.json['commit_index']}", 3)
         self.assertEqual(self.node.put("c", 4, {"If-Match": tag}).status, 412)
         self.assertEqual(self.node.ask("DELETE", "/v1/keys/c", None, {"If-Match": third.headers["ETag"]}).status, 200)
@@ -220,6 +221,10 @@ class Routes(unittest.TestCase):
         first, again = (node.ask("POST", "/v1/txn", [["append", "once", 1]], once) for node in (self.node, self.other))
         self.assertEqual(first.json, again.json)
         self.assertEqual(self.node.get("/v1/keys/once").json, [1])
+        for seq, method, body, condition in (10, "PUT", 1, {"If-None-Match": "*"}), (11, "DELETE", None, {}):
+            headers = {"Tidemark-Once": f"{client['client']}:{seq}:{client['key']}", **condition}
+            attempts = [node.ask(method, "/v1/key?key=lock", body, headers) for node in (self.node, self.other)]
+            self.assertEqual([(one.status, one.json) for one in attempts], [(200, attempts[0].json)] * 2)
         self.assert_problem(self.node.put("once", 2, once), 422, 12, "seq_reused")
         once = {"Tidemark-Once": f"{client['client']}:2:{client['key']}:2"}
         self.node.put("once", 3, once)
@@ -231,6 +236,8 @@ class Routes(unittest.TestCase):
     def test_a_token_of_another_cluster_is_refused_and_gets_none(self):
         session = {"Tidemark-Session": OTHER_CLUSTER}
         for response in (self.node.get("/v1/keys/v", session), self.node.put("v", 1, session),
+                         self.node.ask("DELETE", "/v1/key?key=v", None, session), self.node.get("/v1/changes", session),
+                         self.node.ask("POST", "/v1/txn", [["w", "v", 1]], session),
                          self.node.get("/v1/keys", session), self.node.get("/v1/changes?since=" + OTHER_CLUSTER)):
             self.assert_problem(response, 409, 22, "token_other_cluster")
             self.assertNotIn("Tidemark-Session", response.headers)
