@@ -25,6 +25,8 @@ bool SameSecret(std::string_view one, std::string_view other) {
 
 // A probe sends its request at once.
 constexpr Duration kSpareTimeout = Duration::Millis(2'000);
+// Less than this fits into the receiver's buffer, however slowly that is read.
+constexpr size_t kLongOutputBytes = size_t{32} << 10;
 
 std::string_view CurrentDate() {
   thread_local time_t formatted = 0;
@@ -65,8 +67,9 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     if (owner()->finishing()) conversation_.Finish(ProblemOf(ShuttingDown()));
     const bool has_more = conversation_.Advance();
     if (std::exchange(has_asked_, false)) owner()->SubmitRequests();
+    has_long_output_ |= unsent_bytes() >= kLongOutputBytes;
     Flush();
-    if (conversation_.over()) CloseWhenSent();
+    if (conversation_.over() && !AwaitsDelivery()) CloseWhenSent();
     if (!open()) return;
     owner()->UpdateBufferedBytes(this);
     if (has_more && !Congested()) PostContinue();
@@ -115,9 +118,16 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   // The system calls a socket writable only when a third of its buffer is free, which takes a slow
   // reader minutes.
   void NoteSlowReading() {
-    if (unsent_bytes() == 0 && undelivered_bytes_ == 0) return;
+    if (unsent_bytes() == 0 && !has_long_output_) return;
     const size_t now = net::UndeliveredBytes(fd());
     if (now != std::exchange(undelivered_bytes_, now)) conversation_.NoteSent();
+    has_long_output_ = unsent_bytes() + now > 0;
+  }
+
+  // The system soon gives up a closed socket whose reader is slow, and drops the megabytes in it.
+  bool AwaitsDelivery() const {
+    return open() && has_long_output_ && !owner()->finishing() &&
+           unsent_bytes() + net::UndeliveredBytes(fd()) > 0;
   }
 
   // Connection
@@ -186,6 +196,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   std::optional<net::Tokens::Holder> holder_;
   std::string authorization_;
   size_t undelivered_bytes_ = 0;  // at the last NoteSlowReading
+  bool has_long_output_ = false;  // that may not have arrived yet
   bool has_asked_ = false;
   net::RequestType asked_type_ = net::RequestType::kEcho;
 };
