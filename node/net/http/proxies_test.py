@@ -1,6 +1,7 @@
 """Real nodes behind the real nginx and haproxy, with packaging/nginx.conf and the settings of docs/proxies.md."""
 import contextlib
 import http.client
+import os
 import pathlib
 import re
 import shutil
@@ -46,8 +47,9 @@ class WithProxy(unittest.TestCase):
     def nginx(self, port, inside_http):
         folder = self.cluster.dir
         paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        user = "user root;" if os.geteuid() == 0 else ""  # or nginx hands its folders to nobody, whom a sandbox lacks
         (folder / f"{port}.conf").write_text(
-            f"daemon off; master_process off; pid {folder}/{port}.pid; error_log stderr; events {{}}\n"
+            f"{user} daemon off; master_process off; pid {folder}/{port}.pid; error_log stderr; events {{}}\n"
             f"http {{ access_log off; gzip on; gzip_types *; gzip_min_length 0; {paths}\n{inside_http}\n}}")
         return self.run_proxy(port, NGINX, "-e", "stderr", "-p", folder, "-c", folder / f"{port}.conf")
 
