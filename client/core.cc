@@ -71,6 +71,7 @@ uint64_t ClientCore::Start(Call call, Time now) {
   }
   // Send puts members before and after its own.
   TM_ASSERT(call.body.size() > 2 && call.body.front() == '{' && call.body.back() == '}');
+  TM_ASSERT(!call.compact || (!call.is_write && call.session == nullptr));
   for (size_t i = 0; call.plan.then_all && i < endpoints_.size(); ++i) {
     if (std::ranges::count(call.plan.endpoints, i) == 0) call.plan.endpoints.push_back(i);
   }
@@ -195,7 +196,8 @@ void ClientCore::Send(uint64_t number, Time now) {
       return TakeCallOf(number)->attempts->OnFailure({endpoint, Problem::Kind::kTooOld, ""}, now);
     }
   }
-  std::string body = Concat("{\"msg_id\": ", number, ", ");
+  const std::string_view space = call.call.compact ? "" : " ";
+  std::string body = Concat("{\"msg_id\":", space, number, ",", space);
   AppendMembers(call, now, &body);
   output_.messages.push_back({request.endpoint, std::move(body)});
   call.attempts->OnSent(request.endpoint);

@@ -66,6 +66,9 @@ struct Call {
   // How long nodes are asked to wait, all together: each gets what is left as `max_wait_ms`. This
   // time is added to that of the plan.
   Duration wait = {};
+  // The message has as few bytes and levels as possible: nothing but `msg_id` is added to `body`,
+  // without white space, and over TCP there is no envelope. REQUIRES: no write's id, no session.
+  bool compact = false;
 };
 struct CallResult {
   uint64_t call = 0;

@@ -33,6 +33,11 @@ EndpointConnection::EndpointConnection(const net::IoContext& io, int fd,
 
 void EndpointConnection::Append(const std::string& body) {
   TM_ASSERT(ready_);
+  // See Call::compact. Other requests keep their envelope, which the earliest releases need.
+  if (body.starts_with("{\"msg_id\":") && !body.starts_with("{\"msg_id\": ")) {
+    has_sent_bare_ = true;
+    return ConcatTo(out(), body, "\n");
+  }
   ConcatTo(out(), "{\"body\": ", body, "}\n");
 }
 
@@ -72,6 +77,9 @@ void EndpointConnection::OnLongLine(std::string_view beginning) {
 }
 
 void EndpointConnection::OnLine(std::string_view line) {
+  if (has_sent_bare_ && line.starts_with("{\"type\": ")) {
+    return callbacks_.on_line(Concat("{\"body\": ", line, "}"));
+  }
   if (ready_) return callbacks_.on_line(line);
   const absl::StatusOr<wire::Json> message = wire::ParseJson(line, wire::kFromNode);
   const wire::Json* body = message.ok() ? message->Find("body") : nullptr;

@@ -55,6 +55,7 @@ class EndpointConnection final : public net::Connection {
   Callbacks callbacks_;
   LineSplitter lines_;
   bool ready_ = false;
+  bool has_sent_bare_ = false;  // a body without an envelope, which gets such a reply
   bool denied_ = false;
 };
 

@@ -64,6 +64,14 @@ bool Continues(const std::optional<Seen>& before, const std::optional<Seen>& aft
   });
 }
 
+// A script saves its session after each command, and is not to wait for the disk each time.
+absl::Status WriteSession(const std::string& path, const std::optional<Seen>& seen) {
+  AtomicFile file(path, 0644);
+  file.Write((seen ? client::ToText(*seen) : "") + "\n");
+  file.CompleteWithoutSync();
+  return file.status();
+}
+
 bool IsOpenAt(int fd, const std::string& path) {
   struct stat opened = {};
   struct stat found = {};
@@ -104,7 +112,11 @@ class FileLock {
 
 }  // namespace
 
-SessionFile::SessionFile(std::string path) : path_(IsDevice(path) ? "" : std::move(path)) {}
+// The file is read and written again and again, so `-` cannot mean a stream here.
+SessionFile::SessionFile(std::string path)
+    : path_(path == "-"      ? "./-"
+            : IsDevice(path) ? ""
+                             : std::move(path)) {}
 
 absl::Status SessionFile::Begin(client::SessionState* session) {
   absl::Status loaded = Load(session);
@@ -145,9 +157,7 @@ absl::Status SessionFile::Save(client::SessionState* session) {
     if (*there && Continues(known_, session->seen())) session->Merge(**there, known_);
   }
   const std::optional<Seen> own = session->seen();
-  const absl::Status saved =
-      own == *there ? absl::OkStatus()
-                    : WriteFileAtomically(path_, (own ? client::ToText(*own) : "") + "\n");
+  const absl::Status saved = own == *there ? absl::OkStatus() : WriteSession(path_, own);
   if (saved.ok()) known_ = own;
   return saved;
 }

@@ -66,6 +66,7 @@ bundled_library(
         "//common/process:progress",
         "//common/process:workspace_path",
         "//common/text",
+        "//common/text:streams",
         "//common/text:text_file",
         "//harness/check:checkers",
         "//harness/check:history",

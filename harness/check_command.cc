@@ -15,6 +15,7 @@
 #include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
+#include "common/text/streams.h"
 #include "harness/check/describe.h"
 #include "harness/check/formats/files.h"
 #include "harness/check/report.h"
@@ -129,6 +130,7 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
 }
 
 int Check(const CheckArguments& arguments) {
+  ReserveStdoutFor(arguments.report);
   CheckVerdict worst = CheckVerdict::kKept;
   bool drawn = false;
   for (const std::string& path : arguments.paths) {

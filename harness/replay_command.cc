@@ -11,6 +11,7 @@
 #include "common/process/processors.h"
 #include "common/process/progress.h"
 #include "common/process/workspace_path.h"
+#include "common/text/streams.h"
 #include "harness/draw_replay.h"
 #include "harness/player_options.h"
 #include "harness/replay_summary.h"
@@ -83,6 +84,8 @@ absl::StatusOr<std::vector<std::string>> FindFiles(const ReplayArguments& argume
 }
 
 int Replay(const ReplayArguments& arguments) {
+  ReserveStdoutFor(arguments.junit);
+  ReserveStdoutFor(arguments.report);
   const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments);
   if (!files.ok()) return FailReplay(Verdict::kUnreadable, MessageOf(files.status()));
   const absl::StatusOr<transcript::ReplayOptions> options = ToReplay(arguments);

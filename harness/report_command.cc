@@ -10,6 +10,7 @@
 #include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
+#include "common/text/streams.h"
 #include "harness/report/page.h"
 #include "harness/report/read_file.h"
 #include "harness/report/svg.h"
@@ -73,7 +74,8 @@ int Report(const Arguments& arguments) {
 absl::Status WritePage(const report::Run& run, const std::string& path) {
   absl::Status status = transcript::WriteFileAtomically(path, report::Page(run));
   Progress::Hide();
-  if (status.ok()) std::printf("a picture of this run, for a browser: %s\n", OneLine(path).c_str());
+  if (status.ok() && !SharesStdout(path))
+    std::printf("a picture of this run, for a browser: %s\n", OneLine(path).c_str());
   return status;
 }
 

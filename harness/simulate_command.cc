@@ -16,6 +16,7 @@
 #include "common/process/processors.h"
 #include "common/process/progress.h"
 #include "common/text/one_line.h"
+#include "common/text/streams.h"
 #include "harness/report/read_file.h"
 #include "harness/report_command.h"
 #include "harness/transcript/terminal.h"
@@ -240,6 +241,13 @@ class Campaign {
 };
 
 int Simulate(SimulateArguments* arguments) {
+  if (SharesStdout(arguments->transcript) && !arguments->report.empty()) {
+    return FailSimulate(kUsage, "--report reads the transcript, so --transcript must be a file");
+  }
+  for (const std::string& output :
+       {arguments->transcript, arguments->report, arguments->history, arguments->reached_json}) {
+    ReserveStdoutFor(output);
+  }
   Settings& settings = arguments->settings;
   absl::StatusOr<uint32_t> faults = simulation::ParseFaults(arguments->faults);
   if (!faults.ok()) return FailSimulate(kUsage, Concat("--faults: ", MessageOf(faults.status())));

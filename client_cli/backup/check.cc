@@ -17,6 +17,7 @@
 #include "cluster/process.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/text/seekable_input.h"
 #include "protocol/session_text.h"
 
 namespace tidemark::cli {
@@ -54,19 +55,24 @@ absl::StatusOr<wire::Json> AskNode(const CheckBackup& command, const std::string
 }  // namespace
 
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out) {
-  const absl::StatusOr<wire::Json> result = AskNode(command, node);
+  const SeekableInput input(command.file);  // the node's program does not inherit our streams
+  if (!input.status().ok()) return out->Fail("cannot_check", input.status());
+  CheckBackup check = command;
+  check.file = input.path();
+  const absl::StatusOr<wire::Json> result = AskNode(check, node);
   if (!result.ok()) return out->Fail("cannot_check", result.status());
   const wire::Json* const text = result->Find("text");
   if (text == nullptr || !text->is_string()) {
     return out->Fail("cannot_check", "the node's program has said nothing about the file");
   }
-  if (result->Find("covers") == nullptr) return out->Fail("bad_backup", text->string_value());
+  const std::string said = input.WithName(text->string_value());
+  if (result->Find("covers") == nullptr) return out->Fail("bad_backup", said);
   Printer::Members members = {TypeMember("backup_check_ok")};
   for (const char* const name : {"covers", "keys", "bytes", "honoured", "reason"}) {
     if (const wire::Json* value = result->Find(name)) members.emplace_back(name, *value);
   }
   if (result->Find("reason") != nullptr) out->Worsen(kFailed);
-  out->Print(text->string_value(), std::move(members));
+  out->Print(said, std::move(members));
 }
 
 int RunBackupCheck(const Flags& flags) {

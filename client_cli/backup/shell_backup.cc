@@ -1,8 +1,6 @@
 // The shell: takes a backup, and checks one.
-#include <fcntl.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "client_cli/output/progress_bar.h"
 #include "common/base/concat.h"
 #include "common/text/atomic_file.h"
+#include "common/text/streams.h"
 #include "protocol/backup_pieces.h"
 #include "protocol/request_codec.h"
 #include "protocol/session_text.h"
@@ -24,18 +23,10 @@ constexpr Duration kSnapshotPatience = Duration::Millis(600'000);
 
 constexpr char kNoBackup[] = "no backup was made";
 
-// Some file systems cannot, and there is nothing else to do about it.
-void SyncNameOf(const std::string& file) {
-  const std::filesystem::path folder = std::filesystem::path(file).parent_path() / ".";
-  const int fd = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return;
-  fsync(fd);
-  close(fd);
-}
-
 }  // namespace
 
 void Shell::Do(const TakeBackup& command) {
+  if (!ClaimOutput(command.file, /*is_backup=*/true)) return;
   // The request `backup` takes no session, so a read has it judged. Otherwise the backup of another
   // cluster, or of one that has lost data, would replace a good one.
   std::optional<uint32_t> cluster;
@@ -48,6 +39,11 @@ void Shell::Do(const TakeBackup& command) {
     return out_.Remark(kNoBackup);
   }
   AtomicFile file(command.file, 0600);  // values may be secrets
+  if (file.status().ok() && isatty(file.fd()) != 0) {
+    return out_.Fail(
+        "cannot_write",
+        "a backup is binary, so it is not written to a terminal: name a file, or redirect stdout");
+  }
   wire::BackupPieces pieces;
   std::optional<size_t> source;
   std::optional<ProgressBar> bar;
@@ -90,14 +86,13 @@ void Shell::Do(const TakeBackup& command) {
     last = {piece->covers, piece->bytes};
   }
   bar.reset();
-  file.Sync();
   file.Complete();
   if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
-  SyncNameOf(command.file);
+  if (SharesStderr(command.file)) return;
   std::string covers;
   wire::AppendSessionText(last.covers, &covers);
-  std::string text = Concat("backed up to ", command.file, ": ", last.bytes,
-                            " bytes, with all writes of cluster ");
+  std::string text = Concat("backed up to ", command.file == "-" ? "stdout" : command.file, ": ",
+                            last.bytes, " bytes, with all writes of cluster ");
   AppendHex(last.covers.cluster, 8, &text);
   ConcatTo(&text, " up to index ", last.covers.index);
   if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
@@ -106,6 +101,11 @@ void Shell::Do(const TakeBackup& command) {
                     {"bytes", wire::Json::Number(last.bytes)}});
 }
 
-void Shell::Do(const CheckBackup& command) { RunBackupCheck(command, "", &out_); }
+void Shell::Do(const CheckBackup& command) {
+  if (IsStdin(command.file) && options_.commands_from_stdin) {
+    return out_.Fail("syntax", "the commands come from stdin, so backup check needs a file");
+  }
+  RunBackupCheck(command, "", &out_);
+}
 
 }  // namespace tidemark::cli

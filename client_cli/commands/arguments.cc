@@ -1,14 +1,14 @@
 #include "client_cli/commands/arguments.h"
 
 #include <algorithm>
-#include <charconv>
-#include <system_error>
 
 #include "absl/status/status.h"
+#include "absl/strings/numbers.h"
 #include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/names.h"
+#include "common/process/typed_values.h"
 
 namespace tidemark::cli {
 namespace {
@@ -29,10 +29,21 @@ std::optional<std::chrono::milliseconds> ParseTime(std::string text) {
 
 void Arguments::KeepAsValues(size_t count, std::initializer_list<std::string_view> options) {
   if (words_.size() < count) return;
-  for (size_t i = count; i < words_.size(); i += 2) {
-    if (std::find(options.begin(), options.end(), words_[i].text) == options.end()) return;
+  const auto is_option = [](const Word& word) { return word.text.starts_with("--"); };
+  const auto rest = words_.begin() + static_cast<ptrdiff_t>(count);
+  // A value such as --ttl=1s must not become an option because the client's own options follow it.
+  if (std::any_of(rest, words_.end(), is_option)) {
+    for (auto word = words_.begin(); word != rest; ++word) {
+      word->single |= is_option(*word) && word->text.find('=') != std::string::npos;
+    }
   }
-  for (size_t i = 0; i < count; ++i) words_[i].single |= words_[i].text.starts_with("--");
+  for (size_t i = count; i < words_.size(); ++i) {
+    const std::string& text = words_[i].text;
+    const std::string_view name = std::string_view(text).substr(0, text.find('='));
+    if (std::find(options.begin(), options.end(), name) == options.end()) return;
+    if (name == text) ++i;  // its value is the next word
+  }
+  for (size_t i = 0; i < count; ++i) words_[i].single |= is_option(words_[i]);
 }
 
 bool Arguments::TakeFlag(std::string_view name) {
@@ -44,7 +55,7 @@ bool Arguments::TakeFlag(std::string_view name) {
 
 std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_view what) {
   auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
-  if (option == words_.end()) return std::nullopt;
+  if (option == words_.end()) return TakeJoinedOption(name);
   if (option + 1 == words_.end()) {
     Complain(Concat("there must be ", what, " after ", name));
     return std::nullopt;
@@ -52,6 +63,17 @@ std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_vie
   Word value = std::move(*(option + 1));
   words_.erase(option, option + 2);
   return value;
+}
+
+std::optional<Word> Arguments::TakeJoinedOption(std::string_view name) {
+  const std::string beginning = Concat(name, "=");
+  const auto option = std::ranges::find_if(
+      words_, [&](const Word& word) { return !word.single && word.text.starts_with(beginning); });
+  if (option == words_.end()) return std::nullopt;
+  std::string text = option->text.substr(beginning.size());
+  words_.erase(option);
+  const bool single = text.size() >= 2 && text.front() == '\'' && text.back() == '\'';
+  return Word{single ? text.substr(1, text.size() - 2) : std::move(text), single};
 }
 
 std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name, std::string_view what,
@@ -149,9 +171,9 @@ wire::Json Arguments::ToValue(const Word& word) {
 
 uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max) {
   uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  auto [read, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || read != end || number > max) {
+  std::string digits = text;
+  if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &number) ||
+      number > max) {
     const std::string most = max == client::kMaxIndex ? "2^53-1" : Concat(max);
     Complain(Concat(what, " must be a whole number from 0 to ", most, ", not ", text));
   }

@@ -38,7 +38,7 @@ class Arguments {
 
   // Takes the option `name` from any position. A quoted word is a value, not an option.
   bool TakeFlag(std::string_view name);
-  // These take `name` and the word after it.
+  // These take `name` and the word after it, or the word `name=VALUE`.
   std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view what,
                                            uint64_t max);
   std::optional<std::chrono::milliseconds> TakeTimeOption(std::string_view name);  // 30s
@@ -60,6 +60,7 @@ class Arguments {
  private:
   Word TakeWord();
   std::optional<Word> TakeOption(std::string_view name, std::string_view what);
+  std::optional<Word> TakeJoinedOption(std::string_view name);
   std::string ToText(Word word);
   // Returns an empty string after an error.
   wire::Json ToValue(const Word& word);

@@ -296,9 +296,7 @@ absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
 absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
   if (arguments.empty() || arguments.Peek()->text != "check") {
     arguments.RefuseOtherOptions();
-    TakeBackup backup{arguments.Text("the file")};
-    if (backup.file == "-") arguments.Complain("a backup goes to a file; ./- names one called -");
-    return arguments.Finish(std::move(backup));
+    return arguments.Finish(TakeBackup{arguments.Text("the file")});
   }
   arguments.Text("check");
   CheckBackup check;

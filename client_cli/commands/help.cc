@@ -174,7 +174,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "Save the cluster's state in a file, or verify one",
        "  The backup has all writes that were acknowledged before it began, and needs the access\n"
        "  admin. FILE is replaced when it is complete. The node's `restore` makes a new cluster\n"
-       "  of it. `backup check` needs no cluster.\n"
+       "  of it. `backup check` needs no cluster. FILE may be - for stdout or stdin.\n"
        "    --session TOKEN  with check: say whether that cluster will honour this session\n"},
       {"export",
        {},
@@ -189,7 +189,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "import [FILE]",
        "Write the keys that export has put into a file",
        "  Without a file, a single command reads stdin. Keys that exist are overwritten, and\n"
-       "  lifetimes count from now. At a bad line the import ends, and says how far it got.\n"},
+       "  lifetimes count from now. At a bad line the import ends, and says how far it got.\n"
+       "  The objects may also be indented, or stand in a JSON array.\n"},
       {"use", {}, "use NODE", "Send requests to this node from now on", ""},
       {"status",
        {},

@@ -6,6 +6,9 @@
 #include <variant>
 
 #include "client_cli/commands/suggestion.h"
+#include "common/base/concat.h"
+#include "common/process/typed_values.h"
+#include "common/text/one_line.h"
 
 namespace tidemark::cli {
 namespace {
@@ -34,6 +37,36 @@ std::optional<size_t> ValuesInALine(const std::string& name) {
   return std::nullopt;
 }
 
+// Only a word's beginning counts: a user's shell may have passed on a text with quotations in it.
+std::string WarningAboutQuotes(const std::vector<Word>& words) {
+  constexpr std::string_view kOpening[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
+  for (const Word& word : words) {
+    const auto begins = [&word](std::string_view quote) { return word.text.starts_with(quote); };
+    if (word.single || std::ranges::none_of(kOpening, begins)) continue;
+    return Concat("the curly quotes of ", OneLine(word.text, 40),
+                  " are taken as text; only straight quotes (\" or ') enclose a value");
+  }
+  return "";
+}
+
+// For the words of a line, where quotes would show that such characters are meant.
+std::string WarningAboutLine(const std::vector<Word>& words) {
+  for (const Word& word : words) {
+    if (word.single || word.text.find_first_of("\"[{") == 0) continue;
+    const std::string_view pasted = PastedCharacterIn(word.text);
+    const bool is_apostrophe = pasted == "a curly quote" &&
+                               word.text.find("’") != std::string::npos &&
+                               word.text.find("‘") == std::string::npos;
+    if (!pasted.empty() && !is_apostrophe) {
+      return Concat(OneLine(word.text, 40), " has ", pasted, ", which is taken as text");
+    }
+    if (&word == &words.back() && word.text.ends_with('\\')) {
+      return "the \\ at the end is taken as text: a command cannot continue on the next line";
+    }
+  }
+  return "";
+}
+
 }  // namespace
 
 std::vector<std::string> TakeOptionsBehind(std::vector<Word>* words,
@@ -60,7 +93,10 @@ std::vector<std::string> TakeOptionsBehind(std::vector<Word>* words,
 Line ParseLine(std::string_view text, Mode mode) {
   absl::StatusOr<std::vector<Word>> words = SplitWords(text);
   if (!words.ok()) return {words.status()};
-  return ParseLine(*std::move(words), mode);
+  std::string warning = WarningAboutLine(*words);
+  Line line = ParseLine(*std::move(words), mode);
+  if (line.warning.empty()) line.warning = std::move(warning);
+  return line;
 }
 
 Line ParseLine(std::vector<Word> words, Mode mode) {
@@ -72,6 +108,7 @@ Line ParseLine(std::vector<Word> words, Mode mode) {
   if (!line.command.ok()) line.suggestion = SuggestionFor(words, mode);
   const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
   if (help != nullptr) line.name = help->name;
+  line.warning = WarningAboutQuotes(words);
   for (const Word& word : words) {
     if (!word.single && word.text.ends_with(';')) line.with_semicolon = word.text;
   }

@@ -25,6 +25,7 @@ struct Line {
   bool fail_on_missing = false;
   std::string_view name = {};       // of the command, also if its arguments are wrong; may be empty
   std::string with_semicolon = {};  // a word without quotes that ends with one; may be empty
+  std::string warning = {};         // the command may not mean what it seems to; may be empty
 };
 
 Line ParseLine(std::string_view text, Mode mode = Mode::kAny);

@@ -1,5 +1,7 @@
 #include "client_cli/commands/shell.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <numeric>
@@ -12,6 +14,7 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"
+#include "common/text/streams.h"
 
 namespace tidemark::cli {
 namespace {
@@ -66,6 +69,7 @@ bool Shell::Execute(const Line& line) {
   if (line.json) out_.set_format(OutputFormat::kJson);
   fails_on_missing_ = options_.fail_on_missing || line.fail_on_missing;
   with_semicolon_ = line.with_semicolon;
+  if (!line.warning.empty()) out_.Hint(Concat(out_.Where(), "warning: ", line.warning));
   const size_t printed = out_.printed();
   if (!line.command.ok()) {
     Refuse(line);
@@ -117,6 +121,31 @@ void Shell::Do(const Clear&) {
 }
 
 void Shell::Do(const Exit&) { exit_ = true; }
+
+// --- Files ---
+
+bool Shell::IsStdin(const std::string& file) {
+  return file.empty() || DescriptorNamed(file, STDIN_FILENO) == STDIN_FILENO;
+}
+
+bool Shell::ClaimOutput(const std::string& path, bool is_backup) {
+  if (!SharesStdout(path) || (!IsStdoutReserved() && isatty(STDOUT_FILENO) != 0)) return true;
+  const bool has_lines = out_.printed() > 0 && !IsStdoutReserved();
+  if (has_lines || stdout_has_ == Streamed::kBackup ||
+      (is_backup && stdout_has_ != Streamed::kNothing)) {
+    RefuseStdout();
+    return false;
+  }
+  ReserveStdoutFor(path);
+  stdout_has_ = is_backup ? Streamed::kBackup : Streamed::kText;
+  return true;
+}
+
+void Shell::RefuseStdout() {
+  out_.Fail("cannot_write",
+            "stdout has the output of an earlier command, and the two would spoil each other: name "
+            "a file, or run this command alone");
+}
 
 // --- The session ---
 

@@ -89,6 +89,8 @@ class Shell final : public Host, private Reporter {
   // May change the request for the next page, which has no `after` if there is none. Returns false
   // if it wants no more.
   using PageHandler = std::function<bool(const Page& page, client::Scan* next)>;
+  // What commands have written to stdout, beside the printer's lines.
+  enum class Streamed { kNothing, kText, kBackup };
   // What all endpoints have answered.
   struct Round {
     std::vector<Probe> probes;
@@ -176,6 +178,12 @@ class Shell final : public Host, private Reporter {
   void ReportTrouble(const client::AttemptsResult& attempts);
   void PrintChanges(const std::vector<kv::Change>& changes, const wire::Json& body);
   void ImportFrom(int fd, Importer* importer);
+  // An empty name means stdin too.
+  static bool IsStdin(const std::string& file);
+  // If `path` is stdout, nothing else is printed there from now on. Returns false if earlier output
+  // would spoil the file, which is reported.
+  bool ClaimOutput(const std::string& path, bool is_backup);
+  void RefuseStdout();
 
   Round AskAll(Time deadline, bool reads);
   // Adds endpoints for the members that have none.
@@ -225,6 +233,7 @@ class Shell final : public Host, private Reporter {
   bool completes_change_ = false;
   bool expects_silence_ = false;  // a node is asked to wait
   bool has_changed_ = false;
+  Streamed stdout_has_ = Streamed::kNothing;
   bool exit_ = false;
   std::string line_;  // the command that is being carried out
 };

@@ -77,6 +77,7 @@ void Shell::Do(const Heal&) {
 }
 
 void Shell::Do(const Record& record) {
+  if (!ClaimOutput(record.file, /*is_backup=*/false)) return;
   if (const absl::Status done = cluster_->Record(record.file); !done.ok()) {
     return out_.Fail("cannot_record", done);
   }
@@ -85,6 +86,7 @@ void Shell::Do(const Record& record) {
 }
 
 void Shell::Do(const Diagram& diagram) {
+  if (!ClaimOutput(diagram.file, /*is_backup=*/false)) return;
   if (const absl::Status done = cluster_->Draw(diagram.file); !done.ok()) {
     return out_.Fail("cannot_draw", done);
   }

@@ -61,15 +61,16 @@ absl::StatusOr<client::Json> AsJsonValue(const std::string& bytes) {
 }  // namespace
 
 void Shell::Do(const WriteFromFile& command) {
-  if (command.file.empty() && options_.commands_from_stdin) {
+  const bool from_stdin = IsStdin(command.file);
+  if (from_stdin && options_.commands_from_stdin) {
     return out_.Fail("syntax", "the commands come from stdin, so the value needs a file");
   }
   const auto fail = [&](const absl::Status& status) {
     out_.Fail("cannot_read",
-              Concat("cannot take the value from ", command.file.empty() ? "stdin" : command.file,
-                     ": ", MessageOf(status), "; nothing was written"));
+              Concat("cannot take the value from ", from_stdin ? "stdin" : command.file, ": ",
+                     MessageOf(status), "; nothing was written"));
   };
-  const absl::StatusOr<std::string> bytes = ReadValue(command.file, caller_);
+  const absl::StatusOr<std::string> bytes = ReadValue(from_stdin ? "" : command.file, caller_);
   if (!bytes.ok()) return fail(bytes.status());
   absl::StatusOr<client::Json> value =
       command.is_json ? AsJsonValue(*bytes) : AsStringValue(*bytes);

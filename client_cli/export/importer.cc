@@ -8,9 +8,11 @@
 #include "client/results.h"
 #include "client_cli/commands/delivery.h"
 #include "client_cli/export/key_line.h"
+#include "client_cli/export/large_write.h"
 #include "client_cli/output/keys.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "protocol/limits.h"
 
 namespace tidemark::cli {
 namespace {
@@ -21,64 +23,88 @@ constexpr size_t kMostPendingBytes = size_t{2} << 20;
 
 }  // namespace
 
-void Importer::Take(const TextLine& line) {
+void Importer::Take(const KeyText& object) {
   if (failed()) return;
-  last_line_ = line.number;
-  if (!line.problem.empty()) return Fail({line.number, "bad_line", std::string(line.problem)});
-  if (line.truncated) return Fail({line.number, "bad_line", "the line is too long"});
-  absl::StatusOr<client::Write> write = ParseKeyLine(line.text);
-  if (!write.ok()) return Fail({line.number, "bad_line", MessageOf(write.status())});
-  const std::string key = write->key.text();
-  // Writes that are under way together have no order, and the last line of a key must win.
+  last_ = {last_.number + 1, object.line, object.item};
+  if (!object.problem.empty()) return Fail({last_, "bad_line", std::string(object.problem)});
+  absl::StatusOr<client::Write> write = ParseKeyLine(object.text);
+  if (!write.ok()) return Fail({last_, "bad_line", MessageOf(write.status())});
+  // Writes that are under way together have no order, and the last object of a key must win.
   while (pending_.size() >= kMostPending || pending_bytes_ >= kMostPendingBytes ||
-         pending_keys_.contains(key)) {
+         pending_keys_.contains(write->key.text())) {
     AwaitOldest();
   }
   if (failed()) return;
-  client::Call call = client::CallOf(*std::move(write), session_);
-  call.plan = {endpoints_, caller_->Now() + patience_, patience_};
-  call.plan.then_all = true;
-  call.plan.repeat = imported() > 0;  // an election does not end an import that has begun
-  pending_.push_back({caller_->Start(std::move(call)), line.number, key, line.text.size()});
-  pending_keys_.insert(key);
-  pending_bytes_ += line.text.size();
+  const size_t bytes = write->key.text().size() + write->value.text().size();
+  if (bytes > kMostLimits.line) return WriteAlone(*write, last_);
+  client::Call call = client::CallOf(*write, session_);
+  call.plan = Plan();
+  pending_keys_.insert(write->key.text());
+  pending_bytes_ += bytes;
+  pending_.push_back({caller_->Start(std::move(call)), last_, *std::move(write), bytes});
   // The first write shows whether the cluster takes any, and which node does.
   if (imported() == 0) AwaitOldest();
 }
 
 void Importer::Stop(std::string reason, std::string why) {
-  Fail({last_line_ + 1, std::move(reason), std::move(why)});
+  const bool in_array = last_.item > 0;
+  Fail({{last_.number + 1, last_.line + (in_array ? 0 : 1), in_array ? last_.item + 1 : 0},
+        std::move(reason),
+        std::move(why)});
 }
 
 void Importer::Finish() {
   while (!pending_.empty()) AwaitOldest();
 }
 
+client::AttemptsPlan Importer::Plan() const {
+  client::AttemptsPlan plan = {endpoints_, caller_->Now() + patience_, patience_};
+  plan.then_all = true;
+  plan.repeat = imported() > 0;  // an election does not end an import that has begun
+  return plan;
+}
+
 void Importer::AwaitOldest() {
   const Pending oldest = std::move(pending_.front());
   pending_.pop_front();
-  pending_keys_.erase(oldest.key);
+  pending_keys_.erase(oldest.write.key.text());
   pending_bytes_ -= oldest.bytes;
   const client::CallResult result = caller_->Await(oldest.call);
-  const client::AttemptsResult& attempts = result.attempts;
   const client::WriteResult written = client::ToWriteResult(result, words_);
   if (std::holds_alternative<client::WriteOk>(written)) {
-    ++(failed() && failure_.line < oldest.line ? after_ : before_);
-    std::rotate(endpoints_.begin(),
-                std::find(endpoints_.begin(), endpoints_.end(), attempts.reply->endpoint),
-                endpoints_.end());
-    return;
+    return Succeed(oldest.place, result.attempts.reply->endpoint);
   }
+  if (!failed() && NeedsLargeWrite(result.attempts)) return WriteAlone(oldest.write, oldest.place);
   if (std::holds_alternative<client::Unsettled>(written)) ++unknown_;
+  FailWrite(oldest.place, result.attempts);
+}
+
+void Importer::WriteAlone(const client::Write& write, const Place& place) {
+  const LargeWriteResult result = WriteLarge(write, Plan(), caller_, session_);
+  if (result.ok) return Succeed(place, result.attempts.reply->endpoint);
+  if (result.too_large)
+    return Fail({place, "bad_line", "the value is longer than any request can be"});
+  if (result.uncertain) ++unknown_;
+  FailWrite(place, result.attempts, result.remark);
+}
+
+void Importer::Succeed(const Place& place, size_t endpoint) {
+  ++(failed() && failure_.place.number < place.number ? after_ : before_);
+  std::rotate(endpoints_.begin(), std::find(endpoints_.begin(), endpoints_.end(), endpoint),
+              endpoints_.end());
+}
+
+void Importer::FailWrite(const Place& place, const client::AttemptsResult& attempts,
+                         const std::string& remark) {
   const std::string reason(attempts.reply && !attempts.cancelled ? "refused" : ReasonOf(attempts));
   unreachable_ |= reason == "unreachable";
-  Fail({oldest.line, reason,
-        attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
-                       : client::DescribeProblems(attempts, words_)});
+  const std::string text = attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
+                                          : client::DescribeProblems(attempts, words_);
+  Fail({place, reason, text + remark});
 }
 
 void Importer::Fail(Failure failure) {
-  if (!failed() || failure.line < failure_.line) failure_ = std::move(failure);
+  if (!failed() || failure.place.number < failure_.place.number) failure_ = std::move(failure);
 }
 
 ExitStatus Importer::status() const {
@@ -88,9 +114,12 @@ ExitStatus Importer::status() const {
 }
 
 std::string Importer::Describe() const {
-  if (imported() + unknown_ == 0) return failure_.text + "; nothing was imported";
+  const auto [number, line, item] = failure_.place;
   std::string text =
-      Concat(failure_.text, "; all lines before it are imported (", SoManyKeys(before_), ")");
+      Concat("line ", line, item == 0 ? "" : Concat(", item ", item), ": ", failure_.text);
+  if (imported() + unknown_ == 0) return text + "; nothing was imported";
+  ConcatTo(&text, "; all ", item == 0 ? "lines" : "items", " before it are imported (",
+           SoManyKeys(before_), ")");
   if (after_ + unknown_ == 0) return text + ", and none after it";
   if (after_ > 0) ConcatTo(&text, ", and ", SoManyKeys(after_), " after it");
   if (unknown_ > 0) ConcatTo(&text, ", and perhaps ", unknown_, " more");

@@ -14,7 +14,7 @@
 #include "client/session_state.h"
 #include "client_cli/caller.h"
 #include "client_cli/exit_status.h"
-#include "common/text/text_file.h"
+#include "client_cli/export/key_reader.h"
 
 namespace tidemark::cli {
 
@@ -29,36 +29,46 @@ class Importer {
         endpoints_(std::move(endpoints)),
         patience_(patience) {}
 
-  // Starts the write of this line, unless the import has failed.
-  void Take(const TextLine& line);
-  // The lines after those that were taken cannot be read.
+  // Starts the write of this object, unless the import has failed.
+  void Take(const KeyText& object);
+  // The objects after those that were taken cannot be read.
   void Stop(std::string reason, std::string why);
   // Waits for all writes.
   void Finish();
 
-  bool failed() const { return failure_.line != 0; }
+  bool failed() const { return failure_.place.number != 0; }
   uint64_t imported() const { return before_ + after_; }
   ExitStatus status() const;
   // These require that it has failed, and is finished.
-  size_t failed_line() const { return failure_.line; }
+  size_t failed_line() const { return failure_.place.line; }
   const std::string& reason() const { return failure_.reason; }
-  // Says what is wrong, and which keys are imported.
+  // Says where it has failed and why, and which keys are imported.
   std::string Describe() const;
 
  private:
+  struct Place {
+    size_t number = 0;  // of the object in the file, from 1
+    size_t line = 0;
+    size_t item = 0;  // see KeyText
+  };
   struct Pending {
     uint64_t call = 0;
-    size_t line = 0;
-    std::string key;
+    Place place;
+    client::Write write;
     size_t bytes = 0;
   };
   struct Failure {
-    size_t line = 0;
+    Place place;
     std::string reason;  // a short code for programs
     std::string text;
   };
 
+  client::AttemptsPlan Plan() const;
   void AwaitOldest();
+  void WriteAlone(const client::Write& write, const Place& place);
+  void Succeed(const Place& place, size_t endpoint);
+  void FailWrite(const Place& place, const client::AttemptsResult& attempts,
+                 const std::string& remark = "");
   void Fail(Failure failure);
 
   Caller* const caller_;
@@ -69,10 +79,10 @@ class Importer {
   std::deque<Pending> pending_;
   std::set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;
-  size_t last_line_ = 0;
-  Failure failure_;       // of the first line that has one
-  uint64_t before_ = 0;   // writes of earlier lines
-  uint64_t after_ = 0;    // writes of later lines, which were under way by then
+  Place last_;
+  Failure failure_;       // of the first object that has one
+  uint64_t before_ = 0;   // writes of earlier objects
+  uint64_t after_ = 0;    // writes of later objects, which were under way by then
   uint64_t unknown_ = 0;  // writes that may have taken effect
   bool unreachable_ = false;
 };

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <optional>
 
 #include "absl/status/status.h"
+#include "absl/strings/numbers.h"
+#include "client_cli/export/other_formats.h"
 #include "client_cli/output/keys.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
@@ -15,7 +18,16 @@ namespace tidemark::cli {
 namespace {
 
 absl::Status NoKeyLine(std::string_view why) {
-  return absl::InvalidArgumentError(Concat(why, R"( (a line is {"key": …, "value": …}))"));
+  return absl::InvalidArgumentError(
+      Concat(why, R"( (import reads objects like {"key": …, "value": …}))"));
+}
+
+// Returns 0 unless it is a possible lifetime. Many tools write a whole number as 300000.0 or 3e5.
+uint64_t LifetimeIn(const wire::Json& ttl) {
+  double ms = 0;
+  if (!ttl.is_number() || !absl::SimpleAtod(ttl.number_text(), &ms)) return 0;
+  const bool possible = ms >= 1 && ms <= double{kv::kMostTtlMs} && ms == std::floor(ms);
+  return possible ? static_cast<uint64_t>(ms) : 0;
 }
 
 }  // namespace
@@ -32,15 +44,20 @@ std::string ToKeyLine(const kv::PageItem& item) {
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
   wire::ParseError error;
   const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode, &error);
-  if (!json.ok()) return NoKeyLine(Concat("not JSON at byte ", error.offset + 1, ": ", error.what));
+  if (!json.ok()) return NoKeyLine(WhyNotJson(line, error));
   if (!json->is_object()) return NoKeyLine("not an object");
   for (const auto& [name, unused] : json->members()) {
     // The cluster gives out versions itself. Any other field may be a lifetime that is misspelled.
     constexpr std::string_view kKnown[] = {"key", "value", "ttl_ms", "mod_index", "mod_stamp"};
     if (std::find(std::begin(kKnown), std::end(kKnown), name) != std::end(kKnown)) continue;
-    return absl::InvalidArgumentError(Concat("unknown field ",
-                                             wire::Shortened(wire::Json::String(name).Canonical()),
-                                             "; a line has key, value and perhaps ttl_ms"));
+    if (const std::string tool = OtherToolOf(*json); !tool.empty()) {
+      return absl::InvalidArgumentError(tool);
+    }
+    const bool may_be_map = json->Find("key") == nullptr && json->Find("value") == nullptr;
+    return absl::InvalidArgumentError(
+        Concat("unknown field ", wire::Shortened(wire::Json::String(name).Canonical()),
+               "; an object has key, value and perhaps ttl_ms",
+               may_be_map ? " (jq to_entries converts an object that maps keys to values)" : ""));
   }
   const wire::Json* const key = json->Find("key");
   const wire::Json* const value = json->Find("value");
@@ -50,8 +67,8 @@ absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
                       client::Json::FromText(value->Canonical())};
   const wire::Json* const ttl = json->Find("ttl_ms");
   if (ttl == nullptr || ttl->is_null()) return write;
-  const uint64_t ms = ttl->is_number() ? ttl->AsUint64().value_or(0) : 0;
-  if (ms < 1 || ms > kv::kMostTtlMs) {
+  const uint64_t ms = LifetimeIn(*ttl);
+  if (ms == 0) {
     return absl::InvalidArgumentError(Concat("ttl_ms must be a whole number from 1 to ",
                                              kv::kMostTtlMs, ", not ",
                                              wire::Shortened(ttl->Canonical())));

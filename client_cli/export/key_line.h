@@ -13,7 +13,7 @@ namespace tidemark::cli {
 
 // The line has no newline.
 std::string ToKeyLine(const kv::PageItem& item);
-// Errors: InvalidArgument, which says what is wrong with the line.
+// The object may also have several lines. Errors: InvalidArgument, which says what is wrong.
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line);
 
 }  // namespace tidemark::cli

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <optional>
 #include <string>
@@ -14,14 +13,19 @@
 #include "client_cli/commands/shell.h"
 #include "client_cli/export/importer.h"
 #include "client_cli/export/key_line.h"
+#include "client_cli/export/key_reader.h"
 #include "client_cli/output/keys.h"
 #include "client_cli/output/progress_bar.h"
 #include "common/base/concat.h"
 #include "common/text/atomic_file.h"
+#include "common/text/streams.h"
 #include "protocol/limits.h"
 
 namespace tidemark::cli {
 namespace {
+
+// An export may write a byte as \u007f.
+constexpr size_t kMaxObjectBytes = 6 * (kMostLimits.key + kMostLimits.value);
 
 // Returns 0 if that is not known.
 uint64_t BytesOfFile(int fd) {
@@ -32,15 +36,19 @@ uint64_t BytesOfFile(int fd) {
 }  // namespace
 
 void Shell::Do(const Export& command) {
-  std::optional<AtomicFile> file;
-  if (!command.file.empty()) file.emplace(command.file, 0600);  // values may be secrets
-  if (file && !file->status().ok()) return out_.Fail("cannot_write", file->status());
+  // Without a file, the lines are the command's result, among those of other commands.
+  const std::string path = command.file.empty() ? "-" : command.file;
+  if (!command.file.empty() && !ClaimOutput(path, /*is_backup=*/false)) return;
+  if (command.file.empty() && stdout_has_ == Streamed::kBackup) return RefuseStdout();
+  if (command.file.empty()) stdout_has_ = Streamed::kText;
+  AtomicFile file(path, 0600);  // values may be secrets
+  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
   // With a bound of zero, each page has all writes that were acknowledged.
   const client::Scan scan{.prefix = command.prefix,
                           .limit = 10'000,
                           .meta = true,
                           .max_staleness = std::chrono::milliseconds(0)};
-  const bool shows_bar = options_.watched && (!command.file.empty() || isatty(STDOUT_FILENO) == 0);
+  const bool shows_bar = options_.watched && isatty(file.fd()) == 0;
   uint64_t total = 0;
   const auto add = [&total](const Page& part, client::Scan* /*next*/) {
     total += part.ok.page.count;
@@ -52,29 +60,23 @@ void Shell::Do(const Export& command) {
   const auto write = [&](const Page& page, client::Scan* /*next*/) {
     std::string lines;
     for (const kv::PageItem& item : page.ok.page.items) ConcatTo(&lines, ToKeyLine(item), "\n");
-    if (file) {
-      file->Write(lines);
-    } else {
-      std::fwrite(lines.data(), 1, lines.size(), stdout);
-      std::fflush(stdout);
-    }
+    file.Write(lines);
     count += page.ok.page.items.size();
     bar.Show(count, SoManyKeys(count), caller_->Now());
-    return file ? file->status().ok() : std::ferror(stdout) == 0;
+    return file.status().ok();
   };
   if (!ForEachPage(scan, /*counts=*/false, write, &bar)) return;
   bar.Erase();
-  if (!file) return;  // the client reports at its end if stdout has failed
-  file->Sync();
-  file->Complete();
-  if (!file->status().ok()) return out_.Fail("cannot_write", file->status());
+  file.Complete();
+  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
+  if (command.file.empty() || SharesStderr(path)) return;
   const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
   if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
   out_.Print(text, {TypeMember("export_ok"), {"count", wire::Json::Number(count)}});
 }
 
 void Shell::Do(const Import& command) {
-  const bool from_stdin = command.file.empty();
+  const bool from_stdin = IsStdin(command.file);
   if (from_stdin && options_.commands_from_stdin) {
     return out_.Fail("syntax", "the commands come from stdin, so import needs a file");
   }
@@ -94,8 +96,7 @@ void Shell::Do(const Import& command) {
   const wire::Json::Member count = {"count", wire::Json::Number(importer.imported())};
   if (importer.failed()) {
     const uint64_t line = importer.failed_line();
-    return out_.Complain(importer.reason(),
-                         Concat(name, ", line ", line, ": ", importer.Describe()),
+    return out_.Complain(importer.reason(), Concat(name, ", ", importer.Describe()),
                          {{"file_line", wire::Json::Number(line)}, count});
   }
   const std::string text = Concat("imported ", SoManyKeys(importer.imported()));
@@ -110,8 +111,8 @@ void Shell::Do(const Import& command) {
 
 void Shell::ImportFrom(int fd, Importer* importer) {
   ProgressBar bar(options_.watched && isatty(fd) == 0, BytesOfFile(fd));
-  TextStream stream(2 * kMostLimits.line);
-  const TextStream::Handler take = [importer](const TextLine& line) { importer->Take(line); };
+  KeyReader stream(kMaxObjectBytes);
+  const KeyReader::Handler take = [importer](const KeyText& object) { importer->Take(object); };
   std::vector<char> bytes(size_t{1} << 16);
   expects_silence_ = true;
   for (uint64_t done = 0; !importer->failed();) {

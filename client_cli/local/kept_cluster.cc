@@ -94,11 +94,7 @@ absl::Status KeptCluster::Save() const {
   writer.Integer("founders", founders_);
   writer.Strings("joined", joined_);
   writer.Close();
-  AtomicFile saved(file(), 0644);
-  saved.Write(text + "\n");
-  saved.Sync();
-  saved.Complete();
-  return saved.status();
+  return WriteFileAtomically(file(), text + "\n");
 }
 
 }  // namespace tidemark::cli

@@ -1,5 +1,8 @@
 #include "client_cli/local/session_transcript.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
@@ -12,6 +15,7 @@
 #include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/json/object_writer.h"
+#include "common/text/streams.h"
 
 namespace tidemark::cli {
 namespace {
@@ -113,7 +117,10 @@ absl::Status SessionTranscript::RecordTo(const std::string& path) {
   if (!forgotten_.empty()) return absl::FailedPreconditionError(forgotten_);
   const absl::StatusOr<std::string> text = quote_(text_);
   if (!text.ok()) return text.status();
-  file_.reset(std::fopen(path.c_str(), "wxe"));
+  // No AtomicFile, because the transcript is of use while it grows.
+  const int fd = OpenOutput(path, O_CREAT | O_EXCL, 0666);
+  if (fd >= 0) file_.reset(fdopen(fd, "w"));
+  if (fd >= 0 && file_ == nullptr) close(fd);
   if (file_ == nullptr && errno == EEXIST) {
     return absl::AlreadyExistsError(Concat(path, " exists already: choose another name"));
   }

@@ -19,10 +19,39 @@ cc_library(
 )
 
 cc_library(
+    name = "streams",
+    srcs = ["streams.cc"],
+    hdrs = ["streams.h"],
+)
+
+cc_library(
+    name = "seekable_input",
+    srcs = ["seekable_input.cc"],
+    hdrs = ["seekable_input.h"],
+    deps = [
+        ":atomic_file",
+        ":streams",
+        ":whole_file",
+        "//common/base",
+        "//third_party:absl",
+    ],
+)
+
+cc_library(
+    name = "packed_format",
+    srcs = ["packed_format.cc"],
+    hdrs = ["packed_format.h"],
+    deps = ["//common/base"],
+)
+
+cc_library(
     name = "atomic_file",
     srcs = ["atomic_file.cc"],
     hdrs = ["atomic_file.h"],
-    deps = ["//third_party:absl"],
+    deps = [
+        ":streams",
+        "//third_party:absl",
+    ],
 )
 
 cc_library(
@@ -67,7 +96,9 @@ bundled_tests(
     name = "tests",
     size = "small",
     deps = [
+        ":atomic_file",
         ":line_splitter",
+        ":streams",
         ":text",
         ":text_file",
         ":whole_file",

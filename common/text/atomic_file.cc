@@ -1,34 +1,77 @@
 #include "common/text/atomic_file.h"
 
 #include <fcntl.h>
+#include <linux/limits.h>
+#include <poll.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <system_error>
+#include <tuple>
 #include <utility>
 
+#include "common/text/streams.h"
+
 namespace tidemark {
+namespace {
+
+// Pipes, terminals and some file systems cannot sync, and there is nothing to do about it.
+bool SyncIfPossible(int fd) {
+  return fsync(fd) == 0 || errno == EINVAL || errno == EROFS || errno == ENOTSUP;
+}
+
+bool SyncNameOf(const std::string& file) {
+  const std::filesystem::path folder = std::filesystem::path(file).parent_path() / ".";
+  const int fd = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd < 0) return errno == EACCES;  // a user may write to a directory without reading it
+  const bool synced = SyncIfPossible(fd);
+  const int error = errno;
+  close(fd);
+  errno = error;
+  return synced;
+}
+
+std::string TemporaryPatternFor(const std::string& file) {
+  constexpr std::string_view kSuffix = ".XXXXXX";
+  const size_t name = file.rfind('/') + 1;
+  return file.substr(0, name + NAME_MAX - kSuffix.size()).append(kSuffix);
+}
+
+// With an access control list, the mode's group bits are a mask and not the group's rights.
+bool CopyAccessList(const std::string& from, int to) {
+  constexpr char kName[] = "system.posix_acl_access";
+  const ssize_t size = getxattr(from.c_str(), kName, nullptr, 0);
+  if (size <= 0) {
+    fremovexattr(to, kName);  // one that is inherited from the directory
+    return true;
+  }
+  std::string list(static_cast<size_t>(size), '\0');
+  return getxattr(from.c_str(), kName, list.data(), list.size()) == size &&
+         fsetxattr(to, kName, list.data(), list.size(), 0) == 0;
+}
+
+}  // namespace
 
 AtomicFile::AtomicFile(std::string path, mode_t mode) : path_(std::move(path)), mode_(mode) {
   struct stat old = {};
-  const bool exists = stat(path_.c_str(), &old) == 0;
-  if (exists && !S_ISREG(old.st_mode)) {
-    fd_ = open(path_.c_str(), O_WRONLY | O_CLOEXEC);
-    Check(fd_ >= 0);
-    return;
+  const bool is_stream = DescriptorNamed(path_, STDOUT_FILENO).has_value();
+  const bool exists = !is_stream && stat(path_.c_str(), &old) == 0;
+  // FollowLinks must not follow a link that the kernel refuses, such as a stranger's in /tmp.
+  Check(is_stream || exists || (errno == ENOENT && !path_.empty()));
+  if (!status_.ok()) return;
+  if (is_stream || (exists && !S_ISREG(old.st_mode))) {
+    fd_ = OpenOutput(path_, O_NOCTTY);
+  } else {
+    target_ = FollowLinks(path_);
+    std::string name = TemporaryPatternFor(target_);
+    fd_ = mkostemp(name.data(), O_CLOEXEC);
+    if (fd_ >= 0) temporary_ = std::move(name);
   }
-  if (exists) mode_ = old.st_mode & 07777;
-  std::error_code error;
-  target_ = std::filesystem::canonical(path_, error).string();
-  if (error) target_ = path_;
-  std::string name = target_ + ".XXXXXX";
-  fd_ = mkostemp(name.data(), O_CLOEXEC);
   Check(fd_ >= 0);
-  if (fd_ >= 0) temporary_ = std::move(name);
 }
 
 AtomicFile::~AtomicFile() {
@@ -39,25 +82,51 @@ AtomicFile::~AtomicFile() {
 void AtomicFile::Write(std::string_view text) {
   while (status_.ok() && !text.empty()) {
     const ssize_t wrote = write(fd_, text.data(), text.size());
-    Check(wrote >= 0);
-    if (wrote > 0) text.remove_prefix(static_cast<size_t>(wrote));
+    if (wrote >= 0) {
+      text.remove_prefix(static_cast<size_t>(wrote));
+    } else if (errno == EAGAIN) {  // another process has made the stream non-blocking
+      pollfd room = {fd_, POLLOUT, 0};
+      poll(&room, 1, -1);
+    } else {
+      Check(errno == EINTR);
+    }
   }
 }
 
-void AtomicFile::Sync() {
-  if (status_.ok() && !temporary_.empty()) Check(fsync(fd_) == 0);
+void AtomicFile::Complete() {
+  SetPermissions();
+  if (status_.ok()) Check(SyncIfPossible(fd_));
+  Rename();
+  if (status_.ok() && !target_.empty()) Check(SyncNameOf(target_));
 }
 
-void AtomicFile::Complete() {
+void AtomicFile::CompleteWithoutSync() {
+  SetPermissions();
+  Rename();
+}
+
+void AtomicFile::SetPermissions() {
   if (!status_.ok() || temporary_.empty()) return;
-  Check(fchmod(fd_, mode_) == 0 && std::rename(temporary_.c_str(), target_.c_str()) == 0);
+  struct stat old = {};
+  if (stat(target_.c_str(), &old) != 0) return Check(fchmod(fd_, mode_) == 0);
+  const bool has_group = fchown(fd_, static_cast<uid_t>(-1), old.st_gid) == 0;
+  mode_t mode = old.st_mode & 0777;
+  // Another group must not inherit the rights of the old one.
+  if (!has_group || !CopyAccessList(target_, fd_)) mode &= ~mode_t{070} | ((mode & 07) << 3);
+  Check(fchmod(fd_, mode) == 0);
+  std::ignore = fchown(fd_, old.st_uid, static_cast<gid_t>(-1));  // only root may give a file away
+}
+
+void AtomicFile::Rename() {
+  if (!status_.ok() || temporary_.empty()) return;
+  Check(std::rename(temporary_.c_str(), target_.c_str()) == 0);
   if (status_.ok()) temporary_.clear();
 }
 
 void AtomicFile::Check(bool ok) {
   if (ok) return;
   const int error = errno;
-  status_ = absl::ErrnoToStatus(error, "cannot write " + path_);
+  status_ = absl::ErrnoToStatus(error, "cannot write " + (path_ == "-" ? "stdout" : path_));
 }
 
 absl::Status WriteFileAtomically(const std::string& path, std::string_view text) {

@@ -1,4 +1,4 @@
-// Writes a file so that it never has only a part of its text.
+// The writer of all output files. A file never has only a part of its text.
 #ifndef TIDEMARK_COMMON_TEXT_ATOMIC_FILE_H_
 #define TIDEMARK_COMMON_TEXT_ATOMIC_FILE_H_
 
@@ -11,9 +11,10 @@
 
 namespace tidemark {
 
-// A file that is written in parts, and replaces the old one, with its permissions, only when it is
-// complete. Follows a symbolic link. A device or a pipe, such as /dev/stdout, is not replaced: it
-// gets the text.
+// A file that is written in parts, and replaces the old one only when it is complete. It keeps the
+// old file's permissions, and its owner and group as far as this user may set them. A symbolic link
+// stays, even if its target is missing. A device, a pipe or a stream (streams.h) is not replaced:
+// it gets the text.
 class AtomicFile {
  public:
   // `mode`: the permissions if there is no old file.
@@ -24,17 +25,22 @@ class AtomicFile {
 
   // The first error, after which the other functions do nothing.
   const absl::Status& status() const { return status_; }
+  // REQUIRES: status().ok().
+  int fd() const { return fd_; }
   void Write(std::string_view text);
-  // Waits until the text is on the disk.
-  void Sync();
+  // Gives the file its name. Text and name are on the disk when this returns.
   void Complete();
+  // The same without waiting for the disk, for a file that changes often.
+  void CompleteWithoutSync();
 
  private:
+  void SetPermissions();
+  void Rename();
   void Check(bool ok);
 
   const std::string path_;
-  mode_t mode_;
-  std::string target_;     // `path_` without symbolic links
+  const mode_t mode_;
+  std::string target_;     // `path_` without symbolic links; empty if nothing is replaced
   std::string temporary_;  // empty if there is none
   int fd_ = -1;
   absl::Status status_;

@@ -121,6 +121,7 @@ bundled_library(
         "//common/process:names",
         "//common/text",
         "//common/text:line_splitter",
+        "//common/text:streams",
         "//node/storage/log",
         "//third_party:absl",
     ],

@@ -18,6 +18,7 @@
 #include "common/json/object_writer.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
+#include "common/text/streams.h"
 #include "harness/recording/message_text.h"
 #include "node/storage/log/identity.h"
 
@@ -73,10 +74,14 @@ LineFile::~LineFile() {
 
 absl::Status LineFile::Create() {
   constexpr mode_t kOwner = 0600;
+  if (DescriptorNamed(path_, STDOUT_FILENO) == STDOUT_FILENO) {
+    return absl::InvalidArgumentError("stdout carries the node's messages: name a file for --out");
+  }
   // If the folder cannot be made, opening the file says why.
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(path_).parent_path(), ignored);
-  fd_ = open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, kOwner);
+  // No AtomicFile, because the lines must survive when this process is killed.
+  fd_ = OpenOutput(path_, O_CREAT | O_TRUNC | O_APPEND, kOwner);
   if (fd_ < 0) {
     return absl::InternalError(Concat("cannot write ", path_, ": ", std::strerror(errno)));
   }

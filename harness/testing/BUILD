@@ -54,6 +54,16 @@ sh_test(
 )
 
 sh_test(
+    name = "streams_test",
+    size = "small",
+    srcs = ["streams_test.py"],
+    data = [
+        "//harness",
+        "//node",
+    ],
+)
+
+sh_test(
     name = "tools_test",
     size = "small",
     srcs = ["tools_test.sh"],

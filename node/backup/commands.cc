@@ -1,8 +1,10 @@
 #include "node/backup/commands.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
@@ -15,6 +17,9 @@
 #include "common/json/json.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
+#include "common/text/packed_format.h"
+#include "common/text/seekable_input.h"
+#include "common/text/text_file.h"
 #include "node/backup/backup_file.h"
 #include "node/backup/restore.h"
 #include "node/inspect/commands.h"
@@ -34,8 +39,29 @@ std::string ProblemWithToken(const std::string& text) {
   return std::string(wire::ParseSessionText(text, &up_to).status().message());
 }
 
+// Returns what the file is in place of a backup, or an empty string.
+std::string OtherFormatOf(const std::string& path) {
+  std::string bytes(kFormatBytes, '\0');
+  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return "";
+  bytes.resize(static_cast<size_t>(std::max<ssize_t>(read(fd, bytes.data(), bytes.size()), 0)));
+  close(fd);
+  if (std::string packed = DescribePackedFormat(bytes); !packed.empty()) return packed;
+  const std::vector<TextLine> lines = TextLines(bytes);
+  if (lines.empty()) return "";
+  const std::string_view first = lines.front().text;
+  if (!lines.front().problem.empty()) {
+    return "no backup: it was saved as UTF-16 or UTF-32 text, as PowerShell's > does";
+  }
+  if (first.starts_with(R"({"key")"))
+    return "an export, not a backup: the client's `import` reads it";
+  // Such as the error page of a download. A backup has zero bytes, however it is damaged.
+  if (bytes.find('\0') != std::string::npos || first.starts_with('T')) return "";
+  return Concat("no backup: it begins with `", OneLine(first, 80), "`");
+}
+
 // The file system's advice is meant for a node's own files. Returns `status`, or a better one if
-// `backup` cannot be opened.
+// `backup` cannot be opened or is another kind of file.
 absl::Status Explained(const absl::Status& status, const std::string& backup) {
   struct stat about = {};
   if (stat(backup.c_str(), &about) == 0 && !S_ISREG(about.st_mode)) {
@@ -43,15 +69,18 @@ absl::Status Explained(const absl::Status& status, const std::string& backup) {
         backup, S_ISDIR(about.st_mode) ? " is a directory: name the file that `backup` has written"
                                        : " is no plain file: save the backup in one first"));
   }
+  if (const std::string other = OtherFormatOf(backup); !other.empty()) {
+    return absl::FailedPreconditionError(Concat(backup, " is ", other));
+  }
   if (access(backup.c_str(), R_OK) == 0 || errno != EACCES) return status;
   return absl::PermissionDeniedError(
       Concat("this user may not read ", backup,
              ": give it a copy, as with `sudo install -o USER -m 600 FILE COPY`"));
 }
 
-int Fail(const absl::Status& status) {
+int Fail(const absl::Status& status, const SeekableInput& input) {
   std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(),
-               OneLine(std::string(status.message())).c_str());
+               OneLine(input.WithName(std::string(status.message()))).c_str());
   return storage::IsInUse(status) ? inspect::kExitInUse : inspect::kExitDamaged;
 }
 
@@ -84,14 +113,17 @@ std::string_view Meaning(kv::Verdict verdict) {
 Commands::Commands(CLI::App* app)
     : restore_(app->add_subcommand(
           "restore",
-          "put a backup into the empty directory of a node. When that is done for all nodes of a "
+          "put a backup into the directory of a node that has no data. When that is done for all "
+          "nodes of a "
           "new cluster, start them with `serve --bootstrap`; exit status 3 if the backup is "
-          "damaged or the directory is not empty")),
+          "damaged or the directory has data")),
       check_(app->add_subcommand("check-backup",
                                  "verify a backup; exit status 3 if it is damaged, 10 if a cluster "
                                  "that is restored from it would refuse --session")) {
   for (CLI::App* command : {restore_, check_}) {
-    command->add_option("FILE", file_, "the backup")->required()->check(ProblemWithPath);
+    command->add_option("FILE", file_, "the backup; - is stdin")
+        ->required()
+        ->check(ProblemWithPath);
   }
   restore_->add_option("--data-dir", dir_, "as for `serve`: the node's directory is DIR/<id>")
       ->type_name("DIR")
@@ -118,8 +150,10 @@ std::optional<int> Commands::Run(storage::FileSystem* files) const {
 }
 
 int Commands::RunRestore(storage::FileSystem* files) const {
-  const absl::StatusOr<Restored> restored = Restore(files, file_, dir_, id_);
-  if (!restored.ok()) return Fail(Explained(restored.status(), file_));
+  const SeekableInput input(file_);
+  if (!input.status().ok()) return Fail(input.status(), input);
+  const absl::StatusOr<Restored> restored = Restore(files, input.path(), dir_, id_);
+  if (!restored.ok()) return Fail(Explained(restored.status(), input.path()), input);
   std::puts(OneLine(Concat(id_, " has ", restored->description,
                            ". Restore it for every node of the new cluster, and start them with "
                            "--bootstrap"))
@@ -128,17 +162,21 @@ int Commands::RunRestore(storage::FileSystem* files) const {
 }
 
 int Commands::RunCheck(storage::FileSystem* files) const {
-  absl::StatusOr<Backup> backup = ReadBackup(files, file_);
-  if (!backup.ok()) backup = Explained(backup.status(), file_);
-  if (!backup.ok() && !json_) return Fail(backup.status());
+  const SeekableInput input(file_);
+  absl::StatusOr<Backup> backup =
+      input.status().ok() ? ReadBackup(files, input.path()) : input.status();
+  if (!backup.ok() && input.status().ok()) backup = Explained(backup.status(), input.path());
+  if (!backup.ok() && !json_) return Fail(backup.status(), input);
   if (!backup.ok()) {
-    const wire::Json text = wire::Json::String(OneLine(std::string(backup.status().message())));
+    const wire::Json text =
+        wire::Json::String(OneLine(input.WithName(std::string(backup.status().message()))));
     std::puts(wire::Json::Object({{"text", text}}).Spaced().c_str());
     return inspect::kExitDamaged;
   }
   const kv::Verdict verdict = JudgeAll(*backup, tokens_);
   const bool honoured = verdict == kv::Verdict::kHolds;
-  std::string text = OneLine(Concat(file_, " is intact: ", Describe(*backup)));
+  std::string text =
+      OneLine(Concat(input.WithName(input.path()), " is intact: ", Describe(*backup)));
   if (!tokens_.empty()) ConcatTo(&text, ". The session ", Meaning(verdict));
   if (json_) {
     std::string covers;

@@ -11,9 +11,12 @@
 #include "node/kv/history.h"
 #include "node/server/apply.h"
 #include "node/storage/log/identity.h"
+#include "node/storage/log/read_log.h"
+#include "node/storage/log/segment.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/rolled_back.h"
 #include "node/storage/snapshot/snapshot_draft.h"
+#include "node/storage/snapshot/snapshot_load.h"
 #include "node/wire/disk/state_codec.h"
 
 namespace tidemark::backup {
@@ -34,18 +37,70 @@ Restored SummaryOf(const Backup& backup) {
   return {backup.snapshot.checksum, {backup.covers().cluster, backup.last()}, Describe(backup)};
 }
 
-absl::Status CheckEmpty(const FileSystem& files, const std::string& node_dir) {
-  if (!files.Exists(node_dir)) return absl::OkStatus();
-  const absl::StatusOr<std::vector<std::string>> names = files.List(node_dir);
-  if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
-    if (name == "lock" || name == "lost+found" || name == storage::kRestoringName) continue;
-    return absl::AlreadyExistsError(
-        Concat(node_dir, " is not empty (it has ", name,
-               "), and a restore never overwrites data: stop the node and move the directory "
-               "away, or name another --data-dir"));
+absl::Status NotEmpty(const std::string& node_dir, std::string_view why) {
+  return absl::AlreadyExistsError(
+      Concat(node_dir, " is not empty (", why,
+             "), and a restore never overwrites data: stop the node and move the directory "
+             "away, or name another --data-dir"));
+}
+
+// A log never becomes empty again, so one that ends at index zero has never had an entry.
+absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir,
+                              const raft::NodeId& node) {
+  const auto refuse = [&](const absl::Status& status) {
+    return NotEmpty(node_dir, std::string(status.message()));
+  };
+  const absl::StatusOr<std::optional<storage::Identity>> identity =
+      storage::ReadIdentity(files, node_dir);
+  if (!identity.ok()) return refuse(identity.status());
+  if (!identity->has_value()) {
+    const absl::Status leftovers = storage::CheckLeftovers(files, node_dir);
+    return leftovers.ok() ? leftovers : refuse(leftovers);
+  }
+  const raft::Member& owner = (*identity)->owner;
+  if (owner.id != node) return NotEmpty(node_dir, Concat("it belongs to node ", owner.id));
+  if ((*identity)->cluster) return NotEmpty(node_dir, "it has the data of a cluster");
+  const absl::StatusOr<storage::FoundLog> log =
+      storage::ReadLog(files, node_dir, owner.incarnation, std::nullopt);
+  if (!log.ok()) return refuse(log.status());
+  if (log->last.index) return NotEmpty(node_dir, "its log has entries");
+  const server::Recovered& marks = log->result.recovered;
+  if (marks.new_incarnation.incarnation || marks.rolled_back.lost.index || marks.removal.index ||
+      marks.quarantine.index) {
+    return NotEmpty(node_dir, "the node has belonged to a cluster");
   }
   return absl::OkStatus();
+}
+
+// A node that has only waited for a bootstrap leaves an identity and a log without entries. Both
+// stay, so the node keeps any vote that it has given.
+absl::Status CheckUnused(FileSystem* files, const std::string& node_dir, const raft::NodeId& node) {
+  constexpr std::string_view kWithoutData[] = {"lock",
+                                               "lost+found",
+                                               "identity",
+                                               "reserve",
+                                               "spare",
+                                               storage::kIdentityDraftName,
+                                               storage::kRestoredName,
+                                               storage::kRestoringName};
+  if (!files->Exists(node_dir)) return absl::OkStatus();
+  const absl::StatusOr<std::vector<std::string>> names = files->List(node_dir);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (std::ranges::count(kWithoutData, name) > 0 || storage::SegmentNumber(name) == 1U) continue;
+    return NotEmpty(node_dir, Concat("it has ", name));
+  }
+  return CheckLogIsUnused(files, node_dir, node);
+}
+
+// The backup that waits there may be the only copy. To restore the same one again does no harm.
+absl::Status CheckNoOtherBackup(FileSystem* files, const std::string& node_dir,
+                                const raft::Snapshot& wanted) {
+  if (!files->Exists(PathIn(node_dir))) return absl::OkStatus();
+  const absl::StatusOr<raft::Snapshot> waiting = storage::ReadSnapshotParts(
+      files, PathIn(node_dir), [](const kv::StatePart&) { return absl::OkStatus(); });
+  if (waiting.ok() && waiting->checksum == wanted.checksum) return absl::OkStatus();
+  return NotEmpty(node_dir, "another backup was restored there");
 }
 
 // A node takes such a directory for a sign that it has belonged to a cluster.
@@ -100,7 +155,7 @@ absl::Status Write(kv::StateMachine* state, const raft::Snapshot& snapshot,
 absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, const std::string& dir,
                                  const raft::NodeId& node) {
   const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
-  absl::Status status = CheckEmpty(*files, node_dir);
+  absl::Status status = CheckUnused(files, node_dir, node);
   if (status.ok()) status = CheckNoFormerData(*files, dir, node);
   if (!status.ok()) return status;
   const absl::StatusOr<Backup> backup = ReadBackup(files, path);
@@ -108,7 +163,8 @@ absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, con
   if (status = files->MakeDirectories(node_dir); !status.ok()) return status;
   const absl::StatusOr<std::unique_ptr<storage::Lock>> lock = files->TakeLock(node_dir + "/lock");
   if (!lock.ok()) return lock.status();
-  status = CheckEmpty(*files, node_dir);  // a node may have run there meanwhile
+  status = CheckUnused(files, node_dir, node);  // a node may have run there meanwhile
+  if (status.ok()) status = CheckNoOtherBackup(files, node_dir, backup->snapshot);
   // After a failure the draft stays, so that no node takes the directory for a new one.
   if (status.ok()) status = Copy(files, path, backup->snapshot, DraftIn(node_dir));
   if (status.ok()) status = files->Rename(DraftIn(node_dir), PathIn(node_dir));

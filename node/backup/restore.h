@@ -24,8 +24,8 @@ struct Restored {
 };
 
 // Verifies the backup at `path`, and only then copies it into the directory of `node` in `dir`,
-// which must be empty or missing. Errors: those of ReadBackup, AlreadyExists, and those of the file
-// system.
+// which must never have held a log entry, a snapshot or another backup. Errors: those of
+// ReadBackup, AlreadyExists, and those of the file system.
 absl::StatusOr<Restored> Restore(storage::FileSystem* files, const std::string& path,
                                  const std::string& dir, const raft::NodeId& node);
 

@@ -38,8 +38,12 @@ bundled_tests(
         ":site",
         "//common/base",
         "//node/server",
+        "//node/storage",
+        "//node/storage/files",
+        "//node/storage/snapshot:format",
         "//protocol:backup_pieces",
         "//protocol:codec",
         "//third_party:gtest_main",
+        "//third_party:xxhash",
     ],
 )

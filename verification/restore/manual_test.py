@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Runs the commands of docs/backup.md on real processes, and gives them bad input."""
+import gzip
 import json
 import os
 import pathlib
+import pty
 import re
 import signal
 import socket
@@ -15,7 +17,7 @@ import urllib.request
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(os.environ.get("NODE_PROGRAM", "node/node"))
-TAKE, OVER_HTTP, CHECK, RESTORE, _ = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
+TAKE, PIPED, OVER_HTTP, CHECK, RESTORE, SERVICE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
 PATIENCE = 120  # seconds; only a test that fails waits so long
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
@@ -113,13 +115,16 @@ class Manual(unittest.TestCase):
     def test_back_up_check_restore(self):
         old = self.serve("n1", "n2", "n3")
         self.fill(old[0], 1)
-        self.sh(f"tidemark --connect {old[0].client} write lease 1 --ttl 1h")
+        self.sh(f"tidemark --connect {old[0].client} -c 'write lease 1 --ttl 1h; limit 123456789'")
         kept = self.sh(f"tidemark --connect {old[0].client} --session-file session write x kept")
         self.assertIn("is intact", self.sh(TAKE.replace("db1:7411", old[2].client)))
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        self.assertIn("is intact", self.sh(PIPED.replace("db1:7411", old[2].client)))
+        self.assertEqual((self.dir / "tidemark.backup.gz").stat().st_mode & 0o777, 0o600)
         self.sh(OVER_HTTP.replace("db1:7410", old[1].http))
         self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
         items = old[0].ask(type="scan", meta=True)["items"]
+        etag = old[0].get("/v1/keys/x")[1]["ETag"]
         lost = self.sh(f"tidemark --connect {old[0].client} write x lost")
         self.assertIn("will be honoured", self.sh(f"TOKEN={kept}\n{CHECK}"))
         self.assertIn("will be refused", self.sh(f"TOKEN={lost}\n{CHECK}", status=1))
@@ -132,7 +137,7 @@ class Manual(unittest.TestCase):
         for node in a, b:
             commands = RESTORE.replace("/var/lib/tidemark", "new").replace("--id a", f"--id {node.name}")
             restore, serve = commands.replace("db1:7412", a.peer).replace("db2:7412", b.peer).splitlines()
-            self.sh(restore)
+            self.sh(restore.removesuffix("&&"))
             self.assertIn("a restored backup", self.sh(f"tidemark-node check new/{node.name}"))
             node.start(serve, **self.options)
         self.assertEqual(self.sh(f"tidemark --connect {b.client} --session {kept} get x"), '"kept"')
@@ -143,6 +148,9 @@ class Manual(unittest.TestCase):
         restored = b.ask(type="scan", meta=True)["items"]
         lifetimes = [[item.pop("ttl_ms") for item in one if "ttl_ms" in item] for one in (items, restored)]
         self.assertEqual(restored, items)
+        self.assertEqual(b.get("/v1/keys/x")[1]["ETag"], etag)
+        self.assertEqual(b.ask(type="status")["max_data_bytes"], 123456789)
+        self.assertEqual([member["node_id"] for member in b.ask(type="members")["members"]], ["a", "b"])
         self.assertAlmostEqual(lifetimes[0][0], lifetimes[1][0], delta=PATIENCE * 1000)
 
         # The session goes on with one token, of the new cluster.
@@ -212,10 +220,73 @@ class Manual(unittest.TestCase):
         self.assertIn("will be honoured", self.sh(f"echo {kept} >session; {check}"))
         self.assertIn("will be refused", self.sh(f"echo {lost} >session; {check} --session {kept}", status=1))
 
-    def test_a_dash_is_no_file(self):
+    def test_nodes_that_have_only_waited_are_restored_from_stdin(self):
+        (old,) = self.serve("n1")
+        kept = self.sh(f"tidemark --connect {old.client} write x kept")
+        restore = f"tidemark --connect {old.client} backup - | tidemark-node restore - --data-dir new --id"
+        waiting, other = self.nodes("a", "other")
+        waiting.start(f"tidemark-node serve --id a --data-dir new --cluster a={waiting.peer},other={other.peer}", **self.options)
+        self.assertIn("in use", self.sh(f"{restore} a 2>&1 || true"))
+        waiting.stop()
+        self.sh(f"{restore} a; {restore} a; {restore} b")
+        a, _ = self.serve("a", "b", data="new")
+        self.assertEqual(self.sh(f"tidemark --connect {a.client} --timeout-ms 60000 --session {kept} get x"), '"kept"')
+
+    def test_nodes_with_two_backups_of_one_cluster_do_not_bootstrap(self):
+        (old,) = self.serve("n1")
+        for name in "ab":
+            self.sh(f"tidemark --connect {old.client} write x {name}; tidemark --connect {old.client} backup tidemark.backup")
+            self.sh(f"tidemark-node restore tidemark.backup --data-dir new-{name} --id {name}")
+        for node in self.serve("a", "b", data="new-{}"):
+            node.says("the same backup")
+            self.assertIsNone(node.ask(type="status")["cluster"])
+
+    def test_each_block_stops_at_its_first_failure(self):
+        stand_ins = ["tidemark", "tidemark-node", "sudo", "curl", "gzip", "mv", "cat"]
+        for block in TAKE, PIPED, OVER_HTTP, RESTORE, SERVICE:
+            # A step is a line. Each fails once, in a shell without -e.
+            steps = [line for line in block.splitlines() if set(re.findall(r"[\w-]+", line)) & set(stand_ins)]
+            self.assertGreater(len(steps), 1)
+            for failing in range(len(steps)):
+                (self.dir / "calls").write_text("")
+                script = "".join(f'{name}() {{ echo "${{BASH_LINENO[0]}}" >>calls; [ "${{BASH_LINENO[0]}}" != "$FAILS" ]; }}; ' for name in stand_ins)
+                line = block.splitlines().index(steps[failing]) + 2
+                subprocess.run(["bash", "-c", f"FAILS={line}; {script}\n{block}"], check=False, **self.options)
+                self.assertEqual(max(map(int, (self.dir / "calls").read_text().split())), line, block)
+
+    def test_a_backup_keeps_the_permissions_and_the_link(self):
         (node,) = self.serve("n1")
-        self.sh(f"tidemark --connect {node.client} backup -", status=2)
-        self.assertFalse((self.dir / "-").exists())
+        self.sh(f"ln -s tidemark.backup link; tidemark --connect {node.client} backup link")
+        self.file.chmod(0o640)
+        self.sh(f"tidemark --connect {node.client} write x 1; tidemark --connect {node.client} backup link")
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o640)
+        self.assertIn("with 1 key", self.sh("tidemark backup check tidemark.backup"))
+
+    def test_http_names_the_token_that_the_backup_covers(self):
+        (node,) = self.serve("n1")
+        self.sh(f"tidemark --connect {node.client} write x 1")
+        _, headers, body = node.get("/v1/backup")
+        self.file.write_bytes(body)
+        self.assertEqual(json.loads(self.sh("tidemark --json backup check tidemark.backup"))["covers"], headers["Tidemark-Session"])
+
+    def test_a_terminal_gets_no_backup_and_gives_none(self):
+        (node,) = self.serve("n1")
+        ours, terminal = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, terminal)
+        self.sh(f"tidemark --connect {node.client} backup - >{os.ttyname(terminal)}", status=1)
+        self.assertIn("is a terminal", self.sh(f"tidemark backup check - <{os.ttyname(terminal)}", status=1))
+
+    def test_another_kind_of_file_is_not_called_damaged(self):
+        (node,) = self.serve("n1")
+        self.sh(f"tidemark --connect {node.client} -c 'write x 1; export keys; backup tidemark.backup'")
+        whole = self.file.read_bytes()
+        for other, cause in [(gzip.compress(whole), "compressed with gzip"), ((self.dir / "keys").read_bytes(), "an export"),
+                             (b"<html>502 Bad Gateway", "502 Bad Gateway"), (whole.decode("latin-1").encode("utf-16"), "UTF-16")]:
+            self.file.write_bytes(other)
+            for command, status in ("tidemark backup check", 1), ("tidemark-node restore --data-dir new --id a", 3):
+                for file, name in ("tidemark.backup", "tidemark.backup"), ("- <tidemark.backup", "stdin"):
+                    self.assertRegex(self.sh(f"{command} {file}", status), f" {name} is (?!damaged).*{cause}")
 
     def test_a_backup_that_cannot_be_opened(self):
         self.sh("mkdir folder; mkfifo pipe; touch secret; chmod 0 secret")

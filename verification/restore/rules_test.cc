@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -10,9 +11,13 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/server/backup/pending_backups.h"
+#include "node/storage/files/bytes.h"
+#include "node/storage/node_storage.h"
+#include "node/storage/snapshot/snapshot_format.h"
 #include "protocol/backup_pieces.h"
 #include "protocol/request_codec.h"
 #include "verification/restore/site.h"
+#include "xxhash.h"
 
 namespace tidemark::restore {
 namespace {
@@ -116,6 +121,46 @@ TEST_F(Backups, GiveUpTheFileOfAReceiverThatHasGone) {
   EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{first.checksum, 1})), Reason::kCompacted);
 }
 
+TEST_F(Backups, KeepTheirFileFromTheLatestPieceUntilTheLastOne) {
+  Fill();
+  wire::BackupPieces slow;
+  uint64_t checksum = 0;
+  while (!slow.complete()) {
+    site_->Run(Duration::Millis(290'000));
+    const auto piece = std::get<server::BackupOk>(Ask(slow.request()).body);
+    checksum = piece.checksum;
+    EXPECT_LE(slow.Take(piece).value().size(), 192u << 10);
+  }
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{checksum, 1})), Reason::kCompacted);
+}
+
+TEST_F(Backups, KeepAFileUntilEightOthersAreRead) {
+  Fill();
+  std::vector<uint64_t> files;
+  for (int i = 0; i < 9; ++i) {
+    Write(Concat(1000 + i));
+    files.push_back(std::get<server::BackupOk>(Ask(server::BackupRequest{}).body).checksum);
+  }
+  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{files[0], 1})), Reason::kCompacted);
+  EXPECT_TRUE(
+      std::holds_alternative<server::BackupOk>(Ask(server::BackupRequest{files[1], 1}).body));
+}
+
+TEST_F(Backups, KeepTheirFileForASecondReceiver) {
+  Fill();
+  const auto first = std::get<server::BackupOk>(Ask(server::BackupRequest{}).body);
+  Backup("n3");
+  const server::Reply next = Ask(server::BackupRequest{first.checksum, 1});
+  EXPECT_TRUE(std::holds_alternative<server::BackupOk>(next.body));
+}
+
+TEST_F(Backups, NeedNoNewSnapshotIfTheLastOneHasEverything) {
+  Fill();
+  const std::string file = Backup("n3");
+  site_->disk("n3")->set_capacity(site_->disk("n3")->used_bytes() + (64 << 10));
+  EXPECT_TRUE(Backup("n3") == file);
+}
+
 TEST_F(Backups, FailOnAFullDiskUntilThereIsRoom) {
   Fill();
   site_->disk("n3")->set_capacity(site_->disk("n3")->used_bytes() + (64 << 10));
@@ -146,12 +191,122 @@ TEST_F(Restores, RefuseEveryCutAndEveryChangeBeforeTheyWrite) {
   EXPECT_FALSE(site_->disk("a")->Exists("data"));
 }
 
+TEST_F(Restores, RefuseTheFormatOfALaterRelease) {
+  std::string file = Backup("n1");
+  file[8] = 99;  // node/storage/README.md has the header
+  const size_t checked = storage::SnapshotHeaderBytes(file).value() - sizeof(uint64_t);
+  storage::PutInteger(uint64_t{XXH3_64bits(file.data(), checked)}, &file[checked]);
+  Prepare({"a"}, "");
+  EXPECT_THAT(site_->Restore("a", file).ToString(), HasSubstr("it has format 99"));
+  EXPECT_FALSE(site_->disk("a")->Exists("data"));
+}
+
 TEST_F(Restores, NeverOverwriteData) {
   const std::string file = Backup("n1");
   site_->Crash("n1");
   EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("n1", file)));
-  Prepare({"a"}, file);
+  Write("7");
+  const std::string newer = Backup("n2");
+  Prepare({"a"}, newer);
   EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("a", file)));
+  EXPECT_EQ(site_->Restore("a", newer), absl::OkStatus());
+  EXPECT_EQ(site_->disk("a")->Contents("data/a/restored"), newer);
+}
+
+TEST_F(Restores, AcceptTheDirectoriesOfNodesThatHaveOnlyWaited) {
+  const kv::Session token = Write("7");
+  const std::string file = Backup("n1");
+  Prepare({"a", "b", "c"}, "");
+  for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  site_->Run(Duration::Millis(5'000));
+  EXPECT_TRUE(storage::IsInUse(site_->Restore("a", file)));
+  for (const raft::NodeId& name : site_->names()) {
+    site_->Crash(name);
+    ASSERT_EQ(site_->Restore(name, file), absl::OkStatus());
+  }
+  for (const raft::NodeId& name : site_->names()) ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  ASSERT_TRUE(site_->Settle()) << site_->log();
+  EXPECT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+}
+
+TEST_F(Restores, AcceptANodeThatHasVotedButNotOneWithTheFirstEntry) {
+  const kv::Session token = Write("7");
+  const std::string file = Backup("n1");
+  Prepare({"a", "b"}, "");
+  site_->set_filter([](const server::PeerMessage& message) {
+    const auto* const body = std::get_if<raft::Body>(&message.body);
+    return body != nullptr && std::holds_alternative<raft::AppendEntries>(*body);
+  });
+  for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  ASSERT_TRUE(site_->RunUntil([this] { return site_->node("a")->server().raft().leads(); }));
+  for (const char* name : {"a", "b"}) site_->Crash(name);
+  site_->set_filter(nullptr);
+  EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore("a", file)));
+  site_->Wipe("a");
+  for (const char* name : {"a", "b"}) {
+    ASSERT_EQ(site_->Restore(name, file), absl::OkStatus());
+    ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  }
+  ASSERT_TRUE(site_->Settle()) << site_->log();
+  EXPECT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+}
+
+// The first start is cut off at each of its operations, also when its log has an entry while its
+// identity names no cluster yet.
+TEST_F(Restores, AcceptADirectoryExactlyIfItsLogHasNoEntry) {
+  const kv::Session token = Write("7");
+  const std::string file = Backup("n1");
+  const auto crash_at = [this](uint64_t operation) {
+    site_ = std::make_unique<Site>(std::vector<raft::NodeId>{"a"}, operation);
+    site_->disk("a")->FailAt(operation);
+    const bool ran = site_->Start("a").ok() && site_->Settle() && site_->node("a") != nullptr;
+    site_->Crash("a");
+    site_->disk("a")->FailAt(uint64_t{1} << 40);
+    return !ran;
+  };
+  int refused = 0;
+  for (uint64_t at = 1; crash_at(at); ++at) {
+    SCOPED_TRACE(at);
+    const bool has_entry = !storage::OpenNodeStorage(site_->disk("a"), "data", {"a", {"a"}},
+                                                     raft::Incarnation(1), {4 * 4096})
+                                .value()
+                                .recovered.log.empty();
+    crash_at(at);
+    ASSERT_EQ(site_->Restore("a", file).ok(), !has_entry);
+    refused += has_entry;
+    if (has_entry) continue;
+    ASSERT_EQ(site_->Start("a"), absl::OkStatus());
+    ASSERT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+  }
+  EXPECT_GT(refused, 0);
+}
+
+TEST_F(Restores, RefuseWhatIsLeftOfADirectoryThatHadEntries) {
+  const std::string file = Backup("n1");
+  for (const auto& [name, lost] : {std::pair("n2", "identity"), {"n3", "log-0000000000000001"}}) {
+    site_->Crash(name);
+    ASSERT_EQ(site_->disk(name)->Remove(Concat("data/", name, "/", lost)), absl::OkStatus());
+    EXPECT_TRUE(absl::IsAlreadyExists(site_->Restore(name, file))) << lost;
+  }
+}
+
+TEST_F(Restores, ThatChangeOnTheDiskPreventTheStart) {
+  std::string file = Backup("n1");
+  Prepare({"a"}, file);
+  file.back() ^= 1;
+  site_->disk("a")->SetContents("data/a/restored", file);
+  EXPECT_THAT(site_->Start("a").ToString(), HasSubstr("restore again"));
+}
+
+TEST_F(Restores, OfOneBackupRepeatIndexesButNoToken) {
+  const std::string file = Backup("n1");
+  Begin({"a"}, file);
+  const kv::Session first = Write("7");
+  Begin({"a"}, file);
+  const kv::Session second = Write("7");
+  EXPECT_EQ(first.index, second.index);
+  EXPECT_NE(first.stamp, second.stamp);
+  EXPECT_EQ(ReasonIn(Ask(Get("7"), first)), Reason::kTokenOtherCluster);
 }
 
 // A lone node has nobody who would notice that it begins an empty cluster.

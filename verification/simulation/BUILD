@@ -150,6 +150,7 @@ bundled_library(
         "//common/base",
         "//common/json",
         "//common/process:program",
+        "//common/text:atomic_file",
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats:jsonl",

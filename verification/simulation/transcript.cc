@@ -5,10 +5,10 @@
 
 #include <cerrno>
 #include <cstring>
-#include <fstream>
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/text/atomic_file.h"
 #include "harness/check/formats/jsonl.h"
 #include "node/events/words.h"
 #include "node/wire/peer/peer_codec.h"
@@ -127,7 +127,9 @@ void TranscriptRecorder::Violated(const check::Violation& violation) {
 
 absl::Status WriteTranscript(const Settings& settings, const std::string& title,
                              const std::string& path) {
-  std::FILE* const out = std::fopen(path.c_str(), "w");
+  AtomicFile file(path, 0644);
+  if (!file.status().ok()) return file.status();
+  std::FILE* const out = fdopen(dup(file.fd()), "w");
   if (out == nullptr) {
     return absl::InternalError(Concat("cannot write ", path, ": ", std::strerror(errno)));
   }
@@ -147,8 +149,11 @@ absl::Status WriteTranscript(const Settings& settings, const std::string& title,
   int status = 0;
   waitpid(pid, &status, 0);
   // A process that died of an assertion has written down what led to it.
-  if (!WIFEXITED(status) || WEXITSTATUS(status) == 0) return absl::OkStatus();
-  return absl::InternalError(Concat("cannot write all of ", path));
+  if (WIFEXITED(status) && WEXITSTATUS(status) != 0) {
+    return absl::InternalError(Concat("cannot write all of ", path));
+  }
+  file.Complete();
+  return file.status();
 }
 
 absl::Status WriteHistory(const Settings& settings, const std::string& path) {
@@ -156,11 +161,7 @@ absl::Status WriteHistory(const Settings& settings, const std::string& path) {
   simulation.Run();
   std::string text;
   check::AppendJsonl(simulation.history(), &text);
-  std::ofstream file(path);
-  file << text;
-  file.close();
-  if (file) return absl::OkStatus();
-  return absl::InternalError(Concat("cannot write ", path, ": ", std::strerror(errno)));
+  return WriteFileAtomically(path, text);
 }
 
 }  // namespace tidemark::simulation

@@ -1,9 +1,8 @@
 #include "verification/simulation/campaign/landscape.h"
 
-#include <fstream>
-
 #include "absl/strings/str_format.h"
 #include "common/base/concat.h"
+#include "common/text/atomic_file.h"
 #include "verification/simulation/campaign/landmarks.h"
 
 namespace tidemark::simulation {
@@ -116,11 +115,7 @@ std::string Landscape::Json() const {
 }
 
 absl::Status Landscape::WriteJson(const std::string& path) const {
-  std::ofstream file(path);
-  file << Json() << "\n";
-  file.close();
-  if (!file) return absl::InternalError(Concat("cannot write ", path));
-  return absl::OkStatus();
+  return WriteFileAtomically(path, Json() + "\n");
 }
 
 bool MustReachAll(const Settings& settings, uint64_t seeds) {

@@ -1,0 +1,190 @@
+#include "client_cli/export/large_write.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "client/reply.h"
+#include "client/request_text.h"
+#include "common/base/concat.h"
+#include "common/json/from_node.h"
+#include "common/json/json.h"
+#include "protocol/limits.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr size_t kMaxAppends = 9'999;  // with its condition, all that a txn may have
+constexpr size_t kShortestMessageId = sizeof(R"("msg_id":1,)") - 1;
+
+const server::Error* RefusalIn(const client::AttemptsResult& attempts) {
+  return attempts.reply && !attempts.uncertain ? client::ErrorIn(attempts.reply->typed) : nullptr;
+}
+
+bool Exceeds(const client::AttemptsResult& attempts, Limit limit) {
+  const server::Error* const error = RefusalIn(attempts);
+  return error != nullptr && error->limit && error->limit->limit == limit;
+}
+
+class LargeWrite {
+ public:
+  LargeWrite(const client::Write& write, client::AttemptsPlan plan, Caller* caller,
+             client::SessionState* session)
+      : write_(write), plan_(std::move(plan)), caller_(caller), session_(session) {}
+
+  LargeWriteResult Run() {
+    if (!ReadInSession()) return {.attempts = attempts_};
+    endpoint_ = attempts_.reply->endpoint;
+    attempts_ = {};
+    std::string whole = WriteOf(write_.value.text());
+    const bool may_fit = whole.size() <= kMostLimits.line;
+    bool written = may_fit && Send(std::move(whole));
+    if (!may_fit || Exceeds(attempts_, Limit::kLine)) written = SplitList() && WriteInParts();
+    if (!has_sent_) return {.too_large = true};
+    if (written && ReadInSession()) return {.ok = true, .attempts = attempts_};
+    if (written) return {false, true, attempts_, " (the key is written)"};
+    if (index_ == 0) return {false, attempts_.uncertain, attempts_};
+    return {false, true, attempts_,
+            Concat(" (only ", done_, " of the list's ", items_.size(), " items are written)")};
+  }
+
+ private:
+  bool ReadInSession() {
+    client::Call call = client::CallOf(client::ReadRequest(client::Read{""}), session_);
+    call.plan = plan_;
+    call.plan.deadline = caller_->Now() + plan_.patience;
+    attempts_ = caller_->Run(std::move(call)).attempts;
+    return attempts_.decided && client::HasSeenTheState(attempts_.reply->typed);
+  }
+
+  bool Send(std::string body) {
+    const size_t bytes = body.size();
+    has_sent_ = true;
+    client::Call call{.body = std::move(body), .compact = true};
+    call.plan = {{endpoint_}, caller_->Now() + plan_.patience, plan_.patience};
+    call.plan.is_write = true;
+    attempts_ = caller_->Run(std::move(call)).attempts;
+    if (Exceeds(attempts_, Limit::kLine)) {
+      // The line also has the message's id, and perhaps an envelope.
+      const size_t limit = RefusalIn(attempts_)->limit->bytes - kShortestMessageId;
+      max_bytes_ = std::min({max_bytes_, limit, bytes - std::min(bytes, margin_)});
+      if (bytes <= limit) margin_ *= 2;
+    }
+    return attempts_.decided && !client::IsError(attempts_.reply->typed);
+  }
+
+  std::string WriteOf(const std::string& value) const {
+    return Concat(R"({"type":"write","key":)", write_.key.text(), R"(,"value":)", value,
+                  write_.ttl ? Concat(R"(,"ttl_ms":)", write_.ttl->count()) : "", "}");
+  }
+
+  // An append would remove a lifetime. For the same reason, a list with one has never grown.
+  bool SplitList() {
+    if (write_.ttl || !write_.value.text().starts_with('[')) return false;
+    const absl::StatusOr<wire::Json> list = wire::ParseJson(write_.value.text(), wire::kFromNode);
+    if (!list.ok()) return false;
+    for (const wire::Json& item : list->items()) items_.push_back(item.Canonical());
+    return true;
+  }
+
+  bool WriteInParts() {
+    if (!WriteBeginning()) return false;
+    size_t max_appends = kMaxAppends;
+    bool guarded = true;
+    while (done_ < items_.size()) {
+      size_t count = 0;
+      if (Send(Appends(guarded, max_appends, &count))) {
+        Advance(count);
+        guarded = true;
+        continue;
+      }
+      const bool long_answer = Exceeds(attempts_, Limit::kAnswer);
+      if ((!long_answer && !Exceeds(attempts_, Limit::kLine)) || !guarded) return false;
+      if (long_answer) max_appends = std::max<size_t>(count / 2, 1);
+      guarded = count > 1;  // a single item may leave no room for the condition
+    }
+    return true;
+  }
+
+  // Writes as many items as fit, since those that once came in one write may not fit an append.
+  bool WriteBeginning() {
+    while (true) {
+      std::string list = "[";
+      size_t count = 0;
+      const size_t around = WriteOf("]").size();
+      for (; count < items_.size(); ++count) {
+        const std::string_view comma = count == 0 ? "" : ",";
+        if (around + list.size() + comma.size() + items_[count].size() > max_bytes_) break;
+        ConcatTo(&list, comma, items_[count]);
+      }
+      // The old value stays if the list cannot be completed.
+      const size_t append = TxnOf(AppendOf("")).size();
+      for (size_t i = count; i < items_.size(); ++i) {
+        if (append + items_[i].size() > max_bytes_) return false;
+      }
+      if (Send(WriteOf(list + "]"))) {
+        Advance(count);
+        return true;
+      }
+      if (count == 0 || !Exceeds(attempts_, Limit::kLine)) return false;
+    }
+  }
+
+  // The condition keeps the rest from being appended to what another client has written meanwhile.
+  std::string Appends(bool guarded, size_t max_count, size_t* count) const {
+    std::string ops =
+        guarded ? Concat(R"(["if_index",)", write_.key.text(), ",", index_, "],") : "";
+    ops += AppendOf(items_[done_]);
+    const size_t around = TxnOf(",").size();
+    for (*count = 1; guarded && *count < max_count && done_ + *count < items_.size(); ++*count) {
+      const std::string op = AppendOf(items_[done_ + *count]);
+      if (around + ops.size() + op.size() > max_bytes_) break;
+      ConcatTo(&ops, ",", op);
+    }
+    return TxnOf(ops);
+  }
+
+  std::string AppendOf(const std::string& item) const {
+    return Concat(R"(["append",)", write_.key.text(), ",", item, "]");
+  }
+  static std::string TxnOf(const std::string& ops) {
+    return Concat(R"({"type":"txn","txn":[)", ops, "]}");
+  }
+
+  void Advance(size_t count) {
+    done_ += count;
+    index_ = client::CommitIndexIn(attempts_.reply->typed);
+  }
+
+  const client::Write& write_;
+  const client::AttemptsPlan plan_;
+  Caller* const caller_;
+  client::SessionState* const session_;
+  size_t endpoint_ = 0;
+  bool has_sent_ = false;
+  client::AttemptsResult attempts_;
+  size_t max_bytes_ = kMostLimits.line;  // of a body, as far as refusals have shown
+  size_t margin_ = 1;                    // by which the next refusal lowers that
+  std::vector<std::string> items_;
+  size_t done_ = 0;     // of these are written
+  uint64_t index_ = 0;  // of the last part
+};
+
+}  // namespace
+
+bool NeedsLargeWrite(const client::AttemptsResult& attempts) {
+  const server::Error* const error = RefusalIn(attempts);
+  const bool too_deep =
+      error != nullptr && error->code == server::ErrorCode::kMalformed && !error->reason;
+  return too_deep || Exceeds(attempts, Limit::kLine);
+}
+
+LargeWriteResult WriteLarge(const client::Write& write, const client::AttemptsPlan& plan,
+                            Caller* caller, client::SessionState* session) {
+  return LargeWrite(write, plan, caller, session).Run();
+}
+
+}  // namespace tidemark::cli

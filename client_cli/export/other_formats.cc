@@ -1,0 +1,99 @@
+#include "client_cli/export/other_formats.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "absl/strings/ascii.h"
+#include "common/base/concat.h"
+#include "common/process/names.h"
+#include "common/process/typed_values.h"
+#include "common/text/one_line.h"
+#include "common/text/packed_format.h"
+#include "common/text/text_file.h"
+
+namespace tidemark::cli {
+namespace {
+
+bool BeginsWithAny(std::string_view text, std::initializer_list<std::string_view> beginnings) {
+  return std::ranges::any_of(beginnings, [text](auto one) { return text.starts_with(one); });
+}
+
+std::string OtherBinaryFormat(std::string_view text) {
+  if (const std::string packed = DescribePackedFormat(text); !packed.empty()) {
+    return "the file is " + packed;
+  }
+  if (text.starts_with("TIDESNAP")) {
+    return Concat("the file is a backup, not an export: `", NameOf(Program::kNode),
+                  " restore` reads it");
+  }
+  if (text.starts_with("REDIS0")) return "the file is a dump of Redis: convert it to JSON";
+  for (const TextLine& line : TextLines(text.substr(0, kFormatBytes))) {
+    if (!line.problem.empty()) return std::string(line.problem);
+  }
+  return "";
+}
+
+std::string_view OtherTextFormat(std::string_view line) {
+  if (BeginsWithAny(line, {"#", "//", "/*"})) return "JSON has no comments";
+  if (line.starts_with('<')) return "this looks like XML or HTML";
+  if (BeginsWithAny(line, {"---", "- "})) return "this looks like YAML";
+  if (BeginsWithAny(line, {"write ", "set ", "SET ", "put "})) {
+    return "this looks like a script, which the client reads from stdin without `import`";
+  }
+  if (line.find('{') < line.find_first_of(",;\t=")) return "other text stands before the object";
+  const size_t separator = line.find_first_of(",;\t=:");
+  if (separator == std::string_view::npos) return "";
+  if (line[separator] == ':') return "this looks like YAML";
+  return line[separator] == '=' ? "this looks like KEY=VALUE lines"
+                                : "this looks like a table (CSV or TSV)";
+}
+
+// `rest` begins with the token that the parser has refused.
+std::string OtherDialect(std::string_view rest) {
+  if (BeginsWithAny(rest, {"NaN", "nan", "Infinity", "-Infinity", "inf", "-inf"})) {
+    return "JSON has no NaN and no Infinity: write null or a string";
+  }
+  if (BeginsWithAny(rest, {"True", "False", "None"})) return "JSON spells true, false and null";
+  if (BeginsWithAny(rest, {"#", "//", "/*"})) return "JSON has no comments";
+  if (rest.starts_with('\'')) return "JSON needs double quotes, not single quotes";
+  const std::string_view pasted = PastedCharacterIn(rest.substr(0, 3));
+  return pasted.empty() ? "" : Concat("JSON does not allow ", pasted, " here");
+}
+
+}  // namespace
+
+std::string WhyNotJson(std::string_view text, const wire::ParseError& error) {
+  constexpr size_t kShown = 40;
+  if (std::string binary = OtherBinaryFormat(text); !binary.empty()) return binary;
+  const auto first_line = [](std::string_view of) {
+    return of.substr(0, of.find_first_of("\r\n"));
+  };
+  const bool is_object = text.starts_with('{');
+  size_t at = is_object ? std::min(error.offset, text.size()) : 0;
+  // The parser may have read the first letters of a word.
+  while (at > 0 &&
+         (absl::ascii_isalpha(static_cast<unsigned char>(text[at - 1])) || text[at - 1] == '-')) {
+    --at;
+  }
+  std::string cause = OtherDialect(text.substr(at));
+  if (cause.empty()) cause = is_object ? error.what : OtherTextFormat(first_line(text));
+  const std::string_view shown = first_line(text.substr(at));
+  const auto lines = std::ranges::count(text.substr(0, at), '\n');
+  return Concat("not JSON", lines == 0 ? "" : Concat(" in line ", lines + 1, " of this object"),
+                shown.empty() ? "" : Concat(" at `", OneLine(shown, kShown), "`"),
+                cause.empty() ? "" : ": ", cause);
+}
+
+std::string OtherToolOf(const wire::Json& object) {
+  if (object.Find("kvs") != nullptr) {
+    return "this is etcdctl's output, in Base64: convert it with "
+           "jq '.kvs[] | {key: (.key | @base64d), value: (.value // \"\" | @base64d)}'";
+  }
+  if (object.Find("flags") != nullptr && object.Find("key") != nullptr) {
+    return "this is Consul's export, with values in Base64: convert it with "
+           "jq '.[] | {key, value: (.value | @base64d)}'";
+  }
+  return "";
+}
+
+}  // namespace tidemark::cli

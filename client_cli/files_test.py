@@ -1,0 +1,210 @@
+"""Gives the client files as other tools write them, and lets it write into streams, on real nodes."""
+
+import gzip
+import json
+import lzma
+import socket
+import subprocess
+import tempfile
+import unittest
+import urllib.request
+from pathlib import Path
+
+CLIENT = "client_cli/client_cli"
+PATIENCE_S = 90
+ROWS = [{"key": "a", "value": {"}": ["]", 1]}}, {"key": "b", "value": None}]
+
+
+class Node:
+    def __init__(self, case, *flags):
+        self.case = case
+        listening = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
+        self.address, peer, self.http = (f"127.0.0.1:{one.getsockname()[1]}" for one in listening)
+        for one in listening:
+            one.close()
+        process = subprocess.Popen(
+            ["node/node", "serve", "--id=n1", f"--cluster=n1={peer}", "--bootstrap", "--in-memory", "--request-timeout-ms=60000",
+             f"--client-listen={self.address}", f"--peer-listen={peer}", f"--http-listen={self.http}", *flags], stderr=subprocess.PIPE)
+        case.addCleanup(process.communicate)
+        case.addCleanup(process.kill)
+        case.assertTrue(any(b"serves HTTP" in line for line in process.stderr))
+        self.client("read", "none")
+
+    def client(self, *words, given=b"", status=0, **streams):
+        streams = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **streams}
+        done = subprocess.run([CLIENT, "--connect", self.address, "--timeout-ms=60000", *map(str, words)], check=False,
+                              input=given if isinstance(given, bytes) else given.encode(), **streams)
+        self.errors = (done.stderr or b"").decode()
+        self.case.assertEqual(done.returncode, status, (words, given[:100], (done.stdout or b"")[:300], self.errors))
+        return done.stdout
+
+    def send(self, method, path, body):
+        request = urllib.request.Request(f"http://{self.http}{path}", body.encode(), {"Content-Type": "application/json"}, method=method)
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=PATIENCE_S).close()
+
+    def rows(self):
+        return [json.loads(line) for line in self.client("export").splitlines()]
+
+
+def compact(value):
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+
+
+class Formats(unittest.TestCase):
+    def setUp(self):
+        self.node = Node(self)
+
+    def test_arrays_and_indented_objects(self):
+        indented = json.dumps(ROWS, indent=2)
+        for text in json.dumps(ROWS), indented, "\ufeff" + indented.replace("\n", "\r\n"), "\n".join(json.dumps(row, indent=1) for row in ROWS):
+            self.node.client("txn", "w", "a", "0", "w", "b", "0")
+            self.node.client("import", "-", given=text)
+            self.assertEqual(self.node.rows(), ROWS)
+
+    def test_a_lifetime_is_a_whole_number_however_it_is_spelled(self):
+        for ttl in "3600000.0", "3.6e6", "36E+5":
+            self.node.client("import", given=f'{{"key": "a", "value": 1, "ttl_ms": {ttl}}}')
+            self.assertAlmostEqual(self.node.rows()[0]["ttl_ms"], 3_600_000, delta=PATIENCE_S * 1000)
+        for ttl in "1.5", "0.0", "-1.0", "1e300", '"5"':
+            self.node.client("import", given=f'{{"key": "a", "value": 1, "ttl_ms": {ttl}}}', status=1)
+            self.assertIn("ttl_ms must be a whole number", self.node.errors)
+
+    def test_a_failure_in_an_array_names_the_item(self):
+        self.node.client("import", given=json.dumps([*ROWS, {"key": "c"}, {"key": "d", "value": 1}]), status=1)
+        self.assertRegex(self.node.errors, r"line 1, item 3: the value is missing.* all items before it are imported \(2 keys\), and none after")
+        self.assertEqual(self.node.rows(), ROWS)
+        self.node.client("import", given=json.dumps(ROWS)[:-1], status=1)
+        self.assertIn("cut short", self.node.errors)
+
+    def test_other_formats_are_named(self):
+        row = '{"key": "a", "value": 1}\n'
+        for given, cause in [
+            (gzip.compress(row.encode()), "gzip"), (lzma.compress(row.encode()), "xz"), (row.encode("utf-16"), "UTF-16"),
+            (row.encode("utf-16-le"), "UTF-16"), (f"[\n{row}]".encode("utf-16-le"), "UTF-16"), (row.encode("utf-32-be"), "UTF-32"),
+            ("key,value\r\na,1\r\n", "CSV"), ('"a"\t1\n', "TSV"), ("a=1\n", "KEY=VALUE"), ("- key: a\n", "YAML"), ("<html>", "HTML"),
+            ("# users\n" + row, "comments"), ('{"key": "a", // b\n"value": 1}', "comments"), (row.replace('"', "'"), "single quotes"),
+            ("{“key”: “a”, “value”: 1}", "curly quote"), (row.replace("1", "NaN"), "no NaN"), (row.replace("1", "-Infinity"), "no Infinity"),
+            (row.replace("1", "None"), "null"), ('{"header": {}, "kvs": []}', "etcdctl"), ('{"a": 1}', "to_entries"), ('[["a", 1]]', "not an object"),
+            ('[{"key": "a", "flags": 0, "value": "MQ=="}]', "Consul"), (self.node.client("backup", "/dev/stdout"), "a backup"),
+        ]:
+            with self.subTest(given=given[:40]):
+                self.node.client("import", given=given, status=1)
+                self.assertIn(cause, self.node.errors)
+        self.assertEqual(self.node.rows(), [])
+
+
+class NearLimits(unittest.TestCase):
+    def assert_moves(self, source, *flags):
+        target = Node(self, *flags)
+        token = target.client("import", given=source.client("export")).decode().strip()
+        before, after = source.rows(), target.rows()
+        self.assertEqual([row.pop("ttl_ms", None) is None for row in after], [row.pop("ttl_ms", None) is None for row in before])
+        self.assertTrue(after == before, [row["key"] for row in before if row not in after])
+        self.assertEqual(target.client("watch", "--since", token, "--for", "100ms"), b"", "the session lacks a write")
+
+    def test_the_default_limits(self):
+        node = Node(self)
+        node.send("PUT", "/v1/keys/dense", compact([0] * 524_000))
+        node.send("PUT", "/v1/keys/deep", "[" * 127 + "]" * 127)
+        node.send("PUT", "/v1/keys/escaped", compact("\x7f" * 1_048_500))
+        node.send("PUT", "/v1/keys/expiring?ttl_ms=3600000", compact("a" * 1_048_480))
+        for letter in "abcdefghij":
+            node.send("POST", "/v1/txn", compact([["append", "list", letter * 104_854]]))
+        self.assert_moves(node)
+
+    def test_lists_that_are_far_longer_than_a_line(self):
+        for limits in ["--max-line-bytes=1000"], ["--max-line-bytes=1000", "--max-answer-bytes=64"]:
+            node = Node(self, *limits)
+            node.send("PUT", "/v1/keys/l", compact(["x" * 900]))
+            for item in range(300):
+                node.send("POST", "/v1/txn", compact([["append", "l", [item] * (item % 9)]]))
+            self.assert_moves(node, *limits)
+
+    def test_an_item_that_leaves_no_room_for_a_condition(self):
+        node, key = Node(self, "--max-line-bytes=1000"), "k" * 400
+        for letter in "abc":
+            node.send("POST", "/v1/txn", compact([["append", key, letter * 530]]))
+        self.assert_moves(node, "--max-line-bytes=1000")
+
+    def test_what_a_smaller_cluster_cannot_take(self):
+        node = Node(self, "--max-line-bytes=1000", "--max-value-bytes=2000")
+        node.client("write", "k", "old")
+        for value in "x" * 1000, [1, "x" * 1000]:
+            node.client("import", given=json.dumps({"key": "k", "value": value}), status=1)
+            self.assertRegex(node.errors, "max_line_bytes.*nothing was imported")
+        large = json.dumps({"key": "k", "value": "x" * 900})
+        node.client("--session", "9f3a1c20:10:2:00000002", "import", given=large, status=1)
+        self.assertEqual(node.rows(), [{"key": "k", "value": "old"}])
+        node.client("import", given=json.dumps({"key": "k", "value": ["x" * 100] * 30}), status=4)
+        errors = node.errors
+        self.assertIn(f"only {len(node.rows()[0]['value'])} of the list's 30 items", errors)
+
+
+class Streams(unittest.TestCase):
+    def setUp(self):
+        self.node = Node(self)
+        self.node.client("import", given="\n".join(map(json.dumps, ROWS)))
+        self.export = self.node.client("export")
+        self.file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "file"
+
+    def test_stdout_has_nothing_but_the_backup(self):
+        for words in ["backup", "-"], ["--json", "backup", "/dev/stdout"], ["-c", "backup /dev/fd/1; get a"]:
+            self.assertIn(b"stdin is intact", self.node.client("backup", "check", "-", given=self.node.client(*words)))
+        mixed = self.node.client("backup", "-", stderr=subprocess.STDOUT)
+        self.node.client("backup", "check", "/dev/stdin", given=mixed)
+
+    def test_a_backup_does_not_share_stdout_with_other_output(self):
+        for script in "get a; backup -", "export; backup -", "backup -; backup -", "backup -; export", "get a; export /dev/stdout":
+            self.assertIn(b"earlier command", self.node.client("-c", script, status=1, stderr=subprocess.STDOUT))
+
+    def test_an_export_is_appended(self):
+        self.file.write_bytes(b"old\n")
+        commands = ["export", "/dev/stdout"], ["--json", "export", "/dev/stdout"], ["-c", "export /dev/stdout; get a"], ["export", "-"]
+        for words in commands:
+            with self.file.open("ab") as appended:
+                self.node.client(*words, stdout=appended)
+        self.assertEqual(self.file.read_bytes(), b"old\n" + self.export * len(commands))
+
+    def test_a_full_stdout_is_a_failure(self):
+        for command in "export", "backup":
+            with open("/dev/full", "wb") as full:
+                self.node.client(command, "-", stdout=full, status=1)
+            self.assertIn("cannot write stdout", self.node.errors)
+
+    def test_stdin_is_not_taken_from_a_script(self):
+        for line in "import /dev/stdin", "backup check -", "write k --file /dev/stdin":
+            self.assertIn(b"the commands come from stdin", self.node.client(given=line, status=1))
+
+
+class TypedScripts(unittest.TestCase):
+    def setUp(self):
+        self.node = Node(self)
+
+    def test_pasted_characters_get_a_warning(self):
+        for line, warning in [("write g “hello”", "curly quotes"), ("write ‘g’ 1", "curly quotes"), ("write g \\", "next line"),
+                              ("write g\u00a0 1", "no-break space"), ("write g\u200b 1", "invisible")]:
+            self.node.client(given=f"ping\n{line}\n")
+            self.assertRegex(self.node.errors, f"^line 2: warning: .*{warning}")
+        self.node.client("write", "g", "“hello”")
+        self.assertIn("warning: the curly quotes", self.node.errors)
+        self.node.client(given="write g it’s\nwrite g '“a”'\nwrite g \"“a”\u00a0\"\nwrite g 'C:\\'\n")
+        self.assertEqual(self.node.errors, "")
+
+    def test_options_with_an_equals_sign_and_numbers_with_underscores(self):
+        self.node.client("write", "x", "1", "--ttl=1h", "--if-index=0")
+        self.node.client(given="write --ttl=1h y 2")
+        self.assertEqual([row["ttl_ms"] > 3_000_000 for row in self.node.rows()], [True, True])
+        self.assertEqual(self.node.client("keys", "--limit=0x1"), b'"x"\n')
+        self.node.client("limit", "2_000_000")
+        self.assertEqual(json.loads(self.node.client("--json", "status"))["max_data_bytes"], 2_000_000)
+
+    def test_a_value_that_looks_like_an_option_stays_a_value(self):
+        for value in "--ttl=1h", "--file=missing":
+            for more in [], ["--json"], ["--if-index=0"]:
+                self.node.client("write", "k", value, *more)
+                self.assertEqual(self.node.rows(), [{"key": "k", "value": value}])
+                self.node.client("delete", "k")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,35 @@
+// Lets a reader that needs a regular file read a stream (streams.h), such as `-` for stdin.
+#ifndef TIDEMARK_COMMON_TEXT_SEEKABLE_INPUT_H_
+#define TIDEMARK_COMMON_TEXT_SEEKABLE_INPUT_H_
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+
+namespace tidemark {
+
+class SeekableInput {
+ public:
+  // If `name` is a stream, reads all of it into a file in memory.
+  explicit SeekableInput(const std::string& name);
+  ~SeekableInput();
+  SeekableInput(const SeekableInput&) = delete;
+  SeekableInput& operator=(const SeekableInput&) = delete;
+
+  const absl::Status& status() const { return status_; }
+  // The file to read, also for a child process.
+  const std::string& path() const { return path_; }
+  // Returns `message` with the name that the user knows in place of path().
+  std::string WithName(std::string_view message) const;
+
+ private:
+  const std::string name_;
+  std::string path_;
+  int copy_ = -1;
+  absl::Status status_;
+};
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_TEXT_SEEKABLE_INPUT_H_
