@@ -85,6 +85,7 @@ class Formats(unittest.TestCase):
             ("# users\n" + row, "comments"), ('{"key": "a", // b\n"value": 1}', "comments"), (row.replace('"', "'"), "single quotes"),
             ("{“key”: “a”, “value”: 1}", "curly quote"), (row.replace("1", "NaN"), "no NaN"), (row.replace("1", "-Infinity"), "no Infinity"),
             (row.replace("1", "None"), "null"), ('{"header": {}, "kvs": []}', "etcdctl"), ('{"a": 1}', "to_entries"), ('[["a", 1]]', "not an object"),
+            ("```json\n" + row, "Markdown"), (row.replace("}", ", }"), "trailing comma"),
             ('[{"key": "a", "flags": 0, "value": "MQ=="}]', "Consul"), (self.node.client("backup", "/dev/stdout"), "a backup"),
         ]:
             with self.subTest(given=given[:40]):

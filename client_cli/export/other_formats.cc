@@ -35,6 +35,7 @@ std::string OtherBinaryFormat(std::string_view text) {
 
 std::string_view OtherTextFormat(std::string_view line) {
   if (BeginsWithAny(line, {"#", "//", "/*"})) return "JSON has no comments";
+  if (line.starts_with("```")) return "remove the Markdown fences around the JSON";
   if (line.starts_with('<')) return "this looks like XML or HTML";
   if (BeginsWithAny(line, {"---", "- "})) return "this looks like YAML";
   if (BeginsWithAny(line, {"write ", "set ", "SET ", "put "})) {
@@ -76,6 +77,10 @@ std::string WhyNotJson(std::string_view text, const wire::ParseError& error) {
     --at;
   }
   std::string cause = OtherDialect(text.substr(at));
+  const size_t before = at == 0 ? at : text.find_last_not_of(" \t\r\n", at - 1);
+  if (is_object && text[before] == ',' && BeginsWithAny(text.substr(at), {"}", "]"})) {
+    cause = "JSON allows no trailing comma";
+  }
   if (cause.empty()) cause = is_object ? error.what : OtherTextFormat(first_line(text));
   const std::string_view shown = first_line(text.substr(at));
   const auto lines = std::ranges::count(text.substr(0, at), '\n');
