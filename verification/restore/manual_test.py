@@ -150,7 +150,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(restored, items)
         self.assertEqual(b.get("/v1/keys/x")[1]["ETag"], etag)
         self.assertEqual(b.ask(type="status")["max_data_bytes"], 123456789)
-        self.assertEqual([member["node_id"] for member in b.ask(type="members")["members"]], ["a", "b"])
+        self.assertEqual([member["node"] for member in b.ask(type="members")["members"]], ["a", "b"])
         self.assertAlmostEqual(lifetimes[0][0], lifetimes[1][0], delta=PATIENCE * 1000)
 
         # The session goes on with one token, of the new cluster.
