@@ -1,5 +1,5 @@
-# Bazel 4.2 as Debian ships it. Nothing here is fetched: every repository is a folder of this machine (`tools/setup` puts them there) or is
-# written on the spot.
+# For Bazel 4.2 as Debian ships it. Later versions read MODULE.bazel instead. Nothing here is fetched: every repository is a folder of this
+# machine (`tools/setup` puts them there) or is written on the spot.
 workspace(name = "tidemark")
 
 load("//third_party:shims.bzl", "bazel_shims")

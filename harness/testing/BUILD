@@ -64,12 +64,28 @@ sh_test(
 )
 
 sh_test(
+    name = "setup_test",
+    size = "medium",
+    srcs = ["setup_test.sh"],
+    data = [
+        "//:tools/bazel",
+        "//:tools/offline_modules",
+        "//:tools/setup",
+        "//:tools/toolchain.sh",
+        "//:tools/which_bazel",
+    ],
+)
+
+sh_test(
     name = "tools_test",
     size = "small",
     srcs = ["tools_test.sh"],
     data = [
+        "//:tools/bazel",
         "//:tools/certs",
         "//:tools/demo",
+        "//:tools/offline_modules",
+        "//:tools/toolchain.sh",
         "//:tools/which_bazel",
     ],
 )

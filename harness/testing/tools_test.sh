@@ -34,12 +34,37 @@ done
 diff -r before certs
 
 mkdir bin
+export XDG_CACHE_HOME="$PWD/my cache"
+# This Bazel prints its version, or else its arguments, one on each line.
 with_bazel() {
-  printf '#!/bin/sh\necho "bazel %s"\n' "$1" >bin/bazel
+  cat >bin/bazel <<BAZEL
+#!/bin/sh
+if [ "\$1" = --version ]; then echo "bazel $1"; else printf '%s\n' "\$@"; fi
+BAZEL
   chmod +x bin/bazel
   PATH=$PWD/bin:$PATH "$tools/which_bazel" 2>said || true
 }
-[ "$(with_bazel 4.2.3)" = "$PWD/bin/bazel" ] || fail "Bazel 4 in PATH is not used"
-[ ! -s said ] || fail "a complaint about Bazel 4: $(cat said)"
-[ "$(with_bazel 8.4.1)" != "$PWD/bin/bazel" ] || fail "Bazel 8 is used"
-[[ $(cat said) == "Tidemark needs Bazel 4, but $PWD/bin/bazel is version 8.4.1"* ]] || fail "about Bazel 8: $(cat said)"
+for version in 4.2.3 8.4.1 9.0.0; do
+  [ "$(with_bazel $version)" = "$PWD/bin/bazel" ] || fail "Bazel $version in PATH is not used"
+  [ ! -s said ] || fail "a complaint about Bazel $version: $(cat said)"
+  [ "$(PATH=$PWD/bin:$PATH "$tools/bazel" build 'a b')" = $'build\na b' ] || fail "Bazel $version gets other arguments"
+done
+[ "$(with_bazel 6.5.0)" != "$PWD/bin/bazel" ] || fail "Bazel 6 is used"
+[[ $(cat said) == "Tidemark needs Bazel 4, 7, 8 or 9, but $PWD/bin/bazel is version 6.5.0"* ]] || fail "about Bazel 6: $(cat said)"
+
+# Bazel 7 gets stand-ins for its modules, and the links that Bazel 4 has left are removed.
+ln -s /cache/execroot/tidemark "bazel-${PWD##*/}"
+bazel=$(with_bazel 7.7.1)
+mapfile -t arguments < <(PATH=$PWD/bin:$PATH "$bazel" build 'a b')
+[ "${arguments[*]:1}" = 'build a b' ] || fail "Bazel 7 gets ${arguments[*]}"
+module=$(sed -n "s/.*--override_module=rules_cc=\(.*\)'/\1/p" "${arguments[0]#--bazelrc=}")
+[ -e "$module/cc/cc_library.bzl" ] || fail "there is no stand-in for rules_cc in $module"
+[ ! -L "bazel-${PWD##*/}" ] || fail "the link of Bazel 4 is still there"
+
+# A launcher such as Bazelisk starts tools/bazel, which may have started the launcher.
+mkdir launcher
+printf '#!/bin/sh\nBAZEL_REAL="%s" exec "%s" "$@"\n' "$PWD/bin/bazel" "$tools/bazel" >launcher/bazel
+chmod +x launcher/bazel
+for first in launcher/bazel "$tools/bazel"; do
+  [ "$(PATH=$PWD/launcher:$PATH "$first" info)" = "${arguments[0]}"$'\ninfo' ] || fail "$first does not add its option once"
+done

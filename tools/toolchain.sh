@@ -1,0 +1,65 @@
+# shellcheck shell=bash
+# Which compiler and which Bazel the tools use. They source this file.
+
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/tidemark
+
+# What tools/setup takes from conda-forge where apt cannot provide it.
+conda_toolchain_packages=(
+  gxx=14.4.0 binutils=2.46.1 pkg-config=0.29.2
+  sysroot_linux-64=2.28 # the oldest glibc on which the programs run
+  benchmark=1.9.5 gmock=1.17.0 gtest=1.17.0 libedit=3.1 nlohmann_json=3.11.3 tomlplusplus=3.3.0 xxhash=0.8.3 zstd-static=1.5.7
+  cli11=2.4.2 # later versions print the help in another layout
+  libabseil-static=20220623.0 # later versions have no archives
+  libboost-headers=1.85.0 # Boost 1.91 has another interface for HTTP parsers
+  openssl=3.5 curl=8.23.0 python=3.11 strace=7.2
+)
+# Bazel needs another abseil, so it has an environment of its own.
+conda_bazel_packages=(bazel=7.7.1)
+
+# The name of an environment's folder changes with its packages.
+checksum() { cksum | cut -d' ' -f1; }
+conda_toolchain=$cache/toolchain-$(checksum <<<"${conda_toolchain_packages[*]}")
+conda_bazel=$cache/bazel-$(checksum <<<"${conda_bazel_packages[*]}")
+
+is_installed() { [ -e "$1/installed-by-tools-setup" ]; }
+
+# Once the toolchain from conda-forge is installed, the tools use it.
+use_toolchain() { ! is_installed "$conda_toolchain" || export PATH=$conda_toolchain/bin:$PATH; }
+
+# try_bazel PROGRAM: if PROGRAM can build the project, sets `bazel` to it and `bazel_version` to its major version.
+try_bazel() {
+  local version
+  [[ -x $1 && ! $1 -ef ${BASH_SOURCE[0]%/*}/bazel ]] || return 1
+  version=$("$1" --version 2>/dev/null </dev/null | sed -n 's/^bazel \([^ ]*\).*/\1/p') || true
+  bazel_problem=${bazel_problem:-$1 ${version:+is version }${version:-does not say its version}}
+  case $version in
+    [789].*) ;;
+    # Debian's does not know its version. Bazel 4 needs other packages of Debian too.
+    4.* | no_version) ! is_installed "$conda_toolchain" || return 1; version=4 ;;
+    *) return 1 ;;
+  esac
+  # shellcheck disable=SC2034 # for the caller
+  bazel=$1 bazel_version=${version%%.*}
+}
+
+# Takes the first that can build the project: the Bazel in BAZEL_REAL or else in PATH, Debian's, or that from conda-forge.
+# If the first one is there and cannot, `bazel_problem` says why.
+find_bazel() {
+  bazel_problem=''
+  if try_bazel "${BAZEL_REAL:-$(command -v bazel)}"; then
+    bazel_problem=''
+    return
+  fi
+  local problem=$bazel_problem status=0
+  { ! is_installed "$conda_toolchain" && try_bazel /usr/bin/bazel; } ||
+    { is_installed "$conda_bazel" && try_bazel "$conda_bazel/bin/bazel"; } || status=1
+  bazel_problem=$problem
+  return $status
+}
+
+# Like find_bazel, but exits if there is none.
+need_bazel() {
+  find_bazel && return
+  echo "Tidemark needs Bazel 4, 7, 8 or 9, but ${bazel_problem:-there is no bazel in PATH}: run tools/setup, which installs one." >&2
+  exit 1
+}
