@@ -100,6 +100,17 @@ cc_library(
     ],
 )
 
+# By itself, because .ci/bazel7 compiles it a second time.
+cc_test(
+    name = "node_program_test",
+    size = "small",
+    srcs = ["node_program_test.cc"],
+    deps = [
+        ":node_program",
+        "//third_party:gtest_main",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",

@@ -28,13 +28,19 @@ std::optional<std::string> FindOwnProgram(const std::string& name) {
   const fs::path self = fs::read_symlink("/proc/self/exe", error);
   const std::string built = Concat(name, "/", name);
   std::vector<std::string> candidates;
+  std::vector<std::string> runfiles;
   if (!error) {
     candidates = {self.parent_path() / Concat("tidemark-", name),
-                  self.parent_path().parent_path() / built,
-                  Concat(self.string(), ".runfiles/tidemark/", built)};
+                  self.parent_path().parent_path() / built};
+    runfiles.push_back(Concat(self.string(), ".runfiles"));
   }
-  if (const char* runfiles = std::getenv("RUNFILES_DIR")) {
-    candidates.push_back(Concat(runfiles, "/tidemark/", built));
+  if (const char* folder = std::getenv("RUNFILES_DIR")) runfiles.emplace_back(folder);
+  for (const std::string& folder : runfiles) {
+    // Our repository's name in Bazel 4, as a dependency in 7 and in later versions, and as the main
+    // repository in those. The main one comes last, because another's may have a node of its own.
+    for (const char* repository : {"tidemark", "tidemark~", "tidemark+", "_main"}) {
+      candidates.push_back(Concat(folder, "/", repository, "/", built));
+    }
   }
   // This is the last one, because `node` is also the name of Node.js.
   if (!error) candidates.push_back(self.parent_path() / name);

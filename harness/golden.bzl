@@ -12,16 +12,23 @@ exec {harness} replay --jobs=1 --match={match} --clock={clock} --node="$PWD"/{no
 def _quoted(text):
     return "'" + text.replace("'", "'\\''") + "'"
 
+def _as_typed(label):
+    """Returns a label as users type it. Bazel 7 and later would print @@//a:b, and @@module~//a:b or @@module+//a:b."""
+    repository = label.workspace_name.rstrip("~+")
+    if "~" in repository or "+" in repository:
+        return str(label)
+    return "%s//%s:%s" % ("@" + repository if repository else "", label.package, label.name)
+
 def _harness_command(ctx):
     harness = ctx.executable.harness
-    return harness.short_path if harness.is_source else "bazel run %s --" % ctx.attr.harness.label
+    return harness.short_path if harness.is_source else "bazel run %s --" % _as_typed(ctx.attr.harness.label)
 
 def _golden_test_impl(ctx):
     words = {
         "clock": ctx.attr.clock,
         "harness": ctx.executable.harness.short_path,
         "harness_command": _harness_command(ctx),
-        "label": str(ctx.label),
+        "label": _as_typed(ctx.label),
         "match": ctx.attr.match,
         "node": ctx.executable.node.short_path,
     }
