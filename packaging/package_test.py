@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -22,7 +23,8 @@ class Packages(unittest.TestCase):
         cls.dir = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
         cls.prefix = cls.dir / "my prefix"
         # Nothing of the checkout or of Bazel is to be found by it.
-        cls.environment = {"PATH": f"{cls.prefix}/bin:/usr/sbin:/usr/bin:/bin", "HOME": str(cls.dir), "TMPDIR": str(cls.dir),
+        path = f"{cls.prefix}/bin:/usr/sbin:/usr/bin:/bin:{os.path.dirname(sys.executable)}"  # the last: if the tools are from conda-forge
+        cls.environment = {"PATH": path, "HOME": str(cls.dir), "TMPDIR": str(cls.dir),
                            "LANG": "C.UTF-8", "SOURCE_DATE_EPOCH": "1700000000", "DEBEMAIL": "nobody@example.org"}
         for tool, place in ("install", cls.prefix), ("package", cls.dir / "dist"):
             subprocess.run([TOP / "tools" / tool, "--programs", TOP, place], env=cls.environment, check=True)
@@ -39,6 +41,8 @@ class Packages(unittest.TestCase):
 
     def package(self):
         self.need("dpkg-deb")
+        if "RUNPATH" in self.call("objdump", "-p", self.prefix / "bin/tidemark"):
+            self.skipTest("the programs need libraries from conda-forge")
         (package,) = self.dir.glob("dist/*.deb")
         return package
 

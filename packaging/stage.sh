@@ -1,6 +1,10 @@
 # shellcheck shell=bash
 # What tools/install and tools/package have in common. They set `root` to the top of the checkout, and `tool` to their name.
 : "${root:?}" "${tool:?}"
+# For python3, strip and objdump.
+# shellcheck source=../tools/toolchain.sh
+. "$root/tools/toolchain.sh"
+use_toolchain
 
 fail() { echo "$tool: $*" >&2; exit 1; }
 usage() { sed -n 's/^#   \(.*\)/\1/p' "$0" >&2; exit 2; }
@@ -41,6 +45,7 @@ stage() {
     programs=$work/release
     echo "$tool: building the programs, which takes ten minutes or more" >&2
     "$root/tools/release" "$programs" >/dev/null
+    use_toolchain # it may be new
   fi
   copy_program tidemark client_cli "$tree/bin"
   copy_program tidemark-node node "$tree/bin"

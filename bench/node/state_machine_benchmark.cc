@@ -93,7 +93,12 @@ BENCHMARK(PointRead);
 // Creates a million more keys in random order, and reports the memory that each takes.
 void CreateKey(benchmark::State& state) {
   const auto allocated = [] {
-    return static_cast<double>(mallinfo2().uordblks + mallinfo2().hblkhd);
+#if __GLIBC_PREREQ(2, 33)
+    const auto info = mallinfo2();
+#else
+    const auto info = mallinfo();
+#endif
+    return static_cast<double>(info.uordblks + info.hblkhd);
   };
   Bench bench;
   Random random(1);

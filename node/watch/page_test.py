@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens the live page in headless Chromium. Its pictures are among the test's outputs; docs/live.png is live_light.png."""
 import json
 import os
