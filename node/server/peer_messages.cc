@@ -1,5 +1,6 @@
 #include "node/server/peer_messages.h"
 
+#include <memory>
 #include <utility>
 
 namespace tidemark::server {
@@ -11,8 +12,14 @@ PeerMessage::PeerMessage(raft::Message&& message)
 PeerMessage::PeerMessage() = default;
 PeerMessage::PeerMessage(const PeerMessage&) = default;
 PeerMessage::PeerMessage(PeerMessage&&) noexcept = default;
-PeerMessage& PeerMessage::operator=(const PeerMessage&) = default;
-PeerMessage& PeerMessage::operator=(PeerMessage&&) noexcept = default;
 PeerMessage::~PeerMessage() = default;
+
+// The assignments of nested variants would take the compiler longer than all the rest of this file.
+PeerMessage& PeerMessage::operator=(const PeerMessage& other) { return *this = PeerMessage(other); }
+PeerMessage& PeerMessage::operator=(PeerMessage&& other) noexcept {
+  if (this == &other) return *this;
+  std::destroy_at(this);
+  return *std::construct_at(this, std::move(other));
+}
 
 }  // namespace tidemark::server
