@@ -35,6 +35,15 @@ programs(
     visibility = ["//visibility:public"],
 )
 
+# All that the prompt needs for a cluster of its own: the first build of tools/run.
+programs(
+    name = "for_prompt",
+    srcs = [
+        ":client_cli",
+        "//node:without_serve/node",
+    ],
+)
+
 cc_library(
     name = "flags",
     srcs = ["flags.cc"],

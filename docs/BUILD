@@ -87,6 +87,7 @@ sh_test(
         "//client_cli",
         "//harness",
         "//node",
+        "//node:without_serve/node",
     ],
 )
 

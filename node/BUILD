@@ -1,10 +1,39 @@
 # The node: `bazel-bin/node/node`. It speaks Maelstrom's protocol on stdin and stdout.
 
+load("//:tools/bundle.bzl", "bundled_library")
+
 cc_binary(
     name = "node",
-    srcs = ["main.cc"],
     malloc = "//third_party:jemalloc",
     visibility = ["//visibility:public"],
+    deps = [
+        ":main",
+        "//node/net:serve",
+    ],
+)
+
+# The same without `serve`, for tools/run. Its file is called `node` too, because its messages have that name.
+cc_binary(
+    name = "without_serve/node",
+    srcs = ["without_serve.cc"],
+    malloc = "//third_party:jemalloc",
+    visibility = [
+        "//client_cli:__pkg__",
+        "//docs:__subpackages__",
+    ],
+    deps = [":main"],
+)
+
+# The sources that include CLI11 are compiled together, because it takes the compiler several seconds each time.
+bundled_library(
+    name = "main",
+    srcs = [
+        "main.cc",
+        "//node/backup:commands.cc",
+        "//node/credentials:commands.cc",
+        "//node/inspect:commands.cc",
+        "//node/upgrade:command.cc",
+    ],
     deps = [
         "//common/base",
         "//common/process:names",
@@ -16,7 +45,7 @@ cc_binary(
         "//node/host:start",
         "//node/inspect:commands",
         "//node/log",
-        "//node/net:serve",
+        "//node/net:serve_command",
         "//node/raft:types",
         "//node/stdio",
         "//node/stdio:auto_directory",
@@ -26,4 +55,5 @@ cc_binary(
         "//third_party:absl",
         "//third_party:cli11",
     ],
+    alwayslink = True,
 )

@@ -6,7 +6,10 @@ package(default_visibility = ["//:node_users"])
 
 # The files that mutants are made from.
 exports_files(
-    glob(["*.cc"]),
+    glob(
+        ["*.cc"],
+        exclude = ["commands.cc"],
+    ),
     visibility = ["//verification/mutants:__pkg__"],
 )
 
@@ -38,9 +41,14 @@ bundled_library(
     ],
 )
 
+# //node compiles it together with its other sources that include CLI11.
+exports_files(
+    ["commands.cc"],
+    visibility = ["//node:__pkg__"],
+)
+
 cc_library(
     name = "commands",
-    srcs = ["commands.cc"],
     hdrs = ["commands.h"],
     deps = [
         ":backup",

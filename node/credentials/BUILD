@@ -4,14 +4,21 @@ load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:node_users"])
 
+# //node compiles it together with its other sources that include CLI11.
+exports_files(
+    ["commands.cc"],
+    visibility = ["//node:__pkg__"],
+)
+
 bundled_library(
     name = "credentials",
     srcs = [
-        "commands.cc",
         "files.cc",
+    ],
+    hdrs = [
+        "commands.h",
         "files.h",
     ],
-    hdrs = ["commands.h"],
     deps = [
         "//common/base",
         "//common/base:status_text",

@@ -39,9 +39,14 @@ bundled_library(
     ],
 )
 
+# //node compiles it together with its other sources that include CLI11.
+exports_files(
+    ["commands.cc"],
+    visibility = ["//node:__pkg__"],
+)
+
 cc_library(
     name = "commands",
-    srcs = ["commands.cc"],
     hdrs = ["commands.h"],
     visibility = [
         "//node:__pkg__",
@@ -59,11 +64,18 @@ cc_library(
     ],
 )
 
+cc_library(
+    name = "commands_for_tests",
+    testonly = True,
+    srcs = ["commands.cc"],
+    deps = [":commands"],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",
     deps = [
-        ":commands",
+        ":commands_for_tests",
         ":inspect",
         "//common/json",
         "//node/kv",

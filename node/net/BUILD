@@ -133,6 +133,12 @@ cc_library(
     ],
 )
 
+# Without its definitions, for the node that does not link them.
+cc_library(
+    name = "serve_command",
+    hdrs = ["serve_command.h"],
+)
+
 bundled_library(
     name = "serve",
     srcs = [

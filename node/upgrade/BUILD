@@ -45,9 +45,14 @@ bundled_library(
     ],
 )
 
+# //node compiles it together with its other sources that include CLI11.
+exports_files(
+    ["command.cc"],
+    visibility = ["//node:__pkg__"],
+)
+
 cc_library(
     name = "command",
-    srcs = ["command.cc"],
     hdrs = ["command.h"],
     visibility = ["//node:__pkg__"],
     deps = [
