@@ -1,5 +1,7 @@
 # The client library. Programs include client/client.h and nothing else of this folder.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])

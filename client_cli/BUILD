@@ -1,5 +1,8 @@
 # The client: `bazel run //client_cli` starts a cluster on this machine and opens a prompt.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load(":programs.bzl", "programs")
 

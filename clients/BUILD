@@ -1,5 +1,8 @@
 # The packages for Python and JavaScript are not built. Their tests run against real nodes.
 
+load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+
 filegroup(
     name = "files",
     srcs = glob(

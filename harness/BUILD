@@ -1,3 +1,5 @@
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
 
 package(default_visibility = ["//visibility:public"])

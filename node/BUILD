@@ -1,5 +1,6 @@
 # The node: `bazel-bin/node/node`. It speaks Maelstrom's protocol on stdin and stdout.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("//:tools/bundle.bzl", "bundled_library")
 
 cc_binary(

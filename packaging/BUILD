@@ -1,5 +1,7 @@
 # What tools/package and tools/install put around the programs.
 
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+
 exports_files(
     ["alerts.yml"],
     visibility = ["//node/watch:__pkg__"],

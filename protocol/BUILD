@@ -1,5 +1,6 @@
 # What clients ask and what they are told: the structs, and their JSON.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:protocol_users"])

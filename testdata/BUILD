@@ -1,3 +1,4 @@
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "no_other_tests")
 
 # Transcripts and other test data are in packages of their own, one for each topic.

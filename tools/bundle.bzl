@@ -4,6 +4,9 @@ A unit is a generated file that includes some sources of a folder. Therefore nam
 namespaces of two sources must differ, and a source must undefine its macros.
 """
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
+
 # The most sources of a unit. node/server takes 18 s of CPU as one unit, and 108 s file by file. Tests
 # are changed more often, so fewer of them are compiled again with one that changes.
 _UNIT = 25
@@ -43,7 +46,7 @@ def bundled_library(name, srcs, unit_size = _UNIT, **kwargs):
             out = unit,
             visibility = ["//visibility:private"],
         )
-    native.cc_library(
+    cc_library(
         name = name,
         srcs = units + [source for source in srcs if not source.endswith(".cc")],
         textual_hdrs = sources,
@@ -85,7 +88,7 @@ def bundled_tests(name, deps, visibility = None, **kwargs):
         deps = deps,
         alwayslink = True,
     )
-    native.cc_test(
+    cc_test(
         name = name,
         deps = [":%s_lib" % name],
         **kwargs

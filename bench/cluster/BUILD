@@ -1,5 +1,8 @@
 # Measurements of nodes that talk over TCP. docs/performance.md has the results.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
+
 package(
     default_testonly = True,
     default_visibility = ["//visibility:private"],

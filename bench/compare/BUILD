@@ -1,5 +1,8 @@
 # Tidemark beside etcd and Redis, at several sizes and distances. docs/performance.md has the results.
 
+load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+
 package(
     default_testonly = True,
     default_visibility = ["//visibility:private"],

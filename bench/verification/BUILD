@@ -1,5 +1,8 @@
 # How fast the checkers, the simulator and the explorer are.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
+
 package(default_visibility = ["//visibility:private"])
 
 # Run it with: bazel run --config=opt //bench/verification:check_benchmark

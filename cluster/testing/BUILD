@@ -1,5 +1,8 @@
 # Nodes for tests: real ones on the loopback interface, and a fake one.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+
 package(default_visibility = ["//visibility:public"])
 
 cc_library(

@@ -1,5 +1,7 @@
 # What the tests of several programs share.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+
 package(default_visibility = ["//visibility:public"])
 
 cc_library(

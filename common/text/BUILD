@@ -1,5 +1,6 @@
 # Text from outside: files, lines, and what makes it safe to show.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:public"])

@@ -1,5 +1,6 @@
 # TLS with OpenSSL.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:public"])

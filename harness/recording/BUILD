@@ -1,5 +1,7 @@
 # Does again what a recorded node has done: see docs/transcripts.md, recordings.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:harness_users"])

@@ -1,5 +1,7 @@
 # Draws runs for people who look for a bug: as a page for a browser, as SVG and as text.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:harness_users"])

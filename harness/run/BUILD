@@ -1,5 +1,6 @@
 # `harness run`: tests any node with real processes, clients and faults.
 
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:harness_users"])

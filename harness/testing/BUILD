@@ -1,3 +1,4 @@
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//harness:golden.bzl", "golden_suite")
 
 package(default_visibility = ["//:harness_users"])

@@ -1,5 +1,6 @@
 # Reads backups, and restores them. The side of a running node is in node/server/backup.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:node_users"])

@@ -1,5 +1,6 @@
 # `node certs` and `node token`: what TLS and access need, on a machine without a checkout.
 
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:node_users"])

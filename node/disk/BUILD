@@ -1,5 +1,6 @@
 # The real disk under a host: what every front end of a node on this machine needs.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])

@@ -1,5 +1,6 @@
 # Examines the directories of nodes that are stopped: the subcommands check and dump.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])

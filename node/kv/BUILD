@@ -1,5 +1,6 @@
 # The state machine: it executes commands and returns results. It does not depend on Raft.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 

@@ -1,6 +1,7 @@
 # The node's log: which notices are logged, how lines are formatted, and how they are written
 # without delaying the node.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])

@@ -1,5 +1,6 @@
 # The front end on a network: sockets, TLS, clients, peers.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])

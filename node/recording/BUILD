@@ -1,5 +1,6 @@
 # Writes down everything that determines what a node does. harness/recording does it again.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])

@@ -1,3 +1,4 @@
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 

@@ -1,5 +1,6 @@
 # The front end on stdin and stdout: Maelstrom's lines, real or virtual time, and their end.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = [

@@ -1,5 +1,6 @@
 # The log, term and vote on disk. README.md describes the files.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 

@@ -1,5 +1,6 @@
 # Converts directories of format 2: the subcommand upgrade. testdata/released tests it on real ones.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])

@@ -1,5 +1,7 @@
 # Health, metrics and the live page (docs/monitor.md).
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:node_users"])

@@ -1,5 +1,7 @@
 # Bytes and messages: the gateway stands on the rooms below, each of which knows one kind of them.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 

@@ -1,3 +1,4 @@
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//harness:golden.bzl", "golden_suite")
 
 # An example of each message and each reason. docs/protocol.md and docs/messages.md show some:

@@ -1,5 +1,8 @@
 # What the releases have stored and offered, checked with today's programs. See README.md.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+
 exports_files(
     [
         "nodes.py",

@@ -1,5 +1,7 @@
 # Tests real nodes on real disks that crash, fail and fill up.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])

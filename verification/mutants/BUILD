@@ -1,3 +1,8 @@
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+
 # Planted bugs, each of which the tests must catch: see docs/mutants.md.
 load("//:tools/bundle.bzl", "bundled_library")
 load(":mutants.bzl", "mutant_tests", "switched_sources")

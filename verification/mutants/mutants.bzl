@@ -5,6 +5,8 @@ mutants, together with the other files of its library. They come before the prod
 program is linked, so the archive members with the same symbols are not used.
 """
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
 
 _GENERATOR = [
@@ -84,7 +86,7 @@ def switched_sources(name, sources, tables, checks, invariants, deps):
             deps = deps + [":active"],
             alwayslink = True,
         )
-    native.cc_library(
+    cc_library(
         name = name,
         testonly = True,
         deps = [":" + folder for folder in folders],
@@ -101,7 +103,7 @@ def mutant_tests(name, program, tables, shards):
     """
     for table in tables:
         area = table[:-len(".toml")]
-        native.sh_test(
+        sh_test(
             name = area + "_test",
             size = "medium",
             srcs = [program],

@@ -1,5 +1,7 @@
 # Tests, on the programs themselves, what all of our programs have in common.
 
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+
 package(default_visibility = ["//harness/programs:__pkg__"])
 
 sh_test(

@@ -1,5 +1,7 @@
 # Backups and restores in simulated clusters (docs/backup.md).
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])

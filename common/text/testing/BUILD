@@ -1,3 +1,5 @@
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+
 package(
     default_testonly = True,
     default_visibility = ["//visibility:public"],

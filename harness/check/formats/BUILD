@@ -1,5 +1,6 @@
 # Reads and writes histories as files: JSON Lines, and EDN as Jepsen, Maelstrom and Knossos write it.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:harness_users"])

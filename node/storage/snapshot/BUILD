@@ -1,3 +1,5 @@
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+
 # Snapshots on disk: their format, the files that hold them, and the work that is done on them.
 load("//:tools/bundle.bzl", "bundled_library")
 

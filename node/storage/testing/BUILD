@@ -1,6 +1,8 @@
 # A simulated file system that can crash. It is not a test-only target, because the simulator runs
 # nodes on it.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
 
 package(default_visibility = ["//:node_users"])

@@ -1,5 +1,6 @@
 # What a node keeps on its disk: records, and the state in snapshots.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 

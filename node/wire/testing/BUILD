@@ -1,5 +1,6 @@
 # Helpers for tests.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(
