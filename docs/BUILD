@@ -27,8 +27,8 @@ filegroup(
     ]),
     visibility = [
         "//bench/cluster:__pkg__",
+        "//node/monitoring:__pkg__",
         "//node/net/http:__pkg__",
-        "//node/watch:__pkg__",
         "//packaging:__pkg__",
     ],
 )

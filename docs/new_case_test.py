@@ -42,7 +42,7 @@ OPTIONAL_FIELDS = [
     ("protocol/command_fields.h", '[key, condition] = deletion;\n  visit.Value("key", key);', '[key, condition, probe] = deletion;\n  visit.Value("key", key);' + ADD_FIELD),
 ]
 # All that read or write those requests. They must still compile.
-FORMS = ["protocol/request_codec.cc", "node/recording/codec.cc", "node/kv/command_bytes.cc", "node/wire/peer/command_codec.cc"]
+FORMS = ["protocol/request_codec.cc", "node/recorder/codec.cc", "node/kv/command_bytes.cc", "node/wire/peer/command_codec.cc"]
 
 COMMON_HEADERS = "third_party/common_headers.h"
 
@@ -53,18 +53,18 @@ MUST_STOP = {
     "verification/simulation/checks/observe.cc": ["ProbeRecord"],
     "harness/transcript/script/script.cc": ["ProbeStep"],
     "node/kv/command_bytes.cc": ["ProbeOperation", r"LevelOf\(.*ProbeOperation"],
-    "node/events/raft_words.cc": ["ProbeRaftEvent"],
-    "node/events/words.cc": ["ProbeEvent"],
+    "node/log_messages/raft_words.cc": ["ProbeRaftEvent"],
+    "node/log_messages/words.cc": ["ProbeEvent"],
     "node/kv/result_hash.cc": ["ProbeResult"],
     "node/raft/levels.cc": ["ProbeEntry"],
     "node/raft/terms.cc": ["ProbeMessage"],
-    "node/recording/codec.cc": ["ProbeRequest"],
-    "node/recording/output_codec.cc": ["ProbeReply"],
+    "node/recorder/codec.cc": ["ProbeRequest"],
+    "node/recorder/output_codec.cc": ["ProbeReply"],
     "node/server/forwarded_requests.cc": ["ProbeAsk"],
     "node/server/replies.cc": ["ProbeOperation", "ProbeResult"],
     "node/server/server_inputs.cc": ["ProbeAnswer"],
     "node/server/server_requests.cc": ["ProbeRequest"],
-    "node/storage/log/segmented_log.cc": ["ProbeRecord"],
+    "node/storage/wal/segmented_log.cc": ["ProbeRecord"],
     "protocol/reply_codec.cc": ["ProbeReply"],
     "protocol/reply_reader.cc": ["ProbeReply"],
     "protocol/request_codec.cc": ["ProbeOperation", "ProbeRequest"],

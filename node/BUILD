@@ -45,7 +45,7 @@ bundled_library(
         "//node/flags",
         "//node/host:start",
         "//node/inspect:commands",
-        "//node/log",
+        "//node/logging",
         "//node/net:serve_command",
         "//node/raft:types",
         "//node/stdio",

@@ -4,7 +4,7 @@ load("@rules_shell//shell:sh_test.bzl", "sh_test")
 
 exports_files(
     ["alerts.yml"],
-    visibility = ["//node/watch:__pkg__"],
+    visibility = ["//node/monitoring:__pkg__"],
 )
 
 exports_files(
@@ -33,5 +33,5 @@ sh_test(
     name = "manual_test",
     size = "medium",
     srcs = ["manual_test.py"],
-    data = FILES + ["//node/watch:testing"],
+    data = FILES + ["//node/monitoring:testing"],
 )

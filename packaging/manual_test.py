@@ -17,7 +17,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, "node/watch/testing")
+sys.path.insert(0, "node/monitoring/testing")
 from watched import PATIENCE, ask, own_address, wait_for
 
 TOP = pathlib.Path.cwd()

@@ -74,7 +74,7 @@ sh_binary(
         "nodes.py",
         ":load",
         "//docs:manual",
-        "//node/watch:testing",
+        "//node/monitoring:testing",
     ],
 )
 

@@ -41,7 +41,7 @@ bundled_library(
     ],
     visibility = [
         "//harness/check:__subpackages__",
-        "//verification/log:__pkg__",
+        "//verification/safety:__pkg__",
         "//verification/simulation:__pkg__",
     ],
     deps = [

@@ -25,10 +25,10 @@
 #include "harness/recording/merge.h"
 #include "harness/recording/read_lives.h"
 #include "harness/recording/rerun.h"
-#include "node/recording/codec.h"
-#include "node/recording/files.h"
+#include "node/recorder/codec.h"
+#include "node/recorder/files.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/frame.h"
+#include "node/storage/wal/frame.h"
 
 namespace tidemark::recording {
 namespace {

@@ -20,7 +20,7 @@
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
 #include "harness/recording/message_text.h"
-#include "node/storage/log/identity.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::recording {
 namespace {

@@ -26,9 +26,9 @@
 #include "harness/recording/launch.h"
 #include "harness/recording/message_text.h"
 #include "harness/transcript/lines.h"
-#include "node/recording/codec.h"
-#include "node/recording/files.h"
-#include "node/recording/output_codec.h"
+#include "node/recorder/codec.h"
+#include "node/recorder/files.h"
+#include "node/recorder/output_codec.h"
 #include "node/wire/disk/binary.h"
 
 namespace tidemark::recording {

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "common/base/concat.h"
-#include "node/recording/output_codec.h"
+#include "node/recorder/output_codec.h"
 
 namespace tidemark::recording {
 namespace {

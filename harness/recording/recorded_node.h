@@ -14,11 +14,11 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
-#include "node/recording/codec.h"
+#include "node/recorder/codec.h"
 #include "node/server/records.h"
 #include "node/server/server.h"
-#include "node/storage/log/record_replay.h"
 #include "node/storage/node_storage.h"
+#include "node/storage/wal/record_replay.h"
 
 namespace tidemark::recording {
 

@@ -19,9 +19,9 @@
 #include "harness/recording/input_text.h"
 #include "harness/recording/recorded_node.h"
 #include "harness/transcript/match/difference_text.h"
-#include "node/recording/codec.h"
-#include "node/recording/files.h"
-#include "node/recording/output_codec.h"
+#include "node/recorder/codec.h"
+#include "node/recorder/files.h"
+#include "node/recorder/output_codec.h"
 #include "node/wire/disk/binary.h"
 
 namespace tidemark::recording {

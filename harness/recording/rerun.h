@@ -1,7 +1,7 @@
 // Lets this program's node do again what a recorded one has done, and compares what it does.
 //
 // Only the server is run: consensus, requests and the state machine, which decide everything. Time,
-// messages, chance and what the disk reported come from the recording (node/recording).
+// messages, chance and what the disk reported come from the recording (node/recorder).
 #ifndef TIDEMARK_HARNESS_RECORDING_RERUN_H_
 #define TIDEMARK_HARNESS_RECORDING_RERUN_H_
 

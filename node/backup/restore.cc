@@ -10,13 +10,13 @@
 #include "node/backup/backup_file.h"
 #include "node/kv/history.h"
 #include "node/server/apply.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/rolled_back.h"
 #include "node/storage/snapshot/snapshot_draft.h"
 #include "node/storage/snapshot/snapshot_load.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
+#include "node/storage/wal/segment.h"
 #include "node/wire/disk/state_codec.h"
 
 namespace tidemark::backup {

@@ -7,10 +7,10 @@
 
 #include "common/base/time.h"
 #include "common/text/trimmed.h"
-#include "node/log/notice.h"
+#include "node/logging/notice.h"
 #include "node/raft/types.h"
 #include "node/storage/largest_entry.h"
-#include "node/storage/log/segment.h"
+#include "node/storage/wal/segment.h"
 
 namespace tidemark::flags {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "CLI/CLI.hpp"
 #include "node/host/node_start.h"
-#include "node/log/log.h"
-#include "node/recording/options.h"
+#include "node/logging/log.h"
+#include "node/recorder/options.h"
 #include "node/server/options.h"
 #include "node/storage/node_storage.h"
 #include "protocol/limits.h"

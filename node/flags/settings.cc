@@ -21,8 +21,8 @@
 #include "common/process/variables.h"
 #include "common/text/one_line.h"
 #include "node/flags/config_file.h"
-#include "node/log/journal.h"
-#include "node/log/line.h"
+#include "node/logging/journal.h"
+#include "node/logging/line.h"
 
 namespace tidemark::flags {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "CLI/CLI.hpp"
-#include "node/log/log.h"
+#include "node/logging/log.h"
 
 namespace tidemark::flags {
 

@@ -9,8 +9,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/flags/node_flags.h"
-#include "node/log/log.h"
-#include "node/log/notice.h"
+#include "node/logging/log.h"
+#include "node/logging/notice.h"
 
 namespace tidemark::flags {
 namespace {

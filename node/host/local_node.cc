@@ -13,7 +13,7 @@
 #include "node/host/exit_status.h"
 #include "node/kv/state_machine.h"
 #include "node/storage/largest_entry.h"
-#include "node/storage/log/identity.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::host {
 namespace {

@@ -10,9 +10,9 @@
 #include "node/host/exit_status.h"
 #include "node/storage/force_new_cluster.h"
 #include "node/storage/largest_entry.h"
-#include "node/storage/log/identity.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/rolled_back.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::host {
 namespace {

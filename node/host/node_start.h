@@ -12,7 +12,7 @@
 #include "common/base/random.h"
 #include "node/backup/restore.h"
 #include "node/raft/types.h"
-#include "node/recording/options.h"
+#include "node/recorder/options.h"
 #include "node/server/io.h"
 #include "node/server/server.h"
 #include "node/storage/files/file_system.h"

@@ -12,10 +12,10 @@
 #include "node/inspect/node_reader.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
-#include "node/storage/log/record_replay.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
 #include "node/storage/snapshot/snapshot_load.h"
+#include "node/storage/wal/record_replay.h"
 
 namespace tidemark::inspect {
 namespace {

@@ -12,10 +12,10 @@
 #include "node/inspect/node_reader.h"
 #include "node/kv/state_part.h"
 #include "node/server/records.h"
-#include "node/storage/log/read_log.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/snapshot/open_snapshots.h"
 #include "node/storage/snapshot/snapshot_load.h"
+#include "node/storage/wal/read_log.h"
+#include "node/storage/wal/segment.h"
 
 namespace tidemark::inspect {
 namespace {

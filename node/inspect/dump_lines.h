@@ -10,7 +10,7 @@
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
-#include "node/storage/log/identity.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::inspect {
 

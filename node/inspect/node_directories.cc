@@ -8,10 +8,10 @@
 #include "absl/strings/ascii.h"
 #include "common/base/concat.h"
 #include "common/process/names.h"
-#include "node/storage/log/format.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/rolled_back.h"
 #include "node/storage/snapshot/snapshot_names.h"
+#include "node/storage/wal/format.h"
+#include "node/storage/wal/segment.h"
 
 namespace tidemark::inspect {
 namespace {

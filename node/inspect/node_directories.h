@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/identity.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::inspect {
 

@@ -9,8 +9,8 @@
 #include "absl/status/statusor.h"
 #include "node/raft/snapshot.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
 
 namespace tidemark::inspect {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "node/log/notice.h"
+#include "node/logging/notice.h"
 #include "node/server/io.h"
 
 namespace tidemark::net {

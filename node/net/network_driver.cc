@@ -12,12 +12,12 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
-#include "node/events/words.h"
+#include "node/log_messages/words.h"
+#include "node/monitoring/service_manager.h"
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/identity.h"
-#include "node/watch/service_manager.h"
+#include "node/storage/wal/identity.h"
 #include "node/wire/peer/frame.h"
 
 namespace tidemark::net {

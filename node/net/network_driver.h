@@ -22,7 +22,9 @@
 #include "node/host/exit_status.h"
 #include "node/host/local_node.h"
 #include "node/host/node_start.h"
-#include "node/log/log.h"
+#include "node/logging/log.h"
+#include "node/monitoring/observer.h"
+#include "node/monitoring/watch.h"
 #include "node/net/baton.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/client_port.h"
@@ -37,8 +39,6 @@
 #include "node/net/step_times.h"
 #include "node/server/events.h"
 #include "node/server/options.h"
-#include "node/watch/observer.h"
-#include "node/watch/watch.h"
 
 namespace tidemark::net {
 

@@ -1,5 +1,5 @@
-// What the operator of a node may have to know about its part in consensus. Only facts: node/events
-// puts them into words. Fields named `leader`, `from` or `peer` are other nodes.
+// What the operator of a node may have to know about its part in consensus. Only facts:
+// node/log_messages puts them into words. Fields named `leader`, `from` or `peer` are other nodes.
 #ifndef TIDEMARK_NODE_RAFT_EVENTS_H_
 #define TIDEMARK_NODE_RAFT_EVENTS_H_
 

@@ -1,5 +1,5 @@
-// Events that the operator of a node may have to know. They contain facts only; node/events puts
-// them into words.
+// Events that the operator of a node may have to know. They contain facts only; node/log_messages
+// puts them into words.
 #ifndef TIDEMARK_NODE_SERVER_EVENTS_H_
 #define TIDEMARK_NODE_SERVER_EVENTS_H_
 

@@ -11,9 +11,9 @@
 #include "gtest/gtest.h"
 #include "node/raft/types.h"
 #include "node/storage/force_new_cluster.h"
-#include "node/storage/log/identity.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::storage {
 namespace {

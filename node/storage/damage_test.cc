@@ -11,12 +11,12 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/storage/files/bytes.h"
-#include "node/storage/log/frame.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/frame.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
+#include "node/storage/wal/segment.h"
 #include "xxhash.h"
 
 namespace tidemark::storage {

@@ -9,8 +9,8 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
-#include "node/storage/log/record_replay.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/wal/record_replay.h"
 
 namespace tidemark::storage {
 

@@ -8,7 +8,7 @@
 #include "common/base/concat.h"
 #include "node/raft/terms.h"
 #include "node/storage/largest_entry.h"
-#include "node/storage/log/record_replay.h"
+#include "node/storage/wal/record_replay.h"
 
 namespace tidemark::storage {
 namespace {

@@ -9,9 +9,9 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/raft/types.h"
-#include "node/storage/log/read_log.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/read_log.h"
 
 namespace tidemark::storage {
 namespace {

@@ -11,10 +11,10 @@
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 #include "node/raft/types.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/snapshot/snapshot_names.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/segment.h"
 
 namespace tidemark::storage {
 namespace {

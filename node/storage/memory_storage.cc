@@ -3,9 +3,9 @@
 
 #include "common/base/assert.h"
 #include "node/storage/files/memory_file_system.h"
-#include "node/storage/log/log_store.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/wal/log_store.h"
 
 namespace tidemark::storage {
 namespace {

@@ -9,10 +9,10 @@
 #include "common/base/concat.h"
 #include "node/kv/history.h"
 #include "node/kv/state_machine.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_names.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
+#include "node/storage/wal/segment.h"
 #include "protocol/session.h"
 
 namespace tidemark::storage {

@@ -9,9 +9,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
 
 namespace tidemark::storage {
 

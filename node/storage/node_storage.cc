@@ -9,12 +9,12 @@
 #include "common/base/concat.h"
 #include "common/process/names.h"
 #include "node/storage/early_apply.h"
-#include "node/storage/log/format.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
-#include "node/storage/log/segmented_log.h"
 #include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/wal/format.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
+#include "node/storage/wal/segmented_log.h"
 
 namespace tidemark::storage {
 namespace {

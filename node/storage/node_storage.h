@@ -12,8 +12,8 @@
 #include "node/raft/types.h"
 #include "node/server/records.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/log_store.h"
 #include "node/storage/snapshot/snapshot_store.h"
+#include "node/storage/wal/log_store.h"
 
 namespace tidemark::storage {
 

@@ -18,9 +18,9 @@
 #include "gtest/gtest.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/files/system_error.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/segment.h"
 
 namespace tidemark::storage {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/storage/log/identity.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::storage {
 namespace {

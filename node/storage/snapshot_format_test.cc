@@ -13,11 +13,11 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/raft/snapshot.h"
-#include "node/storage/log/format.h"
 #include "node/storage/snapshot/snapshot_names.h"
 #include "node/storage/snapshot/snapshot_reader.h"
 #include "node/storage/snapshot/snapshot_writer.h"
 #include "node/storage/testing/simulated_file_system.h"
+#include "node/storage/wal/format.h"
 #include "xxhash.h"
 
 namespace tidemark::storage {

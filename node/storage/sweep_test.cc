@@ -13,9 +13,9 @@
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/segment.h"
 
 namespace tidemark::storage {
 namespace {

@@ -6,9 +6,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "gtest/gtest.h"
-#include "node/storage/log/frame.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
+#include "node/storage/wal/frame.h"
 
 namespace tidemark::storage {
 namespace {

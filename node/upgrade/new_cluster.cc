@@ -8,10 +8,10 @@
 
 #include "common/base/assert.h"
 #include "node/storage/largest_entry.h"
-#include "node/storage/log/identity.h"
-#include "node/storage/log/read_log.h"
-#include "node/storage/log/segmented_log.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/wal/identity.h"
+#include "node/storage/wal/read_log.h"
+#include "node/storage/wal/segmented_log.h"
 #include "node/wire/disk/state_codec.h"
 #include "protocol/command.h"
 #include "protocol/membership.h"

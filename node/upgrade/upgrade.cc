@@ -10,9 +10,9 @@
 
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
-#include "node/storage/log/format.h"
-#include "node/storage/log/identity.h"
 #include "node/storage/node_directory.h"
+#include "node/storage/wal/format.h"
+#include "node/storage/wal/identity.h"
 #include "node/upgrade/new_cluster.h"
 #include "node/upgrade/old_directory.h"
 

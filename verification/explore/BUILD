@@ -57,7 +57,7 @@ bundled_library(
         "//node/wire/peer:messages",
         "//protocol",
         "//third_party:absl",
-        "//verification/log",
+        "//verification/safety",
     ],
 )
 

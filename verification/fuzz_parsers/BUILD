@@ -31,7 +31,7 @@ cc_library(
         "//harness/recording:input_text",
         "//node/net:access",
         "//node/net:hello",
-        "//node/recording",
+        "//node/recorder",
         "//node/wire:gateway",
         "//node/wire/peer:frame",
         "//node/wire/testing:random_messages",
@@ -47,7 +47,7 @@ bundled_tests(
     deps = [
         ":parsers",
         "//common/base",
-        "//node/recording",
+        "//node/recorder",
         "//third_party:gtest_main",
     ],
 )

@@ -12,7 +12,7 @@
 #include "harness/recording/input_text.h"
 #include "node/net/clients/tokens.h"
 #include "node/net/peers/hello.h"
-#include "node/recording/codec.h"
+#include "node/recorder/codec.h"
 #include "node/wire/gateway.h"
 #include "node/wire/peer/frame.h"
 #include "node/wire/testing/random_messages.h"

@@ -11,7 +11,7 @@
 
 #include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/recording/codec.h"
+#include "node/recorder/codec.h"
 
 namespace tidemark::fuzz_parsers {
 namespace {

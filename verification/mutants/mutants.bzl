@@ -16,11 +16,11 @@ _GENERATOR = [
 
 # These folders have few files, which include the same headers. They are compiled with another one.
 _TOGETHER = {
-    "node/disk": "node/host",
-    "node/recording": "node/host",
+    "node/disk_workers": "node/host",
+    "node/recorder": "node/host",
     "node/stdio": "node/host",
     "node/storage": "node/storage/snapshot",
-    "node/storage/files": "node/storage/log",
+    "node/storage/files": "node/storage/wal",
     "node/wire": "common/json",
 }
 

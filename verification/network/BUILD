@@ -158,7 +158,7 @@ bundled_tests(
         "//common/net:connection",
         "//common/testing:await",
         "//node/storage/files",
-        "//node/storage/log",
+        "//node/storage/wal",
         "//third_party:gtest_main",
     ],
 )

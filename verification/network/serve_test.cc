@@ -14,7 +14,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/identity.h"
+#include "node/storage/wal/identity.h"
 
 namespace tidemark::network {
 namespace {

@@ -96,10 +96,10 @@ bundled_library(
         "//harness/check:checkers",
         "//harness/check:common",
         "//harness/check:history",
-        "//node/events",
         "//node/host",
         "//node/host:start",
         "//node/kv",
+        "//node/log_messages",
         "//node/net/peers/links",
         "//node/raft",
         "//node/raft:types",
@@ -116,7 +116,7 @@ bundled_library(
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
-        "//verification/log",
+        "//verification/safety",
     ],
 )
 
@@ -246,7 +246,7 @@ cc_library(
         "//node/server:interface",
         "//node/server/testing:cluster",
         "//third_party:absl",
-        "//verification/log",
+        "//verification/safety",
     ],
 )
 

@@ -2,8 +2,8 @@
 // seed and in virtual time. Equal settings give exactly the same run.
 //
 // Messages are passed as the core's own structs. A run checks the laws of Raft at each step
-// (verification/log), each answer against the state that the log produces (clients.h), and at the
-// end the history of what clients saw (harness/check).
+// (verification/safety), each answer against the state that the log produces (clients.h), and at
+// the end the history of what clients saw (harness/check).
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_SIMULATION_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_SIMULATION_H_
 
@@ -18,9 +18,9 @@
 
 #include "absl/types/span.h"
 #include "harness/check/violation.h"
-#include "verification/log/history_tree.h"
-#include "verification/log/ledger.h"
-#include "verification/log/raft_laws.h"
+#include "verification/safety/history_tree.h"
+#include "verification/safety/ledger.h"
+#include "verification/safety/raft_laws.h"
 #include "verification/simulation/campaign/onlooker.h"
 #include "verification/simulation/campaign/reached.h"
 #include "verification/simulation/clients/clients.h"

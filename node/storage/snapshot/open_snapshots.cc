@@ -5,10 +5,10 @@
 #include "common/base/concat.h"
 #include "node/kv/history.h"
 #include "node/kv/state_part.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_directory.h"
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_names.h"
+#include "node/storage/wal/segment.h"
 #include "protocol/session.h"
 
 namespace tidemark::storage {

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "node/server/records.h"
 #include "node/storage/files/bytes.h"
-#include "node/storage/log/format.h"
+#include "node/storage/wal/format.h"
 #include "node/wire/disk/binary.h"
 #include "xxhash.h"
 

@@ -7,8 +7,8 @@
 
 #include "common/base/concat.h"
 #include "node/kv/state_builder.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_reader.h"
+#include "node/storage/wal/segment.h"
 #include "node/wire/disk/state_codec.h"
 
 namespace tidemark::storage {

@@ -12,9 +12,9 @@
 #include "absl/status/statusor.h"
 #include "node/raft/snapshot.h"
 #include "node/storage/files/file_system.h"
-#include "node/storage/log/segment.h"
 #include "node/storage/snapshot/snapshot_checksum.h"
 #include "node/storage/snapshot/snapshot_format.h"
+#include "node/storage/wal/segment.h"
 #include "zstd.h"
 
 namespace tidemark::storage {

@@ -45,8 +45,8 @@ absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes);
 // is there.
 absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame);
 
-// A note is a frame from one front end to another, which the cores do not see (node/watch). Its
-// kind is 255, and its body is any text.
+// A note is a frame from one front end to another, which the cores do not see (node/monitoring).
+// Its kind is 255, and its body is any text.
 inline constexpr uint8_t kFirstVersionWithNotes = 3;
 void AppendNote(std::string_view text, uint8_t version, std::string* out);
 // Returns nullopt unless `frame` is an intact note. DecodeFrame refuses all notes.

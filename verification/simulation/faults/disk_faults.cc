@@ -44,8 +44,8 @@ void Simulation::FreeDisks(uint32_t nodes) {
   }
 }
 
-// Like node/disk, the machine must check regularly whether others have made room. A sync that is
-// under way may have begun before that, so the machine looks once more after it.
+// Like node/disk_workers, the machine must check regularly whether others have made room. A sync
+// that is under way may have begun before that, so the machine looks once more after it.
 void Simulation::Look(Machine* machine) {
   machine->looks = machine->disk.filled() || (machine->up() && machine->disk.syncing());
   if (machine->looks) {

@@ -11,7 +11,7 @@
 #include "node/host/node_host.h"
 #include "node/server/io.h"
 #include "node/server/server.h"
-#include "verification/log/history_tree.h"
+#include "verification/safety/history_tree.h"
 #include "verification/simulation/machines/clock.h"
 #include "verification/simulation/machines/simulated_disk.h"
 

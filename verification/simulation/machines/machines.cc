@@ -105,7 +105,7 @@ void Simulation::Start(Machine* machine) {
   }
   ObserveVote(*machine, machine->server->raft().hard_state());
   if (!rewound_) onlooker_.Started(*machine, parameters.identity.boot_id.value());
-  // Like node/disk, tells the node how much room there is before it takes anything else.
+  // Like node/disk_workers, tells the node how much room there is before it takes anything else.
   server::Input room = machine->disk.LookForRoom();
   Step(machine, absl::MakeSpan(&room, 1));
 }
@@ -217,7 +217,7 @@ void Simulation::PlanHint(Machine* machine) {
   events_.Push(now_us_ + kHintSettlesUs, EventKind::kHint, machine->number, machine->boot_id);
 }
 
-// Does what node/disk does if nothing else is written.
+// Does what node/disk_workers does if nothing else is written.
 void Simulation::WriteHint(Machine* machine, uint32_t boot_id) {
   if (!machine->up() || machine->boot_id != boot_id) return;
   if (!machine->disk.idle() || now_us_ < machine->hung_until_us) return PlanHint(machine);

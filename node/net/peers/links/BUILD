@@ -37,7 +37,7 @@ bundled_library(
     deps = [
         "//common/base",
         "//common/net:address",
-        "//node/log:notice",
+        "//node/logging:notice",
         "//node/net:hello",
         "//node/raft",
         "//node/raft:types",

@@ -11,7 +11,7 @@
 #include "common/base/strong.h"
 #include "common/base/time.h"
 #include "common/net/address.h"
-#include "node/log/notice.h"
+#include "node/logging/notice.h"
 #include "node/net/peers/hello.h"
 #include "node/raft/types.h"
 #include "node/server/io.h"

@@ -1,0 +1,86 @@
+#include "node/disk_workers/inbox.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+#include <utility>
+
+#include "common/base/assert.h"
+
+namespace tidemark::disk {
+
+Inbox::Inbox(std::function<void()> announce)
+    : announce_(std::move(announce)),
+      wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      collector_(std::this_thread::get_id()) {
+  if (wake_fd_ < 0) {
+    throw std::system_error(errno, std::generic_category(), "no descriptor for the disk's news");
+  }
+}
+
+Inbox::~Inbox() { close(wake_fd_); }
+
+void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::Room>& room) {
+  std::unique_lock lock(mutex_);
+  persisted_ = server::Persisted{sequence};
+  if (room) room_ = room;
+  Wake(std::move(lock));
+}
+
+void Inbox::PostRoom(const server::Room& room) {
+  std::unique_lock lock(mutex_);
+  room_ = room;
+  Wake(std::move(lock));
+}
+
+void Inbox::Post(server::Input input) {
+  std::unique_lock lock(mutex_);
+  others_.push_back(std::move(input));
+  Wake(std::move(lock));
+}
+
+void Inbox::Fail(absl::Status status) {
+  std::unique_lock lock(mutex_);
+  status_.Update(std::move(status));
+  Wake(std::move(lock));
+}
+
+void Inbox::Wake(std::unique_lock<std::mutex> lock) {
+  if (announce_ != nullptr) {
+    if (std::exchange(awake_, true)) return;
+    lock.unlock();  // or the thread that wakes up would wait for it
+    return announce_();
+  }
+  if (awake_ || std::this_thread::get_id() == collector_) return;
+  awake_ = true;
+  const uint64_t one = 1;
+  TM_ASSERT(write(wake_fd_, &one, sizeof one) == sizeof one);
+}
+
+std::vector<server::Input> Inbox::Collect() {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(awake_, false) && announce_ == nullptr) {
+    uint64_t count = 0;
+    TM_ASSERT(read(wake_fd_, &count, sizeof count) == sizeof count);
+  }
+  std::vector<server::Input> inputs;
+  if (persisted_) inputs.emplace_back(*std::exchange(persisted_, std::nullopt));
+  if (room_) inputs.emplace_back(*std::exchange(room_, std::nullopt));
+  for (server::Input& other : others_) inputs.push_back(std::move(other));
+  others_.clear();
+  return inputs;
+}
+
+absl::Status Inbox::status() const {
+  const std::lock_guard lock(mutex_);
+  return status_;
+}
+
+bool Inbox::ready() const {
+  const std::lock_guard lock(mutex_);
+  return persisted_ || room_ || !others_.empty() || !status_.ok();
+}
+
+}  // namespace tidemark::disk

@@ -1,0 +1,43 @@
+#include "node/disk_workers/workers.h"
+
+#include <utility>
+#include <variant>
+
+namespace tidemark::disk {
+
+Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
+                 const WorkersOptions& options)
+    : options_(options),
+      inbox_(options.announce),
+      log_(log, options.lock, options.enough_room, &inbox_, options.log),
+      snapshots_(snapshots, &inbox_, options.snapshots) {}
+
+void Workers::Submit(server::Output* out) {
+  if (!out->records.empty()) {
+    submitted_ = out->sequence;
+    log_.Write(std::move(out->records), out->sequence, out->committed);
+  } else {
+    log_.NoteCommitted(out->committed);
+  }
+  log_.DropBelow(out->log_first);
+  if (out->kept_snapshots) snapshots_.Keep(*std::move(out->kept_snapshots));
+  if (out->slice) snapshots_.Take(storage::Encode(*out->slice));
+  for (raft::SnapshotPiece& piece : out->snapshot_pieces) snapshots_.Receive(std::move(piece));
+  for (const raft::SnapshotRead& read : out->snapshot_reads) snapshots_.Read(read);
+  if (out->replaced_state != nullptr) snapshots_.Free(std::move(out->replaced_state));
+}
+
+std::vector<server::Input> Workers::Collect() {
+  std::vector<server::Input> inputs = inbox_.Collect();
+  for (const server::Input& input : inputs) {
+    if (const auto* done = std::get_if<server::Persisted>(&input)) persisted_ = done->sequence;
+  }
+  return inputs;
+}
+
+bool Workers::settling() const {
+  if (options_.log == Runs::kInThread) return false;
+  return options_.snapshots == Runs::kInThread ? busy() : ready();
+}
+
+}  // namespace tidemark::disk

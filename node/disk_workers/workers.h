@@ -1,0 +1,76 @@
+// Connects the event loop with its storage. Submit receives the work that a step's output contains,
+// and Collect returns the results as inputs for a later step.
+#ifndef TIDEMARK_NODE_DISK_WORKERS_WORKERS_H_
+#define TIDEMARK_NODE_DISK_WORKERS_WORKERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "node/disk_workers/inbox.h"
+#include "node/disk_workers/log_worker.h"
+#include "node/disk_workers/snapshot_worker.h"
+#include "node/server/io.h"
+#include "node/storage/files/file_system.h"
+#include "node/storage/snapshot/snapshot_store.h"
+#include "node/storage/wal/log_store.h"
+
+namespace tidemark::disk {
+
+struct WorkersOptions {
+  // Where the work on the log and on the snapshots is done. With kInThread, Submit returns at once.
+  Runs log = Runs::kInCall;
+  Runs snapshots = Runs::kInCall;
+  uint64_t enough_room = 0;                  // see LogWorker
+  const storage::Lock* lock = nullptr;       // of the directory; must outlive the workers
+  std::function<void()> announce = nullptr;  // see Inbox
+};
+
+// To be used by one thread at a time. The destructor ends the workers' threads, and drops the work
+// that they have not begun.
+class Workers {
+ public:
+  // The stores must outlive this object.
+  Workers(storage::LogStore* log, storage::SnapshotStore* snapshots, const WorkersOptions& options);
+  ~Workers() { Stop(); }
+
+  // Tells both threads to end after the work that they have begun. The destructor waits for that.
+  void Stop() {
+    log_.Stop();
+    snapshots_.Stop();
+  }
+
+  // Takes everything that concerns the disk out of `out`: records, state slices, snapshot pieces
+  // and reads, the snapshots to keep, log_first and committed.
+  void Submit(server::Output* out);
+
+  // Returns what has been done since the last call. Call this when wake_fd() is readable or ready()
+  // is true.
+  std::vector<server::Input> Collect();
+  bool ready() const { return inbox_.ready(); }
+  int wake_fd() const { return inbox_.wake_fd(); }
+  // Whether a collected Persisted covers `sequence`.
+  bool persisted(uint64_t sequence) const { return sequence <= persisted_; }
+  // Whether records have been submitted whose Persisted has not been collected yet.
+  bool busy() const { return persisted_ < submitted_; }
+  // Whether Submit has done work within the call whose results must be collected before anything
+  // else happens.
+  bool settling() const;
+
+  // Not OK if the disk has failed. The node must stop then, and must not send anything that waits
+  // for a Persisted that was not collected before.
+  absl::Status status() const { return inbox_.status(); }
+
+ private:
+  const WorkersOptions options_;
+  uint64_t submitted_ = 0;
+  uint64_t persisted_ = 0;
+  Inbox inbox_;
+  LogWorker log_;
+  SnapshotWorker snapshots_;
+};
+
+}  // namespace tidemark::disk
+
+#endif  // TIDEMARK_NODE_DISK_WORKERS_WORKERS_H_

@@ -1,0 +1,35 @@
+# Words for what nodes report: consensus and server name facts, and the operator reads sentences.
+
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//:node_users"])
+
+bundled_library(
+    name = "log_messages",
+    srcs = [
+        "raft_words.cc",
+        "raft_words.h",
+        "words.cc",
+    ],
+    hdrs = ["words.h"],
+    deps = [
+        "//common/base",
+        "//common/process:names",
+        "//node/logging:notice",
+        "//node/raft:types",
+        "//node/server:interface",
+        "//third_party:absl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    deps = [
+        ":log_messages",
+        "//node/logging:notice",
+        "//node/raft:types",
+        "//node/server:interface",
+        "//third_party:gtest_main",
+    ],
+)

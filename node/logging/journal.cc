@@ -1,0 +1,48 @@
+#include "node/logging/journal.h"
+
+#include <sys/stat.h>
+
+#include <cstdlib>
+#include <string_view>
+
+#include "common/base/concat.h"
+
+namespace tidemark::log {
+namespace {
+
+// The variable alone is not enough: a process whose stderr was redirected inherits it too.
+bool IsJournal(int fd) {
+  const char* const stream = std::getenv("JOURNAL_STREAM");
+  struct stat file = {};
+  return stream != nullptr && fstat(fd, &file) == 0 &&
+         stream == Concat(file.st_dev, ":", file.st_ino);
+}
+
+// The numbers are those of syslog(3).
+std::string_view PriorityPrefix(Level level) {
+  switch (level) {
+    case Level::kDebug:
+      return "<7>";
+    case Level::kInfo:
+      return "<6>";
+    case Level::kWarning:
+      return "<4>";
+    case Level::kError:
+      break;
+  }
+  return "<3>";
+}
+
+}  // namespace
+
+std::string WithJournalPriority(int fd, Level level, std::string lines) {
+  if (!IsJournal(fd)) return lines;
+  std::string prefixed;
+  for (const char c : lines) {
+    if (prefixed.empty() || prefixed.back() == '\n') prefixed.append(PriorityPrefix(level));
+    prefixed.push_back(c);
+  }
+  return prefixed;
+}
+
+}  // namespace tidemark::log

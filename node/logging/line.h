@@ -1,0 +1,29 @@
+// Formats the lines of the log.
+#ifndef TIDEMARK_NODE_LOGGING_LINE_H_
+#define TIDEMARK_NODE_LOGGING_LINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "node/logging/notice.h"
+#include "node/logging/repetitions.h"
+
+namespace tidemark::log {
+
+enum class Format { kText, kJson };
+
+// Only this much of a longer text is logged.
+inline constexpr size_t kMaxTextBytes = 2000;
+
+// "debug", "info", "warning", "error".
+std::string_view Spelled(Level level);
+
+// Formats `told` as one line, newline included. `unix_ms` is the time in milliseconds since 1970
+// (UTC). `node` is the node that logs; empty if it has no name yet.
+std::string Line(Format format, int64_t unix_ms, std::string_view node, const Told& told);
+
+}  // namespace tidemark::log
+
+#endif  // TIDEMARK_NODE_LOGGING_LINE_H_

@@ -1,0 +1,69 @@
+#include "node/logging/repetitions.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "common/base/assert.h"
+
+namespace tidemark::log {
+
+void Repetitions::Take(Time now, Notice notice, std::string_view kind, std::vector<Told>* told) {
+  if (now >= next_end_) PassDeadline(now, told);
+  Kind& of = KindFor(now, notice, kind);
+  const size_t text = std::hash<std::string>()(notice.text);
+  const bool known = std::find(of.texts.begin(), of.texts.end(), text) != of.texts.end();
+  if (!known && !of.flooded && of.texts.size() < kMostTexts) {
+    of.texts.push_back(text);
+    told->push_back({std::move(notice), 0, {}});
+    return;
+  }
+  ++of.held_back;
+  of.last = std::move(notice);
+  deadline_ = std::min(deadline_, of.since + kSpan);
+}
+
+Repetitions::Kind& Repetitions::KindFor(Time now, const Notice& notice, std::string_view kind) {
+  std::string key(kind.empty() ? notice.text : kind);
+  auto at = kinds_.find(key);
+  if (at == kinds_.end() && kinds_.size() >= kMostKinds) {
+    key = "others";
+    at = kinds_.find(key);
+  }
+  if (at != kinds_.end()) return at->second;
+  next_end_ = std::min(next_end_, now + kSpan);
+  return kinds_.emplace(std::move(key), Kind{now, {}, false, 0, {}}).first->second;
+}
+
+void Repetitions::PassDeadline(Time now, std::vector<Told>* told) {
+  next_end_ = deadline_ = Time::Never();
+  for (auto it = kinds_.begin(); it != kinds_.end();) {
+    Kind& kind = it->second;
+    const bool over = kind.since + kSpan <= now;
+    if (over && kind.held_back == 0) {
+      it = kinds_.erase(it);
+      continue;
+    }
+    if (over) TellHeldBack(now, &kind, told);
+    next_end_ = std::min(next_end_, kind.since + kSpan);
+    if (kind.held_back > 0) deadline_ = std::min(deadline_, kind.since + kSpan);
+    ++it;
+  }
+  TM_ASSERT(deadline_ >= next_end_);
+}
+
+void Repetitions::Finish(Time now, std::vector<Told>* told) {
+  for (auto& [key, kind] : kinds_) {
+    if (kind.held_back > 0) TellHeldBack(now, &kind, told);
+  }
+  kinds_.clear();
+  next_end_ = deadline_ = Time::Never();
+}
+
+void Repetitions::TellHeldBack(Time now, Kind* kind, std::vector<Told>* told) {
+  TM_ASSERT(kind->held_back > 0);
+  told->push_back({std::move(kind->last), kind->held_back, now - kind->since});
+  *kind = Kind{now, {}, true, 0, {}};
+}
+
+}  // namespace tidemark::log

@@ -1,0 +1,76 @@
+#include "node/logging/states.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace tidemark::log {
+namespace {
+
+size_t HashOf(const Notice& notice) { return std::hash<std::string>()(notice.text); }
+
+}  // namespace
+
+Time States::Subject::Due() const {
+  if (held_back == 0) return Time::Never();
+  return changed ? Time{earned_at.us - (kBurst - 1) * kPause.us} : told_at + Repetitions::kSpan;
+}
+
+void States::Subject::Tell(Time now, uint64_t again, std::vector<Told>* told) {
+  if (last.recurs && changed) {
+    if (texts.size() == Repetitions::kMostTexts) texts.erase(texts.begin());
+    texts.push_back(HashOf(last));
+  }
+  told->push_back({std::exchange(last, {}), again, again == 0 ? Duration() : now - told_at});
+  told_at = now;
+  earned_at = std::max(earned_at, now) + kPause;
+  changed = false;
+  held_back = 0;
+}
+
+bool States::HasRoomFor(Time now, const std::string& subject) {
+  if (subjects_.size() < kMostSubjects || subjects_.contains(subject)) return true;
+  std::erase_if(subjects_, [now](const auto& one) {
+    return one.second.held_back == 0 && one.second.earned_at + Repetitions::kSpan <= now;
+  });
+  return subjects_.size() < kMostSubjects;
+}
+
+void States::Take(Time now, Notice notice, std::vector<Told>* told) {
+  if (now >= deadline_) PassDeadline(now, told);
+  Subject& of = subjects_[notice.subject];
+  if (!notice.recurs) of.texts.clear();
+  of.changed |= std::find(of.texts.begin(), of.texts.end(), HashOf(notice)) == of.texts.end();
+  ++of.held_back;
+  of.last = std::move(notice);
+  if (of.Due() <= now) of.Tell(now, 0, told);
+  UpdateDeadline();
+}
+
+void States::Outdate(const std::string& subject) {
+  const auto found = subjects_.find(subject);
+  if (found == subjects_.end()) return;
+  found->second = Subject{.told_at = found->second.told_at, .earned_at = found->second.earned_at};
+  UpdateDeadline();
+}
+
+void States::PassDeadline(Time now, std::vector<Told>* told) {
+  for (auto& [name, subject] : subjects_) {
+    if (subject.Due() <= now) subject.Tell(now, subject.held_back, told);
+  }
+  UpdateDeadline();
+}
+
+void States::Finish(Time now, std::vector<Told>* told) {
+  for (auto& [name, subject] : subjects_) {
+    if (subject.held_back > 0) subject.Tell(now, subject.held_back, told);
+  }
+  deadline_ = Time::Never();
+}
+
+void States::UpdateDeadline() {
+  deadline_ = Time::Never();
+  for (const auto& [name, subject] : subjects_) deadline_ = std::min(deadline_, subject.Due());
+}
+
+}  // namespace tidemark::log

@@ -1,0 +1,62 @@
+// Writes lines to a file descriptor without ever waiting for its reader.
+#ifndef TIDEMARK_NODE_LOGGING_WRITER_H_
+#define TIDEMARK_NODE_LOGGING_WRITER_H_
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace tidemark::log {
+
+// Waits until all of `text` is written. Returns false if that is not possible.
+bool WriteAll(int fd, std::string_view text);
+
+// Puts lines into a queue, from which a separate thread writes them. Lines that do not fit into the
+// queue or cannot be written are dropped and counted. Their number is written as soon as lines can
+// be written again.
+//
+// The flags of the descriptor are not changed: a terminal or other processes may share them.
+class Writer {
+ public:
+  struct Options {
+    size_t max_queued_bytes = size_t{256} << 10;
+    // After an error, how long to wait before the descriptor is tried again if there are no new
+    // lines.
+    std::chrono::milliseconds retry = std::chrono::seconds(20);
+  };
+  // Returns the line, with its newline, that says how many were dropped. Called in Write or by the
+  // writer's thread.
+  using Lost = std::function<std::string(uint64_t dropped)>;
+
+  // Throws std::system_error if no thread can be created.
+  Writer(int fd, const Options& options, Lost lost);
+  // Lines that have not been written are lost, unless Finish was called before.
+  ~Writer();
+  Writer(const Writer&) = delete;
+  Writer& operator=(const Writer&) = delete;
+
+  // Does not wait for the reader. Lines longer than PIPE_BUF may be mixed with those of other
+  // processes.
+  void Write(std::string line);
+  // Waits until all lines are written, but no longer than `patience`. Returns false if they are
+  // not.
+  bool Finish(std::chrono::milliseconds patience);
+  // The same for a process that is about to end, whatever locks its threads hold. Allocates no
+  // memory.
+  void LetOut(std::chrono::milliseconds patience);
+
+ private:
+  struct State;
+
+  // Shared with the thread. If the thread is blocked in a write, it cannot be joined, so it may
+  // outlive this object.
+  const std::shared_ptr<State> state_;
+};
+
+}  // namespace tidemark::log
+
+#endif  // TIDEMARK_NODE_LOGGING_WRITER_H_

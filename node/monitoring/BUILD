@@ -1,0 +1,97 @@
+# Health, metrics and the live page (docs/monitor.md).
+
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(default_visibility = ["//:node_users"])
+
+genrule(
+    name = "make_page_files",
+    srcs = [
+        "live.css",
+        "live.html",
+        "live.js",
+    ],
+    outs = ["page_files.cc"],
+    cmd = """
+        constant() { printf 'const std::string_view %s = R"~~~(' $$1; cat $$2; echo ')~~~";'; }
+        {
+          echo '#include "node/monitoring/page_files.h"'
+          echo 'namespace tidemark::watch {'
+          constant kLiveHtml $(location live.html)
+          constant kLiveCss $(location live.css)
+          constant kLiveJs $(location live.js)
+          echo '}  // namespace tidemark::watch'
+        } >$@
+    """,
+)
+
+cc_library(
+    name = "page_files",
+    srcs = ["page_files.cc"],
+    hdrs = ["page_files.h"],
+)
+
+bundled_library(
+    name = "monitoring",
+    srcs = [
+        "exposition.cc",
+        "metrics.cc",
+        "metrics.h",
+        "observer.cc",
+        "service_manager.cc",
+        "watch.cc",
+    ],
+    hdrs = [
+        "exposition.h",
+        "observer.h",
+        "service_manager.h",
+        "watch.h",
+    ],
+    deps = [
+        ":page_files",
+        "//common/base",
+        "//common/json",
+        "//common/net:connection",
+        "//common/text",
+        "//common/text:whole_file",
+        "//node/host:local_node",
+        "//node/net:clients",
+        "//node/net:mailbox",
+        "//node/net:peers",
+        "//node/net:security",
+        "//node/net/http",
+        "//node/raft",
+        "//node/server",
+        "//node/server:interface",
+        "//protocol",
+        "//third_party:absl",
+    ],
+)
+
+filegroup(
+    name = "testing",
+    testonly = True,
+    srcs = ["testing/watched.py"],
+    data = ["//node"],
+    visibility = [
+        "//bench:__subpackages__",
+        "//packaging:__pkg__",
+    ],
+)
+
+[sh_test(
+    name = name,
+    size = "medium",
+    srcs = [name + ".py"],
+    data = [
+        ":testing",
+        "//docs:manual",
+        "//packaging:alerts.yml",
+    ],
+) for name in [
+    "alerts_test",
+    "page_test",
+    "watch_test",
+]]

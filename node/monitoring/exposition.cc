@@ -1,0 +1,66 @@
+#include "node/monitoring/exposition.h"
+
+#include <charconv>
+#include <cstddef>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::watch {
+namespace {
+
+std::string SecondsText(Duration duration) {
+  char text[32];
+  const double seconds = static_cast<double>(duration.us) / 1e6;
+  return {text, std::to_chars(text, text + sizeof text, seconds, std::chars_format::fixed).ptr};
+}
+
+}  // namespace
+
+Exposition& Exposition::Metric(std::string_view name, std::string_view help) {
+  Begin(name, help, name.ends_with("_total") ? "counter" : "gauge");
+  return *this;
+}
+
+void Exposition::Add(uint64_t value, Labels labels) { Sample("", labels, Concat(value)); }
+
+void Exposition::Add(Duration value, Labels labels) { Sample("", labels, SecondsText(value)); }
+
+void Exposition::Histogram(std::string_view name, std::string_view help,
+                           std::span<const int64_t> bounds_us, std::span<const uint64_t> counts,
+                           Duration sum) {
+  TM_ASSERT(counts.size() == bounds_us.size() + 1);
+  Begin(name, help, "histogram");
+  uint64_t all = 0;
+  for (size_t i = 0; i < counts.size(); ++i) {
+    all += counts[i];
+    const std::string bound = i < bounds_us.size() ? SecondsText({bounds_us[i]}) : "+Inf";
+    Sample("_bucket", {{"le", bound}}, Concat(all));
+  }
+  Sample("_sum", {}, SecondsText(sum));
+  Sample("_count", {}, Concat(all));
+}
+
+void Exposition::Begin(std::string_view name, std::string_view help, std::string_view type) {
+  name_ = name;
+  if (form_ == Form::kTerse) return;
+  ConcatTo(&text_, "# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n");
+}
+
+void Exposition::Sample(std::string_view suffix, Labels labels, std::string_view value) {
+  if (form_ == Form::kTerse && value == "0") return;
+  ConcatTo(&text_, name_, suffix);
+  std::string_view before = "{";
+  for (const auto& [name, text] : labels) {
+    ConcatTo(&text_, std::exchange(before, ","), name, "=\"");
+    for (const char c : OneLine(text)) {
+      if (c == '"' || c == '\\') text_ += '\\';
+      text_ += c;
+    }
+    text_ += '"';
+  }
+  ConcatTo(&text_, labels.size() > 0 ? "} " : " ", value, "\n");
+}
+
+}  // namespace tidemark::watch

@@ -1,0 +1,46 @@
+// Prometheus' text format for metrics.
+#ifndef TIDEMARK_NODE_MONITORING_EXPOSITION_H_
+#define TIDEMARK_NODE_MONITORING_EXPOSITION_H_
+
+#include <cstdint>
+#include <initializer_list>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/base/time.h"
+
+namespace tidemark::watch {
+
+class Exposition {
+ public:
+  // kTerse leaves out the comments, and the samples that are zero.
+  enum class Form : uint8_t { kFull, kTerse };
+  using Labels = std::initializer_list<std::pair<std::string_view, std::string_view>>;
+
+  explicit Exposition(Form form) : form_(form) {}
+
+  // Begins a metric, to which the following samples belong. It is a counter if its name ends with
+  // _total, and otherwise a gauge. `name` must stay valid meanwhile.
+  Exposition& Metric(std::string_view name, std::string_view help);
+  void Add(uint64_t value, Labels labels = {});
+  void Add(Duration value, Labels labels = {});  // in seconds
+  // counts[i] took at most bounds_us[i] and more than the bound before. There is one more count.
+  void Histogram(std::string_view name, std::string_view help, std::span<const int64_t> bounds_us,
+                 std::span<const uint64_t> counts, Duration sum);
+
+  std::string Take() { return std::move(text_); }
+
+ private:
+  void Begin(std::string_view name, std::string_view help, std::string_view type);
+  void Sample(std::string_view suffix, Labels labels, std::string_view value);
+
+  const Form form_;
+  std::string_view name_;
+  std::string text_;
+};
+
+}  // namespace tidemark::watch
+
+#endif  // TIDEMARK_NODE_MONITORING_EXPOSITION_H_

@@ -1,0 +1,171 @@
+#include "node/monitoring/metrics.h"
+
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <ctime>
+#include <optional>
+#include <string_view>
+
+#include "common/base/concat.h"
+#include "common/text/whole_file.h"
+#include "protocol/version.h"
+
+namespace tidemark::watch {
+namespace {
+
+std::string_view RoleOf(const raft::Raft& raft) {
+  switch (raft.role()) {
+    case raft::Raft::Role::kLeader:
+      return "leader";
+    case raft::Raft::Role::kCandidate:
+      return "candidate";
+    case raft::Raft::Role::kFollower:
+      break;
+  }
+  return raft.HasVote() ? "follower" : "learner";
+}
+
+void ExposeStanding(const server::Server& server, Exposition* out) {
+  const raft::Raft& raft = server.raft();
+  std::string cluster;
+  if (raft.cluster()) AppendHex(raft.cluster().value(), 8, &cluster);
+  out->Metric("tidemark_info", "The names of this node and its cluster, and its release.")
+      .Add(1, {{"node", server.node_id()}, {"cluster_id", cluster}, {"version", wire::kVersion}});
+  out->Metric("tidemark_role", "1 for the role of this node. A learner has no vote.");
+  for (const std::string_view role : {"leader", "follower", "candidate", "learner"}) {
+    out->Add(role == RoleOf(raft), {{"role", role}});
+  }
+  out->Metric("tidemark_term", "The term. It rises with each election.").Add(raft.term().value());
+  out->Metric("tidemark_has_leader", "1 if this node leads or knows who does.")
+      .Add(!raft.leader().empty());
+  const bool removed(raft.removed_at());
+  out->Metric("tidemark_removed", "1 if this node was removed from its cluster.").Add(removed);
+  out->Metric("tidemark_diverged", "1 if its state may differ from that of the others.")
+      .Add(!server.sound() && !removed);
+  out->Metric("tidemark_last_index", "The last entry in the log.")
+      .Add(raft.log().last_index().value());
+  out->Metric("tidemark_commit_index", "The last entry that is known to be committed.")
+      .Add(raft.commit_index().value());
+  out->Metric("tidemark_applied_index", "The last entry that reads at this node see.")
+      .Add(server.applied().value());
+  out->Metric("tidemark_snapshot_index", "The last entry in the snapshot.")
+      .Add(raft.snapshot() ? raft.snapshot()->last_included.index.value() : 0);
+}
+
+void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
+  if (!raft.leads()) return;
+  out->Metric("tidemark_peer_match_index", "The last entry that a peer has acknowledged.");
+  for (const raft::Progress& peer : raft.peers()) {
+    out->Add(peer.match_index().value(), {{"peer", peer.peer().id}});
+  }
+  out->Metric("tidemark_peer_lag_entries", "Committed entries that a peer has not acknowledged.");
+  for (const raft::Progress& peer : raft.peers()) {
+    const uint64_t committed = raft.commit_index().value();
+    out->Add(committed - std::min(committed, peer.match_index().value()),
+             {{"peer", peer.peer().id}});
+  }
+  out->Metric("tidemark_peer_silence_seconds", "The time since a peer has last answered.");
+  for (const raft::Progress& peer : raft.peers()) {
+    out->Add(now - peer.last_answered(), {{"peer", peer.peer().id}});
+  }
+}
+
+void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
+  out->Metric("tidemark_session_reads_total",
+              "Served ryw_reads and scans, by how they were served.");
+  out->Add(reads.at_once, {{"served", "at_once"}});
+  out->Add(reads.waited, {{"served", "waited"}});
+  out->Add(reads.proved, {{"served", "proved"}});
+  out->Add(reads.redirected, {{"served", "redirected"}});
+  out->Add(reads.as_leader, {{"served", "as_leader"}});
+  out->Histogram("tidemark_session_read_wait_seconds", "How long these reads waited.",
+                 server::ReadCounters::kWaitBoundsUs, reads.waits,
+                 Duration{static_cast<int64_t>(reads.waited_us)});
+  out->Metric("tidemark_session_reads_refused_total", "Those that were not served, by the reason.");
+  out->Add(reads.stale, {{"reason", "stale"}});
+  out->Add(reads.behind, {{"reason", "behind"}});
+  out->Add(reads.verdicts, {{"reason", "token"}});
+  out->Metric(
+         "tidemark_stale_reads_prevented_total",
+         "Reads that waited, were proved or redirected, and whose key had changed in that gap.")
+      .Add(reads.stale_reads_prevented);
+}
+
+void ExposeProcess(Exposition* out) {
+  timespec used = {};
+  if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {
+    out->Metric("process_cpu_seconds_total", "The processor time of all threads.")
+        .Add(Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000});
+  }
+  // The second number is that of the resident pages.
+  const absl::StatusOr<std::string> sizes = ReadWholeFile("/proc/self/statm");
+  if (!sizes.ok() || sizes->find(' ') == std::string::npos) return;
+  const uint64_t pages = std::strtoull(sizes->c_str() + sizes->find(' '), nullptr, 10);
+  out->Metric("process_resident_memory_bytes", "The memory in use.")
+      .Add(pages * static_cast<uint64_t>(getpagesize()));
+}
+
+}  // namespace
+
+void ExposeServer(const server::Server& server, Time now, Exposition* out) {
+  ExposeStanding(server, out);
+  ExposePeers(server.raft(), now, out);
+  ExposeReads(server.read_counters(), out);
+  const kv::StateMachine& state = server.machine();
+  out->Metric("tidemark_keys", "The keys in the state.").Add(state.size());
+  out->Metric("tidemark_expiring_keys", "Those that have a lifetime.").Add(state.expiring());
+  out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
+  out->Metric("tidemark_data_bytes", "What they count towards the limit for the data.")
+      .Add(state.data_bytes());
+  out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")
+      .Add(state.max_data_bytes());
+  out->Metric("tidemark_log_bytes", "The size of the entries in the log.")
+      .Add(server.raft().log().bytes());
+  out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
+      .Add(server.open_requests().all());
+}
+
+void ExposeClients(const net::ClientPort& clients, Exposition* out) {
+  out->Metric("tidemark_requests_total", "The answered requests of this node's clients.");
+  for (size_t type = 0; type < net::kRequestTypeNames.size(); ++type) {
+    for (size_t outcome = 0; outcome < net::kRequestOutcomeNames.size(); ++outcome) {
+      out->Add(clients.Answered(static_cast<net::RequestType>(type),
+                                static_cast<net::RequestOutcome>(outcome)),
+               {{"type", net::kRequestTypeNames[type]},
+                {"outcome", net::kRequestOutcomeNames[outcome]}});
+    }
+  }
+  const net::ClientCounts& counts = clients.counts();
+  out->Metric("tidemark_requests_rejected_total", "Requests that were unreadable or lacked access.")
+      .Add(counts.refused_lines.load());
+  out->Metric("tidemark_connections", "The open connections of clients.").Add(counts.sockets());
+  out->Metric("tidemark_max_connections", "How many there may be.").Add(clients.max_connections());
+  out->Metric("tidemark_disconnects_total", "Clients that were disconnected, as for being slow.")
+      .Add(counts.disconnected.load());
+}
+
+void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out) {
+  if (struct statvfs disk = {}; !directory.empty() && statvfs(directory.c_str(), &disk) == 0) {
+    out->Metric("tidemark_disk_free_bytes", "The free space for the data directory.")
+        .Add(uint64_t{disk.f_bavail} * disk.f_frsize);
+    out->Metric("tidemark_disk_size_bytes", "The size of its file system.")
+        .Add(uint64_t{disk.f_blocks} * disk.f_frsize);
+  }
+  out->Metric("tidemark_certificate_remaining_seconds",
+              "The time until the first certificate or CA of a port expires.");
+  const std::time_t now = std::time(nullptr);
+  const auto add = [out, now](std::string_view port, const net::Tls* tls) {
+    if (tls != nullptr)
+      out->Add(Duration::Millis((tls->FirstEnd(now) - now) * 1'000), {{"port", port}});
+  };
+  add("clients", security.tls_for_clients());
+  add("peers", security.tls_for_peers());
+  ExposeProcess(out);
+}
+
+}  // namespace tidemark::watch

@@ -1,0 +1,25 @@
+// The metrics that are read off the parts of a node when somebody asks. docs/monitor.md lists them.
+#ifndef TIDEMARK_NODE_MONITORING_METRICS_H_
+#define TIDEMARK_NODE_MONITORING_METRICS_H_
+
+#include <string>
+
+#include "common/base/time.h"
+#include "node/monitoring/exposition.h"
+#include "node/net/clients/client_port.h"
+#include "node/net/security.h"
+#include "node/server/server.h"
+
+namespace tidemark::watch {
+
+// For the core.
+void ExposeServer(const server::Server& server, Time now, Exposition* out);
+
+void ExposeClients(const net::ClientPort& clients, Exposition* out);
+
+// Not for the core, because it asks the file system. `directory` may be empty.
+void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out);
+
+}  // namespace tidemark::watch
+
+#endif  // TIDEMARK_NODE_MONITORING_METRICS_H_

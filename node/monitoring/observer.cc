@@ -1,0 +1,53 @@
+#include "node/monitoring/observer.h"
+
+#include <cstddef>
+#include <utility>
+#include <variant>
+
+namespace tidemark::watch {
+
+void Observer::Times::Add(Duration time) {
+  size_t bucket = 0;
+  while (bucket < kBoundsUs.size() && time.us > kBoundsUs[bucket]) ++bucket;
+  ++counts[bucket];
+  sum.us += time.us;
+}
+
+void Observer::Tell(const server::Event& event) {
+  if (std::holds_alternative<server::DiskIsFull>(event)) disk_full_ = true;
+  if (std::holds_alternative<server::DiskHasRoom>(event)) disk_full_ = false;
+  const auto* const consensus = std::get_if<raft::Event>(&event);
+  if (consensus == nullptr) return;
+  if (std::holds_alternative<raft::BecameLeader>(*consensus)) ++elections_won_;
+  if (std::holds_alternative<raft::LostLeader>(*consensus)) ++leaders_lost_;
+}
+
+void Observer::Stepped(const raft::Raft& raft, Time begun_at, Time now) {
+  steps_.Add(now - begun_at);
+  // A node that has begun anew with an empty directory does not say that it has room again.
+  const raft::BootId before = std::exchange(boot_id_, raft.identity().boot_id);
+  if (before != raft::BootId() && before != boot_id_) disk_full_ = false;
+  const raft::Index last = raft.log().last_index();
+  if (sync_ && last < sync_->index) sync_.reset();  // the entry was dropped
+  if (sync_ && raft.durable_index() >= sync_->index) {
+    syncs_.Add(begun_at - sync_->begun_at);
+    sync_.reset();
+  }
+  if (!sync_ && raft.durable_index() < last) sync_ = {last, begun_at};
+}
+
+void Observer::Expose(Time now, Exposition* out) const {
+  out->Metric("tidemark_elections_won_total", "Elections that this node has won.")
+      .Add(elections_won_);
+  out->Metric("tidemark_leaders_lost_total", "How often this node has lost the leader it followed.")
+      .Add(leaders_lost_);
+  out->Histogram("tidemark_step_seconds", "The time of a step, in which no heartbeat is sent.",
+                 kBoundsUs, steps_.counts, steps_.sum);
+  out->Histogram("tidemark_sync_seconds", "The time until an appended entry is on the disk.",
+                 kBoundsUs, syncs_.counts, syncs_.sum);
+  out->Metric("tidemark_sync_pending_seconds", "How long the present sync has taken so far.")
+      .Add(sync_ ? now - sync_->begun_at : Duration());
+  out->Metric("tidemark_disk_full", "1 while the disk has no room for entries.").Add(disk_full_);
+}
+
+}  // namespace tidemark::watch

@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Opens the live page in headless Chromium. Its pictures are among the test's outputs; docs/live.png is live_light.png."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import sys
+import threading
+import unittest
+
+sys.path.insert(0, "node/monitoring/testing")
+from watched import Cluster, wait_for
+
+try:
+    from selenium import webdriver
+    from selenium.webdriver.chrome.service import Service
+except ImportError:
+    webdriver = None
+
+# The colour of each text, and the one behind it.
+COLOURS = """
+  const behind = (element) => {
+    const colour = getComputedStyle(element).backgroundColor;
+    return colour === "rgba(0, 0, 0, 0)" ? behind(element.parentElement) : colour;
+  };
+  return [...document.body.querySelectorAll("*")].filter((element) => element.innerText && element.offsetParent)
+    .map((element) => [getComputedStyle(element).color, behind(element)]);
+"""
+
+
+def luminance(colour):
+    red, green, blue = (((int(part) / 255 + 0.055) / 1.055) ** 2.4 for part in re.findall(r"\d+", colour))
+    return 0.2126 * red + 0.7152 * green + 0.0722 * blue
+
+
+class Page(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which("chromium")
+        # It is to reach nothing but the nodes.
+        for flag in ("headless", "no-sandbox", "disable-gpu", "hide-scrollbars", "no-proxy-server",
+                     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"):
+            options.add_argument("--" + flag)
+        options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
+        service = Service(shutil.which("chromedriver"), env=os.environ | {"HOME": os.environ.get("TEST_TMPDIR", "/tmp"), "TMPDIR": "/tmp"})
+        cls.browser = webdriver.Chrome(service=service, options=options)
+        cls.addClassCleanup(cls.browser.quit)
+
+    def open(self, node):
+        self.addCleanup(self.browser.get, "about:blank")
+        self.browser.get_log("browser")
+        self.browser.get(node.url)
+
+    def texts(self, selector):
+        return self.browser.execute_script(
+            "return [...document.querySelectorAll(arguments[0])].map((one) => one.offsetParent ? one.innerText : '')", selector)
+
+    def numbers(self, selector):
+        return [float(text.replace(",", "").replace("–", "nan") or "nan") for text in self.texts(selector)]
+
+    def keep_busy(self, cluster):
+        """Writes at the leader, and reads each write at all nodes."""
+        done = threading.Event()
+
+        def work():
+            while not done.is_set():
+                key = f"users/{os.urandom(1)[0]}"
+                session = cluster.nodes[0].put(key, os.urandom(8).hex())[2]["Tidemark-Session"]
+                for node in 2 * cluster.nodes[::-1]:
+                    node.get(f"/v1/keys/{key}", Tidemark_Session=session)
+
+        thread = threading.Thread(target=work)
+        thread.start()
+        cluster.callback(thread.join)
+        cluster.callback(done.set)
+
+    def test_a_follower_shows_the_whole_cluster_legibly(self):
+        cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "4000", "8000"]))  # n1 stays the leader
+        cluster.nodes[2].relay.delay_s = 0.02
+        self.keep_busy(cluster)
+        self.open(cluster.nodes[1])
+        wait_for(lambda: self.texts(".role") == ["leader", "follower", "follower"] and all(reads > 0 for reads in self.numbers(".reads")))
+        wait_for(lambda: self.numbers("#prevented")[0] > 30)
+        self.assertEqual([writes > 0 for writes in self.numbers(".writes")], [True, False, False])
+        self.assertEqual(self.numbers(".term"), [cluster.nodes[0].metrics()["term"]] * 3)
+        self.assertEqual(self.texts(".shares")[0], "100 % itself, as the leader")
+        self.assertRegex(self.texts(".wait")[2], r"^Wait: .* median, .* p99$")
+        self.assertGreater(min(self.numbers("#reads, #writes, #keys")), 0)
+        backgrounds = set()
+        for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
+            self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+            self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
+                "width": width, "height": 540 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
+            self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
+            for text, behind in self.browser.execute_script(COLOURS):
+                darker, lighter = sorted([luminance(text), luminance(behind)])
+                self.assertGreater((lighter + 0.05) / (darker + 0.05), 4.5, (text, behind))
+                backgrounds.add(luminance(behind) < 0.1)
+            if outputs := os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR"):
+                self.browser.save_screenshot(str(pathlib.Path(outputs) / f"live_{name}.png"))
+        self.assertEqual(backgrounds, {False, True})
+        self.assertEqual(self.browser.get_log("browser"), [])
+        asked = self.browser.execute_script("return performance.getEntriesByType('resource').map(({name}) => name)")
+        self.assertEqual(set(asked), {f"{cluster.nodes[1].url}/live.{kind}" for kind in ("css", "js", "json")})
+
+    def test_it_says_who_does_not_answer_and_shows_names_as_text(self):
+        names = ["n1", "n2", '<img src"x">\\&amp;']
+        leader, own, other = self.enterContext(Cluster(names, one_voter=True)).nodes
+        self.open(own)
+        wait_for(lambda: self.texts(".role") == ["learner", "leader", "learner"])
+        self.assertEqual(self.texts(".name"), sorted(names))
+        self.assertEqual(self.texts("img"), [])
+        wait_for(lambda: self.texts("#verdict") == ["healthy: 1 of 1 voter is ready"])
+        other.relay.open.clear()
+        before = json.loads(leader.put("x", 1)[1])["commit_index"]
+        wait_for(lambda: self.texts(".trouble")[0].startswith("No answer for") and self.numbers(".lag")[0] > 0)
+        wait_for(lambda: self.numbers(".applied")[1:] == [before, before])
+        wait_for(lambda: self.texts("#verdict") == [f"degraded: 1 of 1 voter is ready; not ready: {names[2]}"])
+        self.assertEqual(self.texts("img"), [])
+        own.process.kill()
+        wait_for(lambda: "This node does not answer" in self.texts("#problem")[0])
+        self.assertEqual(self.texts("#verdict"), [""])
+
+    def test_the_verdict_counts_the_voters_that_are_ready(self):
+        own, second, third = self.enterContext(Cluster()).nodes
+        self.open(own)
+        wait_for(lambda: self.texts("#verdict") == ["healthy: 3 of 3 voters are ready"])
+        third.process.kill()
+        for _ in "with the page open", "before the page opens":
+            wait_for(lambda: self.texts("#verdict") == ["degraded: 2 of 3 voters are ready; not ready: n3"])
+            self.browser.refresh()
+        second.process.kill()
+        wait_for(lambda: self.texts("#verdict") == ["unavailable: 0 of 3 voters are ready; not ready: n1, n2, n3"])
+
+    def test_it_asks_for_an_access_token(self):
+        cluster = self.enterContext(Cluster(["n1"], tokens=True))
+        self.open(cluster.nodes[0])
+        field = self.browser.find_element("id", "token")
+        wait_for(field.is_displayed)
+        field.send_keys("test.wröng€\n")
+        wait_for(lambda: "does not accept" in self.texts("#problem")[0])
+        self.assertEqual(self.texts(".role"), [])
+        field.send_keys(f" {cluster.token}\n")
+        wait_for(lambda: self.texts(".role") == ["leader"])
+        self.assertEqual(self.browser.execute_script("return [location.search, localStorage.length, document.cookie]"), ["", 0, ""])
+        (cluster.dir / "tokens").unlink()
+        wait_for(lambda: "cannot reload" in self.texts(".trouble")[0])
+        self.assertEqual(self.texts("#verdict"), ["healthy: 1 of 1 voter is ready"])
+
+
+if __name__ == "__main__":
+    if webdriver is None or not shutil.which("chromium") or not shutil.which("chromedriver"):
+        print("SKIPPED: one of chromium, chromium-driver and python3-selenium is not installed")
+    else:
+        unittest.main()

@@ -1,0 +1,38 @@
+#include "node/monitoring/service_manager.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <cstdlib>
+
+#include "common/base/concat.h"
+
+namespace tidemark::watch {
+
+absl::Status NotifyServiceManager(std::string_view state) {
+  const char* const variable = std::getenv("NOTIFY_SOCKET");
+  if (variable == nullptr || *variable == 0) return absl::OkStatus();
+  const std::string_view path = variable;
+  const auto failure = [path, state](int error) {
+    return absl::ErrnoToStatus(error, Concat("cannot send ", state, " to NOTIFY_SOCKET ", path));
+  };
+  sockaddr_un address = {.sun_family = AF_UNIX};
+  if (path.size() >= sizeof address.sun_path) return failure(ENAMETOOLONG);
+  path.copy(address.sun_path, path.size());
+  if (path.starts_with('@')) address.sun_path[0] = 0;  // an abstract name
+  const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return failure(errno);
+  const timeval patience = {.tv_sec = 1};
+  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+  const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
+  const bool sent = sendto(fd, state.data(), state.size(), MSG_NOSIGNAL,
+                           reinterpret_cast<const sockaddr*>(&address), length) >= 0;
+  const int error = errno;
+  close(fd);
+  return sent ? absl::OkStatus() : failure(error);
+}
+
+}  // namespace tidemark::watch

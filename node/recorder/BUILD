@@ -1,0 +1,76 @@
+# Writes down everything that determines what a node does. harness/recording does it again.
+
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//:node_users"])
+
+# What a mutant is made of.
+exports_files(
+    glob(["*.cc"]),
+    visibility = ["//verification/mutants:__pkg__"],
+)
+
+cc_library(
+    name = "options",
+    hdrs = ["options.h"],
+)
+
+bundled_library(
+    name = "recorder",
+    srcs = [
+        "byte_end.h",
+        "bytes.h",
+        "codec.cc",
+        "files.cc",
+        "input_fields.h",
+        "option_fields.h",
+        "output_codec.cc",
+        "recorder.cc",
+    ],
+    hdrs = [
+        "codec.h",
+        "files.h",
+        "output_codec.h",
+        "recorder.h",
+    ],
+    deps = [
+        ":options",
+        "//common/base",
+        "//common/base:bytes",
+        "//common/json",
+        "//node/kv:command",
+        "//node/log_messages",
+        "//node/raft",
+        "//node/raft:types",
+        "//node/server",
+        "//node/server:interface",
+        "//node/storage/files",
+        "//node/storage/snapshot:files",
+        "//node/storage/wal",
+        "//node/storage/wal:format",
+        "//node/wire/disk:binary",
+        "//node/wire/disk:record_text",
+        "//node/wire/peer",
+        "//node/wire/peer:messages",
+        "//protocol",
+        "//protocol:codec",
+        "//protocol:fields",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    visibility = ["//verification/mutants:__pkg__"],
+    deps = [
+        ":recorder",
+        "//node/server:interface",
+        "//node/storage/files",
+        "//protocol:codec",
+        "//third_party:absl",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,95 @@
+#include "node/recorder/codec.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "common/base/assert.h"
+#include "common/base/byte_reader.h"
+#include "common/base/byte_writer.h"
+#include "node/recorder/bytes.h"
+#include "node/recorder/input_fields.h"
+#include "node/recorder/option_fields.h"
+#include "node/wire/disk/binary.h"
+
+namespace tidemark::recording {
+namespace {
+
+// Reads with `read`, which is given a FieldReader, and checks that nothing is left.
+template <typename Value, typename Read>
+absl::StatusOr<Value> ReadAll(std::string_view bytes, uint32_t format, const Read& read) {
+  ByteReader in(bytes);
+  FieldReader fields(&in, PeerVersionOf(format));
+  Value value;
+  read(in, fields, &value);
+  absl::Status status = in.Finish();
+  if (!status.ok()) return status;
+  return value;
+}
+
+Time ReadTime(ByteReader* in) { return Time{static_cast<int64_t>(in->U64("time"))}; }
+
+}  // namespace
+
+void AppendStart(const Start& start, std::string* out) {
+  ByteEnd end(out);
+  BasicByteWriter bytes(&end);
+  bytes.Tag(Part::kStart);
+  FieldWriter fields(&bytes);
+  Describe(fields, start.options);
+  Describe(fields, start.parameters);
+  bytes.U64(static_cast<uint64_t>(start.now.us));
+}
+
+absl::StatusOr<Start> ReadStart(std::string_view bytes, uint32_t format) {
+  return ReadAll<Start>(bytes, format, [](ByteReader& in, FieldReader& fields, Start* start) {
+    Describe(fields, start->options);
+    Describe(fields, start->parameters);
+    start->now = ReadTime(&in);
+  });
+}
+
+void AppendRecovered(const server::Record& record, std::string* out) {
+  out->push_back(static_cast<char>(Part::kRecovered));
+  wire::AppendRecord(record, out);
+}
+
+void AppendSnapshotPiece(const raft::SnapshotPiece& piece, std::string* out) {
+  ByteEnd end(out);
+  BasicByteWriter bytes(&end);
+  bytes.Tag(Part::kSnapshot);
+  FieldWriter fields(&bytes);
+  Describe(fields, piece);
+}
+
+absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes) {
+  return ReadAll<raft::SnapshotPiece>(
+      bytes, kFormatVersion, [](ByteReader&, FieldReader& fields, raft::SnapshotPiece* piece) {
+        Describe(fields, *piece);
+      });
+}
+
+void AppendInputs(Time now, absl::Span<const server::Input> inputs, std::string* out) {
+  ByteEnd end(out);
+  BasicByteWriter bytes(&end);
+  bytes.Tag(Part::kInputs);
+  bytes.U64(static_cast<uint64_t>(now.us));
+  bytes.Size(inputs.size());
+  FieldWriter fields(&bytes);
+  for (const server::Input& input : inputs) {
+    DescribeAlternative(fields, "input", input, server::kInputs);
+  }
+}
+
+absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format) {
+  return ReadAll<StepInputs>(bytes, format,
+                             [](ByteReader& in, FieldReader& fields, StepInputs* step) {
+                               step->now = ReadTime(&in);
+                               step->inputs.resize(in.Count("inputs", 1));
+                               for (server::Input& input : step->inputs) {
+                                 DescribeAlternative(fields, "input", input, server::kInputs);
+                               }
+                             });
+}
+
+}  // namespace tidemark::recording

@@ -1,0 +1,163 @@
+// The descriptions (common/base/described.h) of a node's inputs, except the messages of other
+// nodes, which node/wire/peer describes.
+#ifndef TIDEMARK_NODE_RECORDER_INPUT_FIELDS_H_
+#define TIDEMARK_NODE_RECORDER_INPUT_FIELDS_H_
+
+#include "common/base/described.h"
+#include "node/raft/snapshot.h"
+#include "node/raft/types.h"
+#include "node/server/io.h"
+#include "node/wire/peer/consensus_fields.h"
+#include "node/wire/peer/messages.h"
+#include "protocol/request_fields.h"
+
+namespace tidemark::raft {
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Snapshot> snapshot) {
+  auto& [last_included, configuration, bytes, checksum] = snapshot;
+  DescribeEntryPosition(visit, "last_term", "last_index", last_included, kAnyTerm);
+  visit.Object("configuration", configuration);
+  visit.Count("bytes", bytes);
+  visit.Bits("checksum", checksum);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, SnapshotPiece> piece) {
+  auto& [snapshot, offset, bytes] = piece;
+  visit.Object("snapshot", snapshot);
+  visit.Count("offset", offset);
+  visit.Bytes("piece", bytes, kMaxCount);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PeerInfo> peer) {
+  auto& [node, peer_address, client_address, newest_level] = peer;
+  visit.Name("node_id", node.id);
+  visit.IdentityIfKnown("incarnation", node.incarnation);
+  visit.OptionalText("peer_address", peer_address);
+  visit.OptionalText("client_address", client_address);
+  visit.Count("newest_level", newest_level);
+}
+
+}  // namespace tidemark::raft
+
+namespace tidemark::server {
+
+constexpr Word WordOf(const ClientRequest*) { return {1, "request"}; }
+constexpr Word WordOf(const PeerMessage*) { return {2, "message"}; }
+constexpr Word WordOf(const PeerConnected*) { return {3, "peer_connected"}; }
+constexpr Word WordOf(const PeerDisconnected*) { return {4, "peer_disconnected"}; }
+constexpr Word WordOf(const DeadlinePassed*) { return {5, "deadline_passed"}; }
+constexpr Word WordOf(const Persisted*) { return {6, "persisted"}; }
+constexpr Word WordOf(const Room*) { return {7, "room"}; }
+constexpr Word WordOf(const SliceAccepted*) { return {8, "slice_taken"}; }
+constexpr Word WordOf(const SnapshotTaken*) { return {9, "snapshot_taken"}; }
+constexpr Word WordOf(const SnapshotBytes*) { return {10, "snapshot_bytes"}; }
+constexpr Word WordOf(const PieceWritten*) { return {11, "piece_written"}; }
+constexpr Word WordOf(const SnapshotReceived*) { return {12, "snapshot_installed"}; }
+constexpr Word WordOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
+constexpr Word WordOf(const Stopping*) { return {14, "stopping"}; }
+constexpr Word WordOf(const Draining*) { return {15, "draining"}; }
+inline constexpr Alternatives<Input> kInputs([](const auto* input) { return WordOf(input); });
+
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, Given<Visitor, DeadlinePassed> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, Given<Visitor, SliceAccepted> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, Given<Visitor, Stopping> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, Given<Visitor, Draining> /*no fields*/) {}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
+  auto& [client, request, in_session] = ref;
+  visit.OptionalText("client", client);
+  AsSigned{}(visit, "request", request);
+  visit.Bool("in_session", in_session);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
+  auto& [from, body, session, accept_restored, seen_index] = request;
+  visit.Object("from", from);
+  DescribeAlternative(visit, "type", body, kRequests);
+  visit.OptionalObject("session", session);
+  DescribeAddedFlag(visit, "accept_restored", accept_restored);
+  DescribeAdded(visit, "seen_index", seen_index, AsCount{});
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PeerMessage> message) {
+  auto& [header, body] = message;
+  Describe(visit, header);
+  visit.BodyKind(body);
+  wire::DescribeBody(visit, body);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PeerConnected> connected) {
+  auto& [peer] = connected;
+  visit.Object("peer", peer);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PeerDisconnected> ended) {
+  auto& [peer] = ended;
+  visit.Name("peer", peer);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Persisted> persisted) {
+  auto& [sequence] = persisted;
+  visit.Count("sequence", sequence);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Room> room) {
+  auto& [sequence, bytes, full, scarce] = room;
+  visit.Count("sequence", sequence);
+  visit.Count("bytes", bytes, 0, kAnyNumber);
+  visit.Bool("full", full);
+  DescribeAddedFlag(visit, "scarce", scarce);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, SnapshotTaken> taken) {
+  auto& [snapshot] = taken;
+  visit.OptionalObject("snapshot", snapshot);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, SnapshotBytes> read) {
+  auto& [piece] = read;
+  visit.Object("piece", piece);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, PieceWritten> written) {
+  auto& [snapshot, end, had_room] = written;
+  visit.Object("snapshot", snapshot);
+  visit.Count("end", end);
+  visit.Bool("taken", had_room);
+}
+
+// The state itself is not in the recording. Who replays it builds the state from the pieces that
+// the node was sent.
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, SnapshotReceived> installed) {
+  auto& [snapshot, machine, problem] = installed;
+  visit.Object("snapshot", snapshot);
+  visit.OptionalText("problem", problem);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, TransferLeadership> transfer) {
+  auto& [to] = transfer;
+  visit.OptionalText("to", to);
+}
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_RECORDER_INPUT_FIELDS_H_

@@ -1,0 +1,110 @@
+// The descriptions (common/base/described.h) of what a node is started with: its options and its
+// identities.
+#ifndef TIDEMARK_NODE_RECORDER_OPTION_FIELDS_H_
+#define TIDEMARK_NODE_RECORDER_OPTION_FIELDS_H_
+
+#include <string_view>
+
+#include "common/base/described.h"
+#include "node/raft/raft.h"
+#include "node/server/options.h"
+#include "node/server/server.h"
+#include "node/wire/peer/consensus_fields.h"
+#include "protocol/client_fields.h"
+#include "protocol/limits_fields.h"
+#include "protocol/reply_fields.h"
+
+namespace tidemark::raft {
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Options> options) {
+  auto& [heartbeat, election_timeout_min, election_timeout_max, max_entries_per_message,
+         max_bytes_per_message, max_inflight_messages, max_uncommitted_bytes,
+         max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
+         snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
+         client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
+         adapts, reserves_room] = options;
+  AsMicros{}(visit, "heartbeat", heartbeat);
+  AsMicros{}(visit, "election_timeout_min", election_timeout_min);
+  AsMicros{}(visit, "election_timeout_max", election_timeout_max);
+  visit.Bits("max_entries_per_message", max_entries_per_message);
+  visit.Bits("max_bytes_per_message", max_bytes_per_message);
+  visit.Bits("max_inflight_messages", max_inflight_messages);
+  visit.Bits("max_uncommitted_bytes", max_uncommitted_bytes);
+  visit.Bits("max_uncommitted_entries", max_uncommitted_entries);
+  visit.Bits("keep_log_bytes", keep_log_bytes);
+  visit.Bits("max_log_bytes", max_log_bytes);
+  visit.Bits("snapshot_piece_bytes", snapshot_piece_bytes);
+  visit.Bits("snapshot_window", snapshot_window);
+  visit.Object("limits", limits);
+  visit.Bool("silent_until_contacted", silent_until_contacted);
+  visit.Bool("may_bootstrap", may_bootstrap);
+  visit.OptionalText("peer_address", peer_address);
+  visit.OptionalText("client_address", client_address);
+  server::DescribeTexts(visit, "learners", learners);
+  visit.Bits("heartbeats_to_catch_up", heartbeats_to_catch_up);
+  visit.Bool("readmit", readmit);
+  AsMicros{}(visit, "readmit_interval", readmit_interval);
+  visit.Bits("newest_level", newest_level);
+  if constexpr (Visitor::kFills) adapts = reserves_room = false;
+  if (HasVersion(visit, 2)) visit.Bool("adapts", adapts);
+  DescribeAddedFlag(visit, "reserves_room", reserves_room);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Identity> identity) {
+  auto& [self, node_ids, boot_id] = identity;
+  visit.Object("self", self);
+  server::DescribeTexts(visit, "node_ids", node_ids);
+  visit.Bits("boot_id", boot_id);
+}
+
+}  // namespace tidemark::raft
+
+namespace tidemark::server {
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Options> options) {
+  auto& [raft, bootstrap_delay, bootstrap_after, reads_in_order, follower_wait, request_timeout,
+         open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
+         applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
+         change_history_bytes, snapshot_log_bytes, audit_interval, proved_reads, request_catch_up,
+         snapshot_state_percent, counts_short_terms] = options;
+  visit.Object("raft", raft);
+  if constexpr (Visitor::kFills) counts_short_terms = false;
+  DescribeAddedFlag(visit, "counts_short_terms", counts_short_terms);
+  AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
+  DescribeOptional(visit, "bootstrap_after", bootstrap_after, AsMicros{});
+  visit.Bool("reads_in_order", reads_in_order);
+  AsMicros{}(visit, "follower_wait", follower_wait);
+  AsMicros{}(visit, "request_timeout", request_timeout);
+  AsMicros{}(visit, "open_outcome_kept", open_outcome_kept);
+  visit.Bits("max_open_requests", max_open_requests);
+  visit.Bits("max_open_bytes", max_open_bytes);
+  visit.Bits("answer_bytes_per_step", answer_bytes_per_step);
+  visit.Bits("applied_bytes_per_step", applied_bytes_per_step);
+  visit.Bits("max_waiting_reads", max_waiting_reads);
+  visit.Bits("max_waiting_bytes", max_waiting_bytes);
+  visit.Bits("snapshot_log_bytes", snapshot_log_bytes);
+  AsMicros{}(visit, "audit_interval", audit_interval);
+  visit.Bool("proved_reads", proved_reads);
+  visit.Bool("request_catch_up", request_catch_up);
+  if (!HasVersion(visit, 3)) return;
+  visit.Bits("max_waiting_changes", max_waiting_changes);
+  visit.Bits("change_history_bytes", change_history_bytes);
+  DescribeAdded(
+      visit, "snapshot_state_percent", snapshot_state_percent,
+      [](auto& added, std::string_view name, auto& percent) { added.Count(name, percent); });
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, StartParameters> drawn) {
+  auto& [identity, seed, secret] = drawn;
+  visit.Object("identity", identity);
+  visit.Bits("seed", seed);
+  visit.Bits("secret", secret);
+}
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_RECORDER_OPTION_FIELDS_H_

@@ -1,0 +1,64 @@
+# The log on disk: segments, their records, and how a log is read at start.
+load("//:tools/bundle.bzl", "bundled_library")
+
+package(default_visibility = ["//:node_users"])
+
+# The files that mutants are made from.
+exports_files(
+    glob(["*.cc"]),
+    visibility = ["//verification/mutants:__pkg__"],
+)
+
+bundled_library(
+    name = "format",
+    srcs = [
+        "frame.cc",
+        "segment.cc",
+        "segment_reader.cc",
+    ],
+    hdrs = [
+        "format.h",
+        "frame.h",
+        "segment.h",
+        "segment_reader.h",
+        "zeros.h",
+    ],
+    deps = [
+        "//common/base",
+        "//common/process:names",
+        "//node/raft:types",
+        "//node/storage/files",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)
+
+bundled_library(
+    name = "wal",
+    srcs = [
+        "greatest.h",
+        "identity.cc",
+        "prepared_file.cc",
+        "prepared_file.h",
+        "read_log.cc",
+        "record_replay.cc",
+        "segmented_log.cc",
+    ],
+    hdrs = [
+        "identity.h",
+        "log_store.h",
+        "read_log.h",
+        "record_replay.h",
+        "segmented_log.h",
+    ],
+    deps = [
+        ":format",
+        "//common/base",
+        "//node/raft:types",
+        "//node/server:interface",
+        "//node/storage/files",
+        "//node/wire/disk:binary",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)

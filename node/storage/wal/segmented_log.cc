@@ -1,0 +1,576 @@
+#include "node/storage/wal/segmented_log.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "node/storage/wal/frame.h"
+#include "node/storage/wal/greatest.h"
+#include "node/storage/wal/prepared_file.h"
+#include "node/storage/wal/segment.h"
+#include "node/wire/disk/binary.h"
+
+namespace tidemark::storage {
+namespace {
+
+// A larger buffer is freed after use, because such batches are rare. One that has doubled to take a
+// whole segment of the usual size stays.
+constexpr size_t kKeptBufferBytes = size_t{8} << 20;
+// The next batch waits while segments are removed, and a snapshot may replace hundreds.
+constexpr uint64_t kDroppedAtOnceBytes = uint64_t{32} << 20;
+constexpr uint64_t kLeastSegmentBytes = uint64_t{16} << 10;
+constexpr uint64_t kLeastReserveBytes = uint64_t{16} << 10;
+constexpr uint64_t kMostReserveBytes = uint64_t{256} << 10;
+constexpr uint64_t kMostMarginBytes = uint64_t{64} << 10;
+
+uint64_t SegmentBytes(const LogPlace& place) {
+  const uint64_t bytes = std::max(place.segment_bytes, kLeastSegmentBytes);
+  return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+}
+
+uint64_t ReserveBytes(const LogPlace& place) {
+  const uint64_t blocks = SegmentBytes(place) / 16 / kBlockBytes * kBlockBytes;
+  return std::clamp(blocks, kLeastReserveBytes, kMostReserveBytes);
+}
+
+// The part of the room for entries that is kept for terms and votes.
+uint64_t MarginBytes(const LogPlace& place) {
+  return std::min(SegmentBytes(place) / 16, kMostMarginBytes);
+}
+
+std::string PathOf(const LogPlace& place, std::string_view name) {
+  return Concat(place.node_dir, "/", name);
+}
+
+std::string SparePath(const LogPlace& place) { return PathOf(place, "spare"); }
+std::string ReservePath(const LogPlace& place) { return PathOf(place, "reserve"); }
+
+bool IsEntry(const server::Record& record) { return EntryIn(record) != nullptr; }
+bool IsHint(const server::Record& record) {
+  return std::holds_alternative<server::CommitHint>(record);
+}
+
+// A lower bound for the record that costs no copy of it.
+uint64_t CommandBytes(const server::Record& record) {
+  const raft::EntryRef* const entry = EntryIn(record);
+  const auto* command = entry == nullptr ? nullptr : std::get_if<raft::Payload>(&(*entry)->body);
+  return command == nullptr ? 0 : command->size();
+}
+
+// An upper bound for the record, its frame and the gap before that.
+uint64_t RoomFor(const server::Record& record) {
+  std::string bytes;
+  wire::AppendRecord(record, &bytes);
+  return 2 * kFrameBytes + bytes.size();
+}
+
+// The current values that each segment repeats at its beginning, so that earlier segments can be
+// removed.
+class Standing {
+ public:
+  void Note(const server::Record& record) {
+    if (!IsEntry(record) && !IsHint(record)) rare_bytes_.reset();
+    std::visit([this](const auto& one) { NoteOne(one); }, record);
+  }
+  std::vector<server::Record> Restated() const {
+    std::vector<server::Record> records;
+    if (new_incarnation_ != raft::NewIncarnation()) records.emplace_back(new_incarnation_);
+    if (hard_state_ != raft::HardState()) records.emplace_back(hard_state_);
+    if (number_ != server::WriterNumber()) records.emplace_back(number_);
+    if (quarantine_ != server::Quarantine()) records.emplace_back(quarantine_);
+    if (hint_ != server::CommitHint()) records.emplace_back(hint_);
+    if (rolled_back_ != server::RolledBack()) records.emplace_back(rolled_back_);
+    if (removal_ != server::Removal()) records.emplace_back(removal_);
+    return records;
+  }
+  // How much room these records take at most.
+  uint64_t RestatedBytes() const {
+    if (!rare_bytes_) {
+      rare_bytes_ = 0;
+      for (const server::Record& record : Restated()) {
+        if (!IsHint(record)) *rare_bytes_ += RoomFor(record);
+      }
+    }
+    return *rare_bytes_ + (hint_ == server::CommitHint() ? 0 : RoomFor(hint_));
+  }
+  const raft::LogPosition& last() const { return last_; }
+  // The cluster that the log belongs to; zero: none yet.
+  raft::ClusterId cluster() const { return cluster_; }
+  const server::CommitHint& hint() const { return hint_; }
+
+ private:
+  void NoteOne(const raft::HardState& state) { hard_state_ = state; }
+  void NoteOne(const raft::EntryRef& entry) {
+    last_ = entry->at;
+    const auto* body = ConfigurationIn(*entry);
+    if (body == nullptr) return;
+    cluster_ = body->configuration.cluster;
+    if (!IsForcedHere(*body, new_incarnation_)) return;
+    rare_bytes_.reset();
+    quarantine_ = {};
+    rolled_back_ = {};
+    removal_ = {};
+  }
+  void NoteOne(const server::WriterNumber& number) { number_ = number; }
+  void NoteOne(const server::Quarantine& quarantine) { quarantine_ = quarantine; }
+  void NoteOne(const server::RolledBack& rolled_back) { rolled_back_ = rolled_back; }
+  void NoteOne(const server::Removal& removal) { removal_ = removal; }
+  void NoteOne(const raft::NewIncarnation& new_incarnation) {
+    new_incarnation_ = new_incarnation;
+    hard_state_ = {};
+  }
+  void NoteOne(const raft::LogBase& base) {
+    last_ = base.position;
+    if (base.cluster) cluster_ = base.cluster;
+  }
+  void NoteOne(const server::CommitHint& hint) { hint_ = hint; }
+
+  raft::NewIncarnation new_incarnation_;
+  raft::HardState hard_state_;
+  server::WriterNumber number_;
+  server::Quarantine quarantine_;
+  server::RolledBack rolled_back_;
+  server::Removal removal_;
+  raft::LogPosition last_;
+  raft::ClusterId cluster_;
+  server::CommitHint hint_;
+  // RestatedBytes without the hint, which alone changes all the time.
+  mutable std::optional<uint64_t> rare_bytes_;
+};
+
+// Writes the trailer of the segment, which says that another one follows, and syncs it.
+absl::Status Announce(File* file, const SegmentHeader& header) {
+  absl::Status put = file->WriteAt(header.TrailerAt(), EncodeTrailer(header));
+  return put.ok() ? file->SyncData() : put;
+}
+
+class SegmentedLog final : public LogStore {
+ public:
+  SegmentedLog(FileSystem* file_system, const LogPlace& place)
+      : file_system_(file_system), place_(place) {}
+
+  // Continues after a start. REQUIRES: everything in `found` is on disk, and zeros follow it.
+  absl::Status Continue(std::unique_ptr<File> active, const FoundLog& found) {
+    for (const FoundSegment& segment : found.segments) {
+      segments_.push_back({segment.header.number, segment.greatest});
+    }
+    active_ = std::move(active);
+    header_ = found.segments.back().header;
+    named_ = true;
+    written_ = found.end;
+    synced_ = header_.start + written_;
+    const server::Recovered& recovered = found.result.recovered;
+    standing_.Note(recovered.new_incarnation);
+    standing_.Note(recovered.hard_state);
+    standing_.Note(recovered.writer_number);
+    standing_.Note(recovered.quarantine);
+    standing_.Note(recovered.rolled_back);
+    standing_.Note(recovered.removal);
+    standing_.Note(raft::LogBase{found.last, found.result.cluster});
+    standing_.Note(server::CommitHint{found.noted_commit});
+    if (!found.result.reset) return absl::OkStatus();
+    Append({raft::LogBase{recovered.log_base, found.result.cluster}});
+    return Sync();
+  }
+
+  // Uses the prepared files that an earlier process has left.
+  absl::Status FindPrepared() {
+    if (absl::Status found = FindPrepared(ReservePath(place_), ReserveBytes(place_), &reserve_);
+        !found.ok()) {
+      return found;
+    }
+    absl::Status whole = reserve_ ? reserve_->PrepareAll() : absl::OkStatus();
+    if (!whole.ok() && !absl::IsResourceExhausted(whole)) return whole;
+    return FindPrepared(SparePath(place_), SegmentBytes(place_), &spare_);
+  }
+
+  void Append(const std::vector<server::Record>& records) override {
+    pending_.insert(pending_.end(), records.begin(), records.end());
+  }
+
+  void NoteCommitted(raft::Index index) override { committed_ = std::max(committed_, index); }
+
+  absl::Status Sync() override {
+    if (!status_.ok() || pending_.empty()) return status_;
+    for (const server::Record& record : pending_) {
+      status_ = Put(record);
+      if (!status_.ok()) return status_;
+    }
+    // The hint must stand behind the entries that it covers.
+    PlaceHint();
+    status_ = Flush();
+    pending_.clear();
+    if (out_.capacity() > kKeptBufferBytes) out_ = std::string();
+    return status_;
+  }
+
+  absl::Status WriteHint() override {
+    TM_ASSERT(pending_.empty());
+    if (!status_.ok() || !PlaceHint()) return status_;
+    status_ = Write();
+    return status_;
+  }
+
+  // Everything that comes fits into the active segment, or else into the spare. If the reserve is
+  // not complete, the remaining space is kept for terms and votes.
+  uint64_t room() const override {
+    if (!status_.ok() || !reserve_ || !reserve_->complete()) return 0;
+    const uint64_t active = header_.TrailerAt() - written_;
+    const uint64_t spare = spare_ ? spare_->ready() : 0;
+    const uint64_t room = std::max(active, spare - std::min(spare, HeadBytes()));
+    return room - std::min(room, MarginBytes(place_));
+  }
+
+  bool full() const override { return full_; }
+  bool scarce() const override { return scarce_; }
+
+  absl::StatusOr<bool> MakeRoom() override {
+    if (!DropBelow(needed_).ok()) return status_;
+    if (std::exchange(judged_segments_, segments_.size()) != segments_.size()) {
+      scarce_ =
+          segments_.size() * SegmentBytes(place_) > file_system_->FreeBytes(place_.node_dir) / 4;
+    }
+    const absl::Status made = Prepare();
+    full_ = absl::IsResourceExhausted(made);
+    if (full_) return MayDrop();
+    if (!made.ok()) {
+      status_ = made;
+      return status_;
+    }
+    return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
+  }
+
+  absl::Status DropBelow(raft::Index first) override {
+    if (!status_.ok()) return status_;
+    needed_ = std::max(needed_, first);
+    uint64_t dropped = 0;
+    bool recycled = false;
+    while (MayDrop() && dropped < kDroppedAtOnceBytes && status_.ok()) {
+      const std::string path = PathOf(place_, SegmentName(segments_.front().number));
+      const bool recycle = !spare_ && !recycled;
+      status_ =
+          recycle ? file_system_->Rename(path, SparePath(place_)) : file_system_->Remove(path);
+      recycled = recycled || recycle;
+      dropped += SegmentBytes(place_);
+      segments_.pop_front();
+    }
+    if (!MayDrop()) needed_ = raft::Index();
+    if (dropped > 0 && status_.ok()) status_ = file_system_->SyncDirectory(place_.node_dir);
+    // The file's new name must be durable before its contents are overwritten.
+    if (recycled && status_.ok()) {
+      status_ = FindPrepared(SparePath(place_), SegmentBytes(place_), &spare_);
+    }
+    return status_;
+  }
+
+ private:
+  struct Segment {
+    uint64_t number = 0;
+    raft::Index greatest;  // the highest of its entries that may still be needed
+  };
+
+  bool MayDrop() const { return segments_.size() > 1 && segments_.front().greatest < needed_; }
+
+  absl::Status FindPrepared(const std::string& path, uint64_t size,
+                            std::optional<PreparedFile>* file) {
+    if (!file_system_->Exists(path)) return absl::OkStatus();
+    return OpenPrepared(path, size, file);
+  }
+
+  absl::Status OpenPrepared(const std::string& path, uint64_t size,
+                            std::optional<PreparedFile>* file) {
+    absl::StatusOr<PreparedFile> opened = PreparedFile::Open(file_system_, path, size);
+    if (!opened.ok()) return opened.status();
+    file->emplace(*std::move(opened));
+    return absl::OkStatus();
+  }
+
+  absl::Status Prepare() {
+    if (!reserve_) {
+      absl::Status made = OpenPrepared(ReservePath(place_), ReserveBytes(place_), &reserve_);
+      if (!made.ok()) return made;
+    }
+    if (!reserve_->complete()) return reserve_->Prepare();
+    if (absl::Status named = NameCluster(); !named.ok()) return named;
+    if (absl::Status made = FindSpare(); !made.ok()) return made;
+    return spare_->Prepare();
+  }
+
+  // Writes the log's cluster into the identity. The entry that names the cluster is on disk by now.
+  // Until this is done the identity names no cluster, or a predecessor, which a start accepts.
+  absl::Status NameCluster() {
+    Identity& identity = place_.identity;
+    if (identity.cluster == standing_.cluster()) return absl::OkStatus();
+    Identity named = identity;
+    named.cluster = standing_.cluster();
+    absl::Status written = WriteIdentity(file_system_, place_.node_dir, named);
+    if (written.ok()) identity = std::move(named);
+    return written;
+  }
+
+  absl::Status FindSpare() {
+    if (spare_) return absl::OkStatus();
+    return OpenPrepared(SparePath(place_), SegmentBytes(place_), &spare_);
+  }
+
+  // Places the record in the active segment or, if it does not fit, in the next one.
+  absl::Status Put(const server::Record& record) {
+    if (Place(record)) return absl::OkStatus();
+    // A segment must be completely on disk before anything is written to the next one.
+    if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
+    if (absl::Status begun = BeginSegment(record); !begun.ok()) return begun;
+    if (Place(record)) return absl::OkStatus();
+    return absl::InvalidArgumentError(Concat("a record for ", active_->path(),
+                                             " is larger than any may be (",
+                                             header_.size - HeadBytes(), " bytes)"));
+  }
+
+  // Returns false if there is no room in this segment.
+  bool Place(const server::Record& record) {
+    const size_t before = out_.size();
+    if (written_ + before + CommandBytes(record) > header_.TrailerAt()) return false;
+    const uint64_t end = header_.start + written_ + before;
+    const uint64_t position = PlaceForFrame(end);
+    out_.append(position - end, '\0');
+    const size_t at = out_.size();
+    out_.append(kFrameBytes, '\0');
+    wire::AppendRecord(record, &out_);
+    if (written_ + out_.size() + 1 > header_.TrailerAt()) {
+      out_.resize(before);
+      return false;
+    }
+    SealRecord(position, synced_, at, &out_);
+    Note(record);
+    return true;
+  }
+
+  // Returns false if there is nothing new to write, or no room in this segment. A hint alone does
+  // not begin a new segment.
+  bool PlaceHint() {
+    TM_ASSERT(committed_ <= standing_.last().index);
+    return committed_ > standing_.hint().index && Place(server::CommitHint{committed_});
+  }
+
+  void Note(const server::Record& record) {
+    standing_.Note(record);
+    NoteGreatest(record, &segments_);
+  }
+
+  // Everything that was placed is on disk when this returns.
+  absl::Status Flush() {
+    if (!named_) {
+      header_.named_end = header_.start + out_.size();
+      EncodeSegmentHeader(header_).copy(out_.data(), kSegmentHeaderBytes);
+    }
+    if (absl::Status put = Write(); !put.ok()) return put;
+    const uint64_t end = header_.start + written_;
+    if (end == synced_) return absl::OkStatus();
+    if (absl::Status synced = active_->SyncData(); !synced.ok()) return synced;
+    if (!named_) {
+      if (absl::Status named = NameSegment(); !named.ok()) return named;
+    }
+    synced_ = end;
+    return absl::OkStatus();
+  }
+
+  // Writes everything that was placed to the file, without syncing it.
+  absl::Status Write() {
+    if (out_.empty()) return absl::OkStatus();
+    if (absl::Status put = active_->WriteAt(written_, out_); !put.ok()) return put;
+    written_ += out_.size();
+    out_.clear();
+    return absl::OkStatus();
+  }
+
+  // Gives the active segment its final name. After that is durable, the previous segment's trailer
+  // says that this one follows.
+  absl::Status NameSegment() {
+    const std::string name = PathOf(place_, SegmentName(header_.number));
+    if (absl::Status named = file_system_->Rename(active_->path(), name); !named.ok()) return named;
+    absl::Status synced = file_system_->SyncDirectory(place_.node_dir);
+    if (!synced.ok()) return synced;
+    active_->set_path(name);
+    named_ = true;
+    absl::Status announced = Announce(former_.get(), former_header_);
+    // Only a start reads the log. The next segment gets these pages, which costs less than new
+    // ones.
+    if (former_ != nullptr) former_->Uncache();
+    former_.reset();
+    return announced;
+  }
+
+  // The new segment gets its final name with the first batch that is written to it.
+  absl::Status BeginSegment(const server::Record& record) {
+    absl::StatusOr<PreparedFile> next = TakePrepared(record);
+    if (!next.ok()) return next.status();
+    const uint64_t size = next->ready();
+    former_ = std::move(active_);
+    former_header_ = header_;
+    header_ = {.number = header_.number + 1,
+               .start = header_.start + header_.size,
+               .size = size,
+               .previous_end = synced_,
+               .before = standing_.last(),
+               .incarnation = place_.identity.owner.incarnation,
+               .cluster = standing_.cluster()};
+    active_ = std::move(*next).Take();
+    segments_.push_back({header_.number, raft::Index()});
+    written_ = 0;
+    named_ = false;
+    out_.assign(kSegmentHeaderBytes, '\0');
+    for (const server::Record& restated : standing_.Restated()) TM_ASSERT(Place(restated));
+    return absl::OkStatus();
+  }
+
+  // Returns the spare, as far as it could be prepared. On a full disk this may be the reserve,
+  // which only terms and votes may use.
+  absl::StatusOr<PreparedFile> TakePrepared(const server::Record& record) {
+    absl::Status prepared = FindSpare();
+    if (prepared.ok()) prepared = spare_->PrepareAll();
+    if (!prepared.ok() && !absl::IsResourceExhausted(prepared)) return prepared;
+    if (spare_ && spare_->complete()) return *std::exchange(spare_, std::nullopt);
+    std::string bytes;
+    wire::AppendRecord(record, &bytes);
+    const uint64_t needed = HeadBytes() + kSectorBytes + kRecordOverhead + bytes.size();
+    if (spare_ && spare_->ready() >= needed) return *std::exchange(spare_, std::nullopt);
+    if (!IsEntry(record) && reserve_ && reserve_->ready() >= needed) {
+      return *std::exchange(reserve_, std::nullopt);
+    }
+    return prepared;
+  }
+
+  // An upper bound for the header, the records repeated behind it, and the trailer.
+  uint64_t HeadBytes() const {
+    return kSegmentHeaderBytes + standing_.RestatedBytes() + kSegmentTrailerBytes;
+  }
+
+  FileSystem* file_system_;
+  LogPlace place_;
+  std::deque<Segment> segments_;  // the last one is the active one
+  std::unique_ptr<File> active_;
+  SegmentHeader header_;          // of the active segment
+  std::unique_ptr<File> former_;  // the previous segment, until the active one has its final name
+  SegmentHeader former_header_;
+  bool named_ = false;     // the active segment has its final name
+  uint64_t written_ = 0;   // bytes in the active segment; out_ goes behind them
+  uint64_t synced_ = 0;    // the position of the log's end on disk
+  Standing standing_;      // includes the records in out_
+  raft::Index committed_;  // from NoteCommitted
+  raft::Index needed_;     // from DropBelow, until all segments before it are gone
+  std::vector<server::Record> pending_;
+  std::string out_;
+  std::optional<PreparedFile> spare_;
+  std::optional<PreparedFile> reserve_;
+  bool full_ = false;
+  bool scarce_ = false;
+  size_t judged_segments_ = 0;  // their number when scarce_ was set
+  absl::Status status_;         // after an error nothing is written any more
+};
+
+absl::Status MakePrepared(FileSystem* file_system, const std::string& path, uint64_t size) {
+  absl::StatusOr<PreparedFile> file = PreparedFile::Open(file_system, path, size);
+  return file.ok() ? file->PrepareAll() : file.status();
+}
+
+absl::Status WriteZeros(File* file, uint64_t from, uint64_t to) {
+  const std::string zeros(std::min<uint64_t>(to - from, uint64_t{256} << 10), '\0');
+  for (; from < to; from += zeros.size()) {
+    absl::Status put = file->WriteAt(from, std::string_view(zeros).substr(0, to - from));
+    if (!put.ok()) return put;
+  }
+  return absl::OkStatus();
+}
+
+// Writes the whole newest segment again: its records, and zeros in place of a torn tail or of the
+// holes that a copy may have. A sync alone would not do, because Linux takes the pages of a failed
+// sync for clean. It may also drop them at any time, so the file is not read a second time.
+absl::Status Rewrite(File* file, const FoundLog& found, std::vector<std::string>* notices) {
+  if (found.remains_end > found.end) {
+    notices->push_back(Concat("cut ", found.remains_end - found.end, " bytes from the records in ",
+                              file->path(), ", at byte ", found.end,
+                              ": they were half written when the node crashed, and nothing in them "
+                              "had been acknowledged. You need not do anything"));
+  }
+  if (absl::Status put = file->WriteAt(0, found.verified); !put.ok()) return put;
+  const uint64_t size = found.segments.back().header.size;
+  if (absl::Status put = WriteZeros(file, found.end, size); !put.ok()) return put;
+  return file->SyncAll();
+}
+
+// Sets bytes back to zero that were not in use and have changed.
+absl::Status SetBack(FileSystem* file_system, const LogPlace& place, const FoundSegment& segment) {
+  if (segment.flipped.empty()) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(
+      PathOf(place, SegmentName(segment.header.number)), FileSystem::Mode::kReadWrite);
+  if (!file.ok()) return file.status();
+  for (const uint64_t at : segment.flipped) {
+    if (absl::Status put = (*file)->WriteAt(at, std::string(1, '\0')); !put.ok()) return put;
+  }
+  return (*file)->SyncData();
+}
+
+// Writes the trailer of the last segment but one. A crash may have come before it was written, or
+// its sync may have failed.
+absl::Status AnnounceLast(FileSystem* file_system, const LogPlace& place, const FoundLog& found) {
+  if (found.segments.size() < 2) return absl::OkStatus();
+  const SegmentHeader& header = found.segments[found.segments.size() - 2].header;
+  absl::StatusOr<std::unique_ptr<File>> file =
+      file_system->Open(PathOf(place, SegmentName(header.number)), FileSystem::Mode::kReadWrite);
+  return file.ok() ? Announce(file->get(), header) : file.status();
+}
+
+}  // namespace
+
+absl::Status MakeLog(FileSystem* file_system, const LogPlace& place) {
+  absl::Status reserve = MakePrepared(file_system, ReservePath(place), ReserveBytes(place));
+  if (!reserve.ok()) return reserve;
+  const uint64_t size = SegmentBytes(place);
+  absl::StatusOr<PreparedFile> file = PreparedFile::Open(file_system, SparePath(place), size);
+  if (!file.ok()) return file.status();
+  if (absl::Status prepared = file->PrepareAll(); !prepared.ok()) return prepared;
+  const std::unique_ptr<File> segment = std::move(*file).Take();
+  const SegmentHeader header = {.number = 1,
+                                .size = size,
+                                .named_end = kSegmentHeaderBytes,
+                                .incarnation = place.identity.owner.incarnation};
+  absl::Status put = segment->WriteAt(0, EncodeSegmentHeader(header));
+  if (!put.ok()) return put;
+  if (absl::Status synced = segment->SyncAll(); !synced.ok()) return synced;
+  const absl::Status named = file_system->Rename(segment->path(), PathOf(place, SegmentName(1)));
+  return named.ok() ? file_system->SyncDirectory(place.node_dir) : named;
+}
+
+absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const LogPlace& place,
+                                                  const FoundLog& found,
+                                                  std::vector<std::string>* notices) {
+  for (const FoundSegment& segment : found.segments) {
+    if (absl::Status done = SetBack(file_system, place, segment); !done.ok()) return done;
+  }
+  for (const std::string& change : DescribeFlipped(place.node_dir, found)) {
+    notices->push_back(change);
+  }
+  const std::string path = PathOf(place, SegmentName(found.segments.back().header.number));
+  absl::StatusOr<std::unique_ptr<File>> active =
+      file_system->Open(path, FileSystem::Mode::kReadWrite);
+  if (!active.ok()) return active.status();
+  if (absl::Status put = Rewrite(active->get(), found, notices); !put.ok()) return put;
+  for (const std::string& name : found.obsolete) {
+    if (absl::Status gone = file_system->Remove(PathOf(place, name)); !gone.ok()) return gone;
+  }
+  if (absl::Status named = file_system->SyncDirectory(place.node_dir); !named.ok()) return named;
+  if (absl::Status said = AnnounceLast(file_system, place, found); !said.ok()) return said;
+  auto log = std::make_unique<SegmentedLog>(file_system, place);
+  if (absl::Status prepared = log->FindPrepared(); !prepared.ok()) return prepared;
+  if (absl::Status went_on = log->Continue(*std::move(active), found); !went_on.ok()) {
+    return went_on;
+  }
+  return log;
+}
+
+}  // namespace tidemark::storage

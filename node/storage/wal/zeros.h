@@ -1,0 +1,29 @@
+// What an unwritten part of a file contains: zeros, unless the disk has changed one of them.
+#ifndef TIDEMARK_NODE_STORAGE_WAL_ZEROS_H_
+#define TIDEMARK_NODE_STORAGE_WAL_ZEROS_H_
+
+#include <bit>
+#include <cstddef>
+#include <cstring>
+#include <optional>
+#include <string_view>
+
+namespace tidemark::storage {
+
+inline bool IsZero(std::string_view bytes) {
+  return bytes.empty() ||
+         (bytes[0] == 0 && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
+}
+
+// If a single bit is set in `bytes`, returns the offset of the byte with this bit. No write leaves
+// that behind: a record and a trailer have more of them.
+inline std::optional<size_t> FlippedIn(std::string_view bytes) {
+  const size_t at = bytes.find_first_not_of('\0');
+  if (at == std::string_view::npos) return std::nullopt;
+  const bool alone = std::has_single_bit(static_cast<unsigned char>(bytes[at]));
+  return alone && IsZero(bytes.substr(at + 1)) ? std::optional(at) : std::nullopt;
+}
+
+}  // namespace tidemark::storage
+
+#endif  // TIDEMARK_NODE_STORAGE_WAL_ZEROS_H_

@@ -1,0 +1,48 @@
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+
+package(default_visibility = ["//:verification_users"])
+
+bundled_library(
+    name = "safety",
+    srcs = [
+        "history_tree.cc",
+        "ledger.cc",
+        "ledger_versions.cc",
+        "past.cc",
+        "raft_laws.cc",
+        "wanted_members.cc",
+    ],
+    hdrs = [
+        "history_tree.h",
+        "ledger.h",
+        "past.h",
+        "raft_laws.h",
+        "wanted_members.h",
+    ],
+    deps = [
+        "//common/base",
+        "//harness/check:common",
+        "//harness/check:history",
+        "//node/kv",
+        "//node/kv:command",
+        "//node/kv:command_bytes",
+        "//node/raft",
+        "//node/raft:types",
+        "//node/server:interface",
+        "//protocol",
+        "//third_party:absl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    deps = [
+        ":safety",
+        "//common/base",
+        "//node/kv",
+        "//node/kv:command_bytes",
+        "//node/raft:types",
+        "//third_party:gtest_main",
+    ],
+)

@@ -1,0 +1,70 @@
+// All histories that the logs of a run have had. If disks go back, a cluster writes several, which
+// share a beginning, and the same term may occur in more than one of them.
+//
+// The tree is built from the entries themselves and compares them, so it does not depend on the
+// hash by which nodes tell histories apart.
+#ifndef TIDEMARK_VERIFICATION_SAFETY_HISTORY_TREE_H_
+#define TIDEMARK_VERIFICATION_SAFETY_HISTORY_TREE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "node/kv/writers.h"
+#include "node/raft/types.h"
+#include "protocol/session.h"
+#include "verification/safety/ledger.h"
+
+namespace tidemark::check {
+
+class HistoryTree {
+ public:
+  // An entry, which stands for the history that ends with it. By default the empty history.
+  struct Place {
+    size_t branch = 0;
+    uint64_t index = 0;
+    bool operator==(const Place&) const = default;
+  };
+
+  explicit HistoryTree(const kv::WriterLimits& limits = {}) : limits_(limits), branches_(1) {}
+
+  // A log that ended at `last` has got `entry`, in place of what it had from that index on. Returns
+  // where it ends now. Returns nullopt if it is spliced: no leader has written that entry after
+  // those before it.
+  std::optional<Place> Append(Place last, const raft::EntryRef& entry);
+
+  // Returns the entry that `session` names; nullopt if no log has had it.
+  std::optional<Place> Find(const kv::Session& session) const;
+  // Returns whether `history` is `part` or continues it.
+  bool Continues(Place history, Place part) const;
+  // Returns a ledger that has executed `history`, and perhaps entries after it.
+  const Ledger& Execute(Place history);
+
+ private:
+  // The entries that one leader has written in one term.
+  struct Branch {
+    Place after;
+    raft::Term term;
+    std::vector<raft::EntryRef> entries;
+  };
+  struct Executed {
+    Place last;
+    Ledger ledger;
+  };
+
+  // REQUIRES: index <= history.index.
+  Place Shortened(Place history, uint64_t index) const;
+
+  kv::WriterLimits limits_;
+  std::vector<Branch> branches_;                             // the first one has no entries
+  std::map<std::pair<uint64_t, uint32_t>, size_t> numbers_;  // of branches, by term and stamp
+  std::deque<Executed> executed_;
+};
+
+}  // namespace tidemark::check
+
+#endif  // TIDEMARK_VERIFICATION_SAFETY_HISTORY_TREE_H_
