@@ -6,7 +6,7 @@
 #include "client/reply.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"

@@ -16,9 +16,9 @@
 
 #include "client/attempts.h"
 #include "client/client.h"
-#include "client/judging.h"
 #include "client/session_state.h"
 #include "client/token.h"
+#include "client/token_validation.h"
 #include "client/writer.h"
 #include "common/base/time.h"
 #include "common/json/json.h"

@@ -6,7 +6,7 @@
 
 #include "client/describe.h"
 #include "client/reply.h"
-#include "client/testing/played_endpoints.h"
+#include "client/testing/fake_endpoints.h"
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

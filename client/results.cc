@@ -11,7 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "protocol/command_fields.h"
-#include "protocol/reply_words.h"
+#include "protocol/reply_names.h"
 #include "protocol/requests.h"
 
 namespace tidemark::client {

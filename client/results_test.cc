@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/testing/played_endpoints.h"
+#include "client/testing/fake_endpoints.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::client {

@@ -6,7 +6,7 @@
 #include "client/core.h"
 #include "client/request_text.h"
 #include "client/results.h"
-#include "client/testing/played_endpoints.h"
+#include "client/testing/fake_endpoints.h"
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

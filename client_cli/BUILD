@@ -375,10 +375,10 @@ sh_test(
 cc_library(
     name = "played_caller",
     testonly = True,
-    hdrs = ["testing/played_caller.h"],
+    hdrs = ["testing/fake_caller.h"],
     deps = [
         ":calls",
-        "//client/testing:played_endpoints",
+        "//client/testing:fake_endpoints",
     ],
 )
 
@@ -398,8 +398,8 @@ bundled_tests(
         ":terminal_input",
         "//client:body",
         "//client:core",
+        "//client/testing:fake_endpoints",
         "//client/testing:fake_node",
-        "//client/testing:played_endpoints",
         "//cluster",
         "//cluster:temp_dir",
         "//cluster/testing:fake_node_path",

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 
 namespace tidemark::cluster {
 namespace {

@@ -15,7 +15,7 @@
 #include "harness/recording/golden/golden.h"
 #include "harness/recording/golden/schedule.h"
 #include "harness/recording/merge.h"
-#include "harness/recording/read_lives.h"
+#include "harness/recording/read_boots.h"
 #include "harness/recording_commands.h"
 #include "harness/transcript/terminal.h"
 

@@ -11,7 +11,7 @@
 #include "common/process/progress.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
-#include "harness/recording/read_lives.h"
+#include "harness/recording/read_boots.h"
 #include "harness/recording/rerun.h"
 #include "harness/transcript/terminal.h"
 #include "node/storage/files/file_system.h"

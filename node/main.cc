@@ -14,7 +14,7 @@
 #include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 #include "common/base/time.h"
 #include "common/process/command_line.h"
 #include "common/process/names.h"

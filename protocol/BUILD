@@ -63,8 +63,8 @@ bundled_library(
     name = "codec",
     srcs = [
         "reply_codec.cc",
+        "reply_names.cc",
         "reply_reader.cc",
-        "reply_words.cc",
         "request_codec.cc",
         "txn_codec.cc",
     ],
@@ -72,7 +72,7 @@ bundled_library(
         "client_json.h",
         "reply_codec.h",
         "reply_fields.h",
-        "reply_words.h",
+        "reply_names.h",
         "request_codec.h",
         "request_fields.h",
         "txn_codec.h",

@@ -10,7 +10,7 @@
 
 #include "common/json/json.h"
 #include "protocol/ids.h"
-#include "protocol/reply_words.h"
+#include "protocol/reply_names.h"
 #include "protocol/requests.h"
 
 namespace tidemark::wire {

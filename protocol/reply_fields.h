@@ -16,7 +16,7 @@
 #include "protocol/client_fields.h"
 #include "protocol/command_fields.h"
 #include "protocol/query_fields.h"
-#include "protocol/reply_words.h"
+#include "protocol/reply_names.h"
 #include "protocol/request_fields.h"
 #include "protocol/requests.h"
 
@@ -24,7 +24,7 @@ namespace tidemark::server {
 
 // --- Kinds of fields ----------------------------------------------------------------------------
 
-// An enumeration of reply_words.h: its word in JSON, its value in bytes.
+// An enumeration of reply_names.h: its word in JSON, its value in bytes.
 struct AsSpelled {
   template <typename Visitor, typename Enum>
   void operator()(Visitor& visit, std::string_view name, Enum& value) const {

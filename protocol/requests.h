@@ -148,7 +148,7 @@ enum class ErrorCode : int {
   kPreconditionFailed = 22,
 };
 
-// All values of `reason`, in replies and in errors. reply_words.h has their texts.
+// All values of `reason`, in replies and in errors. reply_names.h has their texts.
 // Recordings contain their numbers, so a new one goes at the end.
 enum class Reason {
   // Of a ryw_read_ok:

@@ -15,10 +15,10 @@ cc_library(
 )
 
 cc_library(
-    name = "played_endpoints",
+    name = "fake_endpoints",
     testonly = True,
-    srcs = ["played_endpoints.cc"],
-    hdrs = ["played_endpoints.h"],
+    srcs = ["fake_endpoints.cc"],
+    hdrs = ["fake_endpoints.h"],
     deps = [
         "//client:core",
         "//common/base",

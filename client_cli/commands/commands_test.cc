@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/request_text.h"
-#include "client/testing/played_endpoints.h"
+#include "client/testing/fake_endpoints.h"
 #include "client_cli/commands/help.h"
 #include "common/base/status_text.h"
 #include "gtest/gtest.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client_cli/output/render.h"
-#include "client_cli/testing/played_caller.h"
+#include "client_cli/testing/fake_caller.h"
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 

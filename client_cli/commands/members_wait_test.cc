@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client_cli/testing/played_caller.h"
+#include "client_cli/testing/fake_caller.h"
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 

@@ -11,7 +11,7 @@
 #include "client_cli/output/keys.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "protocol/command.h"
 
 namespace tidemark::cli {

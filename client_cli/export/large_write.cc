@@ -10,8 +10,8 @@
 #include "client/reply.h"
 #include "client/request_text.h"
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "protocol/limits.h"
 
 namespace tidemark::cli {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cluster/envelope.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 
 namespace tidemark::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "common/base/concat.h"
-#include "protocol/reply_words.h"
+#include "protocol/reply_names.h"
 
 namespace tidemark::cli {
 namespace {

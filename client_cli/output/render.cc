@@ -11,7 +11,7 @@
 #include "client_cli/output/keys.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
-#include "protocol/reply_words.h"
+#include "protocol/reply_names.h"
 #include "protocol/txn_codec.h"
 
 namespace tidemark::cli {

@@ -7,15 +7,15 @@ bundled_library(
     name = "base",
     srcs = [
         "assert.cc",
-        "last_words.cc",
+        "fatal_message.cc",
         "siphash.cc",
     ],
     hdrs = [
         "assert.h",
         "concat.h",
+        "fatal_message.h",
         "hash.h",
         "in_place.h",
-        "last_words.h",
         "overloaded.h",
         "random.h",
         "shared_bytes.h",

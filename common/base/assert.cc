@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 
 namespace tidemark {
 

@@ -15,7 +15,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 #include "common/process/standard_streams.h"
 #include "common/text/one_line.h"
 

@@ -10,7 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 
 namespace tidemark {
 namespace {

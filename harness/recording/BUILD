@@ -45,14 +45,14 @@ bundled_library(
         "launch.cc",
         "launch.h",
         "merge.cc",
-        "read_lives.cc",
+        "read_boots.cc",
         "timeline.cc",
     ],
     hdrs = [
+        "boot.h",
         "directive_text.h",
-        "life.h",
         "merge.h",
-        "read_lives.h",
+        "read_boots.h",
         "timeline.h",
     ],
     deps = [

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 
 namespace tidemark::recording {
 namespace {

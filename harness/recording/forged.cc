@@ -23,7 +23,7 @@
 #include "common/text/atomic_file.h"
 #include "harness/recording/golden/schedule.h"
 #include "harness/recording/merge.h"
-#include "harness/recording/read_lives.h"
+#include "harness/recording/read_boots.h"
 #include "harness/recording/rerun.h"
 #include "node/recorder/codec.h"
 #include "node/recorder/files.h"

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "harness/recording/life.h"
+#include "harness/recording/boot.h"
 #include "node/server/options.h"
 
 namespace tidemark::recording {

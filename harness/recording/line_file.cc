@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
-#include "common/json/from_node.h"
+#include "common/base/fatal_message.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "common/json/object_writer.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"

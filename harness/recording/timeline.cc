@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "common/process/progress.h"
 #include "harness/recording/connections.h"
 #include "harness/recording/message_text.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/recording/life.h"
+#include "harness/recording/boot.h"
 
 namespace tidemark::recording {
 

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "harness/report/words.h"
 
 namespace tidemark::report {

@@ -3,8 +3,8 @@
 #include <cstdlib>
 
 #include "cluster/temp_dir.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "harness/report/read_transcript.h"
 #include "harness/report/words.h"
 #include "harness/transcript/recording.h"

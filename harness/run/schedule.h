@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "harness/run/crew.h"
+#include "harness/run/client_pool.h"
 #include "harness/run/trial.h"
 
 namespace tidemark::run {

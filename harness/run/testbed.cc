@@ -12,7 +12,7 @@
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
 #include "harness/transcript/files.h"
 

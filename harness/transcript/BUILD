@@ -7,10 +7,10 @@ package(default_visibility = ["//:harness_users"])
 bundled_library(
     name = "transcript",
     srcs = [
-        "further.cc",
         "jobs.cc",
         "junit.cc",
         "match/difference_text.cc",
+        "more_mismatches.cc",
         "replay.cc",
         "report.cc",
         "script/templates.cc",
@@ -26,10 +26,10 @@ bundled_library(
         "wrap.cc",
     ],
     hdrs = [
-        "further.h",
         "jobs.h",
         "junit.h",
         "match/difference_text.h",
+        "more_mismatches.h",
         "replay.h",
         "report.h",
         "script/templates.h",

@@ -63,20 +63,20 @@ cc_library(
 bundled_library(
     name = "data",
     srcs = [
-        "blocks.cc",
+        "arena.cc",
+        "block_pool.cc",
         "data.cc",
         "item.cc",
         "ordered_keys.cc",
-        "storeroom.cc",
     ],
     hdrs = [
-        "blocks.h",
+        "arena.h",
+        "block_pool.h",
         "data.h",
         "deadlines.h",
         "item.h",
         "ordered_keys.h",
         "pooled_set.h",
-        "storeroom.h",
     ],
     visibility = ["//visibility:private"],
     deps = [
@@ -169,8 +169,8 @@ bundled_library(
 cc_library(
     name = "twin",
     testonly = True,
-    srcs = ["testing/twin.cc"],
-    hdrs = ["testing/twin.h"],
+    srcs = ["testing/reference_model.cc"],
+    hdrs = ["testing/reference_model.h"],
     visibility = ["//visibility:private"],
     deps = [
         ":command",
@@ -184,8 +184,8 @@ cc_library(
 cc_library(
     name = "drawer",
     testonly = True,
-    srcs = ["testing/drawer.cc"],
-    hdrs = ["testing/drawer.h"],
+    srcs = ["testing/command_generator.cc"],
+    hdrs = ["testing/command_generator.h"],
     visibility = ["//visibility:private"],
     deps = [
         ":command",

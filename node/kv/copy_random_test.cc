@@ -12,7 +12,7 @@
 #include "node/kv/state_builder.h"
 #include "node/kv/state_machine.h"
 #include "node/kv/state_part.h"
-#include "node/kv/testing/drawer.h"
+#include "node/kv/testing/command_generator.h"
 #include "protocol/command.h"
 
 namespace tidemark::kv {

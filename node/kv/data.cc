@@ -7,9 +7,9 @@
 #include "absl/hash/hash.h"
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
+#include "node/kv/arena.h"
 #include "node/kv/hash.h"
 #include "node/kv/slice.h"
-#include "node/kv/storeroom.h"
 
 namespace tidemark::kv {
 namespace {

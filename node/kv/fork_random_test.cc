@@ -9,7 +9,7 @@
 
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/testing/drawer.h"
+#include "node/kv/testing/command_generator.h"
 #include "protocol/command.h"
 
 namespace tidemark::kv {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/kv/blocks.h"
+#include "node/kv/block_pool.h"
 #include "node/kv/state_part.h"
 
 namespace tidemark::kv {

@@ -9,7 +9,7 @@
 
 #include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/kv/blocks.h"
+#include "node/kv/block_pool.h"
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {

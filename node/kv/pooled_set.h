@@ -8,7 +8,7 @@
 #include <type_traits>
 
 #include "absl/container/btree_set.h"
-#include "node/kv/blocks.h"
+#include "node/kv/block_pool.h"
 
 namespace tidemark::kv {
 

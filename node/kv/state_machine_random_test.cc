@@ -10,8 +10,8 @@
 
 #include "gtest/gtest.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/testing/drawer.h"
-#include "node/kv/testing/twin.h"
+#include "node/kv/testing/command_generator.h"
+#include "node/kv/testing/reference_model.h"
 #include "protocol/command.h"
 
 namespace tidemark::kv {

@@ -7,11 +7,11 @@ package(default_visibility = ["//:node_users"])
 bundled_library(
     name = "log_messages",
     srcs = [
-        "raft_words.cc",
-        "raft_words.h",
-        "words.cc",
+        "raft_notices.cc",
+        "raft_notices.h",
+        "server_notices.cc",
     ],
-    hdrs = ["words.h"],
+    hdrs = ["server_notices.h"],
     deps = [
         "//common/base",
         "//common/process:names",

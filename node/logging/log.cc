@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 #include "node/logging/journal.h"
 
 namespace tidemark::log {

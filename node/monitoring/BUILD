@@ -39,15 +39,15 @@ bundled_library(
         "exposition.cc",
         "metrics.cc",
         "metrics.h",
+        "monitor.cc",
         "observer.cc",
         "service_manager.cc",
-        "watch.cc",
     ],
     hdrs = [
         "exposition.h",
+        "monitor.h",
         "observer.h",
         "service_manager.h",
-        "watch.h",
     ],
     deps = [
         ":page_files",
@@ -93,5 +93,5 @@ filegroup(
 ) for name in [
     "alerts_test",
     "page_test",
-    "watch_test",
+    "monitor_test",
 ]]

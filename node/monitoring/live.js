@@ -1,4 +1,4 @@
-// Shows the metrics of all members, which the node that serves this page collects (watch.h).
+// Shows the metrics of all members, which the node that serves this page collects (monitor.h).
 // Text from a node only ever becomes textContent.
 
 /** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */

@@ -143,18 +143,18 @@ cc_library(
 bundled_library(
     name = "serve",
     srcs = [
-        "baton.cc",
         "network_driver.cc",
         "ports.cc",
         "serve_command.cc",
         "signals.cc",
+        "step_scheduler.cc",
     ],
     hdrs = [
-        "baton.h",
         "network_driver.h",
         "ports.h",
         "serve_command.h",
         "signals.h",
+        "step_scheduler.h",
         "step_times.h",
     ],
     deps = [

@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
-#include "node/log_messages/words.h"
+#include "node/log_messages/server_notices.h"
 #include "node/monitoring/service_manager.h"
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"

@@ -2,7 +2,7 @@
 //
 // I/O threads read, decode, encode and write. The core takes all requests and messages that have
 // arrived, lets the node make one step with them, and hands out the results. It never waits for a
-// client, a peer or a disk. One thread at a time runs it (baton.h).
+// client, a peer or a disk. One thread at a time runs it (step_scheduler.h).
 #ifndef TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
 #define TIDEMARK_NODE_NET_NETWORK_DRIVER_H_
 
@@ -23,9 +23,8 @@
 #include "node/host/local_node.h"
 #include "node/host/node_start.h"
 #include "node/logging/log.h"
+#include "node/monitoring/monitor.h"
 #include "node/monitoring/observer.h"
-#include "node/monitoring/watch.h"
-#include "node/net/baton.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/clients/request_queue.h"
@@ -36,6 +35,7 @@
 #include "node/net/ports.h"
 #include "node/net/security.h"
 #include "node/net/signals.h"
+#include "node/net/step_scheduler.h"
 #include "node/net/step_times.h"
 #include "node/server/events.h"
 #include "node/server/options.h"

@@ -12,7 +12,7 @@
 
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 #include "common/net/address.h"
 #include "common/net/clock.h"
 #include "common/process/names.h"

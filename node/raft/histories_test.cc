@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "node/raft/raft.h"
 #include "node/raft/term_hashes.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 #include "node/raft/testing/snapshots.h"
 
 namespace tidemark::raft {

@@ -5,7 +5,7 @@
 
 #include "gtest/gtest.h"
 #include "node/raft/testing/members.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

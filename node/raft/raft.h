@@ -19,7 +19,6 @@
 #include "common/base/random.h"
 #include "common/base/time.h"
 #include "node/raft/bootstrap_answers.h"
-#include "node/raft/electorate.h"
 #include "node/raft/events.h"
 #include "node/raft/incoming_snapshot.h"
 #include "node/raft/invariants.h"
@@ -32,6 +31,7 @@
 #include "node/raft/term_hashes.h"
 #include "node/raft/timeouts.h"
 #include "node/raft/types.h"
+#include "node/raft/voter_set.h"
 #include "protocol/limits.h"
 #include "protocol/membership.h"
 

@@ -11,7 +11,7 @@
 #include "common/base/byte_writer.h"
 #include "common/base/concat.h"
 #include "common/json/object_writer.h"
-#include "node/log_messages/words.h"
+#include "node/log_messages/server_notices.h"
 #include "node/recorder/bytes.h"
 #include "node/recorder/codec.h"
 #include "node/recorder/input_fields.h"

@@ -28,7 +28,7 @@
 #include "node/server/reads/pending_ryw_reads.h"
 #include "node/server/session_gate.h"
 #include "node/server/snapshot_taker.h"
-#include "node/server/state_check/audit.h"
+#include "node/server/state_check/state_check.h"
 #include "node/server/writes/opening_bits.h"
 #include "node/server/writes/pending_writes.h"
 #include "node/server/writes/ticker.h"

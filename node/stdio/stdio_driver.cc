@@ -17,7 +17,7 @@
 #include "common/base/short_text.h"
 #include "common/net/clock.h"
 #include "node/disk_workers/workers.h"
-#include "node/log_messages/words.h"
+#include "node/log_messages/server_notices.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
 #include "node/wire/peer/peer_codec.h"

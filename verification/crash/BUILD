@@ -9,20 +9,20 @@ package(default_visibility = ["//visibility:private"])
 bundled_library(
     name = "crash",
     srcs = [
-        "dialogue.cc",
+        "durable_terms.cc",
         "kill_run.cc",
-        "promised_terms.cc",
         "session_client.cc",
         "small_disk.cc",
         "strace_log.cc",
+        "test_client.cc",
     ],
     hdrs = [
-        "dialogue.h",
+        "durable_terms.h",
         "kill_run.h",
-        "promised_terms.h",
         "session_client.h",
         "small_disk.h",
         "strace_log.h",
+        "test_client.h",
     ],
     deps = [
         "//cluster",

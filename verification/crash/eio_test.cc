@@ -16,8 +16,8 @@
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
 #include "common/process/flags.h"
-#include "verification/crash/dialogue.h"
 #include "verification/crash/strace_log.h"
+#include "verification/crash/test_client.h"
 
 namespace tidemark::crash {
 namespace {

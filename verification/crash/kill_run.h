@@ -12,7 +12,7 @@
 #include "cluster/real_world.h"
 #include "common/base/random.h"
 #include "common/base/time.h"
-#include "verification/crash/promised_terms.h"
+#include "verification/crash/durable_terms.h"
 #include "verification/crash/session_client.h"
 
 namespace tidemark::crash {

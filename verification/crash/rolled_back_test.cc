@@ -10,7 +10,7 @@
 #include "cluster/temp_dir.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "verification/crash/dialogue.h"
+#include "verification/crash/test_client.h"
 
 namespace tidemark::crash {
 namespace {

@@ -22,7 +22,7 @@
 #include "common/json/json.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "verification/crash/dialogue.h"
+#include "verification/crash/test_client.h"
 
 namespace tidemark::crash {
 namespace {

@@ -9,7 +9,7 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/raft/raft.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 #include "verification/explore/digest.h"
 
 namespace tidemark::raft {

@@ -14,11 +14,11 @@
 
 #include "absl/container/inlined_vector.h"
 #include "harness/check/violation.h"
-#include "verification/explore/electors.h"
 #include "verification/explore/event.h"
 #include "verification/explore/intern.h"
 #include "verification/explore/node.h"
 #include "verification/explore/options.h"
+#include "verification/explore/quorum_rule.h"
 
 namespace tidemark::explore {
 

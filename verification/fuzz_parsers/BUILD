@@ -15,7 +15,7 @@ cc_library(
         "//common/base",
         "//common/json",
         "//node/net/http",
-        "//node/net/http/testing:played_channel",
+        "//node/net/http/testing:fake_channel",
         "//protocol:codec",
     ],
 )

@@ -10,9 +10,9 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/scan.h"
-#include "node/net/http/testing/played_channel.h"
+#include "node/net/http/header_values.h"
+#include "node/net/http/testing/fake_channel.h"
 #include "node/net/http/translation.h"
-#include "node/net/http/words.h"
 #include "protocol/request_codec.h"
 
 namespace tidemark::fuzz_parsers {

@@ -7,10 +7,10 @@ load("//:tools/bundle.bzl", "bundled_tests")
 package(default_visibility = ["//visibility:private"])
 
 cc_library(
-    name = "site",
+    name = "test_cluster",
     testonly = True,
-    srcs = ["site.cc"],
-    hdrs = ["site.h"],
+    srcs = ["test_cluster.cc"],
+    hdrs = ["test_cluster.h"],
     deps = [
         "//common/base",
         "//node/backup",
@@ -37,7 +37,7 @@ bundled_tests(
     size = "medium",
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
-        ":site",
+        ":test_cluster",
         "//common/base",
         "//node/server",
         "//node/storage",

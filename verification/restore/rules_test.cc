@@ -16,7 +16,7 @@
 #include "node/storage/snapshot/snapshot_format.h"
 #include "protocol/backup_pieces.h"
 #include "protocol/request_codec.h"
-#include "verification/restore/site.h"
+#include "verification/restore/test_cluster.h"
 #include "xxhash.h"
 
 namespace tidemark::restore {

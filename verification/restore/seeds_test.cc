@@ -12,7 +12,7 @@
 
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
-#include "verification/restore/site.h"
+#include "verification/restore/test_cluster.h"
 
 namespace tidemark::restore {
 namespace {

@@ -6,17 +6,17 @@ bundled_library(
     name = "safety",
     srcs = [
         "history_tree.cc",
-        "ledger.cc",
-        "ledger_versions.cc",
         "past.cc",
-        "raft_laws.cc",
+        "reference_executor.cc",
+        "reference_executor_versions.cc",
+        "safety_checker.cc",
         "wanted_members.cc",
     ],
     hdrs = [
         "history_tree.h",
-        "ledger.h",
         "past.h",
-        "raft_laws.h",
+        "reference_executor.h",
+        "safety_checker.h",
         "wanted_members.h",
     ],
     deps = [

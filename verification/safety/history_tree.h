@@ -17,7 +17,7 @@
 #include "node/kv/writers.h"
 #include "node/raft/types.h"
 #include "protocol/session.h"
-#include "verification/safety/ledger.h"
+#include "verification/safety/reference_executor.h"
 
 namespace tidemark::check {
 

@@ -7,7 +7,7 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/kv/membership.h"
-#include "verification/safety/raft_laws.h"
+#include "verification/safety/safety_checker.h"
 #include "verification/safety/wanted_members.h"
 
 namespace tidemark::check {

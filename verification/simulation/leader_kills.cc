@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
 #include "node/server/testing/cluster.h"
-#include "verification/safety/ledger.h"
+#include "verification/safety/reference_executor.h"
 #include "verification/simulation/clients/clients.h"
 
 namespace tidemark::simulation {

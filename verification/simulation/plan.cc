@@ -6,7 +6,7 @@
 #include "node/storage/largest_entry.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/faults/mix.h"
-#include "verification/simulation/faults/themes.h"
+#include "verification/simulation/faults/profiles.h"
 
 namespace tidemark::simulation {
 namespace {

@@ -10,7 +10,7 @@
 #include "common/json/json.h"
 #include "common/text/atomic_file.h"
 #include "harness/check/formats/jsonl.h"
-#include "node/log_messages/words.h"
+#include "node/log_messages/server_notices.h"
 #include "node/wire/peer/peer_codec.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"

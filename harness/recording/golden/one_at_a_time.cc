@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "common/process/progress.h"
 #include "harness/recording/directive_text.h"
 #include "harness/recording/golden/effect_order.h"

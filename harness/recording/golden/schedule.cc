@@ -7,7 +7,7 @@
 
 #include "cluster/service.h"
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "common/json/object_writer.h"
 #include "harness/recording/directive_text.h"
 #include "harness/recording/golden/cuts.h"

@@ -6,7 +6,7 @@
 
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "harness/recording/directive_text.h"
 #include "harness/recording/message_text.h"
 #include "harness/transcript/lines.h"

@@ -4,8 +4,8 @@
 #include <variant>
 
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "harness/transcript/match/assign.h"
 
 namespace tidemark::transcript {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
 #include "harness/transcript/match/assign.h"
 

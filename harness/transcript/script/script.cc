@@ -6,7 +6,7 @@
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
 #include "harness/transcript/lines.h"

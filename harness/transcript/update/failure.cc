@@ -8,8 +8,8 @@
 #include "absl/status/statusor.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "harness/transcript/match/diff.h"
 #include "harness/transcript/script/redaction.h"
 

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
-#include "common/json/from_node.h"
+#include "common/json/nested_limits.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/match/common.h"
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/base/concat.h"
-#include "common/json/from_node.h"
 #include "common/json/json.h"
+#include "common/json/nested_limits.h"
 #include "common/process/progress.h"
 #include "harness/transcript/match/match.h"
 #include "harness/transcript/update/failure.h"

@@ -62,11 +62,11 @@ bundled_library(
     hdrs = [
         "conversation.h",
         "exchange.h",
+        "header_values.h",
         "problem.h",
         "routes.h",
         "translation.h",
         "url.h",
-        "words.h",
     ],
     deps = [
         ":openapi",
@@ -133,7 +133,7 @@ bundled_tests(
     deps = [
         ":http",
         "//common/base",
-        "//node/net/http/testing:played_channel",
+        "//node/net/http/testing:fake_channel",
         "//third_party:gtest_main",
     ],
 )

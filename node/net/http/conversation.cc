@@ -5,9 +5,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/net/http/header_values.h"
 #include "node/net/http/headers.h"
 #include "node/net/http/url.h"
-#include "node/net/http/words.h"
 #include "protocol/limits.h"
 
 namespace tidemark::http {

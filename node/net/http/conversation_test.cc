@@ -8,7 +8,7 @@
 #include "common/base/concat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "node/net/http/testing/played_channel.h"
+#include "node/net/http/testing/fake_channel.h"
 
 namespace tidemark::http {
 namespace {

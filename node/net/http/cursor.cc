@@ -12,8 +12,8 @@
 #include "common/base/siphash.h"
 #include "common/json/json.h"
 #include "common/json/scan.h"
+#include "node/net/http/header_values.h"
 #include "node/net/http/translation.h"
-#include "node/net/http/words.h"
 #include "protocol/key_order.h"
 
 namespace tidemark::http {

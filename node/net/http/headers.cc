@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
-#include "node/net/http/words.h"
+#include "node/net/http/header_values.h"
 
 namespace tidemark::http {
 namespace {

@@ -10,7 +10,7 @@
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/http/conversation.h"
-#include "node/net/http/words.h"
+#include "node/net/http/header_values.h"
 
 namespace tidemark::http {
 namespace {

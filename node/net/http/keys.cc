@@ -8,10 +8,10 @@
 
 #include "common/base/concat.h"
 #include "common/json/checked.h"
+#include "node/net/http/header_values.h"
 #include "node/net/http/reply_json.h"
 #include "node/net/http/store.h"
 #include "node/net/http/translation.h"
-#include "node/net/http/words.h"
 
 namespace tidemark::http {
 namespace {

@@ -11,8 +11,8 @@
 #include "common/base/concat.h"
 #include "common/json/checked.h"
 #include "common/json/json.h"
+#include "node/net/http/header_values.h"
 #include "node/net/http/url.h"
-#include "node/net/http/words.h"
 #include "protocol/request_codec.h"
 #include "protocol/session_text.h"
 

@@ -10,8 +10,8 @@ package(
 )
 
 cc_library(
-    name = "played",
-    hdrs = ["played.h"],
+    name = "node_under_test",
+    hdrs = ["node_under_test.h"],
     deps = [
         "//common/base",
         "//node/raft",
@@ -23,7 +23,7 @@ cc_library(
     name = "snapshots",
     hdrs = ["snapshots.h"],
     deps = [
-        ":played",
+        ":node_under_test",
         "//node/raft",
         "//node/raft:types",
     ],
@@ -33,7 +33,7 @@ cc_library(
     name = "members",
     hdrs = ["members.h"],
     deps = [
-        ":played",
+        ":node_under_test",
         "//common/base",
         "//node/raft",
         "//node/raft:types",

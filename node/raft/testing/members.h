@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "common/base/assert.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 #include "protocol/membership.h"
 
 namespace tidemark::raft {

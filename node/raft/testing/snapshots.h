@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 

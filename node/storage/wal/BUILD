@@ -36,7 +36,7 @@ bundled_library(
 bundled_library(
     name = "wal",
     srcs = [
-        "greatest.h",
+        "highest_entry.h",
         "identity.cc",
         "prepared_file.cc",
         "prepared_file.h",

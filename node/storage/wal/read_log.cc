@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/storage/wal/greatest.h"
+#include "node/storage/wal/highest_entry.h"
 #include "node/storage/wal/segment_reader.h"
 #include "node/storage/wal/zeros.h"
 #include "node/wire/disk/binary.h"

@@ -11,7 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "node/storage/wal/frame.h"
-#include "node/storage/wal/greatest.h"
+#include "node/storage/wal/highest_entry.h"
 #include "node/storage/wal/prepared_file.h"
 #include "node/storage/wal/segment.h"
 #include "node/wire/disk/binary.h"

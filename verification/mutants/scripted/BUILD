@@ -12,7 +12,7 @@ bundled_library(
         "//node/kv:command_bytes",
         "//node/raft:types",
         "//node/raft/testing:members",
-        "//node/raft/testing:played",
+        "//node/raft/testing:node_under_test",
         "//node/server/testing:cluster",
         "//third_party:gtest_main",
     ],

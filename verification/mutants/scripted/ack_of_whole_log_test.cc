@@ -2,7 +2,7 @@
 // n3, which leads in term 3, matches n1's log before those entries. n1 must acknowledge only what
 // it shares with n3. Otherwise n3 would count n1 for its own entries at the same indexes.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

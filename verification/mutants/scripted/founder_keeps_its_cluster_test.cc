@@ -3,7 +3,7 @@
 // has nothing of the first cluster, and must not refuse the second one because of the first one's
 // id.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

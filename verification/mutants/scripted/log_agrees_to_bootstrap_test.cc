@@ -1,6 +1,6 @@
 // The founder has lost its disk and bootstraps again. n2 still has the old cluster's history.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

@@ -1,7 +1,7 @@
 // n1 has acknowledged index 2 of term 3 to n3, which may have committed it by now. Then a late
 // message from n2, the leader of term 2, arrives with another entry for that index.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

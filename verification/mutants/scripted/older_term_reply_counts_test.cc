@@ -2,7 +2,7 @@
 // leads in term 3 and overwrites the entries at both nodes. n1 leads again in term 4, and has new
 // entries up to index 5 that n2 has not seen. The old acknowledgement says nothing about those.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

@@ -1,7 +1,7 @@
 // A partition has driven up n3's term. n3 asks whether it would be elected, which it would not,
 // because its log is old. The question itself must not change anything at n1.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

@@ -2,7 +2,7 @@
 // jump, and n2 is elected by n3 and commits a write. Now a client reads at n1, and the answers
 // arrive. They are older than the read, so they prove nothing about it.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

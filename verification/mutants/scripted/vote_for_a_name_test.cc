@@ -2,7 +2,7 @@
 // comes back as another incarnation and asks again in term 1. With a second vote of n2 there could
 // be two founders in term 1, each with a history of its own.
 #include "gtest/gtest.h"
-#include "node/raft/testing/played.h"
+#include "node/raft/testing/node_under_test.h"
 
 namespace tidemark::raft {
 namespace {

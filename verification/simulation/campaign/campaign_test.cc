@@ -5,9 +5,9 @@
 
 #include "gtest/gtest.h"
 #include "harness/check/testing/build_history.h"
+#include "verification/simulation/campaign/coverage_points.h"
+#include "verification/simulation/campaign/coverage_report.h"
 #include "verification/simulation/campaign/isolated.h"
-#include "verification/simulation/campaign/landmarks.h"
-#include "verification/simulation/campaign/landscape.h"
 #include "verification/simulation/campaign/minimise.h"
 #include "verification/simulation/campaign/ranges.h"
 #include "verification/simulation/campaign/repeat.h"

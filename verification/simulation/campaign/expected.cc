@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "common/base/assert.h"
-#include "verification/simulation/campaign/landscape.h"
+#include "verification/simulation/campaign/coverage_report.h"
 
 namespace tidemark::simulation {
 namespace {

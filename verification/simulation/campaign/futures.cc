@@ -12,7 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/base/last_words.h"
+#include "common/base/fatal_message.h"
 #include "common/process/program.h"
 #include "verification/simulation/chance.h"
 #include "verification/simulation/plan.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "verification/simulation/campaign/reached.h"
+#include "verification/simulation/campaign/run_coverage.h"
 #include "verification/simulation/settings.h"
 #include "verification/simulation/simulation.h"
 

@@ -23,7 +23,7 @@
 #include "common/base/random.h"
 #include "protocol/requests.h"
 #include "verification/safety/history_tree.h"
-#include "verification/safety/raft_laws.h"
+#include "verification/safety/safety_checker.h"
 #include "verification/simulation/clients/program_counters.h"
 #include "verification/simulation/event_queue.h"
 #include "verification/simulation/machines/machine.h"

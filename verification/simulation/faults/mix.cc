@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "verification/simulation/chance.h"
-#include "verification/simulation/faults/themes.h"
+#include "verification/simulation/faults/profiles.h"
 #include "verification/simulation/machines/network.h"
 
 namespace tidemark::simulation {

@@ -3,9 +3,9 @@ load("@rules_cc//cc:cc_library.bzl", "cc_library")
 package(default_visibility = ["//:node_users"])
 
 cc_library(
-    name = "played_channel",
+    name = "fake_channel",
     testonly = True,
-    hdrs = ["played_channel.h"],
+    hdrs = ["fake_channel.h"],
     deps = ["//node/net/http"],
 )
 

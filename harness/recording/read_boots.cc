@@ -1,0 +1,425 @@
+#include "harness/recording/read_boots.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <deque>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <variant>
+
+#include "absl/status/status.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/json/nested_limits.h"
+#include "common/process/progress.h"
+#include "common/text/text_file.h"
+#include "common/text/whole_file.h"
+#include "harness/recording/input_text.h"
+#include "harness/recording/launch.h"
+#include "harness/recording/message_text.h"
+#include "harness/transcript/lines.h"
+#include "node/recorder/codec.h"
+#include "node/recorder/files.h"
+#include "node/recorder/output_codec.h"
+#include "node/wire/disk/binary.h"
+
+namespace tidemark::recording {
+namespace {
+
+// Sums of a few such times do not overflow.
+int64_t Plausible(int64_t us) { return std::clamp<int64_t>(us, 0, int64_t{1} << 56); }
+
+// --- Files of `harness record` ------------------------------------------------------------------
+
+void TakeInit(const wire::Json& message, Life* life) {
+  life->node = NameInInit(message);
+  if (life->node.empty()) return;
+  const wire::Json* const id = message.Find("id");
+  if (id != nullptr && id->is_number()) life->init_id = id->AsUint64();
+  const wire::Json* const names = message.Find("body")->Find("node_ids");
+  if (names == nullptr || !names->is_array()) return;
+  for (const wire::Json& name : names->items()) {
+    if (name.is_string()) life->cluster.push_back(name.string_value());
+  }
+}
+
+// Returns whether only Tidemark's node sends such a message. Its name is no sign: Node.js and many
+// a node of others are called `node` too.
+bool ShowsOwnNode(const wire::Json& message, Life* life) {
+  const wire::Json* const body = message.Find("body");
+  if (body == nullptr) return false;
+  const std::string type = TextAt(*body, "type");
+  const std::string incarnation = TextAt(*body, "incarnation");
+  const bool of_peer = type == "request_bootstrap" || body->Find("to_incarnation") != nullptr;
+  if (of_peer && incarnation.size() == 16) {
+    std::from_chars(incarnation.data(), incarnation.data() + 16, life->incarnation, 16);
+    return true;
+  }
+  // A lone node has no peers.
+  if (const wire::Json* const token = body->Find("session")) {
+    return TextAt(*token, "cluster").size() == 8 && TextAt(*token, "stamp").size() == 8;
+  }
+  const wire::Json* const number = body->Find("msg_id");
+  return life->cluster.size() == 1 && type == "init_ok" && number != nullptr &&
+         number->Canonical() == "0" &&
+         life->launch.command.find(" --maelstrom") != std::string::npos;
+}
+
+std::string ProgramOf(const Life& life) {
+  return life.launch.command.substr(0, life.launch.command.find(' '));
+}
+
+// Adds the program to `own` if it is Tidemark's node.
+absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text,
+                               std::set<std::string>* own) {
+  // The clean text would not show whether its last line was cut off.
+  if (const absl::StatusOr<std::string> clean = CleanText(text); !clean.ok()) {
+    return absl::InvalidArgumentError(Concat(path, ":", std::string(clean.status().message())));
+  }
+  Life life;
+  size_t number = 0;
+  int64_t us = 0;
+  for (const std::string_view line : transcript::SplitLines(text)) {
+    ++number;
+    if (line.empty()) continue;
+    const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode);
+    if (!json.ok() || !json->is_object()) {
+      // The disk was full, or the process was killed.
+      if (std::string_view(line.end(), text.end()).find_first_of("\r\n") == text.npos) break;
+      return absl::DataLossError(Concat(path, ":", number, ": no line of a recording"));
+    }
+    if (life.node.empty()) TakeInit(*json, &life);
+    const wire::Json* const time = json->Find("us");
+    if (time != nullptr && time->is_number()) us = Plausible(time->AsInt64().value_or(us));
+    if (number == 1) life.launch.command = TextAt(*json, "note");
+    if (us == 0) continue;
+    // A follower may pass on a client's request, whose `src` is the client.
+    const std::string dest = TextAt(*json, "dest");
+    const bool passed_on = !dest.empty() && dest != life.node;
+    const bool sent = !life.node.empty() && (TextAt(*json, "src") == life.node || passed_on);
+    if (sent && life.incarnation == 0 && ShowsOwnNode(*json, &life)) own->insert(ProgramOf(life));
+    life.lines.push_back({us, sent, std::string(line)});
+  }
+  if (life.node.empty() || life.lines.empty()) {
+    return absl::DataLossError(Concat(path, " has no init, which names the node"));
+  }
+  life.began_us = life.lines.front().us;
+  life.ended_us = std::max(life.began_us, us);
+  return life;
+}
+
+// --- Recordings of `node --record` --------------------------------------------------------------
+
+// The recording does not say which number the front end gave to a reply.
+std::string WithoutNumber(std::string reply) {
+  constexpr std::string_view kNumber = R"(, "msg_id": 0)";
+  const size_t at = reply.find(kNumber);
+  return at == reply.npos ? reply : reply.erase(at, kNumber.size());
+}
+
+// An empty store gives back other records too.
+bool IsEntry(std::string_view bytes) {
+  const absl::StatusOr<server::Record> record = wire::DecodeRecord(bytes);
+  return record.ok() && std::holds_alternative<raft::EntryRef>(*record);
+}
+
+// Reads the files of one recording, in order.
+class PartReader {
+ public:
+  explicit PartReader(std::vector<Life>* lives) : lives_(*lives) {}
+
+  // `follows`: the file before it was the last one read.
+  absl::Status Read(const std::string& path, const RecordedFile& file, bool follows) {
+    if (file.parts.empty()) return absl::OkStatus();
+    const bool starts = static_cast<Part>(file.parts.front().front()) == Part::kStart;
+    if (starts || !living_) {
+      BeginLife(file);
+      life().had_data = !starts;
+    }
+    if (!follows) clock_.reset();
+    uint64_t steps = 0;
+    for (const std::string_view part : file.parts) {
+      const auto kind = static_cast<Part>(part.front());
+      const std::string_view bytes = part.substr(1);
+      absl::Status read;
+      if (kind == Part::kStart) read = Take(file, ReadStart(bytes, file.format));
+      life().had_data |= kind == Part::kSnapshot || (kind == Part::kRecovered && IsEntry(bytes));
+      if (kind == Part::kInputs) {
+        ++steps;
+        read = Take(file, ReadInputs(bytes, file.format));
+      }
+      if (kind == Part::kOutput) read = Take(ReadSaid(file.node, bytes, file.format, stock_));
+      if (!read.ok()) return AtStep(path, steps, read);
+    }
+    life().ended_itself = file.complete;
+    return absl::OkStatus();
+  }
+
+ private:
+  Life& life() { return lives_.back(); }
+
+  void BeginLife(const RecordedFile& file) {
+    const int64_t us = Plausible(file.unix_us);
+    lives_.push_back({.node = file.node, .launch = {.own = true}, .began_us = us, .ended_us = us});
+    if (file.surroundings) {
+      life().init_id = file.surroundings->init_id;
+      stock_ = file.surroundings->stock_replies;
+    }
+    living_ = true;
+    clock_.reset();
+    held_.clear();
+    persisted_ = 0;
+  }
+
+  // The node's own clock begins anywhere.
+  int64_t UnixUs(const RecordedFile& file, Time now) {
+    if (!clock_) clock_ = Plausible(file.unix_us) - Plausible(now.us);
+    return std::max(life().ended_us, *clock_ + Plausible(now.us));
+  }
+
+  absl::Status Take(const RecordedFile& file, const absl::StatusOr<Start>& start) {
+    if (!start.ok()) return start.status();
+    if (!file.surroundings) stock_ = UnderMaelstrom(start->options);
+    life().launch = LaunchOf(start->options, stock_);
+    life().cluster = start->parameters.identity.node_ids;
+    life().incarnation = start->parameters.identity.self.incarnation.value();
+    if (start->now == Time()) life().virtual_seed = start->parameters.seed;
+    life().ended_us = UnixUs(file, start->now);
+    return absl::OkStatus();
+  }
+
+  absl::Status Take(const RecordedFile& file, const absl::StatusOr<StepInputs>& step) {
+    if (!step.ok()) return step.status();
+    life().ended_us = UnixUs(file, step->now);
+    for (const server::Input& input : step->inputs) {
+      if (const auto* const done = std::get_if<server::Persisted>(&input)) {
+        persisted_ = std::max(persisted_, done->sequence);
+      }
+      life().connects |= std::holds_alternative<server::PeerConnected>(input);
+      const bool shown = std::holds_alternative<server::ClientRequest>(input) ||
+                         std::holds_alternative<server::PeerMessage>(input);
+      if (shown) Add(false, InputText(file.node, input));
+    }
+    SendPromises();
+    return absl::OkStatus();
+  }
+
+  absl::Status Take(absl::StatusOr<Said> said) {
+    if (!said.ok()) return said.status();
+    for (std::string& message : said->messages) Add(true, std::move(message));
+    for (std::string& reply : said->replies) Add(true, WithoutNumber(std::move(reply)));
+    for (std::string& promise : said->promises) held_.emplace_back(said->sequence, promise);
+    SendPromises();
+    life().due_us = clock_.value_or(0) + Plausible(said->deadline.us);
+    return absl::OkStatus();
+  }
+
+  // As NodeHost does. What is still held when the node is killed has never been sent.
+  void SendPromises() {
+    for (; !held_.empty() && held_.front().first <= persisted_; held_.pop_front()) {
+      Add(true, std::move(held_.front().second));
+    }
+  }
+
+  void Add(bool sent, std::string text) {
+    life().lines.push_back({life().ended_us, sent, std::move(text)});
+  }
+
+  std::vector<Life>& lives_;
+  bool living_ = false;  // the last of them is of this recording
+  bool stock_ = false;
+  std::optional<int64_t> clock_;  // what to add to the node's time
+  std::deque<std::pair<uint64_t, std::string>> held_;
+  uint64_t persisted_ = 0;
+};
+
+using Files = std::map<uint64_t, std::string>;  // of one recording, by number
+
+absl::Status ReadParts(const Files& paths, Lives* to) {
+  PartReader reader(&to->lives);
+  std::optional<uint64_t> last;
+  for (const auto& [number, path] : paths) {
+    Progress::TellPart(Concat("reads ", path));
+    const auto file = ReadRecordedFile(storage::PosixFileSystem(), path);
+    if (absl::IsDataLoss(file.status())) {
+      to->left_out.emplace_back(file.status().message());
+      continue;
+    }
+    if (!file.ok()) return file.status();
+    if ((*file)->node.empty()) {
+      to->left_out.push_back(Concat(path, " is empty, or ends in its first line"));
+      continue;
+    }
+    absl::Status parts = reader.Read(path, **file, last == number - 1);
+    if (!parts.ok()) return parts;
+    last = number;
+  }
+  return absl::OkStatus();
+}
+
+// Returns whether both are recordings of the same start: copies, or one of each kind.
+bool Repeats(const Life& life, const Life& kept) {
+  if (life.node != kept.node) return false;
+  const bool outside = !life.launch.command.empty();
+  if (outside == !kept.launch.command.empty()) {
+    return life.began_us == kept.began_us && life.virtual_seed == kept.virtual_seed;
+  }
+  // The node begins its own recording between `init` and its answer.
+  const bool other = life.incarnation != 0 && life.incarnation != kept.incarnation;
+  return outside && !other && life.began_us <= kept.began_us && kept.began_us <= life.ended_us;
+}
+
+// Of both kinds, that of `node --record` stays, because it knows more.
+void LeaveOutRepeats(Lives* read) {
+  std::ranges::stable_partition(read->lives,
+                                [](const Life& life) { return life.launch.command.empty(); });
+  std::set<std::string> nodes;
+  for (Life& life : std::exchange(read->lives, {})) {
+    if (std::ranges::none_of(read->lives, [&](const Life& kept) { return Repeats(life, kept); })) {
+      read->lives.push_back(std::move(life));
+    } else if (nodes.insert(life.node).second) {
+      read->left_out.push_back(Concat(life.node, " has a second recording of the same time"));
+    }
+  }
+}
+
+// --- Paths --------------------------------------------------------------------------------------
+
+// Splits "n1.2" into the name of a recording and the number of its file.
+std::optional<std::pair<std::string, uint64_t>> Numbered(const std::string& path) {
+  const size_t dot = path.rfind('.');
+  if (dot == path.npos) return std::nullopt;
+  uint64_t number = 0;
+  const char* const end = path.data() + path.size();
+  const auto [read, error] = std::from_chars(path.data() + dot + 1, end, number);
+  if (error != std::errc() || read != end) return std::nullopt;
+  return std::pair(path.substr(0, dot), number);
+}
+
+// Equal for all spellings of a path.
+std::string Resolved(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::path resolved =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  return error ? path : resolved.string();
+}
+
+Files FilesOf(const std::string& recording) {
+  return FindFiles(*storage::PosixFileSystem(), recording).value_or(Files());
+}
+
+// Returns nothing if `path` is no folder, or if it is also the name of a recording.
+std::optional<std::set<std::string>> PathsIn(const std::string& path) {
+  const absl::StatusOr<std::vector<std::string>> names = storage::PosixFileSystem()->List(path);
+  if (!names.ok() || !FilesOf(path).empty()) return std::nullopt;
+  std::set<std::string> paths;
+  for (const std::string& name : *names) {
+    paths.insert(Concat(path, path.ends_with('/') ? "" : "/", name));
+  }
+  return paths;
+}
+
+class PathReader {
+ public:
+  absl::Status Add(const std::string& path) {
+    const std::optional<std::set<std::string>> inside = PathsIn(path);
+    if (!inside) return AddNamed(path);
+    for (const std::string& file : *inside) {
+      if (!Numbered(file) && !file.ends_with(".jsonl")) continue;
+      // A folder may have other files too, such as the one to which our output goes.
+      const absl::StatusOr<std::string> text = ReadWholeFile(file);
+      if (text.ok() && !Numbered(file) && (text->empty() || text->starts_with(R"({"start")")))
+        continue;
+      const absl::Status added = text.ok() ? AddFile(file, *text) : text.status();
+      if (!added.ok()) read_.left_out.emplace_back(added.message());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Lives> Finish(const std::string& first_path) && {
+    for (const auto& [name, files] : recordings_) {
+      if (absl::Status read = ReadParts(files, &read_); !read.ok()) return read;
+    }
+    for (Life& life : read_.lives) {
+      if (!life.launch.own && own_.contains(ProgramOf(life)))
+        life.launch = LaunchOf(life.launch.command);
+    }
+    LeaveOutRepeats(&read_);
+    if (!read_.lives.empty()) return std::move(read_);
+    return absl::DataLossError(Concat(first_path, " contains no recording",
+                                      read_.left_out.empty() ? "" : ": " + read_.left_out[0]));
+  }
+
+ private:
+  absl::Status AddNamed(const std::string& path) {
+    if (Files files = FilesOf(path); !files.empty()) {
+      recordings_[Resolved(path)].merge(files);
+      return absl::OkStatus();
+    }
+    const absl::StatusOr<std::string> text = ReadWholeFile(path);
+    if (!text.ok()) return text.status();
+    absl::Status added = AddFile(path, *text);
+    // `harness record` leaves such a file if its node is killed before `init`.
+    const bool unnamed = path.substr(path.rfind('/') + 1).starts_with("process-");
+    const bool cut = text->starts_with(R"({"note")") && std::ranges::count(*text, '\n') <= 1;
+    if (added.ok() || !(unnamed || cut)) return added;
+    read_.left_out.emplace_back(added.message());
+    return absl::OkStatus();
+  }
+
+  absl::Status AddFile(const std::string& path, std::string_view text) {
+    if (CanBeRecording(text)) {
+      const auto [name, number] = Numbered(path).value_or(std::pair(path, uint64_t{0}));
+      recordings_[Resolved(name)][number] = path;
+    } else if (lines_.insert(Resolved(path)).second) {
+      Progress::TellPart(Concat("reads ", path));
+      absl::StatusOr<Life> life = ReadLines(path, text, &own_);
+      if (!life.ok()) return life.status();
+      read_.lives.push_back(*std::move(life));
+    }
+    return absl::OkStatus();
+  }
+
+  std::map<std::string, Files> recordings_;
+  std::set<std::string> lines_;  // the files of `harness record`
+  std::set<std::string> own_;    // the programs in them that are Tidemark's node
+  Lives read_;
+};
+
+}  // namespace
+
+absl::StatusOr<Lives> ReadLives(const std::vector<std::string>& paths) {
+  PathReader reader;
+  for (const std::string& path : paths) {
+    if (absl::Status added = reader.Add(path); !added.ok()) return added;
+  }
+  return std::move(reader).Finish(paths.front());
+}
+
+std::vector<std::string> RecordingsIn(const std::string& path, std::vector<std::string>* others) {
+  std::map<std::string, bool> names;  // whether any of its files begins like a recording
+  for (const std::string& file : PathsIn(path).value_or(std::set<std::string>())) {
+    const auto numbered = Numbered(file);
+    if (!numbered) continue;
+    std::ifstream stream(file, std::ios::binary);
+    std::string beginning(64, '\0');
+    beginning.resize(static_cast<size_t>(stream.read(beginning.data(), 64).gcount()));
+    // One that cannot be opened is tried, so that the error is shown.
+    names[numbered->first] |=
+        !stream.is_open() || (!beginning.empty() && CanBeRecording(beginning));
+  }
+  std::vector<std::string> found;
+  for (const auto& [name, recorded] : names) (recorded ? found : *others).push_back(name);
+  if (found.empty()) return {path};
+  return found;
+}
+
+}  // namespace tidemark::recording

@@ -1,0 +1,91 @@
+// The clients of a trial, and the requests that its workload makes of them.
+#ifndef TIDEMARK_HARNESS_RUN_CLIENT_POOL_H_
+#define TIDEMARK_HARNESS_RUN_CLIENT_POOL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "common/base/random.h"
+#include "harness/run/nemesis.h"
+#include "harness/run/trial.h"
+
+namespace tidemark::run {
+
+// What the node was found to understand.
+struct Dialect {
+  bool strings = true;     // keys and values are strings, as in the exercise; otherwise integers
+  bool try_tokens = true;  // false if a request with `session` has made it crash
+};
+
+// Each client has a key that only it writes, and no value is written twice. So a read shows which
+// write it has seen.
+class Crew {
+ public:
+  static constexpr size_t kSize = 9;
+
+  Crew(Trial* trial, const Dialect& dialect);
+  ~Crew();
+
+  Client& operator[](size_t who) { return *members_[who].client; }
+  // How long a client normally waits.
+  Duration patience() const { return patience_; }
+  void AllowFor(Duration write_time);
+  // The node that has acknowledged a write last.
+  const std::string& writer() const { return writer_; }
+
+  // The client goes on with a key that was never written.
+  void ChangeKey(size_t who) { members_[who].key = NewKey(); }
+  const Call& Write(size_t who, const std::string& node, Duration patience, Then then = nullptr);
+  const Call& Cas(size_t who, const std::string& node);
+  // Reads the key of the client `whose`.
+  const Call& Read(size_t who, size_t whose, const std::string& node, Duration patience,
+                   bool prefer_follower = true);
+  // Waits for the end of the call. Returns whether it succeeded.
+  bool Await(const Call& call);
+  // Tries the nodes but `avoid` in turn until one acknowledges a write. Returns the last attempt.
+  const Call& WriteSomewhere(size_t who, Duration limit, const std::string& avoid = "");
+  // The same for a read of the client's own key.
+  const Call& ReadSomewhere(size_t who, Duration limit);
+
+  // Sends random requests to random nodes, for so long or until there are so many. `nemesis` may be
+  // null.
+  void Roam(Duration span, size_t most, Nemesis* nemesis);
+
+ private:
+  struct Member {
+    Client* client = nullptr;
+    wire::Json key;
+    bool write_failed = false;
+    bool writes_next = true;
+  };
+  using Attempt = std::function<const Call&(const std::string& node, Duration patience)>;
+
+  wire::Json NewKey();
+  wire::Json NewValue();
+  std::string AnyNode();
+  const Call& Somewhere(const Attempt& attempt, Duration limit, const std::string& avoid);
+  void AskRyw(size_t who);
+  void AskLinKv(size_t who);
+
+  Trial& trial_;
+  const bool strings_;
+  Random random_;
+  std::vector<Member> members_;
+  Duration patience_;
+  std::string writer_;
+  int64_t keys_;
+  int64_t values_ = 0;
+  // The key that all clients share in lin-kv.
+  struct {
+    wire::Json key;
+    wire::Json value;  // the last that was acknowledged
+    int uses_left = 0;
+  } hot_;
+};
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_CLIENT_POOL_H_

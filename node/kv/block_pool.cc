@@ -1,0 +1,122 @@
+#include "node/kv/block_pool.h"
+
+#include <algorithm>
+#include <cstring>
+#include <new>
+#include <utility>
+
+#include "common/base/assert.h"
+
+namespace tidemark::kv {
+namespace {
+
+// Each chunk is twice as large as the one before: a fork that changes only one key needs little
+// memory.
+constexpr size_t kFirstChunk = 4 << 10;
+constexpr size_t kLargestChunk = 256 << 10;
+constexpr size_t kDoublings = 6;
+static_assert(kFirstChunk << kDoublings == kLargestChunk);
+
+// AddressSanitizer detects the use of a freed block only if the general allocator has freed it. So
+// under AddressSanitizer each block is allocated separately.
+#ifdef __SANITIZE_ADDRESS__
+constexpr bool kEachByItself = true;
+#else
+constexpr bool kEachByItself = false;
+#endif
+
+}  // namespace
+
+Blocks::~Blocks() {
+  for (char* chunk : chunks_) ::operator delete(chunk);
+  while (large_ != nullptr) ::operator delete(std::exchange(large_, large_->next));
+}
+
+size_t Blocks::StepAt(size_t bytes) {
+  if (bytes <= kFine) return kFineStep;
+  return bytes <= kCoarse ? kCoarseStep : kWideStep;
+}
+
+size_t Blocks::RoundUp(size_t bytes) {
+  if (bytes > kMostPooled) return bytes;
+  const size_t step = StepAt(bytes);
+  return (bytes + step - 1) & ~(step - 1);
+}
+
+size_t Blocks::SizeClass(size_t bytes) {
+  if (bytes <= kFine) return bytes / kFineStep;
+  if (bytes <= kCoarse) return kFine / kFineStep + (bytes - kFine) / kCoarseStep;
+  return kUpToCoarse + (bytes - kCoarse) / kWideStep;
+}
+
+void* Blocks::Take(size_t bytes) {
+  if (bytes <= kMostPooled) used_ += bytes;
+  if (kEachByItself) held_ = std::max(held_, used_);
+  if (kEachByItself || bytes > kMostPooled) {
+    return Link(new (::operator new(sizeof(Large) + bytes)) Large);
+  }
+  void* const block = PopFree(bytes);
+  return block != nullptr ? block : TakeFresh(bytes);
+}
+
+void Blocks::Give(void* block, size_t bytes) {
+  if (bytes <= kMostPooled) used_ -= bytes;
+  if (kEachByItself || bytes > kMostPooled) return ::operator delete(Unlink(block));
+  PushFree(block, bytes);
+}
+
+void* Blocks::TakeOver(Blocks* other, void* block, size_t bytes) {
+  if (bytes > kMostPooled) return Link(other->Unlink(block));
+  void* const copy = std::memcpy(Take(bytes), block, bytes);
+  other->Give(block, bytes);
+  return copy;
+}
+
+void* Blocks::PopFree(size_t bytes) {
+  Free*& free = free_[SizeClass(bytes)];
+  return free == nullptr ? nullptr : std::exchange(free, free->next);
+}
+
+void Blocks::PushFree(void* block, size_t bytes) {
+  Free*& free = free_[SizeClass(bytes)];
+  free = new (block) Free{free};
+}
+
+void* Blocks::TakeFresh(size_t bytes) {
+  TM_ASSERT(RoundUp(bytes) == bytes);
+  if (bytes > fresh_bytes_) {
+    // Divides a larger block that is free. Otherwise the memory of many deleted items could never
+    // be used for smaller ones.
+    for (size_t size = RoundUp(bytes + 1); size <= kMostPooled; size = RoundUp(size + 1)) {
+      char* const block = static_cast<char*>(PopFree(size));
+      if (block == nullptr) continue;
+      for (size_t at = bytes, rest = 0; at < size; at += rest) {
+        rest = (size - at) & ~(StepAt(size - at) - 1);  // the largest block that fits
+        PushFree(block + at, rest);
+      }
+      return block;
+    }
+    fresh_bytes_ = std::max(bytes, kFirstChunk << std::min(chunks_.size(), kDoublings));
+    fresh_ = static_cast<char*>(::operator new(fresh_bytes_));
+    chunks_.push_back(fresh_);
+    held_ += fresh_bytes_;
+  }
+  fresh_bytes_ -= bytes;
+  return std::exchange(fresh_, fresh_ + bytes);
+}
+
+void* Blocks::Link(Large* large) {
+  *large = {nullptr, large_};
+  if (large_ != nullptr) large_->previous = large;
+  large_ = large;
+  return large + 1;
+}
+
+Blocks::Large* Blocks::Unlink(void* block) {
+  Large* large = static_cast<Large*>(block) - 1;
+  if (large->next != nullptr) large->next->previous = large->previous;
+  (large->previous != nullptr ? large->previous->next : large_) = large->next;
+  return large;
+}
+
+}  // namespace tidemark::kv

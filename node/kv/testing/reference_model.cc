@@ -1,0 +1,518 @@
+#include "node/kv/testing/reference_model.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/kv/outcomes.h"
+#include "node/kv/quote.h"
+
+namespace tidemark::kv {
+namespace {
+
+using Data = std::map<std::string, std::string>;
+
+std::optional<Result> TooLargeToPut(const std::string& key, const std::string& value,
+                                    const Limits& limits) {
+  if (key.size() > limits.key) return TooLarge{Limit::kKey, limits.key};
+  if (value.size() > limits.value) return TooLarge{Limit::kValue, limits.value};
+  return std::nullopt;
+}
+
+Result Do(const Write& write, const Limits& limits, Data* data) {
+  if (auto too_large = TooLargeToPut(write.key, write.value, limits)) return *too_large;
+  (*data)[write.key] = write.value;
+  return Done{};
+}
+
+Result Do(const Cas& cas, const Limits& limits, Data* data) {
+  if (auto too_large = TooLargeToPut(cas.key, cas.to, limits)) return *too_large;
+  if (data->count(cas.key) == 0 && !cas.create_if_not_exists) return KeyMissing{};
+  if (data->count(cas.key) > 0 && data->at(cas.key) != cas.from) {
+    return CasMismatch{Quote(data->at(cas.key))};
+  }
+  (*data)[cas.key] = cas.to;
+  return Done{};
+}
+
+Result Do(const Delete& deletion, Data* data) {
+  if (data->erase(deletion.key) == 0) return KeyMissing{};
+  return Done{};
+}
+
+bool Writes(const TxnOp& op) {
+  return op.kind == TxnOp::Kind::kWrite || op.kind == TxnOp::Kind::kAppend;
+}
+
+Result Do(const Txn& txn, const Limits& limits, Data* data) {
+  TxnDone done{txn.ops};
+  uint64_t answer = 0;
+  for (TxnOp& op : done.ops) {
+    const bool exists = data->count(op.key) > 0;
+    if (Writes(op) && op.key.size() > limits.key) {
+      return TooLarge{Limit::kKey, limits.key};
+    }
+    if (op.kind == TxnOp::Kind::kRead) op.value = exists ? data->at(op.key) : "null";
+    if (op.kind == TxnOp::Kind::kWrite) (*data)[op.key] = op.value;
+    if (op.kind == TxnOp::Kind::kAppend) {
+      const std::string list = exists ? data->at(op.key) : "[]";
+      if (list.front() != '[') return NotAList{Quote(op.key)};
+      const std::string inner = list.substr(1, list.size() - 2);
+      (*data)[op.key] = "[" + inner + (inner.empty() ? "" : ",") + op.value + "]";
+    }
+    if (Writes(op) && data->at(op.key).size() > limits.value) {
+      return TooLarge{Limit::kValue, limits.value};
+    }
+    answer += AnswerBytesOf(op.key.size(), op.value.size());
+    if (answer > limits.answer) return TooLarge{Limit::kAnswer, limits.answer};
+  }
+  return done;
+}
+
+uint64_t DataBytes(const Data& data) {
+  uint64_t sum = 0;
+  for (const auto& [key, value] : data) sum += kDataBytesPerKey + key.size() + value.size();
+  return sum;
+}
+
+Result DoAllOrNothing(const Operation& operation, const Limits& limits, uint64_t max_data_bytes,
+                      Data* data) {
+  Data copy = *data;
+  const auto elsewhere = []() -> Result {
+    TM_ASSERT(false && "an opening and a fate change no data");
+    return Done{};
+  };
+  Result result = std::visit(
+      Overloaded{[&](const Write& one) { return Do(one, limits, &copy); },
+                 [&](const Cas& one) { return Do(one, limits, &copy); },
+                 [&](const Delete& one) { return Do(one, &copy); },
+                 [&](const Txn& one) { return Do(one, limits, &copy); },
+                 [&](const OpenWriter&) { return elsewhere(); },
+                 [&](const OpenClient&) { return elsewhere(); },
+                 [&](const Fate&) { return elsewhere(); }, [&](const Tick&) { return elsewhere(); },
+                 [&](const SetLimit&) { return elsewhere(); },
+                 [&](const ChangeMember&) { return elsewhere(); }},
+      operation);
+  const bool all =
+      !std::holds_alternative<NotAList>(result) && !std::holds_alternative<TooLarge>(result);
+  if (all && max_data_bytes != 0 && DataBytes(copy) > std::max(max_data_bytes, DataBytes(*data))) {
+    return DataFull{max_data_bytes};
+  }
+  if (all) *data = copy;
+  return result;
+}
+
+Fated::Refusal WhyRefused(Verdict verdict) {
+  switch (verdict) {
+    case Verdict::kOtherCluster:
+      return Fated::Refusal::kOtherCluster;
+    case Verdict::kFromFuture:
+      return Fated::Refusal::kFromFuture;
+    case Verdict::kLostHistory:
+      return Fated::Refusal::kLostHistory;
+    case Verdict::kHolds:
+      break;
+  }
+  TM_ASSERT(false && "a session that holds is not refused");
+  return Fated::Refusal::kNone;
+}
+
+Fated Tell(const Outcome& outcome) {
+  const Fated committed{Fated::Kind::kCommitted, outcome.index};
+  const auto refused = [](Fated::Refusal why) { return Fated{Fated::Kind::kRefused, 0, why}; };
+  const auto never = [&] {
+    TM_ASSERT(false && "that is not kept");
+    return committed;
+  };
+  return std::visit(
+      Overloaded{[&](const Done&) { return committed; }, [&](const TxnDone&) { return committed; },
+                 [&](const Opened&) { return committed; }, [&](const Fated&) { return committed; },
+                 [&](const ReadsForgotten&) { return committed; },
+                 [](const Cancelled&) { return Fated{Fated::Kind::kCancelled}; },
+                 [&](const KeyMissing&) { return refused(Fated::Refusal::kKeyMissing); },
+                 [&](const CasMismatch&) { return refused(Fated::Refusal::kCasMismatch); },
+                 [&](const IndexMismatch&) { return refused(Fated::Refusal::kIndexMismatch); },
+                 [&](const NotAList&) { return refused(Fated::Refusal::kNotAList); },
+                 [&](const TooLarge&) { return refused(Fated::Refusal::kTooLarge); },
+                 [&](const DataFull&) { return refused(Fated::Refusal::kDataFull); },
+                 [&](const MemberRefused&) { return refused(Fated::Refusal::kMembership); },
+                 [&](const SessionRefused& one) { return refused(WhyRefused(one.verdict)); },
+                 [&](const OpeningVoid&) { return never(); },
+                 [&](const WriterClosed&) { return never(); },
+                 [&](const OutcomeForgotten&) { return never(); },
+                 [&](const SeqReused&) { return never(); }},
+      outcome.result);
+}
+
+}  // namespace
+
+ApplyResult Twin::Apply(LogIndex index, const Command& command) {
+  Reach(index);
+  const Verdict verdict =
+      command.session.has_value() ? Judge(*command.session, index - 1) : Verdict::kHolds;
+  ApplyResult applied{Answer(index, command, verdict), std::nullopt};
+  const Place& here = places_[index];
+  if (verdict == Verdict::kHolds && here.term != 0) {
+    applied.session = Session{cluster_, index, here.term, here.stamp};
+  }
+  return applied;
+}
+
+void Twin::BeginTerm(LogIndex index, uint64_t term, uint32_t stamp) {
+  Reach(index);
+  places_[index] = Place{term, stamp};
+}
+
+void Twin::Configure(LogIndex index, uint32_t cluster, const Limits& limits) {
+  Reach(index);
+  cluster_ = cluster;
+  cluster_limits_ = limits;
+}
+
+void Twin::ConfigureMembers(LogIndex index, const std::vector<WantedMember>& members, bool founds) {
+  std::map<std::string, WantedMember> configured;
+  for (const WantedMember& member : members) configured[member.node] = member;
+  if (founds) {
+    members_ = configured;
+    membership_changed_at_ = index;
+    return;
+  }
+  const std::map<std::string, WantedMember> before = members_;
+  for (const auto& [node, member] : before) {
+    if (configured.count(node) == 0 && configured.count(member.replaced_by) > 0) {
+      members_.erase(node);
+    }
+  }
+}
+
+void Twin::ReachLevel(uint32_t level) {
+  if (level < 2 || has_versions_) return;
+  has_versions_ = true;
+  for (const auto& [key, value] : data_) versions_[key] = {places_.size() - 1, {}, {}};
+}
+
+std::optional<KeyMeta> Twin::MetaOf(const std::string& key) const {
+  if (versions_.count(key) == 0) return std::nullopt;
+  const Version& version = versions_.at(key);
+  KeyMeta meta{version.mod_index, places_[version.mod_index].stamp, version.ttl_ms};
+  if (version.fixed_at_ms) {
+    const uint64_t passed = clock_ms_ - *version.fixed_at_ms;
+    meta.ttl_ms = passed < *version.ttl_ms ? *version.ttl_ms - passed : 1;
+  }
+  return meta;
+}
+
+std::optional<IndexMismatch> Twin::Mismatch(const Operation& operation) const {
+  std::vector<std::pair<std::string, Condition>> conditions;
+  if (const auto* one = std::get_if<Write>(&operation)) conditions = {{one->key, one->condition}};
+  if (const auto* one = std::get_if<Delete>(&operation)) conditions = {{one->key, one->condition}};
+  if (const auto* txn = std::get_if<Txn>(&operation)) {
+    for (const TxnOp& op : txn->ops) {
+      conditions.emplace_back(op.key, Condition());
+      if (op.kind == TxnOp::Kind::kIfIndex) conditions.back().second.index = std::stoull(op.value);
+    }
+  }
+  for (uint32_t at = 0; at < conditions.size(); ++at) {
+    const auto& [key, condition] = conditions[at];
+    const std::optional<KeyMeta> meta = MetaOf(key);
+    const IndexMismatch mismatch{meta ? meta->mod_index : 0, at};
+    if (condition.exists && !meta) return mismatch;
+    if (condition.index && *condition.index != mismatch.mod_index) return mismatch;
+    if (condition.stamp && *condition.stamp != meta->mod_stamp) return mismatch;
+  }
+  return std::nullopt;
+}
+
+Result Twin::ChangeKeys(LogIndex index, const Operation& operation) {
+  const auto* write = std::get_if<Write>(&operation);
+  const bool too_large =
+      write != nullptr && TooLargeToPut(write->key, write->value, cluster_limits_);
+  if (const auto mismatch = Mismatch(operation); mismatch && !too_large) return *mismatch;
+  const Result result = DoAllOrNothing(operation, cluster_limits_, max_data_bytes_, &data_);
+  if (const auto* done = std::get_if<TxnDone>(&result)) {
+    for (const TxnOp& op : done->ops) {
+      if (Writes(op)) Changed(op.key, Change::Kind::kWrite, {index, {}, {}});
+    }
+  }
+  if (!std::holds_alternative<Done>(result)) return result;
+  if (write != nullptr) Changed(write->key, Change::Kind::kWrite, {index, write->ttl_ms, {}});
+  if (const auto* cas = std::get_if<Cas>(&operation))
+    Changed(cas->key, Change::Kind::kWrite, {index, {}, {}});
+  if (const auto* one = std::get_if<Delete>(&operation))
+    Changed(one->key, Change::Kind::kDelete, {});
+  return result;
+}
+
+void Twin::Changed(const std::string& key, Change::Kind kind, const Version& version) {
+  if (!has_versions_) return;
+  versions_[key] = version;
+  if (kind != Change::Kind::kWrite) versions_.erase(key);
+  if (std::count(changed_.begin(), changed_.end(), std::pair(key, kind)) == 0)
+    changed_.emplace_back(key, kind);
+}
+
+// For keys that are digits, and fewer than a tick may deal with.
+void Twin::Pass(uint64_t ms) {
+  if (has_versions_) clock_ms_ += ms;
+  std::vector<std::pair<uint64_t, std::string>> due;
+  for (auto& [key, version] : versions_) {
+    if (!version.ttl_ms) continue;
+    if (!version.fixed_at_ms) version.fixed_at_ms = clock_ms_;
+    const uint64_t deadline = *version.fixed_at_ms + *version.ttl_ms;
+    if (deadline < clock_ms_) due.emplace_back(deadline, key);
+  }
+  std::sort(due.begin(), due.end());
+  due.resize(std::min(due.size(), std::max<size_t>(1, cluster_limits_.answer / 161)));
+  for (const auto& [deadline, key] : due) {
+    data_.erase(key);
+    Changed(key, Change::Kind::kExpire, {});
+  }
+}
+
+Membership Twin::membership() const {
+  Membership membership{membership_changed_at_, {}};
+  for (const auto& [node, member] : members_) membership.members.push_back(member);
+  return membership;
+}
+
+// Makes the change, and takes it back if that has led to something impossible.
+Result Twin::ChangeMembers(LogIndex index, const ChangeMember& change) {
+  using Kind = ChangeMember::Kind;
+  using Why = MemberRefused::Why;
+  if (change.of != 0 && change.of != membership_changed_at_) {
+    return MemberRefused{Why::kChangedSince};
+  }
+  const bool known = members_.count(change.node) > 0;
+  if (change.kind != Kind::kAdd && !known) return MemberRefused{Why::kNoMember};
+  std::map<std::string, WantedMember> members = members_;
+  if (change.kind == Kind::kAdd || change.kind == Kind::kReplace) {
+    const bool replaces = change.kind == Kind::kReplace;
+    const std::string& added = replaces ? change.by : change.node;
+    if (members.count(added) > 0) return MemberRefused{Why::kIsMember};
+    if (members.size() == kMostMembers) return MemberRefused{Why::kTooMany};
+    const MemberRole role = replaces ? members[change.node].role : change.role;
+    members[added] = WantedMember{added, role, change.peer_address, change.client_address, ""};
+    for (auto& [node, member] : members) {
+      if (replaces && member.replaced_by == change.node) member.replaced_by = change.by;
+    }
+    if (replaces) members[change.node].replaced_by = change.by;
+  }
+  if (change.kind == Kind::kPromote) members[change.node].role = MemberRole::kVoter;
+  if (change.kind == Kind::kDemote) members[change.node].role = MemberRole::kLearner;
+  if (change.kind == Kind::kRemove) {
+    members.erase(change.node);
+    for (auto& [node, member] : members) {
+      if (member.replaced_by == change.node) member.replaced_by = "";
+    }
+  }
+  const bool takes = change.kind == Kind::kRemove || change.kind == Kind::kDemote;
+  size_t voters = 0;
+  for (const auto& [node, member] : members) {
+    voters += member.role == MemberRole::kVoter && member.replaced_by.empty() ? 1 : 0;
+  }
+  if (takes && voters == 0) return MemberRefused{Why::kLastVoter};
+  members_ = members;
+  membership_changed_at_ = index;
+  return Done{};
+}
+
+void Twin::Reach(LogIndex index) {
+  changed_.clear();
+  if (places_.empty()) places_.emplace_back();
+  while (places_.size() <= index) places_.push_back(places_.back());
+}
+
+Verdict Twin::Judge(const Session& session, LogIndex end) const {
+  if (session.cluster != cluster_) return Verdict::kOtherCluster;
+  if (session.index > end) return Verdict::kFromFuture;
+  const Place& place = places_[session.index];
+  if (session.index == 0 || place.term == 0) return Verdict::kLostHistory;
+  if (place.term != session.term || place.stamp != session.stamp) return Verdict::kLostHistory;
+  return Verdict::kHolds;
+}
+
+Outcome Twin::Answer(LogIndex index, const Command& command, Verdict verdict) {
+  if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
+    return Outcome{index, Open(index, *opening)};
+  }
+  if (const auto* tick = std::get_if<Tick>(&command.operation)) {
+    Pass(tick->elapsed_ms);
+    return Outcome{index, Done{}};
+  }
+  const std::optional<Outcome> known = Known(index, command);
+  if (known.has_value()) return *known;
+  Outcome outcome{index, SessionRefused{verdict}};
+  if (verdict == Verdict::kHolds) outcome.result = Execute(index, command);
+  Keep(command.id.name(), Kept{command.operation, outcome});
+  return outcome;
+}
+
+Result Twin::Open(LogIndex index, const OpenWriter& opening) {
+  for (TwinWriter& writer : writers_) {
+    const bool same = !writer.is_client && writer.opened_as.node == opening.node &&
+                      writer.opened_as.incarnation == opening.incarnation;
+    if (same && writer.opened_as.number >= opening.number) return OpeningVoid{};
+    if (!same) continue;
+    writer.closed = true;
+    for (auto& [seq, kept] : writer.kept) {
+      if (HasRead(kept)) kept.outcome.result = ReadsForgotten{};
+    }
+  }
+  Add(index, false, opening);
+  return Opened{};
+}
+
+void Twin::Add(LogIndex index, bool is_client, const OpenWriter& opened_as) {
+  TwinWriter writer;
+  writer.index = index;
+  writer.is_client = is_client;
+  writer.opened_as = opened_as;
+  writers_.push_back(writer);
+  const size_t most = is_client ? limits_.max_clients : limits_.max_writers;
+  if (Count(is_client) > most) Forget(Oldest(is_client)->index);
+}
+
+std::optional<Outcome> Twin::Known(LogIndex index, const Command& command) {
+  const WriteId& id = command.id;
+  TwinWriter* writer = Find(id.writer);
+  if (writer == nullptr || writer->is_client != command.has_clients_id ||
+      writer->opened_as.bits != id.key) {
+    return Outcome{index, OutcomeForgotten{}};
+  }
+  const auto kept = writer->kept.find(id.seq);
+  if (kept != writer->kept.end() && kept->second.operation.has_value() &&
+      *kept->second.operation != command.operation) {
+    return Outcome{index, SeqReused{}};
+  }
+  writer->claims.push_back(id.first_unanswered);
+  std::erase_if(writer->kept, [&](const auto& one) { return writer->Gone(one.first); });
+  if (writer->Gone(id.seq)) return Outcome{index, OutcomeForgotten{}};
+  if (writer->kept.count(id.seq) > 0) return writer->kept.at(id.seq).outcome;
+  if (writer->closed) return Outcome{index, WriterClosed{}};
+  return std::nullopt;
+}
+
+Result Twin::Execute(LogIndex index, const Command& command) {
+  if (const auto* opening = std::get_if<OpenClient>(&command.operation)) {
+    Add(index, true, OpenWriter{.bits = opening->bits});
+    return Opened{};
+  }
+  if (const auto* fate = std::get_if<Fate>(&command.operation)) {
+    return Decide(index, command.id.name(), fate->of);
+  }
+  if (const auto* change = std::get_if<ChangeMember>(&command.operation)) {
+    return ChangeMembers(index, *change);
+  }
+  if (const auto* limit = std::get_if<SetLimit>(&command.operation)) {
+    if (has_versions_) max_data_bytes_ = limit->max_data_bytes;
+    return Done{};
+  }
+  return ChangeKeys(index, command.operation);
+}
+
+Fated Twin::Decide(LogIndex index, const WriteName& own, const ToldName& told) {
+  const WriteName of = told.name();
+  TwinWriter* writer = Find(of.writer);
+  if (writer == nullptr) return {Fated::Kind::kUnknown};
+  if (told.tag != TagOf(writer->opened_as.bits, of.writer, of.seq)) return {Fated::Kind::kUnknown};
+  if (writer->Gone(of.seq) || own == of) return {Fated::Kind::kUnknown};
+  if (writer->kept.count(of.seq) > 0) return Tell(writer->kept.at(of.seq).outcome);
+  if (!writer->closed) Keep(of, Kept{std::nullopt, Outcome{index, Cancelled{}}});
+  return {Fated::Kind::kCancelled};
+}
+
+void Twin::Keep(const WriteName& name, const Kept& kept) {
+  TwinWriter* writer = Find(name.writer);
+  if (writer == nullptr || writer->Gone(name.seq)) return;
+  writer->kept[name.seq] = kept;
+  if (writer->kept.size() > limits_.max_outcomes) writer->DropLowest();
+  MakeRoom(name);
+}
+
+void Twin::MakeRoom(const WriteName& name) {
+  const bool is_client = Find(name.writer)->is_client;
+  while (Bytes(is_client) > limits_.max_outcome_bytes) {
+    if (Kept* reader = OldestReader(is_client)) {
+      reader->outcome.result = ReadsForgotten{};
+      continue;
+    }
+    TwinWriter* oldest = Oldest(is_client);
+    if (oldest->index == name.writer) {
+      oldest->DropLowest();
+    } else {
+      Forget(oldest->index);
+    }
+  }
+}
+
+Twin::TwinWriter* Twin::Find(LogIndex index) {
+  for (TwinWriter& writer : writers_) {
+    if (writer.index == index) return &writer;
+  }
+  return nullptr;
+}
+
+Twin::TwinWriter* Twin::Oldest(bool is_client) {
+  for (TwinWriter& writer : writers_) {
+    if (writer.is_client == is_client) return &writer;
+  }
+  TM_ASSERT(false && "there is none");
+  return nullptr;
+}
+
+Twin::Kept* Twin::OldestReader(bool is_client) {
+  Kept* oldest = nullptr;
+  for (TwinWriter& writer : writers_) {
+    if (writer.is_client != is_client) continue;
+    for (auto& [seq, kept] : writer.kept) {
+      if (!HasRead(kept)) continue;
+      if (oldest == nullptr || kept.outcome.index < oldest->outcome.index) oldest = &kept;
+    }
+  }
+  return oldest;
+}
+
+size_t Twin::Count(bool is_client) const {
+  size_t count = 0;
+  for (const TwinWriter& writer : writers_) count += writer.is_client == is_client ? 1 : 0;
+  return count;
+}
+
+size_t Twin::Bytes(bool is_client) const {
+  size_t sum = 0;
+  for (const TwinWriter& writer : writers_) {
+    if (writer.is_client != is_client) continue;
+    for (const auto& [seq, kept] : writer.kept) {
+      // What a transaction has done is in the command. Only what it has read needs room.
+      const bool is_txn = std::holds_alternative<TxnDone>(kept.outcome.result);
+      sum += OutcomeBytes(is_txn && !HasRead(kept) ? Outcome{} : kept.outcome);
+    }
+  }
+  return sum;
+}
+
+void Twin::Forget(LogIndex index) {
+  std::erase_if(writers_, [index](const TwinWriter& writer) { return writer.index == index; });
+}
+
+bool Twin::HasRead(const Kept& kept) {
+  const auto* txn = std::get_if<TxnDone>(&kept.outcome.result);
+  if (txn == nullptr) return false;
+  return std::any_of(txn->ops.begin(), txn->ops.end(),
+                     [](const TxnOp& op) { return op.kind == TxnOp::Kind::kRead; });
+}
+
+bool Twin::TwinWriter::Gone(uint64_t seq) const {
+  return std::any_of(claims.begin(), claims.end(), [seq](uint64_t c) { return seq < c; }) ||
+         std::any_of(dropped.begin(), dropped.end(), [seq](uint64_t d) { return seq <= d; });
+}
+
+void Twin::TwinWriter::DropLowest() {
+  dropped.push_back(kept.begin()->first);
+  kept.erase(kept.begin());
+}
+
+}  // namespace tidemark::kv

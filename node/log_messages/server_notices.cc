@@ -1,0 +1,141 @@
+#include "node/log_messages/server_notices.h"
+
+#include <type_traits>
+#include <typeinfo>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/overloaded.h"
+#include "common/process/names.h"
+#include "node/log_messages/raft_notices.h"
+
+namespace tidemark::events {
+namespace {
+
+using log::Level;
+using log::Notice;
+
+// One for each event; `me` is the node to which it happened.
+struct Words {
+  const raft::NodeId& me;
+
+  Notice operator()(const raft::Event& e) const { return RaftWordsFor(me, e); }
+
+  Notice operator()(const server::DiskIsFull&) const {
+    return {Level::kWarning,
+            absl::StrCat("the disk of ", me, " is full: ", me,
+                         " takes no more entries and does not stand for election. If it leads, it "
+                         "refuses writes until it has handed over to a node with room; reads go "
+                         "on. Free space on the disk of its data directory")};
+  }
+  Notice operator()(const server::DiskHasRoom&) const {
+    return {Level::kWarning, absl::StrCat("the disk of ", me, " has room again")};
+  }
+  Notice operator()(const server::SnapshotNotWritten&) const {
+    return {Level::kWarning,
+            absl::StrCat(me,
+                         " could not write a snapshot of its state: the disk is full. The log "
+                         "grows until there is room; free some space")};
+  }
+  Notice operator()(const server::SnapshotDamaged& e) const {
+    return {Level::kError,
+            absl::StrCat("the snapshot at index ", e.last_included.value(), " that ", me,
+                         " was sent is damaged (", e.problem,
+                         "): it was dropped, and its leader sends it again. If this goes on, let "
+                         "another node lead, which sends its own (",
+                         NameOf(Program::kClient),
+                         " transfer). Then stop "
+                         "the former leader and check its directory (",
+                         NameOf(Program::kNode), " check)")};
+  }
+  Notice operator()(const server::OpeningForgotten& e) const {
+    return {
+        Level::kError,
+        absl::StrCat("the disk of ", me, " was rolled back: the log has a writer that ", me,
+                     " opened as its number ", e.opened, ", and its disk remembers ", e.remembered,
+                     e.remembered == e.opened ? " as another one" : " as the last",
+                     ". Its directory or volume was replaced by an older copy")};
+  }
+
+  Notice operator()(const server::PeerStateDiffers& e) const {
+    return {Level::kWarning,
+            absl::StrCat("the state of ", e.peer, " at index ", e.index.value(),
+                         " is not the one that a majority has, ", me, " among it: from now on ", me,
+                         " ignores what ", e.peer, " says about states. Replace ", e.peer)};
+  }
+  Notice operator()(const server::StateDiffers& e) const {
+    return {Level::kError,
+            absl::StrCat("a majority of the nodes has another state than ", me, " at index ",
+                         e.index.value(), ": ", me,
+                         " quarantines itself, serves nothing and does not lead any more. Stop it, "
+                         "keep a copy of its directory to find the cause (memory? disk? a bug?), "
+                         "and let it join again with an empty one")};
+  }
+  Notice operator()(const server::NoMajorityOfStates& e) const {
+    return {Level::kError,
+            absl::StrCat("the nodes' states differ at index ", e.index.value(),
+                         ", and no majority agrees on one: ", me,
+                         " serves nothing until a majority does. Start the nodes that are down; if "
+                         "that does not help, keep copies of all directories and look for what "
+                         "differs (",
+                         NameOf(Program::kNode), " dump)")};
+  }
+  Notice operator()(const server::MajorityOfStates& e) const {
+    return {Level::kWarning, absl::StrCat("a majority has the same state as ", me, " at index ",
+                                          e.index.value(), ": ", me, " serves again")};
+  }
+
+  Notice operator()(const server::ImpossibleOutcome&) const {
+    return {Level::kError,
+            absl::StrCat(me,
+                         " was told an outcome that its write cannot have; it ignored that, and "
+                         "asks again. Check that all nodes run the same version")};
+  }
+};
+
+// Calls `take` with the struct in `event`, which may be one of Raft's.
+template <typename Take>
+std::string_view VisitStruct(const server::Event& event, const Take& take) {
+  const auto of_raft = [&take](const raft::Event& inner) { return std::visit(take, inner); };
+  return std::visit(Overloaded{of_raft, take}, event);
+}
+
+template <typename Event, typename... Events>
+constexpr bool kOneOf = (std::is_same_v<Event, Events> || ...);
+
+// Returns what `E` reports the state of; empty if it only reports that something happened.
+template <typename E>
+std::string_view SubjectOf(const E& /*event*/) {
+  if (kOneOf<E, raft::AwaitsBootstrap, raft::BecameLeader, raft::SteppedDown, raft::FollowsLeader,
+             raft::LeaderReelected, raft::LostLeader, raft::TransfersLeadership,
+             raft::TransferFailed>) {
+    return "leader";
+  }
+  if (kOneOf<E, server::DiskIsFull, server::SnapshotNotWritten, server::DiskHasRoom>) return "room";
+  if (kOneOf<E, raft::TimeoutsLengthened, raft::TimeoutsRestored>) return "timeouts";
+  if (kOneOf<E, server::NoMajorityOfStates, server::MajorityOfStates, server::StateDiffers>) {
+    return "audit";
+  }
+  return kOneOf<E, raft::ChangesMembers> ? "members" : "";
+}
+
+bool Recurs(const server::Event& event) {
+  const auto* const of_raft = std::get_if<raft::Event>(&event);
+  return of_raft != nullptr ? std::holds_alternative<raft::AwaitsBootstrap>(*of_raft)
+                            : std::holds_alternative<server::SnapshotNotWritten>(event);
+}
+
+}  // namespace
+
+Notice WordsFor(const raft::NodeId& node, const server::Event& event) {
+  Notice notice = std::visit(Words{node}, event);
+  notice.subject = VisitStruct(event, [](const auto& e) { return SubjectOf(e); });
+  notice.recurs = Recurs(event);
+  return notice;
+}
+
+std::string_view KindOf(const server::Event& event) {
+  return VisitStruct(event, [](const auto& e) { return std::string_view(typeid(e).name()); });
+}
+
+}  // namespace tidemark::events

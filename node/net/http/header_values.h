@@ -1,0 +1,36 @@
+// Takes the values of headers apart.
+#ifndef TIDEMARK_NODE_NET_HTTP_HEADER_VALUES_H_
+#define TIDEMARK_NODE_NET_HTTP_HEADER_VALUES_H_
+
+#include <algorithm>
+#include <string_view>
+
+#include "absl/strings/match.h"
+
+namespace tidemark::http {
+
+// Ignores the case of ASCII letters.
+inline bool SameWord(std::string_view one, std::string_view other) {
+  return absl::EqualsIgnoreCase({one.data(), one.size()}, {other.data(), other.size()});
+}
+
+// Removes all up to the first `separator` from `*text`, and that too. Returns what was before it.
+inline std::string_view TakeUntil(char separator, std::string_view* text) {
+  const std::string_view first = text->substr(0, text->find(separator));
+  text->remove_prefix(std::min(first.size() + 1, text->size()));
+  return first;
+}
+
+inline std::string_view WithoutSpaces(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
+// Returns "application/json" for "application/json; charset=utf-8".
+inline std::string_view MediaType(std::string_view value) {
+  return WithoutSpaces(TakeUntil(';', &value));
+}
+
+}  // namespace tidemark::http
+
+#endif  // TIDEMARK_NODE_NET_HTTP_HEADER_VALUES_H_

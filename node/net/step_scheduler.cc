@@ -1,0 +1,56 @@
+#include "node/net/step_scheduler.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "common/net/clock.h"
+
+namespace tidemark::net {
+namespace {
+
+thread_local EventLoop* admitted_loop = nullptr;  // that of this thread
+thread_local bool step_is_posted = false;
+
+int MillisUntil(Time deadline) {
+  if (deadline == Time::Never()) return -1;
+  return static_cast<int>(std::clamp<int64_t>(((deadline - Now()).us + 999) / 1'000, 0, 60'000));
+}
+
+}  // namespace
+
+Baton::Baton(Step step) : step_(std::move(step)) {}
+
+void Baton::Admit(EventLoop* loop) {
+  loop->Post([loop] { admitted_loop = loop; });
+}
+
+void Baton::Announce() {
+  if (admitted_loop == nullptr) return bell_.Ring();
+  if (!std::exchange(step_is_posted, true)) admitted_loop->Post([this] { TryStep(); });
+}
+
+// An I/O thread never waits for the core: if another thread has it, the core thread takes over.
+void Baton::TryStep() {
+  step_is_posted = false;
+  if (const std::unique_lock lock(mutex_, std::try_to_lock); lock.owns_lock() && lent_) {
+    const std::optional<Time> next = step_();
+    if (next && *next >= wakes_at_) return;
+    if (!next) lent_ = false;
+  }
+  bell_.Ring();
+}
+
+bool Baton::Sleep(Time deadline, int fd, bool lends) {
+  {
+    const std::lock_guard lock(mutex_);
+    wakes_at_ = deadline;
+    lent_ = lends;
+  }
+  const bool readable = bell_.Wait(MillisUntil(deadline), fd).other;
+  lent_ = false;
+  const std::lock_guard step_has_ended(mutex_);
+  return readable;
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,87 @@
+#include "node/net/step_scheduler.h"
+
+#include <atomic>
+#include <future>
+#include <optional>
+#include <thread>
+
+#include "common/net/clock.h"
+#include "common/net/io_thread.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+// The test is the core thread. A Sleep that is not woken would last until the test's timeout.
+class BatonTest : public ::testing::Test {
+ protected:
+  BatonTest() { baton_.Admit(io_.loop()); }
+
+  void Announce() {
+    io_.loop()->Post([this] { baton_.Announce(); });
+  }
+  // An announcement may come before the core thread sleeps, and then wakes it instead.
+  void SleepUntilSteps(int steps, Time deadline) {
+    while (steps_ < steps) {
+      Announce();
+      baton_.Sleep(deadline, -1, /*lends=*/true);
+    }
+  }
+
+  std::optional<Time> next_;
+  std::atomic<int> steps_ = 0;
+  std::atomic<bool> in_step_ = false;
+  Baton baton_{[this] {
+    in_step_ = true;
+    ++steps_;
+    std::this_thread::yield();
+    in_step_ = false;
+    return next_;
+  }};
+  IoThread io_;
+};
+
+TEST_F(BatonTest, WorkThatAStepLeavesWakesTheCoreThread) {
+  SleepUntilSteps(100, Time::Never());
+  EXPECT_FALSE(in_step_);
+}
+
+TEST_F(BatonTest, AnEarlierDeadlineWakesTheCoreThread) {
+  next_ = Now() + Duration::Millis(1'000'000);
+  SleepUntilSteps(100, Time::Never());
+  EXPECT_FALSE(in_step_);
+}
+
+TEST_F(BatonTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
+  next_ = Time::Never();
+  std::atomic<bool> ends = false;
+  std::thread announcer([&] {
+    while (!ends) {
+      std::promise<void> announced;
+      Announce();
+      io_.loop()->Post([&announced] { announced.set_value(); });
+      announced.get_future().wait();
+    }
+  });
+  for (int rounds = 0; rounds < 200 || steps_ == 0; ++rounds) {
+    baton_.Sleep(Now() + Duration::Millis(1), -1, /*lends=*/true);
+    const int before = steps_;
+    EXPECT_FALSE(in_step_);
+    std::this_thread::yield();
+    EXPECT_EQ(steps_, before);
+  }
+  ends = true;
+  announcer.join();
+}
+
+TEST_F(BatonTest, TheCoreThreadIsWokenIfItDoesNotLendOrTheThreadIsNotAdmitted) {
+  Announce();
+  baton_.Sleep(Time::Never(), -1, /*lends=*/false);
+  IoThread other;
+  other.loop()->Post([this] { baton_.Announce(); });
+  baton_.Sleep(Time::Never(), -1, /*lends=*/true);
+  EXPECT_EQ(steps_, 0);
+}
+
+}  // namespace
+}  // namespace tidemark::net

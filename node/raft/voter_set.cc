@@ -1,0 +1,129 @@
+#include "node/raft/voter_set.h"
+
+#include <algorithm>
+#include <functional>
+#include <vector>
+
+#include "common/base/assert.h"
+
+namespace tidemark::raft {
+namespace {
+
+using Members = Electorate::Members;
+
+size_t VotersIn(Members members) {
+  return static_cast<size_t>(
+      std::count_if(members.begin(), members.end(),
+                    [](const ConfiguredMember& member) { return member.votes(); }));
+}
+
+// The smallest number of voters that is a majority.
+size_t MajorityOf(Members members) { return VotersIn(members) / 2 + 1; }
+
+// Whether `member` has a vote in this set.
+bool HasVoter(Members members, const Member& member) {
+  return std::any_of(members.begin(), members.end(), [&](const ConfiguredMember& one) {
+    return one.node == member && one.votes();
+  });
+}
+
+template <typename T>
+T ReachedByMajority(Members members, absl::FunctionRef<T(const Member&)> of) {
+  if (members.size() == 1) return of(members.front().node);
+  absl::InlinedVector<T, 8> reached;
+  for (const ConfiguredMember& member : members) {
+    if (member.votes()) reached.push_back(of(member.node));
+  }
+  const auto nth = reached.begin() + static_cast<std::ptrdiff_t>(reached.size() / 2);
+  std::nth_element(reached.begin(), nth, reached.end(), std::greater<T>());
+  return *nth;
+}
+
+// Where there are two sets, what both have reached.
+template <typename T>
+T Reached(absl::Span<const Members> sets, absl::FunctionRef<T(const Member&)> of) {
+  T reached = ReachedByMajority(sets.front(), of);
+  for (size_t i = 1; i < sets.size(); ++i) {
+    reached = std::min(reached, ReachedByMajority(sets[i], of));
+  }
+  return reached;
+}
+
+}  // namespace
+
+Electorate::Electorate(const Configuration& configuration) : Electorate(configuration.members) {
+  if (!configuration.former) return;
+  sets_[1] = configuration.former->members;
+  joint_ = true;
+  TM_ASSERT(VotersIn(sets_[1]) > 0);
+}
+
+Electorate::Electorate(Members members) : sets_({members}) { TM_ASSERT(VotersIn(members) > 0); }
+
+Electorate::Electorate(Members old_members, Members new_members)
+    : sets_({old_members, new_members}), joint_(true) {
+  TM_ASSERT(VotersIn(old_members) > 0);
+  TM_ASSERT(VotersIn(new_members) > 0);
+}
+
+bool Electorate::Has(const Member& member) const {
+  return std::any_of(sets().begin(), sets().end(),
+                     [&](Members members) { return HasVoter(members, member); });
+}
+
+std::vector<Member> Electorate::Voters() const {
+  std::vector<Member> voters;
+  for (const Members members : sets()) {
+    for (const ConfiguredMember& member : members) {
+      if (member.votes()) voters.push_back(member.node);
+    }
+  }
+  std::sort(voters.begin(), voters.end());
+  voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
+  return voters;
+}
+
+bool Electorate::Won(absl::Span<const Member> votes) const {
+  Tally tally(*this);
+  for (const Member& voter : votes) tally.Add(voter);
+  return tally.is_majority();
+}
+
+bool Electorate::CanDoWithout(const Member& member) const {
+  return std::all_of(sets().begin(), sets().end(), [&](Members members) {
+    return VotersIn(members) - (HasVoter(members, member) ? 1 : 0) >= MajorityOf(members);
+  });
+}
+
+Index Electorate::Committed(absl::FunctionRef<Index(const Member&)> of) const {
+  return Reached(sets(), of);
+}
+
+uint64_t Electorate::Confirmed(absl::FunctionRef<uint64_t(const Member&)> of) const {
+  return Reached(sets(), of);
+}
+
+Time Electorate::Followed(absl::FunctionRef<Time(const Member&)> of) const {
+  return Reached(sets(), of);
+}
+
+Tally::Tally(const Electorate& electorate) {
+  for (const Members members : electorate.sets()) counts_.push_back({members, MajorityOf(members)});
+}
+
+bool Tally::Add(const Member& member) {
+  bool makes_a_difference = false;
+  for (Count& count : counts_) {
+    if (count.missing == 0 || !HasVoter(count.members, member)) continue;
+    --count.missing;
+    makes_a_difference = true;
+  }
+  return makes_a_difference;
+}
+
+bool Tally::is_majority() const {
+  return std::all_of(counts_.begin(), counts_.end(),
+                     [](const Count& count) { return count.missing == 0; });
+}
+
+}  // namespace tidemark::raft

@@ -1,0 +1,267 @@
+#include "node/server/state_check/state_check.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "common/base/assert.h"
+
+namespace tidemark::server {
+namespace {
+
+// For how many of its last states a node remembers the hash. This is enough for the time that a
+// question takes at full speed.
+constexpr size_t kOwnHashes = 8192;
+// The room for them begins with this many, and doubles until it is enough.
+constexpr size_t kFewHashes = 64;
+constexpr size_t kRoundsKept = 8;
+// If an answer is lost, the node asks once more before it stops serving.
+constexpr int64_t kIntervalsToDecide = 2;
+
+}  // namespace
+
+Audit::Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events)
+    : node_(*node), others_(*others), storage_(*storage), events_(*events) {}
+
+void Audit::Applied(raft::Index index, uint64_t hash) {
+  TM_ASSERT(index);
+  if (own_.size() < kOwnHashes && (own_.empty() || own_[index.value() % own_.size()].index)) {
+    std::vector<Known> longer(own_.empty() ? kFewHashes : 2 * own_.size());
+    for (const Known& known : own_) {
+      if (known.index) longer[known.index.value() % longer.size()] = known;
+    }
+    own_.swap(longer);
+  }
+  own_[index.value() % own_.size()] = {index, hash};
+}
+
+std::optional<uint64_t> Audit::OwnAt(raft::Index index) const {
+  if (own_.empty() || !index) return std::nullopt;
+  const Known& known = own_[index.value() % own_.size()];
+  if (known.index != index) return std::nullopt;
+  return known.hash;
+}
+
+void Audit::Replaced(raft::Index index, uint64_t hash) {
+  own_.clear();
+  rounds_.clear();
+  Applied(index, hash);
+}
+
+// While there is a difference, the leader asks again for the same index, because the answers that
+// decide may have been lost, here or at another node.
+bool Audit::TimeToAsk() const {
+  if (!node_.leads() || node_.now() < next_ask_) return false;
+  return node_.applied() > asked_ || finding_ == Finding::kDoubt || SomeOpen() || !odd_.empty() ||
+         ask_again_;
+}
+
+bool Audit::SomeOpen() const {
+  return std::any_of(rounds_.begin(), rounds_.end(), [this](const Round& round) {
+    return round.own.index >= agreed_ && round.decide_by != Time::Never();
+  });
+}
+
+void Audit::Advanced() {
+  if (finding_ == Finding::kDiffers) return;
+  if (TimeToAsk() && OwnAt(node_.applied())) {
+    // A new leader waits for one interval, too.
+    const bool first = next_ask_ == Time();
+    next_ask_ = node_.now() + node_.options().audit_interval;
+    if (!first) Name(node_.applied());
+  }
+  if (finding_ == Finding::kDoubt) TellLeaderOfDoubt();
+  const raft::Index before = std::exchange(seen_, node_.applied());
+  if (seen_ <= before) return;
+  auto leader = peers_.find(node_.leader());
+  if (leader == peers_.end()) return;
+  for (const Known& named : leader->second.told) {
+    if (named.index > before) SendIfNamed(named.index);
+  }
+}
+
+void Audit::Name(raft::Index index) {
+  asked_ = index;
+  ask_again_ = false;
+  for (auto& [id, peer] : peers_) peer.answered = false;
+  SendToAll(index);
+}
+
+// The leader may have seen a majority. Then it would name no index before the next entry.
+void Audit::TellLeaderOfDoubt() {
+  const std::optional<uint64_t> own = OwnAt(node_.applied());
+  if (node_.leads() || node_.leader().empty() || !own) return;
+  const Duration silence{node_.options().audit_interval.us * kIntervalsToDecide};
+  if (node_.now() < told_leader_ + silence) return;
+  told_leader_ = node_.now();
+  others_.Send(node_.leader(), StateHash{node_.applied(), *own});
+}
+
+void Audit::Received(const raft::Member& peer, const StateHash& hash) {
+  if (finding_ == Finding::kDiffers) return;
+  Keep(peer, hash);
+  // A node that answers twice is in doubt.
+  if (hash.index == asked_) ask_again_ |= std::exchange(peers_[peer.id].answered, true);
+  if (peer.id == node_.leader()) {
+    told_leader_ = node_.now();
+    SendIfNamed(hash.index);
+  }
+  JudgeAt(hash.index);
+}
+
+void Audit::Keep(const raft::Member& peer, const StateHash& hash) {
+  Peer& known = peers_[peer.id];
+  if (known.incarnation != peer.incarnation) known = {peer.incarnation, {}};
+  if (!IsOdd(peer)) odd_.erase(peer.id);  // it has come back as another incarnation
+  auto same = std::find_if(known.told.begin(), known.told.end(),
+                           [&](const Known& one) { return one.index == hash.index; });
+  if (same != known.told.end()) known.told.erase(same);
+  known.told.push_back({hash.index, hash.hash});
+  if (known.told.size() > kRoundsKept) known.told.pop_front();
+}
+
+// Does not answer for earlier rounds, or late copies would be answered by copies. If an answer to
+// the last round was lost, the leader asks for it again.
+void Audit::SendIfNamed(raft::Index index) {
+  if (finding_ == Finding::kDiffers || index < last_sent_) return;
+  if (index > node_.applied() || !OwnAt(index)) return;
+  SendToAll(index);
+}
+
+void Audit::SendToAll(raft::Index index) {
+  TM_ASSERT(finding_ != Finding::kDiffers);
+  TM_ASSERT(index <= node_.applied());
+  const std::optional<uint64_t> own = OwnAt(index);
+  TM_ASSERT(own);
+  for (const raft::NodeId& id : node_.raft().peer_ids()) {
+    others_.Send(id, StateHash{index, *own});
+  }
+  const bool begun = std::any_of(rounds_.begin(), rounds_.end(),
+                                 [&](const Round& round) { return round.own.index == index; });
+  last_sent_ = index;
+  if (!begun) rounds_.push_back({{index, *own}});
+  if (rounds_.size() > kRoundsKept) rounds_.pop_front();
+  JudgeAt(index);
+}
+
+bool Audit::IsOdd(const raft::Member& member) const {
+  auto it = odd_.find(member.id);
+  return it != odd_.end() && it->second == member.incarnation;
+}
+
+std::optional<uint64_t> Audit::WordOf(const raft::Member& member, const Round& round) const {
+  if (member == node_.raft().self()) return round.own.hash;
+  auto it = peers_.find(member.id);
+  if (it == peers_.end() || it->second.incarnation != member.incarnation) return std::nullopt;
+  for (const Known& told : it->second.told) {
+    if (told.index == round.own.index) return told.hash;
+  }
+  return std::nullopt;
+}
+
+std::vector<MemberWord> Audit::Words(const raft::Configuration& configuration,
+                                     const Round& round) const {
+  std::vector<MemberWord> words;
+  // A learner casts no doubt on others.
+  for (const raft::Member& voter : raft::Electorate(configuration).Voters()) {
+    words.push_back({voter, WordOf(voter, round), IsOdd(voter)});
+  }
+  return words;
+}
+
+void Audit::JudgeAt(raft::Index index) {
+  for (Round& round : rounds_) {
+    if (round.own.index == index) return Judge(&round);
+  }
+}
+
+// A difference no longer matters when a majority has agreed at a later index.
+void Audit::Judge(Round* round) {
+  const raft::Index index = round->own.index;
+  const raft::Configuration* configuration = node_.log().ConfigurationAt(index);
+  if (configuration == nullptr) return;
+  switch (VerdictOfRound(round->own.hash, Words(*configuration, *round),
+                         raft::Electorate(*configuration))) {
+    case RoundVerdict::kNoDifference:
+      return;
+    case RoundVerdict::kAgreed:
+      return Agreed(*configuration, round);
+    case RoundVerdict::kOutvoted:
+      return Conclude(index, Finding::kDiffers);
+    case RoundVerdict::kOpen:
+      if (index < agreed_) return;
+      round->decide_by =
+          std::min(round->decide_by,
+                   node_.now() + Duration{node_.options().audit_interval.us * kIntervalsToDecide});
+      if (node_.now() >= round->decide_by) Conclude(index, Finding::kDoubt);
+      return;
+    case RoundVerdict::kHopeless:
+      if (index >= agreed_) Conclude(index, Finding::kDoubt);
+      return;
+  }
+}
+
+void Audit::Agreed(const raft::Configuration& configuration, Round* round) {
+  TM_ASSERT(round->own.index <= node_.applied());
+  agreed_ = std::max(agreed_, round->own.index);
+  round->decide_by = Time::Never();
+  for (const raft::ConfiguredMember& configured : configuration.members) {
+    const raft::Member& member = configured.node;
+    const std::optional<uint64_t> word = WordOf(member, *round);
+    if (!word || *word == round->own.hash || IsOdd(member)) continue;
+    odd_[member.id] = member.incarnation;
+    events_.Report(PeerStateDiffers{member.id, round->own.index});
+  }
+  Conclude(round->own.index, Finding::kSound);
+}
+
+void Audit::PassDeadlines() {
+  for (Round& round : rounds_) {
+    if (round.decide_by > node_.now()) continue;
+    Judge(&round);
+    round.decide_by = Time::Never();
+  }
+}
+
+Time Audit::deadline() const {
+  Time first = Time::Never();
+  for (const Round& round : rounds_) first = std::min(first, round.decide_by);
+  return first;
+}
+
+void Audit::Conclude(raft::Index index, Finding finding) {
+  if (finding_ == Finding::kDiffers) return;
+  if (finding == Finding::kSound && index < doubt_at_) return;
+  if (finding == Finding::kDoubt) doubt_at_ = std::max(doubt_at_, index);
+  if (finding == finding_) return;
+  finding_ = finding;
+  switch (finding) {
+    case Finding::kSound:
+      return events_.Report(MajorityOfStates{index});
+    case Finding::kDoubt:
+      return events_.Report(NoMajorityOfStates{index});
+    case Finding::kDiffers:
+      return EnterQuarantine(index);
+  }
+}
+
+// Consensus has reported this to the operator already.
+void Audit::Contradicted(raft::Index index) {
+  if (finding_ == Finding::kDiffers) return;
+  finding_ = Finding::kDiffers;
+  BeginQuarantine(index);
+}
+
+// From now on this node sends no hashes, because the others know enough.
+void Audit::BeginQuarantine(raft::Index index) {
+  TM_ASSERT(finding_ == Finding::kDiffers);
+  for (Round& round : rounds_) round.decide_by = Time::Never();
+  storage_.Quarantine(index);
+}
+
+void Audit::EnterQuarantine(raft::Index index) {
+  BeginQuarantine(index);
+  events_.Report(StateDiffers{index});
+}
+
+}  // namespace tidemark::server

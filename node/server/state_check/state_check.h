@@ -1,0 +1,119 @@
+// Compares this node's state with the other nodes'. Equal logs must produce equal states. If they
+// do not (because of broken memory, a bug or a changed file), no answer of the node that differs
+// can be trusted. So the leader regularly names an index, all nodes send each other the hash of
+// their state at that index, and the hash that a majority has is taken for the right one.
+#ifndef TIDEMARK_NODE_SERVER_STATE_CHECK_STATE_CHECK_H_
+#define TIDEMARK_NODE_SERVER_STATE_CHECK_STATE_CHECK_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "common/base/time.h"
+#include "node/raft/types.h"
+#include "node/server/io.h"
+#include "node/server/node_view.h"
+#include "node/server/peer_messages.h"
+#include "node/server/ports.h"
+#include "node/server/state_check/round_verdict.h"
+
+namespace tidemark::server {
+
+class Audit {
+ public:
+  enum class Finding {
+    kSound,  // no difference is known, or only another node differs
+    kDoubt,  // states differ and no majority agrees (yet): no node can be trusted
+    // A majority or a leader has something else than this node. This is final.
+    kDiffers,
+  };
+
+  Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events);
+
+  // Restores what an earlier start of this node has found.
+  void Remember(const Quarantine& quarantine) {
+    if (quarantine.index) finding_ = Finding::kDiffers;
+  }
+  // The entry at `index` was just applied, and `hash` is the hash of the state since then.
+  void Applied(raft::Index index, uint64_t hash);
+  // Call this in each step after everything committed is applied. Names an index if a comparison is
+  // due, and sends the hashes that were asked for.
+  void Advanced();
+  // A peer has sent its hash. If that peer leads, this node sends its own hash to all.
+  void Received(const raft::Member& peer, const StateHash& hash);
+  // A snapshot has replaced the state. It goes up to `index` and has this hash. Forgets what was
+  // known about the former state.
+  void Replaced(raft::Index index, uint64_t hash);
+  // A leader has another entry at `index` than the one that is committed here.
+  void Contradicted(raft::Index index);
+  void PassDeadlines();
+
+  Time deadline() const;
+  Finding finding() const { return finding_; }
+
+ private:
+  struct Known {
+    raft::Index index;
+    uint64_t hash = 0;
+  };
+  // The last few hashes that a node has sent, in the order of arrival. Each node has its own, so a
+  // node that sends many cannot displace those of others.
+  struct Peer {
+    raft::Incarnation incarnation;
+    std::deque<Known> told;
+    bool answered = false;  // since this node last named an index, and for that one
+  };
+  // A comparison at an index for which this node has sent its own hash.
+  struct Round {
+    Known own;
+    Time decide_by = Time::Never();  // if no majority agrees by then, there is doubt
+  };
+
+  std::optional<uint64_t> OwnAt(raft::Index index) const;
+  bool TimeToAsk() const;
+  // Whether a round is open and no later round has ended with an agreement.
+  bool SomeOpen() const;
+  void Name(raft::Index index);
+  void TellLeaderOfDoubt();
+  void Keep(const raft::Member& peer, const StateHash& hash);
+  // Sends this node's hash if `index` is the one that the leader has named.
+  void SendIfNamed(raft::Index index);
+  void SendToAll(raft::Index index);
+  std::optional<uint64_t> WordOf(const raft::Member& member, const Round& round) const;
+  std::vector<MemberWord> Words(const raft::Configuration& configuration, const Round& round) const;
+  void JudgeAt(raft::Index index);
+  void Judge(Round* round);
+  void Agreed(const raft::Configuration& configuration, Round* round);
+  bool IsOdd(const raft::Member& member) const;
+  void Conclude(raft::Index index, Finding finding);
+  void BeginQuarantine(raft::Index index);
+  void EnterQuarantine(raft::Index index);
+
+  const NodeView& node_;
+  PeerPort& others_;
+  StoragePort& storage_;
+  EventPort& events_;
+
+  std::vector<Known> own_;  // hashes of the last states, at their index modulo the length
+  std::map<raft::NodeId, Peer> peers_;
+  std::deque<Round> rounds_;  // a few; at most one for each index
+  // Nodes whose state differed from that of a majority to which this node belonged. Their later
+  // hashes do not count.
+  std::map<raft::NodeId, raft::Incarnation> odd_;
+  raft::Index last_sent_;   // the last index for which this node began a round
+  raft::Index agreed_;      // the last index at which a majority had this node's state
+  raft::Index seen_;        // the value of applied() at the last look
+  raft::Index asked_;       // the last index that this node named
+  bool ask_again_ = false;  // a node has repeated its hash for that index
+  Time next_ask_;           // when this node may name the next one
+  raft::Index doubt_at_;    // the last index at which there was doubt
+  Time told_leader_;        // when the leader last sent a hash, or was told of a doubt
+  Finding finding_ = Finding::kSound;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_STATE_CHECK_STATE_CHECK_H_

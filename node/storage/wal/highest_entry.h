@@ -1,0 +1,50 @@
+// Keeps track of the highest entry in each segment of the log, which decides when the segment can
+// be removed.
+#ifndef TIDEMARK_NODE_STORAGE_WAL_HIGHEST_ENTRY_H_
+#define TIDEMARK_NODE_STORAGE_WAL_HIGHEST_ENTRY_H_
+
+#include <algorithm>
+#include <variant>
+
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/raft/types.h"
+#include "node/server/records.h"
+
+namespace tidemark::storage {
+
+// The entry in `record`, or nullptr if `record` is not an entry. Records that are not entries are
+// repeated at the beginning of each new segment.
+inline const raft::EntryRef* EntryIn(const server::Record& record) {
+  using Entry = const raft::EntryRef*;
+  return std::visit(Overloaded{
+                        [](const raft::EntryRef& entry) -> Entry { return &entry; },
+                        [](const raft::HardState&) -> Entry { return nullptr; },
+                        [](const raft::LogBase&) -> Entry { return nullptr; },
+                        [](const raft::NewIncarnation&) -> Entry { return nullptr; },
+                        [](const server::WriterNumber&) -> Entry { return nullptr; },
+                        [](const server::Quarantine&) -> Entry { return nullptr; },
+                        [](const server::CommitHint&) -> Entry { return nullptr; },
+                        [](const server::RolledBack&) -> Entry { return nullptr; },
+                        [](const server::Removal&) -> Entry { return nullptr; },
+                    },
+                    record);
+}
+
+// Notes that `record` was appended to the last of `segments`. `greatest` is the index of the last
+// entry in a segment that may still be needed. A log base empties the log, so no earlier entry is
+// needed after it.
+template <typename Segments>
+void NoteGreatest(const server::Record& record, Segments* segments) {
+  TM_ASSERT(!segments->empty());
+  if (std::holds_alternative<raft::LogBase>(record)) {
+    for (auto& segment : *segments) segment.greatest = raft::Index();
+  } else if (const raft::EntryRef* entry = EntryIn(record)) {
+    raft::Index& greatest = segments->back().greatest;
+    greatest = std::max(greatest, (*entry)->at.index);
+  }
+}
+
+}  // namespace tidemark::storage
+
+#endif  // TIDEMARK_NODE_STORAGE_WAL_HIGHEST_ENTRY_H_

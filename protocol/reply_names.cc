@@ -1,0 +1,139 @@
+#include "protocol/reply_names.h"
+
+#include <string_view>
+
+#include "protocol/command_fields.h"
+
+namespace tidemark::wire {
+
+std::string_view Spelled(server::Reason reason) {
+  using server::Reason;
+  switch (reason) {
+    case Reason::kFollowerBehind:
+      return "follower_behind_redirected_to_leader";
+    case Reason::kLeaderPreferred:
+      return "leader_preferred";
+    case Reason::kServedByLeader:
+      return "served_by_leader";
+    case Reason::kProvedByToken:
+      return "proved_by_token";
+    case Reason::kTokenOtherCluster:
+      return WordOf(kv::Verdict::kOtherCluster).name;
+    case Reason::kTokenLostHistory:
+      return WordOf(kv::Verdict::kLostHistory).name;
+    case Reason::kTokenFromFuture:
+      return WordOf(kv::Verdict::kFromFuture).name;
+    case Reason::kNoLeader:
+      return "no_leader";
+    case Reason::kNotBootstrapped:
+      return "not_bootstrapped";
+    case Reason::kTimedOut:
+      return "timed_out";
+    case Reason::kOverloaded:
+      return "overloaded";
+    case Reason::kNotInitialized:
+      return "not_initialized";
+    case Reason::kAlreadyInitialized:
+      return "already_initialized";
+    case Reason::kOutcomeForgotten:
+      return "outcome_forgotten";
+    case Reason::kSeqReused:
+      return "seq_reused";
+    case Reason::kCancelled:
+      return "cancelled";
+    case Reason::kNoRoom:
+      return "no_room";
+    case Reason::kStateDiverged:
+      return "state_diverged";
+    case Reason::kNotAList:
+      return "not_a_list";
+    case Reason::kTooLarge:
+      return "too_large";
+    case Reason::kMembershipRefused:
+      return "membership_refused";
+    case Reason::kNoQuorum:
+      return "no_quorum";
+    case Reason::kRemoved:
+      return "removed";
+    case Reason::kAccessDenied:
+      return "access_denied";
+    case Reason::kIndexMismatch:
+      return "index_mismatch";
+    case Reason::kCompacted:
+      return "compacted";
+    case Reason::kStale:
+      return "stale";
+    case Reason::kBehind:
+      return "behind";
+    case Reason::kLevelTooLow:
+      return "level_too_low";
+    case Reason::kDataFull:
+      return WordOf(kv::Fated::Refusal::kDataFull).name;
+  }
+  return "";
+}
+
+std::string_view Spelled(server::Role role) {
+  switch (role) {
+    case server::Role::kFollower:
+      return "follower";
+    case server::Role::kCandidate:
+      return "candidate";
+    case server::Role::kLeader:
+      return "leader";
+  }
+  return "";
+}
+
+std::string_view Spelled(server::Explanation::Decision decision) {
+  using Decision = server::Explanation::Decision;
+  switch (decision) {
+    case Decision::kServe:
+      return "serve";
+    case Decision::kProve:
+      return "prove";
+    case Decision::kWait:
+      return "wait";
+    case Decision::kRedirect:
+      return "redirect";
+    case Decision::kLeaderPreferred:
+      return "leader_preferred";
+    case Decision::kLead:
+      return "lead";
+    case Decision::kNoLeader:
+      return "no_leader";
+  }
+  return "";
+}
+
+server::Error ErrorOf(kv::Fated::Refusal refusal) {
+  using Refusal = kv::Fated::Refusal;
+  using server::ErrorCode;
+  using server::Reason;
+  switch (refusal) {
+    case Refusal::kNone:
+    case Refusal::kCasMismatch:
+      break;
+    case Refusal::kKeyMissing:
+      return {.code = ErrorCode::kKeyMissing};
+    case Refusal::kNotAList:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kNotAList};
+    case Refusal::kOtherCluster:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kTokenOtherCluster};
+    case Refusal::kLostHistory:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kTokenLostHistory};
+    case Refusal::kFromFuture:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kTokenFromFuture};
+    case Refusal::kTooLarge:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kTooLarge};
+    case Refusal::kMembership:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kMembershipRefused};
+    case Refusal::kIndexMismatch:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kIndexMismatch};
+    case Refusal::kDataFull:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kDataFull};
+  }
+  return {.code = ErrorCode::kPreconditionFailed};
+}
+
+}  // namespace tidemark::wire

@@ -1,0 +1,89 @@
+// The nodes of one cluster in virtual time, each as the product runs it (host::LocalNode), on
+// simulated disks and a network that may lose, repeat and delay messages.
+#ifndef TIDEMARK_VERIFICATION_RESTORE_TEST_CLUSTER_H_
+#define TIDEMARK_VERIFICATION_RESTORE_TEST_CLUSTER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "node/backup/backup_file.h"
+#include "node/host/local_node.h"
+#include "node/storage/testing/simulated_file_system.h"
+#include "protocol/requests.h"
+
+namespace tidemark::restore {
+
+// Reads a backup from its bytes.
+absl::StatusOr<backup::Backup> Open(const std::string& bytes);
+
+class Site {
+ public:
+  using OnReply = std::function<void(const server::Reply&)>;
+
+  // No node runs yet. `names` are sorted.
+  Site(std::vector<raft::NodeId> names, uint64_t seed);
+  ~Site();
+
+  const std::vector<raft::NodeId>& names() const { return names_; }
+  // Of the nodes that are started from now on.
+  server::Options* options() { return &options_; }
+  storage::SimulatedFileSystem* disk(const raft::NodeId& name);
+  // Null if it does not run.
+  const host::LocalNode* node(const raft::NodeId& name);
+  const std::string& log() const { return log_; }
+
+  absl::Status Restore(const raft::NodeId& name, const std::string& backup);
+  absl::Status Start(const raft::NodeId& name);
+  // The machine loses its power. A node whose disk fails does so by itself.
+  void Crash(const raft::NodeId& name);
+  void Wipe(const raft::NodeId& name);
+
+  void set_loss_permille(int64_t permille) { loss_permille_ = permille; }
+  // Messages for which it returns true are lost. May be null.
+  void set_filter(std::function<bool(const server::PeerMessage&)> drops);
+  void Isolate(const raft::NodeId& name);
+
+  // `then` is dropped if the node does not run, or crashes before it answers.
+  void Send(const raft::NodeId& name, server::ClientRequest request, OnReply then);
+  // Lets time pass until `done` returns true, or for `at_most`. Returns whether it is done.
+  bool RunUntil(const std::function<bool()>& done, Duration at_most = Duration::Millis(30'000));
+  void Run(Duration span);
+
+  // These wait. Ask returns nullopt if no answer comes.
+  std::optional<server::Reply> Ask(const raft::NodeId& name, server::ClientRequest request);
+  absl::StatusOr<std::string> Backup(const raft::NodeId& name);
+  // Until all nodes that run can serve writes, and have applied the same.
+  bool Settle();
+
+ private:
+  class Machine;
+
+  void Post(server::PeerMessage message);
+  void Step(Machine* machine, server::Input input);
+  // Returns false if nothing happens up to `end`, which is the time then.
+  bool Advance(Time end);
+
+  const std::vector<raft::NodeId> names_;
+  Random random_;
+  server::Options options_;
+  Time now_;
+  std::map<raft::NodeId, std::unique_ptr<Machine>> machines_;
+  std::multimap<Time, server::PeerMessage> messages_;
+  int64_t loss_permille_ = 0;
+  std::function<bool(const server::PeerMessage&)> drops_;
+  int64_t requests_ = 0;
+  std::string log_;
+};
+
+}  // namespace tidemark::restore
+
+#endif  // TIDEMARK_VERIFICATION_RESTORE_TEST_CLUSTER_H_

@@ -1,0 +1,143 @@
+// Executes the committed log, independently of the state machine. It keeps every version of every
+// key, so an answer that names an index can be checked against the state at exactly that index.
+//
+// It is deliberately simple. Of the rules by which a node forgets writers and outcomes, it knows
+// only those in docs/sessions.md ("Writes happen once").
+#ifndef TIDEMARK_VERIFICATION_SAFETY_REFERENCE_EXECUTOR_H_
+#define TIDEMARK_VERIFICATION_SAFETY_REFERENCE_EXECUTOR_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "harness/check/key_range.h"
+#include "node/kv/writers.h"
+#include "node/raft/types.h"
+#include "protocol/command.h"
+#include "protocol/limits.h"
+#include "protocol/query.h"
+#include "verification/safety/past.h"
+#include "verification/safety/wanted_members.h"
+
+namespace tidemark::check {
+
+class Ledger {
+ public:
+  explicit Ledger(const kv::WriterLimits& limits = {}) : limits_(limits) {}
+
+  struct Changed {
+    std::string key;
+    kv::Change::Kind kind = kv::Change::Kind::kWrite;
+  };
+  struct Entry {
+    bool is_command = false;
+    // False for a repetition, a command of a closed writer or one that was cancelled before, and
+    // for an opening and a tick.
+    bool executed = false;
+    bool took_effect = false;     // executed, and not refused
+    std::vector<kv::TxnOp> read;  // of a txn that took effect
+    std::shared_ptr<const kv::Command> command;
+    kv::Fated::Refusal refusal = kv::Fated::Refusal::kNone;  // the reason, if it was refused
+    std::vector<Changed> changes;
+    uint64_t clock_ms = 0;  // the sum of the ticks up to here
+  };
+  // A value and since when the key has had it: from `since` until the next version's.
+  struct Version {
+    uint64_t since = 0;
+    std::optional<std::string> value;  // nullopt: the key was missing
+    uint64_t ttl_ms = 0;               // 0: it does not expire
+    uint64_t fixed_at = 0;             // the tick from which its lifetime counts; 0: none yet
+  };
+  // What became of a write's name when the log mentioned it for the first time.
+  struct Settled {
+    uint64_t index = 0;
+    bool cancelled = false;  // by a fate at that index; otherwise the command is there
+  };
+
+  // Takes the next committed entry; the first one has index 1.
+  const Entry& Commit(const raft::EntryRef& entry);
+
+  uint64_t last_index() const { return entries_.size(); }
+  const Entry& at(uint64_t index) const { return entries_[index - 1]; }
+  // The versions of `key` in ascending order. The first one is "missing", since index 0.
+  const std::vector<Version>& VersionsOf(const std::string& key) const;
+  // Return the version and the value of `key` in the state after `index`.
+  const Version& VersionAt(const std::string& key, uint64_t index) const;
+  const std::optional<std::string>& ValueAt(const std::string& key, uint64_t index) const {
+    return VersionAt(key, index).value;
+  }
+  // Returns the keys in `range` that the state after `index` has, in their order.
+  std::vector<std::string> KeysAt(const KeyRange& range, uint64_t index) const;
+  // Returns 0 for a missing key.
+  uint64_t ModIndexOf(const Version& version) const;
+  // Returns what a read at `index` is told about `version`, which must have a value.
+  kv::KeyMeta MetaAt(const Version& version, uint64_t index) const;
+  bool Holds(const kv::Condition& condition, const Version& version) const;
+  // The keys that are still to expire.
+  const std::set<std::string>& expiring() const { return expiring_; }
+  const Past& past() const { return past_; }
+  // Which nodes the cluster is to consist of.
+  const WantedMembers& wanted_members() const { return wanted_members_; }
+
+  // Returns nullptr if the log does not have that name, or if the tag belongs to a writer of
+  // another history.
+  const Settled* Find(const kv::ToldName& told) const;
+  // Returns whether a node may have forgotten the outcome, because the writer may have dropped it
+  // or belongs to another history.
+  bool MayBeForgotten(const kv::ToldName& told) const;
+  // Returns whether a writer of this log was given that name.
+  bool IsNameHere(const kv::ToldName& told) const;
+
+ private:
+  struct Writer {
+    bool of_client = false;
+    std::string node;
+    uint64_t incarnation = 0;
+    uint64_t number = 0;
+    uint64_t bits = 0;
+    bool closed = false;
+    bool forgotten = false;  // because there were too many
+    uint64_t first_unanswered = 0;
+    std::set<uint64_t> kept;                         // seqs; only used if few are kept
+    absl::flat_hash_map<uint64_t, Settled> settled;  // by seq
+  };
+
+  void Open(uint64_t index, const kv::OpenWriter& opening);
+  bool IsFirst(const kv::Command& command);
+  void ForgetOldest(bool of_client);
+  bool Settle(Writer* writer, uint64_t seq, const Settled& settled);
+  void Execute(const kv::Command& command, Entry* entry);
+  kv::Fated::Refusal RefusedFor(const kv::Session& session) const;
+  kv::Fated::Refusal Do(const kv::Operation& operation, Entry* entry);
+  kv::Fated::Refusal Do(const kv::Write& write);
+  kv::Fated::Refusal Do(const kv::Cas& cas);
+  kv::Fated::Refusal Do(const kv::Delete& deletion);
+  void Pass(const kv::Tick& tick);
+  void OpenClient(const kv::OpenClient& opening);
+  void Decide(const kv::ToldName& told);
+  kv::Fated::Refusal ExecuteTxn(const kv::Txn& txn, std::vector<kv::TxnOp>* read);
+  bool TooLarge(const std::string& key, const std::string& value) const;
+  const std::optional<std::string>& Current(const std::string& key) const;
+  void Put(const std::string& key, std::optional<std::string> value, uint64_t ttl_ms = 0);
+
+  kv::WriterLimits limits_;
+  Limits sizes_;  // from the last configuration
+  std::vector<Entry> entries_;
+  Past past_;
+  WantedMembers wanted_members_;
+  std::map<uint64_t, Writer> writers_;
+  absl::flat_hash_map<std::string, std::vector<Version>> versions_;
+  std::map<std::string, std::string> by_rank_;  // all keys that ever had a value
+  std::set<std::string> expiring_;
+  uint64_t versions_from_ = 0;  // the first configuration of level 2
+};
+
+}  // namespace tidemark::check
+
+#endif  // TIDEMARK_VERIFICATION_SAFETY_REFERENCE_EXECUTOR_H_

@@ -1,0 +1,107 @@
+// Checks the five properties of figure 3 of the Raft paper during a run: each append, each election
+// and each commit is compared with one table of the whole run. The cost of a check does not grow
+// with the run.
+//
+// Two more conditions, on which the five depend, are checked where they can be seen at once and not
+// only by their consequences: a leader has the durable votes of a majority (Durable Votes), and a
+// committed entry is on a majority's disks (Durable Commit).
+#ifndef TIDEMARK_VERIFICATION_SAFETY_SAFETY_CHECKER_H_
+#define TIDEMARK_VERIFICATION_SAFETY_SAFETY_CHECKER_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/functional/function_ref.h"
+#include "harness/check/violation.h"
+#include "node/raft/log.h"
+#include "node/raft/types.h"
+#include "protocol/session.h"
+
+namespace tidemark::check {
+
+class RaftLaws {
+ public:
+  // An entry was appended to `node`'s log after one of `prev_term` (zero: it is the first). Checks
+  // Log Matching: entries of the same index and term are equal, and so are all those before them.
+  void Append(const raft::NodeId& node, const raft::EntryRef& entry, raft::Term prev_term);
+
+  // A leader appended at `index` when its log ended at `last`. Checks Leader Append-Only.
+  void AppendAsLeader(const raft::NodeId& node, raft::Index index, raft::Index last);
+
+  // `node` leads in `term` with this log. Checks Election Safety and Leader Completeness.
+  void Lead(const raft::Member& node, raft::Term term, const raft::Log& log);
+
+  // `node` takes `entry` for committed. Checks State Machine Safety: no node ever has another
+  // committed entry at that index. Returns true if no node had committed it before. Then a
+  // configuration is compared with the one before it (Joint Consensus).
+  bool Commit(const raft::NodeId& node, const raft::EntryRef& entry);
+
+  // `node` takes everything up to `index` for committed, because its snapshot says so. Checks State
+  // Machine Safety: some node has committed it.
+  void CommitBySnapshot(const raft::NodeId& node, raft::Index index);
+
+  // To be called after the state machine of `node` has applied everything up to `applied`. Checks
+  // that all states at one index are equal.
+  void State(const raft::NodeId& node, raft::Index applied, uint64_t hash);
+
+  // Returns whether some log has ever had the entry that `session` names, committed or not.
+  bool EverHeld(const kv::Session& session) const;
+  // Returns the session of the entry that some log had at `index` most recently, if `index` is not
+  // committed yet; nullopt if no log has had one.
+  std::optional<kv::Session> NotCommitted(uint64_t index) const;
+
+  // All entries committed so far, without gaps: element i has index i + 1.
+  const std::vector<raft::EntryRef>& committed() const { return committed_; }
+  // The latest committed configuration; null if there is none.
+  const raft::Configuration* configuration() const;
+  // All configurations that may be in force at some node: the latest committed one, and those that
+  // logs have had after it.
+  std::vector<const raft::Configuration*> PerhapsInForce() const;
+  // Returns whether this incarnation alone was a majority in some committed configuration.
+  bool WasMajorityAlone(const raft::Member& member) const;
+  // Returns whether this incarnation was a member and has left, by a committed configuration.
+  bool WasRemoved(const raft::Member& member) const { return removed_.contains(member); }
+
+  // The first violation, which Fail records; later ones are ignored.
+  const std::optional<Violation>& violation() const { return violation_; }
+  void Fail(std::string check, std::string text);
+
+ private:
+  struct Seen {
+    raft::EntryRef entry;
+    raft::Term prev_term;
+  };
+
+  Seen* Find(raft::LogPosition at);
+  void CheckChange(const raft::Configuration& before, const raft::Configuration& after);
+  kv::Session SessionOf(const raft::Entry& entry) const;
+
+  // By index: one entry for each term that was ever seen there.
+  std::vector<absl::InlinedVector<Seen, 1>> seen_;
+  std::map<raft::Term, raft::Member> leaders_;
+  std::map<raft::Term, raft::Stamp> stamps_;
+  std::vector<raft::EntryRef> committed_;
+  std::vector<size_t> configurations_;  // their positions in committed_
+  std::set<raft::Member> removed_;      // former members, by committed configurations
+  std::map<raft::Index, uint64_t> states_;
+  std::optional<Violation> violation_;
+};
+
+// Says of each member whether it counts. Only the votes of voters do.
+using Counts = absl::FunctionRef<bool(const raft::Member&)>;
+
+// Returns whether those that count are a majority: more than half of the voters, and, while the
+// voters are being changed, also more than half of the former ones (§6). The laws do not use the
+// product's own count.
+bool IsMajority(const raft::Configuration& configuration, Counts counts);
+// Returns how many count, for example "2 of 5 voters and 2 of 3 former ones".
+std::string TallyText(const raft::Configuration& configuration, Counts counts);
+
+}  // namespace tidemark::check
+
+#endif  // TIDEMARK_VERIFICATION_SAFETY_SAFETY_CHECKER_H_

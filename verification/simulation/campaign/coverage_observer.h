@@ -1,0 +1,129 @@
+// Observes a run from outside the nodes and notes which steps, answers to clients and landmarks
+// (coverage_points.h) it reaches. It changes nothing and draws no random numbers.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "node/raft/raft.h"
+#include "node/server/io.h"
+#include "verification/simulation/campaign/run_coverage.h"
+#include "verification/simulation/clients/clients.h"
+#include "verification/simulation/event_queue.h"
+#include "verification/simulation/machines/machine.h"
+#include "verification/simulation/machines/network.h"
+#include "verification/simulation/slots.h"
+
+namespace tidemark::simulation {
+
+// Everything that can be observed. What it refers to must outlive it.
+struct Surroundings {
+  const std::vector<Machine>& machines;
+  const EventQueue& events;
+  const Slots<server::PeerMessage>& post;
+  const Network& network;
+  const Clients& clients;
+  const int64_t& now_us;
+
+  // Returns whether `holds(message)` for some message that is under way. Visits all events that are
+  // still to come.
+  template <typename Holds>
+  bool AnyUnderWay(const Holds& holds) const {
+    return events.Any([&](const Event& event) {
+      return event.kind == EventKind::kMessage && holds(post.at(event.what));
+    });
+  }
+};
+
+// What the observer remembers about one machine.
+struct Notes {
+  uint64_t boot_id = 0;         // the id that its node uses for this boot
+  std::vector<raft::Term> led;  // terms in which it has led in this boot, including the current one
+  std::vector<raft::Term> led_before;  // the same for earlier boots on the same disk
+  bool came_back_empty = false;        // in this boot or an earlier one
+  int64_t elected_us = 0;
+  raft::Index last_when_stopped;
+  std::optional<raft::Index> takes_snapshot_at;  // the snapshot is being read out slice by slice
+  // The snapshot that the node is being sent.
+  std::optional<raft::Index> is_sent;
+  raft::NodeId is_sent_by;
+  raft::Term is_sent_in;
+  raft::Term sends_snapshot_in;  // the last term in which it read pieces of one to send them
+  bool transfers = false;        // it handed its leadership over when the step began
+  bool was_in_doubt = false;     // it told a client so in this boot
+  raft::Index proved;            // the highest index that it has served by a proof in this boot
+};
+
+// A moment at a machine. `machine.seen` is the state before the step, `machine.server` the state
+// now. For When::kArrives they are equal.
+struct Scene {
+  const Surroundings& around;
+  const Machine& machine;
+  const Notes& notes;
+  raft::Raft::Role role_before = raft::Raft::Role::kFollower;
+  size_t inputs = 0;                             // of this step
+  const server::PeerMessage* message = nullptr;  // for When::kArrives
+  const server::Output* out = nullptr;
+  const server::Reply* reply = nullptr;  // for When::kReplies
+  raft::Index cut_from;                  // for When::kCut
+
+  const raft::Raft& raft() const { return machine.server->raft(); }
+};
+
+class Onlooker {
+ public:
+  explicit Onlooker(const Surroundings& around);
+
+  // To be called when `machine` has a new node that has not taken a step yet. `boot_id` is the id
+  // that the node uses.
+  void Started(const Machine& machine, uint64_t boot_id);
+  // To be called before any of its state is dropped.
+  void Stops(const Machine& machine);
+  void LostItsDisk(const Machine& machine);
+  void BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs);
+  // To be called before `machine.seen` is updated.
+  void AfterStep(const Machine& machine, const server::Output& out);
+
+  const Reached& reached() const { return reached_; }
+  // Returns the landmarks that were reached since the last call.
+  LandmarkSet TakeNews();
+
+ private:
+  static constexpr size_t kWhens = 9;
+  struct Awaited {
+    size_t number = 0;  // of the landmark
+    bool (*holds)(const Scene& scene) = nullptr;
+  };
+
+  Notes& NotesOf(const Machine& machine) { return notes_[static_cast<size_t>(machine.number)]; }
+  Scene SceneAt(const Machine& machine) const;
+  void Look(std::vector<Awaited>* awaited, const Scene& scene);
+  void Look(size_t when, const Scene& scene) { Look(&waiting_[when], scene); }
+  void NoteRole(const Machine& machine, const Scene& scene);
+  void NoteSnapshots(const Machine& machine, const server::Output& out, const Scene& scene);
+  void NoteStep(const Machine& machine, const server::Output& out);
+  void NoteReplies(const server::Output& out, Scene scene);
+  void NoteTold(const server::Reply& reply);
+
+  const Surroundings around_;
+  std::array<Notes, kMaxNodes> notes_;
+  // The landmarks that were not reached yet, by the moment at which they are checked.
+  std::array<std::vector<Awaited>, kWhens> waiting_;
+  std::array<std::vector<Awaited>, kBodies> arriving_;  // for When::kArrives, by the message's body
+  Reached reached_;
+  LandmarkSet news_;
+
+  // About the current step.
+  raft::Raft::Role role_before_ = raft::Raft::Role::kFollower;
+  size_t inputs_ = 0;
+  std::optional<StepPlace> place_;  // for a single message; its outcome is not known yet
+  bool snapshot_taken_ = false;
+};
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_

@@ -1,0 +1,41 @@
+// Rare situations of a run, each with a name and a predicate. If a campaign never reached a
+// situation, it cannot have found bugs there.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_POINTS_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_POINTS_H_
+
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/types/span.h"
+#include "verification/simulation/campaign/coverage_observer.h"
+
+namespace tidemark::simulation {
+
+// When a landmark's predicate is checked.
+enum class When : uint8_t {
+  kArrives,    // a message is at a node, but not delivered yet
+  kElected,    // a node has become leader
+  kDeposed,    // a node has stopped leading
+  kCut,        // entries of a log were replaced by others
+  kInstalled,  // a log was replaced by a snapshot
+  kSteps,      // after a step of a leader, of several inputs, or that stored or told something
+  kReplies,    // a client gets an answer
+  kStarts,     // after the first step of a node
+  kStops,      // a running node is about to be stopped
+};
+
+struct Landmark {
+  const char* name;  // a sentence that says what happened
+  When when;
+  bool (*holds)(const Scene& scene);
+  size_t body = 0;  // for kArrives: the number of the message's body (message_kind.h)
+};
+
+// Returns all landmarks in the order of their numbers. At most kMostLandmarks.
+absl::Span<const Landmark> Landmarks();
+// The last of them (store_coverage_points.cc).
+absl::Span<const Landmark> StoreLandmarks();
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_POINTS_H_

@@ -1,0 +1,58 @@
+// Adds up what the runs of a campaign have reached, and knows what none has reached.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_REPORT_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_REPORT_H_
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "verification/simulation/campaign/run_coverage.h"
+#include "verification/simulation/settings.h"
+
+namespace tidemark::simulation {
+
+class Landscape {
+ public:
+  // Adds what a seed's run, or one of its futures (`is_future`), has reached.
+  void Take(const Reached& reached, bool is_future);
+
+  // Returns "57 of 60 landmarks reached", which ones were not, and how often each one was.
+  std::string DescribeLandmarks() const;
+  // Returns which of the possible rows, errors and reasons were not reached, and how many of the
+  // expected steps were not. With `each`, also lists those steps.
+  std::string DescribeRest(bool each) const;
+  // Returns one line of JSON: for each landmark, how many runs reached it and the first seed that
+  // did; and the names of everything else that was not reached.
+  std::string Json() const;
+  // Errors: Internal, if the file cannot be written.
+  absl::Status WriteJson(const std::string& path) const;
+  std::vector<std::string> MissingLandmarks() const;
+
+ private:
+  struct Count {
+    uint64_t runs = 0;
+    uint64_t first_seed = 0;  // the number of seeds that had begun when it was first reached
+  };
+
+  std::array<Count, kMostLandmarks> counts_{};
+  Reached reached_;
+  uint64_t seeds_ = 0;
+  uint64_t futures_ = 0;
+};
+
+// Returns whether a campaign with these settings must reach every landmark: it uses the default mix
+// and has enough seeds.
+bool MustReachAll(const Settings& settings, uint64_t seeds);
+
+// Returns whether a message of this kind and term can itself have this effect on a node in this
+// role. Other steps are possible, but not because of the message: it was refused on arrival, or a
+// deadline passed in the same step.
+bool IsExpected(const StepPlace& place);
+// Returns whether clients are told this only by the front end, which is not simulated.
+bool IsToldByFrontEnd(size_t told);
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_REPORT_H_

@@ -1,0 +1,90 @@
+// What a run has reached, as seen from outside the nodes: landmarks, steps, and what clients were
+// told. These are sets of numbered things that have names.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_RUN_COVERAGE_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_RUN_COVERAGE_H_
+
+#include <bitset>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/raft/raft.h"
+#include "node/server/reads/ryw_decision.h"
+#include "protocol/requests.h"
+#include "verification/simulation/message_kind.h"
+
+namespace tidemark::simulation {
+
+// --- Steps --------------------------------------------------------------------------------------
+
+// A message's term, compared with the term of the node that gets it.
+enum class Relation : uint8_t { kOlder, kSame, kNewer, kNone };
+constexpr size_t kRelations = 4;
+
+// The effect of a message on the node: the first of these that applies.
+enum class StepOutcome : uint8_t {
+  kLed,        // the node now leads
+  kDeposed,    // the node is no longer a candidate or leader
+  kTermRose,   // the node took a newer term
+  kCommitted,  // the node learned that more is committed
+  kWrote,      // the node has something to store
+  kAnswered,   // the node has something to send, or to answer a client
+  kNothing,
+};
+constexpr size_t kOutcomes = 7;
+
+// A step in which a node in `role` took one message, and its effect.
+struct StepPlace {
+  raft::Raft::Role role = raft::Raft::Role::kFollower;
+  MessageKind kind = MessageKind::kPreVote;
+  Relation relation = Relation::kNone;
+  StepOutcome outcome = StepOutcome::kNothing;
+};
+constexpr size_t kRoles = 3;
+constexpr size_t kStepPlaces = kRoles * kMessageKinds * kRelations * kOutcomes;
+
+// The position of a step in Reached::steps, and the step at a position.
+size_t NumberOf(const StepPlace& place);
+StepPlace StepPlaceAt(size_t number);
+const char* NameOf(raft::Raft::Role role);
+const char* NameOf(Relation relation);
+const char* NameOf(StepOutcome outcome);
+
+// --- What clients are told ----------------------------------------------------------------------
+
+// The numbers run through the rows of the read's decision table, then the error codes, then the
+// reasons.
+size_t NumberOf(server::RywDecision row);
+size_t NumberOf(server::ErrorCode code);
+size_t NumberOf(server::Reason reason);
+constexpr size_t kTold = 9 + 7 + 30;
+std::string ToldAt(size_t number);
+
+// --- All of it ----------------------------------------------------------------------------------
+
+constexpr size_t kMostLandmarks = 128;
+using LandmarkSet = std::bitset<kMostLandmarks>;
+
+struct Reached {
+  LandmarkSet landmarks;
+  std::bitset<kStepPlaces> steps;
+  std::bitset<kTold> told;
+
+  void Add(const Reached& other) {
+    landmarks |= other.landmarks;
+    steps |= other.steps;
+    told |= other.told;
+  }
+  bool operator==(const Reached&) const = default;
+};
+
+// FormatReached returns the numbers of all three sets as text without white space. ParseReached
+// reads it, and returns nullopt for other text.
+std::string FormatReached(const Reached& reached);
+std::optional<Reached> ParseReached(std::string_view text);
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_RUN_COVERAGE_H_

@@ -1,0 +1,131 @@
+// The landmarks of versions, expiry, scans, changes and bounds on staleness.
+#include <algorithm>
+#include <variant>
+
+#include "verification/simulation/campaign/coverage_points.h"
+
+namespace tidemark::simulation {
+namespace {
+
+const Call& AnsweredCall(const Scene& s) {
+  return *s.around.clients.attempt(static_cast<uint32_t>(s.reply->to.request)).call;
+}
+
+template <typename Body, typename Holds>
+constexpr Landmark Told(const char* name, Holds /*holds*/) {
+  return {name, When::kReplies, [](const Scene& s) {
+            const auto* body = std::get_if<Body>(&s.reply->body);
+            return body != nullptr && Holds()(s, *body);
+          }};
+}
+
+bool WasRedirected(const Scene& s, const server::Served& served) {
+  const auto* leader = std::get_if<server::ServedByLeader>(&served);
+  return leader != nullptr && leader->served_by != s.machine.id;
+}
+
+bool WasProved(const server::Served& served) {
+  const auto* follower = std::get_if<server::ServedByFollower>(&served);
+  return follower != nullptr && follower->proved_index;
+}
+
+bool HasExpiringKeys(const Scene& s) { return s.machine.server->machine().expiring() > 0; }
+
+constexpr Landmark
+    kOfTheStore
+        [] =
+            {
+                Told<server::ScanOk>("a page of a scan ended at the largest answer",
+                                     [](const Scene& s, const server::ScanOk& ok) {
+                                       return !ok.page.next.empty() &&
+                                              ok.page.count < ExtrasOf(AnsweredCall(s)).scan.limit;
+                                     }),
+                Told<server::ScanOk>("a scan was redirected",
+                                     [](const Scene& s, const server::ScanOk& ok) {
+                                       return WasRedirected(s, ok.served);
+                                     }),
+                Told<server::ChangesOk>(
+                    "a watcher that had waited was told of an expiry",
+                    [](const Scene& s, const server::ChangesOk& ok) {
+                      return !ok.page.changes.empty() &&
+                             ok.page.changes[0].kind == kv::Change::Kind::kExpire &&
+                             s.around.now_us - AnsweredCall(s).invoked_us > 50'000;
+                    }),
+                Told<server::ChangesOk>("an entry had more changes than a watcher's limit",
+                                        [](const Scene& s, const server::ChangesOk& ok) {
+                                          return ok.page.changes.size() >
+                                                 ExtrasOf(AnsweredCall(s)).watch.limit;
+                                        }),
+                Told<server::ChangesOk>(
+                    "an entry was too large for a watcher, and came without values",
+                    [](const Scene& s, const server::ChangesOk& ok) {
+                      return !ExtrasOf(AnsweredCall(s)).watch.keys_only &&
+                             !ok.page.changes.empty() && ok.page.changes[0].value.empty() &&
+                             ok.page.changes[0].kind == kv::Change::Kind::kWrite;
+                    }),
+                Told<server::ChangesOk>("a watcher at a follower got its changes from the leader",
+                                        [](const Scene& s, const server::ChangesOk& ok) {
+                                          return !ok.page.changes.empty() &&
+                                                 WasRedirected(s, ok.served);
+                                        }),
+                Told<server::Error>("a watcher's position was beyond a node's history",
+                                    [](const Scene&, const server::Error& error) {
+                                      return error.reason == server::Reason::kCompacted;
+                                    }),
+                Told<server::Error>("a watcher's position was refused",
+                                    [](const Scene& s, const server::Error& error) {
+                                      return RefusesSession(error) &&
+                                             ExtrasOf(AnsweredCall(s)).since_may_be_refused;
+                                    }),
+                Told<server::Error>("too many watchers waited at a node",
+                                    [](const Scene& s, const server::Error& error) {
+                                      return error.reason == server::Reason::kOverloaded &&
+                                             AnsweredCall(s).function == check::Function::kChanges;
+                                    }),
+                Told<server::Error>("a leader could not show that it was fresh enough for a read",
+                                    [](const Scene& s, const server::Error& error) {
+                                      return error.reason == server::Reason::kStale &&
+                                             s.raft().leads();
+                                    }),
+                Told<server::Error>("a write was refused for the stamp in its condition",
+                                    [](const Scene& s, const server::Error& error) {
+                                      return error.reason == server::Reason::kIndexMismatch &&
+                                             error.mod_index ==
+                                                 ExtrasOf(AnsweredCall(s)).condition.index;
+                                    }),
+                Told<server::RywReadOk>(
+                    "a follower without a leader served a read within its bound",
+                    [](const Scene& s, const server::RywReadOk& ok) {
+                      return ok.bounds.max_staleness && s.raft().leader().empty();
+                    }),
+                Told<server::RywReadOk>("a read with a bound was redirected",
+                                        [](const Scene& s, const server::RywReadOk& ok) {
+                                          return ok.bounds.max_staleness &&
+                                                 WasRedirected(s, ok.served);
+                                        }),
+                Told<server::RywReadOk>("a token proved the version of a key that expires",
+                                        [](const Scene&, const server::RywReadOk& ok) {
+                                          return ok.meta && ok.meta->ttl_ms && WasProved(ok.served);
+                                        }),
+                {"a node was elected while keys were to expire", When::kElected, HasExpiringKeys},
+                {"a snapshot with keys that expire was installed", When::kInstalled,
+                 HasExpiringKeys},
+                {"a node started from a snapshot with keys that expire", When::kStarts,
+                 HasExpiringKeys},
+                {"the level was raised in a cluster that had keys", When::kSteps,
+                 [](const Scene& s) {
+                   return s.machine.server->machine().size() > 0 &&
+                          std::any_of(s.out->events.begin(), s.out->events.end(),
+                                      [](const auto& event) {
+                                        const auto* of_raft = std::get_if<raft::Event>(&event);
+                                        return of_raft != nullptr &&
+                                               std::holds_alternative<raft::RaisesLevel>(*of_raft);
+                                      });
+                 }},
+};
+
+}  // namespace
+
+absl::Span<const Landmark> StoreLandmarks() { return kOfTheStore; }
+
+}  // namespace tidemark::simulation

@@ -1,0 +1,56 @@
+// A directed fault uses knowledge of the protocol: it chooses whose messages are held, which node
+// is deposed, which one may win an election, which one is cut off, and in which order the held
+// messages arrive.
+//
+// This makes messages outlive elections: a node leads again while its messages of an earlier term,
+// and the answers to them, are still under way.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_FAULTS_FAULT_SCRIPT_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_FAULTS_FAULT_SCRIPT_H_
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "common/base/random.h"
+#include "verification/simulation/machines/network.h"
+
+namespace tidemark::simulation {
+
+struct Stage {
+  enum class Kind : uint8_t {
+    kHoldSaid,         // from now on holds the messages from the star to the slow nodes
+    kHoldAnswered,     // and those from them to the star
+    kReleaseSaid,      // delivers the held messages from the star
+    kReleaseAnswered,  // and those to the star
+    kDepose,           // until the star no longer leads
+    kElectStar,        // only the star may stand, until it leads
+    kElectOther,       // only the others may stand, until one of them leads
+    kCutOff,           // cuts off the star
+    kReconnect,
+    kWait,
+    kWork,  // from now on clients constantly read at the star and write at other nodes
+  };
+  enum class How : uint8_t { kBothWays, kDeaf, kMute, kPaused, kRestarted };
+
+  Kind kind = Kind::kWait;
+  How how = How::kBothWays;  // kDepose: any of these; kCutOff: one of the first three
+  uint32_t kinds = 0;        // kinds of messages to hold, as MessageGroup
+  bool copies = false;       // held messages also arrive in time
+  bool in_order = true;      // releases in the order of sending; otherwise in any order
+  int64_t span_us = 0;  // how long to wait, or to spread a release over; for elections: the limit
+};
+
+struct Direction {
+  int star = 0;
+  std::array<bool, kMaxNodes> slow{};
+  std::vector<Stage> stages;
+};
+
+// Draws a directed fault. `leader` is -1 if no node leads. REQUIRES: at least two nodes.
+Direction DrawDirection(int nodes, int leader, Random* random);
+
+const char* StageName(Stage::Kind kind);
+
+}  // namespace tidemark::simulation
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_FAULTS_FAULT_SCRIPT_H_
