@@ -405,7 +405,7 @@ void ClientCore::On(const Disconnected& event, Time now) {
 void ClientCore::On(const LineReceived& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   if (endpoint.state != Endpoint::State::kConnected) return;
-  std::optional<wire::Json> body = TakeBody(wire::ParseJson(event.line, wire::kFromNode));
+  std::optional<wire::Json> body = TakeBody(wire::ParseJson(event.line, wire::kNestedLimits));
   if (!body) return DisconnectStranger(event);
   const std::optional<uint64_t> number = UintOf(*body, "in_reply_to");
   if (!number) {

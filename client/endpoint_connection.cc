@@ -81,7 +81,7 @@ void EndpointConnection::OnLine(std::string_view line) {
     return callbacks_.on_line(Concat("{\"body\": ", line, "}"));
   }
   if (ready_) return callbacks_.on_line(line);
-  const absl::StatusOr<wire::Json> message = wire::ParseJson(line, wire::kFromNode);
+  const absl::StatusOr<wire::Json> message = wire::ParseJson(line, wire::kNestedLimits);
   const wire::Json* body = message.ok() ? message->Find("body") : nullptr;
   if (body == nullptr) return Close("it does not speak Tidemark's protocol");
   if (StringOf(*body, "type") == "auth_ok") {

@@ -58,6 +58,7 @@ cc_library(
         "//common/process:names",
         "//common/process:program",
         "//protocol",
+        "//protocol:environment",
         "//third_party:cli11",
     ],
 )

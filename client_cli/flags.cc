@@ -8,7 +8,7 @@
 #include "common/process/command_line.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
-#include "common/process/variables.h"
+#include "protocol/environment.h"
 #include "protocol/version.h"
 
 namespace tidemark::cli {
@@ -233,7 +233,8 @@ std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
   Flags flags;
   Describe(&app, &flags);
   GuardValues(&app);
-  for (const std::string& warning : UnknownVariables(VariablesOf::kClient)) WarnOnStderr(warning);
+  for (const std::string& warning : protocol::UnknownVariables(protocol::VariablesOf::kClient))
+    WarnOnStderr(warning);
   const std::vector<std::string> line = WithFlagsFirst(argc, argv);
   std::vector<const char*> words;
   words.reserve(line.size());

@@ -36,7 +36,7 @@ bool IsServiceName(std::string_view name) {
 }
 
 std::optional<std::string> Service::Answer(std::string_view line) {
-  const absl::StatusOr<Json> message = wire::ParseJson(line, wire::kFromNode);
+  const absl::StatusOr<Json> message = wire::ParseJson(line, wire::kNestedLimits);
   if (!message.ok()) return std::nullopt;
   const Json body = Member(*message, "body");
   if (body.Find("msg_id") == nullptr) return std::nullopt;

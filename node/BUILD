@@ -53,6 +53,7 @@ bundled_library(
         "//node/storage/files",
         "//node/upgrade:command",
         "//protocol:codec",
+        "//protocol:environment",
         "//third_party:absl",
         "//third_party:cli11",
     ],

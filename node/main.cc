@@ -20,7 +20,6 @@
 #include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
-#include "common/process/variables.h"
 #include "node/backup/commands.h"
 #include "node/credentials/commands.h"
 #include "node/flags/node_flags.h"
@@ -35,6 +34,7 @@
 #include "node/stdio/stdio_driver.h"
 #include "node/storage/files/file_system.h"
 #include "node/upgrade/command.h"
+#include "protocol/environment.h"
 #include "protocol/version.h"
 
 // jemalloc's settings. Null in a build with a sanitizer, which brings its own allocator.
@@ -206,7 +206,7 @@ int Main(int argc, char** argv) {
       app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
                                          "of stdin and stdout: see `",
                                          NameOf(Program::kNode), " serve --help`"));
-  std::vector<std::string> warnings = UnknownVariables(VariablesOf::kNode);
+  std::vector<std::string> warnings = protocol::UnknownVariables(protocol::VariablesOf::kNode);
   GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
     app.parse(argc, argv);

@@ -100,6 +100,18 @@ cc_library(
     ],
 )
 
+# The environment variables of the node and the client.
+cc_library(
+    name = "environment",
+    srcs = ["environment.cc"],
+    hdrs = ["environment.h"],
+    deps = [
+        "//common/base",
+        "//common/text",
+        "//third_party:absl",
+    ],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",

@@ -131,7 +131,8 @@ void DecodeChange(const Checked& body, RequestBody* request) {
 }
 
 InitRequest DecodeInit(const Checked& body, ClientRef from) {
-  InitRequest init{std::move(from), body.Field("node_id").Name(), body.Field("node_ids").NodeIds()};
+  InitRequest init{std::move(from), body.Field("node_id").Name(),
+                   body.Field("node_ids").SortedNames()};
   if (!std::binary_search(init.node_ids.begin(), init.node_ids.end(), init.node_id)) {
     body.Field("node_ids")
         .Refuse(Concat("\"", Shortened(init.node_id), "\" (node_id) to be among them"));

@@ -43,7 +43,7 @@ std::string ToKeyLine(const kv::PageItem& item) {
 
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
   wire::ParseError error;
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode, &error);
+  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits, &error);
   if (!json.ok()) return NoKeyLine(WhyNotJson(line, error));
   if (!json->is_object()) return NoKeyLine("not an object");
   for (const auto& [name, unused] : json->members()) {

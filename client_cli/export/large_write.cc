@@ -84,7 +84,8 @@ class LargeWrite {
   // An append would remove a lifetime. For the same reason, a list with one has never grown.
   bool SplitList() {
     if (write_.ttl || !write_.value.text().starts_with('[')) return false;
-    const absl::StatusOr<wire::Json> list = wire::ParseJson(write_.value.text(), wire::kFromNode);
+    const absl::StatusOr<wire::Json> list =
+        wire::ParseJson(write_.value.text(), wire::kNestedLimits);
     if (!list.ok()) return false;
     for (const wire::Json& item : list->items()) items_.push_back(item.Canonical());
     return true;

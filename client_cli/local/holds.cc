@@ -22,7 +22,7 @@ wire::Json* MemberOf(wire::Json* object, std::string_view name) {
 
 // Returns the heartbeat that the leader could have sent instead; nullopt if there are no entries.
 std::optional<std::string> WithoutEntries(const std::string& append_entries) {
-  absl::StatusOr<wire::Json> json = wire::ParseJson(append_entries, wire::kFromNode);
+  absl::StatusOr<wire::Json> json = wire::ParseJson(append_entries, wire::kNestedLimits);
   wire::Json* entries = json.ok() ? MemberOf(MemberOf(&*json, "body"), "entries") : nullptr;
   if (entries == nullptr || !entries->is_array() || entries->items().empty()) return std::nullopt;
   entries->mutable_items().clear();

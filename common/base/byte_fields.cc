@@ -13,7 +13,7 @@
 namespace tidemark {
 namespace {
 
-constexpr size_t kMostNodes = 100;
+constexpr size_t kMostNames = 100;
 
 std::string AnyOf(const Words& words) {
   std::string text;
@@ -47,7 +47,7 @@ void ByteFieldReader::Name(std::string_view name, std::string& node) {
 }
 
 void ByteFieldReader::Names(std::string_view name, std::vector<std::string>& nodes) {
-  const size_t size = Size(name, 1, kMostNodes);
+  const size_t size = Size(name, 1, kMostNames);
   for (size_t i = 0; i < size && in_->ok(); ++i) Name(name, nodes.emplace_back());
   const auto out_of_order =
       std::adjacent_find(nodes.begin(), nodes.end(), std::greater_equal<std::string>());

@@ -112,7 +112,7 @@ size_t Checked::OneOf(std::span<const std::string_view> names) const {
   return 0;
 }
 
-std::vector<std::string> Checked::NodeIds() const {
+std::vector<std::string> Checked::SortedNames() const {
   std::vector<std::string> ids;
   size_t size = Items(1, 100);
   for (size_t i = 0; i < size; ++i) ids.push_back(Item(i).Name());

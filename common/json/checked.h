@@ -75,7 +75,7 @@ class Checked {
     return OneOf(std::span(names.begin(), names.size()));
   }
   // Reads 1 to 100 distinct names. Returns them sorted.
-  std::vector<std::string> NodeIds() const;
+  std::vector<std::string> SortedNames() const;
 
   // Reports that something else was expected here.
   [[gnu::cold]] void Refuse(std::string_view expected) const;

@@ -189,7 +189,7 @@ class JsonFieldReader {
     if (object_.Field(name).present()) Name(name, text);
   }
   void Names(std::string_view name, std::vector<std::string>& nodes) {
-    nodes = object_.Field(name).NodeIds();
+    nodes = object_.Field(name).SortedNames();
   }
   void Value(std::string_view name, std::string& canonical) {
     canonical = object_.Field(name).Canonical();

@@ -1,4 +1,4 @@
-// How deep the messages of nodes may nest.
+// The limits for a text that wraps values which were accepted before.
 #ifndef TIDEMARK_COMMON_JSON_NESTED_LIMITS_H_
 #define TIDEMARK_COMMON_JSON_NESTED_LIMITS_H_
 
@@ -6,9 +6,9 @@
 
 namespace tidemark::wire {
 
-// Nodes' messages, to clients and to each other, contain clients' values a few levels deeper than
-// clients' requests do.
-inline constexpr ParseLimits kFromNode = {.max_depth = ParseLimits{}.max_depth + 16};
+// A value that was parsed with the default limits may come back inside a message, a few levels
+// deeper.
+inline constexpr ParseLimits kNestedLimits = {.max_depth = ParseLimits{}.max_depth + 16};
 
 }  // namespace tidemark::wire
 

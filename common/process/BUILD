@@ -14,12 +14,10 @@ cc_library(
     name = "program",
     srcs = [
         "program.cc",
-        "variables.cc",
     ],
     hdrs = [
         "command_line.h",
         "program.h",
-        "variables.h",
     ],
     deps = [
         ":standard_streams",

@@ -94,7 +94,7 @@ absl::Status LineFile::Create() {
 }
 
 void LineFile::Add(Direction direction, std::string_view line) {
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode);
+  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits);
   const bool is_message = json.ok() && IsMessage(*json);
   const std::lock_guard lock(mutex_);
   if (!is_message) return Write(NoteOf(direction, line));

@@ -90,7 +90,7 @@ absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text,
   for (const std::string_view line : transcript::SplitLines(text)) {
     ++number;
     if (line.empty()) continue;
-    const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kFromNode);
+    const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits);
     if (!json.ok() || !json->is_object()) {
       // The disk was full, or the process was killed.
       if (std::string_view(line.end(), text.end()).find_first_of("\r\n") == text.npos) break;

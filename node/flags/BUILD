@@ -46,6 +46,7 @@ bundled_library(
         "//node/storage:largest_entry",
         "//node/storage/wal:format",
         "//protocol",
+        "//protocol:environment",
         "//third_party:absl",
         "//third_party:cli11",
     ],

@@ -18,11 +18,11 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/process/command_line.h"
-#include "common/process/variables.h"
 #include "common/text/one_line.h"
 #include "node/flags/config_file.h"
 #include "node/logging/journal.h"
 #include "node/logging/line.h"
+#include "protocol/environment.h"
 
 namespace tidemark::flags {
 namespace {
@@ -143,7 +143,7 @@ Settings::Settings(CLI::App* app, const log::Options* log) : app_(app), log_(log
 }
 
 void Settings::Parse(std::vector<std::string> arguments) {
-  warnings_ = UnknownVariables(VariablesOf::kNode);
+  warnings_ = protocol::UnknownVariables(protocol::VariablesOf::kNode);
   for (CLI::Option* option : app_->get_options()) {
     const std::string name = NameOf(*option);
     if (name.empty() || name == "help") continue;

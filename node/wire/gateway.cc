@@ -237,7 +237,7 @@ bool IsBlank(std::string_view line) {
 // lines would hold up all other messages, and with them the heartbeats.
 Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& options) {
   BrokenScan broken;
-  const std::optional<JsonScan> scan = ScanJson(line, kFromNode.max_depth, &broken);
+  const std::optional<JsonScan> scan = ScanJson(line, kNestedLimits.max_depth, &broken);
   const JsonView& read = scan ? scan->root() : broken.read->root();
   const bool is_long = line.size() > options.max_line_bytes;
   const bool within_client_limits = scan && !is_long && scan->depth <= kClientLimits.max_depth;
@@ -259,7 +259,7 @@ std::string SenderIn(std::string_view beginning) {
   constexpr size_t kEnvelope = 4'096;
   BrokenScan broken;
   const std::optional<JsonScan> scan =
-      ScanJson(beginning.substr(0, kEnvelope), kFromNode.max_depth, &broken);
+      ScanJson(beginning.substr(0, kEnvelope), kNestedLimits.max_depth, &broken);
   return StringIn(scan ? scan->root() : broken.read->root(), "src");
 }
 

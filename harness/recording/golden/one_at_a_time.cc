@@ -207,8 +207,9 @@ class Serializer {
 
   std::string Input(size_t index) const {
     const Asked& request = schedule_.requests[index];
-    Json body = wire::ParseJson(transcript::KeepFromFilling(request.body.Spaced()), wire::kFromNode)
-                    .value_or(request.body);
+    Json body =
+        wire::ParseJson(transcript::KeepFromFilling(request.body.Spaced()), wire::kNestedLimits)
+            .value_or(request.body);
     for (const auto& [field, name] : learned_[index].brings) {
       const Json nothing = field == "session" ? Json::Object() : Json::Number(int64_t{0});
       Replace(&body, field, name.empty() ? nothing : Json::String(name));
@@ -262,7 +263,7 @@ class Serializer {
     if (!played.mismatch) return true;
     const transcript::Mismatch& mismatch = *played.mismatch;
     const auto index = expecting.find(mismatch.line);
-    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kFromNode);
+    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kNestedLimits);
     const bool replaces = index != expecting.end() && came.ok() && came->Find("body") != nullptr &&
                           came->Find("body")->is_object() &&
                           transcript::SameOccasion(Expected(index->second), *came);

@@ -39,7 +39,7 @@ std::string StartLine(const Schedule& schedule, const std::set<std::string>& nod
 
 // With a msg_id of our own where the recording has none.
 Json BodyOf(const Event& event) {
-  Json body = wire::ParseJson(event.text, wire::kFromNode).value_or(Json());
+  Json body = wire::ParseJson(event.text, wire::kNestedLimits).value_or(Json());
   if (event.number && body.is_object()) {
     const char* const name = event.kind == Event::Kind::kHeard ? "msg_id" : "in_reply_to";
     body.mutable_members().emplace_back(name, Json::Number(*event.number));

@@ -61,7 +61,7 @@ absl::StatusOr<Json> ParseObject(std::string_view text) {
   if (Trimmed(text).starts_with('#') || Trimmed(text).starts_with("//")) {
     return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
   }
-  absl::StatusOr<Json> json = wire::ParseJson(text, wire::kFromNode);
+  absl::StatusOr<Json> json = wire::ParseJson(text, wire::kNestedLimits);
   if (!json.ok() && !Trimmed(text).starts_with('[')) {
     return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status())));
   }

@@ -16,7 +16,7 @@ using wire::Json;
 std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
   std::vector<Json> jsons;
   for (size_t i = begin; i < end; ++i) {
-    absl::StatusOr<Json> json = wire::ParseJson(lines[i], wire::kFromNode);
+    absl::StatusOr<Json> json = wire::ParseJson(lines[i], wire::kNestedLimits);
     jsons.push_back(json.ok() ? *std::move(json) : Json());
   }
   return jsons;

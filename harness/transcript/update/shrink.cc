@@ -120,7 +120,7 @@ class Shrinker {
 
   // Keeps only those fields of the failing line that differ.
   void WeakenFailing(const std::vector<Unit>& units, const Mismatch& mismatch) {
-    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kFromNode);
+    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kNestedLimits);
     const Json* body = came.ok() ? came->Find("body") : nullptr;
     if (body == nullptr) return;
     std::string text =

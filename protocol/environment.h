@@ -1,12 +1,12 @@
 // The variables that our programs take from the environment. A node and a client often share one,
 // so each has to know those of the other.
-#ifndef TIDEMARK_COMMON_PROCESS_VARIABLES_H_
-#define TIDEMARK_COMMON_PROCESS_VARIABLES_H_
+#ifndef TIDEMARK_PROTOCOL_ENVIRONMENT_H_
+#define TIDEMARK_PROTOCOL_ENVIRONMENT_H_
 
 #include <string>
 #include <vector>
 
-namespace tidemark {
+namespace tidemark::protocol {
 
 enum class VariablesOf { kNode, kClient };
 
@@ -14,6 +14,6 @@ enum class VariablesOf { kNode, kClient };
 // the nearest one of `program`, and never a value, which may be a secret.
 std::vector<std::string> UnknownVariables(VariablesOf program);
 
-}  // namespace tidemark
+}  // namespace tidemark::protocol
 
-#endif  // TIDEMARK_COMMON_PROCESS_VARIABLES_H_
+#endif  // TIDEMARK_PROTOCOL_ENVIRONMENT_H_

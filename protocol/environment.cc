@@ -1,4 +1,4 @@
-#include "common/process/variables.h"
+#include "protocol/environment.h"
 
 #include <unistd.h>
 
@@ -10,7 +10,7 @@
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 
-namespace tidemark {
+namespace tidemark::protocol {
 namespace {
 
 constexpr std::string_view kPrefix = "TIDEMARK_";
@@ -83,4 +83,4 @@ std::vector<std::string> UnknownVariables(VariablesOf program) {
   return warnings;
 }
 
-}  // namespace tidemark
+}  // namespace tidemark::protocol
