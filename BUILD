@@ -1,6 +1,6 @@
 # Each program and library has a package of its own. The top level says who may use which.
 
-# The insides of the node. Of the harness only `simulate`, `explore` and `rerun` need them.
+# The insides of the node. Of the harness only `rerun` needs them.
 package_group(
     name = "node_users",
     packages = [

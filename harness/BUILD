@@ -14,6 +14,7 @@ cc_binary(
         "//common/process:program",
         "//common/process:standard_streams",
         "//common/process:workspace_path",
+        "//verification/commands",
     ],
 )
 
@@ -24,7 +25,6 @@ bundled_library(
         "commands.cc",
         "draw_replay.cc",
         "draw_replay.h",
-        "explore_command.cc",
         "merge_command.cc",
         "new_command.cc",
         "player_options.cc",
@@ -38,12 +38,10 @@ bundled_library(
         "run_command.cc",
         "session_commands.cc",
         "shrink_command.cc",
-        "simulate_command.cc",
     ],
     hdrs = [
         "check_command.h",
         "commands.h",
-        "explore_command.h",
         "player_options.h",
         "recording_commands.h",
         "replay_command.h",
@@ -52,15 +50,15 @@ bundled_library(
         "review_command.h",
         "run_command.h",
         "session_commands.h",
-        "simulate_command.h",
         "transcript_commands.h",
     ],
-    visibility = ["//visibility:private"],
+    visibility = ["//verification/commands:__pkg__"],
     deps = [
         "//cluster:node_program",
         "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",
+        "//common/process:cli_app",
         "//common/process:counts",
         "//common/process:names",
         "//common/process:processors",
@@ -87,9 +85,6 @@ bundled_library(
         "//protocol",
         "//third_party:absl",
         "//third_party:cli11",
-        "//verification/explore:explorer",
-        "//verification/explore:world",
-        "//verification/simulation:campaign",
     ],
 )
 

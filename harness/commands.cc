@@ -14,7 +14,6 @@
 #include "common/process/program.h"
 #include "common/process/progress.h"
 #include "harness/check_command.h"
-#include "harness/explore_command.h"
 #include "harness/recording_commands.h"
 #include "harness/replay_command.h"
 #include "harness/report_command.h"
@@ -22,7 +21,6 @@
 #include "harness/review_command.h"
 #include "harness/run_command.h"
 #include "harness/session_commands.h"
-#include "harness/simulate_command.h"
 #include "harness/transcript_commands.h"
 #include "protocol/version.h"
 
@@ -35,7 +33,7 @@ constexpr std::array<std::string_view, 8> kMayTakeLong = {
 
 }  // namespace
 
-int RunCommand(int argc, char** argv) {
+int RunCommand(int argc, char** argv, const VerificationCommands& verification) {
   constexpr int kWrongArguments = 2;
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) {
     std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), wrong.c_str());
@@ -47,7 +45,7 @@ int RunCommand(int argc, char** argv) {
   app.set_help_all_flag("--help-all", "Print the help of all commands");
   int exit_status = 0;
   AddCheckCommand(&app, &exit_status);
-  AddExploreCommand(&app, &exit_status);
+  verification.add_explore(&app, &exit_status);
   AddMergeCommand(&app, &exit_status);
   AddNewCommand(&app, &exit_status);
   AddRecordCommand(&app, &exit_status);
@@ -58,7 +56,7 @@ int RunCommand(int argc, char** argv) {
   AddSessionCommands(&app, &exit_status);
   AddShrinkCommand(&app, &exit_status);
   AddReportCommand(&app, &exit_status);
-  AddSimulateCommand(&app, &exit_status);
+  verification.add_simulate(&app, &exit_status);
   GuardValues(&app);
   std::optional<Progress> progress;
   if (argc > 1 && std::ranges::count(kMayTakeLong, argv[1]) > 0) {

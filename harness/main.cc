@@ -5,11 +5,15 @@
 #include "common/process/standard_streams.h"
 #include "common/process/workspace_path.h"
 #include "harness/commands.h"
+#include "verification/commands/explore_command.h"
+#include "verification/commands/simulate_command.h"
 
 int main(int argc, char** argv) {
   tidemark::NameThisProgram(tidemark::Program::kHarness);
   const char* const name = tidemark::NameOf(tidemark::Program::kHarness);
   tidemark::BeginProgram(name);
   tidemark::ReturnToTypingFolder();
-  return tidemark::FinishStdout(name, tidemark::RunCommand(argc, argv));
+  const tidemark::VerificationCommands verification = {
+      .add_explore = tidemark::AddExploreCommand, .add_simulate = tidemark::AddSimulateCommand};
+  return tidemark::FinishStdout(name, tidemark::RunCommand(argc, argv, verification));
 }

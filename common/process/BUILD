@@ -96,3 +96,8 @@ cc_library(
     hdrs = ["flags.h"],
     deps = ["//third_party:cli11"],
 )
+
+cc_library(
+    name = "cli_app",
+    hdrs = ["cli_app.h"],
+)

@@ -1,5 +1,6 @@
-#include "harness/simulate_command.h"
+#include "verification/commands/simulate_command.h"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
 #include <cstdint>

@@ -1,5 +1,6 @@
-#include "harness/explore_command.h"
+#include "verification/commands/explore_command.h"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>

@@ -1,8 +1,8 @@
 // The command `harness simulate`.
-#ifndef TIDEMARK_HARNESS_SIMULATE_COMMAND_H_
-#define TIDEMARK_HARNESS_SIMULATE_COMMAND_H_
+#ifndef TIDEMARK_VERIFICATION_COMMANDS_SIMULATE_COMMAND_H_
+#define TIDEMARK_VERIFICATION_COMMANDS_SIMULATE_COMMAND_H_
 
-#include <CLI/CLI.hpp>
+#include "common/process/cli_app.h"
 
 namespace tidemark {
 
@@ -12,4 +12,4 @@ void AddSimulateCommand(CLI::App* app, int* exit_status);
 
 }  // namespace tidemark
 
-#endif  // TIDEMARK_HARNESS_SIMULATE_COMMAND_H_
+#endif  // TIDEMARK_VERIFICATION_COMMANDS_SIMULATE_COMMAND_H_

@@ -1,0 +1,33 @@
+# The commands of the harness that test Tidemark's own node from the inside.
+
+load("//:tools/bundle.bzl", "bundled_library")
+
+bundled_library(
+    name = "commands",
+    srcs = [
+        "explore_command.cc",
+        "simulate_command.cc",
+    ],
+    hdrs = [
+        "explore_command.h",
+        "simulate_command.h",
+    ],
+    visibility = ["//harness:__pkg__"],
+    deps = [
+        "//common/base",
+        "//common/base:status_text",
+        "//common/process:cli_app",
+        "//common/process:counts",
+        "//common/process:processors",
+        "//common/process:progress",
+        "//common/text",
+        "//harness:commands",
+        "//harness/report",
+        "//harness/transcript",
+        "//third_party:absl",
+        "//third_party:cli11",
+        "//verification/explore:explorer",
+        "//verification/explore:world",
+        "//verification/simulation:campaign",
+    ],
+)
