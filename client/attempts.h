@@ -33,8 +33,8 @@ struct AttemptsPlan {
 
 struct Reply {
   size_t endpoint = 0;
-  wire::Json body;  // as it came, also with what only later releases know
-  server::Reply typed;
+  json::Json body;  // as it came, also with what only later releases know
+  protocol::Reply typed;
 };
 
 // Why an endpoint has not answered.

@@ -9,8 +9,10 @@
 
 namespace tidemark::client {
 
-inline wire::Json Body(std::string_view text) { return *wire::ParseJson(text); }
-inline server::Reply Typed(std::string_view text) { return wire::ReadReply(Body(text)).value(); }
+inline json::Json Body(std::string_view text) { return *json::ParseJson(text); }
+inline protocol::Reply Typed(std::string_view text) {
+  return protocol::ReadReply(Body(text)).value();
+}
 
 }  // namespace tidemark::client
 

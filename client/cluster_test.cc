@@ -31,7 +31,7 @@ class ClusterTest : public ::testing::Test {
     return *leader;
   }
 
-  network::ServedCluster cluster_{kNodes};
+  cluster::ServedCluster cluster_{kNodes};
 };
 
 TEST_F(ClusterTest, ASessionSeesItsWritesAtEachNodeAndAfterTheLeaderWasKilled) {

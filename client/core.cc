@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kMaxUnsettled = 1'000;
 
 // Moves the body out of a message; nullopt if it has none.
-std::optional<wire::Json> TakeBody(absl::StatusOr<wire::Json> message) {
+std::optional<json::Json> TakeBody(absl::StatusOr<json::Json> message) {
   if (!message.ok() || !message->is_object()) return std::nullopt;
   for (auto& [name, value] : message->mutable_members()) {
     if (name == "body") return std::move(value);
@@ -51,7 +51,7 @@ void AddSession(const std::optional<Token>& token, bool accepts_restored, std::s
   body->pop_back();
   if (accepts_restored && (token || HasPosition(*body))) *body += R"(, "accept_restored": true)";
   *body += ", \"session\": ";
-  wire::AppendClientSession(token, body);
+  protocol::AppendClientSession(token, body);
   body->push_back('}');
 }
 
@@ -217,7 +217,7 @@ void ClientCore::Hold(uint64_t number, size_t endpoint) {
 // A node that refuses to tell its status refuses the requests that wait for it.
 void ClientCore::TakeLevel(const Reply& reply, Time now) {
   Endpoint& endpoint = endpoints_.at(reply.endpoint);
-  const auto* const status = std::get_if<server::StatusOk>(&reply.typed.body);
+  const auto* const status = std::get_if<protocol::StatusOk>(&reply.typed.body);
   if (!IsError(reply.typed)) endpoint.knows_level = status == nullptr ? 0 : status->knows_level;
   endpoint.asks_level = 0;
   for (const uint64_t number : std::exchange(endpoint.held, {})) {
@@ -246,7 +246,7 @@ void ClientCore::AppendMembers(const Running& call, Time now, std::string* body)
       return AddSession(call.judging->NextToken(), accepts_restored_, body);
     case Stage::kAwaitsClientId:
     case Stage::kGetsClientId:
-      body->append(wire::RequestText(server::WriteRequest{kv::OpenClient{}}), 1);
+      body->append(protocol::RequestText(protocol::WriteRequest{protocol::OpenClient{}}), 1);
       return;
     case Stage::kSends:
       if (call.write) ConcatTo(body, "\"once\": ", call.once, ", ");
@@ -278,7 +278,7 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
   gets_client_id_.reset();
   ForgetRequests(call);
   const auto* const opened =
-      result.reply ? std::get_if<server::OpenOk>(&result.reply->typed.body) : nullptr;
+      result.reply ? std::get_if<protocol::OpenOk>(&result.reply->typed.body) : nullptr;
   if (opened == nullptr || opened->client == 0) return Finish(call, std::move(result), now);
   writer_.Open(opened->client, opened->key);
   BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
@@ -405,7 +405,7 @@ void ClientCore::On(const Disconnected& event, Time now) {
 void ClientCore::On(const LineReceived& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   if (endpoint.state != Endpoint::State::kConnected) return;
-  std::optional<wire::Json> body = TakeBody(wire::ParseJson(event.line, wire::kNestedLimits));
+  std::optional<json::Json> body = TakeBody(json::ParseJson(event.line, json::kNestedLimits));
   if (!body) return DisconnectStranger(event);
   const std::optional<uint64_t> number = UintOf(*body, "in_reply_to");
   if (!number) {
@@ -417,7 +417,7 @@ void ClientCore::On(const LineReceived& event, Time now) {
   if (!tells_level && (found == requests_.end() || found->second.endpoint != event.endpoint)) {
     return;
   }
-  std::optional<server::Reply> typed = wire::ReadReply(*body);
+  std::optional<protocol::Reply> typed = protocol::ReadReply(*body);
   if (!typed) return DisconnectStranger(event);
   if (tells_level) return TakeLevel({event.endpoint, *std::move(body), *std::move(typed)}, now);
   const Request request = found->second;

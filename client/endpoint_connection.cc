@@ -47,7 +47,7 @@ void EndpointConnection::OnOpen() {
     return callbacks_.on_ready();
   }
   out()->append("{\"body\": ");
-  wire::ObjectWriter body(out());
+  json::ObjectWriter body(out());
   body.Integer("msg_id", 0);
   body.String("type", "auth");
   body.String("token", options_.token);
@@ -81,8 +81,8 @@ void EndpointConnection::OnLine(std::string_view line) {
     return callbacks_.on_line(Concat("{\"body\": ", line, "}"));
   }
   if (ready_) return callbacks_.on_line(line);
-  const absl::StatusOr<wire::Json> message = wire::ParseJson(line, wire::kNestedLimits);
-  const wire::Json* body = message.ok() ? message->Find("body") : nullptr;
+  const absl::StatusOr<json::Json> message = json::ParseJson(line, json::kNestedLimits);
+  const json::Json* body = message.ok() ? message->Find("body") : nullptr;
   if (body == nullptr) return Close("it does not speak Tidemark's protocol");
   if (StringOf(*body, "type") == "auth_ok") {
     ready_ = true;

@@ -8,11 +8,11 @@ namespace tidemark::client {
 
 Json::Json(std::string_view value) {
   text_.clear();
-  wire::AppendQuoted(value, &text_);
+  json::AppendQuoted(value, &text_);
 }
 
 std::optional<Json> Json::Parse(std::string_view text) {
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(text);
+  const absl::StatusOr<json::Json> json = json::ParseJson(text);
   return json.ok() ? std::optional<Json>(FromText(json->Canonical())) : std::nullopt;
 }
 
@@ -23,12 +23,12 @@ Json Json::FromText(std::string text) {
 }
 
 std::optional<std::string> Json::AsString() const {
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(text_);
+  const absl::StatusOr<json::Json> json = json::ParseJson(text_);
   return json.ok() && json->is_string() ? std::optional(json->string_value()) : std::nullopt;
 }
 
 std::optional<int64_t> Json::AsInteger() const {
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(text_);
+  const absl::StatusOr<json::Json> json = json::ParseJson(text_);
   return json.ok() && json->is_number() ? json->AsInt64() : std::nullopt;
 }
 

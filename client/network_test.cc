@@ -57,7 +57,7 @@ class HostNameTest : public ::testing::Test {
 
   const cluster::TempDir dir_ = *cluster::TempDir::Create();
   const std::string certificate_ = dir_.path() + "/certificate";
-  network::ServedCluster cluster_{{"n1"}};
+  cluster::ServedCluster cluster_{{"n1"}};
 };
 
 TEST_F(HostNameTest, TheAddressBehindANameIsNotEnough) {

@@ -7,8 +7,8 @@
 namespace tidemark::client {
 namespace {
 
-using server::ErrorCode;
-using server::Reason;
+using protocol::ErrorCode;
+using protocol::Reason;
 
 // The access that a node grants, the requests that its release knows, and the voters that answer it
 // now are its own view. What the log has decided is the same at all nodes.
@@ -18,49 +18,49 @@ Certainty DecidedUnless(bool is_of_one_node) {
 
 }  // namespace
 
-std::optional<uint64_t> UintOf(const wire::Json& body, std::string_view member) {
-  const wire::Json* value = body.Find(member);
+std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member) {
+  const json::Json* value = body.Find(member);
   return value != nullptr && value->is_number() ? value->AsUint64() : std::nullopt;
 }
 
-std::string StringOf(const wire::Json& body, std::string_view member) {
-  const wire::Json* value = body.Find(member);
+std::string StringOf(const json::Json& body, std::string_view member) {
+  const json::Json* value = body.Find(member);
   return value != nullptr && value->is_string() ? value->string_value() : "";
 }
 
-const server::Error* ErrorIn(const server::Reply& reply) {
-  return std::get_if<server::Error>(&reply.body);
+const protocol::Error* ErrorIn(const protocol::Reply& reply) {
+  return std::get_if<protocol::Error>(&reply.body);
 }
 
-std::string ErrorTextIn(const server::Reply& reply) {
+std::string ErrorTextIn(const protocol::Reply& reply) {
   return IsError(reply) ? ErrorIn(reply)->text : "";
 }
 
-uint64_t CommitIndexIn(const server::Reply& reply) {
+uint64_t CommitIndexIn(const protocol::Reply& reply) {
   const auto of_write = [](const auto& ok) -> uint64_t {
     if constexpr (requires { ok.commit_index; }) return ok.commit_index.value();
     return 0;
   };
-  return std::visit(Overloaded{[](const server::FateOk& ok) { return ok.fate.commit_index; },
-                               [](const server::StatusOk&) { return uint64_t{0}; }, of_write},
+  return std::visit(Overloaded{[](const protocol::FateOk& ok) { return ok.fate.commit_index; },
+                               [](const protocol::StatusOk&) { return uint64_t{0}; }, of_write},
                     reply.body);
 }
 
-bool IsVerdict(const server::Reply& reply) {
-  const server::Error* const error = ErrorIn(reply);
+bool IsVerdict(const protocol::Reply& reply) {
+  const protocol::Error* const error = ErrorIn(reply);
   if (error == nullptr || error->code != ErrorCode::kPreconditionFailed) return false;
   return error->reason == Reason::kTokenOtherCluster ||
          error->reason == Reason::kTokenLostHistory || error->reason == Reason::kTokenFromFuture;
 }
 
-bool HasSeenTheState(const server::Reply& reply) {
-  const server::Error* const error = ErrorIn(reply);
+bool HasSeenTheState(const protocol::Reply& reply) {
+  const protocol::Error* const error = ErrorIn(reply);
   if (error == nullptr || error->code == ErrorCode::kKeyMissing) return true;
   return error->code == ErrorCode::kPreconditionFailed && !IsVerdict(reply);
 }
 
-Certainty CertaintyOf(const server::Reply& reply) {
-  const server::Error* const error = ErrorIn(reply);
+Certainty CertaintyOf(const protocol::Reply& reply) {
+  const protocol::Error* const error = ErrorIn(reply);
   if (error == nullptr) return Certainty::kDecided;
   switch (error->code) {
     case ErrorCode::kNotSupported:
@@ -81,14 +81,14 @@ Certainty CertaintyOf(const server::Reply& reply) {
   return Certainty::kUnknown;  // a code of a later release
 }
 
-bool IsLackOfOneNode(const server::Reply& reply) {
-  const server::Error* const error = ErrorIn(reply);
+bool IsLackOfOneNode(const protocol::Reply& reply) {
+  const protocol::Error* const error = ErrorIn(reply);
   return error != nullptr &&
          (error->reason == Reason::kCompacted || error->reason == Reason::kBehind);
 }
 
-bool IsForgotten(const server::Reply& reply) {
-  const server::Error* const error = ErrorIn(reply);
+bool IsForgotten(const protocol::Reply& reply) {
+  const protocol::Error* const error = ErrorIn(reply);
   return error != nullptr && error->code == ErrorCode::kIndefinite &&
          error->reason == Reason::kOutcomeForgotten;
 }

@@ -13,22 +13,22 @@
 namespace tidemark::client {
 
 // For messages that may be no reply to a call. A member of the wrong type counts as absent.
-std::optional<uint64_t> UintOf(const wire::Json& body, std::string_view member);
-std::string StringOf(const wire::Json& body, std::string_view member);
+std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member);
+std::string StringOf(const json::Json& body, std::string_view member);
 
 // Returns null if the reply is no error.
-const server::Error* ErrorIn(const server::Reply& reply);
-inline bool IsError(const server::Reply& reply) { return ErrorIn(reply) != nullptr; }
+const protocol::Error* ErrorIn(const protocol::Reply& reply);
+inline bool IsError(const protocol::Reply& reply) { return ErrorIn(reply) != nullptr; }
 // Empty if the reply is no error.
-std::string ErrorTextIn(const server::Reply& reply);
+std::string ErrorTextIn(const protocol::Reply& reply);
 // Returns where the write took effect that the reply is about; 0 if there is none.
-uint64_t CommitIndexIn(const server::Reply& reply);
+uint64_t CommitIndexIn(const protocol::Reply& reply);
 
 // Returns true if the node refuses the session because it does not belong to the node's history.
-bool IsVerdict(const server::Reply& reply);
+bool IsVerdict(const protocol::Reply& reply);
 // Returns true if the node evaluated the request against its state, even if it only found that a
 // key or a precondition was missing. Only then may the reply's session be adopted.
-bool HasSeenTheState(const server::Reply& reply);
+bool HasSeenTheState(const protocol::Reply& reply);
 
 // What the reply to a write says about whether the write takes effect.
 enum class Certainty {
@@ -37,11 +37,11 @@ enum class Certainty {
   kNoEffect,  // this attempt had no effect; another one may have one
   kUnknown,   // it may have taken effect, or may still do so
 };
-Certainty CertaintyOf(const server::Reply& reply);
+Certainty CertaintyOf(const protocol::Reply& reply);
 // Returns true if this node lacks what a read needs, while another one may have it.
-bool IsLackOfOneNode(const server::Reply& reply);
+bool IsLackOfOneNode(const protocol::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
-bool IsForgotten(const server::Reply& reply);
+bool IsForgotten(const protocol::Reply& reply);
 
 }  // namespace tidemark::client
 

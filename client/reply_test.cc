@@ -39,7 +39,7 @@ TEST(Reply, WhatSaysNothingKnownDecidesNothing) {
 }
 
 TEST(Reply, CodesAreOfErrorsOnly) {
-  const server::Reply fate = Typed(
+  const protocol::Reply fate = Typed(
       R"({"type": "fate_ok", "outcome": "refused", "code": 22, "reason": "token_from_future"})");
   EXPECT_FALSE(IsError(fate));
   EXPECT_FALSE(IsVerdict(fate));

@@ -25,20 +25,20 @@ std::optional<Duration> DurationOf(std::optional<std::chrono::milliseconds> time
   return Duration::Millis(std::clamp<int64_t>(time->count(), -kMostMs, kMostMs));
 }
 
-std::optional<server::IfBehind> ChoiceOf(std::optional<IfBehind> choice) {
+std::optional<protocol::IfBehind> ChoiceOf(std::optional<IfBehind> choice) {
   if (!choice) return std::nullopt;
   switch (*choice) {
     case IfBehind::kWait:
       break;
     case IfBehind::kRedirect:
-      return server::IfBehind::kRedirect;
+      return protocol::IfBehind::kRedirect;
     case IfBehind::kFail:
-      return server::IfBehind::kFail;
+      return protocol::IfBehind::kFail;
   }
-  return server::IfBehind::kWait;
+  return protocol::IfBehind::kWait;
 }
 
-server::ReadBounds BoundsOf(const auto& read) {
+protocol::ReadBounds BoundsOf(const auto& read) {
   return {DurationOf(read.max_staleness), ChoiceOf(read.if_behind)};
 }
 
@@ -62,8 +62,8 @@ uint32_t LevelFor(const auto& request) {
   return std::visit([](const auto& one) { return NeedsStore(one); }, request) ? kStoreLevel : 0;
 }
 
-kv::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
-  using Kind = kv::ChangeMember::Kind;
+protocol::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
+  using Kind = protocol::ChangeMember::Kind;
   switch (kind) {
     case ChangeMember::Kind::kAdd:
       break;
@@ -83,77 +83,77 @@ kv::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
 struct ToOperation {
   std::string* problem;
 
-  kv::Operation operator()(const Write& write) const {
-    kv::Write converted{write.key.text(), write.value.text(), {.index = write.if_index}};
+  protocol::Operation operator()(const Write& write) const {
+    protocol::Write converted{write.key.text(), write.value.text(), {.index = write.if_index}};
     if (write.ttl) {
       converted.ttl_ms = static_cast<uint64_t>(write.ttl->count());
       if (write.ttl->count() < 1) *problem = "ttl must be at least 1 ms";
     }
     return converted;
   }
-  kv::Operation operator()(const Cas& cas) const {
-    return kv::Cas{cas.key.text(), cas.from.text(), cas.to.text(), cas.create_if_not_exists};
+  protocol::Operation operator()(const Cas& cas) const {
+    return protocol::Cas{cas.key.text(), cas.from.text(), cas.to.text(), cas.create_if_not_exists};
   }
-  kv::Operation operator()(const Delete& deletion) const {
-    return kv::Delete{deletion.key.text(), {.index = deletion.if_index}};
+  protocol::Operation operator()(const Delete& deletion) const {
+    return protocol::Delete{deletion.key.text(), {.index = deletion.if_index}};
   }
-  kv::Operation operator()(const Txn& txn) const {
-    const auto names = kv::kTxnOpKinds.words().names;
-    kv::Txn converted;
+  protocol::Operation operator()(const Txn& txn) const {
+    const auto names = protocol::kTxnOpKinds.words().names;
+    protocol::Txn converted;
     for (const auto& [f, key, value] : txn.operations) {
       const auto found = std::find(names.begin(), names.end(), f);
       if (found == names.end()) {
         *problem = Concat(R"(an operation must be "r", "w" or "append", not )",
-                          wire::Shortened(Json(f).text()));
+                          json::Shortened(Json(f).text()));
         break;
       }
-      converted.ops.push_back({kv::kTxnOpKinds[static_cast<size_t>(found - names.begin())],
+      converted.ops.push_back({protocol::kTxnOpKinds[static_cast<size_t>(found - names.begin())],
                                key.text(), f == "r" ? "" : value.text()});
     }
     return converted;
   }
-  kv::Operation operator()(const ChangeMember& change) const {
+  protocol::Operation operator()(const ChangeMember& change) const {
     // To the protocol, 0 means that there is no condition.
     if (change.changed_at == 0U) *problem = "changed_at must be at least 1";
     const MemberRole role = change.role == Role::kVoter ? MemberRole::kVoter : MemberRole::kLearner;
-    return kv::ChangeMember{ChangeOf(change.kind),
-                            change.node,
-                            change.by,
-                            role,
-                            change.peer_address,
-                            change.client_address,
-                            change.changed_at.value_or(0),
-                            change.force};
+    return protocol::ChangeMember{ChangeOf(change.kind),
+                                  change.node,
+                                  change.by,
+                                  role,
+                                  change.peer_address,
+                                  change.client_address,
+                                  change.changed_at.value_or(0),
+                                  change.force};
   }
 };
 
-server::RequestBody ToRequest(const Read& read, const SessionState& /*session*/) {
-  return server::ReadRequest{read.key.text(), read.meta};
+protocol::RequestBody ToRequest(const Read& read, const SessionState& /*session*/) {
+  return protocol::ReadRequest{read.key.text(), read.meta};
 }
 
-server::RequestBody ToRequest(const RywRead& read, const SessionState& session) {
-  const raft::Index index(read.index.value_or(session.last_write_index()));
-  return server::RywReadRequest{
+protocol::RequestBody ToRequest(const RywRead& read, const SessionState& session) {
+  const Index index(read.index.value_or(session.last_write_index()));
+  return protocol::RywReadRequest{
       read.key.text(), index,     read.prefer_follower, DurationOf(read.max_wait),
       read.explain,    read.meta, BoundsOf(read)};
 }
 
 Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
-  const server::ScanRequest request{
+  const protocol::ScanRequest request{
       .scan = {.prefix = TextOrNone(scan.prefix),
                .start = TextOrNone(scan.start),
                .end = TextOrNone(scan.end),
                .after = TextOrNone(scan.after),
-               .limit = count_only ? kv::kDefaultPageLimit : scan.limit,
+               .limit = count_only ? protocol::kDefaultPageLimit : scan.limit,
                .reverse = scan.reverse,
                .keys_only = scan.keys_only && !count_only,
                .count_only = count_only,
                .meta = scan.meta && !count_only},
-      .last_write_index = raft::Index(session->last_write_index()),
+      .last_write_index = Index(session->last_write_index()),
       .prefer_follower = scan.prefer_follower,
       .max_wait = DurationOf(scan.max_wait),
       .bounds = BoundsOf(scan)};
-  return {.body = wire::RequestText(request), .session = session, .level = kStoreLevel};
+  return {.body = protocol::RequestText(request), .session = session, .level = kStoreLevel};
 }
 
 // A session's text will do, unless it has several tokens. Nodes judge a position as one token.
@@ -185,15 +185,15 @@ void AddSeenIndex(const SessionState* session, std::string* body) {
 
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
   Call call{.is_write = true, .session = session, .level = LevelFor(request)};
-  call.body = wire::RequestText(
-      server::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
+  call.body = protocol::RequestText(
+      protocol::WriteRequest{std::visit(ToOperation{&call.problem}, request), {}, wait});
   AddSeenIndex(session, &call.body);
   return call;
 }
 
 Call CallOf(const ReadRequest& request, SessionState* session) {
   const auto convert = [session](const auto& read) { return ToRequest(read, *session); };
-  std::string body = wire::RequestText(std::visit(convert, request));
+  std::string body = protocol::RequestText(std::visit(convert, request));
   if (std::holds_alternative<Read>(request)) AddSeenIndex(session, &body);
   return {.body = std::move(body),
           .session = session,
@@ -213,30 +213,31 @@ Call CallOf(const Changes& request, SessionState* session) {
   constexpr Duration kLongestWait = Duration::Millis(60'000);  // after which a node answers anyway
   Call call{.session = session, .level = kStoreLevel};
   call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kLongestWait);
-  call.body = wire::RequestText(
-      server::ChangesRequest{.watch = {.key = TextOrNone(request.key),
-                                       .prefix = TextOrNone(request.prefix),
-                                       .since = PositionIn(request.since, &call.problem),
-                                       .limit = request.limit,
-                                       .keys_only = request.keys_only},
-                             .last_write_index = raft::Index(session->last_write_index()),
-                             .bounds = BoundsOf(request)});
+  call.body = protocol::RequestText(
+      protocol::ChangesRequest{.watch = {.key = TextOrNone(request.key),
+                                         .prefix = TextOrNone(request.prefix),
+                                         .since = PositionIn(request.since, &call.problem),
+                                         .limit = request.limit,
+                                         .keys_only = request.keys_only},
+                               .last_write_index = Index(session->last_write_index()),
+                               .bounds = BoundsOf(request)});
   return call;
 }
 
 Call CallOf(const Fate& request, SessionState* session) {
   const auto [writer, seq, tag] = request.write;
-  std::string body = wire::RequestText(server::WriteRequest{kv::Fate{{writer, seq, tag}}});
+  std::string body =
+      protocol::RequestText(protocol::WriteRequest{protocol::Fate{{writer, seq, tag}}});
   AddSeenIndex(session, &body);
   return {.body = std::move(body), .settles = request.write, .session = session};
 }
 
 std::string TextOf(const ListMembers& /*request*/) {
-  return wire::RequestText(server::MembersRequest{});
+  return protocol::RequestText(protocol::MembersRequest{});
 }
 
 std::string TextOf(const TransferLeader& request) {
-  return wire::RequestText(server::TransferRequest{request.to});
+  return protocol::RequestText(protocol::TransferRequest{request.to});
 }
 
 uint64_t NeedOf(const ReadRequest& request, const SessionState& session) {

@@ -17,9 +17,9 @@
 namespace tidemark::client {
 namespace {
 
-Failure::Kind KindOf(const server::Reply& reply) {
-  using Code = server::ErrorCode;
-  const server::Error* const error = ErrorIn(reply);
+Failure::Kind KindOf(const protocol::Reply& reply) {
+  using Code = protocol::ErrorCode;
+  const protocol::Error* const error = ErrorIn(reply);
   if (error == nullptr) return Failure::Kind::kUnavailable;  // it answers another request
   if (IsVerdict(reply)) return Failure::Kind::kHistoryLost;
   switch (error->code) {
@@ -33,9 +33,9 @@ Failure::Kind KindOf(const server::Reply& reply) {
       return Failure::Kind::kNoSuchKey;
     case Code::kPreconditionFailed:
       // A caller that meets a failed condition reads and tries again, which would not help here.
-      if (error->reason == server::Reason::kDataFull) return Failure::Kind::kInvalid;
-      return error->reason == server::Reason::kTooLarge ? Failure::Kind::kInvalid
-                                                        : Failure::Kind::kConditionFailed;
+      if (error->reason == protocol::Reason::kDataFull) return Failure::Kind::kInvalid;
+      return error->reason == protocol::Reason::kTooLarge ? Failure::Kind::kInvalid
+                                                          : Failure::Kind::kConditionFailed;
     case Code::kUnavailable:
     case Code::kIndefinite:
       break;
@@ -59,8 +59,8 @@ Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
                   std::string_view without_reply) {
   if (result.reply) {
     Failure failure{KindOf(result.reply->typed), TextOf(result, words)};
-    if (const server::Error* const error = ErrorIn(result.reply->typed)) {
-      if (error->reason) failure.reason = wire::Spelled(*error->reason);
+    if (const protocol::Error* const error = ErrorIn(result.reply->typed)) {
+      if (error->reason) failure.reason = protocol::Spelled(*error->reason);
       failure.key = JsonOrNone(error->key);
       failure.mod_index = error->mod_index;
     }
@@ -73,15 +73,15 @@ Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
           Concat(TextOf(result, words), without_reply)};
 }
 
-FateOk::Outcome OutcomeOf(kv::Fated::Kind kind) {
+FateOk::Outcome OutcomeOf(protocol::Fated::Kind kind) {
   switch (kind) {
-    case kv::Fated::Kind::kCommitted:
+    case protocol::Fated::Kind::kCommitted:
       return FateOk::Outcome::kCommitted;
-    case kv::Fated::Kind::kRefused:
+    case protocol::Fated::Kind::kRefused:
       return FateOk::Outcome::kRefused;
-    case kv::Fated::Kind::kCancelled:
+    case protocol::Fated::Kind::kCancelled:
       return FateOk::Outcome::kCancelled;
-    case kv::Fated::Kind::kUnknown:
+    case protocol::Fated::Kind::kUnknown:
       break;
   }
   return FateOk::Outcome::kUnknown;
@@ -92,24 +92,24 @@ std::optional<Role> RoleOf(std::optional<MemberRole> role) {
   return role == MemberRole::kVoter ? Role::kVoter : Role::kLearner;
 }
 
-std::string ServerOf(const server::Served& served) {
+std::string ServerOf(const protocol::Served& served) {
   return std::visit([](const auto& by) { return by.served_by; }, served);
 }
 
-std::optional<Meta> MetaOf(const std::optional<kv::KeyMeta>& told) {
+std::optional<Meta> MetaOf(const std::optional<protocol::KeyMeta>& told) {
   if (!told) return std::nullopt;
   Meta meta{told->mod_index, std::nullopt};
   if (told->ttl_ms) meta.ttl = std::chrono::milliseconds(*told->ttl_ms);
   return meta;
 }
 
-Change::Kind HappeningOf(kv::Change::Kind kind) {
+Change::Kind HappeningOf(protocol::Change::Kind kind) {
   switch (kind) {
-    case kv::Change::Kind::kWrite:
+    case protocol::Change::Kind::kWrite:
       break;
-    case kv::Change::Kind::kDelete:
+    case protocol::Change::Kind::kDelete:
       return Change::Kind::kDelete;
-    case kv::Change::Kind::kExpire:
+    case protocol::Change::Kind::kExpire:
       return Change::Kind::kExpire;
   }
   return Change::Kind::kWrite;
@@ -145,8 +145,8 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) 
     return ToFailure(attempts, words, "; nothing was written");
   }
   WriteOk ok{CommitIndexIn(attempts.reply->typed)};
-  if (const auto* txn = Answer<server::TxnOk>(attempts)) {
-    for (const kv::TxnOp& op : txn->ops) {
+  if (const auto* txn = Answer<protocol::TxnOk>(attempts)) {
+    for (const protocol::TxnOp& op : txn->ops) {
       ok.operations.push_back(
           {std::string(WordOf(op.kind).name), Json::FromText(op.key), Json::FromText(op.value)});
     }
@@ -157,28 +157,28 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) 
 ReadResult ToReadResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
   ReadOk ok;
-  const auto* const error = Answer<server::Error>(attempts);
-  if (const auto* read = Answer<server::ReadOk>(attempts)) {
+  const auto* const error = Answer<protocol::Error>(attempts);
+  if (const auto* read = Answer<protocol::ReadOk>(attempts)) {
     ok.value = Json::FromText(read->value);
     ok.meta = MetaOf(read->meta);
-  } else if (const auto* ryw = Answer<server::RywReadOk>(attempts)) {
+  } else if (const auto* ryw = Answer<protocol::RywReadOk>(attempts)) {
     ok.value = Json::FromText(ryw->value);
     ok.served_by = ServerOf(ryw->served);
     ok.meta = MetaOf(ryw->meta);
-  } else if (error != nullptr && error->code == server::ErrorCode::kKeyMissing) {
+  } else if (error != nullptr && error->code == protocol::ErrorCode::kKeyMissing) {
     if (error->served) ok.served_by = ServerOf(*error->served);
     if (error->mod_index) ok.meta = Meta{};
   } else {
     return ToFailure(attempts, words, "");
   }
-  if (const wire::Json* why = attempts.reply->body.Find("explain")) {
+  if (const json::Json* why = attempts.reply->body.Find("explain")) {
     ok.explanation = why->Canonical();
   }
   return ok;
 }
 
 ScanResult ToScanResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const told = Answer<server::ScanOk>(result.attempts);
+  const auto* const told = Answer<protocol::ScanOk>(result.attempts);
   if (told == nullptr) return ToFailure(result.attempts, words, "");
   ScanOk ok{{},
             JsonOrNone(told->page.next),
@@ -186,25 +186,25 @@ ScanResult ToScanResult(const CallResult& result, const EndpointWords& words) {
             ToText(told->since),
             ServerOf(told->served)};
   ok.items.reserve(told->page.items.size());
-  for (const kv::PageItem& item : told->page.items) {
+  for (const protocol::PageItem& item : told->page.items) {
     ok.items.push_back({Json::FromText(item.key), JsonOrNone(item.value), MetaOf(item.meta)});
   }
   return ok;
 }
 
 CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const told = Answer<server::ScanOk>(result.attempts);
+  const auto* const told = Answer<protocol::ScanOk>(result.attempts);
   if (told == nullptr) return ToFailure(result.attempts, words, "");
   return Counted{told->page.count, JsonOrNone(told->page.next), told->since.index};
 }
 
 ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words) {
   if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
-  const auto* const told = Answer<server::ChangesOk>(result.attempts);
+  const auto* const told = Answer<protocol::ChangesOk>(result.attempts);
   if (told == nullptr) return ToFailure(result.attempts, words, "");
   ChangesOk ok{{}, ToText(told->page.since), told->page.complete, ServerOf(told->served)};
   ok.changes.reserve(told->page.changes.size());
-  for (const kv::Change& change : told->page.changes) {
+  for (const protocol::Change& change : told->page.changes) {
     ok.changes.push_back({change.index, HappeningOf(change.kind), Json::FromText(change.key),
                           JsonOrNone(change.value)});
   }
@@ -213,7 +213,7 @@ ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& wor
 
 FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
-  if (const auto* ok = Answer<server::FateOk>(attempts)) {
+  if (const auto* ok = Answer<protocol::FateOk>(attempts)) {
     return FateOk{OutcomeOf(ok->fate.kind), ok->fate.commit_index};
   }
   Failure failure = ToFailure(attempts, words, "; ask again");
@@ -222,10 +222,10 @@ FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
 }
 
 MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const told = Answer<server::MembersOk>(result.attempts);
+  const auto* const told = Answer<protocol::MembersOk>(result.attempts);
   if (told == nullptr) return ToFailure(result.attempts, words, "");
   MembersOk ok{{}, told->leader, told->changed_at.value(), told->changing};
-  for (const server::MemberState& one : told->members) {
+  for (const protocol::MemberState& one : told->members) {
     ok.members.push_back(
         {one.node, RoleOf(one.role), RoleOf(one.wanted), one.peer_address, one.client_address});
   }
@@ -234,7 +234,7 @@ MembersResult ToMembersResult(const CallResult& result, const EndpointWords& wor
 
 TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words) {
   const AttemptsResult& attempts = result.attempts;
-  if (const auto* ok = Answer<server::TransferOk>(attempts)) return TransferOk{ok->leader};
+  if (const auto* ok = Answer<protocol::TransferOk>(attempts)) return TransferOk{ok->leader};
   Failure failure = ToFailure(attempts, words, "");
   failure.may_still_happen = attempts.uncertain;
   if (attempts.uncertain) failure.text += "; the leadership may still be handed over";

@@ -58,7 +58,7 @@ std::optional<Seen> SessionState::seen() const {
   return Seen(known_.tokens, known_.last_write_index);
 }
 
-void SessionState::Observe(const server::Reply& reply, const std::optional<Token>& sent,
+void SessionState::Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                            bool accepts_restored) {
   if (!HasSeenTheState(reply)) return;
   const std::optional<Token>& token = reply.session;

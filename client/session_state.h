@@ -31,7 +31,7 @@ class SessionState {
   // changes nothing, since a session that is refused must not adopt the history that refused it.
   // `sent` is the token that the request contained, for which the reply's token now stands.
   // If the request has accepted a restored cluster, that may be a token of another cluster.
-  void Observe(const server::Reply& reply, const std::optional<Token>& sent,
+  void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                bool accepts_restored = false);
   // Nodes have judged that these tokens, ordered by index, belong to one history.
   void Unite(const std::vector<Token>& tokens, bool accepts_restored = false);

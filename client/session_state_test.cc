@@ -18,9 +18,9 @@ Token At(uint64_t index, uint32_t cluster = kHere, uint64_t term = 2) {
 }
 
 // A reply that carries `token`.
-server::Reply Ok(const Token& token,
-                 std::string_view members = R"("type": "read_ok", "value": 1)") {
-  server::Reply reply = Typed(Concat("{", members, "}"));
+protocol::Reply Ok(const Token& token,
+                   std::string_view members = R"("type": "read_ok", "value": 1)") {
+  protocol::Reply reply = Typed(Concat("{", members, "}"));
   reply.session = token;
   return reply;
 }
@@ -34,7 +34,7 @@ std::optional<Token> OnlyToken(const SessionState& session) {
 }
 
 // Takes in the reply to a request that contained the session's token.
-void Observe(const server::Reply& reply, SessionState* session) {
+void Observe(const protocol::Reply& reply, SessionState* session) {
   session->Observe(reply, OnlyToken(*session));
 }
 

@@ -28,7 +28,7 @@ class StoreTest : public ::testing::Test {
 
   static std::string Member(std::string_view name, const Token& token) {
     std::string member = Concat("\"", name, "\": ");
-    wire::AppendSession(token, &member);
+    protocol::AppendSession(token, &member);
     return member;
   }
   static Replies Knows(int level) {

@@ -13,13 +13,13 @@ namespace {
 
 std::string TextOfOne(const Token& token, uint64_t up_to) {
   std::string text;
-  wire::AppendSessionText(token, &text, up_to);
+  protocol::AppendSessionText(token, &text, up_to);
   return text;
 }
 
 absl::StatusOr<Seen> ParseOne(std::string_view text) {
   uint64_t up_to = 0;
-  const absl::StatusOr<Token> token = wire::ParseSessionText(text, &up_to);
+  const absl::StatusOr<Token> token = protocol::ParseSessionText(text, &up_to);
   if (!token.ok()) return token.status();
   return Seen(*token, up_to);
 }
@@ -42,7 +42,7 @@ absl::StatusOr<Seen> ParseSeveral(std::string_view text) {
       "a session of several tokens has their number and then one token of each term, ordered "
       "by index, as 2+9f3a1c20:12:2:5be1c09a+9f3a1c20:15:3:00c0ffee; this one was cut off "
       "or changed: ",
-      wire::Shortened(wire::Json::String(std::string(text)).Canonical())));
+      json::Shortened(json::Json::String(std::string(text)).Canonical())));
 }
 
 }  // namespace
@@ -82,7 +82,7 @@ std::string ToText(const Seen& seen) {
 }
 
 absl::StatusOr<Seen> ParseToken(std::string_view text) {
-  return wire::HasSeveralTokens(text) ? ParseSeveral(text) : ParseOne(text);
+  return protocol::HasSeveralTokens(text) ? ParseSeveral(text) : ParseOne(text);
 }
 
 }  // namespace tidemark::client

@@ -20,7 +20,7 @@ namespace tidemark::client {
 // exactly.
 inline constexpr uint64_t kMaxIndex = (uint64_t{1} << 53) - 1;
 
-using Token = kv::Session;
+using Token = protocol::Session;
 
 // Whether both name entries that one leader has appended in one term. Its log is a single line, so
 // the token with the larger index then proves the other one, too.

@@ -29,7 +29,7 @@ class JudgingTest : public ::testing::Test {
   static Token Of(uint64_t term, uint64_t index) { return {0x9f3a1c20, index, term, 0x5be1c09a}; }
   static std::string Member(const Token& token) {
     std::string member = R"("session": )";
-    wire::AppendSession(token, &member);
+    protocol::AppendSession(token, &member);
     return member + "}";
   }
   static Replies Accepts(const Token& token, int64_t after_ms = 1) {

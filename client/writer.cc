@@ -61,13 +61,13 @@ void Writer::Settle(const WriteId& id) {
 void Writer::AppendOnce(const WriteId& id, std::string* out) const {
   TM_ASSERT(id.writer == client_);
   TM_ASSERT(unanswered_.contains(id.seq));
-  wire::AppendOnce({client_, id.seq, *unanswered_.begin(), keys_.at(client_)}, out);
+  protocol::AppendOnce({client_, id.seq, *unanswered_.begin(), keys_.at(client_)}, out);
 }
 
 std::optional<WriteId> Writer::Find(uint64_t writer, uint64_t seq) const {
   const auto key = keys_.find(writer);
   if (key == keys_.end()) return std::nullopt;
-  return WriteId{writer, seq, kv::TagOf(key->second, writer, seq)};
+  return WriteId{writer, seq, protocol::TagOf(key->second, writer, seq)};
 }
 
 }  // namespace tidemark::client

@@ -145,7 +145,7 @@ void Describe(CLI::App* app, Flags* flags) {
   DescribeScripts(app, flags);
   app->prefix_command();
   app->footer(Concat(kBeforeName, NameOf(Program::kClient), kFooter));
-  app->set_version_flag("--version", Concat("tidemark ", wire::kVersion));
+  app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
 }
 
 // Without a CA the client would not use TLS at all, and would send its token unencrypted.

@@ -36,7 +36,7 @@ class Sharer {
   void FailToSave() { EXPECT_FALSE(file_.Save(&session_).ok()); }
   // Takes in a reply that shows the state at `index`.
   void See(uint64_t index, std::string_view stamp = "5be1c09a") {
-    const server::Reply reply = client::Typed(
+    const protocol::Reply reply = client::Typed(
         Concat(R"({"type": "read_ok", "value": 1, "session": {"cluster": "9f3a1c20", "index": )",
                index, R"(, "term": 2, "stamp": ")", stamp, R"("}})"));
     const std::optional<client::Seen> seen = session_.seen();
@@ -45,7 +45,7 @@ class Sharer {
   }
   // Takes in a reply of a cluster that was restored from the session's.
   void SeeRestored(uint64_t index) {
-    server::Reply reply = client::Typed(R"({"type": "read_ok", "value": 1})");
+    protocol::Reply reply = client::Typed(R"({"type": "read_ok", "value": 1})");
     reply.session = client::Token{7, (uint64_t{1} << 32) + index, 1, 0x22222222};
     session_.Observe(reply, session_.seen()->tokens.back(), /*accepts_restored=*/true);
   }

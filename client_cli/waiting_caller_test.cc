@@ -27,7 +27,7 @@ const std::vector<std::string> kNodes = {"n1", "n2"};
 cluster::WorldOptions Options() {
   cluster::WorldOptions options;
   options.names = kNodes;
-  options.command = {testing::FakeNode()};
+  options.command = {cluster::FakeNodePath()};
   return options;
 }
 

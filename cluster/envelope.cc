@@ -98,7 +98,7 @@ std::string_view Unquoted(std::string_view value) {
 // Returns a node's or client's name. Many JSON libraries escape letters that are not ASCII.
 std::string NameIn(std::string_view value) {
   if (value.find('\\') == value.npos) return std::string(Unquoted(value));
-  const absl::StatusOr<wire::Json> name = wire::ParseJson(value);
+  const absl::StatusOr<json::Json> name = json::ParseJson(value);
   return name.ok() && name->is_string() ? name->string_value() : "";
 }
 

@@ -10,7 +10,7 @@
 namespace tidemark::cluster {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // Maelstrom's codes.
 enum class Code : int64_t { kNotSupported = 10, kKeyDoesNotExist = 20, kPreconditionFailed = 22 };
@@ -36,7 +36,7 @@ bool IsServiceName(std::string_view name) {
 }
 
 std::optional<std::string> Service::Answer(std::string_view line) {
-  const absl::StatusOr<Json> message = wire::ParseJson(line, wire::kNestedLimits);
+  const absl::StatusOr<Json> message = json::ParseJson(line, json::kNestedLimits);
   if (!message.ok()) return std::nullopt;
   const Json body = Member(*message, "body");
   if (body.Find("msg_id") == nullptr) return std::nullopt;

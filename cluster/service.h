@@ -22,10 +22,10 @@ class Service {
   std::optional<std::string> Answer(std::string_view line);
 
  private:
-  wire::Json Reply(const wire::Json& request);
-  wire::Json Compare(const wire::Json& request);
+  json::Json Reply(const json::Json& request);
+  json::Json Compare(const json::Json& request);
 
-  std::map<std::string, wire::Json> values_;  // by the canonical text of the key
+  std::map<std::string, json::Json> values_;  // by the canonical text of the key
   int64_t next_time_ = 0;
 };
 

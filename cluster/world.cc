@@ -14,7 +14,7 @@
 namespace tidemark::cluster {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr std::string_view kInitClient = "c0";
 constexpr int64_t kInitMsgId = 1;
@@ -44,7 +44,7 @@ absl::Status NoInitReply(const std::string& name, const Process& process) {
           ? Concat(name,
                    " did not answer init. If it printed init_ok, it must also flush its output")
           : Concat(name, " did not answer init, but printed this without a newline: ",
-                   wire::Shortened(unfinished, 200)));
+                   json::Shortened(unfinished, 200)));
 }
 
 absl::Status JudgeInitReply(const std::string& name, const std::string& text) {
@@ -61,7 +61,7 @@ absl::Status CheckNodeName(const std::string& name) {
   const bool is_path = name == "." || name == ".." || name.find('/') != std::string::npos;
   if (!name.empty() && !is_path && name.find('\0') == std::string::npos) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      Concat(wire::Json::String(name).Canonical(),
+      Concat(json::Json::String(name).Canonical(),
              " is not a valid name for a node: its folder has the same name"));
 }
 

@@ -24,7 +24,7 @@ constexpr Duration kLong = Duration::Millis(20'000);
 WorldOptions ThreeNodes() {
   WorldOptions options;
   options.names = {"n1", "n2", "n3"};
-  options.command = {testing::FakeNode()};
+  options.command = {FakeNodePath()};
   return options;
 }
 

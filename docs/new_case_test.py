@@ -18,7 +18,7 @@ ADDED = [
     ("protocol/requests.h", "using RequestBody =\n    std::variant<", "ProbeRequest"),
     ("protocol/requests.h", "using ReplyBody = std::variant<", "ProbeReply"),
     ("node/server/peer_messages.h", "  std::variant<ForwardWrite, ForwardRead,", "ProbeAsk"),
-    ("node/server/peer_messages.h", "  std::variant<kv::ApplyResult, ReadServed,", "ProbeAnswer"),
+    ("node/server/peer_messages.h", "  std::variant<protocol::ApplyResult, ReadServed,", "ProbeAnswer"),
     ("node/raft/messages.h", "using Body =\n    std::variant<", "ProbeMessage"),
     ("node/raft/types.h", "  std::variant<NoOp, SharedValue<ConfigurationEntry>,", "ProbeEntry"),
     ("node/raft/events.h", "using Event =\n    std::variant<", "ProbeRaftEvent"),

@@ -40,7 +40,7 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
     return kWrongArguments;
   }
   CLI::App app("Tidemark's test harness", NameOf(Program::kHarness));
-  app.set_version_flag("--version", "tidemark " + std::string(wire::kVersion));
+  app.set_version_flag("--version", "tidemark " + std::string(protocol::kVersion));
   app.require_subcommand(1);
   app.set_help_all_flag("--help-all", "Print the help of all commands");
   int exit_status = 0;

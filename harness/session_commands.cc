@@ -25,7 +25,7 @@ std::string QuoteSessionLine(const std::string& line) {
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
   if (!message) return line;
   if (message->src == "c1") return transcript::KeepFromFilling(line);
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits);
+  const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
   return json.ok() ? transcript::Literally(*json).Spaced() : line;
 }
 

@@ -76,7 +76,7 @@ struct Flags {
 };
 
 void Describe(CLI::App* app, Flags* flags) {
-  app->set_version_flag("--version", "tidemark " + std::string(wire::kVersion));
+  app->set_version_flag("--version", "tidemark " + std::string(protocol::kVersion));
   app->add_option("--clock", flags->clock,
                   "the source of time: real (the system's clock), or virtual (messages of type "
                   "advance, for transcripts)")
@@ -147,16 +147,16 @@ void ApplyMaelstrom(const CLI::App& app, Flags* flags) {
 }
 
 // If this is impossible, logs the reason and returns false.
-bool ResolveDataDir(Flags* flags, log::Log* log) {
+bool ResolveDataDir(Flags* flags, logging::Log* log) {
   if (flags->node.data_dir != "auto") return true;
   const absl::StatusOr<stdio::AutoDirectory> made = MakeAutoDirectory();
   if (!made.ok()) {
-    log->Tell(Time(), {log::Level::kError, std::string(made.status().message())});
+    log->Tell(Time(), {logging::Level::kError, std::string(made.status().message())});
     log->Finish(Time());
     return false;
   }
   for (const std::string& notice : made->notices) {
-    log->Tell(Time(), {log::Level::kInfo, notice});
+    log->Tell(Time(), {logging::Level::kInfo, notice});
   }
   flags->node.data_dir = made->path;
   return true;
@@ -230,8 +230,8 @@ int Main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   flags.node.log.virtual_time = flags.clock == "virtual";
   if (!flags.node.log.virtual_time) ReturnMemoryInBackground();
-  log::Log log(STDERR_FILENO, flags.node.log);
-  for (const std::string& warning : warnings) log.Tell(Time(), {log::Level::kWarning, warning});
+  logging::Log log(STDERR_FILENO, flags.node.log);
+  for (const std::string& warning : warnings) log.Tell(Time(), {logging::Level::kWarning, warning});
   const bool auto_data_dir = flags.node.data_dir == "auto";
   if (!ResolveDataDir(&flags, &log)) return host::kExitStorage;
   stdio::StdioOptions options = ToOptions(flags, app.count("--seed") > 0);

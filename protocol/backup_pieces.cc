@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "xxhash.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 struct BackupPieces::Checksum {
   std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state{XXH3_createState(),
@@ -19,7 +19,7 @@ BackupPieces::BackupPieces() : checksum_(std::make_unique<Checksum>()) {
 
 BackupPieces::~BackupPieces() = default;
 
-absl::StatusOr<std::string> BackupPieces::Take(const server::BackupOk& piece) {
+absl::StatusOr<std::string> BackupPieces::Take(const BackupOk& piece) {
   TM_ASSERT(!complete_);
   std::string bytes;
   const bool is_next = request_.checksum.value_or(piece.checksum) == piece.checksum &&
@@ -39,4 +39,4 @@ absl::StatusOr<std::string> BackupPieces::Take(const server::BackupOk& piece) {
   return bytes;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

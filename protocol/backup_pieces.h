@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "protocol/requests.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 class BackupPieces {
  public:
@@ -16,20 +16,20 @@ class BackupPieces {
   ~BackupPieces();
 
   // All requests must go to one node. REQUIRES: not complete().
-  const server::BackupRequest& request() const { return request_; }
+  const BackupRequest& request() const { return request_; }
   // Takes the reply to request(), and returns the next bytes of the file. The last ones are
   // returned only if the whole file has its checksum. Errors: DataLoss.
-  absl::StatusOr<std::string> Take(const server::BackupOk& piece);
+  absl::StatusOr<std::string> Take(const BackupOk& piece);
   bool complete() const { return complete_; }
 
  private:
   struct Checksum;
 
-  server::BackupRequest request_;
+  BackupRequest request_;
   const std::unique_ptr<Checksum> checksum_;
   bool complete_ = false;
 };
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_BACKUP_PIECES_H_

@@ -18,14 +18,14 @@
 #include "protocol/session_codec.h"
 #include "protocol/txn_codec.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
-class ClientJsonWriter : public JsonFieldWriter {
+class ClientJsonWriter : public json::JsonFieldWriter {
  public:
   static constexpr bool kOfClients = true;
 
-  explicit ClientJsonWriter(ObjectWriter* object, bool stock = false)
-      : JsonFieldWriter(object), stock_(stock) {}
+  explicit ClientJsonWriter(json::ObjectWriter* object, bool stock = false)
+      : json::JsonFieldWriter(object), stock_(stock) {}
 
   // Whether only the fields that Maelstrom's own schemas allow may be written.
   bool stock() const { return stock_; }
@@ -50,7 +50,7 @@ class ClientJsonWriter : public JsonFieldWriter {
     object()->Close();
   }
   // A session token, or `{}`.
-  void Token(std::string_view name, const std::optional<kv::Session>& token) {
+  void Token(std::string_view name, const std::optional<Session>& token) {
     AppendClientSession(token, object()->Begin(name));
   }
   template <typename Part>
@@ -64,14 +64,14 @@ class ClientJsonWriter : public JsonFieldWriter {
     std::string_view separator = "[";
     for (const Part& part : parts) {
       out->append(std::exchange(separator, ", "));
-      ObjectWriter row(out);
+      json::ObjectWriter row(out);
       ClientJsonWriter fields(&row);
       Describe(fields, part);
       row.Close();
     }
     out->append(parts.empty() ? "[]" : "]");
   }
-  void Rows(std::string_view name, const std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, const std::vector<TxnOp>& ops) {
     AppendTxnOps(ops, object()->Begin(name));
   }
 
@@ -79,6 +79,6 @@ class ClientJsonWriter : public JsonFieldWriter {
   bool stock_;
 };
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_CLIENT_JSON_H_

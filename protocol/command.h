@@ -18,7 +18,7 @@
 #include "protocol/session.h"
 #include "protocol/tag.h"
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
 // What must hold of a key for a write or a deletion to be executed.
 struct Condition {
@@ -310,6 +310,6 @@ struct ApplyResult {
   bool operator==(const ApplyResult&) const = default;
 };
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_COMMAND_H_

@@ -12,7 +12,7 @@
 #include "protocol/membership_fields.h"
 #include "protocol/session.h"
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
 // --- Sessions -----------------------------------------------------------------------------------
 
@@ -427,6 +427,6 @@ void Describe(Visitor& visit, Given<Visitor, ApplyResult> applied) {
   visit.OptionalSession("session", session);
 }
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_

@@ -14,7 +14,15 @@
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::Checked;
+using json::Json;
+using json::JsonScan;
+using json::ParseJson;
+using json::Problem;
+using json::ScanJson;
+
 namespace {
 
 TEST(RequestText, IsReadAsTheSameRequest) {
@@ -60,7 +68,7 @@ TEST(RequestText, IsReadAsTheSameRequest) {
   }
 }
 
-server::RequestBody DecodedBody(std::string_view text, Problem* problem) {
+RequestBody DecodedBody(std::string_view text, Problem* problem) {
   const std::optional<JsonScan> scan = ScanJson(text, 8);
   const Checked body(scan.value().root(), problem);
   const RequestType* const type = FindRequest(body.Field("type").Text(), Source::kClient);
@@ -70,9 +78,9 @@ server::RequestBody DecodedBody(std::string_view text, Problem* problem) {
 TEST(DecodeClientRequest, TakesLinearizableForABoundOfZero) {
   Problem problem;
   for (const std::string_view seen : {"", R"(, "session": {}, "max_staleness_ms": 9)"}) {
-    const server::RequestBody read = DecodedBody(
+    const RequestBody read = DecodedBody(
         Concat(R"({"type": "ryw_read", "key": 1, "linearizable": true)", seen, "}"), &problem);
-    EXPECT_EQ(std::get<server::RywReadRequest>(read).bounds.max_staleness, Duration());
+    EXPECT_EQ(std::get<RywReadRequest>(read).bounds.max_staleness, Duration());
   }
   EXPECT_EQ(problem.text, "");
 }
@@ -88,23 +96,22 @@ TEST(DecodeClientRequest, RefusesWhatWouldNotMeanWhatItSeemsTo) {
   }
 }
 
-std::optional<server::Reply> ReplyWith(std::string_view fields) {
+std::optional<Reply> ReplyWith(std::string_view fields) {
   return ReadReply(*ParseJson(Concat("{", fields, "}")));
 }
 
 TEST(ReadReply, TakesWhatItKnowsOfALaterRelease) {
   const auto read = ReplyWith(R"("type": "ryw_read_ok", "value": 1, "mod_index": 4,
       "served_by": "n1", "reason": "new", "explain": {"decision": "new"})");
-  EXPECT_TRUE(read.value().body ==
-              server::ReplyBody(server::RywReadOk{"1", server::ServedByLeader{"n1"}}));
+  EXPECT_TRUE(read.value().body == ReplyBody(RywReadOk{"1", ServedByLeader{"n1"}}));
   EXPECT_FALSE(read->explanation);
   const auto error = ReplyWith(R"("type": "error", "code": 40, "text": "why", "reason": "new",
       "limit": "new", "limit_bytes": 5, "leader": "n2")");
-  const server::Error expected{.code = server::ErrorCode{40}, .text = "why", .leader = "n2"};
-  EXPECT_TRUE(error.value().body == server::ReplyBody(expected));
+  const Error expected{.code = ErrorCode{40}, .text = "why", .leader = "n2"};
+  EXPECT_TRUE(error.value().body == ReplyBody(expected));
   const auto fate =
       ReplyWith(R"("type": "fate_ok", "outcome": "refused", "code": 22, "reason": "new")");
-  EXPECT_EQ(std::get<server::FateOk>(fate.value().body).fate.refusal, kv::Fated::Refusal::kNone);
+  EXPECT_EQ(std::get<FateOk>(fate.value().body).fate.refusal, Fated::Refusal::kNone);
 }
 
 TEST(ReadReply, DoesNotGuessWhatHasHappened) {
@@ -166,4 +173,4 @@ TEST(AddedField, IsReadWhereItWasWritten) {
 }
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

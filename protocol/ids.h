@@ -10,7 +10,7 @@
 #include "common/base/strong.h"
 #include "protocol/membership.h"
 
-namespace tidemark::raft {
+namespace tidemark {
 
 using Term = Strong<struct TermTag>;
 using Index = Strong<struct IndexTag>;
@@ -37,8 +37,6 @@ struct Member {
   }
 };
 
-using tidemark::MemberRole;
-
-}  // namespace tidemark::raft
+}  // namespace tidemark
 
 #endif  // TIDEMARK_PROTOCOL_IDS_H_

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 namespace {
 
 constexpr size_t kLongestEscape = 6;  // \u001f
@@ -54,4 +54,4 @@ int CompareKeys(std::string_view a, std::string_view b) {
   return a.compare(b);
 }
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol

@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
 inline bool IsStringKey(std::string_view key) { return key.size() >= 2 && key.front() == '"'; }
 
@@ -19,6 +19,6 @@ inline bool HasKeyPrefix(std::string_view key, std::string_view prefix) {
   return key.starts_with(prefix.substr(0, prefix.size() - 1));
 }
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_KEY_ORDER_H_

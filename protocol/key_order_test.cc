@@ -9,12 +9,12 @@
 #include "common/json/json.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 namespace {
 
 std::string KeyOfString(std::string_view text) {
   std::string key;
-  wire::AppendQuoted(text, &key);
+  json::AppendQuoted(text, &key);
   return key;
 }
 
@@ -65,4 +65,4 @@ TEST(KeyOrder, PutsOtherKeysBehindStringsAndSortsNaturalNumbers) {
 }
 
 }  // namespace
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol

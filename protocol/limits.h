@@ -74,9 +74,9 @@ constexpr uint64_t AnswerBytesOf(uint64_t key_bytes, uint64_t value_bytes) {
   return key_bytes + value_bytes + kAround;
 }
 
-// What a key counts towards the limit for a cluster's data (kv::SetLimit), beside its text and its
-// value: about the memory of its head and of its places in the indexes. This decides which writes
-// are executed, so another number needs a new level.
+// What a key counts towards the limit for a cluster's data (protocol::SetLimit), beside its text
+// and its value: about the memory of its head and of its places in the indexes. This decides which
+// writes are executed, so another number needs a new level.
 inline constexpr uint64_t kDataBytesPerKey = 100;
 
 // The longest line that a node sends to another node in a cluster with these limits. Values are

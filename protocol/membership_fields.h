@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/described.h"
+#include "protocol/ids.h"
 #include "protocol/membership.h"
 
 namespace tidemark {
@@ -41,6 +42,13 @@ void Describe(Visitor& visit, Given<Visitor, Membership> membership) {
   if (std::adjacent_find(members.begin(), members.end(), kNotBefore) != members.end()) {
     visit.Refuse("members", "members sorted by name, each once");
   }
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Member> member) {
+  auto& [id, incarnation] = member;
+  visit.Name("node_id", id);
+  visit.Identity("incarnation", incarnation);
 }
 
 }  // namespace tidemark

@@ -11,7 +11,7 @@
 
 #include "protocol/session.h"
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
 // The `limit` of a scan or of a request for changes.
 inline constexpr uint64_t kDefaultPageLimit = 1'000;
@@ -85,6 +85,6 @@ struct ChangePage {
   bool operator==(const ChangePage&) const = default;
 };
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_QUERY_H_

@@ -12,7 +12,7 @@
 #include "protocol/key_order.h"
 #include "protocol/query.h"
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
 // In JSON its fields are among those of the key.
 void DescribeMeta(auto& visit, auto& optional) {
@@ -128,6 +128,6 @@ void Describe(Visitor& visit, Given<Visitor, ChangePage> page) {
   visit.Bool("complete", complete);
 }
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_QUERY_FIELDS_H_

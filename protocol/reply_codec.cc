@@ -16,21 +16,24 @@
 #include "protocol/request_fields.h"
 #include "protocol/requests.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::ObjectWriter;
+
 namespace {
 
 // What the descriptions do not say about the fields.
 void AssertValid(const auto& /*ok*/) {}
-void AssertValid(const server::Error& error) {
-  TM_ASSERT(!error.limit || error.reason == server::Reason::kTooLarge);
-  TM_ASSERT(error.awaits.empty() || error.reason == server::Reason::kNotBootstrapped);
+void AssertValid(const Error& error) {
+  TM_ASSERT(!error.limit || error.reason == Reason::kTooLarge);
+  TM_ASSERT(error.awaits.empty() || error.reason == Reason::kNotBootstrapped);
 }
-void AssertValid(const server::FateOk& ok) {
-  using Fated = kv::Fated;
+void AssertValid(const FateOk& ok) {
+  using Fated = protocol::Fated;
   TM_ASSERT((ok.fate.kind == Fated::Kind::kRefused) == (ok.fate.refusal != Fated::Refusal::kNone));
   TM_ASSERT((ok.fate.kind == Fated::Kind::kCommitted) == (ok.fate.commit_index != 0));
 }
-void AssertValid(const server::StatusOk& ok) {
+void AssertValid(const StatusOk& ok) {
   TM_ASSERT(ok.applied_index <= ok.commit_index && ok.commit_index <= ok.last_index);
   TM_ASSERT(ok.snapshot_index <= ok.applied_index);
 }
@@ -43,7 +46,7 @@ void AssertValid(const server::StatusOk& ok) {
 
 // Writes what all replies begin with. More members may follow, and then EndReply. `to` is null if
 // it is not known which request is answered.
-void BeginReply(std::string_view src, const server::ClientRef* to, std::string_view type,
+void BeginReply(std::string_view src, const ClientRef* to, std::string_view type,
                 ObjectWriter* message, bool bare = false) {
   if (!bare) {
     // On a client's own connection, sender and receiver are left out.
@@ -57,8 +60,8 @@ void BeginReply(std::string_view src, const server::ClientRef* to, std::string_v
   if (to != nullptr) message->Integer("in_reply_to", to->request);
 }
 
-[[gnu::flatten]] void BeginReply(std::string_view src, const server::ClientRef* to,
-                                 std::string_view type, ReplyNumber msg_id, ObjectWriter* message) {
+[[gnu::flatten]] void BeginReply(std::string_view src, const ClientRef* to, std::string_view type,
+                                 ReplyNumber msg_id, ObjectWriter* message) {
   BeginReply(src, to, type, message, /*bare=*/!msg_id);
   if (msg_id) message->Integer("msg_id", *msg_id);
 }
@@ -70,20 +73,20 @@ void EndReply(ReplyNumber msg_id, ObjectWriter* message) {
 
 }  // namespace
 
-void AppendReply(const raft::NodeId& src, ReplyNumber msg_id, const server::Reply& reply,
-                 bool stock, std::string* out) {
+void AppendReply(const NodeId& src, ReplyNumber msg_id, const Reply& reply, bool stock,
+                 std::string* out) {
   TM_ASSERT(!src.empty() || reply.to.client.empty());
   TM_ASSERT(!reply.session || reply.to.in_session);
   ObjectWriter body(out);
-  if (const auto* change = std::get_if<server::ChangeMemberOk>(&reply.body)) {
-    BeginReply(src, &reply.to, Concat(server::TypeOf(change->change), "_ok"), msg_id, &body);
+  if (const auto* change = std::get_if<ChangeMemberOk>(&reply.body)) {
+    BeginReply(src, &reply.to, Concat(TypeOf(change->change), "_ok"), msg_id, &body);
   } else {
-    BeginReply(src, &reply.to, server::kReplies.words().names[reply.body.index()], msg_id, &body);
+    BeginReply(src, &reply.to, kReplies.words().names[reply.body.index()], msg_id, &body);
   }
   // A client that sends a session knows all fields of the reply.
   ClientJsonWriter fields(&body, stock && !reply.to.in_session);
   std::visit([&fields](const auto& part) { WriteFields(part, &fields); }, reply.body);
-  if (const std::optional<server::Explanation>& why = reply.explanation) {
+  if (const std::optional<Explanation>& why = reply.explanation) {
     TM_ASSERT(why->entry_in_log == (why->last_index >= why->need));
     fields.Object("explain", *why);
   }
@@ -91,15 +94,14 @@ void AppendReply(const raft::NodeId& src, ReplyNumber msg_id, const server::Repl
   EndReply(msg_id, &body);
 }
 
-void AppendInitOk(const raft::NodeId& src, int64_t msg_id, const server::ClientRef& to,
-                  std::string* out) {
+void AppendInitOk(const NodeId& src, int64_t msg_id, const ClientRef& to, std::string* out) {
   TM_ASSERT(!src.empty());
   ObjectWriter body(out);
   BeginReply(src, &to, "init_ok", msg_id, &body);
   EndReply(msg_id, &body);
 }
 
-void AppendAuthOk(const raft::NodeId& src, ReplyNumber msg_id, const server::ClientRef& to,
+void AppendAuthOk(const NodeId& src, ReplyNumber msg_id, const ClientRef& to,
                   std::string_view access, std::string* out) {
   TM_ASSERT(!access.empty());
   ObjectWriter body(out);
@@ -108,7 +110,7 @@ void AppendAuthOk(const raft::NodeId& src, ReplyNumber msg_id, const server::Cli
   EndReply(msg_id, &body);
 }
 
-void AppendRefusal(ReplyNumber msg_id, const server::Error& error, std::string* out) {
+void AppendRefusal(ReplyNumber msg_id, const Error& error, std::string* out) {
   TM_ASSERT(!error.text.empty());
   ObjectWriter body(out);
   BeginReply("", nullptr, WordOf(&error).name, msg_id, &body);
@@ -117,7 +119,7 @@ void AppendRefusal(ReplyNumber msg_id, const server::Error& error, std::string* 
   EndReply(msg_id, &body);
 }
 
-void AppendAdvanceOk(std::string_view src, const server::ClientRef& to, int64_t now_ms,
+void AppendAdvanceOk(std::string_view src, const ClientRef& to, int64_t now_ms,
                      std::optional<int64_t> next_ms, std::string* out) {
   ObjectWriter body(out);
   BeginReply(src, &to, "advance_ok", &body);
@@ -127,4 +129,4 @@ void AppendAdvanceOk(std::string_view src, const server::ClientRef& to, int64_t 
   body.Close();
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

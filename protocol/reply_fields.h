@@ -20,7 +20,7 @@
 #include "protocol/request_fields.h"
 #include "protocol/requests.h"
 
-namespace tidemark::server {
+namespace tidemark::protocol {
 
 // --- Kinds of fields ----------------------------------------------------------------------------
 
@@ -28,7 +28,7 @@ namespace tidemark::server {
 struct AsSpelled {
   template <typename Visitor, typename Enum>
   void operator()(Visitor& visit, std::string_view name, Enum& value) const {
-    std::string_view (*const spell)(std::remove_const_t<Enum>) = wire::Spelled;
+    std::string_view (*const spell)(std::remove_const_t<Enum>) = Spelled;
     if constexpr (OfClients<Visitor>) {
       visit.Spelled(name, value, spell);
     } else {
@@ -59,7 +59,7 @@ void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional, const
 // Names of nodes, which clients are told only if there are any.
 template <typename Visitor>
 void DescribeTexts(Visitor& visit, std::string_view name,
-                   Given<Visitor, std::vector<raft::NodeId>> texts) {
+                   Given<Visitor, std::vector<NodeId>> texts) {
   if constexpr (OfClients<Visitor>) {
     if (visit.Has(name, !texts.empty())) visit.Names(name, texts);
   } else {
@@ -165,14 +165,14 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ReadOk> ok) {
   auto& [value, meta] = ok;
   visit.Value("value", value);
-  kv::DescribeMeta(visit, meta);
+  DescribeMeta(visit, meta);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, RywReadOk> ok) {
   auto& [value, served, meta, bounds] = ok;
   visit.Value("value", value);
-  kv::DescribeMeta(visit, meta);
+  DescribeMeta(visit, meta);
   AsServed{}(visit, "served", served);
   Describe(visit, bounds);
 }
@@ -210,7 +210,7 @@ void Describe(Visitor& visit, Given<Visitor, WriteOk> ok) {
   auto& [commit_index, condition, ttl_ms] = ok;
   DescribeCommitIndex(visit, commit_index);
   Describe(visit, condition);
-  kv::DescribeTtl(visit, ttl_ms);
+  DescribeTtl(visit, ttl_ms);
 }
 
 template <typename Visitor>
@@ -236,7 +236,7 @@ void Describe(Visitor& visit, Given<Visitor, TxnOk> ok) {
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ChangeMemberOk> ok) {
   auto& [change, commit_index, changing] = ok;
-  if (!OfClients<Visitor>) DescribeCase(visit, "change", change, kv::kMemberChanges);
+  if (!OfClients<Visitor>) DescribeCase(visit, "change", change, kMemberChanges);
   DescribeCommitIndex(visit, commit_index);
   DescribeFlag(visit, "changing", changing);
 }
@@ -262,14 +262,14 @@ void Describe(Visitor& visit, Given<Visitor, OpenOk> ok) {
 
 // Clients are told a refusal as the code and the reason of the error that the write got.
 template <typename Visitor>
-void DescribeAsError(Visitor& visit, Given<Visitor, kv::Fated::Refusal> refusal) {
-  Error told = Visitor::kFills ? Error() : wire::ErrorOf(refusal);
+void DescribeAsError(Visitor& visit, Given<Visitor, Fated::Refusal> refusal) {
+  Error told = Visitor::kFills ? Error() : ErrorOf(refusal);
   DescribeCode(visit, told.code);
   DescribeOptional(visit, "reason", told.reason, AsSpelled{});
   if constexpr (Visitor::kFills) {
     if (!told.reason && visit.Has("reason", false)) return;  // one of a later release
-    for (size_t i = 0; i < kv::kRefusals.words().names.size(); ++i) {
-      if (wire::ErrorOf(kv::kRefusals[i]) == told) refusal = kv::kRefusals[i];
+    for (size_t i = 0; i < kRefusals.words().names.size(); ++i) {
+      if (ErrorOf(kRefusals[i]) == told) refusal = kRefusals[i];
     }
   }
 }
@@ -279,9 +279,9 @@ void Describe(Visitor& visit, Given<Visitor, FateOk> ok) {
   auto& [fate] = ok;
   if constexpr (OfClients<Visitor>) {
     auto& [kind, commit_index, refusal] = fate;
-    DescribeCase(visit, "outcome", kind, kv::kFates);
-    if (kind == kv::Fated::Kind::kCommitted) visit.Count("commit_index", commit_index);
-    if (kind == kv::Fated::Kind::kRefused) DescribeAsError(visit, refusal);
+    DescribeCase(visit, "outcome", kind, kFates);
+    if (kind == Fated::Kind::kCommitted) visit.Count("commit_index", commit_index);
+    if (kind == Fated::Kind::kRefused) DescribeAsError(visit, refusal);
   } else {
     visit.Object("fate", fate);
   }
@@ -413,6 +413,16 @@ void Describe(Visitor& visit, Given<Visitor, Explanation> explanation) {
   DescribeOrNull(visit, "expected_redirect_us", expected_redirect, AsMicros{});
 }
 
-}  // namespace tidemark::server
+// For recordings.
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, Reply> reply) {
+  auto& [to, body, session, explanation] = reply;
+  visit.Object("to", to);
+  DescribeAlternative(visit, "type", body, kReplies);
+  visit.OptionalObject("session", session);
+  visit.OptionalObject("explanation", explanation);
+}
+
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_REPLY_FIELDS_H_

@@ -4,10 +4,9 @@
 
 #include "protocol/command_fields.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
-std::string_view Spelled(server::Reason reason) {
-  using server::Reason;
+std::string_view Spelled(Reason reason) {
   switch (reason) {
     case Reason::kFollowerBehind:
       return "follower_behind_redirected_to_leader";
@@ -18,11 +17,11 @@ std::string_view Spelled(server::Reason reason) {
     case Reason::kProvedByToken:
       return "proved_by_token";
     case Reason::kTokenOtherCluster:
-      return WordOf(kv::Verdict::kOtherCluster).name;
+      return WordOf(Verdict::kOtherCluster).name;
     case Reason::kTokenLostHistory:
-      return WordOf(kv::Verdict::kLostHistory).name;
+      return WordOf(Verdict::kLostHistory).name;
     case Reason::kTokenFromFuture:
-      return WordOf(kv::Verdict::kFromFuture).name;
+      return WordOf(Verdict::kFromFuture).name;
     case Reason::kNoLeader:
       return "no_leader";
     case Reason::kNotBootstrapped:
@@ -68,25 +67,25 @@ std::string_view Spelled(server::Reason reason) {
     case Reason::kLevelTooLow:
       return "level_too_low";
     case Reason::kDataFull:
-      return WordOf(kv::Fated::Refusal::kDataFull).name;
+      return WordOf(Fated::Refusal::kDataFull).name;
   }
   return "";
 }
 
-std::string_view Spelled(server::Role role) {
+std::string_view Spelled(Role role) {
   switch (role) {
-    case server::Role::kFollower:
+    case Role::kFollower:
       return "follower";
-    case server::Role::kCandidate:
+    case Role::kCandidate:
       return "candidate";
-    case server::Role::kLeader:
+    case Role::kLeader:
       return "leader";
   }
   return "";
 }
 
-std::string_view Spelled(server::Explanation::Decision decision) {
-  using Decision = server::Explanation::Decision;
+std::string_view Spelled(Explanation::Decision decision) {
+  using Decision = Explanation::Decision;
   switch (decision) {
     case Decision::kServe:
       return "serve";
@@ -106,10 +105,8 @@ std::string_view Spelled(server::Explanation::Decision decision) {
   return "";
 }
 
-server::Error ErrorOf(kv::Fated::Refusal refusal) {
-  using Refusal = kv::Fated::Refusal;
-  using server::ErrorCode;
-  using server::Reason;
+Error ErrorOf(Fated::Refusal refusal) {
+  using Refusal = Fated::Refusal;
   switch (refusal) {
     case Refusal::kNone:
     case Refusal::kCasMismatch:
@@ -136,4 +133,4 @@ server::Error ErrorOf(kv::Fated::Refusal refusal) {
   return {.code = ErrorCode::kPreconditionFailed};
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

@@ -7,16 +7,16 @@
 #include "protocol/command.h"
 #include "protocol/requests.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 // Return, for example, "token_from_future"; nothing for a value that is no case.
-std::string_view Spelled(server::Reason reason);
-std::string_view Spelled(server::Role role);
-std::string_view Spelled(server::Explanation::Decision decision);
+std::string_view Spelled(Reason reason);
+std::string_view Spelled(Role role);
+std::string_view Spelled(Explanation::Decision decision);
 
 // Returns the code and the reason of the error that a write got for this refusal.
-server::Error ErrorOf(kv::Fated::Refusal refusal);
+Error ErrorOf(Fated::Refusal refusal);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_REPLY_NAMES_H_

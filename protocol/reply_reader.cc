@@ -21,7 +21,17 @@
 #include "protocol/session_codec.h"
 #include "protocol/txn_codec.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::Checked;
+using json::Json;
+using json::JsonFieldReader;
+using json::JsonView;
+using json::JsonViews;
+using json::kMaxSafeInteger;
+using json::Problem;
+using json::ViewsOf;
+
 namespace {
 
 // Nodes of other releases have other fields, so one that is missing or wrong is empty or zero. Only
@@ -73,7 +83,7 @@ class ReplyReader : public JsonFieldReader {
   }
   void Object(std::string_view name, auto& part) { Read(object().Field(name), part); }
   // A part of a token would claim something else than the node has said.
-  void Object(std::string_view name, kv::Session& token) {
+  void Object(std::string_view name, Session& token) {
     const JsonView* const field = object().Field(name).json();
     Problem problem;
     if (field != nullptr) token = DecodeSession(Checked(*field, &problem), kMaxSafeInteger);
@@ -87,7 +97,7 @@ class ReplyReader : public JsonFieldReader {
   void Rows(std::string_view name, std::vector<Part>& parts) {
     ForItems(name, [&](const Checked& item) { Read(item, parts.emplace_back()); });
   }
-  void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, std::vector<TxnOp>& ops) {
     const Checked field = object().Field(name);
     if (!field.present()) return;
     Problem problem;
@@ -110,15 +120,15 @@ class ReplyReader : public JsonFieldReader {
 };
 
 // Makes `body` an empty reply of this type. Returns false if there is none.
-bool BeginReplyOf(std::string_view type, server::ReplyBody* body) {
-  const auto names = server::kReplies.words().names;
+bool BeginReplyOf(std::string_view type, ReplyBody* body) {
+  const auto names = kReplies.words().names;
   if (const auto found = std::find(names.begin(), names.end(), type); found != names.end()) {
-    server::kReplies.Emplace(static_cast<size_t>(found - names.begin()), body);
+    kReplies.Emplace(static_cast<size_t>(found - names.begin()), body);
     return true;
   }
-  for (size_t i = 0; i < kv::kMemberChanges.words().names.size(); ++i) {
-    if (type != Concat(server::TypeOf(kv::kMemberChanges[i]), "_ok")) continue;
-    *body = server::ChangeMemberOk{kv::kMemberChanges[i]};
+  for (size_t i = 0; i < kMemberChanges.words().names.size(); ++i) {
+    if (type != Concat(TypeOf(kMemberChanges[i]), "_ok")) continue;
+    *body = ChangeMemberOk{kMemberChanges[i]};
     return true;
   }
   return false;
@@ -126,11 +136,11 @@ bool BeginReplyOf(std::string_view type, server::ReplyBody* body) {
 
 }  // namespace
 
-std::optional<server::Reply> ReadReply(const Json& body) {
+std::optional<Reply> ReadReply(const Json& body) {
   const JsonViews views = ViewsOf(body);
   Problem ignored;
   const Checked json(views.root(), &ignored);
-  server::Reply reply;
+  Reply reply;
   bool understood = BeginReplyOf(json.Field("type").Text(), &reply.body);
   if (!understood) return std::nullopt;
   ReplyReader fields(json, &understood);
@@ -140,4 +150,4 @@ std::optional<server::Reply> ReadReply(const Json& body) {
   return understood ? std::optional(std::move(reply)) : std::nullopt;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

@@ -13,18 +13,18 @@
 #include "protocol/reply_codec.h"
 #include "protocol/requests.h"
 
-namespace tidemark::wire {
-namespace {
+namespace tidemark::protocol {
 
-using raft::Index;
-using server::ErrorCode;
-using server::Reason;
+using json::Json;
+using json::ParseJson;
+
+namespace {
 
 // A client reads all that the reply `text` says.
 void ExpectReadable(const std::string& text) {
   const absl::StatusOr<Json> json = ParseJson(text);
   ASSERT_TRUE(json.ok()) << text;
-  std::optional<server::Reply> read = ReadReply(*json->Find("body"));
+  std::optional<Reply> read = ReadReply(*json->Find("body"));
   ASSERT_TRUE(read) << text;
   read->to = {"c0", 1, read->session.has_value()};
   std::string again;
@@ -32,7 +32,7 @@ void ExpectReadable(const std::string& text) {
   EXPECT_EQ(again, text);
 }
 
-std::string Text(server::ReplyBody body, bool stock = false) {
+std::string Text(ReplyBody body, bool stock = false) {
   std::string text;
   AppendReply("n1", 0, {{"c0", 1}, std::move(body)}, stock, &text);
   if (!stock) ExpectReadable(text);
@@ -40,10 +40,10 @@ std::string Text(server::ReplyBody body, bool stock = false) {
 }
 
 // Returns the reply to a request with a session.
-std::string ToldInSession(server::ReplyBody body, bool stock = false) {
+std::string ToldInSession(ReplyBody body, bool stock = false) {
   std::string text;
-  server::Reply reply{{"c0", 1, true}, std::move(body)};
-  reply.session = kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a};
+  Reply reply{{"c0", 1, true}, std::move(body)};
+  reply.session = Session{0x9f3a1c20, 12, 2, 0x5be1c09a};
   AppendReply("n1", 0, reply, stock, &text);
   ExpectReadable(text);
   return text;
@@ -60,33 +60,31 @@ TEST(Reply, IsSpelledAsTheDocumentsSpellIt) {
   std::string init_ok;
   AppendInitOk("n1", 0, {"c0", 1}, &init_ok);
   EXPECT_EQ(init_ok, Expected("init_ok", ""));
-  EXPECT_EQ(Text(server::EchoOk{R"({"a":[1,2]})"}),
-            Expected("echo_ok", R"(, "echo": {"a": [1, 2]})"));
-  EXPECT_EQ(Text(server::ReadOk{R"("a,b:c")"}), Expected("read_ok", R"(, "value": "a,b:c")"));
-  EXPECT_EQ(Text(server::WriteOk{Index(10)}), Expected("write_ok", R"(, "commit_index": 10)"));
-  EXPECT_EQ(Text(server::CasOk{Index(10)}), Expected("cas_ok", R"(, "commit_index": 10)"));
-  EXPECT_EQ(Text(server::DeleteOk{Index(10)}), Expected("delete_ok", R"(, "commit_index": 10)"));
+  EXPECT_EQ(Text(EchoOk{R"({"a":[1,2]})"}), Expected("echo_ok", R"(, "echo": {"a": [1, 2]})"));
+  EXPECT_EQ(Text(ReadOk{R"("a,b:c")"}), Expected("read_ok", R"(, "value": "a,b:c")"));
+  EXPECT_EQ(Text(WriteOk{Index(10)}), Expected("write_ok", R"(, "commit_index": 10)"));
+  EXPECT_EQ(Text(CasOk{Index(10)}), Expected("cas_ok", R"(, "commit_index": 10)"));
+  EXPECT_EQ(Text(DeleteOk{Index(10)}), Expected("delete_ok", R"(, "commit_index": 10)"));
 }
 
 TEST(Reply, GivesTransactionsBackWithWhatTheyRead) {
-  using Kind = kv::TxnOp::Kind;
-  EXPECT_EQ(Text(server::TxnOk{{{Kind::kRead, "1", "null"},
-                                {Kind::kRead, "2", "[3,4]"},
-                                {Kind::kAppend, "2", "4"},
-                                {Kind::kWrite, "1", "-0"}},
-                               Index(10)}),
+  using Kind = TxnOp::Kind;
+  EXPECT_EQ(Text(TxnOk{{{Kind::kRead, "1", "null"},
+                        {Kind::kRead, "2", "[3,4]"},
+                        {Kind::kAppend, "2", "4"},
+                        {Kind::kWrite, "1", "-0"}},
+                       Index(10)}),
             Expected("txn_ok", R"(, "txn": [["r", 1, null], ["r", 2, [3, 4]], ["append", 2, 4], )"
                                R"(["w", 1, -0]], "commit_index": 10)"));
-  EXPECT_EQ(Text(server::TxnOk{{}, Index(10)}),
-            Expected("txn_ok", R"(, "txn": [], "commit_index": 10)"));
+  EXPECT_EQ(Text(TxnOk{{}, Index(10)}), Expected("txn_ok", R"(, "txn": [], "commit_index": 10)"));
 }
 
 TEST(Reply, SaysHowARywReadWasServed) {
-  EXPECT_EQ(Text(server::RywReadOk{"\"new\"", server::ServedByFollower{"n2", Index(10), 50}}),
+  EXPECT_EQ(Text(RywReadOk{"\"new\"", ServedByFollower{"n2", Index(10), 50}}),
             Expected("ryw_read_ok", R"(, "value": "new", "served_by": "n2", )"
                                     R"("follower_applied_index": 10, "waited_ms": 50)"));
   auto by_leader = [](Reason reason) {
-    return Text(server::RywReadOk{"\"new\"", server::ServedByLeader{"n1", reason}});
+    return Text(RywReadOk{"\"new\"", ServedByLeader{"n1", reason}});
   };
   EXPECT_EQ(by_leader(Reason::kFollowerBehind),
             Expected("ryw_read_ok", R"(, "value": "new", "served_by": "n1", )"
@@ -100,12 +98,12 @@ TEST(Reply, SaysHowARywReadWasServed) {
 }
 
 TEST(Reply, SaysWhatWasProvedByTheSession) {
-  server::ServedByFollower proved{"n2", Index(10), 0, Index(12)};
-  EXPECT_EQ(Text(server::RywReadOk{"1", proved}),
+  ServedByFollower proved{"n2", Index(10), 0, Index(12)};
+  EXPECT_EQ(Text(RywReadOk{"1", proved}),
             Expected("ryw_read_ok", R"(, "value": 1, "served_by": "n2", )"
                                     R"("follower_applied_index": 10, "proved_index": 12, )"
                                     R"("waited_ms": 0, "reason": "proved_by_token")"));
-  EXPECT_EQ(ToldInSession(server::RywReadOk{"1", proved}),
+  EXPECT_EQ(ToldInSession(RywReadOk{"1", proved}),
             Expected("ryw_read_ok",
                      Concat(R"(, "value": 1, "served_by": "n2", )",
                             R"("follower_applied_index": 10, "proved_index": 12, )",
@@ -113,13 +111,13 @@ TEST(Reply, SaysWhatWasProvedByTheSession) {
 }
 
 TEST(Reply, EndsWithTheSession) {
-  EXPECT_EQ(ToldInSession(server::ReadOk{"1"}),
+  EXPECT_EQ(ToldInSession(ReadOk{"1"}),
             Expected("read_ok", Concat(R"(, "value": 1)", kSessionTold)));
-  EXPECT_EQ(ToldInSession(server::WriteOk{Index(12)}),
+  EXPECT_EQ(ToldInSession(WriteOk{Index(12)}),
             Expected("write_ok", Concat(R"(, "commit_index": 12)", kSessionTold)));
-  EXPECT_EQ(ToldInSession(server::TxnOk{{}, Index(12)}),
+  EXPECT_EQ(ToldInSession(TxnOk{{}, Index(12)}),
             Expected("txn_ok", Concat(R"(, "txn": [], "commit_index": 12)", kSessionTold)));
-  server::Error error;
+  Error error;
   error.code = ErrorCode::kKeyMissing;
   error.text = "why";
   EXPECT_EQ(ToldInSession(error),
@@ -127,14 +125,14 @@ TEST(Reply, EndsWithTheSession) {
 }
 
 TEST(Reply, NamesTheClientThatWasOpened) {
-  EXPECT_EQ(Text(server::OpenOk{37, 0xab}),
+  EXPECT_EQ(Text(OpenOk{37, 0xab}),
             Expected("open_ok", R"(, "client": 37, "key": "00000000000000ab")"));
 }
 
 TEST(Reply, TellsTheFateOfAWrite) {
-  using Kind = kv::Fated::Kind;
-  using Refusal = kv::Fated::Refusal;
-  auto fate = [](kv::Fated fated) { return Text(server::FateOk{fated}); };
+  using Kind = Fated::Kind;
+  using Refusal = Fated::Refusal;
+  auto fate = [](Fated fated) { return Text(FateOk{fated}); };
   EXPECT_EQ(fate({Kind::kCommitted, 12}),
             Expected("fate_ok", R"(, "outcome": "committed", "commit_index": 12)"));
   EXPECT_EQ(fate({Kind::kCancelled}), Expected("fate_ok", R"(, "outcome": "cancelled")"));
@@ -152,27 +150,25 @@ TEST(Reply, TellsTheFateOfAWrite) {
     EXPECT_EQ(fate({Kind::kRefused, 0, refusal}),
               Expected("fate_ok", Concat(R"(, "outcome": "refused", "code": )", told)));
   }
-  EXPECT_EQ(ToldInSession(server::FateOk{{Kind::kCancelled}}),
+  EXPECT_EQ(ToldInSession(FateOk{{Kind::kCancelled}}),
             Expected("fate_ok", Concat(R"(, "outcome": "cancelled")", kSessionTold)));
 }
 
 TEST(Reply, SaysWhichChangeOfTheMembersWasMade) {
-  using Kind = kv::ChangeMember::Kind;
+  using Kind = ChangeMember::Kind;
   for (const auto& [kind, type] :
        std::vector<std::pair<Kind, std::string_view>>{{Kind::kAdd, "add_member_ok"},
                                                       {Kind::kRemove, "remove_member_ok"},
                                                       {Kind::kReplace, "replace_member_ok"},
                                                       {Kind::kPromote, "promote_ok"},
                                                       {Kind::kDemote, "demote_ok"}}) {
-    EXPECT_EQ(Text(server::ChangeMemberOk{kind, Index(10)}),
-              Expected(type, R"(, "commit_index": 10)"));
+    EXPECT_EQ(Text(ChangeMemberOk{kind, Index(10)}), Expected(type, R"(, "commit_index": 10)"));
   }
-  EXPECT_EQ(Text(server::TransferOk{"n3"}), Expected("transfer_leader_ok", R"(, "leader": "n3")"));
+  EXPECT_EQ(Text(TransferOk{"n3"}), Expected("transfer_leader_ok", R"(, "leader": "n3")"));
 }
 
 TEST(Reply, ListsTheMembers) {
-  using raft::MemberRole;
-  server::MembersOk ok{Index(7), true, "n1", {}};
+  MembersOk ok{Index(7), true, "n1", {}};
   ok.members = {{"n1", MemberRole::kVoter, MemberRole::kVoter, "one:1", "one:2"},
                 {"n2", MemberRole::kVoter, {}, "", ""},
                 {"n3", MemberRole::kLearner, MemberRole::kVoter, "", ""},
@@ -184,13 +180,13 @@ TEST(Reply, ListsTheMembers) {
                      R"({"node": "n2", "role": "voter", "wanted": "none"}, )"
                      R"({"node": "n3", "role": "learner", "wanted": "voter"}, )"
                      R"({"node": "n4", "role": "none", "wanted": "learner", "peer": "four:1"}])"));
-  EXPECT_EQ(Text(server::MembersOk()),
+  EXPECT_EQ(Text(MembersOk()),
             Expected("members_ok", R"(, "changed_at": 0, "changing": false, "members": [])"));
 }
 
-server::Explanation SomeExplanation() {
-  server::Explanation explanation;
-  explanation.decision = server::Explanation::Decision::kWait;
+Explanation SomeExplanation() {
+  Explanation explanation;
+  explanation.decision = Explanation::Decision::kWait;
   explanation.applied_index = Index(9);
   explanation.need = Index(12);
   explanation.last_index = Index(12);
@@ -198,19 +194,19 @@ server::Explanation SomeExplanation() {
   return explanation;
 }
 
-std::string Explained(const server::Explanation& explanation, server::ReplyBody body,
-                      std::optional<kv::Session> session = std::nullopt) {
+std::string Explained(const Explanation& explanation, ReplyBody body,
+                      std::optional<Session> session = std::nullopt) {
   std::string text;
-  const server::ClientRef to{"c0", 1, session.has_value()};
+  const ClientRef to{"c0", 1, session.has_value()};
   AppendReply("n1", 0, {to, std::move(body), session, explanation}, false, &text);
   ExpectReadable(text);
   return text;
 }
 
 TEST(Explanation, SaysWhyThisNodeDecidedAsItDid) {
-  server::Explanation explanation = SomeExplanation();
+  Explanation explanation = SomeExplanation();
   EXPECT_EQ(
-      Explained(explanation, server::ReadOk{"1"}),
+      Explained(explanation, ReadOk{"1"}),
       Expected("read_ok", R"(, "value": 1, "explain": {"decision": "wait", "applied_index": 9, )"
                           R"("need": 12, "last_index": 12, "entry_in_log": true, )"
                           R"("round_trip_us": null, "entries_per_second": null, )"
@@ -221,7 +217,7 @@ TEST(Explanation, SaysWhyThisNodeDecidedAsItDid) {
   explanation.expected_redirect = Duration::Millis(2);
   explanation.last_index = Index(11);
   explanation.entry_in_log = false;
-  EXPECT_EQ(Explained(explanation, server::ReadOk{"1"}, kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}),
+  EXPECT_EQ(Explained(explanation, ReadOk{"1"}, Session{0x9f3a1c20, 12, 2, 0x5be1c09a}),
             Expected("read_ok", Concat(R"(, "value": 1, "explain": {"decision": "wait", )",
                                        R"("applied_index": 9, "need": 12, "last_index": 11, )",
                                        R"("entry_in_log": false, "round_trip_us": 1500, )",
@@ -233,29 +229,29 @@ TEST(Explanation, SpellsEveryDecision) {
   const std::vector<std::string_view> kSpelled = {
       "serve", "prove", "wait", "redirect", "leader_preferred", "lead", "no_leader"};
   for (size_t i = 0; i < kSpelled.size(); ++i) {
-    server::Explanation explanation = SomeExplanation();
-    explanation.decision = static_cast<server::Explanation::Decision>(i);
-    EXPECT_NE(Explained(explanation, server::ReadOk{"1"})
+    Explanation explanation = SomeExplanation();
+    explanation.decision = static_cast<Explanation::Decision>(i);
+    EXPECT_NE(Explained(explanation, ReadOk{"1"})
                   .find(Concat(R"("explain": {"decision": ")", kSpelled[i], R"(", )")),
               std::string::npos);
   }
 }
 
 TEST(Reply, OfAStockWorkloadKeepsTheIndexWithinASession) {
-  EXPECT_EQ(ToldInSession(server::WriteOk{Index(12)}, true),
+  EXPECT_EQ(ToldInSession(WriteOk{Index(12)}, true),
             Expected("write_ok", Concat(R"(, "commit_index": 12)", kSessionTold)));
-  EXPECT_EQ(ToldInSession(server::TxnOk{{}, Index(12)}, true),
+  EXPECT_EQ(ToldInSession(TxnOk{{}, Index(12)}, true),
             Expected("txn_ok", Concat(R"(, "txn": [], "commit_index": 12)", kSessionTold)));
-  EXPECT_EQ(Text(server::FateOk{{kv::Fated::Kind::kCommitted, 12}}, true),
+  EXPECT_EQ(Text(FateOk{{Fated::Kind::kCommitted, 12}}, true),
             Expected("fate_ok", R"(, "outcome": "committed", "commit_index": 12)"));
 }
 
 TEST(Reply, OfAStockWorkloadHasNoKeyThatMaelstromDoesNotKnow) {
-  EXPECT_EQ(Text(server::WriteOk{Index(10)}, true), Expected("write_ok", ""));
-  EXPECT_EQ(Text(server::CasOk{Index(10)}, true), Expected("cas_ok", ""));
-  EXPECT_EQ(Text(server::DeleteOk{Index(10)}, true), Expected("delete_ok", ""));
-  EXPECT_EQ(Text(server::TxnOk{{}, Index(10)}, true), Expected("txn_ok", R"(, "txn": [])"));
-  EXPECT_EQ(Text(server::ReadOk{"1"}, true), Expected("read_ok", R"(, "value": 1)"));
+  EXPECT_EQ(Text(WriteOk{Index(10)}, true), Expected("write_ok", ""));
+  EXPECT_EQ(Text(CasOk{Index(10)}, true), Expected("cas_ok", ""));
+  EXPECT_EQ(Text(DeleteOk{Index(10)}, true), Expected("delete_ok", ""));
+  EXPECT_EQ(Text(TxnOk{{}, Index(10)}, true), Expected("txn_ok", R"(, "txn": [])"));
+  EXPECT_EQ(Text(ReadOk{"1"}, true), Expected("read_ok", R"(, "value": 1)"));
 }
 
 TEST(Reply, EscapesWhatNamesContain) {
@@ -265,8 +261,8 @@ TEST(Reply, EscapesWhatNamesContain) {
                   R"("in_reply_to": -5, "msg_id": 7}})");
 }
 
-server::Error ErrorOf(ErrorCode code) {
-  server::Error error;
+Error ErrorOf(ErrorCode code) {
+  Error error;
   error.code = code;
   error.text = "why";
   return error;
@@ -278,18 +274,18 @@ TEST(ErrorReply, HasCodeAndText) {
 }
 
 TEST(ErrorReply, OfARywReadSaysHowItWasServed) {
-  server::Error error = ErrorOf(ErrorCode::kKeyMissing);
-  error.served = server::ServedByFollower{"n2", Index(10), 0};
+  Error error = ErrorOf(ErrorCode::kKeyMissing);
+  error.served = ServedByFollower{"n2", Index(10), 0};
   EXPECT_EQ(Text(error), Expected("error", R"(, "code": 20, "text": "why", "served_by": "n2", )"
                                            R"("follower_applied_index": 10, "waited_ms": 0)"));
-  error.served = server::ServedByLeader{"n1", Reason::kLeaderPreferred};
+  error.served = ServedByLeader{"n1", Reason::kLeaderPreferred};
   error.reason = Reason::kNoLeader;
   EXPECT_EQ(Text(error), Expected("error", R"(, "code": 20, "text": "why", "served_by": "n1", )"
                                            R"("reason": "leader_preferred")"));
 }
 
 TEST(ErrorReply, SaysWhatHelps) {
-  server::Error error = ErrorOf(ErrorCode::kUnavailable);
+  Error error = ErrorOf(ErrorCode::kUnavailable);
   error.reason = Reason::kNoLeader;
   error.leader = "n3";
   error.applied_index = Index(4);
@@ -299,31 +295,31 @@ TEST(ErrorReply, SaysWhatHelps) {
 }
 
 TEST(ErrorReply, OfAProvedReadHasOneReason) {
-  server::Error error = ErrorOf(ErrorCode::kKeyMissing);
-  error.served = server::ServedByFollower{"n2", Index(10), 3, Index(12)};
+  Error error = ErrorOf(ErrorCode::kKeyMissing);
+  error.served = ServedByFollower{"n2", Index(10), 3, Index(12)};
   error.reason = Reason::kNoLeader;
   EXPECT_EQ(
       ToldInSession(error),
       Expected("error", Concat(R"(, "code": 20, "text": "why", "served_by": "n2", )",
                                R"("follower_applied_index": 10, "proved_index": 12, )",
                                R"("waited_ms": 3, "reason": "proved_by_token")", kSessionTold)));
-  error.served = server::ServedByFollower{"n2", Index(10), 3};
+  error.served = ServedByFollower{"n2", Index(10), 3};
   EXPECT_EQ(Text(error), Expected("error", R"(, "code": 20, "text": "why", "served_by": "n2", )"
                                            R"("follower_applied_index": 10, "waited_ms": 3, )"
                                            R"("reason": "no_leader")"));
 }
 
 TEST(ErrorReply, NamesTheWriteWhoseOutcomeIsOpen) {
-  server::Error error = ErrorOf(ErrorCode::kIndefinite);
+  Error error = ErrorOf(ErrorCode::kIndefinite);
   error.reason = Reason::kTimedOut;
-  error.write_id = kv::ToldName{9, 0, 0xcd};
+  error.write_id = ToldName{9, 0, 0xcd};
   EXPECT_EQ(Text(error), Expected("error", R"(, "code": 13, "text": "why", "reason": "timed_out", )"
                                            R"("write_id": {"writer": 9, "seq": 0, )"
                                            R"("tag": "00000000000000cd"})"));
 }
 
 TEST(ErrorReply, SaysWhenToTryAgain) {
-  server::Error error = ErrorOf(ErrorCode::kUnavailable);
+  Error error = ErrorOf(ErrorCode::kUnavailable);
   error.reason = Reason::kOverloaded;
   error.retry_after_ms = 0;
   EXPECT_EQ(Text(error),
@@ -332,16 +328,16 @@ TEST(ErrorReply, SaysWhenToTryAgain) {
 }
 
 TEST(ErrorReply, HasItsKeysInOneOrder) {
-  server::Error error = ErrorOf(ErrorCode::kKeyMissing);
-  error.served = server::ServedByFollower{"n2", Index(10), 3};
+  Error error = ErrorOf(ErrorCode::kKeyMissing);
+  error.served = ServedByFollower{"n2", Index(10), 3};
   error.reason = Reason::kTooLarge;
   error.limit = {Limit::kValue, 70};
   error.leader = "n3";
   error.applied_index = Index(4);
   error.need = Index(9);
-  error.write_id = kv::ToldName{9, 3, 0xcd};
+  error.write_id = ToldName{9, 3, 0xcd};
   error.retry_after_ms = 7;
-  std::string text = Explained(SomeExplanation(), error, kv::Session{1, 2, 3, 4});
+  std::string text = Explained(SomeExplanation(), error, Session{1, 2, 3, 4});
   size_t behind = 0;
   for (std::string_view key :
        {"type", "in_reply_to", "msg_id", "code", "text", "served_by", "follower_applied_index",
@@ -386,8 +382,8 @@ TEST(Reason, IsSpelledForEveryOne) {
 }
 
 TEST(Status, SaysEverythingAboutAFollowerOfNoCluster) {
-  server::StatusOk status;
-  status.node = {"n1", raft::Incarnation(0xa1)};
+  StatusOk status;
+  status.node = {"n1", Incarnation(0xa1)};
   EXPECT_EQ(
       Text(status),
       Expected(
@@ -399,22 +395,21 @@ TEST(Status, SaysEverythingAboutAFollowerOfNoCluster) {
 }
 
 TEST(Status, SaysEverythingAboutALeader) {
-  server::StatusOk status{
-      {"n1", raft::Incarnation(0xfedcba9876543210)},
-      raft::ClusterId(0x9f3a1c20),
-      server::Role::kLeader,
-      true,
-      raft::Term(3),
-      "n1",
-      Index(12),
-      Index(11),
-      Index(10),
-      {{{"n2", raft::Incarnation(2)}, Index(9), true}, {{"n3", {}}, Index(0), false}},
-      12345,
-      6,
-      Index(8),
-      true,
-      {"n4"}};
+  StatusOk status{{"n1", Incarnation(0xfedcba9876543210)},
+                  ClusterId(0x9f3a1c20),
+                  Role::kLeader,
+                  true,
+                  Term(3),
+                  "n1",
+                  Index(12),
+                  Index(11),
+                  Index(10),
+                  {{{"n2", Incarnation(2)}, Index(9), true}, {{"n3", {}}, Index(0), false}},
+                  12345,
+                  6,
+                  Index(8),
+                  true,
+                  {"n4"}};
   EXPECT_EQ(
       Text(status),
       Expected(
@@ -440,4 +435,4 @@ TEST(AdvanceOk, SaysTheTimeAndTheNextDeadline) {
 }
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

@@ -30,11 +30,15 @@
 #include "protocol/session_text.h"
 #include "protocol/txn_codec.h"
 
-namespace tidemark::wire {
-namespace {
+namespace tidemark::protocol {
 
-using server::ClientRef;
-using server::RequestBody;
+using json::Checked;
+using json::JsonFieldReader;
+using json::kMaxSafeInteger;
+using json::ObjectWriter;
+using json::Shortened;
+
+namespace {
 
 // Names and addresses stay in the configuration, which each node keeps in memory and sends around.
 constexpr size_t kLongestName = 255;
@@ -59,18 +63,17 @@ class RequestReader : public JsonFieldReader {
   void OptionalText(std::string_view name, std::string& text) {
     if (Has(name, false)) Name(name, text);
   }
-  void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, std::vector<TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
   }
   // A session token, as an object or a text. `{}` is none.
-  void Token(std::string_view name, std::optional<kv::Session>& token) {
+  void Token(std::string_view name, std::optional<Session>& token) {
     const Checked field = object().Field(name);
     if (!field.json()->is_string()) {
       token = DecodeClientSession(field);
       return;
     }
-    const absl::StatusOr<kv::Session> parsed =
-        ParseSessionText(Trimmed(field.json()->string_value()));
+    const absl::StatusOr<Session> parsed = ParseSessionText(Trimmed(field.json()->string_value()));
     if (!parsed.ok()) return field.Complain(std::string(parsed.status().message()));
     token = *parsed;
   }
@@ -84,8 +87,8 @@ class RequestReader : public JsonFieldReader {
  private:
   void Read(auto& part) { Describe(*this, part); }
   // A client may give its key instead of the tag, which can be computed from it.
-  void Read(kv::ToldName& told) {
-    kv::WriteId id;
+  void Read(ToldName& told) {
+    WriteId id;
     Count("writer", id.writer, 1);
     Count("seq", id.seq);
     if (Has("tag", false) == Has("key", false)) {
@@ -107,8 +110,8 @@ class RequestReader : public JsonFieldReader {
 // Reads a request, or the operation of a WriteRequest.
 template <typename Part>
 void DecodePart(const Checked& body, RequestBody* request) {
-  if constexpr (std::is_constructible_v<kv::Operation, Part>) {
-    auto& write = request->emplace<server::WriteRequest>();
+  if constexpr (std::is_constructible_v<Operation, Part>) {
+    auto& write = request->emplace<WriteRequest>();
     if (!std::holds_alternative<Part>(write.operation)) write.operation.emplace<Part>();
     DecodeFields(body, write);
   } else {
@@ -121,10 +124,10 @@ void CheckAddress(const Checked& field, const std::string& address) {
   if (!problem.empty()) field.Complain(problem);
 }
 
-template <kv::ChangeMember::Kind kKind>
+template <ChangeMember::Kind kKind>
 void DecodeChange(const Checked& body, RequestBody* request) {
-  auto& write = request->emplace<server::WriteRequest>();
-  const auto& change = write.operation.emplace<kv::ChangeMember>(kv::ChangeMember{kKind});
+  auto& write = request->emplace<WriteRequest>();
+  const auto& change = write.operation.emplace<ChangeMember>(ChangeMember{kKind});
   DecodeFields(body, write);
   CheckAddress(body.Field("peer"), change.peer_address);
   CheckAddress(body.Field("client"), change.client_address);
@@ -171,34 +174,34 @@ constexpr unsigned kTakesCondition = 32;
 
 template <typename Part>
 constexpr RequestType TypeFor(unsigned traits = 0) {
-  return {server::TypeOf(static_cast<const Part*>(nullptr)), DecodePart<Part>, traits};
+  return {TypeOf(static_cast<const Part*>(nullptr)), DecodePart<Part>, traits};
 }
-template <kv::ChangeMember::Kind kKind>
-constexpr RequestType kChangeType = {server::TypeOf(kKind), DecodeChange<kKind>, kTakesSession};
+template <ChangeMember::Kind kKind>
+constexpr RequestType kChangeType = {TypeOf(kKind), DecodeChange<kKind>, kTakesSession};
 
 constexpr RequestType kTypes[] = {
     {.name = "init", .known = Known::kOnStdin},
-    TypeFor<server::EchoRequest>(),
-    TypeFor<server::StatusRequest>(),
-    TypeFor<server::ReadRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<kv::Write>(kTakesSession | kTakesCondition),
-    TypeFor<kv::Cas>(kTakesSession | kRefusesCondition | kRefusesTtl),
-    TypeFor<kv::Delete>(kTakesSession | kTakesCondition | kRefusesTtl),
-    TypeFor<kv::Txn>(kTakesSession | kRefusesCondition | kRefusesTtl),
-    TypeFor<server::RywReadRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<kv::OpenClient>(kRefusesOnce),
-    TypeFor<kv::Fate>(kTakesSession | kRefusesOnce),
-    TypeFor<server::MembersRequest>(),
-    kChangeType<kv::ChangeMember::Kind::kAdd>,
-    kChangeType<kv::ChangeMember::Kind::kRemove>,
-    kChangeType<kv::ChangeMember::Kind::kReplace>,
-    kChangeType<kv::ChangeMember::Kind::kPromote>,
-    kChangeType<kv::ChangeMember::Kind::kDemote>,
-    TypeFor<server::TransferRequest>(kRefusesOnce),
-    TypeFor<server::ScanRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<server::ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
-    TypeFor<server::BackupRequest>(kTakesSession | kRefusesOnce),
-    TypeFor<kv::SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    TypeFor<EchoRequest>(),
+    TypeFor<StatusRequest>(),
+    TypeFor<ReadRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<Write>(kTakesSession | kTakesCondition),
+    TypeFor<Cas>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    TypeFor<Delete>(kTakesSession | kTakesCondition | kRefusesTtl),
+    TypeFor<Txn>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    TypeFor<RywReadRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<OpenClient>(kRefusesOnce),
+    TypeFor<Fate>(kTakesSession | kRefusesOnce),
+    TypeFor<MembersRequest>(),
+    kChangeType<ChangeMember::Kind::kAdd>,
+    kChangeType<ChangeMember::Kind::kRemove>,
+    kChangeType<ChangeMember::Kind::kReplace>,
+    kChangeType<ChangeMember::Kind::kPromote>,
+    kChangeType<ChangeMember::Kind::kDemote>,
+    TypeFor<TransferRequest>(kRefusesOnce),
+    TypeFor<ScanRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
+    TypeFor<BackupRequest>(kTakesSession | kRefusesOnce),
+    TypeFor<SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
 };
@@ -218,7 +221,7 @@ bool IsKnown(const RequestType& type, Source source) {
 }
 
 // Reads a session token as clients print it.
-void TakeSessionText(const Checked& session, server::ClientRequest* request) {
+void TakeSessionText(const Checked& session, ClientRequest* request) {
   const std::string_view text = Trimmed(session.json()->string_value());
   // To take only the newest would hide that a restore has lost what another one has seen.
   if (HasSeveralTokens(text)) {
@@ -227,14 +230,14 @@ void TakeSessionText(const Checked& session, server::ClientRequest* request) {
         "it make one more request, or send each of them in a read, oldest first");
   }
   uint64_t up_to = 0;
-  const absl::StatusOr<kv::Session> token = ParseSessionText(text, &up_to);
+  const absl::StatusOr<Session> token = ParseSessionText(text, &up_to);
   if (!token.ok()) return session.Complain(std::string(token.status().message()));
   request->session = *token;
   AddSeenIndex(up_to, request);
 }
 
 // A read has such a field of its own. Beside a token, any other request takes it too.
-void TakeLastWriteIndex(const Checked& body, server::ClientRequest* request) {
+void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
   const auto has_own = [](const auto& read) {
     return requires { read.last_write_index; };
   };
@@ -270,7 +273,7 @@ void TakeLastWriteIndex(const Checked& body, server::ClientRequest* request) {
 void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
   ClientJsonWriter fields(body);
   const auto write = [&](const auto& part) {
-    body->Word("type", server::TypeOf(&part));
+    body->Word("type", TypeOf(&part));
     Describe(fields, part);
   };
   std::visit(write, request);
@@ -287,10 +290,10 @@ const RequestType* FindRequest(std::string_view name, Source source) {
 
 bool IsForServer(const RequestType& type) { return type.decode != nullptr; }
 
-server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
-                                          std::string_view client, int64_t msg_id) {
+ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
+                                  std::string_view client, int64_t msg_id) {
   TM_ASSERT(IsForServer(type));
-  server::ClientRequest request{{std::string(client), msg_id}};
+  ClientRequest request{{std::string(client), msg_id}};
   type.decode(body, &request.body);
   RefuseWhatHasNoEffect(type, body);
   const Checked accept_restored = body.Field("accept_restored");
@@ -307,9 +310,9 @@ server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked
   return request;
 }
 
-void AddSeenIndex(uint64_t index, server::ClientRequest* request) {
+void AddSeenIndex(uint64_t index, ClientRequest* request) {
   if (index == 0) return;
-  const raft::Index seen(index);
+  const Index seen(index);
   request->seen_index = std::max(request->seen_index.value_or(seen), seen);
   const auto raise = [seen](auto& read) {
     if constexpr (requires { read.last_write_index; }) {
@@ -346,14 +349,14 @@ std::string RequestText(const RequestBody& request) {
   return text;
 }
 
-void AppendOnce(const kv::WriteId& id, std::string* out) {
+void AppendOnce(const WriteId& id, std::string* out) {
   ObjectWriter once(out);
   ClientJsonWriter fields(&once);
   Describe(fields, id);
   once.Close();
 }
 
-std::string RequestLine(const raft::NodeId& node, const server::ClientRequest& request) {
+std::string RequestLine(const NodeId& node, const ClientRequest& request) {
   std::string line;
   ObjectWriter message(&line);
   message.String("src", request.from.client);
@@ -368,4 +371,4 @@ std::string RequestLine(const raft::NodeId& node, const server::ClientRequest& r
   return line;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

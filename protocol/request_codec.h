@@ -12,23 +12,23 @@
 #include "protocol/ids.h"
 #include "protocol/requests.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 struct InitRequest {
-  server::ClientRef from;
-  raft::NodeId node_id;
-  std::vector<raft::NodeId> node_ids;  // sorted and distinct; contains node_id
+  ClientRef from;
+  NodeId node_id;
+  std::vector<NodeId> node_ids;  // sorted and distinct; contains node_id
 };
 
 // Lets `ms` milliseconds pass on the virtual clock.
 struct AdvanceRequest {
-  server::ClientRef from;
+  ClientRef from;
   int64_t ms = 0;
 };
 
 // A client's token for node/net/clients/tokens.h.
 struct AuthRequest {
-  server::ClientRef from;
+  ClientRef from;
   std::string token;
 };
 
@@ -52,23 +52,23 @@ bool IsForServer(const RequestType& type);
 
 // Each of these reads the body of a request of this type. If that reports an error in the body, the
 // result is invalid.
-server::ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
-                                          std::string_view client, int64_t msg_id);
+ClientRequest DecodeClientRequest(const RequestType& type, const json::Checked& body,
+                                  std::string_view client, int64_t msg_id);
 // The request's session has seen `index` too, beyond what its token proves. Zero is no index.
-void AddSeenIndex(uint64_t index, server::ClientRequest* request);
-ConnectionRequest DecodeConnectionRequest(const RequestType& type, const Checked& body,
-                                          server::ClientRef from);
+void AddSeenIndex(uint64_t index, ClientRequest* request);
+ConnectionRequest DecodeConnectionRequest(const RequestType& type, const json::Checked& body,
+                                          ClientRef from);
 
 // Returns the names of the requests that may come from there: "init, echo, …".
 std::string KnownRequests(Source source);
 
 // Returns the body of a message with this request, without `msg_id` and `session`.
-std::string RequestText(const server::RequestBody& request);
+std::string RequestText(const RequestBody& request);
 // Appends the value of a `once`.
-void AppendOnce(const kv::WriteId& id, std::string* out);
+void AppendOnce(const WriteId& id, std::string* out);
 // Returns a whole message: {"src": "c1", "dest": "n1", "body": {"msg_id": 1, …}}.
-std::string RequestLine(const raft::NodeId& node, const server::ClientRequest& request);
+std::string RequestLine(const NodeId& node, const ClientRequest& request);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_REQUEST_CODEC_H_

@@ -13,7 +13,7 @@
 #include "protocol/query_fields.h"
 #include "protocol/requests.h"
 
-namespace tidemark::server {
+namespace tidemark::protocol {
 
 constexpr Word WordOf(const ReadRequest*) { return {1, "read"}; }
 constexpr Word WordOf(const WriteRequest*) { return {2, "write"}; }
@@ -31,23 +31,23 @@ inline constexpr Alternatives<RequestBody> kRequests([](const auto* request) {
 
 // The `type` of a request or an operation. Each kind of change of the members has its own.
 constexpr std::string_view TypeOf(const auto* part) { return WordOf(part).name; }
-constexpr std::string_view TypeOf(const kv::OpenClient*) { return "open"; }
-constexpr std::string_view TypeOf(kv::ChangeMember::Kind kind) {
+constexpr std::string_view TypeOf(const OpenClient*) { return "open"; }
+constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
   switch (kind) {
-    case kv::ChangeMember::Kind::kAdd:
+    case ChangeMember::Kind::kAdd:
       return "add_member";
-    case kv::ChangeMember::Kind::kRemove:
+    case ChangeMember::Kind::kRemove:
       return "remove_member";
-    case kv::ChangeMember::Kind::kReplace:
+    case ChangeMember::Kind::kReplace:
       return "replace_member";
-    case kv::ChangeMember::Kind::kPromote:
+    case ChangeMember::Kind::kPromote:
       return "promote";
-    case kv::ChangeMember::Kind::kDemote:
+    case ChangeMember::Kind::kDemote:
       return "demote";
   }
   return "";
 }
-constexpr std::string_view TypeOf(const kv::ChangeMember* change) { return TypeOf(change->kind); }
+constexpr std::string_view TypeOf(const ChangeMember* change) { return TypeOf(change->kind); }
 inline std::string_view TypeOf(const WriteRequest* write) {
   return std::visit([](const auto& operation) { return TypeOf(&operation); }, write->operation);
 }
@@ -64,17 +64,16 @@ void Describe(Visitor& visit, Given<Visitor, WriteRequest> write) {
   auto& [operation, once, wait] = write;
   if constexpr (OfClients<Visitor>) {  // the type has said which operation it is
     std::visit([&visit](auto& part) { Describe(visit, part); }, operation);
-    if (std::holds_alternative<kv::OpenClient>(operation)) return;
-    if (std::holds_alternative<kv::Fate>(operation)) return;
+    if (std::holds_alternative<OpenClient>(operation)) return;
+    if (std::holds_alternative<Fate>(operation)) return;
   } else {
-    DescribeAlternative(visit, "operation", operation, kv::kOperations);
-    if (std::holds_alternative<kv::OpenWriter>(operation) ||
-        std::holds_alternative<kv::Tick>(operation)) {
+    DescribeAlternative(visit, "operation", operation, kOperations);
+    if (std::holds_alternative<OpenWriter>(operation) || std::holds_alternative<Tick>(operation)) {
       visit.Refuse("operation", "one that clients can ask for");
     }
   }
   DescribeOptional(visit, "once", once, AsObject{});
-  if (!OfClients<Visitor> || std::holds_alternative<kv::ChangeMember>(operation)) {
+  if (!OfClients<Visitor> || std::holds_alternative<ChangeMember>(operation)) {
     DescribeFlag(visit, "wait", wait);
   }
 }
@@ -135,7 +134,7 @@ void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
 // Describes what the answer to a scan or to `changes` must include. If the client says nothing
 // about that, the read is linearizable: to forget a field costs time, and never truth.
 template <typename Visitor>
-void DescribeNeed(Visitor& visit, Given<Visitor, raft::Index> last_write_index,
+void DescribeNeed(Visitor& visit, Given<Visitor, Index> last_write_index,
                   Given<Visitor, ReadBounds> bounds, [[maybe_unused]] bool has_position = false) {
   const bool has_index = Says(visit, "last_write_index", true);
   if (has_index) visit.Count("last_write_index", last_write_index);
@@ -196,6 +195,25 @@ void Describe(Visitor& visit, Given<Visitor, TransferRequest> transfer) {
   visit.OptionalText("to", to);
 }
 
-}  // namespace tidemark::server
+// For recordings.
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
+  auto& [client, request, in_session] = ref;
+  visit.OptionalText("client", client);
+  AsSigned{}(visit, "request", request);
+  visit.Bool("in_session", in_session);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
+  auto& [from, body, session, accept_restored, seen_index] = request;
+  visit.Object("from", from);
+  DescribeAlternative(visit, "type", body, kRequests);
+  visit.OptionalObject("session", session);
+  DescribeAddedFlag(visit, "accept_restored", accept_restored);
+  DescribeAdded(visit, "seen_index", seen_index, AsCount{});
+}
+
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_REQUEST_FIELDS_H_

@@ -17,7 +17,7 @@
 #include "protocol/query.h"
 #include "protocol/version.h"
 
-namespace tidemark::server {
+namespace tidemark::protocol {
 
 // Identifies a client and its request. The reply repeats it; the node does not interpret it.
 struct ClientRef {
@@ -39,10 +39,10 @@ struct ReadRequest {  // linearizable
 // A write, cas, delete, txn, open (OpenClient; the node draws its bits), fate, set_limit or change
 // of the members. Never an OpenWriter or a Tick, which only nodes use.
 struct WriteRequest {
-  kv::Operation operation;
+  Operation operation;
   // The id that the client has chosen, with the secret of its writer. Never for OpenClient and
   // Fate.
-  std::optional<kv::WriteId> once;
+  std::optional<WriteId> once;
   // Of a change of the members: the client waits until it is carried out.
   bool wait = false;
   bool operator==(const WriteRequest&) const = default;
@@ -61,7 +61,7 @@ struct ReadBounds {
 
 struct RywReadRequest {
   std::string key;
-  raft::Index last_write_index;
+  Index last_write_index;
   bool prefer_follower = false;
   std::optional<Duration> max_wait;  // default: the node's --follower-wait-ms
   bool explain = false;
@@ -72,8 +72,8 @@ struct RywReadRequest {
 
 // Is decided as a RywReadRequest is, but never proved.
 struct ScanRequest {
-  kv::Scan scan;
-  raft::Index last_write_index;
+  Scan scan;
+  Index last_write_index;
   bool prefer_follower = true;
   std::optional<Duration> max_wait;
   bool explain = false;
@@ -82,8 +82,8 @@ struct ScanRequest {
 };
 
 struct ChangesRequest {
-  kv::Watch watch;
-  raft::Index last_write_index;
+  Watch watch;
+  Index last_write_index;
   Duration max_wait;  // for the first change
   ReadBounds bounds;
   bool operator==(const ChangesRequest&) const = default;
@@ -99,7 +99,7 @@ struct BackupRequest {
 
 // The leadership is to go to `to`, or, if that is empty, to any other voter.
 struct TransferRequest {
-  raft::NodeId to;
+  NodeId to;
   bool operator==(const TransferRequest&) const = default;
 };
 
@@ -126,12 +126,12 @@ struct ClientRequest {
   RequestBody body;
   // What the client has seen; nullopt if it has seen nothing yet (`"session": {}`) or has no
   // session.
-  std::optional<kv::Session> session;
+  std::optional<Session> session;
   // The client can go on with a token of a cluster that was restored from that of its tokens.
   bool accept_restored = false;
   // An index that the session has seen, and that its token may not prove: the second index of a
   // token's text, or a `last_write_index` beside the token.
-  std::optional<raft::Index> seen_index;
+  std::optional<Index> seen_index;
 };
 
 // --- Replies ------------------------------------------------------------------------------------
@@ -187,15 +187,15 @@ enum class Reason {
 
 // How a ryw_read was served. Its value and its error 20 both carry this.
 struct ServedByFollower {
-  raft::NodeId served_by;
-  raft::Index follower_applied_index;
+  NodeId served_by;
+  Index follower_applied_index;
   int64_t waited_ms = 0;
   // The value was read after this entry, which the session proves to be committed (kProvedByToken).
-  std::optional<raft::Index> proved_index;
+  std::optional<Index> proved_index;
   bool operator==(const ServedByFollower&) const = default;
 };
 struct ServedByLeader {
-  raft::NodeId served_by;
+  NodeId served_by;
   Reason reason = Reason::kServedByLeader;
   bool operator==(const ServedByLeader&) const = default;
 };
@@ -207,74 +207,74 @@ struct EchoOk {
 };
 struct ReadOk {
   std::string value;
-  std::optional<kv::KeyMeta> meta;
+  std::optional<KeyMeta> meta;
   bool operator==(const ReadOk&) const = default;
 };
 struct WriteOk {
-  raft::Index commit_index;
-  kv::Condition condition;  // repeated from the request, because earlier releases ignore them
+  Index commit_index;
+  Condition condition;  // repeated from the request, because earlier releases ignore them
   std::optional<uint64_t> ttl_ms;
   bool operator==(const WriteOk&) const = default;
 };
 struct CasOk {
-  raft::Index commit_index;
+  Index commit_index;
   bool operator==(const CasOk&) const = default;
 };
 struct DeleteOk {
-  raft::Index commit_index;
-  kv::Condition condition;
+  Index commit_index;
+  Condition condition;
   bool operator==(const DeleteOk&) const = default;
 };
 struct ChangeMemberOk {
-  kv::ChangeMember::Kind change = kv::ChangeMember::Kind::kAdd;
-  raft::Index commit_index;
+  ChangeMember::Kind change = ChangeMember::Kind::kAdd;
+  Index commit_index;
   bool changing = false;  // the client has waited, and the change is not carried out yet
   bool operator==(const ChangeMemberOk&) const = default;
 };
 struct SetLimitOk {
-  raft::Index commit_index;
+  Index commit_index;
   bool operator==(const SetLimitOk&) const = default;
 };
 struct TransferOk {
-  raft::NodeId leader;
+  NodeId leader;
   bool operator==(const TransferOk&) const = default;
 };
 struct TxnOk {
-  std::vector<kv::TxnOp> ops;
-  raft::Index commit_index;
+  std::vector<TxnOp> ops;
+  Index commit_index;
   bool operator==(const TxnOk&) const = default;
 };
 struct OpenOk {
-  kv::LogIndex client = 0;
+  LogIndex client = 0;
   uint64_t key = 0;  // the secret without which nobody can use this client id
   bool operator==(const OpenOk&) const = default;
 };
 struct FateOk {
-  kv::Fated fate;
+  Fated fate;
   bool operator==(const FateOk&) const = default;
 };
 struct RywReadOk {
   std::string value;
   Served served;
-  std::optional<kv::KeyMeta> meta;
+  std::optional<KeyMeta> meta;
   ReadBounds bounds;
   bool operator==(const RywReadOk&) const = default;
 };
 struct ScanOk {
-  kv::Page page;
-  kv::Session since;  // the state that the page shows
+  Page page;
+  Session since;  // the state that the page shows
   Served served;
   ReadBounds bounds;
   bool operator==(const ScanOk&) const = default;
 };
 struct ChangesOk {
-  kv::ChangePage page;
+  ChangePage page;
   Served served;
   ReadBounds bounds;
   bool operator==(const ChangesOk&) const = default;
 };
 struct BackupOk {
-  kv::Session covers;     // the state in the snapshot
+  Session covers;         // the state in the snapshot
   uint64_t bytes = 0;     // of the whole file
   uint64_t checksum = 0;  // the same; XXH3
   uint64_t offset = 0;
@@ -289,8 +289,8 @@ enum class Role {
 };  // a node in a pre-vote or a bootstrap is a candidate too
 
 struct PeerProgress {  // what a leader knows of a peer
-  raft::Member peer;
-  raft::Index match_index;
+  Member peer;
+  Index match_index;
   // Whether its acknowledgements count: not if it is unlisted, or if its disk was rolled back.
   bool counts = false;
   bool rolled_back = false;  // its disk was rolled back in this term
@@ -298,25 +298,25 @@ struct PeerProgress {  // what a leader knows of a peer
 };
 
 struct StatusOk {
-  raft::Member node;
-  raft::ClusterId cluster;
+  Member node;
+  ClusterId cluster;
   Role role = Role::kFollower;
   bool unlisted = false;  // the cluster does not count this incarnation, or not yet
-  raft::Term term;
-  raft::NodeId leader;  // empty if not known
-  raft::Index last_index;
-  raft::Index commit_index;
-  raft::Index applied_index;
+  Term term;
+  NodeId leader;  // empty if not known
+  Index last_index;
+  Index commit_index;
+  Index applied_index;
   std::vector<PeerProgress> peers;  // sorted by id; only a leader has them
   int64_t uptime_ms = 0;
   // Messages of nodes that do not belong to the cluster. The front end adds those that it refused.
   uint64_t rejected_messages = 0;
-  raft::Index snapshot_index;  // the last entry in this node's snapshot; zero if it has none
-  bool diverged = false;       // its state may differ from the others', so it serves nothing
+  Index snapshot_index;   // the last entry in this node's snapshot; zero if it has none
+  bool diverged = false;  // its state may differ from the others', so it serves nothing
   // If the cluster is not bootstrapped yet: the nodes that have not agreed to the bootstrap.
-  std::vector<raft::NodeId> bootstrap_awaits;
+  std::vector<NodeId> bootstrap_awaits;
   bool learner = false;  // it has no vote
-  std::string version{wire::kVersion};
+  std::string version{kVersion};
   // The level of the cluster, and the highest that this program knows. Zero: it has not said.
   uint32_t level = 0;
   uint32_t knows_level = 0;
@@ -329,17 +329,17 @@ struct StatusOk {
 
 // A node that is a member, or is to become one.
 struct MemberState {
-  raft::NodeId node;
-  std::optional<raft::MemberRole> role;    // in the configuration; nullopt: it is no member yet
-  std::optional<raft::MemberRole> wanted;  // nullopt: it is to leave
+  NodeId node;
+  std::optional<MemberRole> role;    // in the configuration; nullopt: it is no member yet
+  std::optional<MemberRole> wanted;  // nullopt: it is to leave
   std::string peer_address;
   std::string client_address;
   bool operator==(const MemberState&) const = default;
 };
 struct MembersOk {
-  raft::Index changed_at;            // the last change that was asked for
+  Index changed_at;                  // the last change that was asked for
   bool changing = false;             // the configuration does not agree yet with what was asked for
-  raft::NodeId leader;               // empty if not known
+  NodeId leader;                     // empty if not known
   std::vector<MemberState> members;  // sorted by name
   bool operator==(const MembersOk&) const = default;
 };
@@ -349,15 +349,14 @@ struct Error {
   std::string text;  // for a person: what happened, to what, and what to do
   std::optional<Served> served;
   std::optional<Reason> reason;
-  std::optional<kv::TooLarge> limit;  // of kTooLarge
-  raft::NodeId leader;                // left out if empty
-  std::optional<raft::Index> applied_index;
-  std::optional<raft::Index> need;
-  std::optional<kv::ToldName>
-      write_id;  // of a write with an open outcome: its fate can be asked for
+  std::optional<TooLarge> limit;  // of kTooLarge
+  NodeId leader;                  // left out if empty
+  std::optional<Index> applied_index;
+  std::optional<Index> need;
+  std::optional<ToldName> write_id;  // of a write with an open outcome: its fate can be asked for
   std::optional<int64_t> retry_after_ms;  // of kOverloaded
-  std::vector<raft::NodeId> awaits;       // of kNotBootstrapped: the nodes that have not agreed
-  std::optional<kv::LogIndex> mod_index;  // of kIndexMismatch, or 0 for a missing key with `meta`
+  std::vector<NodeId> awaits;             // of kNotBootstrapped: the nodes that have not agreed
+  std::optional<LogIndex> mod_index;      // of kIndexMismatch, or 0 for a missing key with `meta`
   std::string key;                        // of kIndexMismatch
   ReadBounds bounds;                      // of kKeyMissing
   bool operator==(const Error&) const = default;
@@ -379,9 +378,9 @@ struct Explanation {
     kNoLeader,         // "no_leader": the read waits for a leader
   };
   Decision decision = Decision::kServe;
-  raft::Index applied_index;
-  raft::Index need;
-  raft::Index last_index;     // of the log, committed or not
+  Index applied_index;
+  Index need;
+  Index last_index;           // of the log, committed or not
   bool entry_in_log = false;  // last_index ≥ need
   // Measured values; nullopt if there is no measurement yet.
   std::optional<Duration> round_trip;         // to the leader
@@ -395,10 +394,10 @@ struct Explanation {
 struct Reply {
   ClientRef to;
   ReplyBody body;
-  std::optional<kv::Session> session;      // only if to.in_session
+  std::optional<Session> session;          // only if to.in_session
   std::optional<Explanation> explanation;  // only if the request had `explain`
 };
 
-}  // namespace tidemark::server
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_REQUESTS_H_

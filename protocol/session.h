@@ -6,9 +6,9 @@
 
 #include <cstdint>
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
-// A position in the log, counted from 1. It is raft::Index for code that must not depend on Raft.
+// A position in the log, counted from 1. It is Index for code that must not depend on Raft.
 using LogIndex = uint64_t;
 
 // Claims: "In the history of `cluster` the entry at `index` is committed and belongs to `term`,
@@ -31,6 +31,6 @@ enum class Verdict {
   kFromFuture,   // no entry has its index
 };
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_SESSION_H_

@@ -15,7 +15,14 @@
 #include "protocol/command_fields.h"
 #include "protocol/session.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::Checked;
+using json::JsonFieldReader;
+using json::JsonFieldWriter;
+using json::kMaxSafeInteger;
+using json::ObjectWriter;
+
 namespace {
 
 void RefuseIncomplete(const Checked& session) {
@@ -29,37 +36,37 @@ void RefuseIncomplete(const Checked& session) {
 
 }  // namespace
 
-kv::Session DecodeSession(const Checked& session, uint64_t max_count) {
+Session DecodeSession(const Checked& session, uint64_t max_count) {
   TM_ASSERT(max_count <= kMaxCount);
   session.Object();
   RefuseIncomplete(session);
-  kv::Session decoded;
+  Session decoded;
   JsonFieldReader fields(session, max_count);
   Describe(fields, decoded);
   return decoded;
 }
 
-std::optional<kv::Session> DecodeOptionalSession(const Checked& session, uint64_t max_count) {
+std::optional<Session> DecodeOptionalSession(const Checked& session, uint64_t max_count) {
   if (!session.present()) return std::nullopt;
   return DecodeSession(session, max_count);
 }
 
-std::optional<kv::Session> DecodeClientSession(const Checked& session) {
+std::optional<Session> DecodeClientSession(const Checked& session) {
   if (!session.present()) return std::nullopt;
   if (session.json()->is_object() && session.json()->member_count() == 0) return std::nullopt;
   return DecodeSession(session, kMaxSafeInteger);
 }
 
-void AppendSession(const kv::Session& session, std::string* out) {
+void AppendSession(const Session& session, std::string* out) {
   ObjectWriter object(out);
   JsonFieldWriter fields(&object);
   Describe(fields, session);
   object.Close();
 }
 
-void AppendClientSession(const std::optional<kv::Session>& session, std::string* out) {
+void AppendClientSession(const std::optional<Session>& session, std::string* out) {
   if (session) return AppendSession(*session, out);
   out->append("{}");
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

@@ -9,19 +9,19 @@
 #include "common/json/checked.h"
 #include "protocol/session.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 // Reads a session, which must have all four keys. Index and term must be from 1 to `max_count`.
-kv::Session DecodeSession(const Checked& session, uint64_t max_count);
+Session DecodeSession(const json::Checked& session, uint64_t max_count);
 // Does the same if there is a session.
-std::optional<kv::Session> DecodeOptionalSession(const Checked& session, uint64_t max_count);
+std::optional<Session> DecodeOptionalSession(const json::Checked& session, uint64_t max_count);
 // Reads the session of a client's request. `{}` means, like no session, that the client has seen
 // nothing.
-std::optional<kv::Session> DecodeClientSession(const Checked& session);
+std::optional<Session> DecodeClientSession(const json::Checked& session);
 
-void AppendSession(const kv::Session& session, std::string* out);
-void AppendClientSession(const std::optional<kv::Session>& session, std::string* out);
+void AppendSession(const Session& session, std::string* out);
+void AppendClientSession(const std::optional<Session>& session, std::string* out);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_SESSION_CODEC_H_

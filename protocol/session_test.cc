@@ -14,18 +14,21 @@
 #include "protocol/session_codec.h"
 #include "protocol/session_text.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::kMaxSafeInteger;
+
 namespace {
 
-constexpr kv::Session kSession{0x9f3a1c20, 12, 2, 0x5be1c09a};
+constexpr Session kSession{0x9f3a1c20, 12, 2, 0x5be1c09a};
 
-std::string TextOf(const kv::Session& session) {
+std::string TextOf(const Session& session) {
   std::string text;
   AppendSessionText(session, &text);
   return text;
 }
 
-kv::Session SomeSession(Random* random) {
+Session SomeSession(Random* random) {
   auto count = [&] { return static_cast<uint64_t>(random->Between(1, kMaxSafeInteger)); };
   return {random->NextIdentity32(), count(), count(), static_cast<uint32_t>(random->Next())};
 }
@@ -38,15 +41,15 @@ TEST(SessionText, IsSpelledAsTheDocumentsSpellIt) {
 TEST(SessionText, ComesBackAsItWasWritten) {
   Random random(1);
   for (int i = 0; i < 1000; ++i) {
-    kv::Session session = SomeSession(&random);
-    absl::StatusOr<kv::Session> parsed = ParseSessionText(TextOf(session));
+    Session session = SomeSession(&random);
+    absl::StatusOr<Session> parsed = ParseSessionText(TextOf(session));
     ASSERT_TRUE(parsed.ok()) << parsed.status();
     EXPECT_EQ(*parsed, session);
   }
 }
 
 std::string SessionErrorOf(std::string_view text) {
-  absl::StatusOr<kv::Session> parsed = ParseSessionText(text);
+  absl::StatusOr<Session> parsed = ParseSessionText(text);
   if (parsed.ok()) return "taken";
   EXPECT_EQ(parsed.status().code(), absl::StatusCode::kInvalidArgument);
   return std::string(parsed.status().message());
@@ -111,7 +114,7 @@ TEST(SessionText, WithAnyByteChangedIsRefusedOrMeansWhatItSays) {
     for (int byte = 0; byte < 256; ++byte) {
       std::string changed = text;
       changed[at] = static_cast<char>(byte);
-      absl::StatusOr<kv::Session> parsed = ParseSessionText(changed);
+      absl::StatusOr<Session> parsed = ParseSessionText(changed);
       if (parsed.ok()) {
         EXPECT_EQ(TextOf(*parsed), changed);
       }
@@ -133,4 +136,4 @@ TEST(SessionJson, IsWhatRepliesCarry) {
 }
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

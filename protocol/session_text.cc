@@ -19,7 +19,16 @@
 #include "protocol/session.h"
 #include "protocol/session_codec.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::Checked;
+using json::Json;
+using json::JsonViews;
+using json::kMaxSafeInteger;
+using json::Problem;
+using json::Shortened;
+using json::ViewsOf;
+
 namespace {
 
 std::vector<std::string_view> SplitAtColons(std::string_view text) {
@@ -65,13 +74,13 @@ absl::Status NotASession(std::string_view why) {
 
 }  // namespace
 
-void AppendSessionText(const kv::Session& session, std::string* out, uint64_t up_to) {
+void AppendSessionText(const Session& session, std::string* out, uint64_t up_to) {
   ConcatTo(out, Hex(session.cluster, 8), ":", session.index);
   if (up_to > session.index) ConcatTo(out, "-", up_to);
   ConcatTo(out, ":", session.term, ":", Hex(session.stamp, 8));
 }
 
-absl::StatusOr<kv::Session> ParseSessionText(std::string_view text) {
+absl::StatusOr<Session> ParseSessionText(std::string_view text) {
   const auto count = std::count(text.begin(), text.end(), ':') + 1;
   if (count != 4) {
     return NotASession(Concat("got ", count, count == 1 ? " part: " : " parts: ",
@@ -84,17 +93,16 @@ absl::StatusOr<kv::Session> ParseSessionText(std::string_view text) {
                                   {"stamp", Json::String(std::string(parts[3]))}});
   const JsonViews views = ViewsOf(json);
   Problem problem;
-  const kv::Session session = DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
+  const Session session = DecodeSession(Checked(views.root(), &problem), kMaxSafeInteger);
   if (problem.found()) return NotASession(problem.text);
   return session;
 }
 
-absl::StatusOr<kv::Session> ParseSessionText(std::string_view text, uint64_t* up_to) {
+absl::StatusOr<Session> ParseSessionText(std::string_view text, uint64_t* up_to) {
   const size_t dash = EndOfNumber(text, text.find(':') + 1);
   if (!text.substr(dash).starts_with('-')) return ParseSessionText(text);
   const size_t end = std::min(text.find(':', dash), text.size());
-  absl::StatusOr<kv::Session> token =
-      ParseSessionText(Concat(text.substr(0, dash), text.substr(end)));
+  absl::StatusOr<Session> token = ParseSessionText(Concat(text.substr(0, dash), text.substr(end)));
   if (!token.ok()) return token;
   const std::string_view after_dash = text.substr(dash + 1, end - dash - 1);
   *up_to = ParseIndex(after_dash).value_or(0);
@@ -106,4 +114,4 @@ absl::StatusOr<kv::Session> ParseSessionText(std::string_view text, uint64_t* up
              Shortened(Json::String(std::string(after_dash)).Canonical())));
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

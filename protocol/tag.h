@@ -8,13 +8,13 @@
 #include "common/base/siphash.h"
 #include "protocol/session.h"
 
-namespace tidemark::kv {
+namespace tidemark::protocol {
 
 // The tag of write `seq` of the writer that was opened at `writer` with these `bits`.
 inline uint64_t TagOf(uint64_t bits, LogIndex writer, uint64_t seq) {
   return SipHash24({bits, writer}, seq);
 }
 
-}  // namespace tidemark::kv
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_TAG_H_

@@ -12,17 +12,22 @@
 #include "protocol/command.h"
 #include "protocol/command_fields.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
+
+using json::AppendSpacedText;
+using json::Checked;
+using json::kMaxSafeInteger;
+
 namespace {
 
-using Kind = kv::TxnOp::Kind;
+using Kind = TxnOp::Kind;
 
 constexpr size_t kMaxOps = 10000;
 
-kv::TxnOp DecodeOp(const Checked& op, TxnValues values) {
+TxnOp DecodeOp(const Checked& op, TxnValues values) {
   op.Items(2, 3);
-  const Kind kind = kv::kTxnOpKinds[op.Item(0).OneOf(kv::kTxnOpKinds.words().names)];
-  kv::TxnOp decoded{kind, op.Item(1).Canonical(), ""};
+  const Kind kind = kTxnOpKinds[op.Item(0).OneOf(kTxnOpKinds.words().names)];
+  TxnOp decoded{kind, op.Item(1).Canonical(), ""};
   if (kind == Kind::kIfIndex) op.Item(2).Uint(kMaxSafeInteger);
   if (kind != Kind::kRead || values == TxnValues::kOfAll) decoded.value = op.Item(2).Canonical();
   return decoded;
@@ -30,8 +35,8 @@ kv::TxnOp DecodeOp(const Checked& op, TxnValues values) {
 
 }  // namespace
 
-std::vector<kv::TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
-  std::vector<kv::TxnOp> decoded;
+std::vector<TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
+  std::vector<TxnOp> decoded;
   size_t size = ops.Items(0, kMaxOps);
   decoded.reserve(size);
   for (size_t i = 0; i < size && ops.ok(); ++i) {
@@ -40,9 +45,9 @@ std::vector<kv::TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
   return decoded;
 }
 
-void AppendTxnOps(const std::vector<kv::TxnOp>& ops, std::string* out) {
+void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out) {
   std::string_view separator = "[";
-  for (const kv::TxnOp& op : ops) {
+  for (const TxnOp& op : ops) {
     TM_ASSERT(!op.key.empty());
     out->append(separator);
     separator = ", ";
@@ -55,4 +60,4 @@ void AppendTxnOps(const std::vector<kv::TxnOp>& ops, std::string* out) {
   out->append(ops.empty() ? "[]" : "]");
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol

@@ -9,17 +9,17 @@
 #include "common/json/checked.h"
 #include "protocol/command.h"
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 // Whose operations these are. A read may have any value in a request; in a reply it has the value
 // that was read.
 enum class TxnValues { kOfWrites, kOfAll };
 
-std::vector<kv::TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values);
+std::vector<TxnOp> DecodeTxnOps(const json::Checked& ops, TxnValues values);
 
 // An empty value is written as null.
-void AppendTxnOps(const std::vector<kv::TxnOp>& ops, std::string* out);
+void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_TXN_CODEC_H_

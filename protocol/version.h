@@ -3,11 +3,11 @@
 
 #include <string_view>
 
-namespace tidemark::wire {
+namespace tidemark::protocol {
 
 // The version that `status` and --version report.
 inline constexpr std::string_view kVersion = "0.1.0";
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_VERSION_H_

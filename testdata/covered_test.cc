@@ -26,7 +26,7 @@ struct Said {
 };
 
 bool IsToNode(const transcript::Script& script, const transcript::Expected& expected) {
-  const wire::Json* dest = expected.json.Find("dest");
+  const json::Json* dest = expected.json.Find("dest");
   return dest != nullptr && dest->is_string() && script.run.contains(dest->string_value());
 }
 

@@ -14,18 +14,22 @@
 #include "common/process/flags.h"
 #include "verification/network/times.h"
 
-namespace tidemark::network {
+namespace tidemark::bench {
+
+using cluster::ServedCluster;
+using network::Times;
+
 namespace {
 
 const std::vector<std::string> kNodes = {"n1", "n2", "n3"};
 
 // Whether both others have everything that the leader has committed.
-bool FollowersAreComplete(const wire::Json& status) {
-  const wire::Json* const peers = status.Find("peers");
-  const wire::Json* const committed = status.Find("commit_index");
+bool FollowersAreComplete(const json::Json& status) {
+  const json::Json* const peers = status.Find("peers");
+  const json::Json* const committed = status.Find("commit_index");
   if (peers == nullptr || committed == nullptr || peers->items().size() != 2) return false;
-  for (const wire::Json& peer : peers->items()) {
-    const wire::Json* const match = peer.Find("match_index");
+  for (const json::Json& peer : peers->items()) {
+    const json::Json* const match = peer.Find("match_index");
     if (match == nullptr || match->AsInt64() < committed->AsInt64()) return false;
   }
   return true;
@@ -64,6 +68,6 @@ int Main(int argc, char** argv) {
 }
 
 }  // namespace
-}  // namespace tidemark::network
+}  // namespace tidemark::bench
 
-int main(int argc, char** argv) { return tidemark::network::Main(argc, argv); }
+int main(int argc, char** argv) { return tidemark::bench::Main(argc, argv); }

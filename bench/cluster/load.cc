@@ -22,7 +22,7 @@
 #include "common/base/assert.h"
 #include "common/net/clock.h"
 
-namespace tidemark::network {
+namespace tidemark::bench {
 namespace {
 
 struct Options {
@@ -129,6 +129,6 @@ int Main(int argc, char** argv) {
 }
 
 }  // namespace
-}  // namespace tidemark::network
+}  // namespace tidemark::bench
 
-int main(int argc, char** argv) { return tidemark::network::Main(argc, argv); }
+int main(int argc, char** argv) { return tidemark::bench::Main(argc, argv); }

@@ -25,7 +25,13 @@
 #include "verification/network/fill.h"
 #include "verification/network/times.h"
 
-namespace tidemark::network {
+namespace tidemark::bench {
+
+using cluster::ServedCluster;
+using cluster::StringIn;
+using network::Fill;
+using network::Times;
+
 namespace {
 
 constexpr size_t kValueBytes = 500'000;
@@ -82,8 +88,8 @@ class Writers {
   std::vector<std::thread> threads_;
 };
 
-uint64_t NumberIn(const wire::Json& status, const char* member) {
-  const wire::Json* const found = status.Find(member);
+uint64_t NumberIn(const json::Json& status, const char* member) {
+  const json::Json* const found = status.Find(member);
   return found == nullptr ? 0 : found->AsUint64().value_or(0);
 }
 
@@ -94,7 +100,7 @@ absl::StatusOr<std::string> AwaitSent(ServedCluster* cluster, const std::string&
   const auto is_over = [&] {
     sent = cluster->AwaitInLog(leader, "n3 has everything up to the snapshot of", kBetweenLooks);
     if (sent.ok()) return true;
-    const absl::StatusOr<wire::Json> status = cluster->Ask(leader, R"("type": "status")");
+    const absl::StatusOr<json::Json> status = cluster->Ask(leader, R"("type": "status")");
     if (status.ok() && StringIn(*status, "role") == "leader") return false;
     sent = absl::AbortedError(
         Concat(leader, " no longer leads, so nothing was measured. Run it again"));
@@ -120,7 +126,7 @@ absl::Status Run(const Flags& flags) {
   const Time fills_at = net::Now();
   Fill(cluster.client_port(leader), values, kValueBytes);
   const absl::Status taken =
-      cluster.AwaitReply(leader, R"("type": "status")", [](const wire::Json& status) {
+      cluster.AwaitReply(leader, R"("type": "status")", [](const json::Json& status) {
         return NumberIn(status, "snapshot_index") * 4 >= NumberIn(status, "last_index") * 3;
       });
   TM_ASSERT(taken.ok());
@@ -162,6 +168,6 @@ int Main(int argc, char** argv) {
 }
 
 }  // namespace
-}  // namespace tidemark::network
+}  // namespace tidemark::bench
 
-int main(int argc, char** argv) { return tidemark::network::Main(argc, argv); }
+int main(int argc, char** argv) { return tidemark::bench::Main(argc, argv); }

@@ -26,7 +26,15 @@
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
 
-namespace tidemark::storage {
+namespace tidemark::bench {
+
+using storage::Encoded;
+using storage::EntryOf;
+using storage::LogStore;
+using storage::NodeStorage;
+using storage::OpenNodeStorage;
+using storage::PosixFileSystem;
+
 namespace {
 
 using Clock = std::chrono::steady_clock;
@@ -41,7 +49,7 @@ double Since(Clock::time_point start) {
 
 NodeStorage OpenIn(const std::string& dir) {
   absl::StatusOr<NodeStorage> opened =
-      OpenNodeStorage(PosixFileSystem(), dir, {"n1", {"n1"}}, raft::Incarnation(7));
+      OpenNodeStorage(PosixFileSystem(), dir, {"n1", {"n1"}}, Incarnation(7));
   if (!opened.ok()) std::fprintf(stderr, "%s\n", opened.status().ToString().c_str());
   TM_ASSERT(opened.ok());
   return *std::move(opened);
@@ -200,7 +208,7 @@ void MeasureRecovery(const std::string& dir) {
 }
 
 }  // namespace
-}  // namespace tidemark::storage
+}  // namespace tidemark::bench
 
 int main(int argc, char** argv) {
   std::string dir = argc > 1 ? argv[1] : std::filesystem::temp_directory_path().string();
@@ -209,8 +217,8 @@ int main(int argc, char** argv) {
     std::perror(dir.c_str());
     return 2;
   }
-  tidemark::storage::MeasureAppends(dir);
-  tidemark::storage::MeasureRecovery(dir);
+  tidemark::bench::MeasureAppends(dir);
+  tidemark::bench::MeasureRecovery(dir);
   std::filesystem::remove_all(dir);
   return 0;
 }

@@ -12,7 +12,16 @@
 #include "protocol/reply_codec.h"
 #include "protocol/requests.h"
 
-namespace tidemark::wire {
+namespace tidemark::bench {
+
+using json::AppendSpacedText;
+using json::ParseJson;
+using protocol::AppendReply;
+using wire::Decode;
+using wire::GatewayOptions;
+using wire::Incoming;
+using wire::Refused;
+
 namespace {
 
 constexpr std::string_view kWrite =
@@ -35,7 +44,7 @@ void BM_DecodeRywRead(benchmark::State& state) { Decoded(state, kRywRead); }
 BENCHMARK(BM_DecodeRywRead);
 
 void BM_AppendReply(benchmark::State& state) {
-  server::Reply reply{{"c1", 17}, server::WriteOk{raft::Index(4711)}};
+  protocol::Reply reply{{"c1", 17}, protocol::WriteOk{Index(4711)}};
   std::string out;
   for (auto _ : state) {
     out.clear();
@@ -51,8 +60,8 @@ void BM_DecodeWriteAndReply(benchmark::State& state) {
   std::string out;
   for (auto _ : state) {
     Incoming in = Decode(kWrite, false, options);
-    auto& request = *std::get_if<server::ClientRequest>(&in.message);
-    server::Reply reply{std::move(request.from), server::WriteOk{raft::Index(4711)}};
+    auto& request = *std::get_if<protocol::ClientRequest>(&in.message);
+    protocol::Reply reply{std::move(request.from), protocol::WriteOk{Index(4711)}};
     out.clear();
     AppendReply("n1", 42, reply, false, &out);
     benchmark::DoNotOptimize(out.data());
@@ -200,4 +209,4 @@ void BM_SpaceText(benchmark::State& state) {
 BENCHMARK(BM_SpaceText)->DenseRange(0, kShapeCount - 1)->Unit(benchmark::kMillisecond);
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::bench

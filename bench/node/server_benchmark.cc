@@ -48,7 +48,20 @@ void* operator new(size_t size) {
 void operator delete(void* memory) noexcept { std::free(memory); }
 void operator delete(void* memory, size_t /*size*/) noexcept { std::free(memory); }
 
-namespace tidemark::server {
+namespace tidemark::bench {
+
+using protocol::ClientRequest;
+using protocol::Reply;
+using server::DeadlinePassed;
+using server::Input;
+using server::Options;
+using server::Output;
+using server::PeerMessage;
+using server::Persisted;
+using server::Recovered;
+using server::Server;
+using server::StartParameters;
+
 namespace {
 
 struct Cost {
@@ -83,7 +96,7 @@ class Meter {
 
 [[gnu::noinline]] void CountedReply(const Reply& reply, std::string* out) {
   out->clear();
-  wire::AppendReply("n1", 1, reply, /*stock=*/false, out);
+  protocol::AppendReply("n1", 1, reply, /*stock=*/false, out);
 }
 
 Output& MeasuredStep(Server* server, Time now, Input* input, Cost* cost) {
@@ -105,11 +118,11 @@ void MeasuredReply(const Reply& reply, std::string* out, Cost* cost) {
 class Nodes {
  public:
   explicit Nodes(size_t count) {
-    std::vector<raft::NodeId> ids;
+    std::vector<NodeId> ids;
     for (size_t i = 1; i <= count; ++i) ids.push_back(Concat("n", i));
     for (size_t i = 0; i < count; ++i) {
-      StartParameters start{
-          .identity = {{ids[i], raft::Incarnation(i + 1)}, ids, raft::BootId(i + 1)}, .seed = i};
+      StartParameters start{.identity = {{ids[i], Incarnation(i + 1)}, ids, raft::BootId(i + 1)},
+                            .seed = i};
       nodes_.push_back(std::make_unique<Server>(options_, start, Recovered(), now_));
       deadlines_.emplace_back();
     }
@@ -250,16 +263,16 @@ void Measure(const Operation& operation, bool counts_instructions) {
 }
 
 }  // namespace
-}  // namespace tidemark::server
+}  // namespace tidemark::bench
 
 int main(int count, char** arguments) {
   const std::string_view only = count > 1 ? arguments[1] : "";
   std::printf(
       "%d times each, for one: allocations in Server::Step, for its lines; ns; instructions\n",
       kCount);
-  for (const auto& operation : tidemark::server::kOperations) {
+  for (const auto& operation : tidemark::bench::kOperations) {
     if (only.empty() || only == operation.name) {
-      tidemark::server::Measure(operation, /*counts_instructions=*/only.empty());
+      tidemark::bench::Measure(operation, /*counts_instructions=*/only.empty());
     }
   }
 }

@@ -19,7 +19,14 @@
 #include "node/wire/disk/state_codec.h"
 #include "protocol/command.h"
 
-namespace tidemark::storage {
+namespace tidemark::bench {
+
+using storage::FileSystem;
+using storage::OpenedSnapshots;
+using storage::OpenSnapshots;
+using storage::PosixFileSystem;
+using storage::SnapshotStore;
+
 namespace {
 
 constexpr uint64_t kKeys = 1'000'000;
@@ -43,18 +50,18 @@ std::unique_ptr<kv::StateMachine> FilledMachine() {
   machine->BeginTerm(1, 1, 0xabc);
   machine->Configure(1, 0xc1, Limits());
   machine->ReachLevel(kv::kLevelOfVersions);
-  machine->Apply(2, {{0, 0, 0}, kv::OpenWriter{"n1", 11, 1}});
+  machine->Apply(2, {{0, 0, 0}, protocol::OpenWriter{"n1", 11, 1}});
   for (uint64_t i = 0; i < kKeys; ++i) {
     std::string key = std::to_string(10'000'000'000'000 + i);
-    machine->Apply(3 + i, {{2, i + 1, i + 1}, kv::Write{'"' + key + '"', Text(i, 64)}});
+    machine->Apply(3 + i, {{2, i + 1, i + 1}, protocol::Write{'"' + key + '"', Text(i, 64)}});
   }
   return machine;
 }
 
 raft::Snapshot Take(kv::StateMachine* machine, SnapshotStore* store) {
   raft::Snapshot snapshot;
-  snapshot.last_included = {raft::Term(1), raft::Index(kKeys + 2)};
-  snapshot.configuration = {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}};
+  snapshot.last_included = {Term(1), Index(kKeys + 2)};
+  snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}};
   snapshot.configuration.level = raft::kNewestLevel;
   TM_ASSERT(store->Begin(snapshot).ok());
   std::vector<kv::StatePart> parts;
@@ -89,7 +96,7 @@ void Run(const std::string& directory) {
 }
 
 }  // namespace
-}  // namespace tidemark::storage
+}  // namespace tidemark::bench
 
 int main(int argc, char** argv) {
   std::string directory = std::string(argc > 1 ? argv[1] : ".") + "/snapshot_benchmark.XXXXXX";
@@ -97,7 +104,7 @@ int main(int argc, char** argv) {
     std::perror(directory.c_str());
     return 2;
   }
-  tidemark::storage::Run(directory);
+  tidemark::bench::Run(directory);
   std::filesystem::remove_all(directory);
   return 0;
 }

@@ -18,7 +18,11 @@
 #include "node/wire/disk/state_codec.h"
 #include "protocol/command.h"
 
-namespace tidemark::wire {
+namespace tidemark::bench {
+
+using wire::AppendStatePart;
+using wire::StateReader;
+
 namespace {
 
 constexpr uint64_t kKeys = 1'000'000;
@@ -90,15 +94,16 @@ class Bench {
 
   void Write(uint64_t key, uint64_t value) {
     const uint64_t seq = ++index_;
-    const kv::WriteId id{1, seq, seq > kUnanswered ? seq - kUnanswered : 0};
-    const kv::Command command{id, kv::Write{Text(key, kKeyBytes), Text(value, kValueBytes)}};
+    const protocol::WriteId id{1, seq, seq > kUnanswered ? seq - kUnanswered : 0};
+    const protocol::Command command{
+        id, protocol::Write{Text(key, kKeyBytes), Text(value, kValueBytes)}};
     const double start = Micros();
     machine_.Apply(index_, command);
     longest_apply_ = std::max(longest_apply_, Micros() - start);
   }
 
   void Fill() {
-    machine_.Apply(++index_, kv::Command{{}, kv::OpenWriter{"n1", 7, 1}});
+    machine_.Apply(++index_, protocol::Command{{}, protocol::OpenWriter{"n1", 7, 1}});
     const double start = Micros();
     for (uint64_t key = 0; key < kKeys; ++key) Write(key, key);
     PrintApply("apply, a new key each", kKeys, start);
@@ -174,9 +179,9 @@ class Bench {
 };
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::bench
 
 int main() {
-  tidemark::wire::Bench().Run();
+  tidemark::bench::Bench().Run();
   return 0;
 }

@@ -11,7 +11,18 @@
 #include "node/kv/state_machine.h"
 #include "protocol/command.h"
 
-namespace tidemark::kv {
+namespace tidemark::bench {
+
+using kv::kLevelOfVersions;
+using kv::StateMachine;
+using protocol::Command;
+using protocol::LogIndex;
+using protocol::OpenWriter;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+using protocol::WriteId;
+
 namespace {
 
 constexpr uint64_t kKeys = 100'000;
@@ -144,4 +155,4 @@ void ForkAndApply(benchmark::State& state) {
 BENCHMARK(ForkAndApply)->Arg(0)->Arg(1)->Arg(1000);
 
 }  // namespace
-}  // namespace tidemark::kv
+}  // namespace tidemark::bench

@@ -11,7 +11,14 @@
 #include "common/base/random.h"
 #include "node/kv/testing/store.h"
 
-namespace tidemark::kv {
+namespace tidemark::bench {
+
+using kv::Store;
+using protocol::kMostPageLimit;
+using protocol::Page;
+using protocol::Scan;
+using protocol::Write;
+
 namespace {
 
 constexpr uint64_t kKeys = 1'000'000;
@@ -84,4 +91,4 @@ void Renew(benchmark::State& state) {
 BENCHMARK(Renew)->Iterations(500'000);
 
 }  // namespace
-}  // namespace tidemark::kv
+}  // namespace tidemark::bench

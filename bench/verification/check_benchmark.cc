@@ -11,7 +11,16 @@
 #include "harness/check/testing/random_history.h"
 #include "harness/check/witness.h"
 
-namespace tidemark::check {
+namespace tidemark::bench {
+
+using check::CheckSessionIndexes;
+using check::CheckSessionValues;
+using check::CheckWitness;
+using check::History;
+using check::RandomHistory;
+using check::RandomHistoryOptions;
+using check::SearchOrder;
+
 namespace {
 
 constexpr int kOperations = 1'000'000;
@@ -69,4 +78,4 @@ void BM_Search(benchmark::State& state) {
 BENCHMARK(BM_Search)->Unit(benchmark::kMillisecond);
 
 }  // namespace
-}  // namespace tidemark::check
+}  // namespace tidemark::bench

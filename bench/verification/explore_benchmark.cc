@@ -9,7 +9,15 @@
 #include "verification/explore/options.h"
 #include "verification/explore/report.h"
 
-namespace tidemark::explore {
+namespace tidemark::bench {
+
+using explore::Budget;
+using explore::Explore;
+using explore::Report;
+using explore::SearchLimits;
+using explore::TextOf;
+using explore::WorldOptions;
+
 namespace {
 
 constexpr int kDepth = 12;
@@ -30,6 +38,6 @@ int Run() {
 }
 
 }  // namespace
-}  // namespace tidemark::explore
+}  // namespace tidemark::bench
 
-int main() { return tidemark::explore::Run(); }
+int main() { return tidemark::bench::Run(); }

@@ -14,7 +14,24 @@
 #include "verification/simulation/campaign/result_line.h"
 #include "verification/simulation/simulation.h"
 
-namespace tidemark::simulation {
+namespace tidemark::bench {
+
+using simulation::AddCounts;
+using simulation::kClock;
+using simulation::kClogging;
+using simulation::kCrash;
+using simulation::kDisk;
+using simulation::kDuplication;
+using simulation::kLateness;
+using simulation::kLimits;
+using simulation::kLoss;
+using simulation::kPartition;
+using simulation::kPause;
+using simulation::kWipe;
+using simulation::Result;
+using simulation::Settings;
+using simulation::Simulate;
+
 namespace {
 
 constexpr uint32_t kBasicFaults = kLoss | kDuplication | kLateness | kClogging | kPartition |
@@ -52,7 +69,7 @@ bool Measure(const char* name, uint32_t faults, uint64_t seeds) {
 }
 
 }  // namespace
-}  // namespace tidemark::simulation
+}  // namespace tidemark::bench
 
 int main(int argc, char** argv) {
   namespace simulation = tidemark::simulation;
@@ -62,7 +79,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: speed [SEEDS [basic | all]]\n");
     return 2;
   }
-  if (only != "all" && !simulation::Measure("basic", simulation::kBasicFaults, seeds)) return 1;
-  if (only != "basic" && !simulation::Measure("all", simulation::kAllFaults, seeds)) return 1;
+  if (only != "all" && !bench::Measure("basic", bench::kBasicFaults, seeds)) return 1;
+  if (only != "basic" && !bench::Measure("all", simulation::kAllFaults, seeds)) return 1;
   return 0;
 }

@@ -4,7 +4,12 @@
 
 #include "verification/simulation/waits.h"
 
-namespace tidemark::simulation {
+namespace tidemark::bench {
+
+using simulation::MeasureWaits;
+using simulation::Waits;
+using simulation::WaitSettings;
+
 namespace {
 
 void PrintRow(const char* what, const WaitSettings& settings) {
@@ -18,7 +23,7 @@ void PrintRow(const char* what, const WaitSettings& settings) {
 }
 
 }  // namespace
-}  // namespace tidemark::simulation
+}  // namespace tidemark::bench
 
 int main(int argc, char** argv) {
   using tidemark::simulation::WaitSettings;
@@ -44,7 +49,7 @@ int main(int argc, char** argv) {
     for (const Row& row : kRows) {
       settings.proved_reads = row.proved_reads;
       settings.request_catch_up = row.request_catch_up;
-      tidemark::simulation::PrintRow(row.what, settings);
+      tidemark::bench::PrintRow(row.what, settings);
     }
   }
   return 0;

@@ -29,7 +29,8 @@ std::vector<std::string> ArgumentsOf(const CheckBackup& command, const std::stri
     const client::Seen& seen = *command.session;
     for (const client::Token& token : seen.tokens) {
       words.emplace_back("--session=");
-      wire::AppendSessionText(token, &words.back(), token == seen.tokens.back() ? seen.index : 0);
+      protocol::AppendSessionText(token, &words.back(),
+                                  token == seen.tokens.back() ? seen.index : 0);
     }
   }
   words.push_back(command.file.starts_with('-') ? "./" + command.file : command.file);
@@ -37,7 +38,7 @@ std::vector<std::string> ArgumentsOf(const CheckBackup& command, const std::stri
 }
 
 // Returns the one line that the node prints.
-absl::StatusOr<wire::Json> AskNode(const CheckBackup& command, const std::string& node) {
+absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string& node) {
   const absl::StatusOr<std::string> program = FindNodeProgram(node);
   if (!program.ok()) return program.status();
   const auto started = cluster::Process::Spawn({ArgumentsOf(command, *program), ""});
@@ -46,7 +47,7 @@ absl::StatusOr<wire::Json> AskNode(const CheckBackup& command, const std::string
   constexpr Duration kPatience = Duration::Millis(60'000);
   while (!process.output_ended()) {
     if (const std::optional<std::string_view> line = process.NextLine())
-      return wire::ParseJson(*line);
+      return json::ParseJson(*line);
     process.Await(kPatience);
   }
   return absl::UnavailableError(Concat(*program, " ", process.Reap(kPatience).ToString()));
@@ -59,9 +60,9 @@ void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer
   if (!input.status().ok()) return out->Fail("cannot_check", input.status());
   CheckBackup check = command;
   check.file = input.path();
-  const absl::StatusOr<wire::Json> result = AskNode(check, node);
+  const absl::StatusOr<json::Json> result = AskNode(check, node);
   if (!result.ok()) return out->Fail("cannot_check", result.status());
-  const wire::Json* const text = result->Find("text");
+  const json::Json* const text = result->Find("text");
   if (text == nullptr || !text->is_string()) {
     return out->Fail("cannot_check", "the node's program has said nothing about the file");
   }
@@ -69,7 +70,7 @@ void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer
   if (result->Find("covers") == nullptr) return out->Fail("bad_backup", said);
   Printer::Members members = {TypeMember("backup_check_ok")};
   for (const char* const name : {"covers", "keys", "bytes", "honoured", "reason"}) {
-    if (const wire::Json* value = result->Find(name)) members.emplace_back(name, *value);
+    if (const json::Json* value = result->Find(name)) members.emplace_back(name, *value);
   }
   if (result->Find("reason") != nullptr) out->Worsen(kFailed);
   out->Print(said, std::move(members));

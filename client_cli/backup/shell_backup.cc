@@ -44,12 +44,12 @@ void Shell::Do(const TakeBackup& command) {
         "cannot_write",
         "a backup is binary, so it is not written to a terminal: name a file, or redirect stdout");
   }
-  wire::BackupPieces pieces;
+  protocol::BackupPieces pieces;
   std::optional<size_t> source;
   std::optional<ProgressBar> bar;
-  server::BackupOk last;
+  protocol::BackupOk last;
   while (file.status().ok() && !pieces.complete()) {
-    client::Call call{.body = wire::RequestText(pieces.request())};
+    client::Call call{.body = protocol::RequestText(pieces.request())};
     if (source) {
       // Only that node has the file. A piece can be asked for again if the connection breaks.
       call.plan = {
@@ -60,7 +60,7 @@ void Shell::Do(const TakeBackup& command) {
       call.level = 2;  // passes over nodes of earlier releases
     }
     const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
-    const auto* const piece = ReplyAs<server::BackupOk>(attempts);
+    const auto* const piece = ReplyAs<protocol::BackupOk>(attempts);
     if (piece == nullptr) {
       bar.reset();
       if (!attempts.reply) return ReportNoReply(attempts, kNoBackup);
@@ -90,7 +90,7 @@ void Shell::Do(const TakeBackup& command) {
   if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
   if (SharesStderr(command.file)) return;
   std::string covers;
-  wire::AppendSessionText(last.covers, &covers);
+  protocol::AppendSessionText(last.covers, &covers);
   std::string text = Concat("backed up to ", command.file == "-" ? "stdout" : command.file, ": ",
                             last.bytes, " bytes, with all writes of cluster ");
   AppendHex(last.covers.cluster, 8, &text);
@@ -98,7 +98,7 @@ void Shell::Do(const TakeBackup& command) {
   if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
   out_.Print(text, {TypeMember("backup_ok"),
                     TextMember("covers", covers),
-                    {"bytes", wire::Json::Number(last.bytes)}});
+                    {"bytes", json::Json::Number(last.bytes)}});
 }
 
 void Shell::Do(const CheckBackup& command) {

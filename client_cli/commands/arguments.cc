@@ -21,7 +21,7 @@ std::optional<std::chrono::milliseconds> ParseTime(std::string text) {
   if (!absl::ParseDuration(text, &time) || time < absl::ZeroDuration()) return std::nullopt;
   if (days) time *= 24;
   const int64_t ms = absl::ToInt64Milliseconds(time);
-  if (absl::Milliseconds(ms) != time || ms > wire::kMaxSafeInteger) return std::nullopt;
+  if (absl::Milliseconds(ms) != time || ms > json::kMaxSafeInteger) return std::nullopt;
   return std::chrono::milliseconds(ms);
 }
 
@@ -162,11 +162,11 @@ std::string Arguments::ToText(Word word) {
   return std::move(word.text);
 }
 
-wire::Json Arguments::ToValue(const Word& word) {
-  absl::StatusOr<wire::Json> json = ToJson(word);
+json::Json Arguments::ToValue(const Word& word) {
+  absl::StatusOr<json::Json> json = ToJson(word);
   if (json.ok()) return *std::move(json);
   Complain(MessageOf(json.status()));
-  return wire::Json::String("");
+  return json::Json::String("");
 }
 
 uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max) {

@@ -63,7 +63,7 @@ class Arguments {
   std::optional<Word> TakeJoinedOption(std::string_view name);
   std::string ToText(Word word);
   // Returns an empty string after an error.
-  wire::Json ToValue(const Word& word);
+  json::Json ToValue(const Word& word);
   uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max);
 
   const CommandHelp& help_;

@@ -103,8 +103,8 @@ client::Operation TakeOperation(Arguments* arguments) {
 // Reads operations from a list such as [["r", "x", null], ["w", "y", 1]].
 std::vector<client::Operation> TakeOperations(Arguments* arguments) {
   std::vector<client::Operation> operations;
-  const absl::StatusOr<wire::Json> list = wire::ParseJson(arguments->Value("the list").text());
-  for (const wire::Json& one : list->is_array() ? list->items() : std::vector<wire::Json>()) {
+  const absl::StatusOr<json::Json> list = json::ParseJson(arguments->Value("the list").text());
+  for (const json::Json& one : list->is_array() ? list->items() : std::vector<json::Json>()) {
     if (!one.is_array() || one.items().size() != 3 || !one.items()[0].is_string()) {
       arguments->Complain(
           Concat("an operation must be [\"r\", KEY, null], [\"w\", KEY, VALUE] or [\"append\", "
@@ -112,7 +112,7 @@ std::vector<client::Operation> TakeOperations(Arguments* arguments) {
                  one.Spaced()));
       break;
     }
-    const std::vector<wire::Json>& parts = one.items();
+    const std::vector<json::Json>& parts = one.items();
     operations.push_back({parts[0].string_value(), client::Json::FromText(parts[1].Canonical()),
                           client::Json::FromText(parts[2].Canonical())});
   }

@@ -43,7 +43,7 @@ struct WriteFromFile {
 };
 // A request in the JSON of the protocol.
 struct Pasted {
-  wire::Json body;
+  json::Json body;
   std::string node;  // empty: the one in use
   bool operator==(const Pasted&) const = default;
 };

@@ -33,9 +33,9 @@ std::string FateCommandOf(const client::WriteId& write) {
   return FateCommand(write.writer, write.seq, write.tag);
 }
 
-kv::Fated::Kind FateIn(const server::Reply& reply) {
-  const auto* ok = std::get_if<server::FateOk>(&reply.body);
-  return ok == nullptr ? kv::Fated::Kind::kUnknown : ok->fate.kind;
+protocol::Fated::Kind FateIn(const protocol::Reply& reply) {
+  const auto* ok = std::get_if<protocol::FateOk>(&reply.body);
+  return ok == nullptr ? protocol::Fated::Kind::kUnknown : ok->fate.kind;
 }
 
 }  // namespace
@@ -85,7 +85,7 @@ ExitStatus Delivery::Conclude(const std::string& line, const client::CallResult&
   const client::AttemptsResult& attempts = result.attempts;
   if (!result.write || (!attempts.reply && !attempts.uncertain)) return ReportNotSent(result);
   if (attempts.decided || !attempts.uncertain) {
-    const server::Reply& reply = attempts.reply->typed;
+    const protocol::Reply& reply = attempts.reply->typed;
     ReportAnswer(attempts);
     if (client::IsForgotten(reply)) return kUnknown;
     return client::IsError(reply) ? kFailed : kOk;
@@ -135,16 +135,16 @@ ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> e
     return kUnknown;
   }
   ReportAnswer(attempts, Request::kFate);
-  const kv::Fated::Kind fate = FateIn(attempts.reply->typed);
-  if (fate == kv::Fated::Kind::kCommitted && reads_) {
+  const protocol::Fated::Kind fate = FateIn(attempts.reply->typed);
+  if (fate == protocol::Fated::Kind::kCommitted && reads_) {
     reporter_->ReportFailure(
         "values_not_known",
         "what the transaction has read is not known; `read` shows the current values",
         std::nullopt);
     return kUnknown;
   }
-  if (fate == kv::Fated::Kind::kCommitted) return kOk;
-  return fate == kv::Fated::Kind::kUnknown ? kUnknown : kFailed;
+  if (fate == protocol::Fated::Kind::kCommitted) return kOk;
+  return fate == protocol::Fated::Kind::kUnknown ? kUnknown : kFailed;
 }
 
 void Delivery::ReportFateNotKnown(const client::WriteId& write,
@@ -164,8 +164,8 @@ void Delivery::ReportAnswer(const client::AttemptsResult& attempts, Request requ
               client::SummarizeProblems(attempts, words_)};
   asked.opening = request == Request::kOpen;
   asked.of_write = request == Request::kFate;
-  asked.lacks_result =
-      asked.of_write && (reads_ || FateIn(attempts.reply->typed) != kv::Fated::Kind::kCommitted);
+  asked.lacks_result = asked.of_write && (reads_ || FateIn(attempts.reply->typed) !=
+                                                        protocol::Fated::Kind::kCommitted);
   reporter_->ReportReply(asked, *attempts.reply);
 }
 

@@ -96,7 +96,7 @@ TEST(KeyCompletion, AddsOnlyWhatAllKeysShare) {
 }
 
 TEST(KeyLine, AKeyThatIsDueCanBeImported) {
-  const std::string line = ToKeyLine({R"("a")", "[1.0,null]", kv::KeyMeta{7, 1, 0}});
+  const std::string line = ToKeyLine({R"("a")", "[1.0,null]", protocol::KeyMeta{7, 1, 0}});
   EXPECT_EQ(line, R"({"key": "a", "value": [1.0, null], "ttl_ms": 1})");
   EXPECT_EQ(*ParseKeyLine(line),
             (Write{"a", *client::Json::Parse("[1.0,null]"), {}, milliseconds(1)}));

@@ -52,7 +52,7 @@ bool MembersWait::Pause(Time deadline) {
     repetition_->plan = {{endpoints_.front()}, std::min(now + longest, deadline), longest};
     const client::AttemptsResult attempts = caller_->Run(*repetition_).attempts;
     if (attempts.cancelled) return false;
-    const auto* ok = ReplyAs<server::ChangeMemberOk>(attempts);
+    const auto* ok = ReplyAs<protocol::ChangeMemberOk>(attempts);
     if (attempts.decided && (ok == nullptr || !ok->changing)) {
       repetition_.reset();  // it would get the same answer at once
       return true;
@@ -64,8 +64,8 @@ bool MembersWait::Pause(Time deadline) {
 std::optional<MembersWait::Result> MembersWait::Ask(const AwaitedMembers& awaited) {
   if (!accepted_at_) return FindLastChange(awaited);
   const client::AttemptsResult attempts = Run(client::TextOf(client::ListMembers{}), std::nullopt);
-  return ReplyAs<server::MembersOk>(attempts) ? Judge(awaited, *attempts.reply)
-                                              : Fail(awaited, attempts);
+  return ReplyAs<protocol::MembersOk>(attempts) ? Judge(awaited, *attempts.reply)
+                                                : Fail(awaited, attempts);
 }
 
 // A node that was cut off or has only been started knows nothing of the last changes, and does not
@@ -76,7 +76,7 @@ std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMemb
   if (!read.reply || !client::HasSeenTheState(read.reply->typed)) return Fail(awaited, read);
   const client::AttemptsResult attempts =
       Run(client::TextOf(client::ListMembers{}), read.reply->endpoint);
-  const auto* members = ReplyAs<server::MembersOk>(attempts);
+  const auto* members = ReplyAs<protocol::MembersOk>(attempts);
   // Without them, begin again.
   if (members == nullptr) return attempts.cancelled ? Fail(awaited, attempts) : std::nullopt;
   accepted_at_ = members->changed_at.value();
@@ -107,10 +107,10 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
     if (reason == "denied") return Unfinished(End::kFailed);
     return std::nullopt;
   }
-  const server::Error* error = client::ErrorIn(attempts.reply->typed);
+  const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
   to_do_ = error == nullptr ? "an unexpected answer" : error->text;
   const bool all_left =
-      error != nullptr && error->reason == server::Reason::kRemoved && attempts.problems.empty();
+      error != nullptr && error->reason == protocol::Reason::kRemoved && attempts.problems.empty();
   if (all_left && Removes(awaited)) return Result{End::kComplete, "", {}};
   if (all_left || attempts.decided) return Result{End::kFailed, to_do_, {}};
   return std::nullopt;
@@ -118,7 +118,7 @@ std::optional<MembersWait::Result> MembersWait::Fail(const AwaitedMembers& await
 
 std::optional<MembersWait::Result> MembersWait::Judge(const AwaitedMembers& awaited,
                                                       const client::Reply& reply) {
-  const auto& members = std::get<server::MembersOk>(reply.typed.body);
+  const auto& members = std::get<protocol::MembersOk>(reply.typed.body);
   const bool knows = members.changed_at.value() >= *accepted_at_;
   // A node that is cut off learns nothing new.
   ChooseNext(reply.endpoint, knows && !members.leader.empty());

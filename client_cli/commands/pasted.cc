@@ -13,16 +13,16 @@
 namespace tidemark::cli {
 namespace {
 
-bool HasType(const wire::Json& body, std::initializer_list<std::string_view> types) {
+bool HasType(const json::Json& body, std::initializer_list<std::string_view> types) {
   return std::find(types.begin(), types.end(), client::StringOf(body, "type")) != types.end();
 }
 
-void RemoveMember(std::string_view name, wire::Json* body) {
+void RemoveMember(std::string_view name, json::Json* body) {
   std::erase_if(body->mutable_members(), [name](const auto& one) { return one.first == name; });
 }
 
 // Nodes of earlier releases would carry out the request without these.
-bool HasNewFields(const wire::Json& body) {
+bool HasNewFields(const json::Json& body) {
   constexpr std::string_view kFields[] = {"if_index", "if_exists", "ttl_ms", "max_staleness_ms"};
   return std::ranges::any_of(kFields,
                              [&body](std::string_view name) { return body.Find(name) != nullptr; });
@@ -31,22 +31,22 @@ bool HasNewFields(const wire::Json& body) {
 }  // namespace
 
 absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
-  wire::ParseError error;
-  const absl::StatusOr<wire::Json> message = wire::ParseJson(words.front().text, {}, &error);
+  json::ParseError error;
+  const absl::StatusOr<json::Json> message = json::ParseJson(words.front().text, {}, &error);
   if (!message.ok()) return absl::InvalidArgumentError("this request is not JSON: " + error.what);
   if (words.size() > 1) {
     return absl::InvalidArgumentError(
         Concat("unexpected argument ", words[1].text, " behind the request"));
   }
-  const wire::Json* const body = message->Find("body");
+  const json::Json* const body = message->Find("body");
   Pasted pasted{body == nullptr ? *message : *body, client::StringOf(*message, "dest")};
   const std::string type = client::StringOf(pasted.body, "type");
   if (type.empty()) {
     return absl::InvalidArgumentError(
         R"(a request needs a type, as in {"type": "read", "key": "x"})");
   }
-  const wire::RequestType* const known = wire::FindRequest(type, wire::Source::kClient);
-  if (known == nullptr || !wire::IsForServer(*known)) {
+  const protocol::RequestType* const known = protocol::FindRequest(type, protocol::Source::kClient);
+  if (known == nullptr || !protocol::IsForServer(*known)) {
     return absl::InvalidArgumentError(Concat("this client sends no request of the type ", type,
                                              "; docs/protocol.md lists the requests"));
   }
@@ -61,10 +61,10 @@ bool OnlyReads(const Pasted& request) {
 }
 
 client::Call CallOfPasted(const Pasted& request, client::SessionState* session) {
-  wire::Json body = request.body;
+  json::Json body = request.body;
   client::Call call{.level = HasNewFields(body) ? 2U : 0U};
-  const wire::Json* const own = body.Find("session");
-  if (own == nullptr || *own == wire::Json::Object()) {
+  const json::Json* const own = body.Find("session");
+  if (own == nullptr || *own == json::Json::Object()) {
     call.session = session;
     RemoveMember("session", &body);
     RemoveMember("accept_restored", &body);
@@ -73,7 +73,7 @@ client::Call CallOfPasted(const Pasted& request, client::SessionState* session) 
                          client::UintOf(body, "last_write_index").value_or(index) < index;
     if (is_less && HasType(body, {"ryw_read", "scan", "changes"})) {
       RemoveMember("last_write_index", &body);
-      body.mutable_members().emplace_back("last_write_index", wire::Json::Number(index));
+      body.mutable_members().emplace_back("last_write_index", json::Json::Number(index));
     }
   }
   call.body = body.Spaced();

@@ -65,10 +65,10 @@ bool ReadAhead::MayFollow(const client::AttemptsResult& attempts) const {
 }
 
 void ReadAhead::Measure(const client::AttemptsResult& attempts) {
-  if (const auto* const ok = ReplyAs<server::RywReadOk>(attempts)) {
+  if (const auto* const ok = ReplyAs<protocol::RywReadOk>(attempts)) {
     longest_value_ = std::max(longest_value_, ok->value.size());
   }
-  if (const auto* const ok = ReplyAs<server::ReadOk>(attempts)) {
+  if (const auto* const ok = ReplyAs<protocol::ReadOk>(attempts)) {
     longest_value_ = std::max(longest_value_, ok->value.size());
   }
 }

@@ -19,7 +19,7 @@
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 template <typename T, typename... Types>
 constexpr bool kIsAmong = (std::is_same_v<T, Types> || ...);

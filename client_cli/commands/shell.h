@@ -82,8 +82,8 @@ class Shell final : public Host, private Reporter {
 
  private:
   struct Page {
-    const server::ScanOk& ok;
-    const wire::Json& body;
+    const protocol::ScanOk& ok;
+    const json::Json& body;
     const Asked& asked;
   };
   // May change the request for the next page, which has no `after` if there is none. Returns false
@@ -176,7 +176,7 @@ class Shell final : public Host, private Reporter {
   bool Follow(const WatchKeys& watch, client::Changes* request);
   client::AttemptsResult Poll(const client::Changes& request, std::optional<size_t> answered);
   void ReportTrouble(const client::AttemptsResult& attempts);
-  void PrintChanges(const std::vector<kv::Change>& changes, const wire::Json& body);
+  void PrintChanges(const std::vector<protocol::Change>& changes, const json::Json& body);
   void ImportFrom(int fd, Importer* importer);
   // An empty name means stdin too.
   static bool IsStdin(const std::string& file);

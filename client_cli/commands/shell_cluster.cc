@@ -8,7 +8,7 @@
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 }  // namespace
 

@@ -73,11 +73,12 @@ Shell::Round Shell::AskAll(Time deadline, bool reads) {
     const client::AttemptsResult status = await(asked[i].status);
     const client::AttemptsResult members = await(asked[i].members);
     Probe probe{nodes()[i]};
-    if (const auto* ok = ReplyAs<server::StatusOk>(status); ok != nullptr && !ok->node.id.empty()) {
+    if (const auto* ok = ReplyAs<protocol::StatusOk>(status);
+        ok != nullptr && !ok->node.id.empty()) {
       cluster_->SetName(i, ok->node.id);
       probe = {ok->node.id, *ok};
     }
-    if (const auto* ok = ReplyAs<server::MembersOk>(members)) probe.members = *ok;
+    if (const auto* ok = ReplyAs<protocol::MembersOk>(members)) probe.members = *ok;
     if (reads) probe.problem = WhyUnanswered(await(asked[i].read), cluster_->words());
     round.probes.push_back(std::move(probe));
   }
@@ -88,7 +89,7 @@ void Shell::ReachMembers(const std::vector<Probe>& probes, Time deadline) {
   const Probe* const informed = BestInformed(probes);
   if (informed == nullptr || !caller_->is_remote()) return;
   size_t expected = nodes().size();
-  for (const server::MemberState& member : informed->members->members) {
+  for (const protocol::MemberState& member : informed->members->members) {
     auto address = net::ParseAddress(member.client_address, net::kClientPort);
     if (ProbeOf(member, probes) != nullptr || !address.ok()) continue;
     caller_->AddAddress(*std::move(address));
@@ -106,22 +107,22 @@ std::vector<NodeStatus> Shell::OtherMembers(const std::vector<NodeStatus>& rows)
   std::optional<size_t> newest;
   for (const NodeStatus& row : rows) {
     Probe& probe = probes.emplace_back(Probe{row.node});
-    const auto* ok = row.reply ? std::get_if<server::StatusOk>(&row.reply->body) : nullptr;
+    const auto* ok = row.reply ? std::get_if<protocol::StatusOk>(&row.reply->body) : nullptr;
     if (ok == nullptr) continue;
     probe.status = *ok;
-    if (ok->applied_index > (newest ? probes[*newest].status->applied_index : raft::Index())) {
+    if (ok->applied_index > (newest ? probes[*newest].status->applied_index : Index())) {
       newest = probes.size() - 1;
     }
   }
   if (!newest || !caller_->is_remote()) return {};
   const client::AttemptsResult attempts =
       caller_->Run(CallFor(client::TextOf(client::ListMembers{}), {*newest}, kLongest)).attempts;
-  const auto* const told = ReplyAs<server::MembersOk>(attempts);
+  const auto* const told = ReplyAs<protocol::MembersOk>(attempts);
   if (told == nullptr) return {};
   const bool all_named = std::all_of(probes.begin(), probes.end(),
                                      [](const Probe& one) { return one.status.has_value(); });
   std::vector<NodeStatus> others;
-  for (const server::MemberState& member : told->members) {
+  for (const protocol::MemberState& member : told->members) {
     if (ProbeOf(member, probes) != nullptr) continue;
     others.push_back({member.node, std::nullopt,
                       Concat("not among the endpoints", all_named ? "" : " that answer",

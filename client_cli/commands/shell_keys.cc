@@ -27,17 +27,17 @@ bool HasReader() { return std::ferror(stdout) == 0; }
 // Whether the same request may succeed later.
 bool IsPassing(const client::AttemptsResult& attempts) {
   if (!attempts.reply) return ReasonOf(attempts) != "denied" && ReasonOf(attempts) != "too_old";
-  const server::Error* const error = client::ErrorIn(attempts.reply->typed);
-  return error != nullptr && (error->code == server::ErrorCode::kUnavailable ||
-                              error->code == server::ErrorCode::kIndefinite);
+  const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
+  return error != nullptr && (error->code == protocol::ErrorCode::kUnavailable ||
+                              error->code == protocol::ErrorCode::kIndefinite);
 }
 
 bool RefusesAToken(const client::AttemptsResult& attempts) {
-  const server::Error* const error =
+  const protocol::Error* const error =
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
-  return error != nullptr && (error->reason == server::Reason::kTokenLostHistory ||
-                              error->reason == server::Reason::kTokenOtherCluster ||
-                              error->reason == server::Reason::kTokenFromFuture);
+  return error != nullptr && (error->reason == protocol::Reason::kTokenLostHistory ||
+                              error->reason == protocol::Reason::kTokenOtherCluster ||
+                              error->reason == protocol::Reason::kTokenFromFuture);
 }
 
 }  // namespace
@@ -56,7 +56,7 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
     expects_silence_ = bar != nullptr;
     const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
     expects_silence_ = false;
-    const auto* const ok = ReplyAs<server::ScanOk>(attempts);
+    const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
     if (ok == nullptr) {
       if (bar != nullptr) bar->Erase();
       Report(attempts, need);
@@ -89,7 +89,7 @@ void Shell::Do(const ListKeys& list) {
         if (out_.format() == OutputFormat::kJson) {
           lines = page.body.Spaced();
         } else {
-          for (const kv::PageItem& item : page.ok.page.items)
+          for (const protocol::PageItem& item : page.ok.page.items)
             AddLine(RenderItem(item, bare), &lines);
         }
         if (out_.format() == OutputFormat::kText && !goes_on) {
@@ -122,9 +122,9 @@ void Shell::Do(const CountKeys& command) {
         ConcatTo(&text, "; counted in parts from index ", *first_index, " on");
     }
     out_.Print(text, {TypeMember("count_ok"),
-                      {"count", wire::Json::Number(count)},
-                      {"first_index", wire::Json::Number(*first_index)},
-                      {"index", wire::Json::Number(index)}});
+                      {"count", json::Json::Number(count)},
+                      {"first_index", json::Json::Number(*first_index)},
+                      {"index", json::Json::Number(index)}});
     return false;
   });
 }
@@ -135,11 +135,11 @@ std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
   const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
   const client::AttemptsResult attempts =
       caller_->Run(PlannedRead(client::CallOf(scan, session_), kLongest)).attempts;
-  const auto* const ok = ReplyAs<server::ScanOk>(attempts);
+  const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
   if (ok == nullptr) return std::nullopt;
   options_.on_answer();
   KeyPage page{.more = !ok->page.next.empty()};
-  for (const kv::PageItem& item : ok->page.items) {
+  for (const protocol::PageItem& item : ok->page.items) {
     if (auto key = client::Json::FromText(item.key).AsString())
       page.keys.push_back(*std::move(key));
   }
@@ -172,13 +172,13 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
                               milliseconds((caller_->Now() - begun).ToMillis());
     if (answered && left.count() <= 0) break;
     request->max_wait = answered ? std::min(client::kWatchPoll, left) : milliseconds(0);
-    request->limit = std::min(kv::kDefaultPageLimit, limit - count);
+    request->limit = std::min(protocol::kDefaultPageLimit, limit - count);
     const client::AttemptsResult attempts = Poll(*request, answered);
     if (attempts.cancelled && answered) {
       if (options_.terminal) out_.PrintLine("");  // the cursor stands after the echoed ^C
       break;
     }
-    const auto* const ok = ReplyAs<server::ChangesOk>(attempts);
+    const auto* const ok = ReplyAs<protocol::ChangesOk>(attempts);
     if (!answered && !request->since.empty() && RefusesAToken(attempts)) {
       // It is the position that was refused if the session alone is accepted.
       const auto stop = [](const Page&, client::Scan*) { return false; };
@@ -241,11 +241,11 @@ void Shell::ReportTrouble(const client::AttemptsResult& attempts) {
                      "; still trying"));
 }
 
-void Shell::PrintChanges(const std::vector<kv::Change>& changes, const wire::Json& body) {
+void Shell::PrintChanges(const std::vector<protocol::Change>& changes, const json::Json& body) {
   if (changes.empty()) return;
   if (out_.format() == OutputFormat::kJson) return out_.PrintLine(body.Spaced());
   std::string lines;
-  for (const kv::Change& change : changes) {
+  for (const protocol::Change& change : changes) {
     AddLine(RenderChange(change, out_.format() == OutputFormat::kBare), &lines);
   }
   out_.PrintLine(lines);

@@ -13,7 +13,7 @@
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr char kReadOfNoKey[] = R"({"type": "read", "key": ""})";
 
@@ -71,9 +71,10 @@ void Shell::AwaitLeader() {
     cluster_->Type("The client's own first read, which makes the nodes elect a leader");
   }
   client::AttemptsResult attempts = caller_->Run(call).attempts;
-  const server::Error* const error =
+  const protocol::Error* const error =
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
-  if (error != nullptr && error->code == server::ErrorCode::kNotSupported) {  // an earlier release
+  if (error != nullptr &&
+      error->code == protocol::ErrorCode::kNotSupported) {  // an earlier release
     attempts = caller_->Run(CallFor(kReadOfNoKey, {in_use_}, options_.patience)).attempts;
   }
   if (attempts.decided) return;
@@ -238,7 +239,7 @@ void Shell::Do(const Ping&) {
   const client::AttemptsResult attempts =
       caller_->Run(PlannedRead({R"({"type": "echo", "echo": "ping"})"}, options_.patience))
           .attempts;
-  if (ReplyAs<server::EchoOk>(attempts) == nullptr) return Report(attempts, 0);
+  if (ReplyAs<protocol::EchoOk>(attempts) == nullptr) return Report(attempts, 0);
   const std::string& node = nodes()[attempts.reply->endpoint];
   const int64_t ms = attempts.took.ToMillis();
   NoteWhoAnswered(attempts.reply->endpoint, ms);
@@ -287,9 +288,9 @@ void Shell::ReportChange(const client::AttemptsResult& attempts, const std::stri
 
 void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
   if (!attempts.reply) return ReportNoReply(attempts);
-  const server::Error* error = client::ErrorIn(attempts.reply->typed);
+  const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
   // A read that finds no key has succeeded, unless the user says otherwise.
-  const bool missing = error != nullptr && error->code == server::ErrorCode::kKeyMissing;
+  const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
   if (error != nullptr && (!missing || fails_on_missing_)) out_.Worsen(kFailed);
   ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
                client::SummarizeProblems(attempts, cluster_->words())},
@@ -334,7 +335,7 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   told.remedy = cluster_->Remedy();
   const std::string text = Concat(error ? out_.Where() : "", RenderReply(told, reply.typed));
   if (out_.format() == OutputFormat::kText) {
-    const bool is_table = std::holds_alternative<server::MembersOk>(reply.typed.body);
+    const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);
     out_.PrintLine(text, error ? Tone::kError : is_table ? Tone::kPlain : Tone::kAnswer);
     // Another client can go on from there.
     const std::optional<client::Seen> seen = session_->seen();

@@ -55,7 +55,7 @@ void Shell::Do(const ShowStatus& status) {
 NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts) {
   const std::string node = nodes()[endpoint];
   if (attempts.reply) {
-    const auto* status = ReplyAs<server::StatusOk>(attempts);
+    const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     if (status == nullptr) out_.Worsen(kFailed);  // for example, this program has no access
     if (status == nullptr || status->node.id.empty()) return {node, attempts.reply->typed, ""};
     cluster_->SetName(endpoint, status->node.id);
@@ -72,7 +72,7 @@ void Shell::UpdateWiped() {
     if (!cluster_->Runs(node)) continue;
     const client::AttemptsResult attempts =
         caller_->Run(StatusCall(*Find(node), caller_->Now(), kLongest)).attempts;
-    const auto* status = ReplyAs<server::StatusOk>(attempts);
+    const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     // Before it has any entry it does not know.
     if (status != nullptr && !status->unlisted && status->last_index) cluster_->CountsAgain(node);
   }
@@ -100,7 +100,7 @@ std::string Shell::WhatItWaitsFor(size_t endpoint) {
                ? "it answers no other request either, so it hangs or is very busy"
                : client::DescribeProblems(attempts, cluster_->words());
   }
-  const auto* status = ReplyAs<server::StatusOk>(attempts);
+  const auto* status = ReplyAs<protocol::StatusOk>(attempts);
   if (status == nullptr) return client::ErrorTextIn(attempts.reply->typed);
   std::string text = Concat("it is waiting for the leader, ", status->leader);
   if (status->leader.empty()) text = "it knows no leader";

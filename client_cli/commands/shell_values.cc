@@ -53,7 +53,7 @@ absl::StatusOr<client::Json> AsStringValue(const std::string& bytes) {
 absl::StatusOr<client::Json> AsJsonValue(const std::string& bytes) {
   const absl::StatusOr<std::string> text = CleanText(bytes);
   if (!text.ok()) return absl::InvalidArgumentError(Concat("line ", MessageOf(text.status())));
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(*text);
+  const absl::StatusOr<json::Json> json = json::ParseJson(*text);
   if (json.ok()) return client::Json::FromText(json->Canonical());
   return absl::InvalidArgumentError(Concat("it is not JSON: ", MessageOf(json.status())));
 }

@@ -126,21 +126,21 @@ std::vector<std::string> SplitCommands(std::string_view text) {
   return lines;
 }
 
-absl::StatusOr<wire::Json> ToJson(const Word& word) {
-  if (IsCertainlyAString(word.text)) return wire::Json::String(word.text);
-  wire::ParseError error;
-  absl::StatusOr<wire::Json> json = wire::ParseJson(word.text, {}, &error);
+absl::StatusOr<json::Json> ToJson(const Word& word) {
+  if (IsCertainlyAString(word.text)) return json::Json::String(word.text);
+  json::ParseError error;
+  absl::StatusOr<json::Json> json = json::ParseJson(word.text, {}, &error);
   if (json.ok()) return json;
   std::string quoted;
-  wire::AppendQuoted(word.text, &quoted);
+  json::AppendQuoted(word.text, &quoted);
   if (MeantAsJson(word)) {
     return absl::InvalidArgumentError(Concat(word.text, " is not JSON: ", error.what,
                                              " (to use it as a string, write ", quoted, ")"));
   }
-  if (!wire::ParseJson(quoted, {}, &error).ok()) {
+  if (!json::ParseJson(quoted, {}, &error).ok()) {
     return absl::InvalidArgumentError(Concat("a word is not UTF-8: ", error.what));
   }
-  return wire::Json::String(word.text);
+  return json::Json::String(word.text);
 }
 
 }  // namespace tidemark::cli

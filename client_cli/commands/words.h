@@ -29,7 +29,7 @@ std::vector<std::string> SplitCommands(std::string_view text);
 // Returns the JSON value that the word represents, or else the word itself as a string. Errors:
 // InvalidArgument for a word that is clearly meant as JSON (it begins with {, [ or " and is not in
 // single quotes) but is malformed, and for one that is not UTF-8.
-absl::StatusOr<wire::Json> ToJson(const Word& word);
+absl::StatusOr<json::Json> ToJson(const Word& word);
 
 }  // namespace tidemark::cli
 

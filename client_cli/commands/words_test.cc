@@ -66,7 +66,7 @@ TEST(SplitWords, SaysWhatIsNotClosed) {
 }
 
 std::string JsonOf(std::string text, bool single = false) {
-  absl::StatusOr<wire::Json> json = ToJson({std::move(text), single});
+  absl::StatusOr<json::Json> json = ToJson({std::move(text), single});
   return json.ok() ? json->Spaced() : "error: " + MessageOf(json.status());
 }
 

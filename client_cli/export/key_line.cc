@@ -23,16 +23,16 @@ absl::Status NoKeyLine(std::string_view why) {
 }
 
 // Returns 0 unless it is a possible lifetime. Many tools write a whole number as 300000.0 or 3e5.
-uint64_t LifetimeIn(const wire::Json& ttl) {
+uint64_t LifetimeIn(const json::Json& ttl) {
   double ms = 0;
   if (!ttl.is_number() || !absl::SimpleAtod(ttl.number_text(), &ms)) return 0;
-  const bool possible = ms >= 1 && ms <= double{kv::kMostTtlMs} && ms == std::floor(ms);
+  const bool possible = ms >= 1 && ms <= double{protocol::kMostTtlMs} && ms == std::floor(ms);
   return possible ? static_cast<uint64_t>(ms) : 0;
 }
 
 }  // namespace
 
-std::string ToKeyLine(const kv::PageItem& item) {
+std::string ToKeyLine(const protocol::PageItem& item) {
   std::string line = Concat(R"({"key": )", Shown(item.key), R"(, "value": )", Shown(item.value));
   // A key that is due still exists, and a write cannot say that.
   if (item.meta && item.meta->ttl_ms) {
@@ -42,8 +42,8 @@ std::string ToKeyLine(const kv::PageItem& item) {
 }
 
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
-  wire::ParseError error;
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits, &error);
+  json::ParseError error;
+  const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits, &error);
   if (!json.ok()) return NoKeyLine(WhyNotJson(line, error));
   if (!json->is_object()) return NoKeyLine("not an object");
   for (const auto& [name, unused] : json->members()) {
@@ -55,23 +55,23 @@ absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
     }
     const bool may_be_map = json->Find("key") == nullptr && json->Find("value") == nullptr;
     return absl::InvalidArgumentError(
-        Concat("unknown field ", wire::Shortened(wire::Json::String(name).Canonical()),
+        Concat("unknown field ", json::Shortened(json::Json::String(name).Canonical()),
                "; an object has key, value and perhaps ttl_ms",
                may_be_map ? " (jq to_entries converts an object that maps keys to values)" : ""));
   }
-  const wire::Json* const key = json->Find("key");
-  const wire::Json* const value = json->Find("value");
+  const json::Json* const key = json->Find("key");
+  const json::Json* const value = json->Find("value");
   if (key == nullptr) return NoKeyLine("the key is missing");
   if (value == nullptr) return NoKeyLine("the value is missing");
   client::Write write{client::Json::FromText(key->Canonical()),
                       client::Json::FromText(value->Canonical())};
-  const wire::Json* const ttl = json->Find("ttl_ms");
+  const json::Json* const ttl = json->Find("ttl_ms");
   if (ttl == nullptr || ttl->is_null()) return write;
   const uint64_t ms = LifetimeIn(*ttl);
   if (ms == 0) {
     return absl::InvalidArgumentError(Concat("ttl_ms must be a whole number from 1 to ",
-                                             kv::kMostTtlMs, ", not ",
-                                             wire::Shortened(ttl->Canonical())));
+                                             protocol::kMostTtlMs, ", not ",
+                                             json::Shortened(ttl->Canonical())));
   }
   write.ttl = std::chrono::milliseconds(ms);
   return write;

@@ -12,7 +12,7 @@
 namespace tidemark::cli {
 
 // The line has no newline.
-std::string ToKeyLine(const kv::PageItem& item);
+std::string ToKeyLine(const protocol::PageItem& item);
 // The object may also have several lines. Errors: InvalidArgument, which says what is wrong.
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line);
 

@@ -20,12 +20,12 @@ namespace {
 constexpr size_t kMaxAppends = 9'999;  // with its condition, all that a txn may have
 constexpr size_t kShortestMessageId = sizeof(R"("msg_id":1,)") - 1;
 
-const server::Error* RefusalIn(const client::AttemptsResult& attempts) {
+const protocol::Error* RefusalIn(const client::AttemptsResult& attempts) {
   return attempts.reply && !attempts.uncertain ? client::ErrorIn(attempts.reply->typed) : nullptr;
 }
 
 bool Exceeds(const client::AttemptsResult& attempts, Limit limit) {
-  const server::Error* const error = RefusalIn(attempts);
+  const protocol::Error* const error = RefusalIn(attempts);
   return error != nullptr && error->limit && error->limit->limit == limit;
 }
 
@@ -84,10 +84,10 @@ class LargeWrite {
   // An append would remove a lifetime. For the same reason, a list with one has never grown.
   bool SplitList() {
     if (write_.ttl || !write_.value.text().starts_with('[')) return false;
-    const absl::StatusOr<wire::Json> list =
-        wire::ParseJson(write_.value.text(), wire::kNestedLimits);
+    const absl::StatusOr<json::Json> list =
+        json::ParseJson(write_.value.text(), json::kNestedLimits);
     if (!list.ok()) return false;
-    for (const wire::Json& item : list->items()) items_.push_back(item.Canonical());
+    for (const json::Json& item : list->items()) items_.push_back(item.Canonical());
     return true;
   }
 
@@ -177,9 +177,9 @@ class LargeWrite {
 }  // namespace
 
 bool NeedsLargeWrite(const client::AttemptsResult& attempts) {
-  const server::Error* const error = RefusalIn(attempts);
+  const protocol::Error* const error = RefusalIn(attempts);
   const bool too_deep =
-      error != nullptr && error->code == server::ErrorCode::kMalformed && !error->reason;
+      error != nullptr && error->code == protocol::ErrorCode::kMalformed && !error->reason;
   return too_deep || Exceeds(attempts, Limit::kLine);
 }
 

@@ -63,7 +63,7 @@ std::string OtherDialect(std::string_view rest) {
 
 }  // namespace
 
-std::string WhyNotJson(std::string_view text, const wire::ParseError& error) {
+std::string WhyNotJson(std::string_view text, const json::ParseError& error) {
   constexpr size_t kShown = 40;
   if (std::string binary = OtherBinaryFormat(text); !binary.empty()) return binary;
   const auto first_line = [](std::string_view of) {
@@ -89,7 +89,7 @@ std::string WhyNotJson(std::string_view text, const wire::ParseError& error) {
                 cause.empty() ? "" : ": ", cause);
 }
 
-std::string OtherToolOf(const wire::Json& object) {
+std::string OtherToolOf(const json::Json& object) {
   if (object.Find("kvs") != nullptr) {
     return "this is etcdctl's output, in Base64: convert it with "
            "jq '.kvs[] | {key: (.key | @base64d), value: (.value // \"\" | @base64d)}'";

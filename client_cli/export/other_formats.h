@@ -10,10 +10,10 @@
 namespace tidemark::cli {
 
 // For a text that the parser has refused with `error`.
-std::string WhyNotJson(std::string_view text, const wire::ParseError& error);
+std::string WhyNotJson(std::string_view text, const json::ParseError& error);
 
 // For an object with unknown fields. Returns an empty string unless it is another tool's format.
-std::string OtherToolOf(const wire::Json& object);
+std::string OtherToolOf(const json::Json& object);
 
 }  // namespace tidemark::cli
 

@@ -59,7 +59,8 @@ void Shell::Do(const Export& command) {
   uint64_t count = 0;
   const auto write = [&](const Page& page, client::Scan* /*next*/) {
     std::string lines;
-    for (const kv::PageItem& item : page.ok.page.items) ConcatTo(&lines, ToKeyLine(item), "\n");
+    for (const protocol::PageItem& item : page.ok.page.items)
+      ConcatTo(&lines, ToKeyLine(item), "\n");
     file.Write(lines);
     count += page.ok.page.items.size();
     bar.Show(count, SoManyKeys(count), caller_->Now());
@@ -72,7 +73,7 @@ void Shell::Do(const Export& command) {
   if (command.file.empty() || SharesStderr(path)) return;
   const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
   if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
-  out_.Print(text, {TypeMember("export_ok"), {"count", wire::Json::Number(count)}});
+  out_.Print(text, {TypeMember("export_ok"), {"count", json::Json::Number(count)}});
 }
 
 void Shell::Do(const Import& command) {
@@ -93,11 +94,11 @@ void Shell::Do(const Import& command) {
   has_changed_ |= importer.imported() > 0;
   options_.on_answer();
   out_.Worsen(importer.status());
-  const wire::Json::Member count = {"count", wire::Json::Number(importer.imported())};
+  const json::Json::Member count = {"count", json::Json::Number(importer.imported())};
   if (importer.failed()) {
     const uint64_t line = importer.failed_line();
     return out_.Complain(importer.reason(), Concat(name, ", ", importer.Describe()),
-                         {{"file_line", wire::Json::Number(line)}, count});
+                         {{"file_line", json::Json::Number(line)}, count});
   }
   const std::string text = Concat("imported ", SoManyKeys(importer.imported()));
   const std::optional<client::Seen> seen = session_->seen();

@@ -12,7 +12,7 @@
 namespace tidemark::cli {
 namespace {
 
-wire::Json* MemberOf(wire::Json* object, std::string_view name) {
+json::Json* MemberOf(json::Json* object, std::string_view name) {
   if (object == nullptr || !object->is_object()) return nullptr;
   for (auto& [key, value] : object->mutable_members()) {
     if (key == name) return &value;
@@ -22,8 +22,8 @@ wire::Json* MemberOf(wire::Json* object, std::string_view name) {
 
 // Returns the heartbeat that the leader could have sent instead; nullopt if there are no entries.
 std::optional<std::string> WithoutEntries(const std::string& append_entries) {
-  absl::StatusOr<wire::Json> json = wire::ParseJson(append_entries, wire::kNestedLimits);
-  wire::Json* entries = json.ok() ? MemberOf(MemberOf(&*json, "body"), "entries") : nullptr;
+  absl::StatusOr<json::Json> json = json::ParseJson(append_entries, json::kNestedLimits);
+  json::Json* entries = json.ok() ? MemberOf(MemberOf(&*json, "body"), "entries") : nullptr;
   if (entries == nullptr || !entries->is_array() || entries->items().empty()) return std::nullopt;
   entries->mutable_items().clear();
   return json->Spaced();

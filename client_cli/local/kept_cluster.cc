@@ -73,15 +73,15 @@ absl::Status KeptCluster::Load() {
   if (!text.ok()) return text.status();
   absl::Status wrong = absl::FailedPreconditionError(
       Concat(file(), R"( does not describe a cluster, as {"founders": 3, "joined": ["n4"]} does)"));
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(*text);
+  const absl::StatusOr<json::Json> json = json::ParseJson(*text);
   if (!json.ok()) return wrong;
   const uint64_t founders = client::UintOf(*json, "founders").value_or(0);
-  const wire::Json* const joined = json->Find("joined");
+  const json::Json* const joined = json->Find("joined");
   if (founders < 1 || founders > kMostFounders || joined == nullptr || !joined->is_array()) {
     return wrong;
   }
   founders_ = static_cast<int>(founders);
-  for (const wire::Json& node : joined->items()) {
+  for (const json::Json& node : joined->items()) {
     if (!node.is_string() || !cluster::CheckNodeName(node.string_value()).ok()) return wrong;
     joined_.push_back(node.string_value());
   }
@@ -90,7 +90,7 @@ absl::Status KeptCluster::Load() {
 
 absl::Status KeptCluster::Save() const {
   std::string text;
-  wire::ObjectWriter writer(&text);
+  json::ObjectWriter writer(&text);
   writer.Integer("founders", founders_);
   writer.Strings("joined", joined_);
   writer.Close();

@@ -14,7 +14,7 @@
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 bool IsRead(const std::string& request) {
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(request);
@@ -166,7 +166,7 @@ void LocalNodes::Send(std::vector<client::ClientCore::Message> messages) {
 void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   if (!connected_[endpoint]) return;
   std::string line;
-  wire::AppendEnvelope(kClientName, names_[endpoint], &line);
+  json::AppendEnvelope(kClientName, names_[endpoint], &line);
   line.append(body).push_back('}');
   Hear();
   transcript_->Send(world_->Now(), names_[endpoint], line);

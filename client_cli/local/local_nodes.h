@@ -63,7 +63,7 @@ class LocalNodes final : public NodeLinks {
 
  private:
   size_t EndpointOf(const std::string& name) const;
-  void Direct(const wire::Json& directive);
+  void Direct(const json::Json& directive);
   void SetDelay(const std::string& from, const std::string& to);
   void SendOne(size_t endpoint, const std::string& body);
   void OnLine(const cluster::Line& line);

@@ -36,7 +36,7 @@ void SessionTranscript::Begin(const std::vector<std::string>& nodes, uint64_t se
                               Duration delay) {
   Add(R"({"note": "A session of client_cli"})");
   std::string start;
-  wire::ObjectWriter writer(&start);
+  json::ObjectWriter writer(&start);
   writer.Strings("start", nodes);
   if (!args_.empty()) writer.Strings("args", args_);
   writer.Integer("seed", seed);
@@ -47,7 +47,7 @@ void SessionTranscript::Begin(const std::vector<std::string>& nodes, uint64_t se
 
 void SessionTranscript::Start(Time now, const std::string& node) {
   std::string start;
-  wire::ObjectWriter writer(&start);
+  json::ObjectWriter writer(&start);
   writer.Strings("start", {node});
   if (!args_.empty()) writer.Strings("args", args_);
   writer.Close();
@@ -104,7 +104,7 @@ void SessionTranscript::Settle(Time now) {
   passed_ = false;
   if (typed_.empty()) return;
   std::string note = "\n{\"note\": ";
-  wire::AppendQuoted(typed_, &note);
+  json::AppendQuoted(typed_, &note);
   Add(note.append("}"));
   typed_.clear();
 }

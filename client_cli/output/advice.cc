@@ -8,7 +8,7 @@
 namespace tidemark::cli {
 namespace {
 
-using server::Reason;
+using protocol::Reason;
 
 constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kTokenLostHistory,
@@ -36,15 +36,15 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
 
 }  // namespace
 
-std::string Advice(const server::Error& error, const std::string& remedy) {
+std::string Advice(const protocol::Error& error, const std::string& remedy) {
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }
-  if (error.code == server::ErrorCode::kIndefinite && error.write_id) {
-    const kv::ToldName& write = *error.write_id;
+  if (error.code == protocol::ErrorCode::kIndefinite && error.write_id) {
+    const protocol::ToldName& write = *error.write_id;
     return FateCommand(write.writer, write.seq, write.tag) + " shows its outcome";
   }
-  if (error.code != server::ErrorCode::kUnavailable) return "";
+  if (error.code != protocol::ErrorCode::kUnavailable) return "";
   if (error.retry_after_ms) return Concat("try again in ", *error.retry_after_ms, " ms");
   return remedy.empty() ? "`status` shows which nodes run and which one leads" : remedy;
 }

@@ -9,8 +9,8 @@
 namespace tidemark::cli {
 namespace {
 
-std::string_view WhyDecided(const server::Explanation& explain) {
-  using Decision = server::Explanation::Decision;
+std::string_view WhyDecided(const protocol::Explanation& explain) {
+  using Decision = protocol::Explanation::Decision;
   // The node compares the expected times of waiting and of asking the leader if it knows both;
   // otherwise only the time that has passed decides.
   const bool compared = explain.expected_wait && explain.expected_redirect;
@@ -43,10 +43,10 @@ std::string Ms(const std::optional<Duration>& span) {
 
 }  // namespace
 
-std::string RenderExplanation(const server::Explanation& explain) {
+std::string RenderExplanation(const protocol::Explanation& explain) {
   const std::optional<int64_t>& speed = explain.entries_per_second;
-  std::string text =
-      Concat("  decision: ", wire::Spelled(explain.decision), ", because ", WhyDecided(explain));
+  std::string text = Concat("  decision: ", protocol::Spelled(explain.decision), ", because ",
+                            WhyDecided(explain));
   ConcatTo(&text, "\n  needed: index ", explain.need.value(),
            explain.entry_in_log ? ", which is in its log" : ", not in its log",
            "; applied: ", explain.applied_index.value(),

@@ -9,7 +9,7 @@
 namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
-std::string RenderExplanation(const server::Explanation& explain);
+std::string RenderExplanation(const protocol::Explanation& explain);
 
 }  // namespace tidemark::cli
 

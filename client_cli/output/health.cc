@@ -13,7 +13,7 @@
 namespace tidemark::cli {
 namespace {
 
-bool IsAddressOf(const server::MemberState& member, const std::string& endpoint) {
+bool IsAddressOf(const protocol::MemberState& member, const std::string& endpoint) {
   const auto address = net::ParseAddress(Trimmed(endpoint), net::kClientPort);
   return address.ok() && net::ToString(*address) == member.client_address;
 }
@@ -26,7 +26,7 @@ bool IsOfAnotherCluster(const Probe& probe, const Probe* informed) {
 // A status says more than a read that was not answered.
 std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (!probe.status) return probe.problem.empty() ? "it has not told its status" : probe.problem;
-  const server::StatusOk& status = *probe.status;
+  const protocol::StatusOk& status = *probe.status;
   if (IsOfAnotherCluster(probe, informed)) return "it belongs to another cluster";
   if (status.diverged) return "its state differs from the others'";
   if (informed == nullptr && !status.commit_index) {
@@ -70,7 +70,7 @@ const Probe* BestInformed(const std::vector<Probe>& probes) {
   return best;
 }
 
-const Probe* ProbeOf(const server::MemberState& member, const std::vector<Probe>& probes) {
+const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes) {
   const Probe* const informed = BestInformed(probes);
   const Probe* silent = nullptr;
   for (const Probe& probe : probes) {
@@ -90,14 +90,14 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
   if (informed != nullptr) {
     health.healthy = true;
     health.changing = informed->members->changing;
-    for (const server::MemberState& member : informed->members->members) {
+    for (const protocol::MemberState& member : informed->members->members) {
       const Probe* const probe = ProbeOf(member, probes);
       const std::string problem =
           probe == nullptr ? "no endpoint leads to it" : ProblemOf(*probe, informed);
       health.nodes.push_back({member.node, member.role, problem});
       if (probe != nullptr) told.insert(probe->name);
       const bool ready = problem.empty();
-      if (ready && probe->status->role == server::Role::kLeader) health.leader = member.node;
+      if (ready && probe->status->role == protocol::Role::kLeader) health.leader = member.node;
       health.serves |= ready;
       health.healthy &= ready;
       if (member.role != MemberRole::kVoter) continue;
@@ -126,8 +126,8 @@ std::string RenderHealth(const Health& health) {
   return Concat(RenderTable(rows), "\n", StateOf(health), ": ", Verdict(health));
 }
 
-std::vector<wire::Json::Member> HealthAsJson(const Health& health) {
-  using wire::Json;
+std::vector<json::Json::Member> HealthAsJson(const Health& health) {
+  using json::Json;
   std::vector<Json> nodes;
   for (const Health::Node& node : health.nodes) {
     std::vector<Json::Member> row = {{"node", Json::String(OneLine(node.name))},

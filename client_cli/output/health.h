@@ -15,15 +15,15 @@ namespace tidemark::cli {
 // What an endpoint has answered.
 struct Probe {
   std::string name;  // of its node, or else its address
-  std::optional<server::StatusOk> status = {};
-  std::optional<server::MembersOk> members = {};
+  std::optional<protocol::StatusOk> status = {};
+  std::optional<protocol::MembersOk> members = {};
   std::string problem = {};  // why it has not served a linearizable read; empty if it has
 };
 
 // Returns the newest list of members in the cluster of the first node that has one; may be null.
 const Probe* BestInformed(const std::vector<Probe>& probes);
 // Returns the endpoint that leads to this member, or is meant to; null if there is none.
-const Probe* ProbeOf(const server::MemberState& member, const std::vector<Probe>& probes);
+const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes);
 
 struct Health {
   struct Node {
@@ -45,7 +45,7 @@ struct Health {
 Health JudgeHealth(const std::vector<Probe>& probes);
 
 std::string RenderHealth(const Health& health);
-std::vector<wire::Json::Member> HealthAsJson(const Health& health);
+std::vector<json::Json::Member> HealthAsJson(const Health& health);
 
 }  // namespace tidemark::cli
 

@@ -12,16 +12,16 @@ namespace {
 
 // The answers of a healthy cluster, whose voters come first.
 std::vector<Probe> ProbesOf(int voters, int learners = 0) {
-  server::MembersOk members;
+  protocol::MembersOk members;
   for (int i = 1; i <= voters + learners; ++i) {
     const MemberRole role = i <= voters ? MemberRole::kVoter : MemberRole::kLearner;
     members.members.push_back({Concat("n", i), role, role, "", Concat("db", i, ":7411")});
   }
   std::vector<Probe> probes;
-  for (const server::MemberState& member : members.members) {
-    server::StatusOk status;
-    status.cluster = raft::ClusterId(7);
-    status.commit_index = raft::Index(5);
+  for (const protocol::MemberState& member : members.members) {
+    protocol::StatusOk status;
+    status.cluster = ClusterId(7);
+    status.commit_index = Index(5);
     status.leader = "n1";
     probes.push_back({member.node, status, members});
   }
@@ -50,13 +50,13 @@ TEST(Health, NoNodeMayStopWhileOneDoesNotCountOrTheMembersChange) {
   EXPECT_FALSE(JudgeHealth(wiped).may_stop());
   std::vector<Probe> changing = ProbesOf(3);
   changing[2].members->changing = true;
-  changing[2].members->changed_at = raft::Index(9);
+  changing[2].members->changed_at = Index(9);
   EXPECT_FALSE(JudgeHealth(changing).may_stop());
 }
 
 TEST(Health, ANamesakeInAnotherClusterIsNoMember) {
   std::vector<Probe> probes = ProbesOf(3);
-  probes[2].status->cluster = raft::ClusterId(8);
+  probes[2].status->cluster = ClusterId(8);
   const Health health = JudgeHealth(probes);
   EXPECT_EQ(health.ready_voters, 2u);
   EXPECT_THAT(RenderHealth(health), ::testing::HasSubstr("it belongs to another cluster"));

@@ -24,22 +24,22 @@ std::string_view Gap(bool bare) { return bare ? "\t" : "   "; }
 
 std::string Shown(std::string_view canonical) {
   std::string spaced;
-  wire::AppendSpacedText(canonical, &spaced);
+  json::AppendSpacedText(canonical, &spaced);
   return OneLineOfJson(spaced);
 }
 
-std::string RenderMeta(const kv::KeyMeta& meta) {
+std::string RenderMeta(const protocol::KeyMeta& meta) {
   return Concat("mod_index ", meta.mod_index,
                 meta.ttl_ms ? ", expires in " + Lifetime(*meta.ttl_ms) : "");
 }
 
-std::string RenderBareValue(std::string_view value, const std::optional<kv::KeyMeta>& meta) {
+std::string RenderBareValue(std::string_view value, const std::optional<protocol::KeyMeta>& meta) {
   if (!meta) return Shown(value);
   return Concat(R"({"value": )", Shown(value), R"(, "mod_index": )", meta->mod_index,
                 meta->ttl_ms ? Concat(R"(, "ttl_ms": )", *meta->ttl_ms) : "", "}");
 }
 
-std::string RenderItem(const kv::PageItem& item, bool bare) {
+std::string RenderItem(const protocol::PageItem& item, bool bare) {
   std::string line = Shown(item.key);
   if (!item.value.empty()) ConcatTo(&line, Gap(bare), Shown(item.value));
   if (!item.meta) return line;
@@ -49,7 +49,7 @@ std::string RenderItem(const kv::PageItem& item, bool bare) {
   return line;
 }
 
-std::string RenderChange(const kv::Change& change, bool bare) {
+std::string RenderChange(const protocol::Change& change, bool bare) {
   std::string line =
       Concat(change.index, Gap(bare), WordOf(change.kind).name, Gap(bare), Shown(change.key));
   if (!change.value.empty()) ConcatTo(&line, Gap(bare), Shown(change.value));

@@ -15,13 +15,13 @@ namespace tidemark::cli {
 std::string Shown(std::string_view canonical);
 
 // Returns, for example, "mod_index 7, expires in 28.5 s".
-std::string RenderMeta(const kv::KeyMeta& meta);
+std::string RenderMeta(const protocol::KeyMeta& meta);
 // For a program: {"value": 1, "mod_index": 7, "ttl_ms": 28500}, or without `meta` the value alone.
-std::string RenderBareValue(std::string_view value, const std::optional<kv::KeyMeta>& meta);
+std::string RenderBareValue(std::string_view value, const std::optional<protocol::KeyMeta>& meta);
 
 // These return one line. `bare`: for a program, with tabs between the fields.
-std::string RenderItem(const kv::PageItem& item, bool bare);
-std::string RenderChange(const kv::Change& change, bool bare);
+std::string RenderItem(const protocol::PageItem& item, bool bare);
+std::string RenderChange(const protocol::Change& change, bool bare);
 
 // Returns "1 key" or "2 keys".
 std::string SoManyKeys(uint64_t count);

@@ -9,7 +9,7 @@
 namespace tidemark::cli {
 namespace {
 
-using server::MemberState;
+using protocol::MemberState;
 
 MemberState StateOf(const std::string& node, const std::vector<MemberState>& all) {
   const auto found = std::find_if(all.begin(), all.end(),
@@ -51,7 +51,7 @@ MemberProgress Undone(const MemberState& member) {
 }  // namespace
 
 MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
-                          const server::MembersOk& members) {
+                          const protocol::MembersOk& members) {
   const std::vector<MemberState>& all = members.members;
   std::vector<MemberState> awaited = change ? std::vector<MemberState>() : all;
   // The new node of a replacement comes first, since the other one waits for it.

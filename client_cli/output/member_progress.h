@@ -24,7 +24,7 @@ struct MemberProgress {
 // `members`: a reply from after the change was accepted. If `change` is nullopt, all that were
 // accepted have to be complete.
 MemberProgress ProgressOf(const std::optional<client::ChangeMember>& change,
-                          const server::MembersOk& members);
+                          const protocol::MembersOk& members);
 
 }  // namespace tidemark::cli
 

@@ -17,8 +17,8 @@ using State = MemberProgress::State;
 constexpr char kN1[] = R"({"node": "n1", "role": "voter"})";
 constexpr char kN3Leaves[] = R"({"node": "n3", "role": "voter", "wanted": "none"})";
 
-server::MembersOk MembersIn(std::string_view reply) {
-  return std::get<server::MembersOk>(client::Typed(reply).body);
+protocol::MembersOk MembersIn(std::string_view reply) {
+  return std::get<protocol::MembersOk>(client::Typed(reply).body);
 }
 
 // `others`: members beside n1, each after a comma.

@@ -15,7 +15,7 @@
 
 namespace tidemark::cli {
 
-using wire::Json;
+using json::Json;
 
 namespace {
 
@@ -59,7 +59,7 @@ std::string WithoutQuotes(std::string_view lines) {
   std::string raw;
   while (true) {
     const std::string_view field = lines.substr(0, lines.find_first_of("\t\n"));
-    const absl::StatusOr<Json> value = field.starts_with('"') ? wire::ParseJson(field) : Json();
+    const absl::StatusOr<Json> value = field.starts_with('"') ? json::ParseJson(field) : Json();
     raw += value.ok() && value->is_string() ? value->string_value() : field;
     if (field.size() == lines.size()) return raw;
     raw += lines[field.size()];

@@ -25,15 +25,15 @@ enum class OutputFormat {
 enum class Tone { kPlain, kAnswer, kRemark, kError };
 
 // Members of the client's own JSON results.
-wire::Json::Member TypeMember(std::string_view type);
-wire::Json::Member TextMember(std::string name, std::string text);
+json::Json::Member TypeMember(std::string_view type);
+json::Json::Member TextMember(std::string name, std::string text);
 
 // Prints to stderr, behind the name of the program.
 void PrintError(std::string_view text);
 
 class Printer {
  public:
-  using Members = std::vector<wire::Json::Member>;
+  using Members = std::vector<json::Json::Member>;
 
   // `terminal`: a user types the commands and reads stdout.
   Printer(OutputFormat format, bool terminal) : format_(format), terminal_(terminal) {}

@@ -17,11 +17,11 @@
 namespace tidemark::cli {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // A user may have typed what is not UTF-8, which JSON does not allow.
 Json InUtf8(const Json& value) {
-  if (!value.is_string() || wire::ParseJson(value.Spaced()).ok()) return value;
+  if (!value.is_string() || json::ParseJson(value.Spaced()).ok()) return value;
   return Json::String(OneLine(value.string_value()));
 }
 
@@ -65,8 +65,8 @@ std::string InRows(const std::vector<Row>& rows) {
 
 // --- Reads ---
 
-std::string ServedBy(const Asked& asked, const server::ServedByFollower& follower) {
-  const raft::Index applied = follower.follower_applied_index;
+std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follower) {
+  const Index applied = follower.follower_applied_index;
   std::string text = Concat("served by ", follower.served_by, " at index ",
                             follower.proved_index.value_or(applied).value());
   if (follower.proved_index && follower.waited_ms == 0) {
@@ -77,12 +77,12 @@ std::string ServedBy(const Asked& asked, const server::ServedByFollower& followe
   return text;
 }
 
-std::string ServedBy(const Asked& asked, const server::ServedByLeader& leader) {
+std::string ServedBy(const Asked& asked, const protocol::ServedByLeader& leader) {
   std::string text = Concat("served by ", leader.served_by, " (the leader)");
   if (asked.need > 0) ConcatTo(&text, " at index ", asked.need, " or later");
-  if (leader.reason == server::Reason::kFollowerBehind) {
+  if (leader.reason == protocol::Reason::kFollowerBehind) {
     ConcatTo(&text, ": ", asked.node, " was behind and forwarded the read");
-  } else if (leader.reason == server::Reason::kLeaderPreferred) {
+  } else if (leader.reason == protocol::Reason::kLeaderPreferred) {
     ConcatTo(&text, ": ", asked.node, " was asked to let the leader answer");
   }
   return Concat(text, ", ", Took(asked));
@@ -93,57 +93,57 @@ std::string WithOrigin(std::string_view value, std::string_view from) {
   return Concat(value, "   ", OneLine(from));
 }
 
-std::string WithServer(std::string_view value, const Asked& asked, const server::Served& served) {
+std::string WithServer(std::string_view value, const Asked& asked, const protocol::Served& served) {
   return WithOrigin(value,
                     std::visit([&](const auto& one) { return ServedBy(asked, one); }, served));
 }
 
-std::string WithMeta(std::string_view value, const std::optional<kv::KeyMeta>& meta) {
+std::string WithMeta(std::string_view value, const std::optional<protocol::KeyMeta>& meta) {
   return meta ? WithOrigin(Shown(value), RenderMeta(*meta)) : Shown(value);
 }
 
-std::string Render(const Asked& asked, const server::ReadOk& ok) {
+std::string Render(const Asked& asked, const protocol::ReadOk& ok) {
   return WithOrigin(WithMeta(ok.value, ok.meta),
                     Concat("linearizable, asked ", asked.node, ", ", Took(asked)));
 }
 
-std::string Render(const Asked& asked, const server::RywReadOk& ok) {
+std::string Render(const Asked& asked, const protocol::RywReadOk& ok) {
   return WithServer(WithMeta(ok.value, ok.meta), asked, ok.served);
 }
 
 // --- Writes ---
 
-std::string OkAt(raft::Index index, const Asked& asked) {
+std::string OkAt(Index index, const Asked& asked) {
   return Concat("ok at index ", index.value(), " ", By(asked));
 }
 
-std::string Render(const Asked& asked, const server::WriteOk& ok) {
+std::string Render(const Asked& asked, const protocol::WriteOk& ok) {
   return OkAt(ok.commit_index, asked);
 }
-std::string Render(const Asked& asked, const server::CasOk& ok) {
+std::string Render(const Asked& asked, const protocol::CasOk& ok) {
   return OkAt(ok.commit_index, asked);
 }
-std::string Render(const Asked& asked, const server::DeleteOk& ok) {
+std::string Render(const Asked& asked, const protocol::DeleteOk& ok) {
   return OkAt(ok.commit_index, asked);
 }
 
-std::string RenderOperation(const kv::TxnOp& operation) {
+std::string RenderOperation(const protocol::TxnOp& operation) {
   switch (operation.kind) {
-    case kv::TxnOp::Kind::kRead:
+    case protocol::TxnOp::Kind::kRead:
       return Concat("r ", Shown(operation.key), " = ", Shown(operation.value));
-    case kv::TxnOp::Kind::kWrite:
+    case protocol::TxnOp::Kind::kWrite:
       return Concat("w ", Shown(operation.key), " ", Shown(operation.value));
-    case kv::TxnOp::Kind::kAppend:
+    case protocol::TxnOp::Kind::kAppend:
       return Concat("append ", Shown(operation.key), " ", Shown(operation.value));
-    case kv::TxnOp::Kind::kIfIndex:
+    case protocol::TxnOp::Kind::kIfIndex:
       return Concat("if_index ", Shown(operation.key), " ", Shown(operation.value));
   }
   return "";
 }
 
-std::string Render(const Asked& asked, const server::TxnOk& ok) {
+std::string Render(const Asked& asked, const protocol::TxnOk& ok) {
   std::string text;
-  for (const kv::TxnOp& operation : ok.ops) {
+  for (const protocol::TxnOp& operation : ok.ops) {
     ConcatTo(&text, text.empty() ? "" : ", ", RenderOperation(operation));
   }
   return WithOrigin(text, OkAt(ok.commit_index, asked));
@@ -152,12 +152,12 @@ std::string Render(const Asked& asked, const server::TxnOk& ok) {
 // --- The fates of writes ---
 
 // Renders a refusal as the client was told about it, or would have been.
-std::string Refusal(kv::Fated::Refusal refusal) {
-  if (refusal == kv::Fated::Refusal::kNone) return "";  // of a later release
-  const server::Error error = wire::ErrorOf(refusal);
-  const bool no_key = error.code == server::ErrorCode::kKeyMissing;
+std::string Refusal(protocol::Fated::Refusal refusal) {
+  if (refusal == protocol::Fated::Refusal::kNone) return "";  // of a later release
+  const protocol::Error error = protocol::ErrorOf(refusal);
+  const bool no_key = error.code == protocol::ErrorCode::kKeyMissing;
   return Concat(": error ", static_cast<int>(error.code), ", ",
-                error.reason ? wire::Spelled(*error.reason)
+                error.reason ? protocol::Spelled(*error.reason)
                 : no_key     ? "the key did not exist"
                              : "the value was different");
 }
@@ -167,59 +167,59 @@ struct Fared {
   std::string text;
 };
 
-Fared HowItFared(const kv::Fated& fate) {
+Fared HowItFared(const protocol::Fated& fate) {
   switch (fate.kind) {
-    case kv::Fated::Kind::kCommitted:
+    case protocol::Fated::Kind::kCommitted:
       return {"committed", Concat("it was committed at index ", fate.commit_index)};
-    case kv::Fated::Kind::kRefused:
+    case protocol::Fated::Kind::kRefused:
       return {"refused", "it was refused" + Refusal(fate.refusal)};
-    case kv::Fated::Kind::kCancelled:
+    case protocol::Fated::Kind::kCancelled:
       return {"cancelled",
               "it did not happen and never will (cancelled): you can safely repeat it"};
-    case kv::Fated::Kind::kUnknown:
+    case protocol::Fated::Kind::kUnknown:
       break;
   }
   return {"unknown",
           "its outcome is no longer known: it may have happened; `read` shows the current value"};
 }
 
-std::string Render(const Asked& asked, const server::FateOk& ok) {
+std::string Render(const Asked& asked, const protocol::FateOk& ok) {
   return Concat(HowItFared(ok.fate).text, " ", By(asked));
 }
 
 // --- Members ---
 
-std::string Render(const Asked& asked, const server::ChangeMemberOk& ok) {
+std::string Render(const Asked& asked, const protocol::ChangeMemberOk& ok) {
   if (asked.completes) return Concat("accepted at index ", ok.commit_index.value(), " ", By(asked));
   return Concat(OkAt(ok.commit_index, asked), "; `members` shows when it is done");
 }
 
-std::string Render(const Asked& asked, const server::TransferOk& ok) {
+std::string Render(const Asked& asked, const protocol::TransferOk& ok) {
   return Concat(OneLine(ok.leader), " leads now ", By(asked));
 }
 
-std::string Render(const Asked& asked, const server::SetLimitOk& ok) {
+std::string Render(const Asked& asked, const protocol::SetLimitOk& ok) {
   return OkAt(ok.commit_index, asked);
 }
 
 // The answer to `limit`.
-std::string Render(const Asked& asked, const server::StatusOk& ok) {
+std::string Render(const Asked& asked, const protocol::StatusOk& ok) {
   if (!ok.data_bytes) return Concat("this release has no limit for the data ", By(asked));
   const std::string limit = ok.max_data_bytes == 0 ? "none" : Concat(ok.max_data_bytes);
   return Concat("the data has ", *ok.data_bytes, " bytes; limit: ", limit, " ", By(asked));
 }
 
 // Returns, for example, "learner, becomes a voter".
-std::string RoleAndChange(const server::MemberState& member) {
+std::string RoleAndChange(const protocol::MemberState& member) {
   if (member.wanted == member.role) return RenderRole(member.role);
   if (!member.wanted) return Concat(RenderRole(member.role), ", leaves");
   if (!member.role) return Concat("joins as a ", RenderRole(member.wanted));
   return Concat(RenderRole(member.role), ", becomes a ", RenderRole(member.wanted));
 }
 
-std::string Render(const Asked& asked, const server::MembersOk& ok) {
+std::string Render(const Asked& asked, const protocol::MembersOk& ok) {
   std::vector<Row> rows;
-  for (const server::MemberState& member : ok.members) {
+  for (const protocol::MemberState& member : ok.members) {
     Row row = {member.node, RoleAndChange(member)};
     if (!member.peer_address.empty()) row.push_back("nodes " + member.peer_address);
     if (!member.client_address.empty()) row.push_back("clients " + member.client_address);
@@ -232,7 +232,7 @@ std::string Render(const Asked& asked, const server::MembersOk& ok) {
 
 // --- Errors ---
 
-std::string Render(const Asked& asked, const server::Error& error) {
+std::string Render(const Asked& asked, const protocol::Error& error) {
   std::string text = Concat("error ", static_cast<int>(error.code), ": ", OneLine(error.text));
   const std::string advice = Advice(error, asked.remedy);
   if (asked.opening) {
@@ -245,20 +245,20 @@ std::string Render(const Asked& asked, const server::Error& error) {
 
 // No command shows these as they are.
 std::string Unexpected(const Asked& asked) { return "an unexpected answer " + By(asked); }
-std::string Render(const Asked& asked, const server::EchoOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const server::OpenOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const server::ScanOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const server::ChangesOk&) { return Unexpected(asked); }
-std::string Render(const Asked& asked, const server::BackupOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::EchoOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::OpenOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::ScanOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::ChangesOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::BackupOk&) { return Unexpected(asked); }
 
 // --- Status ---
 
-std::string Follows(const server::StatusOk& status) {
-  if (status.role != server::Role::kLeader) {
+std::string Follows(const protocol::StatusOk& status) {
+  if (status.role != protocol::Role::kLeader) {
     return status.leader.empty() ? "knows no leader" : "leader " + status.leader;
   }
   std::string text;
-  for (const server::PeerProgress& peer : status.peers) {
+  for (const protocol::PeerProgress& peer : status.peers) {
     ConcatTo(&text, text.empty() ? "peers " : ", ", peer.peer.id, " at ", peer.match_index.value(),
              peer.rolled_back ? " (its disk was rolled back)"
              : peer.counts    ? ""
@@ -280,7 +280,7 @@ std::string UpSince(int64_t ms) {
 bool HaveDifferentVersions(const std::vector<NodeStatus>& rows) {
   std::set<std::string> versions;
   for (const NodeStatus& row : rows) {
-    const auto* status = row.reply ? std::get_if<server::StatusOk>(&row.reply->body) : nullptr;
+    const auto* status = row.reply ? std::get_if<protocol::StatusOk>(&row.reply->body) : nullptr;
     if (status != nullptr && !status->version.empty()) versions.insert(status->version);
   }
   return versions.size() > 1;
@@ -288,10 +288,10 @@ bool HaveDifferentVersions(const std::vector<NodeStatus>& rows) {
 
 Row ToRow(const NodeStatus& node, bool with_version) {
   if (!node.reply) return {node.node, node.instead};
-  const auto* status = std::get_if<server::StatusOk>(&node.reply->body);
+  const auto* status = std::get_if<protocol::StatusOk>(&node.reply->body);
   if (status == nullptr) return {node.node, RenderReply({node.node}, *node.reply)};
   Row row = {node.node,
-             std::string(status->unlisted ? "unlisted" : wire::Spelled(status->role)),
+             std::string(status->unlisted ? "unlisted" : protocol::Spelled(status->role)),
              Concat("term ", status->term.value()),
              Concat("last ", status->last_index.value()),
              Concat("commit ", status->commit_index.value()),
@@ -302,38 +302,41 @@ Row ToRow(const NodeStatus& node, bool with_version) {
   return row;
 }
 
-bool HasRead(const server::TxnOk& ok) {
-  return std::any_of(ok.ops.begin(), ok.ops.end(),
-                     [](const kv::TxnOp& one) { return one.kind == kv::TxnOp::Kind::kRead; });
+bool HasRead(const protocol::TxnOk& ok) {
+  return std::any_of(ok.ops.begin(), ok.ops.end(), [](const protocol::TxnOp& one) {
+    return one.kind == protocol::TxnOp::Kind::kRead;
+  });
 }
 
 }  // namespace
 
-std::string RenderReply(const Asked& asked, const server::Reply& reply) {
+std::string RenderReply(const Asked& asked, const protocol::Reply& reply) {
   std::string text = std::visit([&](const auto& one) { return Render(asked, one); }, reply.body);
   if (reply.explanation) ConcatTo(&text, "\n", RenderExplanation(*reply.explanation));
   return text;
 }
 
-std::string RenderBare(const Asked& asked, const server::Reply& reply, const std::string& token) {
-  if (const auto* read = std::get_if<server::ReadOk>(&reply.body)) {
+std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token) {
+  if (const auto* read = std::get_if<protocol::ReadOk>(&reply.body)) {
     return RenderBareValue(read->value, read->meta);
   }
-  if (const auto* read = std::get_if<server::RywReadOk>(&reply.body)) {
+  if (const auto* read = std::get_if<protocol::RywReadOk>(&reply.body)) {
     return RenderBareValue(read->value, read->meta);
   }
-  if (const auto* txn = std::get_if<server::TxnOk>(&reply.body); txn != nullptr && HasRead(*txn)) {
+  if (const auto* txn = std::get_if<protocol::TxnOk>(&reply.body);
+      txn != nullptr && HasRead(*txn)) {
     std::string operations;
-    wire::AppendTxnOps(txn->ops, &operations);
+    protocol::AppendTxnOps(txn->ops, &operations);
     return OneLineOfJson(operations);
   }
-  const auto* fate = std::get_if<server::FateOk>(&reply.body);
+  const auto* fate = std::get_if<protocol::FateOk>(&reply.body);
   if (fate != nullptr && !asked.of_write) return std::string(HowItFared(fate->fate).word);
-  if (const auto* ok = std::get_if<server::TransferOk>(&reply.body)) return OneLine(ok->leader);
+  if (const auto* ok = std::get_if<protocol::TransferOk>(&reply.body)) return OneLine(ok->leader);
   return client::CommitIndexIn(reply) > 0 ? token : RenderReply(asked, reply);
 }
 
-std::string RenderServed(std::string_view text, const Asked& asked, const server::Served& served) {
+std::string RenderServed(std::string_view text, const Asked& asked,
+                         const protocol::Served& served) {
   return WithServer(text, asked, served);
 }
 

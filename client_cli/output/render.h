@@ -17,10 +17,10 @@
 namespace tidemark::cli {
 
 // Renders the answer to any request, including errors.
-std::string RenderReply(const Asked& asked, const server::Reply& reply);
+std::string RenderReply(const Asked& asked, const protocol::Reply& reply);
 
 // Returns `text`, and behind it who has served the read.
-std::string RenderServed(std::string_view text, const Asked& asked, const server::Served& served);
+std::string RenderServed(std::string_view text, const Asked& asked, const protocol::Served& served);
 
 // Returns a line for each row, aligned in columns.
 std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
@@ -28,7 +28,7 @@ std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
 // One node's row of `status`: its reply, or the reason why there is none.
 struct NodeStatus {
   std::string node;
-  std::optional<server::Reply> reply;
+  std::optional<protocol::Reply> reply;
   std::string instead;  // "not running"
 };
 // Returns a line for each row, aligned in columns.
@@ -36,7 +36,7 @@ std::string RenderStatus(const std::vector<NodeStatus>& rows);
 
 // Renders a successful reply for a program: only what was asked for. After a write that is `token`,
 // the session's.
-std::string RenderBare(const Asked& asked, const server::Reply& reply, const std::string& token);
+std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const std::string& token);
 
 // Returns "voter", "learner" or "none".
 std::string RenderRole(std::optional<MemberRole> role);
@@ -46,12 +46,12 @@ std::string RenderRole(std::optional<MemberRole> role);
 std::string RenderSession(const std::optional<client::Seen>& seen, uint64_t index);
 
 // Returns the groups of a partition as lists.
-wire::Json ToJson(const std::vector<std::vector<std::string>>& groups);
+json::Json ToJson(const std::vector<std::vector<std::string>>& groups);
 // Renders the groups of a partition: "n1 | n2 n3".
 std::string RenderGroups(const std::vector<std::vector<std::string>>& groups);
 
 // Renders a result of the client itself as JSON: {"type": "use_ok", "node": "n2"}.
-std::string RenderOwn(std::vector<wire::Json::Member> members);
+std::string RenderOwn(std::vector<json::Json::Member> members);
 
 }  // namespace tidemark::cli
 

@@ -13,7 +13,7 @@ namespace {
 
 using client::Token;
 using client::Typed;
-using wire::Json;
+using json::Json;
 
 // Renders a reply as it is shown to a user who asked n2 with last_write_index 7 and got the answer
 // after 3 ms.
@@ -180,7 +180,7 @@ TEST(Render, ErrorsSayWhatToDo) {
 }
 
 TEST(Render, WhatWouldBringBackALeaderIsTheClientsToSay) {
-  const server::Reply error = Typed(R"({"type": "error", "code": 11, "text": "no leader"})");
+  const protocol::Reply error = Typed(R"({"type": "error", "code": 11, "text": "no leader"})");
   Asked asked{"n2", 7, 3};
   asked.remedy = "`heal` ends the partition";
   EXPECT_EQ(RenderReply(asked, error), "error 11: no leader; `heal` ends the partition (n2, 3 ms)");

@@ -66,7 +66,7 @@ void FindNames(ClusterControl* cluster, Caller* caller) {
       calls.push_back(caller->Start(std::move(call)));
     }
     const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
-    const auto* status = ReplyAs<server::StatusOk>(attempts);
+    const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     if (status == nullptr || status->node.id.empty()) continue;
     cluster->SetName(i, status->node.id);
     // The order of a name's addresses is not the user's choice.

@@ -601,7 +601,7 @@ TEST_F(RemoteTest, EveryLineOfJsonIsJson) {
   std::string line;
   for (int i = 0; i < 4; ++i) {
     std::getline(output, line);
-    EXPECT_TRUE(wire::ParseJson(line).ok()) << line;
+    EXPECT_TRUE(json::ParseJson(line).ok()) << line;
   }
   EXPECT_EQ(line.substr(0, 23), R"({"type": "client_error")");
 }

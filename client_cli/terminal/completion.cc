@@ -86,9 +86,9 @@ size_t PlainBytes(std::string_view text) {
 
 // Returns the word that means this string, and not a number, for example.
 std::string WordFor(const std::string& key) {
-  const wire::Json string = wire::Json::String(key);
+  const json::Json string = json::Json::String(key);
   const bool plain = !key.empty() && PlainBytes(key) == key.size();
-  return plain && !wire::ParseJson(key).ok() ? key : Shown(string.Canonical());
+  return plain && !json::ParseJson(key).ok() ? key : Shown(string.Canonical());
 }
 
 }  // namespace

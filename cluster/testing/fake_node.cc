@@ -39,7 +39,7 @@
 namespace tidemark {
 namespace {
 
-using wire::Json;
+using json::Json;
 using Members = std::vector<Json::Member>;
 
 struct Message {
@@ -184,7 +184,7 @@ class FakeNode {
       std::fprintf(stderr, "%s: not understood: %s\n", id_.c_str(), excerpt.c_str());
       return;
     }
-    absl::StatusOr<Json> body = wire::ParseJson(envelope->body);
+    absl::StatusOr<Json> body = json::ParseJson(envelope->body);
     if (body.ok()) (this->*handler->second)({std::string(envelope->src), *std::move(body)});
   }
 

@@ -4,10 +4,10 @@
 
 #include <string>
 
-namespace tidemark::testing {
+namespace tidemark::cluster {
 
-inline std::string FakeNode() { return "cluster/testing/fake_node"; }
+inline std::string FakeNodePath() { return "cluster/testing/fake_node"; }
 
-}  // namespace tidemark::testing
+}  // namespace tidemark::cluster
 
 #endif  // TIDEMARK_CLUSTER_TESTING_FAKE_NODE_PATH_H_

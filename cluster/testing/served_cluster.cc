@@ -20,11 +20,11 @@
 #include "common/net/clock.h"
 #include "common/testing/await.h"
 
-namespace tidemark::network {
+namespace tidemark::cluster {
 namespace {
 
-bool IsTrue(const wire::Json& object, const std::string& member) {
-  const wire::Json* const found = object.Find(member);
+bool IsTrue(const json::Json& object, const std::string& member) {
+  const json::Json* const found = object.Find(member);
   return found != nullptr && found->bool_value();
 }
 
@@ -153,23 +153,23 @@ absl::StatusOr<std::string> ServedCluster::AwaitInLog(const std::string& name,
   return absl::UnavailableError(Concat("no \"", text, "\" in the log of ", name, ":\n", log));
 }
 
-absl::StatusOr<wire::Json> ServedCluster::Ask(const std::string& name, const std::string& body) {
+absl::StatusOr<json::Json> ServedCluster::Ask(const std::string& name, const std::string& body) {
   net::Client client(client_port(name), tls_);
   const std::optional<std::string> line =
       client.Ask(Concat(R"({"body": {"msg_id": 1, )", body, "}}"));
   if (!line) {
     return absl::UnavailableError(Concat(name, " does not answer ", body, ": ", client.problem()));
   }
-  absl::StatusOr<wire::Json> message = wire::ParseJson(*line);
+  absl::StatusOr<json::Json> message = json::ParseJson(*line);
   if (!message.ok()) return message;
-  const wire::Json* reply = message->Find("body");
+  const json::Json* reply = message->Find("body");
   if (reply == nullptr) return absl::UnavailableError(*line);
   return *reply;
 }
 
 absl::Status ServedCluster::AwaitReply(const std::string& name, const std::string& body,
-                                       absl::FunctionRef<bool(const wire::Json& reply)> condition) {
-  absl::StatusOr<wire::Json> reply;
+                                       absl::FunctionRef<bool(const json::Json& reply)> condition) {
+  absl::StatusOr<json::Json> reply;
   const auto holds = [&] {
     reply = Ask(name, body);
     return reply.ok() && condition(*reply);
@@ -181,11 +181,11 @@ absl::Status ServedCluster::AwaitReply(const std::string& name, const std::strin
 }
 
 absl::Status ServedCluster::AwaitMembers(const std::vector<std::string>& names) {
-  return AwaitReply(names.front(), R"("type": "members")", [&names](const wire::Json& reply) {
-    const wire::Json* const members = reply.Find("members");
+  return AwaitReply(names.front(), R"("type": "members")", [&names](const json::Json& reply) {
+    const json::Json* const members = reply.Find("members");
     if (members == nullptr || IsTrue(reply, "changing")) return false;
     return std::equal(members->items().begin(), members->items().end(), names.begin(), names.end(),
-                      [](const wire::Json& member, const std::string& name) {
+                      [](const json::Json& member, const std::string& name) {
                         return StringIn(member, "node") == name &&
                                StringIn(member, "role") == "voter";
                       });
@@ -193,12 +193,12 @@ absl::Status ServedCluster::AwaitMembers(const std::vector<std::string>& names) 
 }
 
 absl::Status ServedCluster::AwaitReadmission(const std::string& name) {
-  absl::Status listed = AwaitReply(name, R"("type": "status")", [](const wire::Json& status) {
-    const wire::Json* const last = status.Find("last_index");
+  absl::Status listed = AwaitReply(name, R"("type": "status")", [](const json::Json& status) {
+    const json::Json* const last = status.Find("last_index");
     return last != nullptr && last->AsUint64().value_or(0) > 0 && !IsTrue(status, "unlisted");
   });
   if (!listed.ok()) return listed;
-  return AwaitReply(name, R"("type": "members")", [](const wire::Json& members) {
+  return AwaitReply(name, R"("type": "members")", [](const json::Json& members) {
     return members.Find("changing") != nullptr && !IsTrue(members, "changing");
   });
 }
@@ -207,7 +207,7 @@ absl::StatusOr<std::string> ServedCluster::AwaitLeader(const std::vector<std::st
   const Time deadline = net::Now() + kPatience;
   while (net::Now() < deadline) {
     for (const std::string& name : names) {
-      const absl::StatusOr<wire::Json> status = Ask(name, R"("type": "status")");
+      const absl::StatusOr<json::Json> status = Ask(name, R"("type": "status")");
       if (!status.ok()) return status.status();
       if (StringIn(*status, "role") == "leader") return name;
     }
@@ -216,9 +216,9 @@ absl::StatusOr<std::string> ServedCluster::AwaitLeader(const std::vector<std::st
       Concat("no leader was elected in time. The log of ", names[0], ":\n", LogOf(names[0])));
 }
 
-std::string StringIn(const wire::Json& object, const std::string& member) {
-  const wire::Json* found = object.Find(member);
+std::string StringIn(const json::Json& object, const std::string& member) {
+  const json::Json* found = object.Find(member);
   return found != nullptr && found->is_string() ? found->string_value() : "";
 }
 
-}  // namespace tidemark::network
+}  // namespace tidemark::cluster

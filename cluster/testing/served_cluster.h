@@ -18,7 +18,7 @@
 #include "common/testing/client.h"
 #include "common/tls/tls.h"
 
-namespace tidemark::network {
+namespace tidemark::cluster {
 
 // Reserves a port until this process ends, so that the system gives it to no other process. A
 // process that we start can still listen there, because both sockets have SO_REUSEADDR and this one
@@ -74,10 +74,10 @@ class ServedCluster {
   // Sends a request on a new connection and returns the reply's body. `body` is that of the request
   // without a msg_id and without its braces. Waits until the node listens. Returns Unavailable if
   // there is no reply within thirty seconds.
-  absl::StatusOr<wire::Json> Ask(const std::string& name, const std::string& body);
+  absl::StatusOr<json::Json> Ask(const std::string& name, const std::string& body);
   // Repeats a request, as Ask describes it, until `condition` is true for the reply.
   absl::Status AwaitReply(const std::string& name, const std::string& body,
-                          absl::FunctionRef<bool(const wire::Json& reply)> condition);
+                          absl::FunctionRef<bool(const json::Json& reply)> condition);
   // Waits until `names`, which are in ascending order, are the members, all of them with a vote,
   // and no change is under way.
   absl::Status AwaitMembers(const std::vector<std::string>& names);
@@ -108,8 +108,8 @@ class ServedCluster {
 };
 
 // Returns a member that is a string, or an empty string.
-std::string StringIn(const wire::Json& object, const std::string& member);
+std::string StringIn(const json::Json& object, const std::string& member);
 
-}  // namespace tidemark::network
+}  // namespace tidemark::cluster
 
 #endif  // TIDEMARK_CLUSTER_TESTING_SERVED_CLUSTER_H_

@@ -16,7 +16,7 @@
 #include "common/json/excerpt.h"
 #include "common/json/view.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); }
@@ -144,4 +144,4 @@ void Checked::AppendPath(std::string* path) const {
   }
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

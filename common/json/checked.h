@@ -15,7 +15,7 @@
 #include "common/base/assert.h"
 #include "common/json/view.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // The first error, for the sender: "body.key: expected a value, got nothing". Empty if there is
 // none.
@@ -95,6 +95,6 @@ class Checked {
   Problem* problem_;
 };
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_CHECKED_H_

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <cstring>
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 static_assert(std::endian::native == std::endian::little, "the first byte is the lowest");
 
@@ -39,6 +39,6 @@ inline uint64_t NoDigit(uint64_t word) {
   return word;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_EIGHT_BYTES_H_

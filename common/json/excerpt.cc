@@ -6,7 +6,7 @@
 
 #include "common/base/concat.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 bool ContinuesCharacter(char c) { return (static_cast<unsigned char>(c) & 0xC0) == 0x80; }
@@ -38,4 +38,4 @@ std::string Escaped(std::string_view bytes, size_t max_bytes) {
   return out;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // Returns `text` (UTF-8) if it has at most `max_bytes`. Otherwise cuts it between two characters
 // and appends "...".
@@ -16,6 +16,6 @@ std::string Shortened(std::string_view text, size_t max_bytes = 40);
 // and a backslash is doubled. Appends "..." if something was cut.
 std::string Escaped(std::string_view bytes, size_t max_bytes);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_EXCERPT_H_

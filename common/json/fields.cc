@@ -7,7 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "common/base/concat.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 void JsonFieldReader::Bytes(std::string_view name, std::string& bytes, uint64_t most) {
   const Checked field = object_.Field(name);
@@ -22,4 +22,4 @@ void JsonFieldReader::Bytes(std::string_view name, std::string& bytes, uint64_t 
   }
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

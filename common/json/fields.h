@@ -19,7 +19,7 @@
 #include "common/json/checked.h"
 #include "common/json/object_writer.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // Writes fields. In each call, `name` is the member's name, and the last parameters restrict what a
 // reader accepts.
@@ -248,6 +248,6 @@ class JsonFieldReader {
   uint64_t most_;
 };
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_FIELDS_H_

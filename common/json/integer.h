@@ -9,7 +9,7 @@
 #include <string_view>
 #include <system_error>
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // from_chars accepts neither '+' nor white space, and a JSON number has no leading zeros. So if it
 // reads the whole text, this was a plain integer.
@@ -49,6 +49,6 @@ char* WriteInteger(Integer number, char* at) {
   return WriteSmallInteger(static_cast<uint32_t>(number), at);
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_INTEGER_H_

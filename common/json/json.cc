@@ -14,7 +14,7 @@
 #include "common/base/concat.h"
 #include "common/json/integer.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 using MembersByKey = std::vector<const Json::Member*>;
@@ -208,4 +208,4 @@ bool Json::operator==(const Json& other) const {
   return false;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

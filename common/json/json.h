@@ -14,7 +14,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // The largest integer that all JSON parsers read exactly (RFC 8259, section 6).
 inline constexpr int64_t kMaxSafeInteger = (int64_t{1} << 53) - 1;
@@ -106,6 +106,6 @@ void AppendSpacedText(std::string_view canonical, std::string* out);
 // Returns `text` (UTF-8) as a JSON string with its quotes.
 void AppendQuoted(std::string_view text, std::string* out);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_JSON_H_

@@ -11,7 +11,7 @@
 #include "common/json/excerpt.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 using namespace std::string_literals;
@@ -251,4 +251,4 @@ TEST(Excerpt, IsPrintable) {
 }
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

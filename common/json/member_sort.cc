@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/json/view.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 constexpr size_t kPieceBytes = 8;
@@ -103,4 +103,4 @@ void MemberSort::SortByPiece(absl::Span<Key> keys) {
   }
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

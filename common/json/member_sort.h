@@ -9,7 +9,7 @@
 
 #include "absl/types/span.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 class JsonView;
 
@@ -39,6 +39,6 @@ class MemberSort {
   std::vector<JsonView> sorted_;
 };
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_MEMBER_SORT_H_

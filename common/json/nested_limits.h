@@ -4,12 +4,12 @@
 
 #include "common/json/json.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // A value that was parsed with the default limits may come back inside a message, a few levels
 // deeper.
 inline constexpr ParseLimits kNestedLimits = {.max_depth = ParseLimits{}.max_depth + 16};
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_NESTED_LIMITS_H_

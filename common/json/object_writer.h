@@ -16,7 +16,7 @@
 #include "common/json/integer.h"
 #include "common/json/text_end.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // The constructor begins the object, and Close ends it. In between, nobody else may use the text.
 // Names must be literals that need no escapes.
@@ -121,6 +121,6 @@ inline void AppendEnvelope(std::string_view src, std::string_view dest, std::str
   message.Begin("body");
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_OBJECT_WRITER_H_

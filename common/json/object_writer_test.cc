@@ -11,7 +11,7 @@
 #include "common/json/json.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 std::string WithMember(std::string_view text) {
@@ -101,4 +101,4 @@ TEST(ObjectWriter, NestsObjects) {
 }
 
 }  // namespace
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

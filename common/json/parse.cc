@@ -25,7 +25,7 @@
 #include "common/json/syntax_error.h"
 #include "nlohmann/json.hpp"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 // Replaces floating point numbers, of which only the text is needed. nlohmann refuses a number that
@@ -292,4 +292,4 @@ absl::StatusOr<Json> ParseJson(std::string_view text, const ParseLimits& limits,
   return scan->root().Tree();
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

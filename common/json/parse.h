@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "common/json/json.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // If a text begins with this, it is read to its end, although the error is known.
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
@@ -17,6 +17,6 @@ inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 absl::StatusOr<Json> ParseInWords(std::string_view text, const ParseLimits& limits,
                                   ParseError* error);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_PARSE_H_

@@ -14,7 +14,7 @@
 #include "common/json/eight_bytes.h"
 #include "common/json/view.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 // Longer texts are left to the parser, because views store sizes and orders in this many bits.
@@ -459,4 +459,4 @@ std::optional<JsonScan> ScanJson(std::string_view text, int max_depth, BrokenSca
   return std::nullopt;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

@@ -10,7 +10,7 @@
 
 #include "common/json/view.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 struct JsonScan {
   // Each value has at least one byte, and another byte separates it from the one before. An array
@@ -43,6 +43,6 @@ struct BrokenScan {
 std::optional<JsonScan> ScanJson(std::string_view text, int max_depth,
                                  BrokenScan* broken = nullptr);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_SCAN_H_

@@ -9,7 +9,7 @@
 #include "common/json/excerpt.h"
 #include "common/json/json.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 struct Phrase {
@@ -98,4 +98,4 @@ std::string QuotedShort(std::string_view text) {
   return quoted;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

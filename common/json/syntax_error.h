@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 struct SyntaxError {
   std::string what;
@@ -24,6 +24,6 @@ void AppendPathKey(std::string_view key, std::string* path);
 // Returns `text` in quotes, shortened if it is long.
 std::string QuotedShort(std::string_view text);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_SYNTAX_ERROR_H_

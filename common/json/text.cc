@@ -13,7 +13,7 @@
 #include "common/json/json.h"
 #include "common/json/text_end.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 bool NeedsEscape(char c) { return static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\'; }
@@ -139,4 +139,4 @@ void TextEnd::PutSpaced(std::string_view canonical) {
   nested ? AppendSpacedText(canonical, Settle()) : Put(canonical);
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

@@ -13,7 +13,7 @@
 #include "common/base/short_text.h"
 #include "common/json/eight_bytes.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // The string has all pieces only after Settle.
 class TextEnd {
@@ -64,6 +64,6 @@ class TextEnd {
   char waiting_[512];  // the pieces up to `at_` are not in the string yet
 };
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_TEXT_END_H_

@@ -18,7 +18,7 @@
 #include "common/json/member_sort.h"
 #include "common/json/text_end.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 namespace {
 
 void PutString(const JsonView& string, TextEnd* out) {
@@ -255,4 +255,4 @@ JsonViews ViewsOf(const Json& tree) {
   return views;
 }
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json

@@ -17,7 +17,7 @@
 #include "common/json/json.h"
 #include "common/json/member_sort.h"
 
-namespace tidemark::wire {
+namespace tidemark::json {
 
 // Has the same functions as Json.
 class JsonView {
@@ -193,6 +193,6 @@ class JsonViews {
 // Returns a view of a tree, which must outlive it.
 JsonViews ViewsOf(const Json& tree);
 
-}  // namespace tidemark::wire
+}  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_VIEW_H_

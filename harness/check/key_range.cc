@@ -8,7 +8,7 @@ namespace tidemark::check {
 
 std::string RankOf(std::string_view key) {
   if (key.starts_with('"')) {
-    const absl::StatusOr<wire::Json> json = wire::ParseJson(key);
+    const absl::StatusOr<json::Json> json = json::ParseJson(key);
     if (json.ok()) return 'a' + json->string_value();
   }
   std::string rank = "b";

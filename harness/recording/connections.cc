@@ -26,8 +26,8 @@ bool IsConnection(const std::string& client) {
 
 // Removes a member of the body, and returns its value as text.
 std::string TakeOut(std::string_view name, std::string* text) {
-  absl::StatusOr<wire::Json> body = wire::ParseJson(*text, wire::kNestedLimits);
-  const wire::Json* const found = body.ok() ? body->Find(name) : nullptr;
+  absl::StatusOr<json::Json> body = json::ParseJson(*text, json::kNestedLimits);
+  const json::Json* const found = body.ok() ? body->Find(name) : nullptr;
   if (found == nullptr) return "";
   std::string value = found->Canonical();
   std::erase_if(body->mutable_members(), [&](const auto& member) { return member.first == name; });

@@ -13,7 +13,7 @@ namespace tidemark::recording {
 
 inline std::string JsonText(std::string_view text) {
   std::string quoted;
-  wire::AppendQuoted(text, &quoted);
+  json::AppendQuoted(text, &quoted);
   return quoted;
 }
 

@@ -53,7 +53,7 @@ absl::Status DiskReports::Take(const server::Input& input) {
           // The server takes these at any time.
           [](const server::SliceAccepted&) { return absl::OkStatus(); },
           [](const server::PieceWritten&) { return absl::OkStatus(); },
-          [](const server::ClientRequest&) { return absl::OkStatus(); },
+          [](const protocol::ClientRequest&) { return absl::OkStatus(); },
           [](const server::PeerMessage&) { return absl::OkStatus(); },
           [](const server::PeerConnected&) { return absl::OkStatus(); },
           [](const server::PeerDisconnected&) { return absl::OkStatus(); },

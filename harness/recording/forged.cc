@@ -31,6 +31,9 @@
 #include "node/storage/wal/frame.h"
 
 namespace tidemark::recording {
+
+using recorder::ReadRecordedFile;
+
 namespace {
 
 constexpr unsigned kMostSeconds = 60;

@@ -16,10 +16,12 @@ std::string NameOf(const raft::Snapshot& snapshot) {
 
 }  // namespace
 
-std::string InputText(const raft::NodeId& node, const server::Input& input) {
+std::string InputText(const NodeId& node, const server::Input& input) {
   return std::visit(
       Overloaded{
-          [&](const server::ClientRequest& request) { return wire::RequestLine(node, request); },
+          [&](const protocol::ClientRequest& request) {
+            return protocol::RequestLine(node, request);
+          },
           [](const server::PeerMessage& message) {
             std::string line;
             wire::AppendPeerMessage(message, &line);

@@ -12,7 +12,7 @@
 namespace tidemark::recording {
 
 // Returns the message or request as a line of a transcript, and everything else as a sentence.
-std::string InputText(const raft::NodeId& node, const server::Input& input);
+std::string InputText(const NodeId& node, const server::Input& input);
 
 // Returns the error with the place in a recording at which it was found.
 absl::Status AtStep(const std::string& path, uint64_t step, const absl::Status& error);

@@ -31,28 +31,28 @@ int64_t NowUs() {
       .count();
 }
 
-bool IsMessage(const wire::Json& json) {
+bool IsMessage(const json::Json& json) {
   if (!json.is_object() || json.Find("us") != nullptr) return false;
   for (const char* name : {"src", "dest"}) {
-    const wire::Json* const end = json.Find(name);
+    const json::Json* const end = json.Find(name);
     if (end == nullptr || !end->is_string()) return false;
   }
-  const wire::Json* const body = json.Find("body");
+  const json::Json* const body = json.Find("body");
   return body != nullptr && body->is_object();
 }
 
 // A file with a string that is no UTF-8 could not be read again.
 std::string Readable(std::string_view text) {
   std::string quoted;
-  wire::AppendQuoted(text, &quoted);
-  return wire::ParseJson(quoted).ok() ? std::string(text) : OneLine(text);
+  json::AppendQuoted(text, &quoted);
+  return json::ParseJson(quoted).ok() ? std::string(text) : OneLine(text);
 }
 
 // Returns the line of a file for something that is no message.
 std::string NoteOf(LineFile::Direction direction, std::string_view line) {
   std::string text;
-  wire::ObjectWriter object(&text);
-  wire::ObjectWriter note(object.Begin("note"));
+  json::ObjectWriter object(&text);
+  json::ObjectWriter note(object.Begin("note"));
   note.String(direction == LineFile::Direction::kToNode ? "is_sent" : "prints", Readable(line));
   note.Integer("us", NowUs());
   note.Close();
@@ -86,7 +86,7 @@ absl::Status LineFile::Create() {
     return absl::InternalError(Concat("cannot write ", path_, ": ", std::strerror(errno)));
   }
   std::string text;
-  wire::ObjectWriter object(&text);
+  json::ObjectWriter object(&text);
   object.String("note", Readable(command_));
   object.Close();
   Write(text + "\n");
@@ -94,7 +94,7 @@ absl::Status LineFile::Create() {
 }
 
 void LineFile::Add(Direction direction, std::string_view line) {
-  const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits);
+  const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
   const bool is_message = json.ok() && IsMessage(*json);
   const std::lock_guard lock(mutex_);
   if (!is_message) return Write(NoteOf(direction, line));

@@ -44,7 +44,7 @@ class Printer {
 
  private:
   void Message(const Event& event, std::string_view us) {
-    wire::AppendEnvelope(event.src, event.dest, out_);
+    json::AppendEnvelope(event.src, event.dest, out_);
     ConcatTo(out_, event.text, ", \"us\": ", us, "}\n");
   }
 

@@ -10,14 +10,14 @@
 namespace tidemark::recording {
 
 // Returns the text that a member of an object has; empty if there is none, or if it is no text.
-inline std::string TextAt(const wire::Json& object, std::string_view name) {
-  const wire::Json* const found = object.Find(name);
+inline std::string TextAt(const json::Json& object, std::string_view name) {
+  const json::Json* const found = object.Find(name);
   return found == nullptr || !found->is_string() ? "" : found->string_value();
 }
 
 // Returns the name that an `init` gives to the node; empty for other messages.
-inline std::string NameInInit(const wire::Json& message) {
-  const wire::Json* const body = message.Find("body");
+inline std::string NameInInit(const json::Json& message) {
+  const json::Json* const body = message.Find("body");
   return body == nullptr || TextAt(*body, "type") != "init" ? "" : TextAt(*body, "node_id");
 }
 

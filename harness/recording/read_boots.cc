@@ -32,6 +32,19 @@
 #include "node/wire/disk/binary.h"
 
 namespace tidemark::recording {
+
+using recorder::CanBeRecording;
+using recorder::FindFiles;
+using recorder::Part;
+using recorder::ReadInputs;
+using recorder::ReadRecordedFile;
+using recorder::ReadSaid;
+using recorder::ReadStart;
+using recorder::RecordedFile;
+using recorder::Said;
+using recorder::Start;
+using recorder::StepInputs;
+
 namespace {
 
 // Sums of a few such times do not overflow.
@@ -39,22 +52,22 @@ int64_t Plausible(int64_t us) { return std::clamp<int64_t>(us, 0, int64_t{1} << 
 
 // --- Files of `harness record` ------------------------------------------------------------------
 
-void TakeInit(const wire::Json& message, Life* life) {
+void TakeInit(const json::Json& message, Life* life) {
   life->node = NameInInit(message);
   if (life->node.empty()) return;
-  const wire::Json* const id = message.Find("id");
+  const json::Json* const id = message.Find("id");
   if (id != nullptr && id->is_number()) life->init_id = id->AsUint64();
-  const wire::Json* const names = message.Find("body")->Find("node_ids");
+  const json::Json* const names = message.Find("body")->Find("node_ids");
   if (names == nullptr || !names->is_array()) return;
-  for (const wire::Json& name : names->items()) {
+  for (const json::Json& name : names->items()) {
     if (name.is_string()) life->cluster.push_back(name.string_value());
   }
 }
 
 // Returns whether only Tidemark's node sends such a message. Its name is no sign: Node.js and many
 // a node of others are called `node` too.
-bool ShowsOwnNode(const wire::Json& message, Life* life) {
-  const wire::Json* const body = message.Find("body");
+bool ShowsOwnNode(const json::Json& message, Life* life) {
+  const json::Json* const body = message.Find("body");
   if (body == nullptr) return false;
   const std::string type = TextAt(*body, "type");
   const std::string incarnation = TextAt(*body, "incarnation");
@@ -64,10 +77,10 @@ bool ShowsOwnNode(const wire::Json& message, Life* life) {
     return true;
   }
   // A lone node has no peers.
-  if (const wire::Json* const token = body->Find("session")) {
+  if (const json::Json* const token = body->Find("session")) {
     return TextAt(*token, "cluster").size() == 8 && TextAt(*token, "stamp").size() == 8;
   }
-  const wire::Json* const number = body->Find("msg_id");
+  const json::Json* const number = body->Find("msg_id");
   return life->cluster.size() == 1 && type == "init_ok" && number != nullptr &&
          number->Canonical() == "0" &&
          life->launch.command.find(" --maelstrom") != std::string::npos;
@@ -90,14 +103,14 @@ absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text,
   for (const std::string_view line : transcript::SplitLines(text)) {
     ++number;
     if (line.empty()) continue;
-    const absl::StatusOr<wire::Json> json = wire::ParseJson(line, wire::kNestedLimits);
+    const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
     if (!json.ok() || !json->is_object()) {
       // The disk was full, or the process was killed.
       if (std::string_view(line.end(), text.end()).find_first_of("\r\n") == text.npos) break;
       return absl::DataLossError(Concat(path, ":", number, ": no line of a recording"));
     }
     if (life.node.empty()) TakeInit(*json, &life);
-    const wire::Json* const time = json->Find("us");
+    const json::Json* const time = json->Find("us");
     if (time != nullptr && time->is_number()) us = Plausible(time->AsInt64().value_or(us));
     if (number == 1) life.launch.command = TextAt(*json, "note");
     if (us == 0) continue;
@@ -204,7 +217,7 @@ class PartReader {
         persisted_ = std::max(persisted_, done->sequence);
       }
       life().connects |= std::holds_alternative<server::PeerConnected>(input);
-      const bool shown = std::holds_alternative<server::ClientRequest>(input) ||
+      const bool shown = std::holds_alternative<protocol::ClientRequest>(input) ||
                          std::holds_alternative<server::PeerMessage>(input);
       if (shown) Add(false, InputText(file.node, input));
     }

@@ -8,6 +8,11 @@
 #include "node/recorder/output_codec.h"
 
 namespace tidemark::recording {
+
+using recorder::AppendOutput;
+using recorder::Start;
+using recorder::StepInputs;
+
 namespace {
 
 // Adding any time-out to this does not overflow.
@@ -37,7 +42,7 @@ absl::Status Check(const Start& start) {
 
 }  // namespace
 
-RecordedNode::RecordedNode(raft::NodeId name, Start start, uint32_t format)
+RecordedNode::RecordedNode(NodeId name, Start start, uint32_t format)
     : name_(std::move(name)),
       start_(std::move(start)),
       format_(format),

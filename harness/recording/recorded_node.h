@@ -26,13 +26,13 @@ namespace tidemark::recording {
 class RecordedNode {
  public:
   // Outputs are written in `format`, so that they can be compared with the recorded ones.
-  RecordedNode(raft::NodeId name, Start start, uint32_t format);
+  RecordedNode(NodeId name, recorder::Start start, uint32_t format);
 
   // To be called before the first step.
   absl::Status Take(const raft::SnapshotPiece& piece);
   absl::Status Take(const server::Record& record);
 
-  absl::Status Step(StepInputs step);
+  absl::Status Step(recorder::StepInputs step);
   // Of the last step, with its Part.
   std::string_view output() const { return output_; }
 
@@ -42,8 +42,8 @@ class RecordedNode {
   // Gives the node the state of a snapshot that it was sent.
   absl::Status Install(server::Input* input);
 
-  const raft::NodeId name_;
-  const Start start_;
+  const NodeId name_;
+  const recorder::Start start_;
   const uint32_t format_;
   storage::NodeStorage disk_;  // has the snapshots that the node was sent
   storage::RecordReplay records_;

@@ -25,6 +25,18 @@
 #include "node/wire/disk/binary.h"
 
 namespace tidemark::recording {
+
+using recorder::FindFiles;
+using recorder::OutputLines;
+using recorder::Part;
+using recorder::ReadInputs;
+using recorder::ReadRecordedFile;
+using recorder::ReadSnapshotPiece;
+using recorder::ReadStart;
+using recorder::RecordedFile;
+using recorder::Start;
+using recorder::StepInputs;
+
 namespace {
 
 // The lines of `output` that are not among those of `other`, in order.
@@ -54,7 +66,7 @@ class Runner {
       return absl::OkStatus();
     }
     if (!file.ok()) return file.status();
-    const raft::NodeId& node = (*file)->node;
+    const NodeId& node = (*file)->node;
     if (!name_.empty() && !node.empty() && node != name_) {
       LeaveOut(number, Concat(path, " names ", node, ", and the files before it ", name_));
       return absl::OkStatus();
@@ -140,7 +152,7 @@ class Runner {
     if (!step.ok()) return step.status();
     inputs_ = bytes;
     for (const server::Input& input : step->inputs) {
-      result_.requests += std::holds_alternative<server::ClientRequest>(input) ? 1 : 0;
+      result_.requests += std::holds_alternative<protocol::ClientRequest>(input) ? 1 : 0;
       result_.messages += std::holds_alternative<server::PeerMessage>(input) ? 1 : 0;
     }
     return node_->Step(*std::move(step));
@@ -213,7 +225,7 @@ class Runner {
   uint64_t next_number_ = 0;  // of the file that continues the last one
   std::string path_;
   uint32_t format_ = 0;  // of that file
-  raft::NodeId name_;
+  NodeId name_;
   std::unique_ptr<RecordedNode> node_;
   std::string_view inputs_;  // of the last step
   absl::Status damage_;

@@ -130,8 +130,8 @@ class Merger {
 
   Entry EntryOf(size_t life, const Life::Line& line) const {
     Entry entry{{.us = line.us, .node = lives_[life].node, .text = line.text}, life};
-    const absl::StatusOr<wire::Json> json = wire::ParseJson(line.text, wire::kNestedLimits);
-    const wire::Json* const body = json.ok() ? json->Find("body") : nullptr;
+    const absl::StatusOr<json::Json> json = json::ParseJson(line.text, json::kNestedLimits);
+    const json::Json* const body = json.ok() ? json->Find("body") : nullptr;
     if (body == nullptr || TextAt(*json, "src").empty()) return entry;
     Event& event = entry.event;
     event.src = TextAt(*json, "src");

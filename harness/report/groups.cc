@@ -43,7 +43,7 @@ Group GroupOfType(std::string_view type) {
 // Few appends need to be parsed, but a user's value may contain the same words.
 bool HasNoEntries(const std::string& append) {
   if (append.find("[]") == std::string::npos) return false;
-  const absl::StatusOr<wire::Json> body = wire::ParseJson(append, wire::kNestedLimits);
+  const absl::StatusOr<json::Json> body = json::ParseJson(append, json::kNestedLimits);
   return body.ok() && body->is_object() && TextAt(*body, "entries") == "[]";
 }
 
@@ -69,7 +69,7 @@ class Heartbeats {
 
   bool TakeReply(const Event& reply) {
     Follower& follower = followers_[{reply.to, reply.from}];
-    const absl::StatusOr<wire::Json> body = wire::ParseJson(reply.text, wire::kNestedLimits);
+    const absl::StatusOr<json::Json> body = json::ParseJson(reply.text, json::kNestedLimits);
     if (!body.ok() || !body->is_object()) return follower.got_heartbeat;
     if (body->Find("conflict") != nullptr || TextAt(*body, "success") == "false") return false;
     if (body->Find("match_index") == nullptr) return follower.got_heartbeat;

@@ -16,7 +16,7 @@
 namespace tidemark::report {
 namespace {
 
-void AppendString(std::string_view text, std::string* out) { wire::AppendQuoted(text, out); }
+void AppendString(std::string_view text, std::string* out) { json::AppendQuoted(text, out); }
 
 void AppendItem(std::string_view item, std::string* out) { AppendString(item, out); }
 void AppendItem(int64_t item, std::string* out) { ConcatTo(out, item); }

@@ -15,7 +15,7 @@ namespace {
 
 // Returns the message that came, or null. Of several equal ones, it is the nearest in time.
 const Event* EventOf(const transcript::Mismatch& mismatch, const Run& run) {
-  const absl::StatusOr<wire::Json> came = wire::ParseJson(mismatch.came, wire::kNestedLimits);
+  const absl::StatusOr<json::Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
   if (!came.ok() || !came->is_object() || came->Find("body") == nullptr) return nullptr;
   const std::string body = came->Find("body")->Spaced();
   const auto is = [&](int64_t lane, std::string_view end) {

@@ -24,7 +24,7 @@
 namespace tidemark::report {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr int64_t kMs = 1000;
 
@@ -67,7 +67,7 @@ class Reader {
   absl::Status Take(const TextLine& line) {
     line_before_ = std::exchange(line_, line.number);
     if (!line.problem.empty()) return Wrong(line.problem);
-    const absl::StatusOr<Json> json = wire::ParseJson(line.text, wire::kNestedLimits);
+    const absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
     if (!json.ok()) return Wrong(MessageOf(json.status()));
     if (!json->is_object()) return Wrong("expected an object, which is a message or a directive");
     if (json->Find("src") == nullptr) return TakeDirective(*json);
@@ -413,7 +413,7 @@ class Reader {
 // Few lines need to be parsed, but a user's value may contain the same word.
 bool HasTime(const TextLine& line) {
   if (line.text.find(R"("us")") == std::string_view::npos) return false;
-  const absl::StatusOr<Json> json = wire::ParseJson(line.text, wire::kNestedLimits);
+  const absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
   return json.ok() && json->is_object() && json->Find("us") != nullptr;
 }
 

@@ -21,7 +21,7 @@ void States::Know(const State& state) {
   last_[state.lane] = state;
 }
 
-void States::Infer(const Event& message, const wire::Json& body) {
+void States::Infer(const Event& message, const json::Json& body) {
   // A pre-vote asks about a term in which its sender is not yet.
   if (!known_.empty() || TextAt(body, "ballot") == "pre_vote") return;
   const uint64_t term = NumberAt(body, "term");
@@ -38,7 +38,7 @@ void States::Infer(const Event& message, const wire::Json& body) {
   TakeCommit(message.sent_us, message.from, committed);
   if (message.lost) return;
   TakeTerm(message.at_us, message.to, term);
-  const wire::Json* const entries = body.Find("entries");
+  const json::Json* const entries = body.Find("entries");
   if (entries != nullptr && entries->is_array()) {
     matched_[message.to] = NumberAt(body, "prev_index") + entries->items().size();
   }

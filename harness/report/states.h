@@ -17,7 +17,7 @@ class States {
   void Know(const State& state);
 
   // Infers what a message between nodes shows about its sender and its receiver.
-  void Infer(const Event& message, const wire::Json& body);
+  void Infer(const Event& message, const json::Json& body);
 
   // To be called when a node ends: it neither leads nor knows what is committed.
   void Restart(int64_t now_us, int64_t lane);

@@ -7,7 +7,7 @@
 namespace tidemark::report {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 bool ContinuesCharacter(char c) { return (static_cast<unsigned char>(c) & 0xc0) == 0x80; }
 

@@ -12,22 +12,22 @@
 namespace tidemark::report {
 
 // Returns the string or number under `key`, without quotes; empty if there is none.
-std::string TextAt(const wire::Json& object, std::string_view key);
+std::string TextAt(const json::Json& object, std::string_view key);
 // Returns the number under `key`; 0 if there is none.
-uint64_t NumberAt(const wire::Json& object, std::string_view key);
+uint64_t NumberAt(const json::Json& object, std::string_view key);
 
 // Returns, for example, `write x = 3` for the body of a request.
-std::string AskedText(const wire::Json& body);
+std::string AskedText(const json::Json& body);
 // Returns, for example, `"old"` or `error 20: …` for the body of an answer.
-std::string AnsweredText(const wire::Json& body);
+std::string AnsweredText(const json::Json& body);
 // Returns the keys that a request names.
-std::vector<std::string> KeysOf(const wire::Json& body);
+std::vector<std::string> KeysOf(const json::Json& body);
 // Returns whether a request with this type may change the state.
 bool IsWrite(std::string_view type);
 
 // Returns the highest index that the request carries, or that the answer proves; 0 if none.
-uint64_t NeedOf(const wire::Json& request);
-uint64_t IndexOf(const wire::Json& answer);
+uint64_t NeedOf(const json::Json& request);
+uint64_t IndexOf(const json::Json& answer);
 
 // Returns, for example, `1 key` or `2 keys`.
 std::string Counted(uint64_t count, std::string_view thing);

@@ -10,7 +10,7 @@ namespace tidemark::run {
 namespace {
 
 using check::Function;
-using wire::Json;
+using json::Json;
 
 // Does not follow from the seed: a node may keep its data where the next run finds it.
 int64_t FirstKey() {

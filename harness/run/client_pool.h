@@ -57,14 +57,14 @@ class Crew {
  private:
   struct Member {
     Client* client = nullptr;
-    wire::Json key;
+    json::Json key;
     bool write_failed = false;
     bool writes_next = true;
   };
   using Attempt = std::function<const Call&(const std::string& node, Duration patience)>;
 
-  wire::Json NewKey();
-  wire::Json NewValue();
+  json::Json NewKey();
+  json::Json NewValue();
   std::string AnyNode();
   const Call& Somewhere(const Attempt& attempt, Duration limit, const std::string& avoid);
   void AskRyw(size_t who);
@@ -80,8 +80,8 @@ class Crew {
   int64_t values_ = 0;
   // The key that all clients share in lin-kv.
   struct {
-    wire::Json key;
-    wire::Json value;  // the last that was acknowledged
+    json::Json key;
+    json::Json value;  // the last that was acknowledged
     int uses_left = 0;
   } hot_;
 };

@@ -12,7 +12,7 @@ namespace {
 
 using check::Function;
 using check::Outcome;
-using wire::Json;
+using json::Json;
 
 bool Reads(Function function) {
   return function == Function::kRead || function == Function::kRywRead;
@@ -57,7 +57,7 @@ uint64_t FollowersIndex(const Call& call) {
   return static_cast<uint64_t>(
       std::clamp(std::max(call.Integer("follower_applied_index").value_or(0),
                           call.Integer("proved_index").value_or(0)),
-                 int64_t{0}, wire::kMaxSafeInteger));
+                 int64_t{0}, json::kMaxSafeInteger));
 }
 
 }  // namespace
@@ -193,7 +193,7 @@ void Clients::TakeAnswer(Client* client, Call* call, check::Operation* op) {
   }
   const std::optional<int64_t> index = call->Integer("commit_index");
   if (op->function == Function::kWrite && index >= client->index &&
-      index <= wire::kMaxSafeInteger) {
+      index <= json::kMaxSafeInteger) {
     client->index = index.value_or(0);
     client->index_from = call;
   }

@@ -24,9 +24,9 @@ constexpr int64_t kPreconditionFailed = 22;
 
 struct Request {
   check::Function function = check::Function::kRead;  // read, ryw_read, write or cas
-  wire::Json key;
-  wire::Json value;  // of a write, or the new one of a cas
-  wire::Json from;
+  json::Json key;
+  json::Json value;  // of a write, or the new one of a cas
+  json::Json from;
   bool prefer_follower = true;
 };
 
@@ -35,8 +35,8 @@ struct Call {
   check::Function function = check::Function::kRead;
   std::string client;
   std::string node;
-  wire::Json request;
-  std::optional<wire::Json> reply;
+  json::Json request;
+  std::optional<json::Json> reply;
   Time invoked;
   Time ended = Time::Never();
   bool found = false;                // a read has found a value
@@ -55,7 +55,7 @@ using Then = std::function<void(const Call&)>;
 struct Client {
   std::string name;
   uint64_t session = 0;
-  std::optional<wire::Json> token;  // absent: it sends none
+  std::optional<json::Json> token;  // absent: it sends none
   int64_t index = 0;                // the largest commit_index that it has got
   const Call* index_from = nullptr;
   std::optional<size_t> open;  // the number of its call

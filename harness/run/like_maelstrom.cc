@@ -21,7 +21,7 @@ namespace tidemark::run {
 namespace {
 
 using check::Function;
-using wire::Json;
+using json::Json;
 
 // Says what Maelstrom's schema does not allow in the reply; empty if it allows everything.
 std::string Malformed(const Call& call, const Json& reply) {

@@ -14,7 +14,7 @@
 namespace tidemark::run {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // The parts that clients play. Those with odd numbers send session tokens, if the node has any.
 constexpr size_t kOverwriter = 0;

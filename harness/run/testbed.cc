@@ -19,7 +19,7 @@
 namespace tidemark::run {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr size_t kShownBytes = 300;
 
@@ -67,7 +67,7 @@ class InFolder {
 
 // Returns why Maelstrom would not take the line for a message; empty if it would.
 std::string SchemaObjection(const std::string& line) {
-  const absl::StatusOr<Json> message = wire::ParseJson(line, wire::kNestedLimits);
+  const absl::StatusOr<Json> message = json::ParseJson(line, json::kNestedLimits);
   if (!message.ok()) return MessageOf(message.status());
   const Json* const src = message->Find("src");
   const Json* const dest = message->Find("dest");
@@ -209,7 +209,7 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
   if (!clients_.contains(line.to)) return;
   ++next_id_;  // replies have numbers too
   trace_.Add(line.at, line.at, line.text);
-  const absl::StatusOr<Json> message = wire::ParseJson(line.text, wire::kNestedLimits);
+  const absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
   const Json* const body = message.ok() ? message->Find("body") : nullptr;
   if (body == nullptr) {
     return Fail(Concat(line.node,

@@ -23,7 +23,7 @@ namespace tidemark::run {
 struct Reply {
   std::string client;
   std::string node;
-  wire::Json body;
+  json::Json body;
   Time at;
 };
 
@@ -58,7 +58,7 @@ class Testbed : private cluster::Network::Observer {
 
   std::string NewClient();
   // Returns the time that the trace has for it.
-  Time Send(const std::string& client, const std::string& node, const wire::Json& body);
+  Time Send(const std::string& client, const std::string& node, const json::Json& body);
   // Moves messages until something happens, at most until then. Returns the replies to clients.
   std::vector<Reply> Pass(Time until);
 
@@ -112,7 +112,7 @@ class Testbed : private cluster::Network::Observer {
 
   void Hear(const cluster::Line& line, std::vector<Reply>* replies);
   std::string Objection(const cluster::Line& line) const;
-  void HearInitReply(const std::string& name, const wire::Json& body);
+  void HearInitReply(const std::string& name, const json::Json& body);
   void NoteExit(const cluster::Exit& exit);
   void CheckInits();
   std::string LastWords(const std::string& name) const;

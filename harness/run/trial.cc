@@ -71,7 +71,7 @@ void Trial::Pass(Duration span) {
 }
 
 void Trial::Hear(const Reply& reply) {
-  const wire::Json* const request = reply.body.Find("in_reply_to");
+  const json::Json* const request = reply.body.Find("in_reply_to");
   if (request == nullptr || !request->is_number()) {
     bed_.Fail(Concat(reply.node, " sent ", reply.client, " ", OneLine(reply.body.Spaced(), 300),
                      "\nA reply needs the msg_id of its request as in_reply_to."));

@@ -10,7 +10,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 std::string TextOf(const cluster::Line& line) { return line.text; }
 

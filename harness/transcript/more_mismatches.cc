@@ -15,11 +15,11 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 std::string Replaced(const std::string& before, const std::string& after, bool colour) {
-  const absl::StatusOr<Json> one = wire::ParseJson(before, wire::kNestedLimits),
-                             other = wire::ParseJson(after, wire::kNestedLimits);
+  const absl::StatusOr<Json> one = json::ParseJson(before, json::kNestedLimits),
+                             other = json::ParseJson(after, json::kNestedLimits);
   if (one.ok() && other.ok()) {
     const Difference difference = DiffPlain(*one, *other);
     if (!difference.fields.empty()) return DifferenceText(difference, colour);
@@ -29,14 +29,14 @@ std::string Replaced(const std::string& before, const std::string& after, bool c
 
 // Returns true if the line expects this message, or one that came in its place in another run.
 bool Expects(const std::string& line, const std::string& message) {
-  const absl::StatusOr<Json> expected = wire::ParseJson(line, wire::kNestedLimits),
-                             came = wire::ParseJson(message, wire::kNestedLimits);
+  const absl::StatusOr<Json> expected = json::ParseJson(line, json::kNestedLimits),
+                             came = json::ParseJson(message, json::kNestedLimits);
   return expected.ok() && came.ok() && SameOccasion(*expected, *came);
 }
 
 // Returns true if the line expects exactly this message. It may have patterns for what varies.
 bool ExpectsExactly(const std::string& line, const std::string& message) {
-  const absl::StatusOr<Json> expected = wire::ParseJson(line, wire::kNestedLimits);
+  const absl::StatusOr<Json> expected = json::ParseJson(line, json::kNestedLimits);
   return line == message ||
          (expected.ok() && Matches(line, *expected, message, MatchMode::kJson, nullptr));
 }

@@ -21,7 +21,7 @@ namespace tidemark::transcript {
 namespace {
 
 using cluster::World;
-using wire::Json;
+using json::Json;
 
 // In real time, how long to wait for unexpected messages at the end of a transcript.
 constexpr Duration kGrace = Duration::Millis(100);

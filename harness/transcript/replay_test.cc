@@ -158,7 +158,7 @@ TEST_F(ReplayTest, AForeignNodesFailureNamesTheOtherClock) {
       R"(while read -r l; do echo '{"src": "n1", "dest": "harness", "body": {"type": "error", "in_reply_to": 1, "code": 10}}'; done)"};
   EXPECT_EQ(Play({kThree, kEcho}), Verdict::kCannotRun);
   EXPECT_TRUE(Told("does not follow the virtual clock") && Told(kFlag)) << replayed_.text;
-  options_.play.command = {testing::FakeNode()};
+  options_.play.command = {cluster::FakeNodePath()};
   EXPECT_EQ(Play({kThree, kRemindOk}), Verdict::kMismatch);
   EXPECT_FALSE(Told(kFlag)) << "this one does: " << replayed_.text;
 }

@@ -24,7 +24,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // Returns the lines that declare these requests unanswered, one for each client and node.
 std::vector<std::string> UnansweredLines(const std::vector<Request>& requests) {
@@ -198,7 +198,7 @@ class Reporter {
 
   void Actual() {
     Line("  actual    " + Coloured(options_.colour, "32", Shortened(mismatch_.came)));
-    const absl::StatusOr<Json> came = wire::ParseJson(mismatch_.came, wire::kNestedLimits);
+    const absl::StatusOr<Json> came = json::ParseJson(mismatch_.came, json::kNestedLimits);
     if (!came.ok()) Line("  differs   " + WhyNotJson(came.status()));
   }
 
@@ -210,7 +210,7 @@ class Reporter {
 
   // Messages that race are easily written down in the order in which they came once.
   void AnotherOrder() {
-    const absl::StatusOr<Json> came = wire::ParseJson(mismatch_.came, wire::kNestedLimits);
+    const absl::StatusOr<Json> came = json::ParseJson(mismatch_.came, json::kNestedLimits);
     if (!came.ok()) return;
     for (size_t i = mismatch_.line + 1; i < script_.lines.size(); ++i) {
       const ScriptLine& line = script_.lines[i];
@@ -225,7 +225,7 @@ class Reporter {
 
   Difference Compare() const {
     const Json expected = WithValues(std::get<Expected>(TheLine().step).json, mismatch_.captures);
-    absl::StatusOr<Json> came = wire::ParseJson(mismatch_.came, wire::kNestedLimits);
+    absl::StatusOr<Json> came = json::ParseJson(mismatch_.came, json::kNestedLimits);
     if (came.ok()) {
       const std::string end = expected.Find("exit") == nullptr ? HowItEnded(*came) : "";
       if (!end.empty()) return {{TheLine().text, {}}, {mismatch_.came, {}}, {end}};

@@ -31,8 +31,8 @@ bool NoteContains(const std::string& file, const std::string& text) {
   const std::string wanted = LowerCase(text);
   for (const std::string_view line : SplitLines(*content)) {
     if (line.find("\"note\"") == std::string_view::npos) continue;
-    const absl::StatusOr<wire::Json> json = wire::ParseJson(line);
-    const wire::Json* note = json.ok() ? json->Find("note") : nullptr;
+    const absl::StatusOr<json::Json> json = json::ParseJson(line);
+    const json::Json* note = json.ok() ? json->Find("note") : nullptr;
     if (note == nullptr) continue;
     const std::string said = note->is_string() ? note->string_value() : note->Spaced();
     if (LowerCase(said).find(wanted) != std::string::npos) return true;

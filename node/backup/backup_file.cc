@@ -12,12 +12,12 @@ namespace tidemark::backup {
 namespace {
 
 // Clients must be able to send the new cluster's indexes back in JSON.
-constexpr kv::LogIndex kHighestIndex = kv::LogIndex{1} << 52;
+constexpr protocol::LogIndex kHighestIndex = protocol::LogIndex{1} << 52;
 
 // Returns why no cluster can go on from the backup, or null.
 const char* Obstacle(const Backup& backup) {
   const kv::History& history = backup.state->history();
-  const raft::Term term = backup.snapshot.last_included.term;
+  const Term term = backup.snapshot.last_included.term;
   if (history.empty() || history.cluster() == 0 || history.terms().back().term > term.value()) {
     return "its state is not that of a cluster";
   }
@@ -28,12 +28,14 @@ const char* Obstacle(const Backup& backup) {
 
 }  // namespace
 
-kv::Verdict Backup::Judge(const kv::Session& token, kv::LogIndex last_write_index) const {
+protocol::Verdict Backup::Judge(const protocol::Session& token,
+                                protocol::LogIndex last_write_index) const {
   const kv::History& history = state->history();
-  const kv::Verdict verdict = history.Judge(history.Inherit(token), last());
-  if (verdict == kv::Verdict::kOtherCluster) return verdict;
+  const protocol::Verdict verdict = history.Judge(history.Inherit(token), last());
+  if (verdict == protocol::Verdict::kOtherCluster) return verdict;
   const bool saw_more = last_write_index > last() || history.Skipped(last_write_index);
-  return verdict == kv::Verdict::kHolds && !saw_more ? verdict : kv::Verdict::kLostHistory;
+  return verdict == protocol::Verdict::kHolds && !saw_more ? verdict
+                                                           : protocol::Verdict::kLostHistory;
 }
 
 absl::StatusOr<Backup> ReadBackup(storage::FileSystem* files, const std::string& path) {

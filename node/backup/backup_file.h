@@ -17,12 +17,13 @@ struct Backup {
   raft::Snapshot snapshot;
   std::shared_ptr<kv::StateMachine> state;
 
-  kv::LogIndex last() const { return snapshot.last_included.index.value(); }
+  protocol::LogIndex last() const { return snapshot.last_included.index.value(); }
   // The token of a session that has seen all of it.
-  kv::Session covers() const { return state->history().At(last()); }
+  protocol::Session covers() const { return state->history().At(last()); }
   // What a cluster that is restored from it will say about a read with `token` and
   // `last_write_index`: kHolds, kLostHistory or kOtherCluster.
-  kv::Verdict Judge(const kv::Session& token, kv::LogIndex last_write_index = 0) const;
+  protocol::Verdict Judge(const protocol::Session& token,
+                          protocol::LogIndex last_write_index = 0) const;
 };
 
 // Reads and verifies all of the file. Errors: DataLoss (it is cut short or changed),

@@ -36,7 +36,7 @@ std::string ProblemWithPath(const std::string& path) { return path.empty() ? "it
 
 std::string ProblemWithToken(const std::string& text) {
   uint64_t up_to = 0;
-  return std::string(wire::ParseSessionText(text, &up_to).status().message());
+  return std::string(protocol::ParseSessionText(text, &up_to).status().message());
 }
 
 // Returns what the file is in place of a backup, or an empty string.
@@ -85,24 +85,24 @@ int Fail(const absl::Status& status, const SeekableInput& input) {
 }
 
 // REQUIRES: all are well formed.
-kv::Verdict JudgeAll(const Backup& backup, const std::vector<std::string>& tokens) {
+protocol::Verdict JudgeAll(const Backup& backup, const std::vector<std::string>& tokens) {
   for (const std::string& text : tokens) {
     uint64_t up_to = 0;
-    const kv::Session token = *wire::ParseSessionText(text, &up_to);
-    const kv::Verdict verdict = backup.Judge(token, up_to);
-    if (verdict != kv::Verdict::kHolds) return verdict;
+    const protocol::Session token = *protocol::ParseSessionText(text, &up_to);
+    const protocol::Verdict verdict = backup.Judge(token, up_to);
+    if (verdict != protocol::Verdict::kHolds) return verdict;
   }
-  return kv::Verdict::kHolds;
+  return protocol::Verdict::kHolds;
 }
 
-std::string_view Meaning(kv::Verdict verdict) {
+std::string_view Meaning(protocol::Verdict verdict) {
   switch (verdict) {
-    case kv::Verdict::kHolds:
+    case protocol::Verdict::kHolds:
       return "will be honoured after a restore: the backup has all that it has seen";
-    case kv::Verdict::kOtherCluster:
+    case protocol::Verdict::kOtherCluster:
       return "will be refused after a restore: it belongs to another cluster";
-    case kv::Verdict::kLostHistory:
-    case kv::Verdict::kFromFuture:
+    case protocol::Verdict::kLostHistory:
+    case protocol::Verdict::kFromFuture:
       break;
   }
   return "will be refused after a restore: it has seen what the backup lacks";
@@ -168,29 +168,30 @@ int Commands::RunCheck(storage::FileSystem* files) const {
   if (!backup.ok() && input.status().ok()) backup = Explained(backup.status(), input.path());
   if (!backup.ok() && !json_) return Fail(backup.status(), input);
   if (!backup.ok()) {
-    const wire::Json text =
-        wire::Json::String(OneLine(input.WithName(std::string(backup.status().message()))));
-    std::puts(wire::Json::Object({{"text", text}}).Spaced().c_str());
+    const json::Json text =
+        json::Json::String(OneLine(input.WithName(std::string(backup.status().message()))));
+    std::puts(json::Json::Object({{"text", text}}).Spaced().c_str());
     return inspect::kExitDamaged;
   }
-  const kv::Verdict verdict = JudgeAll(*backup, tokens_);
-  const bool honoured = verdict == kv::Verdict::kHolds;
+  const protocol::Verdict verdict = JudgeAll(*backup, tokens_);
+  const bool honoured = verdict == protocol::Verdict::kHolds;
   std::string text =
       OneLine(Concat(input.WithName(input.path()), " is intact: ", Describe(*backup)));
   if (!tokens_.empty()) ConcatTo(&text, ". The session ", Meaning(verdict));
   if (json_) {
     std::string covers;
-    wire::AppendSessionText(backup->covers(), &covers);
-    std::vector<wire::Json::Member> members = {
-        {"covers", wire::Json::String(covers)},
-        {"keys", wire::Json::Number(uint64_t{backup->state->size()})},
-        {"bytes", wire::Json::Number(backup->snapshot.bytes)},
-        {"text", wire::Json::String(text)}};
-    if (!tokens_.empty()) members.emplace_back("honoured", wire::Json::Bool(honoured));
+    protocol::AppendSessionText(backup->covers(), &covers);
+    std::vector<json::Json::Member> members = {
+        {"covers", json::Json::String(covers)},
+        {"keys", json::Json::Number(uint64_t{backup->state->size()})},
+        {"bytes", json::Json::Number(backup->snapshot.bytes)},
+        {"text", json::Json::String(text)}};
+    if (!tokens_.empty()) members.emplace_back("honoured", json::Json::Bool(honoured));
     if (!honoured) {
-      members.emplace_back("reason", wire::Json::String(std::string(kv::WordOf(verdict).name)));
+      members.emplace_back("reason",
+                           json::Json::String(std::string(protocol::WordOf(verdict).name)));
     }
-    text = wire::Json::Object(std::move(members)).Spaced();
+    text = json::Json::Object(std::move(members)).Spaced();
   }
   std::puts(text.c_str());
   return honoured ? inspect::kExitWell : kExitNotHonoured;

@@ -45,8 +45,7 @@ absl::Status NotEmpty(const std::string& node_dir, std::string_view why) {
 }
 
 // A log never becomes empty again, so one that ends at index zero has never had an entry.
-absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir,
-                              const raft::NodeId& node) {
+absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir, const NodeId& node) {
   const auto refuse = [&](const absl::Status& status) {
     return NotEmpty(node_dir, std::string(status.message()));
   };
@@ -57,7 +56,7 @@ absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir,
     const absl::Status leftovers = storage::CheckLeftovers(files, node_dir);
     return leftovers.ok() ? leftovers : refuse(leftovers);
   }
-  const raft::Member& owner = (*identity)->owner;
+  const Member& owner = (*identity)->owner;
   if (owner.id != node) return NotEmpty(node_dir, Concat("it belongs to node ", owner.id));
   if ((*identity)->cluster) return NotEmpty(node_dir, "it has the data of a cluster");
   const absl::StatusOr<storage::FoundLog> log =
@@ -74,7 +73,7 @@ absl::Status CheckLogIsUnused(FileSystem* files, const std::string& node_dir,
 
 // A node that has only waited for a bootstrap leaves an identity and a log without entries. Both
 // stay, so the node keeps any vote that it has given.
-absl::Status CheckUnused(FileSystem* files, const std::string& node_dir, const raft::NodeId& node) {
+absl::Status CheckUnused(FileSystem* files, const std::string& node_dir, const NodeId& node) {
   constexpr std::string_view kWithoutData[] = {"lock",
                                                "lost+found",
                                                "identity",
@@ -105,7 +104,7 @@ absl::Status CheckNoOtherBackup(FileSystem* files, const std::string& node_dir,
 
 // A node takes such a directory for a sign that it has belonged to a cluster.
 absl::Status CheckNoFormerData(const FileSystem& files, const std::string& dir,
-                               const raft::NodeId& node) {
+                               const NodeId& node) {
   const absl::StatusOr<std::vector<std::string>> names = files.List(dir);
   if (!names.ok()) return absl::OkStatus();
   for (const std::string& name : *names) {
@@ -153,7 +152,7 @@ absl::Status Write(kv::StateMachine* state, const raft::Snapshot& snapshot,
 }  // namespace
 
 absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, const std::string& dir,
-                                 const raft::NodeId& node) {
+                                 const NodeId& node) {
   const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
   absl::Status status = CheckUnused(files, node_dir, node);
   if (status.ok()) status = CheckNoFormerData(*files, dir, node);
@@ -203,7 +202,7 @@ absl::Status InstallFirstSnapshot(FileSystem* files, const std::string& node_dir
   body.configuration.limits = parent.configuration.limits;
   body.configuration.level = std::max(body.configuration.level, parent.configuration.level);
   const raft::LogPosition at{std::max(first.at.term, parent.last_included.term).Next(),
-                             raft::Index(backup->last() + kv::kSkippedByRestore + 1)};
+                             Index(backup->last() + kv::kSkippedByRestore + 1)};
   const raft::Snapshot snapshot{at, body.configuration};
   backup->state->BecomeParent(backup->last());
   server::ApplyEntry({at, std::move(body)}, parent.last_included.term, backup->state.get());

@@ -27,7 +27,7 @@ struct Restored {
 // which must never have held a log entry, a snapshot or another backup. Errors: those of
 // ReadBackup, AlreadyExists, and those of the file system.
 absl::StatusOr<Restored> Restore(storage::FileSystem* files, const std::string& path,
-                                 const std::string& dir, const raft::NodeId& node);
+                                 const std::string& dir, const NodeId& node);
 
 // FailedPrecondition if a restore into `node_dir` was interrupted.
 absl::Status CheckNoUnfinishedRestore(const storage::FileSystem& files,

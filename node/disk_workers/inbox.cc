@@ -9,7 +9,7 @@
 
 #include "common/base/assert.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 Inbox::Inbox(std::function<void()> announce)
     : announce_(std::move(announce)),
@@ -83,4 +83,4 @@ bool Inbox::ready() const {
   return persisted_ || room_ || !others_.empty() || !status_.ok();
 }
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

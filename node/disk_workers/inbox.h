@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "node/server/io.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 // Any thread may post, and one at a time may collect.
 class Inbox {
@@ -56,6 +56,6 @@ class Inbox {
   bool awake_ = false;  // the posts were announced
 };
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers
 
 #endif  // TIDEMARK_NODE_DISK_WORKERS_INBOX_H_

@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 namespace {
 
 bool Wakes(const Inbox& inbox) {
@@ -36,4 +36,4 @@ TEST(InboxTest, PostsOfTheCollectorItselfWakeNobody) {
 }
 
 }  // namespace
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 namespace {
 
 // How often the worker checks whether a full disk has room again, and whether the lock is lost.
@@ -42,8 +42,7 @@ void LogWorker::Stop() {
   changed_.notify_one();
 }
 
-void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence,
-                      raft::Index committed) {
+void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence, Index committed) {
   if (!thread_.joinable()) {
     Work work{.sequence = sequence, .first = dropped_, .committed = committed};
     work.batches.push_back(std::move(records));
@@ -59,7 +58,7 @@ void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence,
   changed_.notify_one();
 }
 
-void LogWorker::NoteCommitted(raft::Index committed) {
+void LogWorker::NoteCommitted(Index committed) {
   if (!thread_.joinable()) return log_->NoteCommitted(committed);
   {
     const std::lock_guard lock(mutex_);
@@ -68,14 +67,14 @@ void LogWorker::NoteCommitted(raft::Index committed) {
   changed_.notify_one();
 }
 
-bool LogWorker::Hint(raft::Index committed) {
+bool LogWorker::Hint(Index committed) {
   if (committed <= work_.committed) return false;
   work_.committed = committed;
   hint_since_ = Clock::now();
   return !std::exchange(hint_pending_, true);
 }
 
-void LogWorker::DropBelow(raft::Index first) {
+void LogWorker::DropBelow(Index first) {
   if (!thread_.joinable()) {
     if (first > dropped_) Do({.first = first});
     return;
@@ -192,4 +191,4 @@ void LogWorker::TellRoom() {
   if (const std::optional<server::Room> room = NewRoom()) inbox_->PostRoom(*room);
 }
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

@@ -17,7 +17,7 @@
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/log_store.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 // Whether a worker does its work within the caller's call or in a thread of its own.
 enum class Runs { kInCall, kInThread };
@@ -39,13 +39,13 @@ class LogWorker {
   LogWorker& operator=(const LogWorker&) = delete;
 
   // `sequence` must rise from call to call. For `committed` see NoteCommitted.
-  void Write(std::vector<server::Record> records, uint64_t sequence, raft::Index committed);
+  void Write(std::vector<server::Record> records, uint64_t sequence, Index committed);
   // Notes that the log is committed up to `committed`, which must be on disk already. This hint is
   // written with the next records or, if the worker has a thread, by itself when it has not changed
   // for 100 ms.
-  void NoteCommitted(raft::Index committed);
+  void NoteCommitted(Index committed);
   // No entry below `first` is needed any more. `first` must not decrease.
-  void DropBelow(raft::Index first);
+  void DropBelow(Index first);
   // Tells the thread to end after the sync that is running. The destructor waits for that.
   void Stop();
 
@@ -53,8 +53,8 @@ class LogWorker {
   struct Work {
     std::vector<std::vector<server::Record>> batches;
     uint64_t sequence = 0;  // of the last batch
-    raft::Index first;
-    raft::Index committed;  // after all batches have been written
+    Index first;
+    Index committed;  // after all batches have been written
   };
   using Clock = std::chrono::steady_clock;
 
@@ -64,7 +64,7 @@ class LogWorker {
   Clock::time_point NextDue() const;
   // Notes a new hint. The mutex must be held. Returns true if the thread must be woken up, because
   // it does not know yet that a hint is waiting.
-  bool Hint(raft::Index committed);
+  bool Hint(Index committed);
   absl::Status CheckLock() const;
   // Writes the latest hint. Returns false as Do does.
   bool WriteHint();
@@ -85,7 +85,7 @@ class LogWorker {
   // Used by the worker's thread only.
   uint64_t sequence_ = 0;  // of the last sync
   std::optional<server::Room> told_room_;
-  raft::Index dropped_;
+  Index dropped_;
   bool more_room_ = true;  // MakeRoom has more to do
   bool failed_ = false;
   Clock::time_point looked_at_;  // for room, and at the lock
@@ -99,6 +99,6 @@ class LogWorker {
   std::thread thread_;
 };
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers
 
 #endif  // TIDEMARK_NODE_DISK_WORKERS_LOG_WORKER_H_

@@ -10,7 +10,7 @@
 #include "node/disk_workers/testing/workers_fixture.h"
 #include "node/disk_workers/workers.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 namespace {
 
 using ::testing::ElementsAre;
@@ -145,7 +145,7 @@ TEST_F(WorkersTest, EntriesThatAreNotNeededAreDroppedOnce) {
     uint64_t sequence = 0;
     for (const uint64_t first : {0, 7, 7, 9, 9}) {
       server::Output out = WithRecords(++sequence, 1);
-      out.log_first = raft::Index(first);
+      out.log_first = Index(first);
       Submit(std::move(out));
       AwaitPersisted(sequence);
     }
@@ -159,8 +159,8 @@ TEST_F(WorkersTest, AFailedSyncIsFinal) {
     log_.sync_status = kBroken;
     Make(runs);
     server::Output out = WithRecords(1, 1);
-    out.log_first = raft::Index(5);
-    out.committed = raft::Index(7);
+    out.log_first = Index(5);
+    out.committed = Index(7);
     Submit(std::move(out));
     AwaitFailure();
     EXPECT_EQ(workers_->status(), kBroken);
@@ -177,7 +177,7 @@ TEST_F(WorkersTest, AFailedSyncIsFinal) {
 
 server::Output Committed(uint64_t index, uint64_t sequence = 0, size_t records = 0) {
   server::Output out = WithRecords(sequence, records);
-  out.committed = raft::Index(index);
+  out.committed = Index(index);
   return out;
 }
 
@@ -187,7 +187,7 @@ TEST_F(WorkersTest, WhatIsCommittedIsNotedWithTheRecords) {
     Submit(Committed(7, 1, 1));
     CollectUntil("room 1000 behind 1");
     workers_.reset();
-    EXPECT_EQ(log_.noted, raft::Index(7));
+    EXPECT_EQ(log_.noted, Index(7));
     log_.noted = {};
   }
 }
@@ -234,7 +234,7 @@ TEST_F(WorkersTest, WhatIsCommittedIsNotNotedBeforeItsRecords) {
   log_.gate.Open();
   AwaitFailure();
   workers_.reset();
-  EXPECT_EQ(log_.noted, raft::Index());
+  EXPECT_EQ(log_.noted, Index());
   EXPECT_THAT(log_.hints, IsEmpty());
 }
 
@@ -244,14 +244,14 @@ TEST_F(WorkersTest, WhatIsCommittedIsNotNotedIfItsRecordsAreDropped) {
   {
     LogWorker worker(&log_, &lock_, 0, &inbox, Runs::kInThread);
     log_.gate.Close();
-    worker.Write(WithRecords(1, 1).records, 1, raft::Index());
+    worker.Write(WithRecords(1, 1).records, 1, Index());
     log_.gate.AwaitSomebody();
-    worker.Write(WithRecords(2, 1).records, 2, raft::Index(9));
+    worker.Write(WithRecords(2, 1).records, 2, Index(9));
     worker.Stop();
     log_.gate.Open();
   }
   EXPECT_THAT(log_.batches, ElementsAre(1));
-  EXPECT_EQ(log_.noted, raft::Index());
+  EXPECT_EQ(log_.noted, Index());
   EXPECT_THAT(log_.hints, IsEmpty());
 }
 
@@ -297,4 +297,4 @@ TEST_F(WorkersTest, ALostLockIsNoticedWhereNothingIsWritten) {
 }
 
 }  // namespace
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

@@ -4,7 +4,7 @@
 #include <variant>
 #include <vector>
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 SnapshotWorker::SnapshotWorker(storage::SnapshotStore* store, Inbox* inbox, Runs runs)
     : work_(store), inbox_(inbox) {
@@ -96,4 +96,4 @@ bool SnapshotWorker::Do(const storage::SnapshotTask& task) {
   return false;
 }
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

@@ -17,7 +17,7 @@
 #include "node/storage/snapshot/snapshot_store.h"
 #include "node/storage/snapshot/snapshot_work.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 // Runs storage::SnapshotWork beside the event loop, and posts its results to the inbox. Each slice
 // that is not abandoned is answered with SliceAccepted: at once if less than kMaxSlices slices are
@@ -67,6 +67,6 @@ class SnapshotWorker {
   std::thread thread_;
 };
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers
 
 #endif  // TIDEMARK_NODE_DISK_WORKERS_SNAPSHOT_WORKER_H_

@@ -9,7 +9,7 @@
 #include "node/disk_workers/testing/workers_fixture.h"
 #include "node/disk_workers/workers.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 namespace {
 
 using ::testing::ElementsAre;
@@ -158,4 +158,4 @@ TEST_F(WorkersTest, EndsWhileWorkIsWaiting) {
 }
 
 }  // namespace
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

@@ -3,7 +3,7 @@
 #include <utility>
 #include <variant>
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
                  const WorkersOptions& options)
@@ -40,4 +40,4 @@ bool Workers::settling() const {
   return options_.snapshots == Runs::kInThread ? busy() : ready();
 }
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers

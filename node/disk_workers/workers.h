@@ -16,7 +16,7 @@
 #include "node/storage/snapshot/snapshot_store.h"
 #include "node/storage/wal/log_store.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 struct WorkersOptions {
   // Where the work on the log and on the snapshots is done. With kInThread, Submit returns at once.
@@ -71,6 +71,6 @@ class Workers {
   SnapshotWorker snapshots_;
 };
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers
 
 #endif  // TIDEMARK_NODE_DISK_WORKERS_WORKERS_H_

@@ -16,12 +16,12 @@ namespace tidemark::flags {
 namespace {
 
 // `text` must have eight hexadecimal digits; otherwise returns nullopt.
-std::optional<raft::ClusterId> ClusterIdOf(const std::string& text) {
+std::optional<ClusterId> ClusterIdOf(const std::string& text) {
   uint32_t number = 0;
   const char* const end = text.data() + text.size();
   const auto [read, error] = std::from_chars(text.data(), end, number, 16);
   if (text.size() != 8 || read != end || error != std::errc() || number == 0) return std::nullopt;
-  return raft::ClusterId(number);
+  return ClusterId(number);
 }
 
 // For CLI11: returns what is wrong with `text`, or an empty string. The id may be left out: the
@@ -187,16 +187,16 @@ void DescribeLimits(CLI::App* app, NodeFlags* flags) {
 }
 
 void DescribeLog(CLI::App* app, NodeFlags* flags) {
-  const std::map<std::string, log::Level> levels = {{"debug", log::Level::kDebug},
-                                                    {"info", log::Level::kInfo},
-                                                    {"warning", log::Level::kWarning},
-                                                    {"error", log::Level::kError}};
+  const std::map<std::string, logging::Level> levels = {{"debug", logging::Level::kDebug},
+                                                        {"info", logging::Level::kInfo},
+                                                        {"warning", logging::Level::kWarning},
+                                                        {"error", logging::Level::kError}};
   AddChoice(
       app, "--log-level", &flags->log.least, levels,
       "the lowest level that is logged on stderr: debug, info, warning or error (default info)")
       ->type_name("LEVEL");
-  const std::map<std::string, log::Format> formats = {{"text", log::Format::kText},
-                                                      {"json", log::Format::kJson}};
+  const std::map<std::string, logging::Format> formats = {{"text", logging::Format::kText},
+                                                          {"json", logging::Format::kJson}};
   AddChoice(
       app, "--log-format", &flags->log.format, formats,
       "the format of the log on stderr: text (time, level, message) or json, one object on each "
@@ -248,7 +248,7 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.raft.learners = flags.learners;
   auto& learners = options.raft.learners;
   // People write a space behind a comma.
-  for (raft::NodeId& learner : learners) learner = std::string(Trimmed(learner));
+  for (NodeId& learner : learners) learner = std::string(Trimmed(learner));
   std::sort(learners.begin(), learners.end());
   learners.erase(std::unique(learners.begin(), learners.end()), learners.end());
   options.follower_wait = Duration::Millis(flags.follower_wait_ms);
@@ -277,7 +277,7 @@ host::StartOptions StartOptionsOf(const NodeFlags& flags) {
   }
   options.storage.change_history_bytes = flags.change_history_bytes;
   if (Forces(flags)) {
-    options.force_new_cluster = ClusterIdOf(flags.force_new_cluster).value_or(raft::ClusterId());
+    options.force_new_cluster = ClusterIdOf(flags.force_new_cluster).value_or(ClusterId());
   }
   options.join = ClusterIdOf(flags.join);
   options.rejoin_on_rollback = flags.on_rollback == "rejoin";

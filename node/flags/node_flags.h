@@ -41,8 +41,8 @@ struct NodeFlags {
   std::optional<uint64_t> max_key_bytes;
   std::optional<uint64_t> max_value_bytes;
   std::optional<uint64_t> max_answer_bytes;
-  log::Options log;
-  recording::Options recording;
+  logging::Options log;
+  recorder::Options recording;
 };
 
 inline constexpr int64_t kDayMs = 86'400'000;

@@ -127,7 +127,7 @@ class ConfigFile final : public CLI::ConfigTOML {
 
 }  // namespace
 
-Settings::Settings(CLI::App* app, const log::Options* log) : app_(app), log_(log) {
+Settings::Settings(CLI::App* app, const logging::Options* log) : app_(app), log_(log) {
   TM_ASSERT(app_ != nullptr);
   app_->set_config("--config", "",
                    "read options from FILE, which is TOML: data-dir = \"/var/lib/tidemark\". "
@@ -182,13 +182,14 @@ void Settings::ParseInOurWords(std::vector<std::string> arguments) {
 
 // The node's log does not exist yet, and never will if the options are wrong.
 void Settings::LogWarnings() const {
-  const log::Options options = log_ != nullptr ? *log_ : log::Options();
-  if (options.least > log::Level::kWarning) return;
+  const logging::Options options = log_ != nullptr ? *log_ : logging::Options();
+  if (options.least > logging::Level::kWarning) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   for (const std::string& warning : warnings_) {
-    const std::string line = log::Line(options.format, now / std::chrono::milliseconds(1), "",
-                                       {.notice = {log::Level::kWarning, warning}});
-    std::fputs(log::WithJournalPriority(STDERR_FILENO, log::Level::kWarning, line).c_str(), stderr);
+    const std::string line = logging::Line(options.format, now / std::chrono::milliseconds(1), "",
+                                           {.notice = {logging::Level::kWarning, warning}});
+    std::fputs(logging::WithJournalPriority(STDERR_FILENO, logging::Level::kWarning, line).c_str(),
+               stderr);
   }
 }
 

@@ -16,7 +16,7 @@ class Settings {
  public:
   // Adds --config and --print-config to `app`, which has all its other options by now and outlives
   // this object. So does `log`, which these options may set: warnings are logged in its way.
-  explicit Settings(CLI::App* app, const log::Options* log = nullptr);
+  explicit Settings(CLI::App* app, const logging::Options* log = nullptr);
 
   // As app->parse, with what the environment has beside `arguments`, in their order: for --data-dir
   // that is TIDEMARK_DATA_DIR. An empty variable counts as not set. Throws CLI::ParseError, as that
@@ -34,7 +34,7 @@ class Settings {
   std::string SourceOf(const CLI::Option& option) const;
 
   CLI::App* const app_;
-  const log::Options* const log_;  // null: the defaults
+  const logging::Options* const log_;  // null: the defaults
   bool prints_ = false;
   std::vector<std::string> warnings_;
   std::map<const CLI::Option*, std::string> sources_;  // of those that the two first give

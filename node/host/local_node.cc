@@ -36,8 +36,8 @@ bool WinsBootstrap(const server::Event& event) {
 }  // namespace
 
 LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-                     storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end,
-                     std::function<void()> announce)
+                     storage::NodeStorage storage, disk_workers::Runs runs, Time now,
+                     FrontEnd* front_end, std::function<void()> announce)
     : options_(options),
       start_(std::move(start)),
       runs_(runs),
@@ -56,13 +56,14 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
   const server::StartParameters parameters = start_->DrawParameters(storage_.incarnation);
   // Every record fits into half a segment.
   const uint64_t enough_room = start_->options().storage.segment_bytes / 2 + raft::kReservedRoom;
-  const disk::WorkersOptions work{.log = runs_,
-                                  .snapshots = runs_,
-                                  .enough_room = enough_room,
-                                  .lock = storage_.lock.get(),
-                                  .announce = announce_};
+  const disk_workers::WorkersOptions work{.log = runs_,
+                                          .snapshots = runs_,
+                                          .enough_room = enough_room,
+                                          .lock = storage_.lock.get(),
+                                          .announce = announce_};
   BeginRecording(parameters, now);
-  workers_ = std::make_unique<disk::Workers>(storage_.log.get(), storage_.snapshots.get(), work);
+  workers_ =
+      std::make_unique<disk_workers::Workers>(storage_.log.get(), storage_.snapshots.get(), work);
   Ports* const ports = this;
   host_ =
       std::make_unique<NodeHost>(options_, parameters, std::move(storage_.recovered), now, ports);
@@ -79,11 +80,11 @@ void LocalNode::ForbidBootstrap() {
 }
 
 void LocalNode::BeginRecording(const server::StartParameters& parameters, Time now) {
-  const recording::Options& options = start_->options().recording;
+  const recorder::Options& options = start_->options().recording;
   if (options.path.empty()) return;
   if (recorder_ == nullptr) {
-    recorder_ = std::make_unique<recording::Recorder>(storage::PosixFileSystem(), options,
-                                                      start_->node_id());
+    recorder_ = std::make_unique<recorder::Recorder>(storage::PosixFileSystem(), options,
+                                                     start_->node_id());
   }
   recorder_->Started({options_, parameters, now}, storage_.recovered, storage_.snapshots.get());
 }
@@ -91,18 +92,18 @@ void LocalNode::BeginRecording(const server::StartParameters& parameters, Time n
 void LocalNode::CheckRecording() {
   if (recorder_ == nullptr || recorder_->status().ok()) return;
   front_end_->Log(
-      log::Level::kWarning,
+      logging::Level::kWarning,
       Concat(start_->node_id(), " goes on without recording: ", Message(recorder_->status())));
   recorder_.reset();
 }
 
 void LocalNode::Begin(Time now) {
   for (const std::string& notice : storage_.notices) {
-    front_end_->Log(log::Level::kWarning, notice);
+    front_end_->Log(logging::Level::kWarning, notice);
   }
   if (start_->options().directory.empty()) {
     front_end_->Log(
-        log::Level::kInfo,
+        logging::Level::kInfo,
         Concat(start_->node_id(),
                " keeps its data only in memory, because it was started without --data-dir: the "
                "data is lost when the process ends, and the next start is a new incarnation"));
@@ -110,11 +111,12 @@ void LocalNode::Begin(Time now) {
     std::error_code ignored;
     const std::filesystem::path own = std::filesystem::path(start_->options().directory) /
                                       storage::DirectoryName(start_->node_id());
-    front_end_->Log(log::Level::kInfo, Concat(start_->node_id(), " keeps its data in ",
-                                              std::filesystem::absolute(own, ignored).string()));
+    front_end_->Log(logging::Level::kInfo,
+                    Concat(start_->node_id(), " keeps its data in ",
+                           std::filesystem::absolute(own, ignored).string()));
   }
   if (restored()) {
-    front_end_->Log(log::Level::kInfo,
+    front_end_->Log(logging::Level::kInfo,
                     Concat(start_->node_id(), " has ", restored()->description,
                            ". A cluster begins with it when all its nodes have the same backup and "
                            "run with --bootstrap"));
@@ -143,7 +145,7 @@ void LocalNode::BeforeStep(absl::Span<const server::Input> inputs) {
   if (recorder_ != nullptr) recorder_->StepBegins(now_, inputs);
   if (!restored()) return;
   for (const server::Input& input : inputs) {
-    const auto* const request = std::get_if<server::ClientRequest>(&input);
+    const auto* const request = std::get_if<protocol::ClientRequest>(&input);
     if (request != nullptr) unanswered_.push_back(*request);
   }
 }
@@ -151,13 +153,13 @@ void LocalNode::BeforeStep(absl::Span<const server::Input> inputs) {
 void LocalNode::AfterStep(const server::Output& out) {
   if (recorder_ != nullptr) recorder_->StepEnds(out);
   if (restored() && std::ranges::any_of(out.events, WinsBootstrap)) {
-    founding_ = server().raft().log().At(raft::Index(1));
+    founding_ = server().raft().log().At(Index(1));
   }
 }
 
-void LocalNode::SendReply(server::Reply&& reply) {
+void LocalNode::SendReply(protocol::Reply&& reply) {
   if (!unanswered_.empty()) {
-    const auto request = std::ranges::find(unanswered_, reply.to, &server::ClientRequest::from);
+    const auto request = std::ranges::find(unanswered_, reply.to, &protocol::ClientRequest::from);
     if (request != unanswered_.end()) unanswered_.erase(request);
   }
   front_end_->SendReply(std::move(reply));
@@ -197,7 +199,7 @@ void LocalNode::AdoptLimits() {
   front_end_->AdoptLimits(limits);
   if (limits != options_.raft.limits) {
     front_end_->Log(
-        log::Level::kWarning,
+        logging::Level::kWarning,
         Concat(start_->node_id(), " was started with ", Text(options_.raft.limits),
                ", but its cluster has ", Text(limits),
                ", which it uses. Start it with the cluster's limits to avoid this message"));
@@ -240,7 +242,7 @@ void LocalNode::BeginAsFounder(Time now) {
   unanswered_.clear();
   std::string text = Concat(start_->node_id(), " bootstraps cluster ");
   AppendHex(ConfigurationIn(*first)->configuration.cluster.value(), 8, &text);
-  front_end_->Log(log::Level::kInfo, Concat(text, " from ", restored()->description));
+  front_end_->Log(logging::Level::kInfo, Concat(text, " from ", restored()->description));
   workers_.reset();
   BeginAnew(start_->OpenAsFounder(*first, &storage_), now);
   Step(now, absl::MakeSpan(requests));
@@ -250,7 +252,7 @@ void LocalNode::BeginAsFounder(Time now) {
 void LocalNode::RemoveRestored() {
   const std::vector<kv::Parent>& parents = server().machine().history().parents();
   if (parents.empty() || parents.back() != restored()->parent) {
-    front_end_->Log(log::Level::kWarning,
+    front_end_->Log(logging::Level::kWarning,
                     Concat(start_->node_id(), " has joined a running cluster, and does not use ",
                            restored()->description,
                            ". To restore it, stop all nodes and restore it for each of them"));

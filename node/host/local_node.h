@@ -35,9 +35,9 @@ class FrontEnd {
 
   // For the operator: what happened to the node, and lines about its directory.
   virtual void Tell(const server::Event& event) = 0;
-  virtual void Log(log::Level level, std::string text) = 0;
+  virtual void Log(logging::Level level, std::string text) = 0;
   virtual void Send(server::PeerMessage message) = 0;
-  virtual void SendReply(server::Reply&& reply) = 0;
+  virtual void SendReply(protocol::Reply&& reply) = 0;
   // These are the cluster's limits. They replace those that the node was started with.
   virtual void AdoptLimits(const Limits& limits) = 0;
   // Returns false once the process is to end. Nothing more is carried out then.
@@ -48,9 +48,9 @@ class LocalNode final : private Ports {
  public:
   // `storage` is the result of start->Open(). `runs` says where the work on the disk is done.
   // `front_end` must outlive this object. Throws std::system_error if the system refuses a thread
-  // or a file descriptor. `announce` replaces wake_fd(), see disk::Inbox.
+  // or a file descriptor. `announce` replaces wake_fd(), see disk_workers::Inbox.
   LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
-            storage::NodeStorage storage, disk::Runs runs, Time now, FrontEnd* front_end,
+            storage::NodeStorage storage, disk_workers::Runs runs, Time now, FrontEnd* front_end,
             std::function<void()> announce = nullptr);
   ~LocalNode() override;
 
@@ -115,29 +115,29 @@ class LocalNode final : private Ports {
   void Send(server::PeerMessage message) override {
     if (!founding_) front_end_->Send(std::move(message));
   }
-  void SendReply(server::Reply&& reply) override;
+  void SendReply(protocol::Reply&& reply) override;
   void BeforeStep(absl::Span<const server::Input> inputs) override;
   void AfterStep(const server::Output& out) override;
   bool open() const override { return status_.ok() && front_end_->open(); }
 
   server::Options options_;
   const std::unique_ptr<NodeStart> start_;
-  const disk::Runs runs_;
+  const disk_workers::Runs runs_;
   FrontEnd* const front_end_;
   const std::function<void()> announce_;
 
   storage::NodeStorage storage_;  // `recovered` has been moved to the server
-  std::unique_ptr<disk::Workers> workers_;
+  std::unique_ptr<disk_workers::Workers> workers_;
   std::unique_ptr<NodeHost> host_;
-  std::unique_ptr<recording::Recorder> recorder_;  // null: nothing is recorded
-  Time now_;                                       // of the current step
-  std::optional<Limits> adopted_limits_;           // the cluster's
+  std::unique_ptr<recorder::Recorder> recorder_;  // null: nothing is recorded
+  Time now_;                                      // of the current step
+  std::optional<Limits> adopted_limits_;          // the cluster's
   absl::Status status_;
   // The first entry of a bootstrap that the server has won with a restored backup. Nothing of it
   // may leave this node or reach its log: it would begin an empty cluster.
   raft::EntryRef founding_;
   // While the node may still found a restored cluster: the requests for its next server.
-  std::deque<server::ClientRequest> unanswered_;
+  std::deque<protocol::ClientRequest> unanswered_;
 };
 
 }  // namespace tidemark::host

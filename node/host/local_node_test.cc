@@ -30,37 +30,39 @@ using ::testing::HasSubstr;
 class LocalNodeTest : public ::testing::Test, public FrontEnd {
  protected:
   void Tell(const server::Event& /*event*/) override {}
-  void Log(log::Level /*level*/, std::string text) override { log_ += text + '\n'; }
+  void Log(logging::Level /*level*/, std::string text) override { log_ += text + '\n'; }
   void Send(server::PeerMessage message) override { sent_.push_back(std::move(message)); }
-  void SendReply(server::Reply&& reply) override {
+  void SendReply(protocol::Reply&& reply) override {
     if (aborts_) std::abort();
     answers_.push_back(std::move(reply.body));
   }
   void AdoptLimits(const Limits& limits) override { limits_ = limits; }
 
-  absl::Status Start(std::vector<raft::NodeId> node_ids = {"n1"}) {
+  absl::Status Start(std::vector<NodeId> node_ids = {"n1"}) {
     node_.reset();
     auto start = std::make_unique<NodeStart>(files_, start_options_,
                                              storage::Owner{"n1", std::move(node_ids)}, nullptr);
     auto opened = start->Open();
     if (!opened.ok()) return opened.status();
     node_ = std::make_unique<LocalNode>(server::Options(), std::move(start), *std::move(opened),
-                                        disk::Runs::kInCall, now_, this);
+                                        disk_workers::Runs::kInCall, now_, this);
     node_->Begin(now_);
     return node_->status();
   }
   void Give(server::Input input) { node_->Step(now_, absl::MakeSpan(&input, 1)); }
   // Runs until the node has answered; null: it has ended.
-  const server::ReplyBody* Ask(server::RequestBody body) {
+  const protocol::ReplyBody* Ask(protocol::RequestBody body) {
     answers_.clear();
-    Give(server::ClientRequest{{"c1", 1, false}, std::move(body), {}});
+    Give(protocol::ClientRequest{{"c1", 1, false}, std::move(body), {}});
     while (answers_.empty() && node_->status().ok()) {
       now_ = node_->deadline();
       Give(server::DeadlinePassed{});
     }
     return answers_.empty() ? nullptr : &answers_.front();
   }
-  const server::ReplyBody* Write() { return Ask(server::WriteRequest{kv::Write{"\"x\"", "7"}}); }
+  const protocol::ReplyBody* Write() {
+    return Ask(protocol::WriteRequest{protocol::Write{"\"x\"", "7"}});
+  }
   void Hear(raft::Body body) {
     Give(server::PeerMessage{{kLeader, node_->server().raft().self(), kCluster}, std::move(body)});
   }
@@ -68,13 +70,12 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   void StartAsFollower() {
     ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
     raft::ConfigurationEntry first;
-    first.configuration = {
-        kCluster,
-        {node_->server().raft().self(), kLeader, raft::Member{"n3", raft::Incarnation(33)}}};
+    first.configuration = {kCluster,
+                           {node_->server().raft().self(), kLeader, Member{"n3", Incarnation(33)}}};
     raft::AppendEntries append;
-    append.term = raft::Term(1);
-    append.entries = {std::make_shared<const raft::Entry>(
-        raft::Entry{{raft::Term(1), raft::Index(1)}, std::move(first)})};
+    append.term = Term(1);
+    append.entries = {
+        std::make_shared<const raft::Entry>(raft::Entry{{Term(1), Index(1)}, std::move(first)})};
     append.round = 1;
     append.boot_id = raft::BootId(2);
     Hear(std::move(append));
@@ -83,10 +84,10 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   void TakeCommitted(decltype(raft::Entry::body) body) {
     const raft::LogPosition last = node_->server().raft().log().last();
     raft::AppendEntries append;
-    append.term = raft::Term(1);
+    append.term = Term(1);
     append.prev = last;
     append.entries = {std::make_shared<const raft::Entry>(
-        raft::Entry{{raft::Term(1), last.index.Next()}, std::move(body)})};
+        raft::Entry{{Term(1), last.index.Next()}, std::move(body)})};
     append.commit_index = last.index.Next();
     append.round = 2;
     append.boot_id = raft::BootId(2);
@@ -113,10 +114,10 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
     start_options_.force_new_cluster = kCluster;
     ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
     ASSERT_NE(Write(), nullptr);
-    EXPECT_TRUE(std::holds_alternative<server::WriteOk>(answers_.front()));
+    EXPECT_TRUE(std::holds_alternative<protocol::WriteOk>(answers_.front()));
   }
   // Adds a record to the directory of the node, which ends.
-  void Record(server::Record record, std::vector<raft::NodeId> node_ids = {"n1"}) {
+  void Record(server::Record record, std::vector<NodeId> node_ids = {"n1"}) {
     node_.reset();
     auto opened = storage::OpenNodeStorage(files_, start_options_.directory,
                                            {"n1", std::move(node_ids)}, {}, {});
@@ -124,14 +125,12 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
     opened->log->Append({std::move(record)});
     ASSERT_EQ(opened->log->Sync(), absl::OkStatus());
   }
-  raft::Incarnation incarnation() const {
-    return node_->server().raft().identity().self.incarnation;
-  }
+  Incarnation incarnation() const { return node_->server().raft().identity().self.incarnation; }
 
-  static inline const raft::Member kLeader{"n2", raft::Incarnation(22)};
-  static constexpr raft::ClusterId kCluster{0xc1};
+  static inline const Member kLeader{"n2", Incarnation(22)};
+  static constexpr ClusterId kCluster{0xc1};
   // A leader says that this node had an entry which it lacks.
-  static constexpr server::RolledBack kMark{{raft::Term(2), raft::Index(9)}};
+  static constexpr server::RolledBack kMark{{Term(2), Index(9)}};
 
   storage::SimulatedFileSystem simulated_;
   storage::FileSystem* files_ = &simulated_;
@@ -141,20 +140,20 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
   std::unique_ptr<LocalNode> node_;
   std::string log_;
   std::vector<server::PeerMessage> sent_;
-  std::vector<server::ReplyBody> answers_;
+  std::vector<protocol::ReplyBody> answers_;
   std::optional<Limits> limits_;
 };
 
 TEST_F(LocalNodeTest, RemembersWhatItHasAnswered) {
   ASSERT_EQ(Start(), absl::OkStatus());
   ASSERT_NE(Write(), nullptr);
-  EXPECT_TRUE(std::holds_alternative<server::WriteOk>(answers_.front()));
+  EXPECT_TRUE(std::holds_alternative<protocol::WriteOk>(answers_.front()));
   EXPECT_EQ(limits_, Limits());
-  const raft::Incarnation first = incarnation();
+  const Incarnation first = incarnation();
 
   ASSERT_EQ(Start(), absl::OkStatus());
   EXPECT_EQ(incarnation(), first);
-  const auto* read = std::get_if<server::ReadOk>(Ask(server::ReadRequest{"\"x\""}));
+  const auto* read = std::get_if<protocol::ReadOk>(Ask(protocol::ReadRequest{"\"x\""}));
   ASSERT_NE(read, nullptr);
   EXPECT_EQ(read->value, "7");
 }
@@ -166,7 +165,7 @@ TEST_F(LocalNodeTest, AnAbortInAnyThreadsStepSavesTheRecording) {
   start_options_.recording.path = folder + "n1";
   ASSERT_EQ(Start(), absl::OkStatus());
   aborts_ = true;
-  EXPECT_DEATH(std::thread([this] { Ask(server::EchoRequest{"\"the fatal one\""}); }).join(), "");
+  EXPECT_DEATH(std::thread([this] { Ask(protocol::EchoRequest{"\"the fatal one\""}); }).join(), "");
   std::ostringstream recorded;
   for (const auto& file : std::filesystem::directory_iterator(folder)) {
     recorded << std::ifstream(file.path()).rdbuf();
@@ -180,7 +179,7 @@ TEST_F(LocalNodeTest, GoesOnWhenItCannotBeRecorded) {
   EXPECT_THAT(log_, HasSubstr("n1 goes on without recording: "));
   log_.clear();
   ASSERT_NE(Write(), nullptr);
-  EXPECT_TRUE(std::holds_alternative<server::WriteOk>(answers_.front()));
+  EXPECT_TRUE(std::holds_alternative<protocol::WriteOk>(answers_.front()));
   EXPECT_THAT(log_, ::testing::Not(HasSubstr("recording")));
 }
 
@@ -189,7 +188,7 @@ TEST_F(LocalNodeTest, WithoutADirectoryIsAnotherIncarnationEachTime) {
   ASSERT_EQ(Start(), absl::OkStatus());
   EXPECT_THAT(log_, HasSubstr("keeps its data only in memory"));
   ASSERT_NE(Write(), nullptr);
-  EXPECT_TRUE(std::holds_alternative<server::WriteOk>(answers_.front()));
+  EXPECT_TRUE(std::holds_alternative<protocol::WriteOk>(answers_.front()));
 }
 
 TEST_F(LocalNodeTest, DoesNotStartInAnotherCluster) {
@@ -210,9 +209,9 @@ TEST_F(LocalNodeTest, DoesNotStartOnADirectoryThatIsInUse) {
 TEST_F(LocalNodeTest, ForcesANewClusterOnceItIsSaidInPlaceOfWhich) {
   ASSERT_EQ(Start(), absl::OkStatus());
   ASSERT_NE(Write(), nullptr);
-  const raft::ClusterId cluster = node_->server().raft().log().configuration()->cluster;
+  const ClusterId cluster = node_->server().raft().log().configuration()->cluster;
 
-  start_options_.force_new_cluster = raft::ClusterId();
+  start_options_.force_new_cluster = ClusterId();
   const absl::Status unnamed = Start();
   EXPECT_EQ(ExitStatusOf(unnamed), kExitUsage) << unnamed;
 
@@ -236,8 +235,8 @@ TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatWasRemoved) {
 // Its log has an opening of its writer that its disk has forgotten.
 TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatHasGoneBack) {
   StartAsFollower();
-  const raft::Member self = node_->server().raft().self();
-  TakeCommitted(kv::Encode({{}, kv::OpenWriter{self.id, self.incarnation.value(), 5, 7}}));
+  const Member self = node_->server().raft().self();
+  TakeCommitted(kv::Encode({{}, protocol::OpenWriter{self.id, self.incarnation.value(), 5, 7}}));
   ASSERT_EQ(ExitStatusOf(node_->status()), kExitRolledBack);
   ExpectOfUseAgain();
 }
@@ -245,7 +244,7 @@ TEST_F(LocalNodeTest, ForcesANewClusterOnANodeThatHasGoneBack) {
 // Whoever follows the advice for a node under quarantine deletes the only data.
 TEST_F(LocalNodeTest, IsNotUnderQuarantineWhenANewClusterIsForced) {
   StartAsFollower();
-  Record(server::Quarantine{raft::Index(1)}, {"n1", "n2", "n3"});
+  Record(server::Quarantine{Index(1)}, {"n1", "n2", "n3"});
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_THAT(log_, HasSubstr("n1 is under quarantine"));
   log_.clear();
@@ -259,7 +258,7 @@ TEST_F(LocalNodeTest, DoesNotStartOnADirectoryThatHasGoneBack) {
   start_options_.directory = ::testing::TempDir() + "/rolled-back";
   std::filesystem::remove_all(start_options_.directory);
   ASSERT_EQ(Start(), absl::OkStatus());
-  const raft::Incarnation first = incarnation();
+  const Incarnation first = incarnation();
   Record(kMark);
   const absl::Status refused = Start();
   EXPECT_EQ(ExitStatusOf(refused), kExitRolledBack);
@@ -293,7 +292,7 @@ TEST_F(LocalNodeTest, FoundsNoSecondClusterAfterItHasMovedItsDirectoryAside) {
     for (int start = 0; start < 2; ++start) {
       log_.clear();
       ASSERT_EQ(Start(), absl::OkStatus());
-      EXPECT_TRUE(std::holds_alternative<server::Error>(*Write()));
+      EXPECT_TRUE(std::holds_alternative<protocol::Error>(*Write()));
       EXPECT_FALSE(node_->server().raft().cluster());
       EXPECT_THAT(log_, HasSubstr("n1 does not bootstrap a cluster"));
       std::filesystem::remove_all(directory + "/n1.rolled-back");  // as the log advises
@@ -307,7 +306,7 @@ TEST_F(LocalNodeTest, FoundsNoClusterAfterItHasBegunAnewToJoinOne) {
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
   node_.reset();
-  start_options_.join = raft::ClusterId(0xc2);
+  start_options_.join = ClusterId(0xc2);
   NodeStart joins(files_, start_options_, {"n1", {"n1"}, /*may_differ=*/true}, nullptr);
   ASSERT_EQ(joins.Open().status(), absl::OkStatus());
   start_options_.join.reset();
@@ -322,8 +321,8 @@ TEST_F(LocalNodeTest, BeginsAnewWhenItLearnsThatItsDirectoryWasRolledBack) {
   start_options_.rejoin_on_rollback = true;
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
-  const raft::Incarnation first = incarnation();
-  Hear(raft::Rollback{raft::Term(1), 1, {raft::Term(1), raft::Index(9)}, raft::BootId(2)});
+  const Incarnation first = incarnation();
+  Hear(raft::Rollback{Term(1), 1, {Term(1), Index(9)}, raft::BootId(2)});
 
   EXPECT_EQ(node_->status(), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
@@ -335,12 +334,12 @@ TEST_F(LocalNodeTest, JoinsAnotherClusterWithoutItsData) {
   start_options_.directory = ::testing::TempDir() + "/joins";
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
-  const raft::Incarnation first = incarnation();
+  const Incarnation first = incarnation();
   start_options_.join = kCluster;
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_EQ(incarnation(), first) << "its data is that of this cluster";
 
-  start_options_.join = raft::ClusterId(0xc2);
+  start_options_.join = ClusterId(0xc2);
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
   EXPECT_TRUE(node_->server().raft().log().empty());
@@ -360,7 +359,7 @@ TEST_F(LocalNodeTest, JoinsAnotherClusterWithoutDataThatWasRolledBack) {
   start_options_.join = kCluster;
   EXPECT_EQ(ExitStatusOf(Start({"n1", "n2", "n3"})), kExitRolledBack);
 
-  start_options_.join = raft::ClusterId(0xc2);
+  start_options_.join = ClusterId(0xc2);
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
   EXPECT_TRUE(node_->server().raft().log().empty());
   EXPECT_TRUE(files_->Exists(start_options_.directory + "/n1.former/identity"));
@@ -372,7 +371,7 @@ TEST_F(LocalNodeTest, JoinsTheClusterThatRemovedItWithoutItsData) {
   start_options_.directory = ::testing::TempDir() + "/joins-again";
   std::filesystem::remove_all(start_options_.directory);
   StartAsFollower();
-  const raft::Incarnation first = incarnation();
+  const Incarnation first = incarnation();
   TakeRemoval();
   start_options_.join = kCluster;
   ASSERT_EQ(Start({"n1", "n2", "n3"}), absl::OkStatus());
@@ -383,8 +382,8 @@ TEST_F(LocalNodeTest, JoinsTheClusterThatRemovedItWithoutItsData) {
 // Its directory does not say so when it starts.
 TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItIsToldThatItWasRemovedWhileItWasDown) {
   RestartToJoin("/told-late");
-  const raft::Incarnation first = incarnation();
-  Hear(raft::Removed{raft::Index(8)});
+  const Incarnation first = incarnation();
+  Hear(raft::Removed{Index(8)});
 
   EXPECT_EQ(node_->status(), absl::OkStatus());
   EXPECT_NE(incarnation(), first);
@@ -394,10 +393,10 @@ TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItIsToldThatItWasRemovedWhileItWasD
 
 TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItFindsItsRemovalWhileItCatchesUp) {
   RestartToJoin("/found-late");
-  const raft::Incarnation first = incarnation();
-  Hear(raft::AppendEntries{.term = raft::Term(1),
+  const Incarnation first = incarnation();
+  Hear(raft::AppendEntries{.term = Term(1),
                            .prev = node_->server().raft().log().last(),
-                           .commit_index = raft::Index(2),
+                           .commit_index = Index(2),
                            .round = 2,
                            .boot_id = raft::BootId(2)});
   TakeRemoval();
@@ -407,13 +406,13 @@ TEST_F(LocalNodeTest, JoinsWithoutItsDataWhenItFindsItsRemovalWhileItCatchesUp) 
 // A new leader does not know what is committed until its no-op is.
 TEST_F(LocalNodeTest, JoinsWithoutItsDataAlthoughANewLeaderDidNotKnowOfItsRemoval) {
   RestartToJoin("/new-leader");
-  const raft::Incarnation first = incarnation();
-  Hear(raft::AppendEntries{.term = raft::Term(2),
+  const Incarnation first = incarnation();
+  Hear(raft::AppendEntries{.term = Term(2),
                            .prev = node_->server().raft().log().last(),
-                           .commit_index = raft::Index(1),
+                           .commit_index = Index(1),
                            .round = 1,
                            .boot_id = raft::BootId(2)});
-  Hear(raft::Removed{raft::Index(8)});
+  Hear(raft::Removed{Index(8)});
   EXPECT_NE(incarnation(), first);
 }
 
@@ -421,7 +420,7 @@ TEST_F(LocalNodeTest, JoinsWithoutItsDataAlthoughANewLeaderDidNotKnowOfItsRemova
 // again, although the operator has just removed it.
 TEST_F(LocalNodeTest, StaysRemovedIfItIsRemovedWhileItFollows) {
   RestartToJoin("/removed-later");
-  const raft::Incarnation first = incarnation();
+  const Incarnation first = incarnation();
   TakeCommitted(raft::NoOp{});
   TakeRemoval();
   EXPECT_EQ(incarnation(), first);
@@ -432,7 +431,7 @@ TEST_F(LocalNodeTest, StaysRemovedIfItIsRemovedWhileItFollows) {
 TEST_F(LocalNodeTest, KeepsTheDataOfAClusterThatHasNoOtherVoter) {
   ASSERT_EQ(Start(), absl::OkStatus());
   ASSERT_NE(Write(), nullptr);
-  start_options_.join = raft::ClusterId(0xc2);
+  start_options_.join = ClusterId(0xc2);
   const absl::Status refused = Start();
   EXPECT_EQ(ExitStatusOf(refused), kExitStorage) << refused;
   EXPECT_THAT(std::string(refused.message()), HasSubstr("of which it is the only voter"));
@@ -443,16 +442,16 @@ TEST_F(LocalNodeTest, KeepsTheDataOfAClusterWhoseOtherMembersAreLearners) {
   raft::ConfigurationEntry others_learn;
   others_learn.configuration = {
       kCluster,
-      {node_->server().raft().self(), raft::ConfiguredMember(kLeader, raft::MemberRole::kLearner)}};
+      {node_->server().raft().self(), raft::ConfiguredMember(kLeader, MemberRole::kLearner)}};
   TakeCommitted(std::move(others_learn));
-  start_options_.join = raft::ClusterId(0xc2);
+  start_options_.join = ClusterId(0xc2);
   EXPECT_THAT(std::string(Start({"n1", "n2", "n3"}).message()), HasSubstr("the only voter"));
 }
 
 // Otherwise somebody who sees identities could compute the secret.
 TEST(NodeStartTest, DrawsTheSecretFromTheEntropyItself) {
   NodeStart start(storage::PosixFileSystem(), {}, {"n1", {"n1"}}, [] { return uint64_t{42}; });
-  EXPECT_EQ(start.DrawParameters(raft::Incarnation(1)).secret, 42u);
+  EXPECT_EQ(start.DrawParameters(Incarnation(1)).secret, 42u);
 }
 
 TEST(ProblemWithLearnersTest, NamesWhoIsUnknownAndWhoIsMissing) {
@@ -475,29 +474,29 @@ TEST_F(LocalNodeTest, KeepsTheChangesOfALongLogOverARestart) {
   start_options_.storage.resident_log_bytes = 1'000;
   ASSERT_EQ(Start(), absl::OkStatus());
   for (int i = 0; i < 100; ++i) ASSERT_NE(Write(), nullptr);
-  const server::ChangesRequest all{{.from_start = true}};
-  const kv::ChangePage before = std::get<server::ChangesOk>(*Ask(all)).page;
+  const protocol::ChangesRequest all{{.from_start = true}};
+  const protocol::ChangePage before = std::get<protocol::ChangesOk>(*Ask(all)).page;
   ASSERT_EQ(before.changes.size(), 100u);
   ASSERT_EQ(Start(), absl::OkStatus());
-  ASSERT_GT(node_->server().raft().log().base().index, raft::Index(50));
-  const auto* const after = std::get_if<server::ChangesOk>(Ask(all));
+  ASSERT_GT(node_->server().raft().log().base().index, Index(50));
+  const auto* const after = std::get_if<protocol::ChangesOk>(Ask(all));
   ASSERT_NE(after, nullptr);
   EXPECT_EQ(after->page.changes, before.changes);
 
   start_options_.storage.change_history_bytes = 1'024;
   ASSERT_EQ(Start(), absl::OkStatus());
-  EXPECT_EQ(std::get<server::Error>(*Ask(all)).reason, server::Reason::kCompacted);
+  EXPECT_EQ(std::get<protocol::Error>(*Ask(all)).reason, protocol::Reason::kCompacted);
 }
 
 // Ticks take all the room that they can get, and each start begins a term.
 TEST_F(LocalNodeTest, ServesReadsAfterRestartsOnAFullDisk) {
   ASSERT_EQ(Start(), absl::OkStatus());
-  ASSERT_NE(Ask(server::WriteRequest{kv::Write{"1", "7", {}, 3'600'000}}), nullptr);
+  ASSERT_NE(Ask(protocol::WriteRequest{protocol::Write{"1", "7", {}, 3'600'000}}), nullptr);
   simulated_.set_capacity(0);
   for (const size_t bytes : {500'000, 20'000, 1'000, 1}) {
-    const server::WriteRequest write{kv::Write{"2", std::string(bytes, '7')}};
-    while (std::holds_alternative<server::WriteOk>(*Ask(write))) continue;
-    ASSERT_EQ(std::get<server::Error>(answers_.front()).reason, server::Reason::kNoRoom);
+    const protocol::WriteRequest write{protocol::Write{"2", std::string(bytes, '7')}};
+    while (std::holds_alternative<protocol::WriteOk>(*Ask(write))) continue;
+    ASSERT_EQ(std::get<protocol::Error>(answers_.front()).reason, protocol::Reason::kNoRoom);
   }
   for (int start = 0; start < 5; ++start) {
     for (const Time end = now_ + Duration::Millis(10'000); now_ < end;) {
@@ -505,7 +504,8 @@ TEST_F(LocalNodeTest, ServesReadsAfterRestartsOnAFullDisk) {
       Give(server::DeadlinePassed{});
     }
     ASSERT_EQ(Start(), absl::OkStatus());
-    EXPECT_TRUE(std::holds_alternative<server::ReadOk>(*Ask(server::ReadRequest{"1"}))) << start;
+    EXPECT_TRUE(std::holds_alternative<protocol::ReadOk>(*Ask(protocol::ReadRequest{"1"})))
+        << start;
   }
 }
 

@@ -84,7 +84,7 @@ void NodeHost::CarryOut(server::Output* out) {
   }
   ports_->Submit(out);
   Send(&out->send_now);
-  for (server::Reply& reply : out->replies) ports_->SendReply(std::move(reply));
+  for (protocol::Reply& reply : out->replies) ports_->SendReply(std::move(reply));
   if (sequence <= persisted_) {
     Send(&out->send_durable);
   } else if (!out->send_durable.empty()) {

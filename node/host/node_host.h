@@ -32,7 +32,7 @@ class Ports {
   // anything else. A disk that does its work within Submit returns everything here.
   virtual std::vector<server::Input> Settled() = 0;
   virtual void Send(server::PeerMessage message) = 0;
-  virtual void SendReply(server::Reply&& reply) = 0;
+  virtual void SendReply(protocol::Reply&& reply) = 0;
 
   // Called before and after each step of the server, for observers. `out` is not carried out yet.
   virtual void BeforeStep(absl::Span<const server::Input> /*inputs*/) {}

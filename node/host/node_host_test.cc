@@ -15,22 +15,22 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-const raft::Member kSelf{"n1", raft::Incarnation(11)};
-const raft::Member kLeader{"n2", raft::Incarnation(22)};
-constexpr raft::ClusterId kCluster(0xc1);
-constexpr raft::Term kTerm(1);
+const Member kSelf{"n1", Incarnation(11)};
+const Member kLeader{"n2", Incarnation(22)};
+constexpr ClusterId kCluster(0xc1);
+constexpr Term kTerm(1);
 
 // A follower of three, whose leader and disk are played by the test.
 class NodeHostTest : public ::testing::Test, public Ports {
  protected:
   NodeHostTest() {
     raft::ConfigurationEntry first;
-    first.configuration = {kCluster, {kSelf, kLeader, raft::Member{"n3", raft::Incarnation(33)}}};
+    first.configuration = {kCluster, {kSelf, kLeader, Member{"n3", Incarnation(33)}}};
     first.stamp = raft::Stamp(7);
     server::Recovered recovered;
     recovered.hard_state = {kTerm, kLeader};
-    recovered.log = {std::make_shared<const raft::Entry>(
-        raft::Entry{{kTerm, raft::Index(1)}, std::move(first)})};
+    recovered.log = {
+        std::make_shared<const raft::Entry>(raft::Entry{{kTerm, Index(1)}, std::move(first)})};
     server::StartParameters parameters;
     parameters.identity = {kSelf, {"n1", "n2", "n3"}, raft::BootId(1)};
     Ports* const ports = this;
@@ -51,7 +51,7 @@ class NodeHostTest : public ::testing::Test, public Ports {
     last_round_ = reply->echo.round;
     acknowledged_.push_back(std::get<raft::Appended>(reply->result).match_index.value());
   }
-  void SendReply(server::Reply&& /*reply*/) override {}
+  void SendReply(protocol::Reply&& /*reply*/) override {}
 
   void Give(server::Input input) { host_->Step(Time(), absl::MakeSpan(&input, 1)); }
   void Hear(raft::Body body) {
@@ -61,9 +61,9 @@ class NodeHostTest : public ::testing::Test, public Ports {
   void Append(uint64_t index) {
     raft::AppendEntries append;
     append.term = kTerm;
-    append.prev = {kTerm, raft::Index(index - 1)};
+    append.prev = {kTerm, Index(index - 1)};
     append.entries = {std::make_shared<const raft::Entry>(
-        raft::Entry{{kTerm, raft::Index(index)}, raft::NoOp{raft::Stamp(7)}})};
+        raft::Entry{{kTerm, Index(index)}, raft::NoOp{raft::Stamp(7)}})};
     append.round = index;
     append.boot_id = raft::BootId(2);
     Hear(std::move(append));
@@ -96,10 +96,8 @@ TEST_F(NodeHostTest, PromisesLeaveWhenTheirRecordsAreOnDisk) {
 TEST_F(NodeHostTest, FewPromisesWaitForADiskThatHangsForLong) {
   Append(2);
   for (uint64_t round = 3; round < 10'000; ++round) {
-    Hear(raft::AppendEntries{.term = kTerm,
-                             .prev = {kTerm, raft::Index(2)},
-                             .round = round,
-                             .boot_id = raft::BootId(2)});
+    Hear(raft::AppendEntries{
+        .term = kTerm, .prev = {kTerm, Index(2)}, .round = round, .boot_id = raft::BootId(2)});
   }
   EXPECT_THAT(Acknowledged(), IsEmpty());
   Give(server::Persisted{submitted_});
@@ -109,7 +107,7 @@ TEST_F(NodeHostTest, FewPromisesWaitForADiskThatHangsForLong) {
 
 TEST_F(NodeHostTest, NoPromiseLeavesAfterARollback) {
   Append(2);
-  Hear(raft::Rollback{kTerm, 3, {kTerm, raft::Index(9)}, raft::BootId(2)});
+  Hear(raft::Rollback{kTerm, 3, {kTerm, Index(9)}, raft::BootId(2)});
   EXPECT_TRUE(host_->rolled_back());
   EXPECT_FALSE(host_->over()) << "the mark is not on disk yet";
   Give(server::Persisted{submitted_});

@@ -24,7 +24,7 @@ uint64_t Mix(uint64_t seed, std::string_view name) {
   return mixed;
 }
 
-bool IsOnlyVoter(const raft::NodeId& node_id, const raft::Configuration& configuration) {
+bool IsOnlyVoter(const NodeId& node_id, const raft::Configuration& configuration) {
   return std::none_of(configuration.members.begin(), configuration.members.end(),
                       [&](const raft::ConfiguredMember& member) {
                         return member.votes() && member.node.id != node_id;
@@ -34,7 +34,7 @@ bool IsOnlyVoter(const raft::NodeId& node_id, const raft::Configuration& configu
 // Returns which other directory has a backup while `node` has none, or an empty string. Probably
 // the node was restored under another name, and would found an empty cluster.
 std::string SignOfARestore(const storage::FileSystem& files, const std::string& directory,
-                           const raft::NodeId& node) {
+                           const NodeId& node) {
   const auto has_backup = [&](const std::string& name) {
     // Exists would also be true for a directory that may not be read, such as lost+found.
     const absl::StatusOr<std::vector<std::string>> names = files.List(Concat(directory, "/", name));
@@ -54,9 +54,9 @@ uint64_t SystemEntropy() {
   return (uint64_t{device()} << 32) ^ device();
 }
 
-std::string ProblemWithLearners(const std::vector<raft::NodeId>& learners,
-                                const std::vector<raft::NodeId>& nodes) {
-  for (const raft::NodeId& learner : learners) {
+std::string ProblemWithLearners(const std::vector<NodeId>& learners,
+                                const std::vector<NodeId>& nodes) {
+  for (const NodeId& learner : learners) {
     if (std::binary_search(nodes.begin(), nodes.end(), learner)) continue;
     return Concat("--learners names ", learner, ", which is none of the cluster's nodes");
   }
@@ -72,12 +72,12 @@ std::string SignOfACluster(storage::FileSystem* files, const std::string& direct
   const auto cluster_in = [files](const std::string& node_dir) {
     const absl::StatusOr<std::optional<storage::Identity>> identity =
         storage::ReadIdentity(files, node_dir);
-    return identity.ok() && identity->has_value() ? (*identity)->cluster : raft::ClusterId();
+    return identity.ok() && identity->has_value() ? (*identity)->cluster : ClusterId();
   };
   std::string sign;
-  for (const raft::NodeId& id : owner.node_ids) {
+  for (const NodeId& id : owner.node_ids) {
     const std::string node_dir = Concat(directory, "/", storage::DirectoryName(id));
-    const raft::ClusterId cluster = cluster_in(node_dir);
+    const ClusterId cluster = cluster_in(node_dir);
     if (!cluster) continue;
     if (id == owner.node_id) return "";
     sign = Concat(node_dir, " has data of cluster ");
@@ -121,7 +121,7 @@ absl::StatusOr<storage::NodeStorage> NodeStart::Open() {
 }
 
 std::string NodeStart::Obstacle(const server::Recovered& recovered) const {
-  const raft::ClusterId cluster = storage::ClusterOf(recovered);
+  const ClusterId cluster = storage::ClusterOf(recovered);
   if (!options_.join || !cluster) return "";
   std::string name;
   AppendHex(cluster.value(), 8, &name);
@@ -159,7 +159,7 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenAnew(const server::RolledBac
 
 absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
   TM_ASSERT(!forces || options_.force_new_cluster);
-  const raft::Incarnation fresh(identities_.NextIdentity());
+  const Incarnation fresh(identities_.NextIdentity());
   if (options_.directory.empty()) return storage::NewMemoryStorage(fresh);
   const absl::Status finished = backup::CheckNoUnfinishedRestore(*files_, NodeDirectory());
   if (!finished.ok()) return CannotStart(finished);
@@ -180,7 +180,7 @@ absl::StatusOr<storage::NodeStorage> NodeStart::OpenDirectory(bool forces) {
     if (unnamed) return EndsWith(kExitUsage, CannotStart(forced));
     if (!forced.ok()) return CannotStart(forced);
   }
-  if (const raft::Index since = opened->recovered.quarantine.index) {
+  if (const Index since = opened->recovered.quarantine.index) {
     opened->notices.push_back(QuarantineNotice(since));
   }
   return opened;
@@ -237,7 +237,7 @@ absl::Status NodeStart::RememberFormerData(storage::NodeStorage* opened) {
   return opened->log->Sync();
 }
 
-std::string NodeStart::QuarantineNotice(raft::Index since) const {
+std::string NodeStart::QuarantineNotice(Index since) const {
   return Concat(owner_.node_id, " is under quarantine: at index ", since.value(),
                 " other nodes had another state, or another committed entry. It serves nothing and "
                 "never leads. Keep a copy of ",
@@ -255,7 +255,7 @@ absl::Status NodeStart::CannotStart(const absl::Status& why) const {
   return told;
 }
 
-server::StartParameters NodeStart::DrawParameters(raft::Incarnation incarnation) {
+server::StartParameters NodeStart::DrawParameters(Incarnation incarnation) {
   TM_ASSERT(incarnation);
   server::StartParameters drawn;
   drawn.identity = {

@@ -25,16 +25,16 @@ struct StartOptions {
   storage::Options storage;
   // Replaces the cluster that the directory belongs to by a new one. The value is the id of the
   // cluster to replace; zero if the flag did not name it.
-  std::optional<raft::ClusterId> force_new_cluster;
+  std::optional<ClusterId> force_new_cluster;
   // What to do if the directory was rolled back. True: move it aside and begin with an empty one.
   // False: do not start.
   bool rejoin_on_rollback = false;
   // The cluster that the node is to join. A directory that belongs to another one, or to a node
   // that was removed from this one, is moved aside, and the node begins with an empty one.
-  std::optional<raft::ClusterId> join;
+  std::optional<ClusterId> join;
   // Of the server's random numbers. Default: drawn like the identities.
   std::optional<uint64_t> seed;
-  recording::Options recording;
+  recorder::Options recording;
   // The front end lets only nodes with the same NodeStart::restored() bootstrap a cluster together.
   bool compares_backups = false;
 };
@@ -46,8 +46,8 @@ uint64_t SystemEntropy();
 
 // Returns what is wrong with the learners of a new cluster of `nodes`, and what to do, or an empty
 // string. Both are sorted.
-std::string ProblemWithLearners(const std::vector<raft::NodeId>& learners,
-                                const std::vector<raft::NodeId>& nodes);
+std::string ProblemWithLearners(const std::vector<NodeId>& learners,
+                                const std::vector<NodeId>& nodes);
 
 // Returns which data shows that the owner's cluster exists already, or an empty string. Several
 // nodes may share a directory. So if the owner has none of its own there and another one has,
@@ -87,7 +87,7 @@ class NodeStart {
   absl::Status RemoveRestored();
 
   // Draws the boot id, the seed and the secret for a new server of this node.
-  server::StartParameters DrawParameters(raft::Incarnation incarnation);
+  server::StartParameters DrawParameters(Incarnation incarnation);
 
   // Whether the storage that was opened last is not the node's first: it has moved a directory
   // aside, or has become another incarnation. Then a cluster exists, and it must not bootstrap one.
@@ -95,7 +95,7 @@ class NodeStart {
   // Whether nothing that the node does or logs may depend on where and when it runs.
   bool is_replay() const { return entropy_ == nullptr; }
   const StartOptions& options() const { return options_; }
-  const raft::NodeId& node_id() const { return owner_.node_id; }
+  const NodeId& node_id() const { return owner_.node_id; }
 
  private:
   absl::StatusOr<storage::NodeStorage> OpenDirectory(bool forces);
@@ -106,7 +106,7 @@ class NodeStart {
   absl::Status RememberFormerData(storage::NodeStorage* opened);
   absl::Status FindRestored(const server::Recovered& recovered);
   std::string NodeDirectory() const;
-  std::string QuarantineNotice(raft::Index since) const;
+  std::string QuarantineNotice(Index since) const;
   absl::Status CannotStart(const absl::Status& why) const;
 
   storage::FileSystem* const files_;

@@ -87,9 +87,9 @@ std::string Describe(const server::Removal& removal) {
 std::string Summary(const std::string& name, const storage::Identity& identity,
                     const storage::LoadedSnapshot& loaded, const storage::FoundLog& log) {
   const server::Recovered& recovered = log.result.recovered;
-  const raft::ClusterId cluster = log.result.cluster;
-  const raft::Incarnation reborn = recovered.new_incarnation.incarnation;
-  const raft::Incarnation incarnation = reborn ? reborn : identity.owner.incarnation;
+  const ClusterId cluster = log.result.cluster;
+  const Incarnation reborn = recovered.new_incarnation.incarnation;
+  const Incarnation incarnation = reborn ? reborn : identity.owner.incarnation;
   return Concat(name, ": incarnation ", Hex(incarnation.value(), 16), ", ",
                 cluster ? Concat("cluster ", Hex(cluster.value(), 8)) : "no cluster yet", ", ",
                 LastEntry(recovered), ", current term ", recovered.hard_state.term.value(), ", ",
@@ -120,7 +120,7 @@ void CheckContents(storage::FileSystem* file_system, const std::string& director
   const absl::Status together = storage::CheckTogether(
       directory, identity, snapshot_passed ? *loaded : storage::LoadedSnapshot(), *log);
   if (Passed(together, result) && snapshot_passed) {
-    const raft::NodeId& id = identity.owner.id;
+    const NodeId& id = identity.owner.id;
     const bool misnamed = NameNote(*file_system, directory, identity).has_value();
     result->summary =
         Summary(misnamed ? Concat(directory, ", of ", id) : id, identity, *loaded, *log);

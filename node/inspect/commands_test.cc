@@ -22,7 +22,7 @@ class InspectCommands : public testing::Test {
  protected:
   storage::NodeStorage OpenNode(const std::string& id) {
     absl::StatusOr<storage::NodeStorage> node =
-        storage::OpenNodeStorage(&files_, "data", {id, {id}}, raft::Incarnation(1));
+        storage::OpenNodeStorage(&files_, "data", {id, {id}}, Incarnation(1));
     EXPECT_TRUE(node.ok()) << node.status();
     return *std::move(node);
   }

@@ -59,7 +59,7 @@ class Dumper {
     if (snapshot.ok() && snapshot->has_value()) Note(DumpSnapshot(**snapshot));
     const auto position = reader.SnapshotPosition();
     const bool known = position.ok() && position->has_value();
-    DumpLog(known ? (*position)->index : raft::Index());
+    DumpLog(known ? (*position)->index : Index());
   }
 
   // Verifies the whole snapshot, then reads it a second time. If it is damaged, its keys may be all
@@ -87,7 +87,7 @@ class Dumper {
   }
 
   // `contained` is the index of the snapshot.
-  void DumpLog(raft::Index contained) {
+  void DumpLog(Index contained) {
     storage::SalvageLog(
         file_system_, directory_,
         [&](const std::string& path, uint64_t offset, const server::Record& record) {
@@ -103,8 +103,8 @@ class Dumper {
   const DumpOptions& options_;
   const std::function<void(std::string_view)>& print_;
   Verdict verdict_ = Verdict::kWell;
-  kv::LogIndex versions_from_ = 0;  // of the snapshot
-  std::set<std::string> said_;      // the problems
+  protocol::LogIndex versions_from_ = 0;  // of the snapshot
+  std::set<std::string> said_;            // the problems
 };
 
 }  // namespace

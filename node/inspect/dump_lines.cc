@@ -10,7 +10,7 @@
 namespace tidemark::inspect {
 namespace {
 
-using wire::ObjectWriter;
+using json::ObjectWriter;
 
 // {<fields>}
 template <typename Fields>
@@ -51,11 +51,11 @@ std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
     ObjectWriter configuration(fields->Begin("configuration"));
     wire::AppendConfigurationText(snapshot.configuration, &configuration);
     configuration.Close();
-    wire::JsonFieldWriter(fields).Object("state", head);
+    json::JsonFieldWriter(fields).Object("state", head);
   });
 }
 
-std::string KeyLine(const kv::KeyPart& key, kv::LogIndex versions_from) {
+std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from) {
   return Line([&](ObjectWriter* object) {
     object->Value("key", key.key);
     object->Value("value", key.value);

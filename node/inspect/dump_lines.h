@@ -19,7 +19,7 @@ std::string IdentityLine(std::string_view directory, const storage::Identity& id
 std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
                          const kv::StateHead& head);
 // `versions_from` is kv::Versions::from, or 0 if the state has no versions.
-std::string KeyLine(const kv::KeyPart& key, kv::LogIndex versions_from);
+std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from);
 // `in_snapshot`: the record is an entry that the snapshot contains.
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record);

@@ -44,22 +44,20 @@ constexpr char kLog[] = "data/n1/log-0000000000000001";
 constexpr char kSnapshot[] = "data/n1/snapshot-0000000000000003-0000000000000002";
 
 const raft::Configuration kConfiguration{
-    raft::ClusterId(0xc1),
-    {raft::Member{"n1", raft::Incarnation(0xa1)}, raft::Member{"n2", raft::Incarnation(0xa2)}}};
-const kv::Command kOpening{{0, 0, 0}, kv::OpenWriter{"n1", 0xa1, 1}};
-const kv::Command kWrite{{2, 1, 1}, kv::Write{"\"k\"", "[1,2]"}};
+    ClusterId(0xc1), {Member{"n1", Incarnation(0xa1)}, Member{"n2", Incarnation(0xa2)}}};
+const protocol::Command kOpening{{0, 0, 0}, protocol::OpenWriter{"n1", 0xa1, 1}};
+const protocol::Command kWrite{{2, 1, 1}, protocol::Write{"\"k\"", "[1,2]"}};
 
 server::Record EntryAt(uint64_t index, decltype(raft::Entry::body) body) {
-  return std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(2), raft::Index(index)}, std::move(body)});
+  return std::make_shared<raft::Entry>(raft::Entry{{Term(2), Index(index)}, std::move(body)});
 }
 
-server::Record CommandAt(uint64_t index, const kv::Command& command) {
+server::Record CommandAt(uint64_t index, const protocol::Command& command) {
   return EntryAt(index, kv::Encode(command));
 }
 
 // The encoded state after entry 3, which is `last`.
-std::string State(const kv::Command& last) {
+std::string State(const protocol::Command& last) {
   kv::StateMachine machine;
   machine.BeginTerm(1, 2, 7);
   machine.Configure(1, 0xc1, Limits());
@@ -79,7 +77,7 @@ class Inspect : public testing::Test {
  protected:
   storage::NodeStorage OpenNode(const std::string& id) {
     absl::StatusOr<storage::NodeStorage> node = storage::OpenNodeStorage(
-        &files_, "data", {id, {"n1", "n2"}}, raft::Incarnation(0xa1), {.segment_bytes = 16'384});
+        &files_, "data", {id, {"n1", "n2"}}, Incarnation(0xa1), {.segment_bytes = 16'384});
     EXPECT_TRUE(node.ok()) << node.status();
     return *std::move(node);
   }
@@ -87,7 +85,7 @@ class Inspect : public testing::Test {
   // Creates a node with four entries, and perhaps with a snapshot of the first three.
   void MakeNode(bool with_snapshot) {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({raft::HardState{raft::Term(2), {"n2", raft::Incarnation(0xa2)}},
+    node.log->Append({raft::HardState{Term(2), {"n2", Incarnation(0xa2)}},
                       EntryAt(1, raft::ConfigurationEntry{kConfiguration, raft::Stamp(7)}),
                       server::WriterNumber{1, 7}, CommandAt(2, kOpening), CommandAt(3, kWrite),
                       CommandAt(4, kWrite)});
@@ -96,9 +94,9 @@ class Inspect : public testing::Test {
   }
 
   // Of the first three entries, the last of which is `last`.
-  void TakeSnapshot(const kv::Command& last, storage::NodeStorage* node) {
+  void TakeSnapshot(const protocol::Command& last, storage::NodeStorage* node) {
     raft::Snapshot snapshot;
-    snapshot.last_included = {raft::Term(2), raft::Index(3)};
+    snapshot.last_included = {Term(2), Index(3)};
     snapshot.configuration = kConfiguration;
     ASSERT_TRUE(node->snapshots->Begin(snapshot).ok());
     ASSERT_TRUE(node->snapshots->Add(State(last)).ok());
@@ -125,7 +123,7 @@ class Inspect : public testing::Test {
     verdict_ = DumpNode(&files_, kNode, {.keys = keys},
                         [&](std::string_view line) { lines.emplace_back(line); });
     EXPECT_EQ(files_.operations(), operations) << "it has changed something";
-    for (const std::string& line : lines) EXPECT_TRUE(wire::ParseJson(line).ok()) << line;
+    for (const std::string& line : lines) EXPECT_TRUE(json::ParseJson(line).ok()) << line;
     return lines;
   }
 
@@ -210,7 +208,7 @@ TEST(InspectOnDisk, FindsAllThatKeepsANodeFromStarting) {
   fs::create_directories(dir);
   storage::FileSystem* const files = storage::PosixFileSystem();
   const auto start = [&] {
-    return storage::OpenNodeStorage(files, dir, {"n1", {"n1"}}, raft::Incarnation(1),
+    return storage::OpenNodeStorage(files, dir, {"n1", {"n1"}}, Incarnation(1),
                                     {.segment_bytes = 16'384})
         .status();
   };
@@ -255,7 +253,7 @@ TEST_F(Inspect, TellsTheTermOfTheLastEntryFromTheCurrentOne) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({raft::HardState{raft::Term(3), {}}});
+    node.log->Append({raft::HardState{Term(3), {}}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr(", last entry 4 of term 2, current term 3, "));
@@ -264,7 +262,7 @@ TEST_F(Inspect, TellsTheTermOfTheLastEntryFromTheCurrentOne) {
 TEST_F(Inspect, TakesTheLastEntryFromASnapshotThatReachesFurther) {
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({raft::HardState{raft::Term(3), {}}});
+    node.log->Append({raft::HardState{Term(3), {}}});
     ASSERT_TRUE(node.log->Sync().ok());
     TakeSnapshot(kWrite, &node);
   }
@@ -275,7 +273,7 @@ TEST_F(Inspect, SaysAndShowsThatAMemoryHasRolledBack) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({server::RolledBack{{raft::Term(2), raft::Index(9)}}});
+    node.log->Append({server::RolledBack{{Term(2), Index(9)}}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr("it was rolled back and lacks entry 9 of term 2"));
@@ -288,7 +286,7 @@ TEST_F(Inspect, SaysThatANodeIsUnderQuarantine) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({server::Quarantine{raft::Index(3)}});
+    node.log->Append({server::Quarantine{Index(3)}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr("; it is under quarantine, because other nodes had "
@@ -299,7 +297,7 @@ TEST_F(Inspect, SaysThatItsNodeWasRemoved) {
   MakeNode(false);
   {
     storage::NodeStorage node = OpenNode("n1");
-    node.log->Append({server::Removal{raft::Index(9)}});
+    node.log->Append({server::Removal{Index(9)}});
     ASSERT_TRUE(node.log->Sync().ok());
   }
   EXPECT_THAT(Check().summary, HasSubstr("removed from its cluster, as entry 9 says"));
@@ -334,7 +332,7 @@ TEST_F(Inspect, SaysThatAnIdentityIsLost) {
 TEST_F(Inspect, SaysThatATailIsTorn) {
   {
     storage::NodeStorage node = OpenNode("n1");
-    const kv::Command large{{2, 1, 1}, kv::Write{"\"k\"", std::string(3'000, '1')}};
+    const protocol::Command large{{2, 1, 1}, protocol::Write{"\"k\"", std::string(3'000, '1')}};
     node.log->Append({EntryAt(1, raft::ConfigurationEntry{kConfiguration, raft::Stamp(7)})});
     node.log->Append({CommandAt(2, large)});
     ASSERT_TRUE(node.log->Sync().ok());
@@ -434,7 +432,7 @@ TEST_F(Inspect, SaysThatASnapshotIsOfAnotherCluster) {
   {
     storage::NodeStorage node = OpenNode("n1");
     raft::Configuration other = kConfiguration;
-    other.cluster = raft::ClusterId(0xc2);
+    other.cluster = ClusterId(0xc2);
     node.log->Append({EntryAt(1, raft::ConfigurationEntry{other, raft::Stamp(7), {}}),
                       CommandAt(2, kOpening), CommandAt(3, kWrite)});
     ASSERT_TRUE(node.log->Sync().ok());
@@ -472,7 +470,7 @@ TEST_F(Inspect, ShowsEachRecord) {
   uint64_t offset = 0;
   std::vector<std::string> records;
   for (const std::string& line : lines) {
-    const wire::Json json = *wire::ParseJson(line);
+    const json::Json json = *json::ParseJson(line);
     EXPECT_EQ(json.Find("file")->string_value(), kLog);
     EXPECT_GT(*json.Find("offset")->AsUint64(), offset);
     offset = *json.Find("offset")->AsUint64();
@@ -496,8 +494,8 @@ TEST_F(Inspect, MarksTheEntriesThatTheSnapshotContains) {
   MakeNode(true);
   const auto expect_marked = [&] {
     for (const std::string& line : Dump()) {
-      const wire::Json json = *wire::ParseJson(line);
-      const wire::Json* const entry = json.Find("entry");
+      const json::Json json = *json::ParseJson(line);
+      const json::Json* const entry = json.Find("entry");
       const bool contained = entry != nullptr && *entry->Find("index")->AsUint64() <= 3;
       EXPECT_EQ(json.Find("in_snapshot") != nullptr, contained) << line;
     }
@@ -536,10 +534,10 @@ TEST_F(Inspect, ShowsWhatStandsBesideDamage) {
 
 // They may be all that is left of the data.
 TEST_F(Inspect, ShowsTheKeysBeforeTheDamageInASnapshot) {
-  kv::Txn txn;
+  protocol::Txn txn;
   for (int i = 1'000; i < 2'000; ++i) {
     const std::string value = Concat("\"", std::string(1'000, 'v'), "\"");
-    txn.ops.push_back({kv::TxnOp::Kind::kWrite, Concat("\"", i, "\""), value});
+    txn.ops.push_back({protocol::TxnOp::Kind::kWrite, Concat("\"", i, "\""), value});
   }
   {
     storage::NodeStorage node = OpenNode("n1");
@@ -567,7 +565,8 @@ class InspectDamaged : public Inspect {
     {
       storage::NodeStorage node = OpenNode("n1");
       for (uint64_t index = 1; index <= 40; ++index) {
-        const kv::Command command{{2, index, index}, kv::Write{"\"k\"", std::string(900, '1')}};
+        const protocol::Command command{{2, index, index},
+                                        protocol::Write{"\"k\"", std::string(900, '1')}};
         node.log->Append({CommandAt(index, command)});
         EXPECT_TRUE(node.log->Sync().ok());
       }
@@ -634,7 +633,7 @@ TEST_F(Inspect, SaysInADumpWhatDoesNotBelongTogether) {
   {
     storage::NodeStorage node = OpenNode("n1");
     raft::Configuration other = kConfiguration;
-    other.cluster = raft::ClusterId(0xc2);
+    other.cluster = ClusterId(0xc2);
     node.log->Append({EntryAt(1, raft::ConfigurationEntry{other, raft::Stamp(7), {}})});
     ASSERT_TRUE(node.log->Sync().ok());
     while (*node.log->MakeRoom()) continue;

@@ -4,6 +4,9 @@
 #include <utility>
 
 namespace tidemark::kv {
+
+using protocol::Scan;
+
 namespace {
 
 constexpr size_t kLeastGaps = size_t{2} << 20;

@@ -47,8 +47,8 @@ class Storeroom {
   // These work as in OrderedKeys and Deadlines, for all regions.
   void BeginLoad() { region_->ordered->BeginLoad(); }
   void EndLoad() { region_->ordered->EndLoad(); }
-  std::vector<const Item*> Select(const Scan& scan, size_t most) const;
-  KeyCount Count(const Scan& scan, size_t most) const;
+  std::vector<const Item*> Select(const protocol::Scan& scan, size_t most) const;
+  KeyCount Count(const protocol::Scan& scan, size_t most) const;
   const Item* After(ExpiryQueue queue, const Item* passed) const;
 
   // Whether a move has begun, or is worth its cost.
@@ -63,7 +63,7 @@ class Storeroom {
 
  private:
   // The regions in the order in which `scan` meets them. One of them may be null.
-  std::array<const Region*, 2> RegionsFor(const Scan& scan) const;
+  std::array<const Region*, 2> RegionsFor(const protocol::Scan& scan) const;
 
   std::unique_ptr<Region> region_;
   std::unique_ptr<Region> next_;  // during a move: has all keys before `boundary_`

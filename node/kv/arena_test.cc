@@ -15,6 +15,10 @@
 #include "node/kv/slice.h"
 
 namespace tidemark::kv {
+
+using protocol::LogIndex;
+using protocol::Scan;
+
 namespace {
 
 class MovingItems : public testing::Test {

@@ -10,30 +10,39 @@
 namespace tidemark::kv {
 
 // No id: for what belongs to no writer.
-inline bool HasNoWriter(const Operation& operation) {
-  return std::holds_alternative<OpenWriter>(operation) || std::holds_alternative<Tick>(operation);
+inline bool HasNoWriter(const protocol::Operation& operation) {
+  return std::holds_alternative<protocol::OpenWriter>(operation) ||
+         std::holds_alternative<protocol::Tick>(operation);
 }
 
 // An id of the client's own: for plain writes.
-inline bool MayHaveClientsId(const Operation& operation) {
-  return std::visit(
-      Overloaded{[](const Write&) { return true; }, [](const Cas&) { return true; },
-                 [](const Delete&) { return true; }, [](const Txn&) { return true; },
-                 [](const OpenWriter&) { return false; }, [](const OpenClient&) { return false; },
-                 [](const Fate&) { return false; }, [](const ChangeMember&) { return true; },
-                 [](const Tick&) { return false; }, [](const SetLimit&) { return true; }},
-      operation);
+inline bool MayHaveClientsId(const protocol::Operation& operation) {
+  return std::visit(Overloaded{[](const protocol::Write&) { return true; },
+                               [](const protocol::Cas&) { return true; },
+                               [](const protocol::Delete&) { return true; },
+                               [](const protocol::Txn&) { return true; },
+                               [](const protocol::OpenWriter&) { return false; },
+                               [](const protocol::OpenClient&) { return false; },
+                               [](const protocol::Fate&) { return false; },
+                               [](const protocol::ChangeMember&) { return true; },
+                               [](const protocol::Tick&) { return false; },
+                               [](const protocol::SetLimit&) { return true; }},
+                    operation);
 }
 
 // A session: for what a client asks for in one.
-inline bool MayHaveSession(const Operation& operation) {
-  return std::visit(
-      Overloaded{[](const Write&) { return true; }, [](const Cas&) { return true; },
-                 [](const Delete&) { return true; }, [](const Txn&) { return true; },
-                 [](const OpenWriter&) { return false; }, [](const OpenClient&) { return false; },
-                 [](const Fate&) { return true; }, [](const ChangeMember&) { return true; },
-                 [](const Tick&) { return false; }, [](const SetLimit&) { return true; }},
-      operation);
+inline bool MayHaveSession(const protocol::Operation& operation) {
+  return std::visit(Overloaded{[](const protocol::Write&) { return true; },
+                               [](const protocol::Cas&) { return true; },
+                               [](const protocol::Delete&) { return true; },
+                               [](const protocol::Txn&) { return true; },
+                               [](const protocol::OpenWriter&) { return false; },
+                               [](const protocol::OpenClient&) { return false; },
+                               [](const protocol::Fate&) { return true; },
+                               [](const protocol::ChangeMember&) { return true; },
+                               [](const protocol::Tick&) { return false; },
+                               [](const protocol::SetLimit&) { return true; }},
+                    operation);
 }
 
 }  // namespace tidemark::kv

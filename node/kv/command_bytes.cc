@@ -16,6 +16,17 @@
 #include "protocol/command_fields.h"
 
 namespace tidemark::kv {
+
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::kOperations;
+using protocol::LevelOf;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Tick;
+using protocol::TxnOp;
+using protocol::WriteId;
+
 namespace {
 
 enum Flags : uint8_t { kHasClientsId = 1, kHasSession = 2 };

@@ -23,11 +23,11 @@ namespace tidemark::kv {
 
 // REQUIRES: a command that Decode accepts (asserted). A wrong one must stop here, before other
 // nodes have it in their logs.
-SharedBytes Encode(const Command& command);
+SharedBytes Encode(const protocol::Command& command);
 
 // Decodes a command. DataLoss if `bytes` are not exactly one command; the message names the field
 // that is wrong and its offset.
-absl::StatusOr<Command> Decode(std::string_view bytes);
+absl::StatusOr<protocol::Command> Decode(std::string_view bytes);
 
 // Reads one command from `in` and returns its bytes. Checks all that Decode checks, but does not
 // build the command.
@@ -36,20 +36,20 @@ std::string_view TakeCommand(ByteReader* in);
 // The functions below require bytes that Encode or TakeCommand has returned.
 
 // Decodes the command into `*command`, which must be a new one.
-void DecodeOwn(const SharedBytes& bytes, Command* command);
-inline Command CommandIn(const SharedBytes& bytes) {
-  Command command;
+void DecodeOwn(const SharedBytes& bytes, protocol::Command* command);
+inline protocol::Command CommandIn(const SharedBytes& bytes) {
+  protocol::Command command;
   DecodeOwn(bytes, &command);
   return command;
 }
 // The command without its texts and lists, which are empty. Allocates nothing.
-Command OutlineOf(const SharedBytes& bytes);
+protocol::Command OutlineOf(const SharedBytes& bytes);
 // The command's id, and whether it is a client's own. Neither decodes the command.
-WriteId IdOf(const SharedBytes& bytes);
+protocol::WriteId IdOf(const SharedBytes& bytes);
 bool HasClientsId(const SharedBytes& bytes);
 // The level that a cluster must have reached before the command may be in its log. Decodes it.
 uint32_t LevelOf(const SharedBytes& bytes);
-uint32_t LevelOf(const Operation& operation);
+uint32_t LevelOf(const protocol::Operation& operation);
 // Whether the operation is a ChangeMember, an OpenWriter, a Tick. They do not decode the command.
 bool ChangesMembers(const SharedBytes& bytes);
 bool OpensWriter(const SharedBytes& bytes);

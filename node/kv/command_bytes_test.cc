@@ -10,6 +10,20 @@
 #include "gtest/gtest.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Fate;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Session;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+using protocol::WriteId;
+
 namespace {
 
 using namespace std::string_literals;

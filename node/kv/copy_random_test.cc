@@ -16,6 +16,9 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::ApplyResult;
+
 namespace {
 
 // Counts what the copies contained.

@@ -14,6 +14,20 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::Result;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 // n1 has the writers 1 (closed) and 2, and a client has the writer 3. Writer 2 keeps its outcomes

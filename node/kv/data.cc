@@ -12,6 +12,10 @@
 #include "node/kv/slice.h"
 
 namespace tidemark::kv {
+
+using protocol::LogIndex;
+using protocol::Scan;
+
 namespace {
 
 // With a million keys each table holds 244, so growing one takes microseconds.

@@ -38,14 +38,16 @@ class Data {
   const Item* ItemOf(std::string_view key) const;
   // The first `most` items that `scan` selects, in its direction, and their number. REQUIRES: this
   // is not a fork.
-  std::vector<const Item*> Select(const Scan& scan, size_t most) const;
-  KeyCount CountKeys(const Scan& scan, size_t most) const;
+  std::vector<const Item*> Select(const protocol::Scan& scan, size_t most) const;
+  KeyCount CountKeys(const protocol::Scan& scan, size_t most) const;
 
   // `text` must not point into the values that are stored here. Both return the mod_index that the
   // key's item had before, or 0.
-  LogIndex Put(std::string_view key, std::string_view text, const KeyVersion& version = {});
+  protocol::LogIndex Put(std::string_view key, std::string_view text,
+                         const KeyVersion& version = {});
   // The key does not expire afterwards. REQUIRES: it is missing or holds a list.
-  LogIndex Append(std::string_view key, std::string_view element, LogIndex mod_index = 0);
+  protocol::LogIndex Append(std::string_view key, std::string_view element,
+                            protocol::LogIndex mod_index = 0);
   // Returns false if the key is missing.
   bool Erase(std::string_view key);
 
@@ -119,7 +121,7 @@ class Data {
 
   // Puts `item` into its table, replacing the item in `slot` (nullptr: there is none). Returns
   // what Put returns.
-  LogIndex Store(size_t table, const Slot* slot, Item* item);
+  protocol::LogIndex Store(size_t table, const Slot* slot, Item* item);
   // Add an item to the sums and queues, and take it out. It is `own` unless it is base's.
   void Count(const Item& item);
   void Uncount(const Item& item, bool own = true);

@@ -7,6 +7,19 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::Command;
+using protocol::DataFull;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Result;
+using protocol::SetLimit;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 // Has the keys a and b, with values of four bytes, and room for two bytes more.

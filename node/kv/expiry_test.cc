@@ -6,6 +6,18 @@
 #include "node/kv/testing/store.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::Change;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Result;
+using protocol::Tick;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 Write Expiring(std::string key, uint64_t ttl_ms, std::string value = "[]") {

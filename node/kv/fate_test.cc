@@ -10,6 +10,32 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::Cas;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Fate;
+using protocol::Fated;
+using protocol::LogIndex;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::Result;
+using protocol::Session;
+using protocol::SessionRefused;
+using protocol::ToldName;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Verdict;
+using protocol::Write;
+using protocol::WriteId;
+using protocol::WriteName;
+using protocol::WriterClosed;
+
 namespace {
 
 using Kind = Fated::Kind;

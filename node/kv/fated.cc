@@ -5,6 +5,25 @@
 #include "common/base/assert.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::CasMismatch;
+using protocol::DataFull;
+using protocol::Done;
+using protocol::Fated;
+using protocol::IndexMismatch;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::MemberRefused;
+using protocol::NotAList;
+using protocol::Opened;
+using protocol::Outcome;
+using protocol::ReadsForgotten;
+using protocol::SessionRefused;
+using protocol::TooLarge;
+using protocol::TxnDone;
+using protocol::Verdict;
+
 namespace {
 
 using Kind = Fated::Kind;

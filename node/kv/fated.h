@@ -8,7 +8,7 @@ namespace tidemark::kv {
 
 // `outcome` must be one that writers keep, so never WriterClosed, OutcomeForgotten, SeqReused or
 // OpeningVoid.
-Fated FateOf(const Outcome& outcome);
+protocol::Fated FateOf(const protocol::Outcome& outcome);
 
 }  // namespace tidemark::kv
 

@@ -13,6 +13,13 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::ApplyResult;
+using protocol::Change;
+using protocol::KeyMeta;
+using protocol::LogIndex;
+using protocol::SessionRefused;
+
 namespace {
 
 // The visible state of a machine.

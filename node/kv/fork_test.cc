@@ -9,6 +9,24 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::Result;
+using protocol::SeqReused;
+using protocol::Session;
+using protocol::TooLarge;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 constexpr uint64_t kBits = 0xab;  // of writer 2

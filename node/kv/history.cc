@@ -7,6 +7,10 @@
 
 namespace tidemark::kv {
 
+using protocol::LogIndex;
+using protocol::Session;
+using protocol::Verdict;
+
 History::History(const History* base)
     : base_(base),
       cluster_(base->cluster_),

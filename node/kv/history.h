@@ -13,7 +13,7 @@
 namespace tidemark::kv {
 
 // A restore skips so many indexes behind its backup, because the lost history has used them.
-inline constexpr LogIndex kSkippedByRestore = LogIndex{1} << 32;
+inline constexpr protocol::LogIndex kSkippedByRestore = protocol::LogIndex{1} << 32;
 
 class History {
  public:
@@ -23,7 +23,7 @@ class History {
 
   // The entry at `first` is the first entry of `term` and carries `stamp`. Indexes and terms must
   // rise from call to call.
-  void BeginTerm(LogIndex first, uint64_t term, uint32_t stamp);
+  void BeginTerm(protocol::LogIndex first, uint64_t term, uint32_t stamp);
   // A configuration of `cluster` was applied.
   void SetCluster(uint32_t cluster) { cluster_ = cluster; }
   // This history continues a backup of `parent`. REQUIRES: this is not a fork.
@@ -35,29 +35,29 @@ class History {
   // The oldest first. Their terms are among those above.
   const std::vector<Parent>& parents() const { return base_ ? base_->parents_ : parents_; }
   // Whether a restore has skipped `index`: who has seen it has seen what is lost.
-  bool Skipped(LogIndex index) const;
+  bool Skipped(protocol::LogIndex index) const;
   // Returns what a parent's session claims in the name of this cluster, so that Judge accepts it
   // exactly if the backup covered it. Any other session is returned as it is.
-  Session Inherit(Session session) const;
+  protocol::Session Inherit(protocol::Session session) const;
   // No term has begun yet, so there are no sessions.
   bool empty() const { return Last() == nullptr; }
   // The session of a client that has seen everything up to `index`, which must have been applied.
   // REQUIRES: `index` is not before the first entry of the first term. O(log terms).
-  Session At(LogIndex index) const;
+  protocol::Session At(protocol::LogIndex index) const;
   // The stamp of the term of `index`, or 0 if no term had begun there. O(log terms).
-  uint32_t StampAt(LogIndex index) const;
+  uint32_t StampAt(protocol::LogIndex index) const;
   // Whether `session` belongs to this history. `end` is the last applied index. Compares the
   // cluster first. kFromFuture means that the session's index is beyond `end`; the caller must know
   // whether that is final (it is at a leader that has confirmed its leadership, and at a command's
   // place in the log) or whether this node is merely behind. O(log terms).
-  Verdict Judge(const Session& session, LogIndex end) const;
+  protocol::Verdict Judge(const protocol::Session& session, protocol::LogIndex end) const;
 
   // Included in the hash of the state. O(1).
   uint64_t Hash(uint64_t seed) const;
 
  private:
   // The run that contains `index`, or nullptr if `index` is before the first run.
-  const TermRun* RunAt(LogIndex index) const;
+  const TermRun* RunAt(protocol::LogIndex index) const;
   const TermRun* Last() const;
 
   const History* base_ = nullptr;

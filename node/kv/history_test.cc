@@ -6,6 +6,10 @@
 #include "protocol/session.h"
 
 namespace tidemark::kv {
+
+using protocol::Session;
+using protocol::Verdict;
+
 namespace {
 
 constexpr uint32_t kCluster = 0x9f3a1c20;

@@ -95,7 +95,7 @@ class Item {
     uint64_t hash_state_ = 0;  // state of GrowingTextHash
     Item* next_;               // while in an ItemList
   };
-  LogIndex mod_index_ = 0;
+  protocol::LogIndex mod_index_ = 0;
   uint32_t handle_ : 31 = 0;
   uint32_t expires_ : 1 = 0;  // then the last 8 bytes of the room say when
   uint32_t epoch_;

@@ -12,6 +12,13 @@
 #include "node/kv/result_hash.h"
 
 namespace tidemark::kv {
+
+using protocol::LogIndex;
+using protocol::Outcome;
+using protocol::ReadsForgotten;
+using protocol::TxnDone;
+using protocol::TxnOp;
+
 namespace {
 
 uint64_t HashOf(const Outcome& txn) { return HashOutcome(0, std::nullopt, txn); }

@@ -15,7 +15,7 @@
 namespace tidemark::kv {
 
 // Whether a transaction of these operations reads something.
-bool HasRead(const std::vector<TxnOp>& ops);
+bool HasRead(const std::vector<protocol::TxnOp>& ops);
 
 class KeptReads {
  public:
@@ -26,21 +26,21 @@ class KeptReads {
   // Returns what the writer should keep for `outcome`. That is ReadsForgotten for a transaction,
   // whose own outcome is kept here if it has read something. REQUIRES: no other transaction was
   // executed at this index.
-  Outcome Keep(const Outcome& outcome);
+  protocol::Outcome Keep(const protocol::Outcome& outcome);
   // Returns the outcome of the transaction at `index`, or nullptr if none is kept here.
-  const Outcome* Find(LogIndex index) const;
+  const protocol::Outcome* Find(protocol::LogIndex index) const;
   // Does nothing if nothing is kept for `index`.
-  void Drop(LogIndex index);
+  void Drop(protocol::LogIndex index);
   // REQUIRES: !empty().
   void DropOldest();
 
   // Prepares for a copy of the outcomes as of log index `frozen`: those that are dropped from now
   // on are set aside until InCopy has returned them. EndCopy deletes what is still set aside.
-  void BeginCopy(LogIndex frozen);
+  void BeginCopy(protocol::LogIndex frozen);
   void EndCopy();
   // Returns `kept`, which Keep has returned, as it belongs into the copy: with what the transaction
   // has read, if that was known when the copy began. Call this once for each outcome.
-  Outcome InCopy(const Outcome& kept);
+  protocol::Outcome InCopy(const protocol::Outcome& kept);
 
   bool empty() const { return size_ == 0; }
   size_t bytes() const { return bytes_; }
@@ -49,15 +49,15 @@ class KeptReads {
 
  private:
   struct Entry {
-    Outcome outcome;
+    protocol::Outcome outcome;
     size_t bytes = 0;  // in addition to those of the writer's own outcome
     uint64_t hash = 0;
     uint32_t copied_in = 0;  // the number of the last copy that has received it
   };
-  using Map = std::map<LogIndex, Entry>;
+  using Map = std::map<protocol::LogIndex, Entry>;
 
   // Base's entry at `index`, or nullptr if there is none or it was dropped here.
-  const Entry* Below(LogIndex index) const;
+  const Entry* Below(protocol::LogIndex index) const;
   void Remove(Map::iterator own);
   // Subtracts a dropped entry from the sums.
   void Uncount(const Entry& entry);
@@ -65,16 +65,16 @@ class KeptReads {
   const KeptReads* base_ = nullptr;
   Map own_;  // what was added here; all indexes are higher than those in base
   // Base's entries that were dropped here: all up to the first, and the others.
-  LogIndex dropped_up_to_ = 0;
-  std::set<LogIndex> dropped_;
+  protocol::LogIndex dropped_up_to_ = 0;
+  std::set<protocol::LogIndex> dropped_;
   // Sums over what is kept, base's included:
   size_t size_ = 0;
   size_t bytes_ = 0;
   uint64_t sum_ = 0;  // of the hashes
 
-  uint32_t copies_ = 0;  // how many were begun
-  LogIndex frozen_ = 0;  // 0: there is no copy
-  Map aside_;            // dropped, but still to be copied
+  uint32_t copies_ = 0;            // how many were begun
+  protocol::LogIndex frozen_ = 0;  // 0: there is no copy
+  Map aside_;                      // dropped, but still to be copied
 };
 
 }  // namespace tidemark::kv

@@ -5,6 +5,21 @@
 #include "common/base/overloaded.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::ChangeMember;
+using protocol::Delete;
+using protocol::Fate;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::SetLimit;
+using protocol::Tick;
+using protocol::TooLarge;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 constexpr uint64_t kBrackets = 2;  // an append results in a list with at least one element

@@ -14,8 +14,8 @@ namespace tidemark::kv {
 
 // Returns the limit that forbids a value of `value_bytes` bytes under `key`, or nullopt if it is
 // allowed.
-std::optional<TooLarge> BeyondToPut(std::string_view key, uint64_t value_bytes,
-                                    const Limits& limits);
+std::optional<protocol::TooLarge> BeyondToPut(std::string_view key, uint64_t value_bytes,
+                                              const Limits& limits);
 
 // Returns how much more the data counts towards its limit if the value of `key` has `after` bytes
 // instead of `before` (nullopt: the key is missing).
@@ -23,7 +23,8 @@ int64_t GrowthOf(std::string_view key, std::optional<uint64_t> before, uint64_t 
 
 // Returns the limit for which every replica will refuse `operation`, or nullopt if it is allowed or
 // the state decides. O(operations) for a txn.
-std::optional<TooLarge> BeyondByItself(const Operation& operation, const Limits& limits);
+std::optional<protocol::TooLarge> BeyondByItself(const protocol::Operation& operation,
+                                                 const Limits& limits);
 
 }  // namespace tidemark::kv
 

@@ -10,6 +10,23 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::NotAList;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Result;
+using protocol::TooLarge;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 class LimitsTest : public testing::Test {

@@ -8,6 +8,13 @@
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {
+
+using protocol::ChangeMember;
+using protocol::Done;
+using protocol::LogIndex;
+using protocol::MemberRefused;
+using protocol::Result;
+
 namespace {
 
 using Members = std::vector<WantedMember>;

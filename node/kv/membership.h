@@ -12,7 +12,8 @@ namespace tidemark::kv {
 
 // Executes `change`, which stands in the log at `index`. Returns Done, or MemberRefused if nothing
 // was changed.
-Result Execute(LogIndex index, const ChangeMember& change, Membership* membership);
+protocol::Result Execute(protocol::LogIndex index, const protocol::ChangeMember& change,
+                         Membership* membership);
 
 // The cluster has a configuration with these members now. Removes from `membership` those that were
 // to leave when another one had taken their place, if that has happened.

@@ -10,6 +10,16 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::Done;
+using protocol::LogIndex;
+using protocol::MemberRefused;
+using protocol::OpenWriter;
+using protocol::Outcome;
+using protocol::Result;
+
 namespace {
 
 using MemberChange = ChangeMember::Kind;

@@ -5,6 +5,21 @@
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::ChangeMember;
+using protocol::Condition;
+using protocol::Delete;
+using protocol::Fate;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::SetLimit;
+using protocol::Tick;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 // What is absent adds nothing, so operations of level 1 have the hashes that older releases

@@ -7,6 +7,12 @@
 #include "protocol/key_order.h"
 
 namespace tidemark::kv {
+
+using protocol::CompareKeys;
+using protocol::HasKeyPrefix;
+using protocol::IsStringKey;
+using protocol::Scan;
+
 namespace {
 
 constexpr size_t kBytesInEntry = 12;

@@ -41,9 +41,9 @@ class OrderedKeys {
   // The item with the lowest key, or nullptr.
   Item* First() const { return tree_.empty() ? nullptr : ItemOf(*tree_.begin()); }
   // Appends the items that `scan` selects, in its direction, until there are `most` in all.
-  void Select(const Scan& scan, size_t most, std::vector<const Item*>* items) const;
+  void Select(const protocol::Scan& scan, size_t most, std::vector<const Item*>* items) const;
   // Counts those items without reading them.
-  void Count(const Scan& scan, size_t most, KeyCount* counted) const;
+  void Count(const protocol::Scan& scan, size_t most, KeyCount* counted) const;
 
  private:
   // The first bytes of a key decide most comparisons, which then need not read its item.
@@ -85,10 +85,10 @@ class OrderedKeys {
   void Prefetch(absl::Span<const Entry> entries, size_t at) const;
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
   void Sort(absl::Span<Entry> entries, size_t from) const;
-  std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const Scan& scan) const;
+  std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const protocol::Scan& scan) const;
   // Calls `visit` with at most `most` entries. Returns whether more follow.
   template <typename Visit>
-  bool Walk(const Scan& scan, size_t most, const Visit& visit) const;
+  bool Walk(const protocol::Scan& scan, size_t most, const Visit& visit) const;
 
   std::deque<Cell> cells_;  // by handle
   uint32_t free_ = kNoHandle;

@@ -10,6 +10,29 @@
 #include "node/kv/slice.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::CasMismatch;
+using protocol::DataFull;
+using protocol::Done;
+using protocol::Fated;
+using protocol::IndexMismatch;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::MemberRefused;
+using protocol::NotAList;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::ReadsForgotten;
+using protocol::SeqReused;
+using protocol::SessionRefused;
+using protocol::TooLarge;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::WriterClosed;
+
 namespace {
 
 // Fixed numbers, because sizeof differs between libraries.

@@ -17,12 +17,12 @@ class Slice;
 
 // Roughly the memory that `outcome` takes. The result decides which outcomes are dropped, so it
 // must be the same on every node, whichever compiler and library built it.
-size_t OutcomeBytes(const Outcome& outcome);
+size_t OutcomeBytes(const protocol::Outcome& outcome);
 
 class Outcomes {
  public:
   struct Kept {
-    Outcome outcome;
+    protocol::Outcome outcome;
     // HashOperation of the command's operation. nullopt: the outcome applies to any operation
     // (Cancelled).
     std::optional<uint64_t> operation_hash;
@@ -45,7 +45,7 @@ class Outcomes {
   void ForEachUpTo(uint64_t seq, const Visit& visit) const;
 
   // REQUIRES: `seq` has not been dropped, and no outcome is kept for it.
-  void Add(uint64_t seq, std::optional<uint64_t> operation_hash, const Outcome& outcome);
+  void Add(uint64_t seq, std::optional<uint64_t> operation_hash, const protocol::Outcome& outcome);
   // Drops the lowest seq that is kept, and all seqs below it. REQUIRES: size() > 0.
   void DropLowest();
   void DropBelow(uint64_t seq) {
@@ -59,7 +59,7 @@ class Outcomes {
   // Prepares for a copy of the outcomes as of log index `frozen`: of those, the ones that are
   // dropped from now on are set aside until NextParts has copied them. KeepDropped(0) deletes what
   // is set aside, and ends this.
-  void KeepDropped(LogIndex frozen);
+  void KeepDropped(protocol::LogIndex frozen);
   // How far a copy has come.
   struct Progress {
     size_t left = 0;               // how many outcomes are still to be copied
@@ -67,7 +67,7 @@ class Outcomes {
   };
   // Adds the next outcomes as of `frozen` to `slice`, with what their transactions have read
   // according to `reads`. Returns true when there are no more.
-  bool NextParts(LogIndex frozen, Progress* progress, KeptReads* reads, Slice* slice);
+  bool NextParts(protocol::LogIndex frozen, Progress* progress, KeptReads* reads, Slice* slice);
 
   size_t size() const { return size_; }
   size_t bytes() const { return bytes_; }
@@ -95,8 +95,8 @@ class Outcomes {
   size_t bytes_ = 0;
   uint64_t sum_ = 0;  // of `Kept::hash`
 
-  LogIndex frozen_ = 0;  // 0: nothing is set aside
-  Map aside_;            // dropped, but still to be copied; all seqs are lower than those in own_
+  protocol::LogIndex frozen_ = 0;  // 0: nothing is set aside
+  Map aside_;  // dropped, but still to be copied; all seqs are lower than those in own_
 };
 
 template <typename Visit>

@@ -9,6 +9,23 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::CasMismatch;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Fate;
+using protocol::Fated;
+using protocol::NotAList;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 const Outcome kDone{2, Done{}};

@@ -5,6 +5,28 @@
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::CasMismatch;
+using protocol::DataFull;
+using protocol::Done;
+using protocol::Fated;
+using protocol::IndexMismatch;
+using protocol::KeyMissing;
+using protocol::MemberRefused;
+using protocol::NotAList;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::ReadsForgotten;
+using protocol::SeqReused;
+using protocol::SessionRefused;
+using protocol::TooLarge;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::WriterClosed;
+
 namespace {
 
 // These results contain no data: the index in the variant distinguishes them.

@@ -11,7 +11,8 @@ namespace tidemark::kv {
 
 // The hash of an outcome that is kept for `seq` and for the operation with `operation_hash`
 // (nullopt: any operation). Such hashes may be added up.
-uint64_t HashOutcome(uint64_t seq, std::optional<uint64_t> operation_hash, const Outcome& outcome);
+uint64_t HashOutcome(uint64_t seq, std::optional<uint64_t> operation_hash,
+                     const protocol::Outcome& outcome);
 
 }  // namespace tidemark::kv
 

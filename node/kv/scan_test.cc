@@ -10,6 +10,18 @@
 #include "protocol/key_order.h"
 
 namespace tidemark::kv {
+
+using protocol::Delete;
+using protocol::Done;
+using protocol::HasKeyPrefix;
+using protocol::KeyLess;
+using protocol::KeyMeta;
+using protocol::Page;
+using protocol::PageItem;
+using protocol::Result;
+using protocol::Scan;
+using protocol::Write;
+
 namespace {
 
 class Scanned {

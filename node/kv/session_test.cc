@@ -8,6 +8,18 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::ApplyResult;
+using protocol::Command;
+using protocol::Done;
+using protocol::LogIndex;
+using protocol::Opened;
+using protocol::OpenWriter;
+using protocol::Session;
+using protocol::SessionRefused;
+using protocol::Verdict;
+using protocol::Write;
+
 namespace {
 
 class SessionTest : public testing::Test {

@@ -7,6 +7,31 @@
 #include "common/base/overloaded.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::CasMismatch;
+using protocol::DataFull;
+using protocol::Done;
+using protocol::Fated;
+using protocol::IndexMismatch;
+using protocol::KeyMissing;
+using protocol::kMostTtlMs;
+using protocol::LogIndex;
+using protocol::MemberRefused;
+using protocol::NotAList;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::OpenWriter;
+using protocol::OutcomeForgotten;
+using protocol::ReadsForgotten;
+using protocol::Result;
+using protocol::SeqReused;
+using protocol::SessionRefused;
+using protocol::TooLarge;
+using protocol::TxnDone;
+using protocol::Verdict;
+using protocol::WriterClosed;
+
 namespace {
 
 absl::Status Wrong(const std::string& what) { return absl::InvalidArgumentError(what); }

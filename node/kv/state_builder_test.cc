@@ -14,6 +14,20 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::Cas;
+using protocol::CasMismatch;
+using protocol::Command;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::SessionRefused;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Verdict;
+using protocol::Write;
+using protocol::WriterClosed;
+
 namespace {
 
 constexpr WriterLimits kSmall{

@@ -14,6 +14,35 @@
 #include "node/kv/txn_check.h"
 
 namespace tidemark::kv {
+
+using protocol::ApplyResult;
+using protocol::Cas;
+using protocol::CasMismatch;
+using protocol::Change;
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::DataFull;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Fate;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::OpenClient;
+using protocol::OpeningVoid;
+using protocol::OpenWriter;
+using protocol::Outcome;
+using protocol::ReadsForgotten;
+using protocol::Result;
+using protocol::SessionRefused;
+using protocol::SetLimit;
+using protocol::Tick;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Verdict;
+using protocol::Write;
+using protocol::WriteId;
+
 StateMachine::StateMachine(const StateMachine* base)
     : base_(base),
       base_applied_(base->last_applied_),

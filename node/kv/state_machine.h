@@ -25,7 +25,7 @@ namespace tidemark::kv {
 
 struct ChangedKey {
   std::string key;
-  Change::Kind kind = Change::Kind::kWrite;
+  protocol::Change::Kind kind = protocol::Change::Kind::kWrite;
   bool operator==(const ChangedKey&) const = default;
 };
 
@@ -43,36 +43,38 @@ class StateMachine {
   // rise from call to call. If the command's id already has an outcome, that outcome is returned
   // and nothing is executed (dissertation §6.3). Otherwise the command's session is checked against
   // the entries before `index`.
-  ApplyResult Apply(LogIndex index, const Command& command);
+  protocol::ApplyResult Apply(protocol::LogIndex index, const protocol::Command& command);
   // The result of `command` if it has been applied already: what Apply would return for it now,
   // without a new log entry. nullopt if its outcome is not kept, if its id belongs to another
   // operation, or if its session has seen more than this state: only a later place in the log can
   // judge that.
-  std::optional<ApplyResult> Known(const Command& command) const;
+  std::optional<protocol::ApplyResult> Known(const protocol::Command& command) const;
   // Whether Known could find anything for a command with this id.
-  bool Keeps(const WriteId& id, bool of_client) const { return FindKept(id, of_client) != nullptr; }
+  bool Keeps(const protocol::WriteId& id, bool of_client) const {
+    return FindKept(id, of_client) != nullptr;
+  }
   // BeginTerm: the entry at `index` is the first of `term`. Configure: the entry at `index` is a
   // configuration of `cluster`, whose limits apply to all entries behind it. One entry may be both,
   // but neither is a command.
-  void BeginTerm(LogIndex index, uint64_t term, uint32_t stamp);
-  void Configure(LogIndex index, uint32_t cluster, const Limits& limits);
+  void BeginTerm(protocol::LogIndex index, uint64_t term, uint32_t stamp);
+  void Configure(protocol::LogIndex index, uint32_t cluster, const Limits& limits);
   // The configuration at `index`, the last one that was passed to Configure, has these members,
   // sorted by name. If it `founds` a cluster, they become its membership.
-  void ConfigureMembers(LogIndex index, std::vector<WantedMember> members, bool founds);
+  void ConfigureMembers(protocol::LogIndex index, std::vector<WantedMember> members, bool founds);
   // That configuration has this level. A lower one than level() changes nothing.
   void ReachLevel(uint32_t level);
   // This state is a backup's, which ends at `last`, and a new cluster is to go on from it. Makes
   // its cluster a parent, and forgets all writers.
-  void BecomeParent(LogIndex last);
+  void BecomeParent(protocol::LogIndex last);
 
   // The value of `key` (canonical text), or nullopt if the key is missing. Valid until the next
   // call of a non-const function.
   std::optional<std::string_view> Get(std::string_view key) const;
   // The version of `key`; nullopt if the key is missing, or below kLevelOfVersions.
-  std::optional<KeyMeta> MetaOf(std::string_view key) const;
+  std::optional<protocol::KeyMeta> MetaOf(std::string_view key) const;
   // The first page of what `scan` selects: at least one key if there is any, and otherwise no more
   // than limits().answer bytes. A count is by pages too. REQUIRES: this is not a fork.
-  Page Scan(const kv::Scan& scan) const;
+  protocol::Page Scan(const protocol::Scan& scan) const;
   // The keys that the entry at last_applied() has changed, each once, in the order of their first
   // changes. Empty in a fork, below kLevelOfVersions, and in a state that was just loaded.
   std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
@@ -84,12 +86,12 @@ class StateMachine {
   uint64_t clock_ms() const { return versions_ ? versions_->clock_ms : 0; }
   size_t expiring() const { return data_.expiring(); }
   // The index of the first write whose deadline no tick has fixed yet; 0 if there is none.
-  LogIndex first_without_deadline() const;
+  protocol::LogIndex first_without_deadline() const;
   // How much time a tick must carry to delete a key; nullopt if no deadline is fixed.
   std::optional<uint64_t> ms_until_due() const;
 
   // The highest index that was passed to any of the above.
-  LogIndex last_applied() const { return last_applied_; }
+  protocol::LogIndex last_applied() const { return last_applied_; }
   size_t size() const;
   // Of all keys and values.
   uint64_t bytes() const { return data_.bytes(); }
@@ -131,46 +133,49 @@ class StateMachine {
 
   void CheckBase() const;
   // Begins to apply the entry at `index`.
-  void Enter(LogIndex index);
+  void Enter(protocol::LogIndex index);
   // The outcome under that id, or nullptr.
-  const Outcomes::Kept* FindKept(const WriteId& id, bool of_client) const;
+  const Outcomes::Kept* FindKept(const protocol::WriteId& id, bool of_client) const;
   StateHead Head() const;
-  Outcome Settle(LogIndex index, const Command& command, Verdict verdict);
+  protocol::Outcome Settle(protocol::LogIndex index, const protocol::Command& command,
+                           protocol::Verdict verdict);
 
-  Result Execute(LogIndex index, const Command& command);
-  Result Execute(const Write& write);
-  Result Execute(const Cas& cas);
-  Result Execute(const Delete& deletion);
-  Result Execute(const Txn& txn);
-  Result Execute(const Tick& tick);
-  Result Execute(const SetLimit& limit);
+  protocol::Result Execute(protocol::LogIndex index, const protocol::Command& command);
+  protocol::Result Execute(const protocol::Write& write);
+  protocol::Result Execute(const protocol::Cas& cas);
+  protocol::Result Execute(const protocol::Delete& deletion);
+  protocol::Result Execute(const protocol::Txn& txn);
+  protocol::Result Execute(const protocol::Tick& tick);
+  protocol::Result Execute(const protocol::SetLimit& limit);
   // Whether the limit for the data forbids it to grow by so many bytes, or forbids that write.
   bool Overfills(int64_t growth) const;
   bool Overfills(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);
 
   // Executes `op`, which must be possible. A read receives its value.
-  void ExecuteOp(TxnOp* op);
+  void ExecuteOp(protocol::TxnOp* op);
   void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
-  void NoteChange(std::string_view key, Change::Kind kind);
+  void NoteChange(std::string_view key, protocol::Change::Kind kind);
 
-  std::optional<KeyMeta> MetaOf(const Item& item) const;
+  std::optional<protocol::KeyMeta> MetaOf(const Item& item) const;
   // The first condition that does not hold, if any.
-  std::optional<IndexMismatch> Violated(std::string_view key, const Condition& condition) const;
-  std::optional<IndexMismatch> Violated(const Txn& txn) const;
+  std::optional<protocol::IndexMismatch> Violated(std::string_view key,
+                                                  const protocol::Condition& condition) const;
+  std::optional<protocol::IndexMismatch> Violated(const protocol::Txn& txn) const;
   // The two jobs of a tick. They return their share of tick_work().
   uint64_t FixDeadlines();
   uint64_t DeleteDueKeys();
 
   const StateMachine* base_ = nullptr;
-  LogIndex base_applied_ = 0;  // base's last_applied_ at the time of the fork; it must not change
+  protocol::LogIndex base_applied_ =
+      0;  // base's last_applied_ at the time of the fork; it must not change
   Data data_;
   Writers writers_;
   History history_;
   Limits limits_;
   SharedValue<Membership> membership_;  // shared with forks, which cost no copy of it
   uint64_t membership_hash_ = 0;        // of membership_; 0 as long as it is empty
-  LogIndex last_applied_ = 0;
+  protocol::LogIndex last_applied_ = 0;
   std::optional<Versions> versions_;
 
   // The first `changes_` are changed(). One more may be kept for its memory.

@@ -15,6 +15,18 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::ApplyResult;
+using protocol::Change;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Fated;
+using protocol::LogIndex;
+using protocol::OpenWriter;
+using protocol::Result;
+using protocol::SessionRefused;
+using protocol::Write;
+
 namespace {
 
 // Counts each kind of result.

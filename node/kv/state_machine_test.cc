@@ -13,6 +13,32 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::CasMismatch;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Fate;
+using protocol::Fated;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::NotAList;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::ReadsForgotten;
+using protocol::Result;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Write;
+using protocol::WriteId;
+using protocol::WriterClosed;
+
 namespace {
 
 TxnOp Saw(std::string key, std::string v) {

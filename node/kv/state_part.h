@@ -16,7 +16,7 @@
 namespace tidemark::kv {
 
 struct TermRun {  // consecutive entries of one term
-  LogIndex first = 0;
+  protocol::LogIndex first = 0;
   uint64_t term = 0;
   uint32_t stamp = 0;
   bool operator==(const TermRun&) const = default;
@@ -29,7 +29,7 @@ inline constexpr uint64_t kMostClockMs = uint64_t{1} << 60;
 
 // What a state has from kLevelOfVersions on.
 struct Versions {
-  LogIndex from = 0;            // the entry that has reached that level
+  protocol::LogIndex from = 0;  // the entry that has reached that level
   uint64_t clock_ms = 0;        // the sum of all ticks
   uint64_t max_data_bytes = 0;  // of the last SetLimit
   bool operator==(const Versions&) const = default;
@@ -38,12 +38,12 @@ struct Versions {
 // A cluster from whose backup this one descends. The backup ended at `last`.
 struct Parent {
   uint32_t cluster = 0;
-  LogIndex last = 0;
+  protocol::LogIndex last = 0;
   bool operator==(const Parent&) const = default;
 };
 
 struct StateHead {
-  LogIndex last_applied = 0;
+  protocol::LogIndex last_applied = 0;
   uint32_t cluster = 0;
   Limits limits;
   Membership membership;
@@ -59,8 +59,8 @@ struct StateHead {
 
 struct WriterPart {
   bool client = false;  // opened by a client, not by a node
-  LogIndex index = 0;
-  OpenWriter opened_as;  // for a client's writer: only `bits` is set
+  protocol::LogIndex index = 0;
+  protocol::OpenWriter opened_as;  // for a client's writer: only `bits` is set
   bool closed = false;
   std::optional<uint64_t> last_dropped;  // all outcomes up to this seq have been dropped
   bool operator==(const WriterPart&) const = default;
@@ -70,12 +70,12 @@ struct WriterPart {
 struct OutcomePart {
   uint64_t seq = 0;
   std::optional<uint64_t> operation_hash;
-  Outcome outcome;
+  protocol::Outcome outcome;
   bool operator==(const OutcomePart&) const = default;
 };
 
 struct KeyVersion {
-  LogIndex mod_index = 0;  // 0: it has not changed since Versions::from
+  protocol::LogIndex mod_index = 0;  // 0: it has not changed since Versions::from
   // A key that expires has the first until a tick fixes its deadline, and then the second.
   uint64_t ttl_ms = 0;
   uint64_t deadline_ms = 0;

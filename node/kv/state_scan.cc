@@ -7,6 +7,11 @@
 #include "node/kv/state_machine.h"
 
 namespace tidemark::kv {
+
+using protocol::BytesAroundItem;
+using protocol::kMostPageLimit;
+using protocol::Page;
+
 namespace {
 
 // Counting so many keys takes about two milliseconds.
@@ -17,7 +22,7 @@ constexpr size_t kItemsAhead = 8;
 
 }  // namespace
 
-Page StateMachine::Scan(const kv::Scan& scan) const {
+Page StateMachine::Scan(const protocol::Scan& scan) const {
   TM_ASSERT(base_ == nullptr && scan.limit > 0);
   Page page;
   if (scan.count_only) {

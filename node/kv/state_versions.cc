@@ -9,6 +9,19 @@
 #include "node/kv/state_machine.h"
 
 namespace tidemark::kv {
+
+using protocol::Change;
+using protocol::Condition;
+using protocol::Done;
+using protocol::IndexMismatch;
+using protocol::KeyMeta;
+using protocol::kMostTtlMs;
+using protocol::LogIndex;
+using protocol::Result;
+using protocol::Tick;
+using protocol::Txn;
+using protocol::TxnOp;
+
 namespace {
 
 // The most that one tick fixes, and the most that it deletes; but at least one key each. These

@@ -10,6 +10,13 @@
 #include "node/kv/quote.h"
 
 namespace tidemark::kv {
+
+using protocol::NotAList;
+using protocol::Result;
+using protocol::TooLarge;
+using protocol::Txn;
+using protocol::TxnOp;
+
 namespace {
 
 constexpr std::string_view kMissing = "null";

@@ -17,8 +17,8 @@ namespace tidemark::kv {
 // or nullopt if all are possible. `get` returns the value that a key has before `txn`. This looks
 // at sizes only and copies no values, so it takes O(operations) however much the transaction reads.
 // Adds the GrowthOf its writes to `*growth`.
-std::optional<Result> WhyImpossible(
-    const Txn& txn, const Limits& limits,
+std::optional<protocol::Result> WhyImpossible(
+    const protocol::Txn& txn, const Limits& limits,
     const std::function<std::optional<std::string_view>(std::string_view)>& get, int64_t* growth);
 
 }  // namespace tidemark::kv

@@ -7,6 +7,23 @@
 #include "node/kv/testing/store.h"
 
 namespace tidemark::kv {
+
+using protocol::Cas;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::IndexMismatch;
+using protocol::KeyMeta;
+using protocol::KeyMissing;
+using protocol::Operation;
+using protocol::Result;
+using protocol::SeqReused;
+using protocol::Tick;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Write;
+
 namespace {
 
 using OpKind = TxnOp::Kind;

@@ -6,6 +6,21 @@
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {
+
+using protocol::Command;
+using protocol::LogIndex;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::ReadsForgotten;
+using protocol::SeqReused;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::WriteId;
+using protocol::WriteName;
+using protocol::WriterClosed;
+
 namespace {
 
 // This never changes, and the rest is hashed with each outcome.

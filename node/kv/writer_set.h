@@ -19,8 +19,8 @@ namespace tidemark::kv {
 class Slice;
 
 struct Writer {
-  OpenWriter opened_as;      // for a client's writer: only `bits` is set
-  uint64_t opened_hash = 0;  // of that, and of the writer's index
+  protocol::OpenWriter opened_as;  // for a client's writer: only `bits` is set
+  uint64_t opened_hash = 0;        // of that, and of the writer's index
   bool closed = false;
   Outcomes outcomes;
 
@@ -50,34 +50,36 @@ class WriterSet {
   explicit WriterSet(const WriterSet* base);
 
   // REQUIRES: `index` is higher than those of all earlier writers.
-  void Open(LogIndex index, const OpenWriter& opened_as);
+  void Open(protocol::LogIndex index, const protocol::OpenWriter& opened_as);
   // REQUIRES: there is a writer at `index`.
-  void Close(LogIndex index);
+  void Close(protocol::LogIndex index);
 
   // Returns nullptr if the writer was forgotten or never opened.
-  const Writer* Find(LogIndex index) const;
+  const Writer* Find(protocol::LogIndex index) const;
   // Calls visit(index, writer) for each writer, in the order of the indexes.
   template <typename Visit>
   void ForEach(const Visit& visit) const;
 
   // Works as Writers::Lookup does.
-  std::optional<Outcome> Lookup(LogIndex index, const Command& command, uint64_t operation_hash);
+  std::optional<protocol::Outcome> Lookup(protocol::LogIndex index,
+                                          const protocol::Command& command,
+                                          uint64_t operation_hash);
   // Returns the outcome that a writer of this set has kept for `operation`, with what a transaction
   // has read if that is still known.
-  Outcome Told(const Outcomes::Kept& kept, const Operation& operation) const;
+  protocol::Outcome Told(const Outcomes::Kept& kept, const protocol::Operation& operation) const;
   // Returns the size of that, if the command takes `command_bytes`.
   size_t ToldBytes(const Outcomes::Kept& kept, size_t command_bytes) const;
   // Whether what the transaction at `index` has read is still known.
-  bool KeepsReadsOf(LogIndex index) const { return reads_.Find(index) != nullptr; }
+  bool KeepsReadsOf(protocol::LogIndex index) const { return reads_.Find(index) != nullptr; }
   // Keeps `outcome`, and drops older ones if there is no room. Does nothing if the writer has been
   // forgotten or the seq dropped. `operation_hash` nullopt: the outcome applies to any operation
   // under `name`.
-  void Remember(const WriteName& name, std::optional<uint64_t> operation_hash,
-                const Outcome& outcome);
+  void Remember(const protocol::WriteName& name, std::optional<uint64_t> operation_hash,
+                const protocol::Outcome& outcome);
 
   // Begins a copy of the current writers, as StateMachine::BeginCopy does. EndCopy ends it,
   // complete or not. `frozen` is the last applied log index. REQUIRES: this is not a fork.
-  void BeginCopy(LogIndex frozen);
+  void BeginCopy(protocol::LogIndex frozen);
   // `client` says whether the writers belong to clients. Returns true when there are no more parts.
   bool NextParts(bool client, Slice* slice);
   void EndCopy();
@@ -85,7 +87,7 @@ class WriterSet {
   // Add the writers and outcomes of a copy. REQUIRES: they come in the copy's order, nothing but
   // Restore has been called before, and no limit is exceeded.
   void Restore(const WriterPart& part);
-  void Restore(LogIndex index, const OutcomePart& part);
+  void Restore(protocol::LogIndex index, const OutcomePart& part);
 
   const Limits& limits() const { return limits_; }
   size_t size() const { return size_; }
@@ -95,29 +97,30 @@ class WriterSet {
   uint64_t Hash(uint64_t seed) const;
 
  private:
-  using Map = std::map<LogIndex, Writer>;
+  using Map = std::map<protocol::LogIndex, Writer>;
 
   struct Copy {
-    LogIndex frozen = 0;
-    LogIndex done = 0;  // all writers up to this index have been copied with all their outcomes
+    protocol::LogIndex frozen = 0;
+    protocol::LogIndex done =
+        0;  // all writers up to this index have been copied with all their outcomes
     // The writer whose copying has begun, and how far its outcomes have been copied.
-    LogIndex begun = 0;
+    protocol::LogIndex begun = 0;
     Outcomes::Progress progress;
     // since the copy began, still to be copied; all indexes are lower than those in own_
     Map forgotten;
-    std::vector<LogIndex> changed;
+    std::vector<protocol::LogIndex> changed;
   };
 
   // The writer at `index`, for changing it; a writer of base's is overlaid first. nullptr as in
   // Find.
-  Writer* Change(LogIndex index);
-  Writer* Overlay(LogIndex index);
+  Writer* Change(protocol::LogIndex index);
+  Writer* Overlay(protocol::LogIndex index);
   // To be called before `writer` changes: keeps what the copy still needs.
-  void Freeze(LogIndex index, Writer* writer);
-  bool ToBeCopied(LogIndex index) const;
+  void Freeze(protocol::LogIndex index, Writer* writer);
+  bool ToBeCopied(protocol::LogIndex index) const;
   // The first writer that has not been copied completely, or nullptr.
   Map::value_type* NextToCopy();
-  void Copied(LogIndex index);
+  void Copied(protocol::LogIndex index);
 
   // Add and subtract what `writer` contributes to the sums below. To change a writer: Uncount it,
   // change it, Count it again.
@@ -132,15 +135,15 @@ class WriterSet {
 
   // Base's first writer that has not been forgotten here. REQUIRES: this is a fork.
   Map::const_iterator OldestOfBase() const { return base_->own_.upper_bound(last_forgotten_); }
-  LogIndex Oldest() const;
+  protocol::LogIndex Oldest() const;
   void ForgetOldest();
   // Drops reads, and then outcomes, until they fit again. `used` is the writer that has just
   // received one.
-  void MakeRoom(LogIndex used);
+  void MakeRoom(protocol::LogIndex used);
 
   const WriterSet* base_ = nullptr;
   Map own_;  // hides a writer of base's with the same index
-  LogIndex last_forgotten_ = 0;
+  protocol::LogIndex last_forgotten_ = 0;
   // Sums over all writers that are kept, base's included:
   size_t size_ = 0;
   size_t outcomes_ = 0;

@@ -4,6 +4,9 @@
 #include "node/kv/writer_set.h"
 
 namespace tidemark::kv {
+
+using protocol::LogIndex;
+
 namespace {
 
 // The approximate size of a writer without its outcomes.

@@ -4,6 +4,21 @@
 #include "node/kv/slice.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::Command;
+using protocol::Fate;
+using protocol::Fated;
+using protocol::LogIndex;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::OpenWriter;
+using protocol::Outcome;
+using protocol::Result;
+using protocol::TagOf;
+using protocol::ToldName;
+using protocol::WriteName;
+
 namespace {
 
 // Returns the name with the tag that its owner has received.
@@ -36,7 +51,7 @@ Result Writers::Open(LogIndex index, const OpenWriter& opening) {
   return Opened{};
 }
 
-Result Writers::OpenClient(LogIndex index, const kv::OpenClient& opening) {
+Result Writers::OpenClient(LogIndex index, const protocol::OpenClient& opening) {
   clients_.Open(index, OpenWriter{.bits = opening.bits});
   return Opened{};
 }

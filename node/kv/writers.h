@@ -41,9 +41,9 @@ class Writers {
   // Returns Opened, and closes the earlier writers of the same node and incarnation. Returns
   // OpeningVoid and changes nothing if one of these that is still remembered has an equal or higher
   // number. O(writers).
-  Result Open(LogIndex index, const OpenWriter& opening);
+  protocol::Result Open(protocol::LogIndex index, const protocol::OpenWriter& opening);
   // Opens a client's writer, whose name is `index`. Such a writer is never closed.
-  Result OpenClient(LogIndex index, const kv::OpenClient& opening);
+  protocol::Result OpenClient(protocol::LogIndex index, const protocol::OpenClient& opening);
 
   // Decides by its id whether `command` may be executed; `operation_hash` is HashOperation of its
   // operation. Returns nullopt if so: execute it, then call Remember. Returns the kept outcome if
@@ -51,26 +51,30 @@ class Writers {
   // OutcomeForgotten), with `index` as its place. Drops all outcomes below id.first_unanswered,
   // unless the id belongs to another operation or has the wrong key; in these cases nothing
   // changes.
-  std::optional<Outcome> Lookup(LogIndex index, const Command& command, uint64_t operation_hash);
+  std::optional<protocol::Outcome> Lookup(protocol::LogIndex index,
+                                          const protocol::Command& command,
+                                          uint64_t operation_hash);
 
   // Keeps the outcome of `command`. REQUIRES: Lookup has just returned nullopt for it, and since
   // then the command has been executed and nothing else. If the execution itself used up the room
   // for this id, nothing is kept.
-  void Remember(const Command& command, uint64_t operation_hash, const Outcome& outcome);
+  void Remember(const protocol::Command& command, uint64_t operation_hash,
+                const protocol::Outcome& outcome);
 
   // Answers `fate`. If the write that it asks for has not arrived, the write is cancelled. `own` is
   // the name of the command that asks. If that command asks for itself, or the tag does not match
   // the name, the answer is kUnknown and nothing is cancelled.
-  Fated Decide(LogIndex index, const WriteName& own, const Fate& fate);
+  protocol::Fated Decide(protocol::LogIndex index, const protocol::WriteName& own,
+                         const protocol::Fate& fate);
 
   // Begins a copy of the current writers, as StateMachine::BeginCopy does. EndCopy ends it,
   // complete or not. `frozen` is the last applied log index.
-  void BeginCopy(LogIndex frozen);
+  void BeginCopy(protocol::LogIndex frozen);
   bool NextParts(Slice* slice);  // returns true when there are no more parts
   void EndCopy();
   // Work as in WriterSet.
   void Restore(const WriterPart& writer) { Set(writer.client).Restore(writer); }
-  void Restore(bool client, LogIndex writer, const OutcomePart& outcome) {
+  void Restore(bool client, protocol::LogIndex writer, const OutcomePart& outcome) {
     Set(client).Restore(writer, outcome);
   }
 

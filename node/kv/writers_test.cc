@@ -9,6 +9,31 @@
 #include "protocol/command.h"
 
 namespace tidemark::kv {
+
+using protocol::Cancelled;
+using protocol::CasMismatch;
+using protocol::Command;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Fated;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::NotAList;
+using protocol::OpenClient;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::OpenWriter;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::Result;
+using protocol::SeqReused;
+using protocol::SessionRefused;
+using protocol::TooLarge;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Verdict;
+using protocol::WriterClosed;
+
 namespace {
 
 // The hash of the only operation that these tests use.

@@ -9,29 +9,29 @@
 #include "common/process/names.h"
 #include "node/logging/notice.h"
 
-namespace tidemark::events {
+namespace tidemark::log_messages {
 namespace {
 
-using log::Notice;
+using logging::Notice;
 
 template <typename... Parts>
 Notice Info(const Parts&... parts) {
-  return {log::Level::kInfo, absl::StrCat(parts...)};
+  return {logging::Level::kInfo, absl::StrCat(parts...)};
 }
 template <typename... Parts>
 Notice Warning(const Parts&... parts) {
-  return {log::Level::kWarning, absl::StrCat(parts...)};
+  return {logging::Level::kWarning, absl::StrCat(parts...)};
 }
 template <typename... Parts>
 Notice Error(const Parts&... parts) {
-  return {log::Level::kError, absl::StrCat(parts...)};
+  return {logging::Level::kError, absl::StrCat(parts...)};
 }
 
-std::string Text(const std::vector<raft::NodeId>& nodes) { return absl::StrJoin(nodes, ", "); }
-std::string Text(raft::ClusterId cluster) {
+std::string Text(const std::vector<NodeId>& nodes) { return absl::StrJoin(nodes, ", "); }
+std::string Text(ClusterId cluster) {
   return absl::StrCat(absl::Hex(cluster.value(), absl::kZeroPad8));
 }
-std::string Text(raft::Incarnation incarnation) {
+std::string Text(Incarnation incarnation) {
   return absl::StrCat(absl::Hex(incarnation.value(), absl::kZeroPad16));
 }
 std::string Text(const raft::LogPosition& at) {
@@ -78,7 +78,7 @@ constexpr char kUntilAdmitted[] =
 
 // One for each event; `me` is the node to which it happened.
 struct RaftWords {
-  const raft::NodeId& me;
+  const NodeId& me;
 
   Notice operator()(const raft::BecameLeader& e) const {
     return Info(me, " leads in term ", e.term.value(), " from index ", e.index.value());
@@ -279,8 +279,8 @@ struct RaftWords {
 
 }  // namespace
 
-Notice RaftWordsFor(const raft::NodeId& node, const raft::Event& event) {
+Notice RaftWordsFor(const NodeId& node, const raft::Event& event) {
   return std::visit(RaftWords{node}, event);
 }
 
-}  // namespace tidemark::events
+}  // namespace tidemark::log_messages

@@ -4,11 +4,11 @@
 #include "node/logging/notice.h"
 #include "node/raft/events.h"
 
-namespace tidemark::events {
+namespace tidemark::log_messages {
 
 // Like WordsFor, for an event of consensus.
-log::Notice RaftWordsFor(const raft::NodeId& node, const raft::Event& event);
+logging::Notice RaftWordsFor(const NodeId& node, const raft::Event& event);
 
-}  // namespace tidemark::events
+}  // namespace tidemark::log_messages
 
 #endif  // TIDEMARK_NODE_LOG_MESSAGES_RAFT_NOTICES_H_

@@ -9,15 +9,15 @@
 #include "common/process/names.h"
 #include "node/log_messages/raft_notices.h"
 
-namespace tidemark::events {
+namespace tidemark::log_messages {
 namespace {
 
-using log::Level;
-using log::Notice;
+using logging::Level;
+using logging::Notice;
 
 // One for each event; `me` is the node to which it happened.
 struct Words {
-  const raft::NodeId& me;
+  const NodeId& me;
 
   Notice operator()(const raft::Event& e) const { return RaftWordsFor(me, e); }
 
@@ -127,7 +127,7 @@ bool Recurs(const server::Event& event) {
 
 }  // namespace
 
-Notice WordsFor(const raft::NodeId& node, const server::Event& event) {
+Notice WordsFor(const NodeId& node, const server::Event& event) {
   Notice notice = std::visit(Words{node}, event);
   notice.subject = VisitStruct(event, [](const auto& e) { return SubjectOf(e); });
   notice.recurs = Recurs(event);
@@ -138,4 +138,4 @@ std::string_view KindOf(const server::Event& event) {
   return VisitStruct(event, [](const auto& e) { return std::string_view(typeid(e).name()); });
 }
 
-}  // namespace tidemark::events
+}  // namespace tidemark::log_messages

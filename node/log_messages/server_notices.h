@@ -9,14 +9,14 @@
 #include "node/raft/types.h"
 #include "node/server/events.h"
 
-namespace tidemark::events {
+namespace tidemark::log_messages {
 
 // Returns one line. `node` is the node to which the event happened.
-log::Notice WordsFor(const raft::NodeId& node, const server::Event& event);
+logging::Notice WordsFor(const NodeId& node, const server::Event& event);
 
 // Returns the same text for all events of one struct, by which a log can count repetitions.
 std::string_view KindOf(const server::Event& event);
 
-}  // namespace tidemark::events
+}  // namespace tidemark::log_messages
 
 #endif  // TIDEMARK_NODE_LOG_MESSAGES_SERVER_NOTICES_H_

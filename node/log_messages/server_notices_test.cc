@@ -9,15 +9,13 @@
 
 #include "gtest/gtest.h"
 
-namespace tidemark::events {
+namespace tidemark::log_messages {
 namespace {
 
-using log::Level;
-using raft::Index;
-using raft::Term;
+using logging::Level;
 
-constexpr raft::ClusterId kOurs(0xabc);
-constexpr raft::ClusterId kTheirs(0xdef);
+constexpr ClusterId kOurs(0xabc);
+constexpr ClusterId kTheirs(0xdef);
 
 struct Case {
   server::Event event;
@@ -83,11 +81,11 @@ std::vector<Case> MakeCases() {
       "refused entry 9 of term 3 from n2: n1 has another one there");
   add(raft::RefusedSnapshot{Term(4), Term(3)}, Level::kError,
       "refused a snapshot that ends in term 4: it was sent in term 3");
-  add(raft::IsUnlisted{kOurs, raft::Incarnation(11)}, Level::kWarning,
+  add(raft::IsUnlisted{kOurs, Incarnation(11)}, Level::kWarning,
       "n1 is no member of cluster 00000abc yet, which knows another incarnation of it, or none. As "
       "incarnation 000000000000000b it is brought up to date");
   add(raft::PeerIsUnlisted{"n2"}, Level::kWarning, "n2 has no data, or is no member yet");
-  add(raft::BeganAnew{Term(4), raft::Incarnation(12)}, Level::kInfo,
+  add(raft::BeganAnew{Term(4), Incarnation(12)}, Level::kInfo,
       "n1 has no log, and its cluster does not take it as it was, in term 4: it begins anew, as "
       "incarnation 000000000000000c");
   add(raft::SnapshotSent{"n2", Index(9), 1000, 1010}, Level::kInfo,
@@ -163,7 +161,7 @@ const std::vector<Case>& Cases() {
 
 TEST(Words, SayWhatHappenedToWhat) {
   for (const Case& one : Cases()) {
-    const log::Notice notice = WordsFor("n1", one.event);
+    const logging::Notice notice = WordsFor("n1", one.event);
     EXPECT_EQ(notice.text.substr(0, one.text.size()), one.text);
     EXPECT_EQ(notice.level, one.level) << one.text;
   }
@@ -208,4 +206,4 @@ TEST(Kind, IsThatOfTheStruct) {
 }
 
 }  // namespace
-}  // namespace tidemark::events
+}  // namespace tidemark::log_messages

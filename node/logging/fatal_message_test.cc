@@ -14,7 +14,7 @@
 #include "gtest/gtest.h"
 #include "node/logging/log.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 // Returns what a child process writes that logs a line and then fails an assertion.
@@ -61,4 +61,4 @@ TEST_F(LastWordsTest, AreNotWaitedForForEver) {
 }
 
 }  // namespace
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

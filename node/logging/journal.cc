@@ -7,7 +7,7 @@
 
 #include "common/base/concat.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 // The variable alone is not enough: a process whose stderr was redirected inherits it too.
@@ -45,4 +45,4 @@ std::string WithJournalPriority(int fd, Level level, std::string lines) {
   return prefixed;
 }
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

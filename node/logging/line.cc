@@ -9,7 +9,7 @@
 #include "common/json/json.h"
 #include "common/text/one_line.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 // RFC 3339: 2026-11-28T19:24:46.123Z.
@@ -27,7 +27,7 @@ std::string TimeText(int64_t unix_ms) {
 
 void AppendField(std::string_view name, std::string_view text, std::string* out) {
   ConcatTo(out, out->empty() ? "{\"" : ", \"", name, "\": ");
-  wire::AppendQuoted(OneLine(text, kMaxTextBytes), out);
+  json::AppendQuoted(OneLine(text, kMaxTextBytes), out);
 }
 
 std::string JsonLine(int64_t unix_ms, std::string_view node, const Told& told) {
@@ -80,4 +80,4 @@ std::string Line(Format format, int64_t unix_ms, std::string_view node, const To
   return TextLine(unix_ms, told);
 }
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

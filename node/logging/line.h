@@ -10,7 +10,7 @@
 #include "node/logging/notice.h"
 #include "node/logging/repetitions.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 enum class Format { kText, kJson };
 
@@ -24,6 +24,6 @@ std::string_view Spelled(Level level);
 // (UTC). `node` is the node that logs; empty if it has no name yet.
 std::string Line(Format format, int64_t unix_ms, std::string_view node, const Told& told);
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging
 
 #endif  // TIDEMARK_NODE_LOGGING_LINE_H_

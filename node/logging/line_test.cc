@@ -4,7 +4,7 @@
 
 #include "gtest/gtest.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 constexpr int64_t kMoment = 1'795'893'886'123;  // 2026-11-28T19:24:46.123Z
@@ -54,4 +54,4 @@ TEST(Line, IsNoLongerThanAPipeTakesAtOnce) {
 }
 
 }  // namespace
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

@@ -9,7 +9,7 @@
 #include "common/base/fatal_message.h"
 #include "node/logging/journal.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 constexpr std::chrono::milliseconds kPatience(1000);
@@ -89,4 +89,4 @@ void Log::Write(Time now) {
   told_.clear();
 }
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

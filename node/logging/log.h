@@ -16,7 +16,7 @@
 #include "node/logging/states.h"
 #include "node/logging/writer.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 struct Options {
   Level least = Level::kInfo;
@@ -59,6 +59,6 @@ class Log {
   std::unique_ptr<Writer> writer_;  // null in virtual time
 };
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging
 
 #endif  // TIDEMARK_NODE_LOGGING_LOG_H_

@@ -8,7 +8,7 @@
 
 #include "gtest/gtest.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 class LogTest : public testing::Test {
@@ -87,4 +87,4 @@ TEST_F(LogTest, InRealTimeTheEndWaitsForTheLines) {
 }
 
 }  // namespace
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 enum class Level { kDebug, kInfo, kWarning, kError };
 
@@ -16,6 +16,6 @@ struct Notice {
   bool recurs = false;  // it is given again and again while that state lasts
 };
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging
 
 #endif  // TIDEMARK_NODE_LOGGING_NOTICE_H_

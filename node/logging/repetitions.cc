@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 void Repetitions::Take(Time now, Notice notice, std::string_view kind, std::vector<Told>* told) {
   if (now >= next_end_) PassDeadline(now, told);
@@ -66,4 +66,4 @@ void Repetitions::TellHeldBack(Time now, Kind* kind, std::vector<Told>* told) {
   *kind = Kind{now, {}, true, 0, {}};
 }
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

@@ -13,7 +13,7 @@
 #include "common/base/time.h"
 #include "node/logging/notice.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 // A notice that is to be logged.
 struct Told {
@@ -64,6 +64,6 @@ class Repetitions {
   Time deadline_ = Time::Never();
 };
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging
 
 #endif  // TIDEMARK_NODE_LOGGING_REPETITIONS_H_

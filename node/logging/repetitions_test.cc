@@ -8,7 +8,7 @@
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 class RepetitionsTest : public testing::Test {
@@ -120,4 +120,4 @@ TEST_F(RepetitionsTest, EachKindHasItsOwnMinute) {
 }
 
 }  // namespace
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

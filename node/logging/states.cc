@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 size_t HashOf(const Notice& notice) { return std::hash<std::string>()(notice.text); }
@@ -73,4 +73,4 @@ void States::UpdateDeadline() {
   for (const auto& [name, subject] : subjects_) deadline_ = std::min(deadline_, subject.Due());
 }
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

@@ -13,7 +13,7 @@
 #include "node/logging/notice.h"
 #include "node/logging/repetitions.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 // Takes the notices that have a subject. Each subject may have kBurst lines at once, and earns
 // another one with each kPause. A change for which no line is left is held back until there is one,
@@ -59,6 +59,6 @@ class States {
   Time deadline_ = Time::Never();
 };
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging
 
 #endif  // TIDEMARK_NODE_LOGGING_STATES_H_

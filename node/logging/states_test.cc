@@ -10,7 +10,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 using testing::ElementsAre;
@@ -107,4 +107,4 @@ TEST_F(StatesTest, TheLastLineIsTrueAfterAPauseAndLinesAreFew) {
 }
 
 }  // namespace
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

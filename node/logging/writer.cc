@@ -14,7 +14,7 @@
 
 #include "common/base/assert.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 constexpr std::chrono::milliseconds kBetweenLooks(5);
@@ -146,4 +146,4 @@ void Writer::LetOut(std::chrono::milliseconds patience) {
   }
 }
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace tidemark::log {
+namespace tidemark::logging {
 
 // Waits until all of `text` is written. Returns false if that is not possible.
 bool WriteAll(int fd, std::string_view text);
@@ -57,6 +57,6 @@ class Writer {
   const std::shared_ptr<State> state_;
 };
 
-}  // namespace tidemark::log
+}  // namespace tidemark::logging
 
 #endif  // TIDEMARK_NODE_LOGGING_WRITER_H_

@@ -10,7 +10,7 @@
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::log {
+namespace tidemark::logging {
 namespace {
 
 using std::chrono::milliseconds;
@@ -137,4 +137,4 @@ TEST(WriterTest, LetsOutWhatWaits) {
 }
 
 }  // namespace
-}  // namespace tidemark::log
+}  // namespace tidemark::logging

@@ -18,11 +18,11 @@ genrule(
         constant() { printf 'const std::string_view %s = R"~~~(' $$1; cat $$2; echo ')~~~";'; }
         {
           echo '#include "node/monitoring/page_files.h"'
-          echo 'namespace tidemark::watch {'
+          echo 'namespace tidemark::monitoring {'
           constant kLiveHtml $(location live.html)
           constant kLiveCss $(location live.css)
           constant kLiveJs $(location live.js)
-          echo '}  // namespace tidemark::watch'
+          echo '}  // namespace tidemark::monitoring'
         } >$@
     """,
 )

@@ -7,7 +7,7 @@
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 namespace {
 
 std::string SecondsText(Duration duration) {
@@ -63,4 +63,4 @@ void Exposition::Sample(std::string_view suffix, Labels labels, std::string_view
   ConcatTo(&text_, labels.size() > 0 ? "} " : " ", value, "\n");
 }
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring

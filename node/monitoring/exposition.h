@@ -11,7 +11,7 @@
 
 #include "common/base/time.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 class Exposition {
  public:
@@ -41,6 +41,6 @@ class Exposition {
   std::string text_;
 };
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring
 
 #endif  // TIDEMARK_NODE_MONITORING_EXPOSITION_H_

@@ -15,7 +15,7 @@
 #include "common/text/whole_file.h"
 #include "protocol/version.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 namespace {
 
 std::string_view RoleOf(const raft::Raft& raft) {
@@ -35,7 +35,8 @@ void ExposeStanding(const server::Server& server, Exposition* out) {
   std::string cluster;
   if (raft.cluster()) AppendHex(raft.cluster().value(), 8, &cluster);
   out->Metric("tidemark_info", "The names of this node and its cluster, and its release.")
-      .Add(1, {{"node", server.node_id()}, {"cluster_id", cluster}, {"version", wire::kVersion}});
+      .Add(1,
+           {{"node", server.node_id()}, {"cluster_id", cluster}, {"version", protocol::kVersion}});
   out->Metric("tidemark_role", "1 for the role of this node. A learner has no vote.");
   for (const std::string_view role : {"leader", "follower", "candidate", "learner"}) {
     out->Add(role == RoleOf(raft), {{"role", role}});
@@ -168,4 +169,4 @@ void ExposeMachine(const std::string& directory, const net::Security& security, 
   ExposeProcess(out);
 }
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring

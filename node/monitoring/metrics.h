@@ -10,7 +10,7 @@
 #include "node/net/security.h"
 #include "node/server/server.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 // For the core.
 void ExposeServer(const server::Server& server, Time now, Exposition* out);
@@ -20,6 +20,6 @@ void ExposeClients(const net::ClientPort& clients, Exposition* out);
 // Not for the core, because it asks the file system. `directory` may be empty.
 void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out);
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring
 
 #endif  // TIDEMARK_NODE_MONITORING_METRICS_H_

@@ -14,7 +14,7 @@
 #include "node/net/clients/request_counts.h"
 #include "node/net/http/problem.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 namespace {
 
 // However many pages are open.
@@ -24,7 +24,7 @@ constexpr Duration kLongestPause = Duration::Millis(5'000);
 
 std::string JsonString(std::string_view text) {
   std::string quoted;
-  wire::AppendQuoted(text, &quoted);
+  json::AppendQuoted(text, &quoted);
   return quoted;
 }
 
@@ -34,9 +34,9 @@ void RespondWith(std::string_view status, http::Exchange* exchange) {
                            JsonString(exchange->site().node), "}\n"));
 }
 
-void FinishProbe(server::Reply&& reply, http::Exchange* exchange) {
-  auto* const error = std::get_if<server::Error>(&reply.body);
-  if (error == nullptr || error->code == server::ErrorCode::kKeyMissing) {
+void FinishProbe(protocol::Reply&& reply, http::Exchange* exchange) {
+  auto* const error = std::get_if<protocol::Error>(&reply.body);
+  if (error == nullptr || error->code == protocol::ErrorCode::kKeyMissing) {
     return RespondWith("ready", exchange);
   }
   exchange->Fail({503, std::move(*error)});
@@ -47,16 +47,16 @@ void FinishProbe(server::Reply&& reply, http::Exchange* exchange) {
 void ServeReadiness(http::Exchange* exchange) {
   // With a bound of zero it would wait for a leader for as long as any request may take.
   const Duration bound = std::max(exchange->site().max_staleness, Duration::Millis(1));
-  server::RywReadRequest read{.key = std::string(net::kProbedKey),
-                              .prefer_follower = true,
-                              .bounds = {bound, server::IfBehind::kWait}};
-  exchange->Ask({.body = std::move(read)}, [](server::Reply&& reply, http::Exchange* answered) {
-    const auto* const error = std::get_if<server::Error>(&reply.body);
-    if (error == nullptr || error->reason != server::Reason::kLevelTooLow) {
+  protocol::RywReadRequest read{.key = std::string(net::kProbedKey),
+                                .prefer_follower = true,
+                                .bounds = {bound, protocol::IfBehind::kWait}};
+  exchange->Ask({.body = std::move(read)}, [](protocol::Reply&& reply, http::Exchange* answered) {
+    const auto* const error = std::get_if<protocol::Error>(&reply.body);
+    if (error == nullptr || error->reason != protocol::Reason::kLevelTooLow) {
       return FinishProbe(std::move(reply), answered);
     }
     // Until all members are upgraded, the reads of HTTP are linearizable.
-    answered->Ask({.body = server::ReadRequest{std::string(net::kProbedKey)}}, FinishProbe);
+    answered->Ask({.body = protocol::ReadRequest{std::string(net::kProbedKey)}}, FinishProbe);
   });
 }
 
@@ -143,8 +143,8 @@ void Watch::AskMembers(Time now) {
   if (now < asked_at_ + kBetweenAsks) return;
   if (now > std::exchange(asked_at_, now) + kLongestPause) heard_.clear();
   const raft::Raft& raft = parts_.node->server().raft();
-  std::map<raft::NodeId, Heard> members;
-  for (const raft::NodeId& peer : raft.peer_ids()) {
+  std::map<NodeId, Heard> members;
+  for (const NodeId& peer : raft.peer_ids()) {
     // --cluster may name nodes that have left since.
     const Membership& wanted = parts_.node->server().machine().membership();
     if (!wanted.members.empty() && wanted.Find(peer) == nullptr) continue;
@@ -156,7 +156,7 @@ void Watch::AskMembers(Time now) {
   own_ = MetricsOfCore(Exposition::Form::kTerse);
 }
 
-void Watch::HandleNote(const raft::NodeId& peer, const std::string& note) {
+void Watch::HandleNote(const NodeId& peer, const std::string& note) {
   const raft::Raft& raft = parts_.node->server().raft();
   if (note.empty() && raft.IsPeer(peer)) {
     parts_.peers->SendNote(raft.HeaderFor(peer), MetricsOfCore(Exposition::Form::kTerse));
@@ -166,8 +166,8 @@ void Watch::HandleNote(const raft::NodeId& peer, const std::string& note) {
 }
 
 std::string Watch::ClusterJson(Time now, const std::string& own) const {
-  const raft::NodeId& self = parts_.node->server().node_id();
-  std::map<raft::NodeId, Heard> all = heard_;
+  const NodeId& self = parts_.node->server().node_id();
+  std::map<NodeId, Heard> all = heard_;
   all[self] = {.metrics = own};
   std::string json = Concat(R"({"node": )", JsonString(self), R"(, "members": [)");
   const raft::Configuration* const configuration =
@@ -185,4 +185,4 @@ std::string Watch::ClusterJson(Time now, const std::string& own) const {
   return json + "]}\n";
 }
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring

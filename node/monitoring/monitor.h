@@ -20,7 +20,7 @@
 #include "node/net/peers/peer_port.h"
 #include "node/net/security.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 // All must outlive the Watch.
 struct Parts {
@@ -41,7 +41,7 @@ class Watch {
   // This object must live as long as the routes are used.
   void AddRoutes(std::vector<http::Route>* routes);
   // An empty note asks for this node's metrics, and any other has those of `peer`.
-  void HandleNote(const raft::NodeId& peer, const std::string& note);
+  void HandleNote(const NodeId& peer, const std::string& note);
 
  private:
   struct Heard {
@@ -59,11 +59,11 @@ class Watch {
 
   const Parts parts_;
   const Time started_at_;
-  std::map<raft::NodeId, Heard> heard_;  // of the other members
+  std::map<NodeId, Heard> heard_;  // of the other members
   Time asked_at_;
   std::string own_;  // this node's metrics at that time
 };
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring
 
 #endif  // TIDEMARK_NODE_MONITORING_MONITOR_H_

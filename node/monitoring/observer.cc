@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 void Observer::Times::Add(Duration time) {
   size_t bucket = 0;
@@ -27,7 +27,7 @@ void Observer::Stepped(const raft::Raft& raft, Time begun_at, Time now) {
   // A node that has begun anew with an empty directory does not say that it has room again.
   const raft::BootId before = std::exchange(boot_id_, raft.identity().boot_id);
   if (before != raft::BootId() && before != boot_id_) disk_full_ = false;
-  const raft::Index last = raft.log().last_index();
+  const Index last = raft.log().last_index();
   if (sync_ && last < sync_->index) sync_.reset();  // the entry was dropped
   if (sync_ && raft.durable_index() >= sync_->index) {
     syncs_.Add(begun_at - sync_->begun_at);
@@ -50,4 +50,4 @@ void Observer::Expose(Time now, Exposition* out) const {
   out->Metric("tidemark_disk_full", "1 while the disk has no room for entries.").Add(disk_full_);
 }
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring

@@ -11,7 +11,7 @@
 #include "node/raft/raft.h"
 #include "node/server/events.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 class Observer {
  public:
@@ -33,7 +33,7 @@ class Observer {
   };
   // One entry at a time is followed on its way to the disk.
   struct Sync {
-    raft::Index index;
+    Index index;
     Time begun_at;
   };
 
@@ -46,6 +46,6 @@ class Observer {
   raft::BootId boot_id_;
 };
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring
 
 #endif  // TIDEMARK_NODE_MONITORING_OBSERVER_H_

@@ -4,12 +4,12 @@
 
 #include <string_view>
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 extern const std::string_view kLiveHtml;
 extern const std::string_view kLiveCss;
 extern const std::string_view kLiveJs;
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring
 
 #endif  // TIDEMARK_NODE_MONITORING_PAGE_FILES_H_

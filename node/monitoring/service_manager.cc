@@ -10,7 +10,7 @@
 
 #include "common/base/concat.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 absl::Status NotifyServiceManager(std::string_view state) {
   const char* const variable = std::getenv("NOTIFY_SOCKET");
@@ -35,4 +35,4 @@ absl::Status NotifyServiceManager(std::string_view state) {
   return sent ? absl::OkStatus() : failure(error);
 }
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring

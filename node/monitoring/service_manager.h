@@ -6,12 +6,12 @@
 
 #include "absl/status/status.h"
 
-namespace tidemark::watch {
+namespace tidemark::monitoring {
 
 // Sends `state`, such as "READY=1", to the socket in NOTIFY_SOCKET. Does nothing if that variable
 // is not set. Waits for a second at most.
 absl::Status NotifyServiceManager(std::string_view state);
 
-}  // namespace tidemark::watch
+}  // namespace tidemark::monitoring
 
 #endif  // TIDEMARK_NODE_MONITORING_SERVICE_MANAGER_H_

@@ -15,9 +15,9 @@
 namespace tidemark::net {
 
 // An I/O thread's message for the log, which only the core may use. For `kind` see
-// log::Repetitions::Take.
+// logging::Repetitions::Take.
 struct LogMessage {
-  log::Notice notice;
+  logging::Notice notice;
   std::string kind;
 };
 

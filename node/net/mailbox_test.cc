@@ -29,7 +29,7 @@ TEST_F(MailboxTest, AnnouncesWhatIsPutIn) {
   std::vector<server::Input> inputs = Persisted(1);
   mailbox.Put(&inputs, 10);
   EXPECT_TRUE(inputs.empty());
-  mailbox.Put(LogMessage{{log::Level::kInfo, "text"}, ""});
+  mailbox.Put(LogMessage{{logging::Level::kInfo, "text"}, ""});
   EXPECT_TRUE(Announced());
   const MailboxContents mail = mailbox.TakeAll();
   EXPECT_EQ(mail.inputs.size(), 1u);
@@ -56,7 +56,7 @@ TEST_F(MailboxTest, AcceptsInputsWhenItIsFull) {
 }
 
 TEST_F(MailboxTest, DropsAndCountsLogMessagesBeyondALimit) {
-  for (int i = 0; i < 1'010; ++i) mailbox.Put(LogMessage{{log::Level::kInfo, "text"}, ""});
+  for (int i = 0; i < 1'010; ++i) mailbox.Put(LogMessage{{logging::Level::kInfo, "text"}, ""});
   const MailboxContents mail = mailbox.TakeAll();
   EXPECT_EQ(mail.log_messages.size(), 1'000u);
   EXPECT_EQ(mail.log_messages_dropped, 10u);

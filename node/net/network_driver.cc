@@ -33,8 +33,8 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 constexpr char kBootstrapAdvice[] =
     "If this is to be a new cluster, start each of its nodes once with --bootstrap";
 
-std::vector<raft::NodeId> NamesIn(const std::map<raft::NodeId, Address>& nodes) {
-  std::vector<raft::NodeId> names;
+std::vector<NodeId> NamesIn(const std::map<NodeId, Address>& nodes) {
+  std::vector<NodeId> names;
   for (const auto& [name, address] : nodes) names.push_back(name);
   return names;
 }
@@ -64,7 +64,7 @@ std::string AwaitedLeader(const NetworkOptions& options) {
 
 }  // namespace
 
-NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, log::Log* log)
+NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, logging::Log* log)
     : options_(std::move(options)),
       signals_(signals),
       log_(log),
@@ -95,9 +95,9 @@ host::ExitStatus NetworkDriver::Run() {
     status = node_->status();
   }
   if (status.ok()) {
-    Log(log::Level::kInfo, Concat(options_.id, " has stopped: ", step_times_.ToString()));
+    Log(logging::Level::kInfo, Concat(options_.id, " has stopped: ", step_times_.ToString()));
   } else {
-    Log(log::Level::kError, std::string(status.message()));
+    Log(logging::Level::kError, std::string(status.message()));
     DeliverLastAnswers();
   }
   log_->Finish(Now());
@@ -112,7 +112,7 @@ absl::Status NetworkDriver::Start() {
   while (threads_.size() <= options_.io_threads) threads_.push_back(std::make_unique<IoThread>());
   const absl::StatusOr<Ports> ports =
       OpenPorts(options_, *security_, threads_[0]->loop(), signals_, [this](std::string text) {
-        mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(text)}, ""});
+        mailbox_.Put(LogMessage{{logging::Level::kWarning, std::move(text)}, ""});
       });
   if (absl::IsCancelled(ports.status())) {
     phase_ = Phase::kStopped;
@@ -130,13 +130,13 @@ absl::Status NetworkDriver::Start() {
   const bool had_data = start->had_data();
   bootstraps_ = options_.server.raft.may_bootstrap && !had_data;
   if (is_empty && !bootstraps_) {
-    Log(log::Level::kInfo, Concat(options_.id, " has no data and ", AwaitedLeader(options_)));
+    Log(logging::Level::kInfo, Concat(options_.id, " has no data and ", AwaitedLeader(options_)));
   }
-  const disk::Runs runs =
-      options_.start.directory.empty() ? disk::Runs::kInCall : disk::Runs::kInThread;
+  const disk_workers::Runs runs = options_.start.directory.empty() ? disk_workers::Runs::kInCall
+                                                                   : disk_workers::Runs::kInThread;
   host::FrontEnd* const front_end = this;
   const auto announce = [this, runs] {
-    if (runs == disk::Runs::kInThread) AnnounceNewsOfDisk();
+    if (runs == disk_workers::Runs::kInThread) AnnounceNewsOfDisk();
   };
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end, announce);
@@ -161,7 +161,7 @@ void NetworkDriver::Serve(const Ports& ports) {
   context.limits = &limits_;
   context.core = &mailbox_;
   context.urgent = &urgent_mailbox_;
-  context.on_note = [this](const raft::NodeId& from, const std::string& text) {
+  context.on_note = [this](const NodeId& from, const std::string& text) {
     watch_->HandleNote(from, text);
   };
   security_->Configure(&context);
@@ -173,18 +173,18 @@ void NetworkDriver::Serve(const Ports& ports) {
                                           security_->client_transport(), &client_mailbox_);
   std::string directory = options_.start.directory;
   if (!directory.empty()) ConcatTo(&directory, "/", storage::DirectoryName(options_.id));
-  watch_ = std::make_unique<watch::Watch>(watch::Parts{node_.get(), &observer_, clients_.get(),
-                                                       peers_.get(), security_.get(), &mailbox_,
-                                                       std::move(directory)});
+  watch_ = std::make_unique<monitoring::Watch>(
+      monitoring::Parts{node_.get(), &observer_, clients_.get(), peers_.get(), security_.get(),
+                        &mailbox_, std::move(directory)});
   threads_[0]->RunEverySecond([this] { ReloadSecurity(/*always=*/false); });
   const auto add_others = [this](const std::vector<ListeningSocket>& all, auto& port, auto whom) {
     for (size_t i = 1; i < all.size(); ++i) {
       port.ListenOn(all[i].fd);
-      Log(log::Level::kInfo,
+      Log(logging::Level::kInfo,
           Concat(options_.id, " also accepts ", whom, " on ", all[i].endpoint.ToString()));
     }
   };
-  Log(log::Level::kInfo,
+  Log(logging::Level::kInfo,
       Concat(options_.id, " listens for clients on ", clients.endpoint.ToString(),
              " and for nodes on ", peers.endpoint.ToString()));
   add_others(ports.clients, *clients_, "clients");
@@ -200,7 +200,7 @@ void NetworkDriver::ServeHttp(const std::vector<ListeningSocket>& sockets) {
   for (const ListeningSocket& socket : sockets) {
     clients_->ListenOn(socket.fd, security_->client_transport(&needs_https_),
                        http::ProtocolOf(&site_));
-    Log(log::Level::kInfo, Concat(options_.id, " serves HTTP on ", socket.endpoint.ToString()));
+    Log(logging::Level::kInfo, Concat(options_.id, " serves HTTP on ", socket.endpoint.ToString()));
   }
 }
 
@@ -244,7 +244,7 @@ void NetworkDriver::HandleSignals() {
       continue;
     }
     if (phase_ != Phase::kRunning) continue;
-    Log(log::Level::kInfo, Concat(options_.id, " is told to stop"));
+    Log(logging::Level::kInfo, Concat(options_.id, " is told to stop"));
     NotifySystemd("STOPPING=1");
     // A disk that hangs could keep a thread for longer.
     Signals::ExitAfter(kExitTimeout);
@@ -278,7 +278,7 @@ std::vector<server::Input> NetworkDriver::Unpack(MailboxContents contents) {
     log_->Tell(Now(), std::move(message.notice), message.kind);
   }
   if (contents.log_messages_dropped > 0) {
-    Log(log::Level::kWarning,
+    Log(logging::Level::kWarning,
         Concat(contents.log_messages_dropped, " messages about connections were dropped"));
   }
   return std::move(contents.inputs);
@@ -307,8 +307,8 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
   requests_.StepTook(step);
   if (step * 10 > options_.server.raft.election_timeout_min) {
     log_->Tell(Now(),
-               {log::Level::kWarning, Concat(options_.id, " was busy for ", step.ToMillis(),
-                                             " ms: its heartbeats may come too late")},
+               {logging::Level::kWarning, Concat(options_.id, " was busy for ", step.ToMillis(),
+                                                 " ms: its heartbeats may come too late")},
                "slow step");
   }
   CheckShutdown(Now());
@@ -320,13 +320,13 @@ void NetworkDriver::Flush() {
   clients_->HandOver();
 }
 
-void NetworkDriver::SendReply(server::Reply&& reply) {
-  if (auto* status = std::get_if<server::StatusOk>(&reply.body)) {
+void NetworkDriver::SendReply(protocol::Reply&& reply) {
+  if (auto* status = std::get_if<protocol::StatusOk>(&reply.body)) {
     status->rejected_messages += clients_->counts().refused_lines;
   }
   // Only this front end has the flag.
-  auto* const error = std::get_if<server::Error>(&reply.body);
-  if (error != nullptr && error->code == server::ErrorCode::kUnavailable &&
+  auto* const error = std::get_if<protocol::Error>(&reply.body);
+  if (error != nullptr && error->code == protocol::ErrorCode::kUnavailable &&
       node_->server().raft().unbootstrapped() && !options_.start.join && !node_->had_data()) {
     ConcatTo(&error->text, ". ", kBootstrapAdvice);
   }
@@ -335,10 +335,10 @@ void NetworkDriver::SendReply(server::Reply&& reply) {
 
 void NetworkDriver::Tell(const server::Event& event) {
   observer_.Tell(event);
-  log_->Tell(Now(), events::WordsFor(options_.id, event), events::KindOf(event));
+  log_->Tell(Now(), log_messages::WordsFor(options_.id, event), log_messages::KindOf(event));
 }
 
-void NetworkDriver::Log(log::Level level, std::string text) {
+void NetworkDriver::Log(logging::Level level, std::string text) {
   log_->Tell(Now(), {level, std::move(text)});
 }
 
@@ -355,14 +355,16 @@ void NetworkDriver::ReloadSecurity(bool always) {
   // Before the messages, of which there is at least one then, and which cause a step.
   if (reloaded.for_peers) peer_certificates_changed_ = true;
   for (const std::string_view files : reloaded.succeeded) {
-    mailbox_.Put(LogMessage{{log::Level::kInfo, Concat(files, " were reloaded"), kSubject}, ""});
+    mailbox_.Put(
+        LogMessage{{logging::Level::kInfo, Concat(files, " were reloaded"), kSubject}, ""});
   }
   if (!reloaded.problems.empty()) {  // in one line, which outdates all that were logged before
     std::string text = Concat("a reload has failed: ", absl::StrJoin(reloaded.problems, ". "));
-    mailbox_.Put(LogMessage{{log::Level::kError, std::move(text), kSubject, /*recurs=*/true}, ""});
+    mailbox_.Put(
+        LogMessage{{logging::Level::kError, std::move(text), kSubject, /*recurs=*/true}, ""});
   }
   for (std::string& warning : security_->NewWarnings(std::time(nullptr))) {
-    mailbox_.Put(LogMessage{{log::Level::kWarning, std::move(warning)}, ""});
+    mailbox_.Put(LogMessage{{logging::Level::kWarning, std::move(warning)}, ""});
   }
 }
 
@@ -374,22 +376,22 @@ void NetworkDriver::ReportMissingPeers(Time now) {
   if (!bootstraps_) {
     missing_report_at_ = Time::Never();
     if (node_->server().raft().cluster()) return;
-    return Log(log::Level::kWarning,
+    return Log(logging::Level::kWarning,
                Concat(options_.id, " has no data, and no leader has called it. ", kBootstrapAdvice,
                       "; otherwise add it to the members"));
   }
   missing_report_at_ = now + kMissingReportInterval;
   const std::string missing = peers_->links().DescribeMissing(now);
   if (missing.empty()) return;
-  Log(log::Level::kWarning,
+  Log(logging::Level::kWarning,
       Concat(options_.id, " has waited for ", (now - started_at_).ToMillis() / 1'000,
              " s to bootstrap the cluster, and lacks ", missing,
              ": start all nodes in --cluster with --bootstrap, and check their addresses"));
 }
 
 void NetworkDriver::NotifySystemd(std::string_view state) {
-  const absl::Status status = watch::NotifyServiceManager(state);
-  if (!status.ok()) Log(log::Level::kWarning, std::string(status.message()));
+  const absl::Status status = monitoring::NotifyServiceManager(state);
+  if (!status.ok()) Log(logging::Level::kWarning, std::string(status.message()));
 }
 
 void NetworkDriver::Enter(Phase phase, Duration timeout) {

@@ -43,10 +43,10 @@
 namespace tidemark::net {
 
 struct NetworkOptions {
-  raft::NodeId id;
+  NodeId id;
   // The address for peers of nodes of the cluster: of all that bootstrap it, otherwise of some.
   // This node is among them.
-  std::map<raft::NodeId, Address> cluster;
+  std::map<NodeId, Address> cluster;
   Address client_listen;
   Address peer_listen;
   std::optional<Address> http_listen;
@@ -64,7 +64,7 @@ struct NetworkOptions {
 class NetworkDriver final : private host::FrontEnd {
  public:
   // `signals` and `log` must outlive this object. REQUIRES: options.cluster contains options.id.
-  NetworkDriver(NetworkOptions options, Signals* signals, log::Log* log);
+  NetworkDriver(NetworkOptions options, Signals* signals, logging::Log* log);
   ~NetworkDriver() override;
 
   // Runs the node until it is told to stop or cannot continue. The log says why it has ended.
@@ -110,14 +110,14 @@ class NetworkDriver final : private host::FrontEnd {
 
   // FrontEnd
   void Tell(const server::Event& event) override;
-  void Log(log::Level level, std::string text) override;
+  void Log(logging::Level level, std::string text) override;
   void Send(server::PeerMessage message) override { peers_->Send(std::move(message)); }
-  void SendReply(server::Reply&& reply) override;
+  void SendReply(protocol::Reply&& reply) override;
   void AdoptLimits(const Limits& limits) override { limits_.Set(limits); }
 
   const NetworkOptions options_;
   Signals* const signals_;
-  log::Log* const log_;
+  logging::Log* const log_;
   Baton baton_;
   Mailbox urgent_mailbox_;  // for the peers' urgent messages
   Mailbox mailbox_;         // for everything else but the clients
@@ -132,8 +132,8 @@ class NetworkDriver final : private host::FrontEnd {
   std::unique_ptr<PeerPort> peers_;
   std::unique_ptr<host::LocalNode> node_;
   StepTimes step_times_;
-  watch::Observer observer_;
-  std::unique_ptr<watch::Watch> watch_;
+  monitoring::Observer observer_;
+  std::unique_ptr<monitoring::Watch> watch_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
   std::atomic<bool> knows_leader_ = false;               // after the last step
   Time started_at_;

@@ -64,7 +64,7 @@ class FullMailboxTest : public ::testing::Test {
   const std::string log_path_;
   const int log_fd_;
   Signals signals_;  // before all threads
-  log::Log log_;
+  logging::Log log_;
   NetworkDriver driver_;
   host::ExitStatus status_ = host::kExitOk;
   std::thread thread_;
@@ -89,15 +89,15 @@ TEST_F(FullMailboxTest, AllClientsAreHeardInTheEnd) {
 // Each message is for a former incarnation of n1, which counts it.
 TEST_F(FullMailboxTest, AllMessagesOfOtherNodesAreHeardInTheEnd) {
   constexpr int kMessages = 100;
-  const raft::Member n2{"n2", raft::Incarnation(5)};
+  const Member n2{"n2", Incarnation(5)};
   Hello hello;
   hello.node = n2;
   hello.node_ids = {"n1", "n2"};
   std::string bytes;
   AppendHello(hello, &bytes);
   Client peer(PeerPort());
-  const raft::CommitNotice notice{raft::Term(1), {raft::Term(1), raft::Index(1)}};
-  const server::PeerMessage message{{n2, {"n1", raft::Incarnation(5)}, {}}, raft::Body(notice)};
+  const raft::CommitNotice notice{Term(1), {Term(1), Index(1)}};
+  const server::PeerMessage message{{n2, {"n1", Incarnation(5)}, {}}, raft::Body(notice)};
   for (int i = 0; i < kMessages; ++i) {
     wire::AppendFrame(message, wire::kNewestPeerVersion, &bytes);
     peer.Send(bytes);

@@ -22,7 +22,7 @@ absl::Status Unencrypted(const Endpoint& endpoint, std::string_view flags) {
 }
 
 // With another node's certificate all others would refuse this node.
-auto BelongsTo(const raft::NodeId& node, const std::string& shared_uri, const std::string& file) {
+auto BelongsTo(const NodeId& node, const std::string& shared_uri, const std::string& file) {
   return [node, shared_uri, file](const std::vector<std::string>& uris) {
     if (MayBeOf(node, shared_uri, uris)) return absl::OkStatus();
     return absl::InvalidArgumentError(
@@ -46,7 +46,7 @@ std::string SharedUri(std::string name) {
 Security::Security(const SecurityOptions& options)
     : options_(options), token_file_({options.tokens}) {}
 
-absl::StatusOr<std::unique_ptr<Security>> Security::Load(const raft::NodeId& node,
+absl::StatusOr<std::unique_ptr<Security>> Security::Load(const NodeId& node,
                                                          const SecurityOptions& options) {
   std::unique_ptr<Security> security(new Security(options));
   if (!options.clients.certificate.empty()) {

@@ -34,7 +34,7 @@ class Security {
  public:
   // Reads all files. Returns InvalidArgument if one is unusable, or if this is not the certificate
   // of `node`. The message says what to do.
-  static absl::StatusOr<std::unique_ptr<Security>> Load(const raft::NodeId& node,
+  static absl::StatusOr<std::unique_ptr<Security>> Load(const NodeId& node,
                                                         const SecurityOptions& options);
 
   // Returns an error if data would go through a network unencrypted: TLS is missing, one of these

@@ -205,7 +205,7 @@ class SecureClientsTest : public ::testing::Test {
       bell_.Wait(20);
       for (server::Input& input : mailbox_.TakeAll().inputs) {
         ++asked_;
-        port_->Send({std::get<server::ClientRequest>(input).from, server::EchoOk{"1"}});
+        port_->Send({std::get<protocol::ClientRequest>(input).from, protocol::EchoOk{"1"}});
       }
       port_->Flush();
     }

@@ -188,7 +188,7 @@ void Describe(CLI::App* app, ServeFlags* flags) {
 // A sentence that tells the user what to do.
 using Problem = std::string;
 
-Problem ParseCluster(const ServeFlags& flags, std::map<raft::NodeId, Address>* cluster) {
+Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster) {
   for (const std::string& node : flags.cluster) {
     const size_t equals = node.find('=');
     if (equals == 0 || equals == std::string::npos) {
@@ -218,7 +218,7 @@ Problem ParseCluster(const ServeFlags& flags, std::map<raft::NodeId, Address>* c
 // Only a new cluster has these learners.
 Problem ProblemWithLearners(const NetworkOptions& options) {
   if (!options.server.raft.may_bootstrap) return "";
-  std::vector<raft::NodeId> nodes;
+  std::vector<NodeId> nodes;
   for (const auto& [name, address] : options.cluster) nodes.push_back(name);
   return host::ProblemWithLearners(options.server.raft.learners, nodes);
 }
@@ -379,7 +379,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
 }
 
 // Otherwise a new and empty cluster would take the clients' writes.
-void ForbidSecondBootstrap(NetworkOptions* options, log::Log* log) {
+void ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
   if (!options->server.raft.may_bootstrap) return;
   storage::Owner owner{options->id, {}, /*may_differ=*/true};
   for (const auto& [name, address] : options->cluster) owner.node_ids.push_back(name);
@@ -388,7 +388,7 @@ void ForbidSecondBootstrap(NetworkOptions* options, log::Log* log) {
   if (sign.empty()) return;
   options->server.raft.may_bootstrap = false;
   options->server.bootstrap_after.reset();
-  log->Tell(Now(), {log::Level::kWarning,
+  log->Tell(Now(), {logging::Level::kWarning,
                     Concat(options->id, " does not bootstrap a cluster, because ", sign, ", and ",
                            options->id,
                            " has none. Is its volume mounted, and is it the right one? If its data "
@@ -426,7 +426,7 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_ht
 }
 
 void PrintError(std::string lines) {
-  SayLast(log::WithJournalPriority(STDERR_FILENO, log::Level::kError, std::move(lines)));
+  SayLast(logging::WithJournalPriority(STDERR_FILENO, logging::Level::kError, std::move(lines)));
 }
 
 int Fail(const Problem& problem) {
@@ -460,16 +460,16 @@ int RunServe(std::vector<std::string> arguments) {
   if (const Problem problem = ToOptions(flags, &options); !problem.empty()) return Fail(problem);
   std::signal(SIGPIPE, SIG_IGN);
   Signals signals;
-  log::Log log(STDERR_FILENO, flags.node.log);
+  logging::Log log(STDERR_FILENO, flags.node.log);
   if (std::string warning = Advertise(flags, &options); !warning.empty()) {
-    log.Tell(Now(), {log::Level::kWarning, std::move(warning)});
+    log.Tell(Now(), {logging::Level::kWarning, std::move(warning)});
   }
   ForbidSecondBootstrap(&options, &log);
   const ConnectionLimits room =
       LimitsFor(RaiseDescriptorLimit(), options.io_threads, options.http_listen.has_value());
   options.peers.max_incoming = room.peers;
   if (room.clients < options.clients.max_connections) {
-    log.Tell(Now(), {log::Level::kWarning,
+    log.Tell(Now(), {logging::Level::kWarning,
                      Concat("the limit of open files leaves room for ", room.clients,
                             " connections of clients, not for the --max-connections of ",
                             options.clients.max_connections, ": raise it (ulimit -n)")});

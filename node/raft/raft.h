@@ -160,6 +160,8 @@ struct Ready {
 
 enum class Admission { kAdmitted, kRefused };
 
+struct StateView;
+
 class Raft {
  public:
   // `random` must outlive this object.

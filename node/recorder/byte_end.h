@@ -13,7 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/byte_writer.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 inline constexpr size_t kShortText = 2 * sizeof(uint64_t);
 
@@ -103,15 +103,15 @@ class ByteEnd {
   char* end_;
 };
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 namespace tidemark {
 
 // As for other sinks, but each number is one store, without a call.
 template <>
-class BasicByteWriter<recording::ByteEnd> {
+class BasicByteWriter<recorder::ByteEnd> {
  public:
-  explicit BasicByteWriter(recording::ByteEnd* out) : out_(out) {}
+  explicit BasicByteWriter(recorder::ByteEnd* out) : out_(out) {}
 
   template <typename Kind>
   void Tag(Kind kind) {
@@ -128,7 +128,7 @@ class BasicByteWriter<recording::ByteEnd> {
   void Raw(std::string_view bytes) { out_->Append(bytes); }
 
  private:
-  recording::ByteEnd* const out_;
+  recorder::ByteEnd* const out_;
 };
 
 }  // namespace tidemark

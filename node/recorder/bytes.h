@@ -11,7 +11,7 @@
 #include "node/wire/peer/message_bytes.h"
 #include "node/wire/peer/messages.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 // Returns the version of the messages in recordings of this format. The other fields that came with
 // a format go by that version, too.
@@ -43,6 +43,6 @@ class FieldReader : public wire::MessageByteReader {
   }
 };
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 #endif  // TIDEMARK_NODE_RECORDER_BYTES_H_

@@ -12,7 +12,7 @@
 #include "node/recorder/option_fields.h"
 #include "node/wire/disk/binary.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 namespace {
 
 // Reads with `read`, which is given a FieldReader, and checks that nothing is left.
@@ -92,4 +92,4 @@ absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format) {
                              });
 }
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder

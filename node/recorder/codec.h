@@ -19,7 +19,7 @@
 #include "node/server/records.h"
 #include "node/server/server.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 // Increase this number whenever a description changes that this folder uses, except by a new
 // alternative or by DescribeAdded (protocol/client_fields.h).
@@ -60,6 +60,6 @@ absl::StatusOr<raft::SnapshotPiece> ReadSnapshotPiece(std::string_view bytes);
 // An installed snapshot has no state: see input_fields.h.
 absl::StatusOr<StepInputs> ReadInputs(std::string_view bytes, uint32_t format = kFormatVersion);
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 #endif  // TIDEMARK_NODE_RECORDER_CODEC_H_

@@ -14,7 +14,7 @@
 #include "node/storage/wal/identity.h"
 #include "protocol/version.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 namespace {
 
 constexpr std::string_view kFirstBytes = R"({"tidemark_recording")";
@@ -40,24 +40,24 @@ std::optional<uint64_t> NumberOf(std::string_view name, std::string_view of) {
   return number;
 }
 
-absl::StatusOr<uint32_t> FormatOf(const std::string& path, const wire::Json& line) {
-  const wire::Json* const format = line.Find("tidemark_recording");
+absl::StatusOr<uint32_t> FormatOf(const std::string& path, const json::Json& line) {
+  const json::Json* const format = line.Find("tidemark_recording");
   if (format == nullptr) return absl::DataLossError(Concat(path, " is no recording of a node"));
   const std::string found = format->Canonical();
   for (uint32_t known = kOldestFormat; known <= kFormatVersion; ++known) {
     if (found == Concat(known)) return known;
   }
-  const wire::Json* const by = line.Find("version");
+  const json::Json* const by = line.Find("version");
   return absl::FailedPreconditionError(Concat(
       path, " has format ", found, " of recordings, and this program reads formats ", kOldestFormat,
       " to ", kFormatVersion, ". Use the program of the version that wrote it, ",
       by != nullptr ? by->Canonical() : "which it does not name"));
 }
 
-std::optional<Surroundings> SurroundingsIn(const wire::Json& line) {
-  const wire::Json* const stock = line.Find("stock_replies");
+std::optional<Surroundings> SurroundingsIn(const json::Json& line) {
+  const json::Json* const stock = line.Find("stock_replies");
   if (stock == nullptr || !stock->is_bool()) return std::nullopt;
-  const wire::Json* const id = line.Find("init_id");
+  const json::Json* const id = line.Find("init_id");
   return Surroundings{stock->bool_value(),
                       id != nullptr && id->is_number() ? id->AsUint64() : std::nullopt};
 }
@@ -89,14 +89,13 @@ bool CanBeRecording(std::string_view bytes) {
   return bytes.substr(0, kFirstBytes.size()) == kFirstBytes.substr(0, bytes.size());
 }
 
-raft::NodeId NodeOf(std::string_view first_line) {
-  const absl::StatusOr<wire::Json> line = wire::ParseJson(first_line);
-  const wire::Json* const node = line.ok() ? line->Find("node") : nullptr;
+NodeId NodeOf(std::string_view first_line) {
+  const absl::StatusOr<json::Json> line = json::ParseJson(first_line);
+  const json::Json* const node = line.ok() ? line->Find("node") : nullptr;
   return node != nullptr && node->is_string() ? node->string_value() : "";
 }
 
-std::string PathFor(const storage::FileSystem& files, const std::string& path,
-                    const raft::NodeId& node) {
+std::string PathFor(const storage::FileSystem& files, const std::string& path, const NodeId& node) {
   const bool is_folder = path.ends_with('/') || files.Exists(path + "/.");
   if (!is_folder) return path;
   return Concat(path, path.ends_with('/') ? "" : "/", storage::DirectoryName(node));
@@ -114,12 +113,12 @@ absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSys
   return found;
 }
 
-std::string FirstLine(const raft::NodeId& node, int64_t unix_us, const Surroundings& surroundings) {
+std::string FirstLine(const NodeId& node, int64_t unix_us, const Surroundings& surroundings) {
   std::string line;
-  wire::ObjectWriter object(&line);
+  json::ObjectWriter object(&line);
   object.Integer("tidemark_recording", kFormatVersion);
   object.String("node", node);
-  object.String("version", wire::kVersion);
+  object.String("version", protocol::kVersion);
   object.Integer("unix_us", unix_us);
   object.Bool("stock_replies", surroundings.stock_replies);
   if (surroundings.init_id) object.Integer("init_id", *surroundings.init_id);
@@ -142,23 +141,23 @@ absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSyst
     file->torn_bytes = *size;
     return file;
   }
-  const absl::StatusOr<wire::Json> line = wire::ParseJson(file->bytes.substr(0, end));
+  const absl::StatusOr<json::Json> line = json::ParseJson(file->bytes.substr(0, end));
   if (!line.ok() || !line->is_object()) {
     return absl::DataLossError(Concat(path, " is no recording of a node"));
   }
   const absl::StatusOr<uint32_t> format = FormatOf(path, *line);
   if (!format.ok()) return format.status();
   file->format = *format;
-  const wire::Json* const node = line->Find("node");
+  const json::Json* const node = line->Find("node");
   if (node == nullptr || !node->is_string()) {
     return absl::DataLossError(Concat(path, " does not name its node"));
   }
   file->node = node->string_value();
-  const wire::Json* const unix_us = line->Find("unix_us");
+  const json::Json* const unix_us = line->Find("unix_us");
   if (unix_us != nullptr && unix_us->is_number()) file->unix_us = unix_us->AsInt64().value_or(0);
   file->surroundings = SurroundingsIn(*line);
   FindParts(end + 1, file.get());
   return file;
 }
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder

@@ -16,28 +16,27 @@
 #include "node/recorder/options.h"
 #include "node/storage/files/file_system.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 // Returns the beginning of the names of a node's files. See Options::path.
-std::string PathFor(const storage::FileSystem& files, const std::string& path,
-                    const raft::NodeId& node);
+std::string PathFor(const storage::FileSystem& files, const std::string& path, const NodeId& node);
 
 // Returns the paths of a recording's files, by number. `path` is what PathFor returned.
 absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSystem& files,
                                                           const std::string& path);
 
 // Returns the line that each file of `node` begins with. `unix_us` is the time of day.
-std::string FirstLine(const raft::NodeId& node, int64_t unix_us, const Surroundings& surroundings);
+std::string FirstLine(const NodeId& node, int64_t unix_us, const Surroundings& surroundings);
 
 // Whether a file that begins with `bytes` can be a recording, of any format. So can an empty one:
 // its process ended, or its disk was full, before the first line was written.
 bool CanBeRecording(std::string_view bytes);
 
 // The node that the first line names; empty if the line is incomplete or names none.
-raft::NodeId NodeOf(std::string_view first_line);
+NodeId NodeOf(std::string_view first_line);
 
 struct RecordedFile {
-  raft::NodeId node;                         // empty if the first line is incomplete
+  NodeId node;                               // empty if the first line is incomplete
   int64_t unix_us = 0;                       // when the file was begun, in microseconds since 1970
   uint32_t format = 0;                       // zero if the first line is incomplete
   std::optional<Surroundings> surroundings;  // older releases do not write them
@@ -55,6 +54,6 @@ struct RecordedFile {
 absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSystem* files,
                                                                const std::string& path);
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 #endif  // TIDEMARK_NODE_RECORDER_FILES_H_

@@ -44,7 +44,7 @@ void Describe(Visitor& visit, Given<Visitor, PeerInfo> peer) {
 
 namespace tidemark::server {
 
-constexpr Word WordOf(const ClientRequest*) { return {1, "request"}; }
+constexpr Word WordOf(const protocol::ClientRequest*) { return {1, "request"}; }
 constexpr Word WordOf(const PeerMessage*) { return {2, "message"}; }
 constexpr Word WordOf(const PeerConnected*) { return {3, "peer_connected"}; }
 constexpr Word WordOf(const PeerDisconnected*) { return {4, "peer_disconnected"}; }
@@ -69,24 +69,6 @@ template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, Stopping> /*no fields*/) {}
 template <typename Visitor>
 void Describe(Visitor& /*visit*/, Given<Visitor, Draining> /*no fields*/) {}
-
-template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
-  auto& [client, request, in_session] = ref;
-  visit.OptionalText("client", client);
-  AsSigned{}(visit, "request", request);
-  visit.Bool("in_session", in_session);
-}
-
-template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
-  auto& [from, body, session, accept_restored, seen_index] = request;
-  visit.Object("from", from);
-  DescribeAlternative(visit, "type", body, kRequests);
-  visit.OptionalObject("session", session);
-  DescribeAddedFlag(visit, "accept_restored", accept_restored);
-  DescribeAdded(visit, "seen_index", seen_index, AsCount{});
-}
 
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, PeerMessage> message) {

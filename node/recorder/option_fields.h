@@ -41,7 +41,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   visit.Bool("may_bootstrap", may_bootstrap);
   visit.OptionalText("peer_address", peer_address);
   visit.OptionalText("client_address", client_address);
-  server::DescribeTexts(visit, "learners", learners);
+  protocol::DescribeTexts(visit, "learners", learners);
   visit.Bits("heartbeats_to_catch_up", heartbeats_to_catch_up);
   visit.Bool("readmit", readmit);
   AsMicros{}(visit, "readmit_interval", readmit_interval);
@@ -55,7 +55,7 @@ template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, Identity> identity) {
   auto& [self, node_ids, boot_id] = identity;
   visit.Object("self", self);
-  server::DescribeTexts(visit, "node_ids", node_ids);
+  protocol::DescribeTexts(visit, "node_ids", node_ids);
   visit.Bits("boot_id", boot_id);
 }
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 // What only the front end on stdin knows. The first line of each file says it.
 struct Surroundings {
@@ -24,6 +24,6 @@ struct Options {
   Surroundings surroundings = {};
 };
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 #endif  // TIDEMARK_NODE_RECORDER_OPTIONS_H_

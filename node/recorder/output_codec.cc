@@ -22,20 +22,7 @@
 #include "protocol/reply_fields.h"
 #include "xxhash.h"
 
-namespace tidemark::server {
-
-template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Reply> reply) {
-  auto& [to, body, session, explanation] = reply;
-  visit.Object("to", to);
-  DescribeAlternative(visit, "type", body, kReplies);
-  visit.OptionalObject("session", session);
-  visit.OptionalObject("explanation", explanation);
-}
-
-}  // namespace tidemark::server
-
-namespace tidemark::recording {
+namespace tidemark::recorder {
 namespace {
 
 // --- Notes: what a step rarely has is recorded as text ------------------------------------------
@@ -66,10 +53,10 @@ std::string KeptText(const std::vector<raft::Snapshot>& kept) {
   return text;
 }
 
-std::vector<std::string> NotesOf(const raft::NodeId& node, const server::Output& output) {
+std::vector<std::string> NotesOf(const NodeId& node, const server::Output& output) {
   std::vector<std::string> notes;
   for (const server::Event& event : output.events) {
-    notes.push_back(Concat("tells: ", events::WordsFor(node, event).text));
+    notes.push_back(Concat("tells: ", log_messages::WordsFor(node, event).text));
   }
   for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
     notes.push_back(PieceText(piece));
@@ -120,7 +107,7 @@ void AppendHead(const server::Output& output, size_t notes, std::string* out) {
 
 class LineReader {
  public:
-  LineReader(const raft::NodeId& node, std::string_view bytes, uint32_t format, bool stock)
+  LineReader(const NodeId& node, std::string_view bytes, uint32_t format, bool stock)
       : node_(node), stock_(stock), in_(bytes), fields_(&in_, PeerVersionOf(format)) {}
 
   void All() {
@@ -166,7 +153,7 @@ class LineReader {
   void Record() {
     const absl::StatusOr<server::Record> record = wire::DecodeRecord(in_.View("record"));
     if (!record.ok()) return in_.Refuse("record", std::string(record.status().message()));
-    wire::ObjectWriter object(Begin("writes to disk "));
+    json::ObjectWriter object(Begin("writes to disk "));
     wire::AppendRecordText(*record, &object);
     object.Close();
   }
@@ -178,15 +165,15 @@ class LineReader {
     *Begin(how) += list->back();
   }
   void Reply() {
-    server::Reply reply;
+    protocol::Reply reply;
     Describe(fields_, reply);
     if (!in_.ok()) return;
-    wire::AppendReply(node_, 0, reply, stock_, &said_.replies.emplace_back());
+    protocol::AppendReply(node_, 0, reply, stock_, &said_.replies.emplace_back());
     *Begin("answers ") += said_.replies.back();
   }
   std::string* Begin(std::string_view how) { return &lines_.emplace_back(how); }
 
-  const raft::NodeId node_;
+  const NodeId node_;
   const bool stock_;
   ByteReader in_;
   FieldReader fields_;
@@ -196,7 +183,7 @@ class LineReader {
 
 }  // namespace
 
-void AppendOutput(const raft::NodeId& node, const server::Output& output, std::string* out,
+void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
                   uint32_t format) {
   const std::vector<std::string> notes = NotesOf(node, output);
   AppendHead(output, notes.size(), out);
@@ -210,14 +197,14 @@ void AppendOutput(const raft::NodeId& node, const server::Output& output, std::s
   for (const std::string& note : notes) bytes.String(note);
 }
 
-absl::StatusOr<std::vector<std::string>> OutputLines(const raft::NodeId& node,
-                                                     std::string_view bytes, uint32_t format) {
+absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,
+                                                     uint32_t format) {
   LineReader lines(node, bytes, format, /*stock=*/false);
   lines.All();
   return lines.Finish();
 }
 
-absl::StatusOr<Said> ReadSaid(const raft::NodeId& node, std::string_view bytes, uint32_t format,
+absl::StatusOr<Said> ReadSaid(const NodeId& node, std::string_view bytes, uint32_t format,
                               bool stock) {
   LineReader lines(node, bytes, format, stock);
   lines.All();
@@ -225,4 +212,4 @@ absl::StatusOr<Said> ReadSaid(const raft::NodeId& node, std::string_view bytes, 
   return lines.TakeSaid();
 }
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder

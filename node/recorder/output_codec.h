@@ -12,16 +12,15 @@
 #include "node/recorder/codec.h"
 #include "node/server/io.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 // Appends a Part::kOutput. `node` is the name of the node, with which its events are told.
-void AppendOutput(const raft::NodeId& node, const server::Output& output, std::string* out,
+void AppendOutput(const NodeId& node, const server::Output& output, std::string* out,
                   uint32_t format = kFormatVersion);
 
 // Returns the output as text, with a line for each message, reply, record and so on. `bytes` are
 // what AppendOutput has written, without the first byte. DataLoss if they are something else.
-absl::StatusOr<std::vector<std::string>> OutputLines(const raft::NodeId& node,
-                                                     std::string_view bytes,
+absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::string_view bytes,
                                                      uint32_t format = kFormatVersion);
 
 // What a step gives to its front end. Messages are lines of JSON.
@@ -33,10 +32,10 @@ struct Said {
   Time deadline;
 };
 
-// Reads the same bytes as OutputLines. For `stock`, see wire::AppendReply.
-absl::StatusOr<Said> ReadSaid(const raft::NodeId& node, std::string_view bytes, uint32_t format,
+// Reads the same bytes as OutputLines. For `stock`, see protocol::AppendReply.
+absl::StatusOr<Said> ReadSaid(const NodeId& node, std::string_view bytes, uint32_t format,
                               bool stock);
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 #endif  // TIDEMARK_NODE_RECORDER_OUTPUT_CODEC_H_

@@ -10,7 +10,7 @@
 #include "node/recorder/output_codec.h"
 #include "node/storage/wal/frame.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 namespace {
 
 // A file is full when it has this part of all bytes. So removing one leaves most of the recording.
@@ -49,7 +49,7 @@ uint64_t BytesOf(const server::Recovered& recovered) {
 
 }  // namespace
 
-Recorder::Recorder(storage::FileSystem* files, const Options& options, raft::NodeId node)
+Recorder::Recorder(storage::FileSystem* files, const Options& options, NodeId node)
     : files_(files), options_(options), node_(std::move(node)) {
   TM_ASSERT(files_ != nullptr && !options_.path.empty());
   path_ = PathFor(*files_, options_.path, node_);
@@ -172,7 +172,7 @@ absl::Status Recorder::FindFiles() {
   if (!folder.empty()) {
     if (absl::Status made = files_->MakeDirectories(folder); !made.ok()) return made;
   }
-  const auto found = recording::FindFiles(*files_, path_);
+  const auto found = recorder::FindFiles(*files_, path_);
   if (!found.ok()) return found.status();
   for (const auto& [number, path] : *found) {
     const auto file = files_->Open(path, storage::FileSystem::Mode::kRead);
@@ -187,7 +187,7 @@ absl::Status Recorder::FindFiles() {
       return absl::FailedPreconditionError(
           Concat(path, " is no recording. Remove it, or choose another name with --record"));
     }
-    const raft::NodeId other = NodeOf(beginning.substr(0, beginning.find('\n')));
+    const NodeId other = NodeOf(beginning.substr(0, beginning.find('\n')));
     if (!other.empty() && other != node_) return OfAnotherNode(path);
     others_[number] = *size;
     number_ = number;
@@ -201,4 +201,4 @@ void Recorder::Check(const absl::Status& status) {
   if (!status.ok() && status_.ok()) status_ = status;
 }
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder

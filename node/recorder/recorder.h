@@ -26,14 +26,14 @@
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/snapshot_store.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 
 // Collects what it is told until Save. Writes within its calls, so a node whose recording is on a
 // slow disk is slow.
 class Recorder {
  public:
   // `files` must outlive this object.
-  Recorder(storage::FileSystem* files, const Options& options, raft::NodeId node);
+  Recorder(storage::FileSystem* files, const Options& options, NodeId node);
   ~Recorder() { EndFile(); }
   Recorder(const Recorder&) = delete;
   Recorder& operator=(const Recorder&) = delete;
@@ -70,7 +70,7 @@ class Recorder {
 
   storage::FileSystem* const files_;
   const Options options_;
-  const raft::NodeId node_;
+  const NodeId node_;
   std::string path_;                     // without the number
   std::map<uint64_t, uint64_t> others_;  // the sizes of the other files, by number
   uint64_t number_ = 0;                  // of the file that is being written
@@ -80,6 +80,6 @@ class Recorder {
   absl::Status status_;
 };
 
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder
 
 #endif  // TIDEMARK_NODE_RECORDER_RECORDER_H_

@@ -17,7 +17,7 @@
 #include "node/recorder/output_codec.h"
 #include "node/storage/files/file_system.h"
 
-namespace tidemark::recording {
+namespace tidemark::recorder {
 namespace {
 
 using ::testing::ElementsAre;
@@ -38,7 +38,7 @@ class RecorderTest : public ::testing::Test {
   }
   void Step(int64_t us, const std::string& echo = "1") {
     const server::Input input =
-        server::ClientRequest{{"c1", us, false}, server::EchoRequest{echo}, {}};
+        protocol::ClientRequest{{"c1", us, false}, protocol::EchoRequest{echo}, {}};
     recorder_->StepBegins(Time{us}, absl::MakeSpan(&input, 1));
     recorder_->StepEnds({});
   }
@@ -97,7 +97,7 @@ TEST_F(RecorderTest, ACompleteFileEndsWithItsMark) {
 TEST(RecordedStart, IsRerunWithoutTheRulesThatItsReleaseLacked) {
   for (const bool had_them : {false, true}) {
     Start start;
-    start.parameters.identity.self = {"n1", raft::Incarnation(1)};
+    start.parameters.identity.self = {"n1", Incarnation(1)};
     start.options.raft.reserves_room = start.options.counts_short_terms = had_them;
     std::string bytes;
     AppendStart(start, &bytes);
@@ -186,8 +186,8 @@ TEST_F(RecorderTest, DataThatIsTooLargeIsNotWritten) {
   for (const size_t entry_bytes : {5'000, 3'975}) {
     server::Recovered recovered;
     for (uint64_t index = 1; index <= 20; ++index) {
-      recovered.log.push_back(std::make_shared<raft::Entry>(raft::Entry{
-          {raft::Term(1), raft::Index(index)}, raft::Payload(std::string(entry_bytes, '1'))}));
+      recovered.log.push_back(std::make_shared<raft::Entry>(
+          raft::Entry{{Term(1), Index(index)}, raft::Payload(std::string(entry_bytes, '1'))}));
     }
     recorder_ = std::make_unique<Recorder>(&files_, options_, "n1");
     recorder_->Started({}, recovered, nullptr);
@@ -215,13 +215,13 @@ TEST_F(RecorderTest, AnotherFormatIsRefusedByItsName) {
 TEST(OutputCodecTest, OutputsThatDifferHaveOtherBytes) {
   std::vector<server::Output> outputs(9);
   outputs[1].sequence = 1;
-  outputs[2].log_first = raft::Index(1);
-  outputs[3].committed = raft::Index(1);
+  outputs[2].log_first = Index(1);
+  outputs[3].committed = Index(1);
   outputs[4].deadline = Time{1};
   outputs[5].rolled_back = true;
   outputs[6].unfinished = true;
-  outputs[7].replies.push_back({{"c1", 1, false}, server::ReadOk{"1"}, {}, {}});
-  outputs[8].replies.push_back({{"c1", 1, false}, server::ReadOk{"2"}, {}, {}});
+  outputs[7].replies.push_back({{"c1", 1, false}, protocol::ReadOk{"1"}, {}, {}});
+  outputs[8].replies.push_back({{"c1", 1, false}, protocol::ReadOk{"2"}, {}, {}});
   std::vector<std::string> bytes;
   for (const server::Output& output : outputs) AppendOutput("n1", output, &bytes.emplace_back());
   for (size_t i = 0; i < bytes.size(); ++i) {
@@ -235,7 +235,7 @@ TEST(InputCodecTest, TextsOfAnyLengthAreWrittenWhole) {
   std::vector<server::Input> inputs;
   std::string text;
   for (char letter = 'a'; letter <= 'z'; ++letter) {
-    inputs.emplace_back(server::ClientRequest{{text, 7, true}, server::EchoRequest{text}, {}});
+    inputs.emplace_back(protocol::ClientRequest{{text, 7, true}, protocol::EchoRequest{text}, {}});
     text += letter;
   }
   std::string part;
@@ -244,11 +244,11 @@ TEST(InputCodecTest, TextsOfAnyLengthAreWrittenWhole) {
   ASSERT_EQ(read.status(), absl::OkStatus());
   ASSERT_EQ(read->inputs.size(), inputs.size());
   for (size_t i = 0; i < inputs.size(); ++i) {
-    const auto& request = std::get<server::ClientRequest>(read->inputs[i]);
-    EXPECT_EQ(request.from, std::get<server::ClientRequest>(inputs[i]).from);
-    EXPECT_EQ(request.body, std::get<server::ClientRequest>(inputs[i]).body);
+    const auto& request = std::get<protocol::ClientRequest>(read->inputs[i]);
+    EXPECT_EQ(request.from, std::get<protocol::ClientRequest>(inputs[i]).from);
+    EXPECT_EQ(request.body, std::get<protocol::ClientRequest>(inputs[i]).body);
   }
 }
 
 }  // namespace
-}  // namespace tidemark::recording
+}  // namespace tidemark::recorder

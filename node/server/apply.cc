@@ -26,10 +26,10 @@ bool Founds(const raft::ConfigurationEntry& entry) { return static_cast<bool>(en
 
 }  // namespace
 
-std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, raft::Term before,
+std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term before,
                                          kv::StateMachine* machine) {
   using Applied = std::optional<AppliedCommand>;
-  const raft::Index index = entry.at.index;
+  const Index index = entry.at.index;
   TM_ASSERT(machine->last_applied() < index.value());
   // The stamp of a term is that of its first entry. Entries from a faulty peer may lack such an
   // entry, or contain two: then there is no stamp, and no session can name the term.
@@ -61,7 +61,7 @@ std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, raft::Term be
       entry.body);
 }
 
-std::optional<AppliedCommand> ApplyAt(const raft::Log& log, raft::Index index,
+std::optional<AppliedCommand> ApplyAt(const raft::Log& log, Index index,
                                       kv::StateMachine* machine) {
   const raft::Entry& entry = *log.At(index);
   TM_ASSERT(entry.at.index == index);
@@ -72,7 +72,7 @@ raft::TermHashes HashesOf(const kv::StateMachine* state) {
   raft::TermHashes hashes;
   if (state == nullptr) return hashes;
   for (const kv::TermRun& run : state->history().terms()) {
-    hashes.Begin({raft::Term(run.term), raft::Index(run.first)}, raft::Stamp(run.stamp));
+    hashes.Begin({Term(run.term), Index(run.first)}, raft::Stamp(run.stamp));
   }
   return hashes;
 }

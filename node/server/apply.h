@@ -16,17 +16,16 @@ namespace tidemark::server {
 // A command that was applied, and its result.
 struct AppliedCommand {
   const raft::Payload* payload = nullptr;  // the encoded command, in its entry
-  kv::Command command;
-  kv::ApplyResult applied;
+  protocol::Command command;
+  protocol::ApplyResult applied;
 };
 
 // Applies `entry` to `machine`, which must have applied all entries before it. `before` is the term
 // of the entry before it, zero for the first one. Returns nullopt if the entry is not a command.
-std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, raft::Term before,
+std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term before,
                                          kv::StateMachine* machine);
 // The same for the entry at `index` of `log`.
-std::optional<AppliedCommand> ApplyAt(const raft::Log& log, raft::Index index,
-                                      kv::StateMachine* machine);
+std::optional<AppliedCommand> ApplyAt(const raft::Log& log, Index index, kv::StateMachine* machine);
 
 // Returns the hashes of the terms that `state` has applied; none if it is null.
 raft::TermHashes HashesOf(const kv::StateMachine* state);

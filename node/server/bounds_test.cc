@@ -15,13 +15,28 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::EchoRequest;
+using protocol::ErrorCode;
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadRequest;
+using protocol::StatusRequest;
+using protocol::TransferRequest;
+using protocol::TxnOk;
+using protocol::WriteRequest;
+
 namespace {
 
 constexpr size_t kLong = 1'000;
 
 std::string Long(char c) { return '"' + std::string(kLong - 2, c) + '"'; }
 
-RequestBody PutLong() { return WriteRequest{kv::Write{"x", Long('v')}, {}}; }
+RequestBody PutLong() { return WriteRequest{protocol::Write{"x", Long('v')}, {}}; }
 
 void Isolate(Cluster* cluster) { cluster->Partition({{"n1"}, {"n2"}, {"n3"}}); }
 
@@ -67,7 +82,7 @@ TEST_F(OpenRequests, ReadsAreBoundedInBytes) {
 }
 
 TEST_F(OpenRequests, RywReadsAreBoundedInBytes) {
-  const int taken = Taken(RywReadRequest{Long('k'), raft::Index(100), true, {}}, 20);
+  const int taken = Taken(RywReadRequest{Long('k'), Index(100), true, {}}, 20);
   EXPECT_GE(taken, 4);
   EXPECT_LE(taken, 9);
 }
@@ -82,7 +97,7 @@ TEST_F(FewOpenRequests, AreTakenHoweverShort) { EXPECT_EQ(Taken(ReadRequest{"x"}
 TEST_F(OpenRequests, KindsAreCountedTogether) {
   const int writes = Taken(PutLong(), 3);
   const int reads = Taken(ReadRequest{Long('k')}, 3);
-  const int ryw_reads = Taken(RywReadRequest{Long('k'), raft::Index(100), true, {}}, 20);
+  const int ryw_reads = Taken(RywReadRequest{Long('k'), Index(100), true, {}}, 20);
   EXPECT_EQ(writes, 3);
   EXPECT_EQ(reads, 3);
   EXPECT_LE(ryw_reads, 3);
@@ -90,13 +105,13 @@ TEST_F(OpenRequests, KindsAreCountedTogether) {
 
 // A txn with many small operations needs far more memory than its text.
 TEST_F(OpenRequests, SmallOperationsCountWithWhatTheyHangOn) {
-  kv::Txn txn;
-  for (int i = 0; i < 100; ++i) txn.ops.push_back({kv::TxnOp::Kind::kRead, "1", ""});
+  protocol::Txn txn;
+  for (int i = 0; i < 100; ++i) txn.ops.push_back({protocol::TxnOp::Kind::kRead, "1", ""});
   EXPECT_LE(Taken(WriteRequest{txn, {}}, 20), 2);
 }
 
 TEST_F(OpenRequests, OneThatIsAloneIsTakenHoweverLong) {
-  const RequestBody huge = WriteRequest{kv::Write{"x", std::string(50'000, '1')}, {}};
+  const RequestBody huge = WriteRequest{protocol::Write{"x", std::string(50'000, '1')}, {}};
   EXPECT_EQ(Taken(huge, 2), 1);
 }
 
@@ -105,7 +120,7 @@ TEST_F(OpenRequests, ThoseThatAreAnsweredMakeRoom) {
   cluster_.Advance(11'000);
   EXPECT_GE(Taken(ReadRequest{Long('k')}, 20), 5);
   cluster_.Advance(11'000);
-  EXPECT_GE(Taken(RywReadRequest{Long('k'), raft::Index(100), true, {}}, 20), 4);
+  EXPECT_GE(Taken(RywReadRequest{Long('k'), Index(100), true, {}}, 20), 4);
   cluster_.Heal();
   cluster_.Advance(11'000);
   EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutLong())) > 0, true);
@@ -149,7 +164,7 @@ class SaidInPieces : public ::testing::Test {
 
   // Keeps all such messages to `node` until DeliverKept.
   template <typename Kind>
-  void Keep(const raft::NodeId& node) {
+  void Keep(const NodeId& node) {
     cluster_.lose = [this, node](const PeerMessage& message) {
       const bool kept = message.header.to.id == node && std::holds_alternative<Kind>(message.body);
       if (kept) kept_.emplace_back(message);
@@ -157,13 +172,13 @@ class SaidInPieces : public ::testing::Test {
     };
   }
 
-  void DeliverKept(const raft::NodeId& node) {
+  void DeliverKept(const NodeId& node) {
     cluster_.lose = nullptr;
     ASSERT_GE(kept_.size(), size_t{kMany});
     cluster_.DeliverTogether(node, std::move(kept_));
   }
 
-  std::vector<int64_t> AskMany(const raft::NodeId& node, const RequestBody& body) {
+  std::vector<int64_t> AskMany(const NodeId& node, const RequestBody& body) {
     std::vector<int64_t> asked;
     for (int i = 0; i < kMany; ++i) asked.push_back(cluster_.Send(node, body));
     return asked;
@@ -180,7 +195,7 @@ TEST_F(SaidInPieces, ReadsThatOneEntryReleasesAreAnsweredInPieces) {
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
   const uint64_t index = IndexOf(cluster_.Ask("n1", PutLong()));
   const auto asked =
-      AskMany("n3", RywReadRequest{"x", raft::Index(index), true, Duration::Millis(10'000)});
+      AskMany("n3", RywReadRequest{"x", Index(index), true, Duration::Millis(10'000)});
   cluster_.lose = nullptr;
   ExpectAllTold(asked);
 }
@@ -202,13 +217,14 @@ TEST_F(SaidInPieces, ReadsThatAFollowerConfirmsAreAnsweredInPieces) {
 TEST_F(SaidInPieces, ALeaderAnswersForwardedReadsInPieces) {
   const uint64_t index = cluster_.node("n1").applied().value();
   Keep<Question>("n1");
-  const auto asked = AskMany("n3", RywReadRequest{"x", raft::Index(index), false, {}});
+  const auto asked = AskMany("n3", RywReadRequest{"x", Index(index), false, {}});
   DeliverKept("n1");
   ExpectAllTold(asked);
 }
 
 TEST_F(SaidInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) {
-  const kv::Txn reads{{{kv::TxnOp::Kind::kRead, "\"x\"", ""}, {kv::TxnOp::Kind::kRead, "x", ""}}};
+  const protocol::Txn reads{
+      {{protocol::TxnOp::Kind::kRead, "\"x\"", ""}, {protocol::TxnOp::Kind::kRead, "x", ""}}};
   std::vector<int64_t> asked;
   std::vector<Input> together;
   for (int64_t id = 1'000; id < 1'000 + kMany; ++id) {
@@ -232,7 +248,8 @@ TEST_F(SaidInPieces, OutcomesThatAreAskedForAgainAreToldInPieces) {
   cluster_.on_send = [&](const PeerMessage& message) {
     if (std::holds_alternative<Question>(message.body)) again.emplace_back(message);
   };
-  const auto asked = AskMany("n2", WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kRead, "x", ""}}}, {}});
+  const auto asked =
+      AskMany("n2", WriteRequest{protocol::Txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}}, {}});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked.back()) != nullptr; }));
   ASSERT_GE(again.size(), size_t{kMany});
   cluster_.on_send = nullptr;
@@ -246,7 +263,7 @@ TEST_F(SaidInPieces, OutcomesThatAreAskedForAgainAreToldInPieces) {
 
 // A client sends the same transaction, under the same id, 40 times at once.
 TEST_F(SaidInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
-  const kv::Txn reads{{{kv::TxnOp::Kind::kRead, "x", ""}}};
+  const protocol::Txn reads{{{protocol::TxnOp::Kind::kRead, "x", ""}}};
   for (const char* node : {"n1", "n2", "n3"}) {
     SCOPED_TRACE(node);
     const Client client = OpenAt(&cluster_, "n1");
@@ -298,7 +315,7 @@ class Forwarded : public ::testing::Test {
     };
     const std::string value = '"' + std::string(kBytes, 'v') + '"';
     for (int i = 0; i < kMany; ++i) {
-      asked_.push_back(cluster_.Send("n2", WriteRequest{kv::Write{"x", value}, {}}));
+      asked_.push_back(cluster_.Send("n2", WriteRequest{protocol::Write{"x", value}, {}}));
     }
   }
   static Cluster::Setup WithLittleUncommitted() {
@@ -344,7 +361,7 @@ TEST_F(Forwarded, LargeWritesAreRepeatedRarely) {
 
 TEST_F(Forwarded, ShortWritesDoNotWaitForLargeOnes) {
   const size_t before = forwarded_;
-  cluster_.Send("n2", WriteRequest{kv::Write{"y", "1"}, {}});
+  cluster_.Send("n2", WriteRequest{protocol::Write{"y", "1"}, {}});
   EXPECT_GT(forwarded_, before);
   cluster_.Advance(600);
   EXPECT_GE(forwarded_, before + 3 * 20) << "nor are they repeated later";
@@ -374,8 +391,7 @@ TEST_F(SaidWithPauses, AnswersLeaveRoomForEntries) {
   std::vector<Input> together;
   together.emplace_back(ClientRequest{{"c1", kWrite}, PutLong(), {}});
   for (int64_t id = kWrite + 1; id <= kLast; ++id) {
-    together.emplace_back(
-        ClientRequest{{"c1", id}, RywReadRequest{"x", raft::Index(), true, {}}, {}});
+    together.emplace_back(ClientRequest{{"c1", id}, RywReadRequest{"x", Index(), true, {}}, {}});
   }
   Cluster::Setup setup;
   setup.node_ids = {"n1"};
@@ -423,7 +439,7 @@ class AppliedInPieces : public ::testing::Test {
 
 TEST_F(AppliedInPieces, EntriesLeaveRoomForMessages) {
   ASSERT_TRUE(AwaitUnapplied(20));
-  const raft::Index applied = n3().applied();
+  const Index applied = n3().applied();
   cluster_.Send("n3", StatusRequest{});
   EXPECT_EQ(n3().applied(), applied.Next());
   cluster_.Advance(1);
@@ -465,9 +481,10 @@ TEST(AppliedWithOutcomes, ShortCommandsWithLongOutcomesAreAppliedInPieces) {
   setup.options.applied_bytes_per_step = 400;
   Cluster cluster(setup);
   cluster.Ask("n1", PutLong());
-  const kv::Cas cas{"x", "1", "2"};
-  const kv::Txn txn{{{kv::TxnOp::Kind::kRead, "x", ""}}};
-  for (const kv::Operation& operation : {kv::Operation(cas), kv::Operation(txn)}) {
+  const protocol::Cas cas{"x", "1", "2"};
+  const protocol::Txn txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}};
+  for (const protocol::Operation& operation :
+       {protocol::Operation(cas), protocol::Operation(txn)}) {
     cluster.Advance(200);
     cluster.lose = [](const PeerMessage& message) {
       const auto* append = In<raft::AppendEntries>(message);

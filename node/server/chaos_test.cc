@@ -15,6 +15,17 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::ReadOk;
+using protocol::ReadRequest;
+using protocol::ReplyBody;
+using protocol::RywReadOk;
+using protocol::RywReadRequest;
+using protocol::TxnOk;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::Cluster;
@@ -65,10 +76,10 @@ class Chaos {
     return options;
   }
 
-  raft::NodeId AnyNode() { return absl::StrCat("n", random_.Between(1, 5)); }
+  NodeId AnyNode() { return absl::StrCat("n", random_.Between(1, 5)); }
 
   void Disturb() {
-    const raft::NodeId node = AnyNode();
+    const NodeId node = AnyNode();
     switch (random_.Between(0, 9)) {
       case 0:
         return cluster_.Kill(node);
@@ -81,7 +92,7 @@ class Chaos {
       case 3:
         return cluster_.Partition({{node}, Others(node)});
       case 4: {
-        const raft::NodeId other = AnyNode();
+        const NodeId other = AnyNode();
         return cluster_.Partition({{node, other}, Others(node, other)});
       }
       case 5:
@@ -92,21 +103,21 @@ class Chaos {
     }
   }
 
-  std::vector<raft::NodeId> Others(const raft::NodeId& a, const raft::NodeId& b = "") {
-    std::vector<raft::NodeId> others;
+  std::vector<NodeId> Others(const NodeId& a, const NodeId& b = "") {
+    std::vector<NodeId> others;
     for (int i = 1; i <= 5; ++i) {
-      const raft::NodeId id = absl::StrCat("n", i);
+      const NodeId id = absl::StrCat("n", i);
       if (id != a && id != b) others.push_back(id);
     }
     return others;
   }
 
   void Request() {
-    const raft::NodeId node = AnyNode();
+    const NodeId node = AnyNode();
     if (!cluster_.alive(node)) return;
     if (random_.Between(0, 1) == 0) {
       const int number = next_number_++;
-      kv::Txn append{{{kv::TxnOp::Kind::kAppend, "list", absl::StrCat(number)}}};
+      protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "list", absl::StrCat(number)}}};
       // The answer may come before Send returns, because a leader may refuse at once.
       writes_[cluster_.Send(node, WriteRequest{append})] = number;
     } else if (random_.Between(0, 2) == 0) {
@@ -172,11 +183,11 @@ class Chaos {
   // otherwise.
   void CheckLogs() {
     for (int i = 1; i <= 5; ++i) {
-      const raft::NodeId id = absl::StrCat("n", i);
+      const NodeId id = absl::StrCat("n", i);
       if (!cluster_.alive(id)) continue;
       const raft::Raft& raft = cluster_.node(id).raft();
-      for (raft::Index at(1); at <= raft.commit_index(); at = at.Next()) {
-        const raft::Term term = raft.log().TermAt(at);
+      for (Index at(1); at <= raft.commit_index(); at = at.Next()) {
+        const Term term = raft.log().TermAt(at);
         const auto [known, fresh] = committed_.emplace(at, term);
         ASSERT_EQ(known->second, term) << "index " << at.value() << " at " << id;
       }
@@ -215,10 +226,10 @@ class Chaos {
   Cluster cluster_;
   std::map<int64_t, int> writes_;
   std::map<int64_t, Expected> reads_expected_;
-  std::map<raft::Index, raft::Term> committed_;
+  std::map<Index, Term> committed_;
   std::vector<int> acknowledged_list_;
   std::vector<int> session_list_;
-  raft::Index session_index_;
+  Index session_index_;
   std::vector<int> done_;
   std::vector<int> never_;
   int next_number_ = 1;

@@ -10,6 +10,23 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ReadOk;
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::RywReadOk;
+using protocol::RywReadRequest;
+using protocol::ServedByFollower;
+using protocol::ServedByLeader;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::TxnOk;
+using protocol::WriteOk;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::Cluster;
@@ -64,7 +81,7 @@ TEST(Bootstrap, NeedsEveryNode) {
 TEST(Bootstrap, SucceedsAfterTheFounderHasLostItsMemory) {
   Cluster cluster({});
   cluster.Kill("n3");
-  cluster.Send("n1", WriteRequest{kv::Write{"x", "0"}});
+  cluster.Send("n1", WriteRequest{protocol::Write{"x", "0"}});
   cluster.Advance(100);
   cluster.Kill("n1");
   cluster.Restart("n1", /*wipe=*/true);
@@ -96,7 +113,7 @@ TEST(RywRead, BehindAPartitionWaitsThenGoesToTheLeader) {
   cluster.Partition({{"n1", "n3"}, {"n2"}});
   const uint64_t index = CommitIndex(cluster.Write("n1", "x", "1"));
   const int64_t read =
-      cluster.Send("n2", RywReadRequest{"x", raft::Index(index), true, Duration::Millis(100)});
+      cluster.Send("n2", RywReadRequest{"x", Index(index), true, Duration::Millis(100)});
   cluster.Advance(90);
   EXPECT_EQ(cluster.Answer(read), nullptr);
   cluster.Heal();
@@ -120,7 +137,7 @@ TEST(RywRead, OfACutOffLeaderIsNotCalledFromTheFuture) {
   cluster.Write("n1", "x", "0");
   cluster.Partition({{"n1"}, {"n2", "n3"}});
   const uint64_t index = CommitIndex(cluster.Write("n2", "x", "1"));
-  const int64_t read = cluster.Send("n1", RywReadRequest{"x", raft::Index(index), true, {}});
+  const int64_t read = cluster.Send("n1", RywReadRequest{"x", Index(index), true, {}});
   cluster.Advance(3'000);
   EXPECT_EQ(cluster.Answer(read), nullptr);
   cluster.Heal();
@@ -173,7 +190,7 @@ TEST(Failover, TheNextWriteSucceedsWithinASecond) {
 TEST(Failover, AWriteWhoseLeaderDiesHappensOnceAndIsAcknowledged) {
   Cluster cluster({});
   cluster.Write("n2", "list", "[]");
-  kv::Txn append{{{kv::TxnOp::Kind::kAppend, "list", "1"}}};
+  protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "list", "1"}}};
   const int64_t write = cluster.Send("n2", WriteRequest{append});
   cluster.Advance(2);  // replicated, not yet known to be committed
   cluster.Kill("n1");
@@ -193,7 +210,7 @@ TEST(Forwarding, ALostQuestionIsAskedAgainOneIntervalLater) {
     const auto* question = std::get_if<Question>(&message.body);
     if (question != nullptr) asked_at.push_back(cluster.now_ms());
   };
-  cluster.Send("n2", WriteRequest{kv::Write{"x", "1"}});
+  cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}});
   cluster.Partition({{"n1", "n3"}, {"n2"}});
   lost_at = cluster.now_ms();
   cluster.Advance(20);
@@ -213,7 +230,7 @@ TEST(Forwarding, AWriteUnderWayIsNotAppendedAgain) {
   cluster.on_send = [&](const PeerMessage& message) {
     if (std::holds_alternative<Question>(message.body)) asked = message;
   };
-  cluster.Send("n2", WriteRequest{kv::Write{"x", "1"}});
+  cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}});
   ASSERT_TRUE(std::holds_alternative<Question>(asked.body));
   cluster.on_send = nullptr;
   cluster.Partition({{"n1"}, {"n2"}, {"n3"}});
@@ -288,8 +305,8 @@ TEST(StatusOfANode, CountsMessagesThatWereRefused) {
   PeerMessage message;
   cluster.on_send = [&message](const PeerMessage& sent) { message = sent; };
   cluster.Write("n1", "x", "1");
-  message.header.cluster = raft::ClusterId(7);
-  const raft::NodeId to = message.header.to.id;
+  message.header.cluster = ClusterId(7);
+  const NodeId to = message.header.to.id;
   cluster.Deliver(to, message);
   EXPECT_EQ(std::get<StatusOk>(cluster.Ask(to, StatusRequest{})).rejected_messages, 1u);
 }

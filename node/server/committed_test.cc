@@ -12,6 +12,11 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::ClientRequest;
+using protocol::Reason;
+using protocol::RywReadRequest;
+
 namespace {
 
 using testing::AsError;
@@ -30,7 +35,7 @@ TEST_F(Committed, EntriesAreServedBeforeThereIsALeader) {
   cluster_.disk("n1").hints = true;
   cluster_.Write("n1", "x", "1");
   cluster_.Advance(200);
-  const raft::Index applied = cluster_.node("n1").applied();
+  const Index applied = cluster_.node("n1").applied();
   RestartAlone();
   EXPECT_GE(cluster_.node("n1").applied().Next(), applied);
   EXPECT_EQ(ValueOf(cluster_.RywRead("n1", "x", 0)), "1");
@@ -40,7 +45,7 @@ TEST_F(Committed, EntriesAreNotKnownWithoutAHint) {
   cluster_.Write("n1", "x", "1");
   cluster_.Advance(200);
   RestartAlone();
-  EXPECT_EQ(cluster_.node("n1").applied(), raft::Index());
+  EXPECT_EQ(cluster_.node("n1").applied(), Index());
 }
 
 // The other nodes have more of the leader's log on disk than the leader itself.
@@ -51,11 +56,9 @@ TEST_F(Committed, EntriesThatAreNotOnDiskAreNotSpokenOf) {
 }
 
 raft::EntryRef ConfigurationOf(uint32_t cluster, uint64_t index) {
-  const raft::Configuration configuration{
-      raft::ClusterId(cluster), {raft::Member{"n1", raft::Incarnation(1)}}, {}};
-  return std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(index), raft::Index(index)},
-                  raft::ConfigurationEntry{configuration, raft::Stamp(7), {}}});
+  const raft::Configuration configuration{ClusterId(cluster), {Member{"n1", Incarnation(1)}}, {}};
+  return std::make_shared<raft::Entry>(raft::Entry{
+      {Term(index), Index(index)}, raft::ConfigurationEntry{configuration, raft::Stamp(7), {}}});
 }
 
 // n1 was the only survivor of cluster 0xa, and became cluster 0xb. It has committed its log, but
@@ -68,16 +71,16 @@ TEST(ForcedCluster, JudgesSessionsByWhatIsCommitted) {
     recovered.log.push_back(ConfigurationOf(0xa, index));
   }
   recovered.log.push_back(ConfigurationOf(0xb, 9));
-  recovered.hard_state = {raft::Term(9), {}};
-  const StartParameters start{{{"n1", raft::Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1};
+  recovered.hard_state = {Term(9), {}};
+  const StartParameters start{{{"n1", Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1};
   Server server(options, start, std::move(recovered), Time{});
   std::vector<Input> inputs;
-  while (server.raft().commit_index() < raft::Index(10)) {
+  while (server.raft().commit_index() < Index(10)) {
     inputs = {Persisted{server.Step(Time{1}, absl::MakeSpan(inputs)).sequence}};
   }
-  inputs = {ClientRequest{{"c1", 1, true}, RywReadRequest{"x"}, kv::Session{0xb, 99, 10, 7}}};
+  inputs = {ClientRequest{{"c1", 1, true}, RywReadRequest{"x"}, protocol::Session{0xb, 99, 10, 7}}};
   const Output& out = server.Step(Time{1}, absl::MakeSpan(inputs));
-  ASSERT_LT(server.applied(), raft::Index(9));
+  ASSERT_LT(server.applied(), Index(9));
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(AsError(out.replies[0].body).reason, Reason::kTokenFromFuture);
 }

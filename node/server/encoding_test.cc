@@ -12,19 +12,22 @@
 
 namespace tidemark::server {
 
+using protocol::WriteOk;
+
 int encodings = 0;
 int decodings = 0;
 
-SharedBytes RealEncode(const kv::Command& command) __asm__("__real_" ENCODE);
-SharedBytes CountedEncode(const kv::Command& command) __asm__("__wrap_" ENCODE);
-SharedBytes CountedEncode(const kv::Command& command) {
+SharedBytes RealEncode(const protocol::Command& command) __asm__("__real_" ENCODE);
+SharedBytes CountedEncode(const protocol::Command& command) __asm__("__wrap_" ENCODE);
+SharedBytes CountedEncode(const protocol::Command& command) {
   ++encodings;
   return RealEncode(command);
 }
 
-void RealDecode(const SharedBytes& bytes, kv::Command* command) __asm__("__real_" DECODE_OWN);
-void CountedDecode(const SharedBytes& bytes, kv::Command* command) __asm__("__wrap_" DECODE_OWN);
-void CountedDecode(const SharedBytes& bytes, kv::Command* command) {
+void RealDecode(const SharedBytes& bytes, protocol::Command* command) __asm__("__real_" DECODE_OWN);
+void CountedDecode(const SharedBytes& bytes,
+                   protocol::Command* command) __asm__("__wrap_" DECODE_OWN);
+void CountedDecode(const SharedBytes& bytes, protocol::Command* command) {
   ++decodings;
   RealDecode(bytes, command);
 }
@@ -38,7 +41,7 @@ class Encoding : public ::testing::Test {
     for (const char* node : {"n1", "n2", "n3"}) cluster_.Write(node, "x", "0");
     cluster_.Advance(1'000);
   }
-  void ExpectOneEncodingAndThreeDecodings(const raft::NodeId& node) {
+  void ExpectOneEncodingAndThreeDecodings(const NodeId& node) {
     encodings = decodings = 0;
     EXPECT_TRUE(std::holds_alternative<WriteOk>(cluster_.Write(node, "x", "1")));
     cluster_.Advance(1'000);

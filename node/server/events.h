@@ -29,7 +29,7 @@ struct SnapshotNotWritten {
 
 // A snapshot that the leader sent is not what it should be.
 struct SnapshotDamaged {
-  raft::Index last_included;
+  Index last_included;
   std::string problem;
   bool operator==(const SnapshotDamaged&) const = default;
 };
@@ -45,26 +45,26 @@ struct OpeningForgotten {
 
 // A majority, this node among it, has another state than `peer` at `index`.
 struct PeerStateDiffers {
-  raft::NodeId peer;
-  raft::Index index;
+  NodeId peer;
+  Index index;
   bool operator==(const PeerStateDiffers&) const = default;
 };
 
 // A majority has another state than this node at `index`: it quarantines itself.
 struct StateDiffers {
-  raft::Index index;
+  Index index;
   bool operator==(const StateDiffers&) const = default;
 };
 
 // States differ at `index`, and no majority agrees on one: no node serves anything.
 struct NoMajorityOfStates {
-  raft::Index index;
+  Index index;
   bool operator==(const NoMajorityOfStates&) const = default;
 };
 
 // A majority has this node's state at `index`, after NoMajorityOfStates.
 struct MajorityOfStates {
-  raft::Index index;
+  Index index;
   bool operator==(const MajorityOfStates&) const = default;
 };
 

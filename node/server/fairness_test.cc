@@ -9,6 +9,16 @@
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadRequest;
+using protocol::ScanOk;
+using protocol::ScanRequest;
+using protocol::ServedByLeader;
+using protocol::WriteRequest;
+
 namespace {
 
 constexpr size_t kMiB = size_t{1} << 20;
@@ -85,7 +95,7 @@ TEST_F(Fairness, AStepThatAnswersAScanAppliesAllEntriesAndWakesTheirWatcher) {
   };
   std::vector<Input> writes;
   for (int i = 0; i < 30; ++i)
-    writes.emplace_back(Request(WriteRequest{kv::Write{Text("w"), "1"}}));
+    writes.emplace_back(Request(WriteRequest{protocol::Write{Text("w"), "1"}}));
   const uint64_t before = cluster_.node("n1").applied().value();
   cluster_.DeliverTogether("n1", std::move(writes));
   cluster_.Advance(5);
@@ -136,9 +146,9 @@ using LargePages = Queries;
 
 TEST_F(LargePages, AreForwarded) {
   constexpr size_t kKeys = 30'000;
-  kv::Txn txn;
+  protocol::Txn txn;
   for (size_t i = 0; i < kKeys; ++i) {
-    txn.ops.push_back({kv::TxnOp::Kind::kWrite, Concat(i), "1"});
+    txn.ops.push_back({protocol::TxnOp::Kind::kWrite, Concat(i), "1"});
     if (txn.ops.size() == kKeys / 3) cluster_.Ask("n1", WriteRequest{std::exchange(txn, {})});
   }
   const ReplyBody reply =

@@ -17,13 +17,13 @@ namespace tidemark::server {
 
 namespace {
 
-bool IsOfOneIncarnation(const kv::OpenWriter& a, const kv::OpenWriter& b) {
+bool IsOfOneIncarnation(const protocol::OpenWriter& a, const protocol::OpenWriter& b) {
   return a.node == b.node && a.incarnation == b.incarnation;
 }
 
-bool IsApplied(const NodeView& node, const kv::OpenWriter& opening) {
+bool IsApplied(const NodeView& node, const protocol::OpenWriter& opening) {
   bool applied = false;
-  node.state().writers().nodes().ForEach([&](kv::LogIndex, const kv::Writer& writer) {
+  node.state().writers().nodes().ForEach([&](protocol::LogIndex, const kv::Writer& writer) {
     applied = applied || (IsOfOneIncarnation(writer.opened_as, opening) &&
                           writer.opened_as.number >= opening.number);
   });
@@ -32,7 +32,7 @@ bool IsApplied(const NodeView& node, const kv::OpenWriter& opening) {
 
 bool IsInTail(const NodeView& node, const raft::Payload& command) {
   const raft::Log& log = node.log();
-  for (raft::Index at = node.applied().Next(); at <= log.last_index(); at = at.Next()) {
+  for (Index at = node.applied().Next(); at <= log.last_index(); at = at.Next()) {
     const auto* other = std::get_if<raft::Payload>(&log.At(at)->body);
     if (other != nullptr && *other == command) return true;
   }
@@ -43,8 +43,9 @@ bool IsInTail(const NodeView& node, const raft::Payload& command) {
 // a later one was, which makes it void. O(number of entries that are not applied).
 bool IsKnownOpening(const NodeView& node, const raft::Payload& command) {
   if (!kv::OpensWriter(command)) return false;
-  const kv::Command decoded = kv::CommandIn(command);
-  return IsApplied(node, std::get<kv::OpenWriter>(decoded.operation)) || IsInTail(node, command);
+  const protocol::Command decoded = kv::CommandIn(command);
+  return IsApplied(node, std::get<protocol::OpenWriter>(decoded.operation)) ||
+         IsInTail(node, command);
 }
 
 // Whether the state has the outcome of a write with the id of this command.
@@ -57,7 +58,7 @@ bool HasOutcome(const NodeView& node, const raft::Payload& command) {
 // it could wait for long ones again and again. REQUIRES: HasOutcome(node, command).
 bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
   constexpr size_t kShort = 1'000;
-  const kv::WriteId id = kv::IdOf(command);
+  const protocol::WriteId id = kv::IdOf(command);
   const kv::WriterSet& writers = node.state().writers().Of(kv::HasClientsId(command));
   const kv::Writer* const writer = writers.Find(id.writer);
   return writers.ToldBytes(*writer->outcomes.Find(id.seq), command.size()) <= kShort;
@@ -76,7 +77,7 @@ ForwardedRequests::ForwardedRequests(const NodeView* node, PeerPort* peers, LogP
       history_(*history),
       budget_(*budget) {}
 
-void ForwardedRequests::Asked(const raft::NodeId& from, const Question& question) {
+void ForwardedRequests::Asked(const NodeId& from, const Question& question) {
   const Asker asker{from, question.boot_id, question.number};
   if (!node_.leads()) return Answer(asker, NotLeader{node_.leader()});
   if (waiting_.contains(asker)) return;
@@ -93,7 +94,7 @@ void ForwardedRequests::HandOver(const Asker& asker, const ForwardTransfer& ask)
   if (!log_.HandOver(ask.to)) Answer(asker, TransferRefused{});
 }
 
-void ForwardedRequests::Decline(const raft::NodeId& from, const Question& question) {
+void ForwardedRequests::Decline(const NodeId& from, const Question& question) {
   Answer({from, question.boot_id, question.number}, NotLeader{});
 }
 
@@ -122,7 +123,7 @@ void ForwardedRequests::ProposeFor(const Asker& asker, const ForwardWrite& ask) 
   // An opening gets no answer: its owner asks until it has applied the entry.
   if (IsKnownOpening(node_, ask.command)) return;
   if (AnswersFromState(asker, ask.command)) return;
-  const kv::WriteId id = kv::IdOf(ask.command);
+  const protocol::WriteId id = kv::IdOf(ask.command);
   Write* write = UnderWay(ask.command);
   const bool to_append = write == nullptr || write->term != node_.raft().term();
   if (to_append && !log_.CanAppend(ask.command)) return RefuseOrWaitForRoom(asker, ask);
@@ -140,8 +141,8 @@ void ForwardedRequests::ProposeFor(const Asker& asker, const ForwardWrite& ask) 
 bool ForwardedRequests::AnswersFromState(const Asker& asker, const raft::Payload& command) {
   if (!HasOutcome(node_, command)) return false;
   if (budget_.spent(RequestClass::kWrite) && !HasShortOutcome(node_, command)) return true;
-  const kv::Command decoded = kv::CommandIn(command);
-  const std::optional<kv::ApplyResult> known = node_.state().Known(decoded);
+  const protocol::Command decoded = kv::CommandIn(command);
+  const std::optional<protocol::ApplyResult> known = node_.state().Known(decoded);
   // The outcome may be that of another operation with the same hash, which the node would refuse.
   if (!known || !CanComeOf(decoded.operation, known->outcome.result)) return false;
   Answer(asker, *known, RequestClass::kWrite);
@@ -194,14 +195,14 @@ ForwardedRequests::Write* ForwardedRequests::UnderWay(const raft::Payload& comma
 // Sends the missing entries at once. The answer follows when it is known.
 void ForwardedRequests::AskedToCatchUp(const Asker& asker, const CatchUpRequest& ask) {
   log_.SendCatchUp(asker.node);
-  const raft::Index committed = node_.raft().commit_index();
+  const Index committed = node_.raft().commit_index();
   if (ask.need > committed) return StartRead(asker, ask);
   Answer(asker, CatchUpReply{committed, node_.cluster(), false});
 }
 
 void ForwardedRequests::AskedToServe(const Asker& asker, const ForwardRead& ask) {
   const bool refused =
-      VerdictOn(node_, Deciding(node_, ask.session, ask.watch)) != kv::Verdict::kHolds;
+      VerdictOn(node_, Deciding(node_, ask.session, ask.watch)) != protocol::Verdict::kHolds;
   if (!refused && !IsFreshFor(ask)) return StartRead(asker, ask);
   if (refused || node_.applied() >= ask.need) return ServeOrRefuse(asker, ask);
   StartRead(asker, ask);
@@ -231,8 +232,8 @@ void ForwardedRequests::ForgetGivenUp() {
 }
 
 void ForwardedRequests::ServeOrRefuse(const Asker& asker, const ForwardRead& ask) {
-  const kv::Verdict verdict = VerdictOn(node_, Deciding(node_, ask.session, ask.watch));
-  if (verdict != kv::Verdict::kHolds) {
+  const protocol::Verdict verdict = VerdictOn(node_, Deciding(node_, ask.session, ask.watch));
+  if (verdict != protocol::Verdict::kHolds) {
     return Answer(asker, ReadRefused{verdict, node_.applied()});
   }
   TM_ASSERT(node_.applied() >= ask.need);
@@ -286,7 +287,7 @@ void ForwardedRequests::Applied(const AppliedCommand& done) {
   }
 }
 
-bool ForwardedRequests::Confirmed(uint64_t read_id, raft::Index committed) {
+bool ForwardedRequests::Confirmed(uint64_t read_id, Index committed) {
   Unconfirmed* const waiting = reads_.Find(read_id);
   if (waiting == nullptr) return false;
   const std::unique_ptr<Unconfirmed> read = reads_.Remove(waiting);
@@ -302,8 +303,7 @@ bool ForwardedRequests::Confirmed(uint64_t read_id, raft::Index committed) {
   return true;
 }
 
-void ForwardedRequests::ServeConfirmed(const Asker& asker, ForwardRead serve,
-                                       raft::Index committed) {
+void ForwardedRequests::ServeConfirmed(const Asker& asker, ForwardRead serve, Index committed) {
   if (serve.need > committed) {
     const Token& token = Deciding(node_, serve.session, serve.watch);
     return Answer(asker, ReadRefused{VerdictBeyond(committed, node_.cluster(), token), committed});

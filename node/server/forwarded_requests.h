@@ -32,10 +32,10 @@ class ForwardedRequests {
   // Answers the question now or later. A node that does not lead says so; nothing is forwarded
   // twice. A question that is repeated before it is answered (same node, boot id and number) is
   // kept only once.
-  void Asked(const raft::NodeId& from, const Question& question);
+  void Asked(const NodeId& from, const Question& question);
 
   // Refuses the question, because this node's state cannot be trusted.
-  void Decline(const raft::NodeId& from, const Question& question);
+  void Decline(const NodeId& from, const Question& question);
   // Refuses all questions from now on and forgets the pending ones. Their nodes will ask again, or
   // ask another leader.
   void Suspend();
@@ -48,7 +48,7 @@ class ForwardedRequests {
   void Applied(const AppliedCommand& done);
   // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
   // leadership was lost before that. Returns false if the read does not belong to this table.
-  bool Confirmed(uint64_t read_id, raft::Index committed);
+  bool Confirmed(uint64_t read_id, Index committed);
   bool Lost(uint64_t read_id);
   // Answers what could not be answered before applied() rose.
   void Advanced();
@@ -60,14 +60,14 @@ class ForwardedRequests {
 
  private:
   struct Asker {
-    raft::NodeId node;
+    NodeId node;
     uint64_t boot_id = 0;
     uint64_t number = 0;
     auto operator<=>(const Asker&) const = default;
   };
   struct Write {
     raft::Payload command;
-    raft::Term term;  // in which this node last appended it
+    Term term;  // in which this node last appended it
     std::vector<Asker> askers;
   };
   using ReadAsk = std::variant<ForwardRead, ReadIndexRequest, CatchUpRequest>;
@@ -99,7 +99,7 @@ class ForwardedRequests {
   void StartRead(const Asker& asker, ReadAsk ask);
   void ForgetGivenUp();
   // Serves a read after a quorum has confirmed that this node leads and has committed `committed`.
-  void ServeConfirmed(const Asker& asker, ForwardRead serve, raft::Index committed);
+  void ServeConfirmed(const Asker& asker, ForwardRead serve, Index committed);
   // Serves a read whose index is applied, or refuses its session.
   void ServeOrRefuse(const Asker& asker, const ForwardRead& ask);
   void ServeListing(const Asker& asker, const ForwardRead& ask, RequestClass kind);
@@ -121,14 +121,14 @@ class ForwardedRequests {
   // Keyed by the write's id, not by its index in the log: a node that leads twice may have had two
   // entries at one index, and must answer the askers of both. A client may use one id for two
   // commands, each of which has its own outcome. All openings are under the zero id.
-  std::multimap<kv::WriteName, Write> proposed_;
+  std::multimap<protocol::WriteName, Write> proposed_;
   // Writes that wait for room, for this term's first entry to be committed, or for the end of a
   // transfer of the leadership.
   std::vector<std::pair<Asker, ForwardWrite>> waiting_for_room_;
   uint64_t waiting_bytes_ = 0;
   Outstanding<Unconfirmed> reads_;
   // Reads whose index is committed but not applied yet.
-  std::multimap<raft::Index, std::pair<Asker, ForwardRead>> by_need_;
+  std::multimap<Index, std::pair<Asker, ForwardRead>> by_need_;
   PerClass<std::deque<Postponed>> postponed_;
   std::set<Asker> waiting_;  // the askers in waiting_for_room_, reads_, by_need_ and postponed_
 };

@@ -10,6 +10,9 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::Cluster;
@@ -65,7 +68,7 @@ TEST(TwoWithHungDisk, IsWaitedFor) {
   cluster.Write("n1", "x", "0");
   const uint64_t term = cluster.node("n1").raft().term().value();
   cluster.Hang("n1");
-  const int64_t write = cluster.Send("n2", WriteRequest{kv::Write{"x", "1"}, {}});
+  const int64_t write = cluster.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster.Advance(8'000);
   EXPECT_EQ(cluster.Answer(write), nullptr);
   EXPECT_EQ(cluster.leader(), "n1");
@@ -80,7 +83,7 @@ TEST(OneWithHungDisk, IsWaitedFor) {
   Cluster cluster({.node_ids = {"n1"}});
   cluster.Write("n1", "x", "0");
   cluster.Hang("n1");
-  const int64_t write = cluster.Send("n1", WriteRequest{kv::Write{"x", "1"}, {}});
+  const int64_t write = cluster.Send("n1", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster.Advance(8'000);
   EXPECT_EQ(cluster.Answer(write), nullptr);
   EXPECT_EQ(cluster.leader(), "n1");

@@ -6,6 +6,11 @@
 #include "node/server/server.h"
 
 namespace tidemark::server {
+
+using protocol::Error;
+using protocol::Reason;
+using protocol::Reply;
+
 namespace {
 
 void CheckState(const Server& server, const OpenRequests& open) {

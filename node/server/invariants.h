@@ -14,7 +14,7 @@ class Server;
 
 // What the next check compares its values with.
 struct Standing {
-  raft::Index applied;
+  Index applied;
   uint64_t sequence = 0;
   uint64_t answered = 0;  // clients' requests since the start
 };

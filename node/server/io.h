@@ -78,7 +78,7 @@ struct SnapshotReceived {
 
 // This node is to hand its leadership over, if it leads (dissertation §3.10).
 struct TransferLeadership {
-  raft::NodeId to;  // empty: to the node that has the most of the log
+  NodeId to;  // empty: to the node that has the most of the log
 };
 
 // A connection to a peer was opened, or has ended. Front ends without connections never say so.
@@ -86,7 +86,7 @@ struct PeerConnected {
   raft::PeerInfo peer;
 };
 struct PeerDisconnected {
-  raft::NodeId peer;
+  NodeId peer;
 };
 
 // This node is about to stop, and has no more time for the requests of its clients. Each is
@@ -96,9 +96,9 @@ struct Stopping {};
 struct Draining {};
 
 using Input =
-    std::variant<ClientRequest, PeerMessage, PeerConnected, PeerDisconnected, DeadlinePassed,
-                 Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes, PieceWritten,
-                 SnapshotReceived, TransferLeadership, Stopping, Draining>;
+    std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
+                 DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes,
+                 PieceWritten, SnapshotReceived, TransferLeadership, Stopping, Draining>;
 
 // --- Output -------------------------------------------------------------------------------------
 
@@ -133,7 +133,7 @@ struct Output {
   // Promises (votes, acknowledgements, a candidate's requests, which imply its own vote). They may
   // be sent only when all records up to `sequence` are on disk.
   std::vector<PeerMessage> send_durable;
-  std::vector<Reply> replies;
+  std::vector<protocol::Reply> replies;
   // Work on snapshots. `kept_snapshots` must be handled first. The next slice comes only after
   // SliceAccepted. Pieces must be written in order.
   std::optional<StateSlice> slice;
@@ -145,10 +145,10 @@ struct Output {
   // A state that a snapshot has replaced. To free a large one takes too long for the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
   // The log may drop all entries before this one.
-  raft::Index log_first;
+  Index log_first;
   // The log up to here is committed and was on disk before this step's records. Storage keeps this
   // as a CommitHint, so that the node can serve these entries right after its next start.
-  raft::Index committed;
+  Index committed;
   // For the operator.
   std::vector<Event> events;
   // The node's storage was rolled back. The records contain a mark that says so. Once it is on

@@ -9,6 +9,12 @@
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Reply;
+
 namespace {
 
 // n1 alone, in a cluster of level 0. No cluster is: it stands for one that is older than any
@@ -34,25 +40,24 @@ class OldCluster : public ::testing::Test {
     return options;
   }
   static Recovered Old() {
-    const raft::Member self{"n1", raft::Incarnation(1)};
-    const raft::Configuration configuration{raft::ClusterId(9), {self}, Limits(), raft::Level()};
+    const Member self{"n1", Incarnation(1)};
+    const raft::Configuration configuration{ClusterId(9), {self}, Limits(), raft::Level()};
     Recovered recovered;
-    recovered.hard_state = {raft::Term(1), self};
-    recovered.log.push_back(std::make_shared<raft::Entry>(
-        raft::Entry{{raft::Term(1), raft::Index(1)},
-                    raft::ConfigurationEntry{configuration, raft::Stamp(7), {}}}));
+    recovered.hard_state = {Term(1), self};
+    recovered.log.push_back(std::make_shared<raft::Entry>(raft::Entry{
+        {Term(1), Index(1)}, raft::ConfigurationEntry{configuration, raft::Stamp(7), {}}}));
     return recovered;
   }
 
   inline static const StartParameters kStart{
-      {{"n1", raft::Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1};
+      {{"n1", Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1};
   const Time now_{1};
   Server server_;
   std::vector<Reply> replies_;
 };
 
 TEST_F(OldCluster, IsSentNoCommandThatItDoesNotKnow) {
-  const raft::Index before = server_.raft().log().last_index();
+  const Index before = server_.raft().log().last_index();
   Step({ClientRequest{{"c1", 1}, Put("1"), {}}});
   ASSERT_EQ(replies_.size(), 1u);
   const Error& error = AsError(replies_[0].body);

@@ -15,22 +15,36 @@
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::SetLimitOk;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 constexpr Limits kSmall{.line = 1000, .key = 20, .value = 100, .answer = 300};
 
 std::string Of(size_t bytes) { return std::string(bytes, '1'); }
-kv::TxnOp R(std::string key) { return {kv::TxnOp::Kind::kRead, std::move(key), ""}; }
-kv::TxnOp A(std::string key, std::string value) {
-  return {kv::TxnOp::Kind::kAppend, std::move(key), std::move(value)};
+protocol::TxnOp R(std::string key) { return {protocol::TxnOp::Kind::kRead, std::move(key), ""}; }
+protocol::TxnOp A(std::string key, std::string value) {
+  return {protocol::TxnOp::Kind::kAppend, std::move(key), std::move(value)};
 }
-RequestBody TxnOf(std::vector<kv::TxnOp> ops) { return WriteRequest{kv::Txn{std::move(ops)}, {}}; }
+RequestBody TxnOf(std::vector<protocol::TxnOp> ops) {
+  return WriteRequest{protocol::Txn{std::move(ops)}, {}};
+}
 
 void ExpectTooLarge(const ReplyBody& body, ErrorCode code, Limit limit) {
   const Error& error = AsError(body);
   EXPECT_EQ(error.code, code) << error.text;
   EXPECT_EQ(error.reason, Reason::kTooLarge);
-  EXPECT_EQ(error.limit, (kv::TooLarge{limit, kSmall.Of(limit)}));
+  EXPECT_EQ(error.limit, (protocol::TooLarge{limit, kSmall.Of(limit)}));
 }
 
 // --- The cluster's ------------------------------------------------------------------------------
@@ -54,13 +68,13 @@ TEST_F(ClusterLimits, StandInTheEntryThatBeginsIt) {
 }
 
 TEST_F(ClusterLimits, WhatTheRequestShowsIsInNoLog) {
-  const raft::Index before = Log("n1").last_index();
+  const Index before = Log("n1").last_index();
   for (const char* node : {"n1", "n2", "n3"}) {
     ExpectTooLarge(cluster_.Write(node, "x", Of(101)), ErrorCode::kMalformed, Limit::kValue);
     ExpectTooLarge(cluster_.Write(node, Of(21), "1"), ErrorCode::kMalformed, Limit::kKey);
     ExpectTooLarge(cluster_.Ask(node, TxnOf({A("l", Of(99))})), ErrorCode::kMalformed,
                    Limit::kValue);
-    const std::vector<kv::TxnOp> many(20, R("x"));  // each has at least 17 bytes
+    const std::vector<protocol::TxnOp> many(20, R("x"));  // each has at least 17 bytes
     ExpectTooLarge(cluster_.Ask(node, TxnOf(many)), ErrorCode::kMalformed, Limit::kAnswer);
   }
   EXPECT_EQ(Log("n1").last_index(), before);
@@ -83,7 +97,7 @@ TEST_F(ClusterLimits, WhatTheStateShowsIsDecidedWhereItStands) {
 
 TEST_F(ClusterLimits, ThatOfTheDataIsSetAtAnyNodeAndRefusesForGood) {
   const auto set_limit = [this](const char* node, uint64_t bytes) {
-    const ReplyBody reply = cluster_.Ask(node, WriteRequest{kv::SetLimit{bytes}, {}});
+    const ReplyBody reply = cluster_.Ask(node, WriteRequest{protocol::SetLimit{bytes}, {}});
     EXPECT_TRUE(std::holds_alternative<SetLimitOk>(reply)) << AsError(reply).text;
   };
   const Client client = Open("n2");
@@ -99,7 +113,7 @@ TEST_F(ClusterLimits, ThatOfTheDataIsSetAtAnyNodeAndRefusesForGood) {
   set_limit("n3", 0);
   EXPECT_EQ(AsError(cluster_.Ask("n3", PutOnce("10", client.Id(1)))).reason, Reason::kDataFull);
   EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(1)))).refusal,
-            kv::Fated::Refusal::kDataFull);
+            protocol::Fated::Refusal::kDataFull);
   EXPECT_EQ(ValueOf(cluster_.Read("n2", "x")), "0");
   EXPECT_GT(IndexOf(cluster_.Ask("n2", Put("12"))), 0u);
 }
@@ -107,13 +121,14 @@ TEST_F(ClusterLimits, ThatOfTheDataIsSetAtAnyNodeAndRefusesForGood) {
 TEST_F(ClusterLimits, ARefusalByTheLogIsAFate) {
   const Client client = Open("n2");
   cluster_.Ask("n1", TxnOf({A("l", Of(90))}));
-  const kv::Txn append{{A("l", Of(10))}};
+  const protocol::Txn append{{A("l", Of(10))}};
   for (int i = 0; i < 2; ++i) {
     ExpectTooLarge(cluster_.Ask("n2", WriteRequest{append, client.Id(1)}),
                    ErrorCode::kPreconditionFailed, Limit::kValue);
   }
-  const kv::Fated fated = FateIn(cluster_.Ask("n3", FateOf(client.Name(1))));
-  EXPECT_EQ(fated, (kv::Fated{kv::Fated::Kind::kRefused, 0, kv::Fated::Refusal::kTooLarge}));
+  const protocol::Fated fated = FateIn(cluster_.Ask("n3", FateOf(client.Name(1))));
+  EXPECT_EQ(fated, (protocol::Fated{protocol::Fated::Kind::kRefused, 0,
+                                    protocol::Fated::Refusal::kTooLarge}));
 }
 
 TEST_F(ClusterLimits, AreThereAfterAStart) {
@@ -124,24 +139,23 @@ TEST_F(ClusterLimits, AreThereAfterAStart) {
 }
 
 Recovered WithLimits(const Limits& limits) {
-  const raft::Member self{"n1", raft::Incarnation(1)};
-  const raft::ConfigurationEntry entry{{raft::ClusterId(9), {self}, limits}, raft::Stamp(7)};
+  const Member self{"n1", Incarnation(1)};
+  const raft::ConfigurationEntry entry{{ClusterId(9), {self}, limits}, raft::Stamp(7)};
   Recovered recovered;
-  recovered.hard_state = {raft::Term(1), self};
-  recovered.log.push_back(
-      std::make_shared<raft::Entry>(raft::Entry{{raft::Term(1), raft::Index(1)}, entry}));
+  recovered.hard_state = {Term(1), self};
+  recovered.log.push_back(std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, entry}));
   return recovered;
 }
 
 // --- Openings -----------------------------------------------------------------------------------
 
-int OpeningsOf(const raft::Log& log, const raft::NodeId& node) {
+int OpeningsOf(const raft::Log& log, const NodeId& node) {
   int count = 0;
-  for (raft::Index at = log.first_index(); at <= log.last_index(); at = at.Next()) {
+  for (Index at = log.first_index(); at <= log.last_index(); at = at.Next()) {
     const auto* body = std::get_if<raft::Payload>(&log.At(at)->body);
     if (body == nullptr) continue;
-    const kv::Command command = kv::CommandIn(*body);
-    const auto* opening = std::get_if<kv::OpenWriter>(&command.operation);
+    const protocol::Command command = kv::CommandIn(*body);
+    const auto* opening = std::get_if<protocol::OpenWriter>(&command.operation);
     count += opening != nullptr && opening->node == node ? 1 : 0;
   }
   return count;
@@ -193,12 +207,12 @@ TEST(OpeningsInASnapshot, AreNotDoneAgainByANodeWhoseDiskForgotThem) {
   recovered.machine = std::make_shared<kv::StateMachine>();
   recovered.machine->Configure(1, 9, Limits());
   recovered.machine->BeginTerm(1, 1, 7);
-  recovered.machine->Apply(2, kv::Command{{}, kv::OpenWriter{"n1", 1, 5, 0xb5}});
-  recovered.log_base = {raft::Term(1), raft::Index(2)};
+  recovered.machine->Apply(2, protocol::Command{{}, protocol::OpenWriter{"n1", 1, 5, 0xb5}});
+  recovered.log_base = {Term(1), Index(2)};
   recovered.snapshot = raft::Snapshot{recovered.log_base, bootstrap.configuration, 1, 1};
   recovered.log.clear();
-  Server server({}, {{{"n1", raft::Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1},
-                std::move(recovered), Time{});
+  Server server({}, {{{"n1", Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1}, std::move(recovered),
+                Time{});
   std::vector<Input> inputs;
   const Output& out = server.Step(Time{1}, absl::MakeSpan(inputs));
   inputs.emplace_back(Persisted{out.sequence});

@@ -13,6 +13,12 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::ReadRequest;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::Cluster;
@@ -62,9 +68,10 @@ class Load {
       case 0:
         return ReadRequest{"0"};
       case 1:
-        return WriteRequest{kv::Write{"0", value}};
+        return WriteRequest{protocol::Write{"0", value}};
       default:
-        return WriteRequest{kv::Cas{"0", value, std::to_string(random_.Between(0, 4)), false}};
+        return WriteRequest{
+            protocol::Cas{"0", value, std::to_string(random_.Between(0, 4)), false}};
     }
   }
 

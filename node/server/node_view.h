@@ -26,31 +26,31 @@ class NodeView {
   const raft::Log& log() const { return raft_->log(); }
   // The state after the entry at applied().
   const kv::StateMachine& state() const { return *state_; }
-  raft::Index applied() const { return applied_; }
+  Index applied() const { return applied_; }
   Time now() const { return now_; }
   // Whether the state is of kQueryLevel. Only a faulty peer can cause one without a history.
   bool has_versions() const {
     return state_->level() >= kQueryLevel.value() && !state_->history().empty();
   }
 
-  const raft::NodeId& self() const { return raft_->self().id; }
+  const NodeId& self() const { return raft_->self().id; }
   bool leads() const { return raft_->leads(); }
   // The leader of the current term, which may be this node; empty if it is not known.
-  const raft::NodeId& leader() const { return raft_->leader(); }
+  const NodeId& leader() const { return raft_->leader(); }
 
   // The token for a client that has seen everything applied here; nullopt if nothing is applied
   // yet.
-  std::optional<kv::Session> session() const {
+  std::optional<protocol::Session> session() const {
     if (state_->history().empty()) return std::nullopt;
     return state_->history().At(applied_.value());
   }
   // The session for the reply to `to`; nullopt if its request had none.
-  std::optional<kv::Session> SessionFor(const ClientRef& to) const {
+  std::optional<protocol::Session> SessionFor(const protocol::ClientRef& to) const {
     return to.in_session ? session() : std::nullopt;
   }
   // The cluster of this node's log. At a leader that a quorum has confirmed, that is committed. The
   // state may still be that of a former cluster, whose entries this one begins with.
-  raft::ClusterId cluster() const { return raft_->cluster(); }
+  ClusterId cluster() const { return raft_->cluster(); }
 
   // When a request that arrives now expires.
   Time NewExpiry() const { return now_ + options_->request_timeout; }
@@ -63,7 +63,7 @@ class NodeView {
 
   void set_stopping() { stopping_ = true; }
   void set_now(Time now) { now_ = now; }
-  void set_applied(raft::Index applied) { applied_ = applied; }
+  void set_applied(Index applied) { applied_ = applied; }
   // Replaces the state machine.
   void set_state(const kv::StateMachine* state) { state_ = state; }
 
@@ -71,7 +71,7 @@ class NodeView {
   const Options* const options_;
   const raft::Raft* const raft_;
   const kv::StateMachine* state_;
-  raft::Index applied_;
+  Index applied_;
   Time now_;
   bool stopping_ = false;
 };

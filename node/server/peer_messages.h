@@ -28,14 +28,14 @@ struct ForwardWrite {
 // prove it.
 struct ForwardRead {
   std::string key;
-  raft::Index need;
-  std::optional<kv::Session> session;
+  Index need;
+  std::optional<protocol::Session> session;
   // The rest is sent only in a cluster of level 2.
   bool meta = false;
   std::optional<Duration> max_staleness;  // counts back from the question's arrival
   // One of these may stand in the place of the key. The leader does not wait for a change.
-  std::optional<kv::Scan> scan;
-  std::optional<kv::Watch> watch;
+  std::optional<protocol::Scan> scan;
+  std::optional<protocol::Watch> watch;
 
   bool needs_level_2() const { return meta || max_staleness || scan || watch; }
   bool operator==(const ForwardRead&) const = default;
@@ -48,14 +48,14 @@ struct ReadIndexRequest {
 // Asks the leader to send missing entries, because reads wait for them; the highest index that they
 // need is `need`.
 struct CatchUpRequest {
-  raft::Index need;
+  Index need;
   bool operator==(const CatchUpRequest&) const = default;
 };
 
 // Asks the leader to hand its leadership over to `to`, or, if that is empty, to any other voter. If
 // it does, there is no answer.
 struct ForwardTransfer {
-  raft::NodeId to;
+  NodeId to;
   bool operator==(const ForwardTransfer&) const = default;
 };
 
@@ -69,19 +69,20 @@ struct Question {
 };
 
 struct ReadServed {
-  std::optional<std::string> value;    // nullopt if the key is missing
-  std::optional<kv::Session> session;  // the state that was read; nullopt if nothing is applied yet
+  std::optional<std::string> value;  // nullopt if the key is missing
+  std::optional<protocol::Session>
+      session;  // the state that was read; nullopt if nothing is applied yet
   // If the question has asked for them:
-  std::optional<kv::KeyMeta> meta;
-  std::optional<kv::Page> page;
-  std::optional<kv::ChangePage> changes;
-  std::optional<raft::Index> compacted;  // instead of `changes`: only those after it are known
+  std::optional<protocol::KeyMeta> meta;
+  std::optional<protocol::Page> page;
+  std::optional<protocol::ChangePage> changes;
+  std::optional<Index> compacted;  // instead of `changes`: only those after it are known
 
   bool needs_level_2() const { return meta || page || changes || compacted; }
   bool operator==(const ReadServed&) const = default;
 };
 struct ReadIndexReply {
-  raft::Index read_index;
+  Index read_index;
   raft::HistoryHash read_hash;  // of the entry there
   bool operator==(const ReadIndexReply&) const = default;
 };
@@ -89,22 +90,22 @@ struct ReadIndexReply {
 // history. `committed` is the leader's commit index; for kFromFuture the read needs more than that.
 // The verdict is never kHolds.
 struct ReadRefused {
-  kv::Verdict verdict = kv::Verdict::kFromFuture;
-  raft::Index committed;
+  protocol::Verdict verdict = protocol::Verdict::kFromFuture;
+  Index committed;
   bool operator==(const ReadRefused&) const = default;
 };
 // Answers a CatchUpRequest. If `confirmed`, a quorum has confirmed after the question that this
 // node leads, so nothing beyond `committed` was committed when the question was asked. Otherwise
 // `committed` has reached what was needed.
 struct CatchUpReply {
-  raft::Index committed;
-  raft::ClusterId cluster;  // of the last committed configuration
+  Index committed;
+  ClusterId cluster;  // of the last committed configuration
   bool confirmed = false;
   bool operator==(const CatchUpReply&) const = default;
 };
 // The node does not lead, so it has done nothing. `leader` is empty if it is not known.
 struct NotLeader {
-  raft::NodeId leader;
+  NodeId leader;
   bool operator==(const NotLeader&) const = default;
 };
 
@@ -129,15 +130,15 @@ struct TransferRefused {
 struct Answer {
   uint64_t boot_id = 0;
   uint64_t number = 0;
-  std::variant<kv::ApplyResult, ReadServed, ReadRefused, ReadIndexReply, CatchUpReply, NotLeader,
-               CannotAppend, TransferRefused>
+  std::variant<protocol::ApplyResult, ReadServed, ReadRefused, ReadIndexReply, CatchUpReply,
+               NotLeader, CannotAppend, TransferRefused>
       result;
   bool operator==(const Answer&) const = default;
 };
 
 // The hash of the sender's state after the entry at `index`.
 struct StateHash {
-  raft::Index index;
+  Index index;
   uint64_t hash = 0;
   bool operator==(const StateHash&) const = default;
 };

@@ -9,43 +9,49 @@
 #include "protocol/command.h"
 
 namespace tidemark::server {
+
+using protocol::ClientRef;
+using protocol::Explanation;
+using protocol::ReplyBody;
+
 namespace {
 
 // Every command needs at least this much room.
 constexpr uint64_t kLeastRoom = 512;
 
 // REQUIRES: kv::ChangesMembers(command).
-kv::ChangeMember ChangeIn(const raft::Payload& command) {
-  return std::get<kv::ChangeMember>(kv::CommandIn(command).operation);
+protocol::ChangeMember ChangeIn(const raft::Payload& command) {
+  return std::get<protocol::ChangeMember>(kv::CommandIn(command).operation);
 }
 
 // O(number of entries that are not applied).
-bool IsRemovedInTail(const NodeView& node, const raft::NodeId& name) {
-  for (raft::Index at = node.applied().Next(); at <= node.log().last_index(); at = at.Next()) {
+bool IsRemovedInTail(const NodeView& node, const NodeId& name) {
+  for (Index at = node.applied().Next(); at <= node.log().last_index(); at = at.Next()) {
     const auto* const command = std::get_if<raft::Payload>(&node.log().At(at)->body);
     if (command == nullptr || !kv::ChangesMembers(*command)) continue;
-    const kv::ChangeMember change = ChangeIn(*command);
-    if (change.kind == kv::ChangeMember::Kind::kRemove && change.node == name) return true;
+    const protocol::ChangeMember change = ChangeIn(*command);
+    if (change.kind == protocol::ChangeMember::Kind::kRemove && change.node == name) return true;
   }
   return false;
 }
 
 }  // namespace
 
-void ReplyPort::Reply(ClientRef&& to, ReplyBody&& body, const std::optional<kv::Session>& session,
+void ReplyPort::Reply(ClientRef&& to, ReplyBody&& body,
+                      const std::optional<protocol::Session>& session,
                       const std::optional<Explanation>& explanation) {
   ReplyWith(
       std::move(to), [&] { return std::move(body); }, session, explanation);
 }
 
-void PeerPort::Send(const raft::NodeId& peer, StateHash hash) { SendBody(peer, hash); }
-void PeerPort::Send(const raft::NodeId& peer, Question&& question) {
+void PeerPort::Send(const NodeId& peer, StateHash hash) { SendBody(peer, hash); }
+void PeerPort::Send(const NodeId& peer, Question&& question) {
   SendBody(peer, std::move(question));
 }
-void PeerPort::Send(const raft::NodeId& peer, server::Answer&& answer) {
+void PeerPort::Send(const NodeId& peer, server::Answer&& answer) {
   SendBody(peer, std::move(answer));
 }
-void PeerPort::SendBody(const raft::NodeId& peer, PeerBody&& body) {
+void PeerPort::SendBody(const NodeId& peer, PeerBody&& body) {
   out_->send_now.emplace_back(raft_->HeaderFor(peer), std::move(body));
 }
 
@@ -90,8 +96,8 @@ bool LogPort::KeepsQuorum(const raft::Payload& command) const {
   if (!kv::ChangesMembers(command)) return true;
   if (node_->state().Keeps(kv::IdOf(command), kv::HasClientsId(command))) return true;
   TM_ASSERT(raft_->leads());
-  const kv::ChangeMember change = ChangeIn(command);
-  using Kind = kv::ChangeMember::Kind;
+  const protocol::ChangeMember change = ChangeIn(command);
+  using Kind = protocol::ChangeMember::Kind;
   const bool takes_a_vote = change.kind == Kind::kRemove || change.kind == Kind::kDemote;
   return !takes_a_vote || change.force || raft_->CanLose(node_->now(), change.node);
 }
@@ -100,8 +106,8 @@ bool LogPort::KeepsQuorum(const raft::Payload& command) const {
 // find nothing to do. A removal that has to wait for voters can be taken back in this way.
 bool LogPort::AwaitsRemoval(const raft::Payload& command) const {
   if (!kv::ChangesMembers(command)) return false;
-  const kv::ChangeMember change = ChangeIn(command);
-  const raft::NodeId& name = change.kind == kv::ChangeMember::Kind::kAdd ? change.node : change.by;
+  const protocol::ChangeMember change = ChangeIn(command);
+  const NodeId& name = change.kind == protocol::ChangeMember::Kind::kAdd ? change.node : change.by;
   const std::vector<raft::ConfiguredMember>& members = node_->log().configuration()->members;
   const auto member =
       std::find_if(members.begin(), members.end(),
@@ -119,7 +125,7 @@ uint64_t StoragePort::Persist(Record&& record) {
   return out_->sequence;
 }
 
-void StoragePort::Quarantine(raft::Index index) {
+void StoragePort::Quarantine(Index index) {
   consensus_->Change()->Quarantine(node_->now());
   Persist(server::Quarantine{index});
 }

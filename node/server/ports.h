@@ -34,15 +34,18 @@ class ReplyPort {
 
   // `session` is the token that the reply carries: what its receiver has seen. It is left out if
   // the request was in no session. A refusal must have none.
-  void Reply(ClientRef&& to, ReplyBody&& body, const std::optional<kv::Session>& session = {},
-             const std::optional<Explanation>& explanation = {});
+  void Reply(protocol::ClientRef&& to, protocol::ReplyBody&& body,
+             const std::optional<protocol::Session>& session = {},
+             const std::optional<protocol::Explanation>& explanation = {});
   // Does the same with the body that `make` returns, which is not moved.
   template <typename Make>
-  void ReplyWith(ClientRef&& to, const Make& make, const std::optional<kv::Session>& session,
-                 const std::optional<Explanation>& explanation = {}) {
+  void ReplyWith(protocol::ClientRef&& to, const Make& make,
+                 const std::optional<protocol::Session>& session,
+                 const std::optional<protocol::Explanation>& explanation = {}) {
     const bool in_session = to.in_session;
-    const server::Reply& reply = out_->replies.emplace_back(InPlace([&] {
-      return server::Reply{std::move(to), make(), in_session ? session : std::nullopt, explanation};
+    const protocol::Reply& reply = out_->replies.emplace_back(InPlace([&] {
+      return protocol::Reply{std::move(to), make(), in_session ? session : std::nullopt,
+                             explanation};
     }));
     Spend(AnswerBytes(reply.body));
   }
@@ -66,22 +69,22 @@ class PeerPort {
   // until this node is restarted.
   uint64_t NewNumber() { return next_number_++; }
   template <typename What>
-  void Ask(const raft::NodeId& peer, uint64_t number, What ask) {
+  void Ask(const NodeId& peer, uint64_t number, What ask) {
     Send(peer, Question{raft_->identity().boot_id.value(), number, std::move(ask)});
   }
   // Answers the question `number` that `peer` asked when it ran under `boot_id`.
   template <typename Result>
-  void Answer(const raft::NodeId& peer, uint64_t boot_id, uint64_t number, Result result) {
+  void Answer(const NodeId& peer, uint64_t boot_id, uint64_t number, Result result) {
     Send(peer, server::Answer{boot_id, number, std::move(result)});
   }
-  void Send(const raft::NodeId& peer, StateHash hash);
+  void Send(const NodeId& peer, StateHash hash);
 
  private:
   // Not one function that takes a PeerBody: the conversion in the templates above would take the
   // compiler half a second in each source that includes this.
-  void Send(const raft::NodeId& peer, Question&& question);
-  void Send(const raft::NodeId& peer, server::Answer&& answer);
-  void SendBody(const raft::NodeId& peer, PeerBody&& body);
+  void Send(const NodeId& peer, Question&& question);
+  void Send(const NodeId& peer, server::Answer&& answer);
+  void SendBody(const NodeId& peer, PeerBody&& body);
 
   const raft::Raft* const raft_;
   Output* const out_;
@@ -113,15 +116,15 @@ class LogPort {
     return consensus_->Change()->Propose(std::move(command));
   }
   // Sends `peer` the entries that it lacks without waiting for the next heartbeat.
-  void SendCatchUp(const raft::NodeId& peer) { consensus_->Change()->SendCatchUp(peer); }
+  void SendCatchUp(const NodeId& peer) { consensus_->Change()->SendCatchUp(peer); }
   // If `peer` has the committed entry at `index`, tells it that this is committed and returns true.
-  bool NotifyCommitted(const raft::NodeId& peer, raft::Index index) {
+  bool NotifyCommitted(const NodeId& peer, Index index) {
     return consensus_->Change()->NotifyCommitted(peer, index);
   }
 
   // Hands the leadership over to `to`, or, if that is empty, to any other voter. Returns false if
   // that is not possible: `to` has no vote or does not answer.
-  bool HandOver(const raft::NodeId& to) {
+  bool HandOver(const NodeId& to) {
     if (before_hand_over_) before_hand_over_();
     return consensus_->Change()->TransferLeadership(node_->now(), to);
   }
@@ -173,7 +176,7 @@ class StoragePort {
   uint64_t Persist(Record&& record);
   // Notes that this node's state at `index` differs from the others'. The node does not lead from
   // then on, not even after a restart.
-  void Quarantine(raft::Index index);
+  void Quarantine(Index index);
   // Notes that this node's disk was rolled back and lacks the entry `lost`.
   void MarkRolledBack(raft::LogPosition lost) {
     consensus_->Change()->MarkRolledBack(node_->now(), lost);

@@ -15,6 +15,9 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::Get;
@@ -60,18 +63,18 @@ TEST_F(RepeatedQuestion, WhetherItLeadsIsAnsweredOnce) {
 }
 
 TEST_F(RepeatedQuestion, ToServeAReadIsAnsweredOnce) {
-  AskWhileNobodyAnswersN1(ForwardRead{"x", raft::Index(1'000), {}});
+  AskWhileNobodyAnswersN1(ForwardRead{"x", Index(1'000), {}});
   EXPECT_EQ(answers_, 1);
 }
 
 TEST_F(RepeatedQuestion, ForNewsIsAnsweredOnce) {
-  AskWhileNobodyAnswersN1(CatchUpRequest{raft::Index(1'000)});
+  AskWhileNobodyAnswersN1(CatchUpRequest{Index(1'000)});
   EXPECT_EQ(answers_, 1);
 }
 
 TEST_F(RepeatedQuestion, ToOpenAWriterAppendsOneEntry) {
-  const raft::Index last = Log("n1").last_index();
-  const kv::Command opening{{}, kv::OpenWriter{"n2", 5, 9}};
+  const Index last = Log("n1").last_index();
+  const protocol::Command opening{{}, protocol::OpenWriter{"n2", 5, 9}};
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
   for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{kv::Encode(opening)});
   EXPECT_EQ(Log("n1").last_index(), last.Next());
@@ -80,27 +83,27 @@ TEST_F(RepeatedQuestion, ToOpenAWriterAppendsOneEntry) {
 // The first answer is late because of a slow link. The outcome is known, so no second entry is
 // appended.
 TEST_F(RepeatedQuestion, ForAWriteThatIsAppliedAppendsNothing) {
-  const raft::Index last = Log("n1").last_index();
+  const Index last = Log("n1").last_index();
   const auto command = std::get<raft::Payload>(Log("n1").At(last)->body);
-  ASSERT_TRUE(std::holds_alternative<kv::Write>(kv::CommandIn(command).operation));
-  kv::ApplyResult told;
+  ASSERT_TRUE(std::holds_alternative<protocol::Write>(kv::CommandIn(command).operation));
+  protocol::ApplyResult told;
   cluster_.on_send = [&](const PeerMessage& message) {
     const auto* answer = std::get_if<server::Answer>(&message.body);
     if (answer == nullptr || answer->boot_id != kBootId) return;
     ++answers_;
-    told = std::get<kv::ApplyResult>(answer->result);
+    told = std::get<protocol::ApplyResult>(answer->result);
   };
   for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{command});
   EXPECT_EQ(Log("n1").last_index(), last);
   EXPECT_EQ(answers_, kTimes) << "each may be lost";
   EXPECT_EQ(told.outcome.index, last.value());
-  EXPECT_TRUE(std::holds_alternative<kv::Done>(told.outcome.result));
+  EXPECT_TRUE(std::holds_alternative<protocol::Done>(told.outcome.result));
 }
 
 TEST_F(RepeatedQuestion, ForAWriteOfAClientThatIsAppliedAppendsNothing) {
   const testing::Client client = Open("n1");
   cluster_.Ask("n1", testing::PutOnce("1", client.Id(1)));
-  const raft::Index last = Log("n1").last_index();
+  const Index last = Log("n1").last_index();
   const auto command = std::get<raft::Payload>(Log("n1").At(last)->body);
   ASSERT_TRUE(kv::HasClientsId(command));
   for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{command});
@@ -110,16 +113,16 @@ TEST_F(RepeatedQuestion, ForAWriteOfAClientThatIsAppliedAppendsNothing) {
 
 // Another value has arrived under the same id, so the log must decide about it.
 TEST_F(RepeatedQuestion, ForAnotherWriteUnderAnIdThatIsAppliedGoesThroughTheLog) {
-  const raft::Index last = Log("n1").last_index();
-  kv::Command other = kv::CommandIn(std::get<raft::Payload>(Log("n1").At(last)->body));
-  other.operation = kv::Write{"x", "other"};
+  const Index last = Log("n1").last_index();
+  protocol::Command other = kv::CommandIn(std::get<raft::Payload>(Log("n1").At(last)->body));
+  other.operation = protocol::Write{"x", "other"};
   AskN1(ForwardWrite{kv::Encode(other)});
   EXPECT_EQ(Log("n1").last_index(), last.Next());
 }
 
 // n2 gets the entry at once, and hears a second later that it is committed.
 TEST_F(RepeatedQuestion, IsNotAskedAboutAWriteInTheOwnLog) {
-  const raft::Index committed = cluster_.node("n1").raft().commit_index();
+  const Index committed = cluster_.node("n1").raft().commit_index();
   std::vector<PeerMessage> appends;
   int asked = 0;
   cluster_.lose = [&](const PeerMessage& message) {
@@ -172,11 +175,11 @@ TEST_F(RepeatedQuestion, ThatWaitsForRoomIsHeldOnce) {
   cluster_.disk("n1").full = false;
   cluster_.disk("n1").room = 0;
   cluster_.Advance(200);
-  const kv::WriteId last = LastWriteOfN1();
+  const protocol::WriteId last = LastWriteOfN1();
   std::vector<raft::Payload> copies;
   for (int i = 0; i < kTimes; ++i) {
     copies.push_back(kv::Encode(
-        {{last.writer, last.seq + 1, 0, last.key}, kv::Write{"x", std::string(4'096, '1')}}));
+        {{last.writer, last.seq + 1, 0, last.key}, protocol::Write{"x", std::string(4'096, '1')}}));
     AskN1(ForwardWrite{copies.back()});
   }
   int held = 0;
@@ -205,11 +208,11 @@ TEST_F(RepeatedQuestion, OfWhoHasGivenUpIsForgotten) {
 TEST_F(RepeatedQuestion, WhetherItLeadsIsAskedAgainInAnotherCluster) {
   cluster_.Join("n4");
   const raft::Header strangers{
-      {"n2", raft::Incarnation(99)}, cluster_.node("n4").raft().self(), raft::ClusterId(0xdef)};
-  const raft::LogPosition last{raft::Term(1), raft::Index(9)};
-  const raft::AppendEntries heartbeat{raft::Term(1), last, {}, last.index, 1, raft::BootId(5)};
+      {"n2", Incarnation(99)}, cluster_.node("n4").raft().self(), ClusterId(0xdef)};
+  const raft::LogPosition last{Term(1), Index(9)};
+  const raft::AppendEntries heartbeat{Term(1), last, {}, last.index, 1, raft::BootId(5)};
   cluster_.Deliver("n4", PeerMessage{strangers, raft::Body(heartbeat)});
-  std::vector<raft::NodeId> asked;
+  std::vector<NodeId> asked;
   Question question;
   cluster_.on_send = [&](const PeerMessage& message) {
     const auto* sent = std::get_if<Question>(&message.body);
@@ -218,10 +221,10 @@ TEST_F(RepeatedQuestion, WhetherItLeadsIsAskedAgainInAnotherCluster) {
     asked.push_back(message.header.to.id);
   };
   const int64_t read = cluster_.Send("n4", Get());
-  ASSERT_EQ(asked, std::vector<raft::NodeId>{"n2"});
+  ASSERT_EQ(asked, std::vector<NodeId>{"n2"});
   cluster_.Deliver("n4", PeerMessage{strangers, server::Answer{question.boot_id, question.number,
-                                                               ReadIndexReply{raft::Index(1)}}});
-  kv::ChangeMember joins;
+                                                               ReadIndexReply{Index(1)}}});
+  protocol::ChangeMember joins;
   joins.node = "n4";
   cluster_.Ask("n1", WriteRequest{joins});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(read) != nullptr; }));

@@ -31,14 +31,14 @@ struct WriterNumber {
 // the one that is committed here. This node can no longer be trusted, not even after a restart. An
 // index of zero means that nothing is wrong.
 struct Quarantine {
-  raft::Index index;
+  Index index;
   bool operator==(const Quarantine&) const = default;
 };
 
 // The log up to `index` was committed and on disk before this record was written. Storage writes it
 // from Output::committed. No promise depends on it.
 struct CommitHint {
-  raft::Index index;
+  Index index;
   bool operator==(const CommitHint&) const = default;
 };
 
@@ -53,7 +53,7 @@ struct RolledBack {
 // This incarnation is no member of its cluster any more. The configuration at `index`, which is
 // committed, says so. Zero: it was not removed.
 struct Removal {
-  raft::Index index;
+  Index index;
   bool operator==(const Removal&) const = default;
 };
 
@@ -80,12 +80,12 @@ struct Recovered {
   std::vector<raft::EntryRef> log;            // the entries after log_base
   WriterNumber writer_number;
   Quarantine quarantine;
-  raft::Index committed;  // a lower bound, which is within the log
+  Index committed;  // a lower bound, which is within the log
   RolledBack rolled_back;
   Removal removal;
   AppliedEarly applied_early;
 
-  raft::Index applied() const {
+  Index applied() const {
     return snapshot && snapshot->last_included.index > log_base.index
                ? snapshot->last_included.index
                : log_base.index;

@@ -12,19 +12,25 @@
 #include "common/base/concat.h"
 
 namespace tidemark::server {
+
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::Served;
+
 namespace {
 
 std::string Cluster(uint32_t cluster) { return absl::StrCat(absl::Hex(cluster, absl::kZeroPad8)); }
 
-Reason ReasonOf(kv::Verdict verdict) {
+Reason ReasonOf(protocol::Verdict verdict) {
   switch (verdict) {
-    case kv::Verdict::kOtherCluster:
+    case protocol::Verdict::kOtherCluster:
       return Reason::kTokenOtherCluster;
-    case kv::Verdict::kLostHistory:
+    case protocol::Verdict::kLostHistory:
       return Reason::kTokenLostHistory;
-    case kv::Verdict::kFromFuture:
+    case protocol::Verdict::kFromFuture:
       return Reason::kTokenFromFuture;
-    case kv::Verdict::kHolds:
+    case protocol::Verdict::kHolds:
       break;
   }
   TM_ASSERT(false && "a session that holds is not refused");
@@ -32,20 +38,21 @@ Reason ReasonOf(kv::Verdict verdict) {
 }
 
 // Returns what is wrong with `token`. `reach` says how far the log is committed.
-std::string Wrong(kv::Verdict verdict, const kv::Session& token, const std::string& reach) {
+std::string Wrong(protocol::Verdict verdict, const protocol::Session& token,
+                  const std::string& reach) {
   switch (verdict) {
-    case kv::Verdict::kOtherCluster:
+    case protocol::Verdict::kOtherCluster:
       return absl::StrCat("the session belongs to cluster ", Cluster(token.cluster),
                           ", and this is another one");
-    case kv::Verdict::kLostHistory:
+    case protocol::Verdict::kLostHistory:
       return absl::StrCat(
           "the session has seen index ", token.index, " in term ", token.term,
           ", where this cluster has another entry now: what the session has seen was lost");
-    case kv::Verdict::kFromFuture:
-    case kv::Verdict::kHolds:
+    case protocol::Verdict::kFromFuture:
+    case protocol::Verdict::kHolds:
       break;
   }
-  TM_ASSERT(verdict == kv::Verdict::kFromFuture);
+  TM_ASSERT(verdict == protocol::Verdict::kFromFuture);
   return absl::StrCat("the session has seen index ", token.index, ", but ", reach,
                       ": what the session has seen was lost");
 }
@@ -53,12 +60,12 @@ std::string Wrong(kv::Verdict verdict, const kv::Session& token, const std::stri
 constexpr char kAdopt[] =
     "; nothing was done: begin a new session to use the data that is here now";
 
-std::string WhoIsAwaited(const std::vector<raft::NodeId>& nodes) {
+std::string WhoIsAwaited(const std::vector<NodeId>& nodes) {
   return nodes.empty() ? "" : absl::StrCat("; missing: ", absl::StrJoin(nodes, ", "));
 }
 
 Error DiskFull(const NodeView& node) {
-  const raft::NodeId& leader = node.leader();
+  const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
           .text = absl::StrCat("the disk of the leader, ", leader,
                                ", is full: nothing was done. Writes are refused until there is "
@@ -69,7 +76,7 @@ Error DiskFull(const NodeView& node) {
 }
 
 Error TailFull(const NodeView& node) {
-  const raft::NodeId& leader = node.leader();
+  const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
           .text = absl::StrCat("the leader, ", leader,
                                ", waits for the disks of other nodes and accepts no more writes "
@@ -82,7 +89,7 @@ Error TailFull(const NodeView& node) {
 
 // Of a command that only newer programs know (docs/consensus.md, levels).
 Error MemberTooOld(const NodeView& node) {
-  const raft::NodeId& leader = node.leader();
+  const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
           .text =
               "the cluster does not take this yet, since not all its members run a release that "
@@ -119,8 +126,8 @@ std::string WithinItsTime(const NodeView& node) {
 
 }  // namespace
 
-Error NoLeader(const NodeView& node, raft::Index need) {
-  const raft::NodeId& leader = node.leader();
+Error NoLeader(const NodeView& node, Index need) {
+  const NodeId& leader = node.leader();
   Error error{.code = ErrorCode::kUnavailable,
               .reason = leader.empty() ? Reason::kNoLeader : Reason::kTimedOut};
   std::string state = leader.empty() ? absl::StrCat("no leader was found ", WithinItsTime(node))
@@ -145,8 +152,8 @@ Error NoLeader(const NodeView& node, raft::Index need) {
   return error;
 }
 
-Error WriteTimedOut(const NodeView& node, const kv::Command& write) {
-  const bool asks = std::holds_alternative<kv::Fate>(write.operation);
+Error WriteTimedOut(const NodeView& node, const protocol::Command& write) {
+  const bool asks = std::holds_alternative<protocol::Fate>(write.operation);
   Error error{
       .code = ErrorCode::kIndefinite,
       .text = absl::StrCat(node.self(), ": the outcome of this ", asks ? "fate request" : "write",
@@ -163,7 +170,7 @@ Error WriteTimedOut(const NodeView& node, const kv::Command& write) {
   return error;
 }
 
-Error OutcomeMissed(const NodeView& node, const kv::Command& write) {
+Error OutcomeMissed(const NodeView& node, const protocol::Command& write) {
   return {.code = ErrorCode::kIndefinite,
           .text = absl::StrCat(node.self(),
                                " has received a snapshot in place of the log that contains the "
@@ -207,7 +214,7 @@ Error NotAppended(const NodeView& node, Obstacle obstacle) {
   return DiskFull(node);
 }
 
-Error QuorumDoubted(const NodeView& node, const kv::Command& change) {
+Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
   Error error = QuorumLost(node);
   error.code = ErrorCode::kIndefinite;
   error.text +=
@@ -226,10 +233,10 @@ Error Untrusted(const NodeView& node) {
           .reason = removed ? Reason::kRemoved : Reason::kStateDiverged};
 }
 
-Error UntrustedAbout(const NodeView& node, const kv::Command& write) {
+Error UntrustedAbout(const NodeView& node, const protocol::Command& write) {
   Error error = Untrusted(node);
   error.code = ErrorCode::kIndefinite;
-  if (std::holds_alternative<kv::Fate>(write.operation)) {
+  if (std::holds_alternative<protocol::Fate>(write.operation)) {
     error.text = absl::StrCat(WhyUntrusted(node), ": ask another node again");
     return error;
   }
@@ -257,7 +264,7 @@ Error OfThisTry(Error error, bool has_clients_id) {
   return error;
 }
 
-Error TooManyWaiting(const NodeView& node, raft::Index need, std::optional<Duration> expected) {
+Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> expected) {
   const int64_t wait_ms = expected.value_or(node.options().follower_wait).ToMillis();
   return {.code = ErrorCode::kUnavailable,
           .text = absl::StrCat(node.self(), " has applied index ", node.applied().value(),
@@ -294,7 +301,7 @@ Error LevelTooLow(const NodeView& node) {
 }
 
 Error Stale(const NodeView& node, Duration bound) {
-  const raft::NodeId& leader = node.leader();
+  const NodeId& leader = node.leader();
   std::string why = Concat("it has not caught up with the leader, ", leader, ", in time");
   if (leader.empty()) why = "it knows no leader";
   if (node.leads()) why = "it leads, but no majority has confirmed that in time";
@@ -307,7 +314,7 @@ Error Stale(const NodeView& node, Duration bound) {
           .applied_index = node.applied()};
 }
 
-Error Behind(const NodeView& node, raft::Index need) {
+Error Behind(const NodeView& node, Index need) {
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node.self(), " has applied index ", node.applied().value(),
                          " and the read needs ", need.value(),
@@ -319,9 +326,9 @@ Error Behind(const NodeView& node, raft::Index need) {
           .need = need};
 }
 
-Error Compacted(const Served& served, raft::Index horizon) {
-  const raft::NodeId& node =
-      std::visit([](const auto& by) -> const raft::NodeId& { return by.served_by; }, served);
+Error Compacted(const Served& served, Index horizon) {
+  const NodeId& node =
+      std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
   return {
       .code = ErrorCode::kPreconditionFailed,
       .text = Concat("body.since: ", node, " only knows the changes after index ", horizon.value(),
@@ -330,8 +337,8 @@ Error Compacted(const Served& served, raft::Index horizon) {
       .reason = Reason::kCompacted};
 }
 
-Error RefusedRead(kv::Verdict verdict, const Token& token, raft::Index need,
-                  const raft::NodeId& leader, raft::Index committed) {
+Error RefusedRead(protocol::Verdict verdict, const Token& token, Index need, const NodeId& leader,
+                  Index committed) {
   Error error{.code = ErrorCode::kPreconditionFailed,
               .reason = ReasonOf(verdict),
               .leader = leader,
@@ -341,7 +348,7 @@ Error RefusedRead(kv::Verdict verdict, const Token& token, raft::Index need,
       absl::StrCat(leader.empty() ? "the cluster" : absl::StrCat("the leader, ", leader, ","),
                    " has committed only up to index ", committed.value());
   const bool of_index =
-      !token || (verdict == kv::Verdict::kFromFuture && token->index <= committed.value());
+      !token || (verdict == protocol::Verdict::kFromFuture && token->index <= committed.value());
   error.text = of_index ? absl::StrCat("last_write_index is ", need.value(), ", but ", reach,
                                        ": it is from another cluster, or what it stands for was "
                                        "lost; read without it to use the data that is here now")
@@ -349,10 +356,10 @@ Error RefusedRead(kv::Verdict verdict, const Token& token, raft::Index need,
   return error;
 }
 
-Error RefusedWrite(kv::Verdict verdict) {
+Error RefusedWrite(protocol::Verdict verdict) {
   const char* wrong = "has seen entries that were lost";
-  if (verdict == kv::Verdict::kOtherCluster) wrong = "belongs to another cluster";
-  if (verdict == kv::Verdict::kFromFuture) {
+  if (verdict == protocol::Verdict::kOtherCluster) wrong = "belongs to another cluster";
+  if (verdict == protocol::Verdict::kFromFuture) {
     wrong = "has seen more than this cluster has: what it has seen was lost";
   }
   return {.code = ErrorCode::kPreconditionFailed,
@@ -360,7 +367,7 @@ Error RefusedWrite(kv::Verdict verdict) {
           .reason = ReasonOf(verdict)};
 }
 
-Error TooLarge(ErrorCode code, const kv::TooLarge& beyond) {
+Error TooLarge(ErrorCode code, const protocol::TooLarge& beyond) {
   TM_ASSERT(code == ErrorCode::kMalformed || code == ErrorCode::kPreconditionFailed);
   const auto text = [&beyond] {
     switch (beyond.limit) {
@@ -383,8 +390,8 @@ Error TooLarge(ErrorCode code, const kv::TooLarge& beyond) {
           .limit = beyond};
 }
 
-Error CannotTakeOver(const NodeView& node, const raft::NodeId& to) {
-  const raft::NodeId& leader = node.leader();
+Error CannotTakeOver(const NodeView& node, const NodeId& to) {
+  const NodeId& leader = node.leader();
   const std::string why =
       to.empty() ? absl::StrCat("no other voter answers the leader, ", leader)
                  : absl::StrCat(to, " has no vote, or does not answer the leader, ", leader);
@@ -393,8 +400,8 @@ Error CannotTakeOver(const NodeView& node, const raft::NodeId& to) {
           .leader = leader};
 }
 
-Error NotHandedOver(const NodeView& node, const raft::NodeId& to, bool was_asked) {
-  if (!was_asked) return NoLeader(node, raft::Index());
+Error NotHandedOver(const NodeView& node, const NodeId& to, bool was_asked) {
+  if (!was_asked) return NoLeader(node, Index());
   const std::string successor = to.empty() ? "another voter" : to;
   return {
       .code = ErrorCode::kIndefinite,
@@ -406,8 +413,8 @@ Error NotHandedOver(const NodeView& node, const raft::NodeId& to, bool was_asked
       .leader = node.leader()};
 }
 
-Error RefusedChange(const kv::ChangeMember& change, kv::MemberRefused::Why why) {
-  using Why = kv::MemberRefused::Why;
+Error RefusedChange(const protocol::ChangeMember& change, protocol::MemberRefused::Why why) {
+  using Why = protocol::MemberRefused::Why;
   const std::string& added = change.by.empty() ? change.node : change.by;
   const auto text = [&]() -> std::string {
     switch (why) {
@@ -430,7 +437,7 @@ Error RefusedChange(const kv::ChangeMember& change, kv::MemberRefused::Why why) 
           .reason = Reason::kMembershipRefused};
 }
 
-Error Forgotten(const kv::ToldName& write) {
+Error Forgotten(const protocol::ToldName& write) {
   return {.code = ErrorCode::kIndefinite,
           .text =
               "the outcome of this write is no longer known, or its id belongs to another client; "
@@ -439,7 +446,7 @@ Error Forgotten(const kv::ToldName& write) {
           .write_id = write};
 }
 
-Error ReadsForgotten(const kv::ToldName& txn, raft::Index index) {
+Error ReadsForgotten(const protocol::ToldName& txn, Index index) {
   return {.code = ErrorCode::kIndefinite,
           .text = absl::StrCat("this transaction was executed at index ", index.value(),
                                ", but what it has read then is no longer known; read the keys to "
@@ -447,7 +454,7 @@ Error ReadsForgotten(const kv::ToldName& txn, raft::Index index) {
           .write_id = txn};
 }
 
-Error SeqReused(const kv::WriteId& id) {
+Error SeqReused(const protocol::WriteId& id) {
   return {
       .code = ErrorCode::kMalformed,
       .text = absl::StrCat(
@@ -456,7 +463,7 @@ Error SeqReused(const kv::WriteId& id) {
       .reason = Reason::kSeqReused};
 }
 
-Error Cancelled(const kv::WriteName& write) {
+Error Cancelled(const protocol::WriteName& write) {
   return {.code = ErrorCode::kAborted,
           .text = absl::StrCat("write ", write.seq, " of writer ", write.writer,
                                " was cancelled when its fate was asked for: it never happened and "

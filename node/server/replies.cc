@@ -13,37 +13,51 @@
 #include "node/server/refusals.h"
 
 namespace tidemark::server {
+
+using protocol::CasOk;
+using protocol::ChangeMemberOk;
+using protocol::DeleteOk;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::FateOk;
+using protocol::OpenOk;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::SetLimitOk;
+using protocol::TxnOk;
+using protocol::WriteOk;
+
 namespace {
 
 using kv::Quote;
 
 // `operation` must concern a single key.
-const std::string& KeyOf(const kv::Operation& operation) {
+const std::string& KeyOf(const protocol::Operation& operation) {
   static const std::string* const kNone = new std::string();
   using Key = const std::string&;
-  return std::visit(Overloaded{[](const kv::Write& write) -> Key { return write.key; },
-                               [](const kv::Cas& cas) -> Key { return cas.key; },
-                               [](const kv::Delete& deletion) -> Key { return deletion.key; },
-                               [](const kv::Txn&) -> Key { return *kNone; },
-                               [](const kv::OpenWriter&) -> Key { return *kNone; },
-                               [](const kv::OpenClient&) -> Key { return *kNone; },
-                               [](const kv::Fate&) -> Key { return *kNone; },
-                               [](const kv::ChangeMember&) -> Key { return *kNone; },
-                               [](const kv::SetLimit&) -> Key { return *kNone; },
-                               [](const kv::Tick&) -> Key { return *kNone; }},
+  return std::visit(Overloaded{[](const protocol::Write& write) -> Key { return write.key; },
+                               [](const protocol::Cas& cas) -> Key { return cas.key; },
+                               [](const protocol::Delete& deletion) -> Key { return deletion.key; },
+                               [](const protocol::Txn&) -> Key { return *kNone; },
+                               [](const protocol::OpenWriter&) -> Key { return *kNone; },
+                               [](const protocol::OpenClient&) -> Key { return *kNone; },
+                               [](const protocol::Fate&) -> Key { return *kNone; },
+                               [](const protocol::ChangeMember&) -> Key { return *kNone; },
+                               [](const protocol::SetLimit&) -> Key { return *kNone; },
+                               [](const protocol::Tick&) -> Key { return *kNone; }},
                     operation);
 }
 
-Error Mismatch(const kv::Operation& operation, const kv::CasMismatch& mismatch) {
-  const auto& cas = std::get<kv::Cas>(operation);
+Error Mismatch(const protocol::Operation& operation, const protocol::CasMismatch& mismatch) {
+  const auto& cas = std::get<protocol::Cas>(operation);
   return {.code = ErrorCode::kPreconditionFailed,
           .text = absl::StrCat("key ", Quote(cas.key), " holds ", mismatch.current, ", not ",
                                Quote(cas.from))};
 }
 
 // REQUIRES: CanComeOf(operation, mismatch).
-Error Mismatch(const kv::Operation& operation, const kv::IndexMismatch& mismatch) {
-  const auto* txn = std::get_if<kv::Txn>(&operation);
+Error Mismatch(const protocol::Operation& operation, const protocol::IndexMismatch& mismatch) {
+  const auto* txn = std::get_if<protocol::Txn>(&operation);
   const std::string& key = txn != nullptr ? txn->ops[mismatch.op].key : KeyOf(operation);
   const std::string present = mismatch.mod_index == 0
                                   ? "does not exist"
@@ -56,7 +70,7 @@ Error Mismatch(const kv::Operation& operation, const kv::IndexMismatch& mismatch
           .key = key};
 }
 
-Error NotAList(const kv::NotAList& result) {
+Error NotAList(const protocol::NotAList& result) {
   return {
       .code = ErrorCode::kPreconditionFailed,
       .text = absl::StrCat("append: key ", result.key,
@@ -64,7 +78,7 @@ Error NotAList(const kv::NotAList& result) {
       .reason = Reason::kNotAList};
 }
 
-Error DataFull(const kv::DataFull& full) {
+Error DataFull(const protocol::DataFull& full) {
   return {
       .code = ErrorCode::kPreconditionFailed,
       .text = absl::StrCat("the data would grow beyond ", full.max_data_bytes,
@@ -79,24 +93,25 @@ ReplyBody Impossible() {
   return Error{};
 }
 
-ReplyBody DoneReply(const kv::Operation& operation, raft::Index index) {
-  return std::visit(Overloaded{[&](const kv::Write& write) -> ReplyBody {
-                                 return WriteOk{index, write.condition, write.ttl_ms};
-                               },
-                               [&](const kv::Cas&) -> ReplyBody { return CasOk{index}; },
-                               [&](const kv::Delete& deletion) -> ReplyBody {
-                                 return DeleteOk{index, deletion.condition};
-                               },
-                               [](const kv::Txn&) { return Impossible(); },
-                               [](const kv::OpenWriter&) { return Impossible(); },
-                               [](const kv::OpenClient&) { return Impossible(); },
-                               [](const kv::Fate&) { return Impossible(); },
-                               [](const kv::Tick&) { return Impossible(); },
-                               [&](const kv::SetLimit&) -> ReplyBody { return SetLimitOk{index}; },
-                               [&](const kv::ChangeMember& change) -> ReplyBody {
-                                 return ChangeMemberOk{change.kind, index};
-                               }},
-                    operation);
+ReplyBody DoneReply(const protocol::Operation& operation, Index index) {
+  return std::visit(
+      Overloaded{[&](const protocol::Write& write) -> ReplyBody {
+                   return WriteOk{index, write.condition, write.ttl_ms};
+                 },
+                 [&](const protocol::Cas&) -> ReplyBody { return CasOk{index}; },
+                 [&](const protocol::Delete& deletion) -> ReplyBody {
+                   return DeleteOk{index, deletion.condition};
+                 },
+                 [](const protocol::Txn&) { return Impossible(); },
+                 [](const protocol::OpenWriter&) { return Impossible(); },
+                 [](const protocol::OpenClient&) { return Impossible(); },
+                 [](const protocol::Fate&) { return Impossible(); },
+                 [](const protocol::Tick&) { return Impossible(); },
+                 [&](const protocol::SetLimit&) -> ReplyBody { return SetLimitOk{index}; },
+                 [&](const protocol::ChangeMember& change) -> ReplyBody {
+                   return ChangeMemberOk{change.kind, index};
+                 }},
+      operation);
 }
 
 }  // namespace
@@ -107,45 +122,47 @@ Error KeyMissing(const std::string& key) {
           .text = absl::StrCat("key ", Quote(key), " does not exist")};
 }
 
-ReplyBody WriteReply(const kv::Command& command, const kv::Outcome& outcome) {
-  const kv::Operation& operation = command.operation;
-  const raft::Index index(outcome.index);
+ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& outcome) {
+  const protocol::Operation& operation = command.operation;
+  const Index index(outcome.index);
   return std::visit(
       Overloaded{
-          [&](const kv::Done&) { return DoneReply(operation, index); },
-          [&](const kv::TxnDone& txn) -> ReplyBody {
+          [&](const protocol::Done&) { return DoneReply(operation, index); },
+          [&](const protocol::TxnDone& txn) -> ReplyBody {
             return TxnOk{txn.ops, index};
           },
-          [&](const kv::Fated& fated) -> ReplyBody { return FateOk{fated}; },
-          [&](const kv::Opened&) -> ReplyBody {
-            return OpenOk{outcome.index, std::get<kv::OpenClient>(operation).bits};
+          [&](const protocol::Fated& fated) -> ReplyBody { return FateOk{fated}; },
+          [&](const protocol::Opened&) -> ReplyBody {
+            return OpenOk{outcome.index, std::get<protocol::OpenClient>(operation).bits};
           },
-          [&](const kv::KeyMissing&) -> ReplyBody { return KeyMissing(KeyOf(operation)); },
-          [&](const kv::CasMismatch& mismatch) -> ReplyBody {
+          [&](const protocol::KeyMissing&) -> ReplyBody { return KeyMissing(KeyOf(operation)); },
+          [&](const protocol::CasMismatch& mismatch) -> ReplyBody {
             return Mismatch(operation, mismatch);
           },
-          [&](const kv::IndexMismatch& mismatch) -> ReplyBody {
+          [&](const protocol::IndexMismatch& mismatch) -> ReplyBody {
             return Mismatch(operation, mismatch);
           },
-          [&](const kv::TooLarge& beyond) -> ReplyBody {
+          [&](const protocol::TooLarge& beyond) -> ReplyBody {
             return TooLarge(ErrorCode::kPreconditionFailed, beyond);
           },
-          [&](const kv::DataFull& full) -> ReplyBody { return DataFull(full); },
-          [&](const kv::NotAList& result) -> ReplyBody { return NotAList(result); },
-          [&](const kv::MemberRefused& refused) -> ReplyBody {
-            return RefusedChange(std::get<kv::ChangeMember>(operation), refused.why);
+          [&](const protocol::DataFull& full) -> ReplyBody { return DataFull(full); },
+          [&](const protocol::NotAList& result) -> ReplyBody { return NotAList(result); },
+          [&](const protocol::MemberRefused& refused) -> ReplyBody {
+            return RefusedChange(std::get<protocol::ChangeMember>(operation), refused.why);
           },
-          [&](const kv::SessionRefused& refused) -> ReplyBody {
+          [&](const protocol::SessionRefused& refused) -> ReplyBody {
             return RefusedWrite(refused.verdict);
           },
-          [&](const kv::OutcomeForgotten&) -> ReplyBody { return Forgotten(command.id.Told()); },
-          [&](const kv::ReadsForgotten&) -> ReplyBody {
+          [&](const protocol::OutcomeForgotten&) -> ReplyBody {
+            return Forgotten(command.id.Told());
+          },
+          [&](const protocol::ReadsForgotten&) -> ReplyBody {
             return ReadsForgotten(command.id.Told(), index);
           },
-          [&](const kv::SeqReused&) -> ReplyBody { return SeqReused(command.id); },
-          [&](const kv::Cancelled&) -> ReplyBody { return Cancelled(command.id.name()); },
-          [](const kv::OpeningVoid&) { return Impossible(); },
-          [](const kv::WriterClosed&) { return Impossible(); }},
+          [&](const protocol::SeqReused&) -> ReplyBody { return SeqReused(command.id); },
+          [&](const protocol::Cancelled&) -> ReplyBody { return Cancelled(command.id.name()); },
+          [](const protocol::OpeningVoid&) { return Impossible(); },
+          [](const protocol::WriterClosed&) { return Impossible(); }},
       outcome.result);
 }
 
@@ -153,73 +170,84 @@ namespace {
 
 enum class Asks { kWrite, kCas, kDelete, kTxn, kWriter, kClient, kFate, kMember, kTick, kLimit };
 
-Asks WhatIsAsked(const kv::Operation& operation) {
-  return std::visit(Overloaded{[](const kv::Write&) { return Asks::kWrite; },
-                               [](const kv::Cas&) { return Asks::kCas; },
-                               [](const kv::Delete&) { return Asks::kDelete; },
-                               [](const kv::Txn&) { return Asks::kTxn; },
-                               [](const kv::OpenWriter&) { return Asks::kWriter; },
-                               [](const kv::OpenClient&) { return Asks::kClient; },
-                               [](const kv::Fate&) { return Asks::kFate; },
-                               [](const kv::ChangeMember&) { return Asks::kMember; },
-                               [](const kv::SetLimit&) { return Asks::kLimit; },
-                               [](const kv::Tick&) { return Asks::kTick; }},
+Asks WhatIsAsked(const protocol::Operation& operation) {
+  return std::visit(Overloaded{[](const protocol::Write&) { return Asks::kWrite; },
+                               [](const protocol::Cas&) { return Asks::kCas; },
+                               [](const protocol::Delete&) { return Asks::kDelete; },
+                               [](const protocol::Txn&) { return Asks::kTxn; },
+                               [](const protocol::OpenWriter&) { return Asks::kWriter; },
+                               [](const protocol::OpenClient&) { return Asks::kClient; },
+                               [](const protocol::Fate&) { return Asks::kFate; },
+                               [](const protocol::ChangeMember&) { return Asks::kMember; },
+                               [](const protocol::SetLimit&) { return Asks::kLimit; },
+                               [](const protocol::Tick&) { return Asks::kTick; }},
                     operation);
 }
 
-bool HasCondition(const kv::Operation& operation, uint32_t op) {
-  if (const auto* write = std::get_if<kv::Write>(&operation)) return !write->condition.empty();
-  if (const auto* deletion = std::get_if<kv::Delete>(&operation))
+bool HasCondition(const protocol::Operation& operation, uint32_t op) {
+  if (const auto* write = std::get_if<protocol::Write>(&operation))
+    return !write->condition.empty();
+  if (const auto* deletion = std::get_if<protocol::Delete>(&operation))
     return !deletion->condition.empty();
-  const auto* txn = std::get_if<kv::Txn>(&operation);
-  return txn != nullptr && op < txn->ops.size() && txn->ops[op].kind == kv::TxnOp::Kind::kIfIndex;
+  const auto* txn = std::get_if<protocol::Txn>(&operation);
+  return txn != nullptr && op < txn->ops.size() &&
+         txn->ops[op].kind == protocol::TxnOp::Kind::kIfIndex;
 }
 
 }  // namespace
 
-bool CanComeOf(const kv::Operation& operation, const kv::Result& result) {
+bool CanComeOf(const protocol::Operation& operation, const protocol::Result& result) {
   const Asks asks = WhatIsAsked(operation);
   const bool cas = asks == Asks::kCas;
   const bool txn = asks == Asks::kTxn;
   const bool deletes = asks == Asks::kDelete;
   const bool puts = asks == Asks::kWrite || cas;
   return std::visit(
-      Overloaded{
-          [&](const kv::Done&) {
-            return puts || deletes || asks == Asks::kMember || asks == Asks::kLimit;
-          },
-          [&](const kv::MemberRefused&) { return asks == Asks::kMember; },
-          [&](const kv::TxnDone&) { return txn; }, [&](const kv::ReadsForgotten&) { return txn; },
-          [&](const kv::KeyMissing&) { return cas || deletes; },
-          [&](const kv::CasMismatch&) { return cas; }, [&](const kv::NotAList&) { return txn; },
-          [&](const kv::IndexMismatch& mismatch) { return HasCondition(operation, mismatch.op); },
-          [&](const kv::TooLarge&) { return puts || txn; },
-          [&](const kv::DataFull&) { return puts || txn; },
-          [&](const kv::Opened&) { return asks == Asks::kClient; },
-          [&](const kv::Fated&) { return asks == Asks::kFate; },
-          [](const kv::OpeningVoid&) { return false; },
-          [](const kv::WriterClosed&) { return true; },
-          [](const kv::OutcomeForgotten&) { return true; },
-          [](const kv::SeqReused&) { return true; }, [](const kv::Cancelled&) { return true; },
-          [](const kv::SessionRefused&) { return true; }},
+      Overloaded{[&](const protocol::Done&) {
+                   return puts || deletes || asks == Asks::kMember || asks == Asks::kLimit;
+                 },
+                 [&](const protocol::MemberRefused&) { return asks == Asks::kMember; },
+                 [&](const protocol::TxnDone&) { return txn; },
+                 [&](const protocol::ReadsForgotten&) { return txn; },
+                 [&](const protocol::KeyMissing&) { return cas || deletes; },
+                 [&](const protocol::CasMismatch&) { return cas; },
+                 [&](const protocol::NotAList&) { return txn; },
+                 [&](const protocol::IndexMismatch& mismatch) {
+                   return HasCondition(operation, mismatch.op);
+                 },
+                 [&](const protocol::TooLarge&) { return puts || txn; },
+                 [&](const protocol::DataFull&) { return puts || txn; },
+                 [&](const protocol::Opened&) { return asks == Asks::kClient; },
+                 [&](const protocol::Fated&) { return asks == Asks::kFate; },
+                 [](const protocol::OpeningVoid&) { return false; },
+                 [](const protocol::WriterClosed&) { return true; },
+                 [](const protocol::OutcomeForgotten&) { return true; },
+                 [](const protocol::SeqReused&) { return true; },
+                 [](const protocol::Cancelled&) { return true; },
+                 [](const protocol::SessionRefused&) { return true; }},
       result);
 }
 
-bool SawTheState(const kv::Result& result) {
-  return std::visit(
-      Overloaded{
-          [](const kv::Done&) { return true; }, [](const kv::TxnDone&) { return true; },
-          [](const kv::KeyMissing&) { return true; }, [](const kv::CasMismatch&) { return true; },
-          [](const kv::NotAList&) { return true; }, [](const kv::TooLarge&) { return true; },
-          [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return true; },
-          [](const kv::Fated&) { return true; }, [](const kv::OpeningVoid&) { return true; },
-          [](const kv::WriterClosed&) { return true; },
-          [](const kv::IndexMismatch&) { return true; }, [](const kv::DataFull&) { return true; },
-          [](const kv::OutcomeForgotten&) { return false; },
-          [](const kv::ReadsForgotten&) { return false; },
-          [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },
-          [](const kv::SessionRefused&) { return false; }},
-      result);
+bool SawTheState(const protocol::Result& result) {
+  return std::visit(Overloaded{[](const protocol::Done&) { return true; },
+                               [](const protocol::TxnDone&) { return true; },
+                               [](const protocol::KeyMissing&) { return true; },
+                               [](const protocol::CasMismatch&) { return true; },
+                               [](const protocol::NotAList&) { return true; },
+                               [](const protocol::TooLarge&) { return true; },
+                               [](const protocol::MemberRefused&) { return true; },
+                               [](const protocol::Opened&) { return true; },
+                               [](const protocol::Fated&) { return true; },
+                               [](const protocol::OpeningVoid&) { return true; },
+                               [](const protocol::WriterClosed&) { return true; },
+                               [](const protocol::IndexMismatch&) { return true; },
+                               [](const protocol::DataFull&) { return true; },
+                               [](const protocol::OutcomeForgotten&) { return false; },
+                               [](const protocol::ReadsForgotten&) { return false; },
+                               [](const protocol::SeqReused&) { return false; },
+                               [](const protocol::Cancelled&) { return false; },
+                               [](const protocol::SessionRefused&) { return false; }},
+                    result);
 }
 
 }  // namespace tidemark::server

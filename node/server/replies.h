@@ -11,17 +11,17 @@ namespace tidemark::server {
 
 // Returns the reply for a write with this outcome. REQUIRES: `outcome` is not WriterClosed, which
 // does not say what happened to the write.
-ReplyBody WriteReply(const kv::Command& command, const kv::Outcome& outcome);
+protocol::ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& outcome);
 
 // Returns whether `operation` can have this result. Results from peers must be checked.
-bool CanComeOf(const kv::Operation& operation, const kv::Result& result);
+bool CanComeOf(const protocol::Operation& operation, const protocol::Result& result);
 
 // Returns whether a reply with this result may carry a session. It may not if the request was
 // refused before the state machine looked at the state.
-bool SawTheState(const kv::Result& result);
+bool SawTheState(const protocol::Result& result);
 
 // Returns error 20.
-Error KeyMissing(const std::string& key);
+protocol::Error KeyMissing(const std::string& key);
 
 }  // namespace tidemark::server
 

@@ -15,6 +15,17 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::Error;
+using protocol::ReadOk;
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 class RolledBack : public Sessions {
@@ -23,17 +34,17 @@ class RolledBack : public Sessions {
   explicit RolledBack(Cluster::Setup setup) : Sessions(std::move(setup)) {}
 
   // Restarts `node` with an older copy of its disk.
-  void PutBack(const raft::NodeId& node, const MemoryDisk& before) {
+  void PutBack(const NodeId& node, const MemoryDisk& before) {
     cluster_.Kill(node);
     cluster_.disk(node) = before;
   }
-  bool HasGivenUp(const raft::NodeId& node) const {
+  bool HasGivenUp(const NodeId& node) const {
     return cluster_.node(node).raft().lost_entry().has_value();
   }
   // Checks that n2 has stopped, has marked its disk, and sends nothing more.
   void ExpectThatN2HasGivenUp() {
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return HasGivenUp("n2"); }, 5'000));
-    const raft::Index lost = cluster_.node("n2").raft().lost_entry()->index;
+    const Index lost = cluster_.node("n2").raft().lost_entry()->index;
     EXPECT_EQ(cluster_.disk("n2").Recover().rolled_back.lost.index, lost);
     EXPECT_FALSE(cluster_.node("n2").sound());
     cluster_.on_send = [](const PeerMessage& message) { EXPECT_NE(message.header.from.id, "n2"); };
@@ -46,11 +57,11 @@ class RolledBack : public Sessions {
   int OpeningsOfN2() const {
     int count = 0;
     const raft::Log& log = Log("n3");
-    for (raft::Index at = log.first_index(); at <= log.last_index(); at = at.Next()) {
+    for (Index at = log.first_index(); at <= log.last_index(); at = at.Next()) {
       const auto* body = std::get_if<raft::Payload>(&log.At(at)->body);
       if (body == nullptr) continue;
-      const kv::Command command = kv::CommandIn(*body);
-      const auto* opening = std::get_if<kv::OpenWriter>(&command.operation);
+      const protocol::Command command = kv::CommandIn(*body);
+      const auto* opening = std::get_if<protocol::OpenWriter>(&command.operation);
       count += opening != nullptr && opening->node == "n2" ? 1 : 0;
     }
     return count;
@@ -185,7 +196,7 @@ TEST_F(RolledBack, ANodeDoesNotTakeItsPredecessorsWriterForItsOwn) {
   PutBack("n2", before);
   cluster_.Kill("n1");
   cluster_.Restart("n2");
-  const int64_t write = cluster_.Send("n2", WriteRequest{kv::Write{"a", "1"}, {}});
+  const int64_t write = cluster_.Send("n2", WriteRequest{protocol::Write{"a", "1"}, {}});
   ExpectThatN2HasGivenUp();
   ASSERT_NE(cluster_.Answer(write), nullptr) << "nobody is left waiting";
   EXPECT_EQ(AsError(*cluster_.Answer(write)).reason, Reason::kStateDiverged);
@@ -244,7 +255,7 @@ TEST_F(RolledBackFar, ANodeFindsAnOpeningInTheSnapshotThatItIsSent) {
   cluster_.disk("n2") = before;
   cluster_.Restart("n2");
   ExpectThatN2HasGivenUp();
-  EXPECT_GT(Log("n2").base().index, raft::Index(50)) << "it was sent a snapshot";
+  EXPECT_GT(Log("n2").base().index, Index(50)) << "it was sent a snapshot";
 }
 
 // --- A committed entry that a leader contradicts ------------------------------------------------
@@ -254,10 +265,10 @@ TEST_F(RolledBack, WhoIsContradictedByItsLeaderServesNothingAndHasToBeEmptied) {
   cluster_.Advance(200);
   const raft::Raft& n1 = cluster_.node("n1").raft();
   const raft::Raft& n2 = cluster_.node("n2").raft();
-  const raft::Index at = n2.commit_index();
+  const Index at = n2.commit_index();
   const auto other = std::make_shared<const raft::Entry>(
       raft::Entry{n2.log().At(at)->at, raft::NoOp{raft::Stamp(7)}});
-  const raft::Index before = at.Prev();
+  const Index before = at.Prev();
   const raft::AppendEntries append{
       n1.term(), {n2.log().TermAt(before), before}, {other}, at, 1, n1.identity().boot_id};
   cluster_.Deliver("n2", {n1.HeaderFor("n2"), raft::Body(append)});
@@ -274,7 +285,7 @@ TEST_F(RolledBack, WhoIsContradictedByItsLeaderServesNothingAndHasToBeEmptied) {
 TEST_F(RolledBack, AClientsIdIsNotAnothersThatWasIssuedTheSameNumber) {
   const Cluster::Copy copy = cluster_.CopyDisks();
   cluster_.RestoreDisks(copy);
-  std::map<kv::LogIndex, Client> old;
+  std::map<protocol::LogIndex, Client> old;
   for (int i = 0; i < 10; ++i) {
     const Client client = Open("n1");
     old[client.index] = client;
@@ -293,7 +304,8 @@ TEST_F(RolledBack, AClientsIdIsNotAnothersThatWasIssuedTheSameNumber) {
       << "its retry is not answered with what the other's write came to";
   EXPECT_EQ(AsError(cluster_.Ask("n1", PutOnce("1", former.Id(2)))).reason,
             Reason::kOutcomeForgotten);
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(former.Name(3)))).kind, kv::Fated::Kind::kUnknown);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(former.Name(3)))).kind,
+            protocol::Fated::Kind::kUnknown);
   EXPECT_NE(IndexOf(cluster_.Ask("n2", PutOnce("3", fresh.Id(2)))), 0u);
   EXPECT_NE(IndexOf(cluster_.Ask("n2", PutOnce("4", fresh.Id(3)))), 0u);
   EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutOnce("2", fresh.Id(1)))), index);
@@ -321,8 +333,8 @@ class TermTwice : public RolledBack {
     ASSERT_NE(kept_.stamp, lost_.stamp);
   }
 
-  kv::Session lost_;
-  kv::Session kept_;
+  protocol::Session lost_;
+  protocol::Session kept_;
 };
 
 TEST_F(TermTwice, TheNodeWithTheOtherHistoryServesNothing) {
@@ -331,7 +343,7 @@ TEST_F(TermTwice, TheNodeWithTheOtherHistoryServesNothing) {
   kept_ = *cluster_.AskInSession("n3", Get(), kept_).session;
   cluster_.Heal();
   cluster_.Advance(100);
-  for (const kv::Session& token : {kept_, lost_}) {
+  for (const protocol::Session& token : {kept_, lost_}) {
     EXPECT_EQ(AsError(cluster_.AskInSession("n2", GetOwn(), token).body).reason,
               Reason::kStateDiverged);
   }

@@ -11,6 +11,13 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::AsError;
@@ -64,7 +71,7 @@ TEST_F(LittleRoom, LackedByTheLeaderRefusesTheFirstWriteOfAnother) {
 TEST_F(LittleRoom, LackedByTheLeaderRefusesOthersWritesToo) {
   cluster_.Write("n2", "x", "0");
   FillDisks();
-  const int64_t first = cluster_.Send("n2", WriteRequest{kv::Write{"x", "1"}, {}});
+  const int64_t first = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(50);
   EXPECT_EQ(AsError(cluster_.Write("n2", "x", "2")).reason, Reason::kNoRoom);
   EXPECT_EQ(cluster_.Answer(first), nullptr);
@@ -78,8 +85,8 @@ TEST_F(LittleRoom, ThatGrowsMakesWritesWait) {
   cluster_.Write("n2", "x", "0");
   for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).full = false;
   FillDisks();
-  const int64_t own = cluster_.Send("n1", WriteRequest{kv::Write{"x", "1"}, {}});
-  const int64_t other = cluster_.Send("n2", WriteRequest{kv::Write{"y", "2"}, {}});
+  const int64_t own = cluster_.Send("n1", WriteRequest{protocol::Write{"x", "1"}, {}});
+  const int64_t other = cluster_.Send("n2", WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(1'000);
   EXPECT_EQ(cluster_.Answer(own), nullptr);
   EXPECT_EQ(cluster_.Answer(other), nullptr);
@@ -96,7 +103,7 @@ TEST_F(LittleRoom, MadeInTheStepThatDeposesTheLeaderIsOfNoUseToIt) {
   cluster_.Write("n2", "x", "0");
   for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).full = false;
   FillDisks();
-  cluster_.Send("n2", WriteRequest{kv::Write{"y", "2"}, {}});
+  cluster_.Send("n2", WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(50);
   const raft::Raft& n1 = cluster_.node("n1").raft();
   const raft::Raft& n2 = cluster_.node("n2").raft();
@@ -117,7 +124,7 @@ TEST_F(LittleRoom, ThatGrowsIsWaitedForByWhatWasHandedIn) {
   cluster_.Write("n2", "x", "0");
   for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).full = false;
   FillDisks();
-  cluster_.Send("n2", WriteRequest{kv::Write{"y", "2"}, {}});
+  cluster_.Send("n2", WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(50);
   cluster_.Kill("n2");
   FreeDisks();
@@ -147,10 +154,10 @@ TEST_F(LittleRoom, LackedByAllStillLetsThemVote) {
 }
 
 TEST_F(LittleRoom, ThatIsReservedTakesNoWriteAndNoTickButTheNextTerm) {
-  cluster_.Ask("n1", WriteRequest{kv::Write{"y", "1", {}, 3'600'000}, {}});
+  cluster_.Ask("n1", WriteRequest{protocol::Write{"y", "1", {}, 3'600'000}, {}});
   cluster_.Advance(100);
   cluster_.Kill("n3");
-  const raft::Index last = Log("n1").last_index();
+  const Index last = Log("n1").last_index();
   cluster_.DeliverTogether("n1", {Room{1'000, raft::kReservedRoom, true}});
   EXPECT_EQ(AsError(cluster_.Write("n1", "x", "1")).reason, Reason::kNoRoom);
   cluster_.Advance(25'000);
@@ -184,7 +191,8 @@ class LongTail : public testing::Sessions {
     cluster_.Advance(200);
   }
   void Fill(int count = 5) {
-    for (int i = 0; i < count; ++i) cluster_.Send("n1", WriteRequest{kv::Write{"y", "1"}, {}});
+    for (int i = 0; i < count; ++i)
+      cluster_.Send("n1", WriteRequest{protocol::Write{"y", "1"}, {}});
   }
   void FreeDisks() {
     for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 1'000'000;
@@ -206,7 +214,7 @@ TEST_F(LongTail, RefusesWhatIsTooMuch) {
   Fill();
   for (int i = 0; i < 600; ++i) {
     ExpectOverloaded(cluster_.Write("n1", "x", "9"));
-    cluster_.Send("n2", WriteRequest{kv::Write{"x", "8"}, {}});
+    cluster_.Send("n2", WriteRequest{protocol::Write{"x", "8"}, {}});
     cluster_.Advance(100);
     EXPECT_EQ(Uncommitted(), 5u);
   }
@@ -220,7 +228,7 @@ TEST_F(LongTail, RefusesWhatIsTooMuch) {
 // The first write that is forwarded may arrive twice, so it waits; those that come now are refused.
 TEST_F(LongTail, RefusesOthersWritesBeforeTheyAreHandedIn) {
   Fill();
-  const int64_t first = cluster_.Send("n2", WriteRequest{kv::Write{"x", "1"}, {}});
+  const int64_t first = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(50);
   ExpectOverloaded(cluster_.Write("n2", "x", "2"));
   EXPECT_EQ(cluster_.Answer(first), nullptr);
@@ -231,7 +239,7 @@ TEST_F(LongTail, RefusesOthersWritesBeforeTheyAreHandedIn) {
 
 TEST_F(LongTail, SaysNothingDefiniteOfWhatWasHandedIn) {
   Fill();
-  const int64_t first = cluster_.Send("n2", WriteRequest{kv::Write{"x", "1"}, {}});
+  const int64_t first = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(11'000);
   ASSERT_NE(cluster_.Answer(first), nullptr);
   EXPECT_EQ(AsError(*cluster_.Answer(first)).code, ErrorCode::kIndefinite);
@@ -263,7 +271,7 @@ TEST_F(LongTail, SaysNothingDefiniteUnderAnIdThatWasHandedInBefore) {
   Fill(4);
   cluster_.Send("n2", testing::PutOnce("1", client_.Id(1, 1)));
   cluster_.Advance(11'000);
-  cluster_.Send("n2", WriteRequest{kv::Write{"y", "2"}, {}});
+  cluster_.Send("n2", WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(50);
   ExpectOverloaded(cluster_.Write("n2", "y", "3"));
   const int64_t again = cluster_.Send("n2", testing::PutOnce("1", client_.Id(1, 1)));
@@ -278,10 +286,11 @@ TEST_F(LongTail, OfANewLeaderMakesWritesWait) {
   FreeDisks();
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
-  const raft::NodeId leader = cluster_.leader();
+  const NodeId leader = cluster_.leader();
   ASSERT_FALSE(cluster_.node(leader).raft().term_has_begun());
-  const int64_t own = cluster_.Send(leader, WriteRequest{kv::Write{"x", "1"}, {}});
-  const int64_t other = cluster_.Send(cluster_.follower(), WriteRequest{kv::Write{"y", "2"}, {}});
+  const int64_t own = cluster_.Send(leader, WriteRequest{protocol::Write{"x", "1"}, {}});
+  const int64_t other =
+      cluster_.Send(cluster_.follower(), WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(50);
   for (const int64_t write : {own, other}) {
     ASSERT_NE(cluster_.Answer(write), nullptr);
@@ -292,7 +301,7 @@ TEST_F(LongTail, OfANewLeaderMakesWritesWait) {
 // Clients of a former leader wait at n2, which leads now and has the former leader's entries.
 TEST_F(LongTail, TakesInTheEndWhatAFormerLeaderWasHandedIn) {
   Fill();
-  const int64_t write = cluster_.Send("n2", WriteRequest{kv::Write{"x", "1"}, {}});
+  const int64_t write = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(50);
   cluster_.Kill("n1");
   for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 1'000'000;

@@ -42,7 +42,7 @@ void Clear(Output* used) {
   Clear(&snapshot_reads);
   kept_snapshots.reset();
   replaced_state.reset();
-  log_first = committed = raft::Index();
+  log_first = committed = Index();
   Clear(&events);
   rolled_back = unfinished = false;
   deadline = Time::Never();

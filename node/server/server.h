@@ -78,8 +78,8 @@ class Server {
 
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return *state_; }
-  raft::Index applied() const { return node_.applied(); }
-  const raft::NodeId& node_id() const { return raft_.self().id; }
+  Index applied() const { return node_.applied(); }
+  const NodeId& node_id() const { return raft_.self().id; }
   OpenRequests open_requests() const {
     return {writes_.size(),
             reads_.size(),
@@ -97,7 +97,7 @@ class Server {
   }
   // Whether requests can be served without delay: the cluster is bootstrapped, and this node's
   // writer is open.
-  bool ready() const { return applied() > raft::Index() && writes_.has_writer(); }
+  bool ready() const { return applied() > Index() && writes_.has_writer(); }
   // Whether this node may answer from its state, which is not known to differ from the others'.
   bool sound() const {
     return audit_.finding() == Audit::Finding::kSound && !raft_.lost_entry() && !raft_.removed_at();
@@ -106,8 +106,8 @@ class Server {
  private:
   // The leader as far as this node knows. When it changes, pending requests are tried again.
   struct Leadership {
-    raft::NodeId leader;
-    raft::Term term;
+    NodeId leader;
+    Term term;
   };
 
   // The step whose records are timed on their way to the disk.
@@ -116,20 +116,20 @@ class Server {
     Time began;
   };
 
-  void Handle(ClientRequest& request);
+  void Handle(protocol::ClientRequest& request);
   // Serves or refuses a request that has been counted.
-  void Take(ClientRequest& request);
-  void Serve(ClientRequest* request, ReadRequest& read);
-  void Serve(ClientRequest* request, WriteRequest& write);
-  void Serve(ClientRequest* request, RywReadRequest& read);
-  void Serve(ClientRequest* request, StatusRequest& asked);
-  void Serve(ClientRequest* request, EchoRequest& echo);
-  void Serve(ClientRequest* request, TransferRequest& transfer);
-  void Serve(ClientRequest* request, MembersRequest& members);
-  void Serve(ClientRequest* request, ScanRequest& scan);
-  void Serve(ClientRequest* request, ChangesRequest& changes);
-  void Serve(ClientRequest* request, BackupRequest& backup);
-  bool Overloads(const ClientRequest& request) const;
+  void Take(protocol::ClientRequest& request);
+  void Serve(protocol::ClientRequest* request, protocol::ReadRequest& read);
+  void Serve(protocol::ClientRequest* request, protocol::WriteRequest& write);
+  void Serve(protocol::ClientRequest* request, protocol::RywReadRequest& read);
+  void Serve(protocol::ClientRequest* request, protocol::StatusRequest& asked);
+  void Serve(protocol::ClientRequest* request, protocol::EchoRequest& echo);
+  void Serve(protocol::ClientRequest* request, protocol::TransferRequest& transfer);
+  void Serve(protocol::ClientRequest* request, protocol::MembersRequest& members);
+  void Serve(protocol::ClientRequest* request, protocol::ScanRequest& scan);
+  void Serve(protocol::ClientRequest* request, protocol::ChangesRequest& changes);
+  void Serve(protocol::ClientRequest* request, protocol::BackupRequest& backup);
+  bool Overloads(const protocol::ClientRequest& request) const;
   void Handle(PeerMessage& message);
   void Handle(PeerConnected& connected) {
     consensus_.Change()->Connected(std::move(connected.peer));
@@ -152,7 +152,7 @@ class Server {
   void Receive(const raft::Header& header, Question& question);
   void Receive(const raft::Header& header, Answer& answer);
   void Receive(const raft::Header& header, StateHash& hash);
-  StatusOk Status() const;
+  protocol::StatusOk Status() const;
 
   void BeginStep(Time now);
   void EndStep();
@@ -168,8 +168,8 @@ class Server {
   void CollectReady();
   bool ApplyCommitted();
   bool MayApplyMore() const;
-  void Apply(raft::Index index);
-  void RecordChanges(kv::Operation&& operation);
+  void Apply(Index index);
+  void RecordChanges(protocol::Operation&& operation);
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();
@@ -228,7 +228,7 @@ class Server {
   // This node leads, its no-op is committed, and it does not hand its leadership over.
   bool may_propose_ = false;
   // The term and the membership that consensus was told as its leader.
-  raft::Term membership_term_;
+  Term membership_term_;
   uint64_t membership_hash_ = 0;
   Time bootstrap_at_ = Time::Never();
   uint64_t rejected_messages_ = 0;

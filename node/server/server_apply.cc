@@ -17,14 +17,14 @@ bool Server::HasUnapplied() const {
 
 bool Server::ApplyCommitted() {
   if (!HasUnapplied()) return false;
-  const raft::Index before = node_.applied();
+  const Index before = node_.applied();
   // At most so many clients are answered now. A vector that grows would move each reply several
   // times.
   const uint64_t committed = raft_.commit_index().value() - before.value();
   const size_t writes = std::min<uint64_t>(committed, writes_.size());
   out_.replies.reserve(out_.replies.size() + writes + (writes > 0 ? reads_.size() : 0));
   while (HasUnapplied() && MayApplyMore()) {
-    const raft::Index index = node_.applied().Next();
+    const Index index = node_.applied().Next();
     node_.set_applied(index);
     Apply(index);
   }
@@ -51,7 +51,7 @@ void Server::ServeApplied() {
   forwarded_.Advanced();
 }
 
-void Server::Apply(raft::Index index) {
+void Server::Apply(Index index) {
   TM_ASSERT(index == node_.applied());
   std::optional<AppliedCommand> done = ApplyAt(raft_.log(), index, state_.get());
   // A node without peers compares its state with nobody's.
@@ -71,7 +71,7 @@ void Server::Apply(raft::Index index) {
   RecordChanges(std::move(done->command.operation));
 }
 
-void Server::RecordChanges(kv::Operation&& operation) {
+void Server::RecordChanges(protocol::Operation&& operation) {
   if (!node_.has_versions()) return history_.BeginAfter(node_.applied().value());
   history_.Add(std::move(operation), *state_);
   Watchers& watchers = ryw_reads_.watchers();
@@ -93,7 +93,7 @@ void Server::Handle(SnapshotReceived& received) {
   // The log may already contain all of it, and be committed further than it is applied.
   const raft::TermHashes hashes = HashesOf(received.machine.get());
   const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot, hashes);
-  const raft::Index last = received.snapshot.last_included.index;
+  const Index last = received.snapshot.last_included.index;
   const bool applies =
       last > node_.applied() && !raft::Differ(hashes.At(last), raft_.log().HashAt(last));
   TM_ASSERT(applies || !ahead);

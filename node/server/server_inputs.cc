@@ -37,11 +37,11 @@ void Server::Receive(const raft::Header& header, StateHash& hash) {
 void Server::Receive(const raft::Header& header, Answer& answer) {
   // The answer is to an earlier boot of this node, whose clients no longer wait.
   if (answer.boot_id != raft_.identity().boot_id.value() || !sound()) return;
-  const raft::NodeId& from = header.from.id;
+  const NodeId& from = header.from.id;
   const uint64_t number = answer.number;
   std::visit(
       Overloaded{
-          [&](const kv::ApplyResult& applied) { writes_.Answered(number, applied); },
+          [&](const protocol::ApplyResult& applied) { writes_.Answered(number, applied); },
           [&](const CannotAppend& refused) { writes_.CannotAppend(number, refused.obstacle); },
           [&](ReadServed& served) { ryw_reads_.Served(number, from, std::move(served)); },
           [&](const ReadRefused& refused) { ryw_reads_.Refused(number, from, refused); },

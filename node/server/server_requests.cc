@@ -11,6 +11,23 @@
 #include "node/server/sizes.h"
 
 namespace tidemark::server {
+
+using protocol::BackupRequest;
+using protocol::ChangesRequest;
+using protocol::ClientRequest;
+using protocol::EchoOk;
+using protocol::EchoRequest;
+using protocol::MembersRequest;
+using protocol::ReadRequest;
+using protocol::RequestBody;
+using protocol::Role;
+using protocol::RywReadRequest;
+using protocol::ScanRequest;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 // Returns whether a node must refuse this request if it cannot trust its state, or was removed. All

@@ -12,11 +12,22 @@
 #include "node/server/sizes.h"
 
 namespace tidemark::server {
+
+using protocol::BackupRequest;
+using protocol::ChangesRequest;
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::IfBehind;
+using protocol::Reason;
+using protocol::RequestBody;
+using protocol::WriteRequest;
+
 namespace {
 
 // Returns the tokens that may be a parent's.
-absl::InlinedVector<kv::Session*, 2> TokensToInherit(ClientRequest* request) {
-  absl::InlinedVector<kv::Session*, 2> tokens;
+absl::InlinedVector<protocol::Session*, 2> TokensToInherit(ClientRequest* request) {
+  absl::InlinedVector<protocol::Session*, 2> tokens;
   if (!request->accept_restored) return tokens;
   if (request->session) tokens.push_back(&*request->session);
   auto* const changes = std::get_if<ChangesRequest>(&request->body);
@@ -24,21 +35,21 @@ absl::InlinedVector<kv::Session*, 2> TokensToInherit(ClientRequest* request) {
   return tokens;
 }
 
-raft::Index LastWriteIndexIn(const RequestBody& body) {
+Index LastWriteIndexIn(const RequestBody& body) {
   const auto of = [](const auto& read) {
     if constexpr (requires { read.last_write_index; }) return read.last_write_index;
-    return raft::Index();
+    return Index();
   };
   return std::visit(of, body);
 }
 
 // Returns the index that must be applied before the request may pass. Reads that have a
 // last_write_index wait for it in their own table, and a token is judged with the request.
-raft::Index NeedAtGate(const ClientRequest& request) {
-  const raft::Index of_token(request.session ? request.session->index : 0);
-  const raft::Index seen = request.seen_index.value_or(raft::Index());
+Index NeedAtGate(const ClientRequest& request) {
+  const Index of_token(request.session ? request.session->index : 0);
+  const Index seen = request.seen_index.value_or(Index());
   if (std::holds_alternative<BackupRequest>(request.body)) return std::max(seen, of_token);
-  return seen > std::max(of_token, LastWriteIndexIn(request.body)) ? seen : raft::Index();
+  return seen > std::max(of_token, LastWriteIndexIn(request.body)) ? seen : Index();
 }
 
 bool FailsIfBehind(const RequestBody& body) {
@@ -49,7 +60,7 @@ bool FailsIfBehind(const RequestBody& body) {
   return std::visit(of, body);
 }
 
-Error IndexWasSkipped(const NodeView& node, raft::Index index) {
+Error IndexWasSkipped(const NodeView& node, Index index) {
   return {.code = ErrorCode::kPreconditionFailed,
           .text = Concat("the request needs index ", index.value(),
                          ", which was lost when this cluster was restored from a backup; begin a "
@@ -80,42 +91,41 @@ bool SessionGate::AdmitSlowly(ClientRequest* request) {
 SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived) {
   const auto tokens = TokensToInherit(request);
   if (!node_.applied()) {
-    const auto is_own = [this](const kv::Session* token) {
+    const auto is_own = [this](const protocol::Session* token) {
       return token->cluster == node_.cluster().value();
     };
     if (std::ranges::all_of(tokens, is_own) && !NeedAtGate(*request)) return Decision::kAdmitted;
     return FailsIfBehind(request->body) ? Refuse(request, ParentsUnknown(node_)) : Decision::kWaits;
   }
   const kv::History& history = node_.state().history();
-  for (kv::Session* token : tokens) *token = history.Inherit(*token);
+  for (protocol::Session* token : tokens) *token = history.Inherit(*token);
   // A token that is refused anyway keeps its own verdict.
   const bool is_foreign = request->session && request->session->cluster != history.cluster();
-  for (const raft::Index index :
-       {LastWriteIndexIn(request->body), request->seen_index.value_or(raft::Index())}) {
+  for (const Index index :
+       {LastWriteIndexIn(request->body), request->seen_index.value_or(Index())}) {
     if (!is_foreign && history.Skipped(index.value())) {
       return Refuse(request, IndexWasSkipped(node_, index));
     }
   }
-  const raft::Index need = NeedAtGate(*request);
+  const Index need = NeedAtGate(*request);
   if (need > node_.applied()) return JudgeAhead(request, need, arrived);
   if (!std::holds_alternative<BackupRequest>(request->body)) return Decision::kAdmitted;
-  const kv::Verdict verdict = VerdictOn(node_, request->session);
-  if (verdict == kv::Verdict::kHolds) return Decision::kAdmitted;
+  const protocol::Verdict verdict = VerdictOn(node_, request->session);
+  if (verdict == protocol::Verdict::kHolds) return Decision::kAdmitted;
   return Refuse(request,
                 RefusedRead(verdict, request->session, need, node_.leader(), node_.applied()));
 }
 
 // A node that is fresh as of the request's arrival has applied all that its client can have seen.
-SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, raft::Index need,
-                                              Moment arrived) {
+SessionGate::Decision SessionGate::JudgeAhead(ClientRequest* request, Index need, Moment arrived) {
   if (!freshness_.IsFreshAsOf(arrived)) {
     freshness_.Want(arrived);
     retry_at_ = std::min(retry_at_, node_.NextRetry());
     return Decision::kWaits;
   }
   const Token& token = request->session;
-  kv::Verdict verdict = VerdictOn(node_, token);
-  if (verdict == kv::Verdict::kHolds) {
+  protocol::Verdict verdict = VerdictOn(node_, token);
+  if (verdict == protocol::Verdict::kHolds) {
     verdict = VerdictBeyond(node_.applied(), node_.cluster(), token);
   }
   return Refuse(request, RefusedRead(verdict, token, need, node_.leader(), node_.applied()));

@@ -26,16 +26,16 @@ class SessionGate {
 
   // Returns true if the request is to be served, with the tokens that it has then. Otherwise it has
   // been refused, or waits here until the node can judge its session.
-  bool Admit(ClientRequest* request) {
-    const bool has_nothing_to_judge = !request->seen_index &&
-                                      !std::holds_alternative<BackupRequest>(request->body) &&
-                                      node_.applied() && node_.state().history().parents().empty();
+  bool Admit(protocol::ClientRequest* request) {
+    const bool has_nothing_to_judge =
+        !request->seen_index && !std::holds_alternative<protocol::BackupRequest>(request->body) &&
+        node_.applied() && node_.state().history().parents().empty();
     return has_nothing_to_judge || AdmitSlowly(request);
   }
   // Whether the waiting requests must be judged again.
   bool HasNews() const { return !waiting_.empty() && HasChanged(); }
   // Does so, and returns those that are admitted.
-  std::vector<ClientRequest> TakeAdmitted();
+  std::vector<protocol::ClientRequest> TakeAdmitted();
 
   // Answers the requests whose time ends up to `until`.
   void Expire(Time until);
@@ -48,20 +48,20 @@ class SessionGate {
 
  private:
   struct Waiting {
-    ClientRequest request;
+    protocol::ClientRequest request;
     Moment arrived;
     Time expires;
   };
   enum class Decision { kAdmitted, kRefused, kWaits };
 
-  bool AdmitSlowly(ClientRequest* request);
-  Decision Judge(ClientRequest* request, Moment arrived);
+  bool AdmitSlowly(protocol::ClientRequest* request);
+  Decision Judge(protocol::ClientRequest* request, Moment arrived);
   // Judges a session that needs an index which this node has not applied.
-  Decision JudgeAhead(ClientRequest* request, raft::Index need, Moment arrived);
+  Decision JudgeAhead(protocol::ClientRequest* request, Index need, Moment arrived);
   bool HasChanged() const;
   void Wait(Waiting&& waiting);
   Waiting TakeFirst();
-  Decision Refuse(ClientRequest* request, Error error);
+  Decision Refuse(protocol::ClientRequest* request, protocol::Error error);
 
   const NodeView& node_;
   ReplyPort& clients_;
@@ -69,8 +69,8 @@ class SessionGate {
   std::deque<Waiting> waiting_;
   size_t bytes_ = 0;
   // The node's, when the first of them was last judged.
-  raft::ClusterId cluster_;
-  raft::Index applied_;
+  ClusterId cluster_;
+  Index applied_;
   Time retry_at_ = Time::Never();  // of the question to the leader
 };
 

@@ -7,20 +7,27 @@
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::ErrorCode;
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::RequestBody;
+
 namespace {
 
 class SecondIndex : public Queries {
  protected:
-  int64_t Send(const raft::NodeId& node, RequestBody body, uint64_t seen_index) {
+  int64_t Send(const NodeId& node, RequestBody body, uint64_t seen_index) {
     const ClientRequest request{.from = {"c1", ++last_id_, /*in_session=*/true},
                                 .body = std::move(body),
                                 .session = token_,
-                                .seen_index = raft::Index(seen_index)};
+                                .seen_index = Index(seen_index)};
     cluster_.DeliverTogether(node, {request});
     return last_id_;
   }
 
-  const kv::Session token_ = Set("a", "1");
+  const protocol::Session token_ = Set("a", "1");
   int64_t last_id_ = 1'000;
 };
 

@@ -12,17 +12,24 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::RequestBody;
+using protocol::WriteRequest;
+
 namespace {
 
 TEST_F(Sessions, AReplyNamesTheEntryItHoldsAt) {
   const Reply wrote = cluster_.AskInSession("n2", Put("1"));
   ASSERT_TRUE(wrote.session);
-  const kv::Session& at = *wrote.session;
+  const protocol::Session& at = *wrote.session;
   EXPECT_EQ(at.index, IndexOf(wrote.body));
   const raft::Log& log = cluster_.node("n1").raft().log();
-  EXPECT_EQ(at.term, log.TermAt(raft::Index(at.index)).value());
+  EXPECT_EQ(at.term, log.TermAt(Index(at.index)).value());
   EXPECT_EQ(at.cluster, cluster_.node("n1").raft().cluster().value());
-  EXPECT_EQ(at.stamp, ConfigurationIn(*log.At(raft::Index(1)))->stamp.value());
+  EXPECT_EQ(at.stamp, ConfigurationIn(*log.At(Index(1)))->stamp.value());
 }
 
 TEST_F(Sessions, EveryAnswerThatSawTheStateCarriesOne) {
@@ -31,10 +38,11 @@ TEST_F(Sessions, EveryAnswerThatSawTheStateCarriesOne) {
   EXPECT_TRUE(cluster_.AskInSession("n2", GetOwn()).session);
   EXPECT_TRUE(cluster_.AskInSession("n2", GetOwn(0, false)).session);
   EXPECT_TRUE(cluster_.AskInSession("n1", GetOwn()).session);
-  const Reply mismatch = cluster_.AskInSession("n3", WriteRequest{kv::Cas{"x", "9", "1"}, {}});
+  const Reply mismatch =
+      cluster_.AskInSession("n3", WriteRequest{protocol::Cas{"x", "9", "1"}, {}});
   EXPECT_EQ(AsError(mismatch.body).code, ErrorCode::kPreconditionFailed);
   EXPECT_TRUE(mismatch.session);
-  const Reply missing = cluster_.AskInSession("n3", WriteRequest{kv::Delete{"y"}, {}});
+  const Reply missing = cluster_.AskInSession("n3", WriteRequest{protocol::Delete{"y"}, {}});
   EXPECT_EQ(AsError(missing.body).code, ErrorCode::kKeyMissing);
   EXPECT_TRUE(missing.session);
 }
@@ -69,7 +77,7 @@ TEST_F(Sessions, ANewClusterIsBootstrappedForASessionToName) {
 }
 
 TEST_F(Sessions, AnotherClustersTokenIsRefused) {
-  kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   cluster_.Advance(200);
   ++token.cluster;
   ExpectRefusedEverywhere(token, Reason::kTokenOtherCluster);
@@ -78,7 +86,7 @@ TEST_F(Sessions, AnotherClustersTokenIsRefused) {
 }
 
 TEST_F(Sessions, ATokenOfAnotherEntryIsRefused) {
-  kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   cluster_.Advance(200);
   ++token.stamp;
   ExpectRefusedEverywhere(token, Reason::kTokenLostHistory);
@@ -88,14 +96,14 @@ TEST_F(Sessions, ATokenOfAnotherEntryIsRefused) {
 }
 
 TEST_F(Sessions, ATokenBeyondAllThatIsCommittedIsRefused) {
-  kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   cluster_.Advance(200);
   token.index += 1000;
   ExpectRefusedEverywhere(token, Reason::kTokenFromFuture);
 }
 
 TEST_F(Sessions, AVerdictComesWithinTwoRoundTrips) {
-  kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   cluster_.Advance(200);
   token.index += 1000;
   const int64_t start = cluster_.now_ms();
@@ -123,11 +131,11 @@ TEST_F(Sessions, NobodyJudgesWhatHeCannotKnow) {
 // The entry of a cut-off node at the token's index may still be replaced by the one that the token
 // names.
 TEST_F(Sessions, AnUncommittedEntryRefusesNobody) {
-  const kv::Session own = MakeUpTokenOfN1sOwn();
+  const protocol::Session own = MakeUpTokenOfN1sOwn();
   CutOffLeader();
   const Token token = cluster_.AskInSession("n2", Get()).session;
   ASSERT_GE(token->index, own.index);
-  const int64_t asked = cluster_.Send("n1", GetOwn(), NameOf("n2", raft::Index(own.index)));
+  const int64_t asked = cluster_.Send("n1", GetOwn(), NameOf("n2", Index(own.index)));
   cluster_.Advance(1000);
   EXPECT_EQ(cluster_.Answer(asked), nullptr);
   cluster_.Heal();
@@ -136,7 +144,7 @@ TEST_F(Sessions, AnUncommittedEntryRefusesNobody) {
 }
 
 TEST_F(Sessions, NobodyHasSeenTheWriteThatHeIsSending) {
-  kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   ++token.index;
   ASSERT_GT(token.index, Log("n1").last_index().value());
   ExpectRefused(cluster_.AskInSession("n1", Put("2"), token), Reason::kTokenFromFuture);
@@ -150,14 +158,15 @@ TEST_F(Sessions, TokensOfALostHistoryAreRefusedAfterARestore) {
   cluster_.Advance(200);
   const Cluster::Copy copy = cluster_.CopyDisks();
   cluster_.RestoreDisks(copy);
-  std::vector<kv::Session> lost;
+  std::vector<protocol::Session> lost;
   for (int i = 0; i < 5; ++i) lost.push_back(*cluster_.AskInSession("n2", Put("2")).session);
   cluster_.RestoreDisks(copy);
   for (int i = 0; i < 20; ++i) cluster_.AskInSession("n3", Put("3"));
   cluster_.Advance(200);
   ASSERT_EQ(cluster_.node("n1").raft().term().value(), lost.front().term)
       << "the stamps are all that tells the two histories apart";
-  for (const kv::Session& token : lost) ExpectRefusedEverywhere(token, Reason::kTokenLostHistory);
+  for (const protocol::Session& token : lost)
+    ExpectRefusedEverywhere(token, Reason::kTokenLostHistory);
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", GetOwn(), before).body), "3");
 }
 

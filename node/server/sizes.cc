@@ -8,49 +8,82 @@
 #include "node/server/reads/change_history.h"
 
 namespace tidemark::server {
+
+using protocol::BackupOk;
+using protocol::BackupRequest;
+using protocol::CasOk;
+using protocol::ChangeMemberOk;
+using protocol::ChangesOk;
+using protocol::ChangesRequest;
+using protocol::ClientRequest;
+using protocol::DeleteOk;
+using protocol::EchoOk;
+using protocol::EchoRequest;
+using protocol::Error;
+using protocol::FateOk;
+using protocol::MembersOk;
+using protocol::MembersRequest;
+using protocol::OpenOk;
+using protocol::ReadOk;
+using protocol::ReadRequest;
+using protocol::ReplyBody;
+using protocol::RywReadOk;
+using protocol::RywReadRequest;
+using protocol::ScanOk;
+using protocol::ScanRequest;
+using protocol::SetLimitOk;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::TransferOk;
+using protocol::TransferRequest;
+using protocol::TxnOk;
+using protocol::WriteOk;
+using protocol::WriteRequest;
+
 namespace {
 
 // The size of an answer without a value.
 constexpr size_t kPlain = 64;
 
-size_t OpsBytes(const std::vector<kv::TxnOp>& ops) {
-  size_t sum = ops.capacity() * sizeof(kv::TxnOp);
-  for (const kv::TxnOp& op : ops) sum += op.key.size() + op.value.size();
+size_t OpsBytes(const std::vector<protocol::TxnOp>& ops) {
+  size_t sum = ops.capacity() * sizeof(protocol::TxnOp);
+  for (const protocol::TxnOp& op : ops) sum += op.key.size() + op.value.size();
   return sum;
 }
 
-size_t PageBytes(const kv::Page& page) {
-  size_t sum = page.items.size() * sizeof(kv::PageItem) + page.next.size();
-  for (const kv::PageItem& item : page.items) sum += item.key.size() + item.value.size();
+size_t PageBytes(const protocol::Page& page) {
+  size_t sum = page.items.size() * sizeof(protocol::PageItem) + page.next.size();
+  for (const protocol::PageItem& item : page.items) sum += item.key.size() + item.value.size();
   return sum;
 }
 
-size_t PageBytes(const kv::ChangePage& page) {
+size_t PageBytes(const protocol::ChangePage& page) {
   size_t sum = 0;
-  for (const kv::Change& change : page.changes) {
+  for (const protocol::Change& change : page.changes) {
     sum += ChangeBytes(change.key.size(), change.value.size(), change.since.has_value());
   }
   return sum;
 }
 
-size_t ScanBytes(const kv::Scan& scan) {
+size_t ScanBytes(const protocol::Scan& scan) {
   return scan.prefix.size() + scan.start.size() + scan.end.size() + scan.after.size();
 }
 
 }  // namespace
 
-size_t HeldBytes(const kv::Operation& operation) {
+size_t HeldBytes(const protocol::Operation& operation) {
   return std::visit(
-      Overloaded{[](const kv::Write& op) { return op.key.size() + op.value.size(); },
-                 [](const kv::Cas& op) { return op.key.size() + op.from.size() + op.to.size(); },
-                 [](const kv::Delete& op) { return op.key.size(); },
-                 [](const kv::Txn& op) { return OpsBytes(op.ops); },
-                 [](const kv::OpenWriter& op) { return op.node.size(); },
-                 [](const kv::OpenClient&) { return size_t{0}; },
-                 [](const kv::Fate&) { return size_t{0}; },
-                 [](const kv::Tick&) { return size_t{0}; },
-                 [](const kv::SetLimit&) { return size_t{0}; },
-                 [](const kv::ChangeMember& op) { return op.node.size() + op.by.size(); }},
+      Overloaded{
+          [](const protocol::Write& op) { return op.key.size() + op.value.size(); },
+          [](const protocol::Cas& op) { return op.key.size() + op.from.size() + op.to.size(); },
+          [](const protocol::Delete& op) { return op.key.size(); },
+          [](const protocol::Txn& op) { return OpsBytes(op.ops); },
+          [](const protocol::OpenWriter& op) { return op.node.size(); },
+          [](const protocol::OpenClient&) { return size_t{0}; },
+          [](const protocol::Fate&) { return size_t{0}; },
+          [](const protocol::Tick&) { return size_t{0}; },
+          [](const protocol::SetLimit&) { return size_t{0}; },
+          [](const protocol::ChangeMember& op) { return op.node.size() + op.by.size(); }},
       operation);
 }
 
@@ -93,7 +126,7 @@ size_t AnswerBytes(const ReplyBody& body) {
                              body);
 }
 
-size_t AnswerBytes(const kv::ApplyResult& result) { return kv::OutcomeBytes(result.outcome); }
+size_t AnswerBytes(const protocol::ApplyResult& result) { return kv::OutcomeBytes(result.outcome); }
 size_t AnswerBytes(const ReadServed& result) {
   return kPlain + (result.value ? result.value->size() : 0) +
          (result.page ? PageBytes(*result.page) : 0) +

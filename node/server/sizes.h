@@ -11,12 +11,12 @@
 namespace tidemark::server {
 
 // The bytes that a request takes while it is open: its texts and the structs around them.
-size_t HeldBytes(const ClientRequest& request);
-size_t HeldBytes(const kv::Operation& operation);
+size_t HeldBytes(const protocol::ClientRequest& request);
+size_t HeldBytes(const protocol::Operation& operation);
 
 // The bytes that a reply or an answer takes until it is sent.
-size_t AnswerBytes(const ReplyBody& body);
-size_t AnswerBytes(const kv::ApplyResult& result);
+size_t AnswerBytes(const protocol::ReplyBody& body);
+size_t AnswerBytes(const protocol::ApplyResult& result);
 size_t AnswerBytes(const ReadServed& result);
 size_t AnswerBytes(const ReadRefused& result);
 size_t AnswerBytes(const ReadIndexReply& result);

@@ -9,6 +9,11 @@
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {
+
+using protocol::TransferOk;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 // A round trip and a sync, in milliseconds.
@@ -34,12 +39,12 @@ class SlowCluster {
       if (sync_ms_ > 0 && cluster_.now_ms() >= synced_at_ + sync_ms_) Sync();
     }
   }
-  bool Writes(const raft::NodeId& node) {
+  bool Writes(const NodeId& node) {
     const int64_t write = cluster_.Send(node, Put("1"));
     while (cluster_.Answer(write) == nullptr) Advance(10);
     return IndexOf(*cluster_.Answer(write)) != 0;
   }
-  raft::Term term() const { return cluster_.node(cluster_.leader()).raft().term(); }
+  Term term() const { return cluster_.node(cluster_.leader()).raft().term(); }
 
  private:
   static constexpr const char* kNodes[] = {"n1", "n2", "n3"};
@@ -75,7 +80,7 @@ void ForEachSlowness(void (*check)(SlowCluster&)) {
 
 TEST(SlowIsNotDead, TheLeaderStaysAndEveryWriteSucceeds) {
   ForEachSlowness([](SlowCluster& cluster) {
-    const raft::Term term = cluster.term();
+    const Term term = cluster.term();
     for (const char* node : {"n1", "n2", "n3", "n1", "n2", "n3"}) EXPECT_TRUE(cluster.Writes(node));
     ASSERT_NE(cluster->leader(), "");
     EXPECT_EQ(cluster.term(), term);
@@ -94,7 +99,7 @@ TEST(SlowIsNotDead, AnotherLeaderIsElected) {
 TEST(SlowIsNotDead, TheLeadershipIsHandedOver) {
   ForEachSlowness([](SlowCluster& cluster) {
     ASSERT_TRUE(cluster.Writes("n1"));
-    const raft::NodeId successor = cluster->follower();
+    const NodeId successor = cluster->follower();
     const int64_t transfer = cluster->Send(cluster->leader(), TransferRequest{successor});
     cluster.Advance(10'000);
     ASSERT_NE(cluster->Answer(transfer), nullptr);
@@ -107,7 +112,7 @@ TEST(SlowIsNotDead, FailoverIsQuickAgainAfterwards) {
     cluster.Set({0, 0});
     cluster.Advance(40'000);
     const raft::Raft& follower = cluster->node(cluster->follower()).raft();
-    const raft::Term term = follower.term();
+    const Term term = follower.term();
     cluster->Kill(cluster->leader());
     cluster.Advance(510);
     EXPECT_GT(follower.term(), term);
@@ -134,8 +139,8 @@ TEST(SlowIsNotDead, ADistantLearnerJoinsAndDelaysNoFailover) {
   cluster.Write("n1", "x", "0");
   cluster.Join("n4");
   for (const char* node : {"n1", "n2", "n3"}) cluster.Slow(node, "n4", Duration::Millis(500));
-  kv::ChangeMember addition;
-  addition.kind = kv::ChangeMember::Kind::kAdd;
+  protocol::ChangeMember addition;
+  addition.kind = protocol::ChangeMember::Kind::kAdd;
   addition.node = "n4";
   addition.role = MemberRole::kLearner;
   cluster.Ask("n1", WriteRequest{addition});
@@ -143,7 +148,7 @@ TEST(SlowIsNotDead, ADistantLearnerJoinsAndDelaysNoFailover) {
   EXPECT_NE(cluster.node("n1").raft().log().configuration()->Find("n4"), nullptr);
   cluster.Kill("n1");
   cluster.Advance(510);
-  EXPECT_GT(cluster.node("n2").raft().term(), raft::Term(1));
+  EXPECT_GT(cluster.node("n2").raft().term(), Term(1));
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ class SnapshotPace {
   uint64_t Distance(const NodeView& node) const;
   // Up to here, log and snapshots are those of a much larger state, and a snapshot is to replace
   // them.
-  raft::Index outdated() const { return outdated_; }
+  Index outdated() const { return outdated_; }
   raft::Retention RetentionOf(const NodeView& node) const;
   Time deadline() const { return settled_at_; }
 
@@ -37,7 +37,7 @@ class SnapshotPace {
   // While the state shrinks: its size when the waiting began, and when that ends.
   uint64_t low_size_ = 0;
   Time settled_at_ = Time::Never();
-  raft::Index outdated_;
+  Index outdated_;
   bool scarce_ = false;
 };
 

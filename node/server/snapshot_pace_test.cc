@@ -12,6 +12,9 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::WriteRequest;
+
 namespace {
 
 // A state of 200 kB, in entries of about 1 kB, of which four stay in memory.
@@ -33,7 +36,7 @@ class PacedSnapshots : public ::testing::Test {
   // Ends just behind a snapshot of all keys, so the next regular one is far away.
   PacedSnapshots() : cluster_(Paced()) {
     Write(kKeys);
-    for (const raft::Index before = SnapshotAt("n1"); SnapshotAt("n1") == before;) Write(1);
+    for (const Index before = SnapshotAt("n1"); SnapshotAt("n1") == before;) Write(1);
     cluster_.Advance(200);
     cluster_.on_send = [this](const PeerMessage& message) {
       if (const auto* install = testing::In<raft::InstallSnapshot>(message)) {
@@ -51,13 +54,11 @@ class PacedSnapshots : public ::testing::Test {
   }
   void DeleteMost() {
     for (int i = 0; i < kKeys * 9 / 10; ++i) {
-      cluster_.Ask("n1", WriteRequest{kv::Delete{Key(i)}, {}});
+      cluster_.Ask("n1", WriteRequest{protocol::Delete{Key(i)}, {}});
     }
   }
   const raft::Log& LogAt(const char* node) const { return cluster_.node(node).raft().log(); }
-  raft::Index SnapshotAt(const char* node) const {
-    return cluster_.node(node).raft().snapshot_index();
-  }
+  Index SnapshotAt(const char* node) const { return cluster_.node(node).raft().snapshot_index(); }
   bool CatchesUp(const char* node) {
     return cluster_.AdvanceUntil([&] {
       return cluster_.node(node).machine().Hash() == cluster_.node("n1").machine().Hash();
@@ -72,11 +73,11 @@ class PacedSnapshots : public ::testing::Test {
 
   testing::Cluster cluster_;
   int written_ = 0;
-  std::set<raft::Index> sent_;
+  std::set<Index> sent_;
 };
 
 TEST_F(PacedSnapshots, AreAsFarApartAsTheStateIsLarge) {
-  std::set<raft::Index> taken;
+  std::set<Index> taken;
   uint64_t most_in_memory = 0;
   for (int i = 0; i < 3 * kKeys; ++i) {
     Write(1);
@@ -105,7 +106,7 @@ TEST_F(PacedSnapshots, AreNotSentAfterAShortAbsence) {
 }
 
 TEST_F(PacedSnapshots, AreTakenForAPeerOnlyWhenItIsBack) {
-  const raft::Index regular = SnapshotAt("n1");
+  const Index regular = SnapshotAt("n1");
   LeaveBehind();
   cluster_.Advance(3'000);
   EXPECT_EQ(SnapshotAt("n1"), regular);
@@ -172,14 +173,14 @@ TEST_F(PacedSnapshots, ReplaceTheWholeLogAfterMassDeletions) {
 }
 
 TEST_F(PacedSnapshots, AreNotTakenOfAQuietStateThatHasNotShrunk) {
-  const raft::Index regular = SnapshotAt("n1");
+  const Index regular = SnapshotAt("n1");
   Write(50);
   cluster_.Advance(60'000);
   EXPECT_EQ(SnapshotAt("n1"), regular);
 }
 
 TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
-  const raft::Index regular = SnapshotAt("n2");
+  const Index regular = SnapshotAt("n2");
   Write(50);
   cluster_.DeliverTogether("n2", {Room{.bytes = 1'000'000, .scarce = true}});
   cluster_.Advance(200);
@@ -187,7 +188,7 @@ TEST_F(PacedSnapshots, ComeEarlyWhenRoomIsScarce) {
 }
 
 TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
-  const raft::Index regular = SnapshotAt("n2");
+  const Index regular = SnapshotAt("n2");
   Write(50);
   cluster_.DeliverTogether("n2", {Room{0, 0, /*full=*/true}});
   cluster_.Advance(200);

@@ -15,7 +15,7 @@ constexpr Duration kAfterFailure = Duration::Millis(1'000);
 
 }  // namespace
 
-bool SnapshotTaker::Due(raft::Index wanted) const {
+bool SnapshotTaker::Due(Index wanted) const {
   const uint64_t limit = pace_.Distance(node_);
   const raft::Raft& raft = node_.raft();
   const bool asked = wanted || raft.wanted_snapshot() || pace_.outdated() > raft.snapshot_index();
@@ -23,12 +23,12 @@ bool SnapshotTaker::Due(raft::Index wanted) const {
   return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined();
 }
 
-void SnapshotTaker::Advanced(kv::StateMachine* state, raft::Index wanted) {
+void SnapshotTaker::Advanced(kv::StateMachine* state, Index wanted) {
   pace_.Watch(node_);
   if (!Due(wanted)) return;
   TM_ASSERT(!copying_);
   const raft::Log& log = node_.log();
-  const raft::Index applied = node_.applied();
+  const Index applied = node_.applied();
   const raft::Configuration* configuration = log.ConfigurationAt(applied);
   // The log of a faulty peer may lack a configuration. Such a log is not compacted.
   if (configuration == nullptr) return;

@@ -24,7 +24,7 @@ class SnapshotTaker {
   void Applied(size_t bytes) { applied_bytes_ += bytes; }
   // Call this after everything committed is applied, and at deadline(). Begins a snapshot if one is
   // due, or if a backup has `wanted` an index that the last one lacks.
-  void Advanced(kv::StateMachine* state, raft::Index wanted);
+  void Advanced(kv::StateMachine* state, Index wanted);
   Time deadline() const { return pace_.deadline(); }
   // The node's state was loaded from a snapshot.
   void Replaced() { pace_.Taken(node_.state()); }
@@ -44,7 +44,7 @@ class SnapshotTaker {
   std::optional<StateSlice> NextSlice(kv::StateMachine* state);
 
  private:
-  bool Due(raft::Index wanted) const;
+  bool Due(Index wanted) const;
 
   const NodeView& node_;
   EventPort& events_;

@@ -20,6 +20,14 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::Reason;
+using protocol::Reply;
+using protocol::RywReadRequest;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::AsError;
@@ -62,9 +70,7 @@ class Snapshots : public ::testing::Test {
     Write(count);
     cluster_.Advance(200);
   }
-  raft::Index FirstOf(const char* node) const {
-    return cluster_.node(node).raft().log().first_index();
-  }
+  Index FirstOf(const char* node) const { return cluster_.node(node).raft().log().first_index(); }
   void ExpectEqualStates() {
     for (const char* node : {"n2", "n3"}) {
       EXPECT_EQ(cluster_.node(node).applied(), cluster_.node("n1").applied()) << node;
@@ -80,8 +86,8 @@ TEST_F(Snapshots, TakeTheLogsPlaceOnEveryNode) {
   Fill();
   for (const char* node : {"n1", "n2", "n3"}) {
     ASSERT_TRUE(cluster_.disk(node).snapshot()) << node;
-    EXPECT_GT(FirstOf(node), raft::Index(20)) << node;
-    const raft::Index last = cluster_.disk(node).snapshot()->last_included.index;
+    EXPECT_GT(FirstOf(node), Index(20)) << node;
+    const Index last = cluster_.disk(node).snapshot()->last_included.index;
     EXPECT_LE(FirstOf(node), last.Next()) << node;
     EXPECT_EQ(std::get<StatusOk>(cluster_.Ask(node, StatusRequest{})).snapshot_index, last) << node;
   }
@@ -111,7 +117,7 @@ TEST_F(Snapshots, LetANodeSayNothingOfTheStateBefore) {
     return std::holds_alternative<StateHash>(message.body);
   };
   cluster_.Partition({{"n1", "n2"}, {"n3"}});
-  const raft::Index before = cluster_.node("n3").applied();
+  const Index before = cluster_.node("n3").applied();
   Fill();
   cluster_.Heal();
   ASSERT_TRUE(cluster_.AdvanceUntil(
@@ -131,7 +137,7 @@ TEST_F(Snapshots, LetANodeSayNothingOfTheStateBefore) {
 TEST_F(Snapshots, BringBackWhoIsTooFarBehind) {
   cluster_.Kill("n3");
   Fill();
-  ASSERT_GT(FirstOf("n1"), raft::Index(20));
+  ASSERT_GT(FirstOf("n1"), Index(20));
   cluster_.Restart("n3");
   ASSERT_LT(cluster_.node("n3").applied(), FirstOf("n1"));
   EXPECT_TRUE(cluster_.AdvanceUntil(
@@ -169,9 +175,9 @@ class SnapshotsForOneFarAway : public ::testing::Test {
   // Writes a value of 76 bytes to one of 160 keys.
   void Write() {
     const std::string key = absl::StrCat("\"k", written_++ % 160, "\"");
-    cluster_.Send(
-        "n1", WriteRequest{
-                  kv::Write{key, absl::StrCat(1'000'000 + written_) + std::string(69, '0')}, {}});
+    cluster_.Send("n1", WriteRequest{protocol::Write{key, absl::StrCat(1'000'000 + written_) +
+                                                              std::string(69, '0')},
+                                     {}});
     cluster_.Advance(2);
   }
   uint64_t Lacking() const {
@@ -223,7 +229,7 @@ TEST_F(Snapshots, ServeThoseWhoWaited) {
   cluster_.Kill("n3");
   cluster_.Write("n1", "x", "7");
   Fill();
-  const raft::Index held = cluster_.disk("n1").snapshot()->last_included.index;
+  const Index held = cluster_.disk("n1").snapshot()->last_included.index;
   cluster_.Restart("n3");
   const int64_t read =
       cluster_.Send("n3", RywReadRequest{"x", held, true, Duration::Millis(5'000)});
@@ -244,13 +250,15 @@ TEST_F(Snapshots, HoldWhatCameOfClientsWrites) {
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   EXPECT_EQ(IndexOf(cluster_.Ask("n3", PutOnce("1", client.Id(1, 1)))), index);
   EXPECT_EQ(ValueOf(cluster_.Ask("n2", Get())), "2") << "the second copy was not executed";
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(1)))).kind, kv::Fated::Kind::kCommitted);
-  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(2)))).kind, kv::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(1)))).kind,
+            protocol::Fated::Kind::kCommitted);
+  EXPECT_EQ(FateIn(cluster_.Ask("n3", FateOf(client.Name(2)))).kind,
+            protocol::Fated::Kind::kCancelled);
 }
 
 TEST_F(Snapshots, HoldTheHistoryThatSessionsAreJudgedBy) {
   const Reply early = cluster_.AskInSession("n1", Put("1"));
-  kv::Session forged = *early.session;
+  protocol::Session forged = *early.session;
   forged.stamp ^= 1;
   cluster_.Kill("n3");
   Fill();
@@ -284,8 +292,8 @@ TEST_F(Snapshots, SurviveTheLeaderThatSendsThem) {
   cluster_.Advance(4);
   const std::string leader = cluster_.leader();
   cluster_.Kill(leader);
-  EXPECT_TRUE(cluster_.AdvanceUntil(
-      [&] { return cluster_.node("n3").applied() >= raft::Index(written_); }));
+  EXPECT_TRUE(
+      cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied() >= Index(written_); }));
   cluster_.Restart(leader);
   cluster_.Advance(2'000);
   ExpectEqualStates();
@@ -308,7 +316,7 @@ TEST(SnapshotTakerTest, TakesNoAnswerAboutAnAbandonedSnapshotForOneAboutTheNext)
   SnapshotTaker taker(&node, &events);
   const auto take = [&] {
     taker.Applied(1);
-    taker.Advanced(&state, /*wanted=*/raft::Index());
+    taker.Advanced(&state, /*wanted=*/Index());
     std::optional<StateSlice> slice = taker.NextSlice(&state);
     EXPECT_TRUE(slice && slice->last);
     return slice ? slice->snapshot : raft::Snapshot();

@@ -10,6 +10,16 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::ReadRequest;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadRequest;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 using ::testing::HasSubstr;
@@ -35,8 +45,8 @@ class StoppingNode : public ::testing::Test {
 TEST_F(StoppingNode, SaysThatWhatItKeptForItselfDidNotHappen) {
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
   const std::vector<RequestBody> requests = {
-      WriteRequest{kv::Write{"x", "1"}}, ReadRequest{"x"},
-      RywReadRequest{.key = "x", .last_write_index = raft::Index(9)}, TransferRequest{}};
+      WriteRequest{protocol::Write{"x", "1"}}, ReadRequest{"x"},
+      RywReadRequest{.key = "x", .last_write_index = Index(9)}, TransferRequest{}};
   for (const RequestBody& request : requests) {
     const Error error = ErrorOf(request);
     EXPECT_EQ(error.code, ErrorCode::kUnavailable) << request.index();
@@ -47,7 +57,7 @@ TEST_F(StoppingNode, SaysThatTheOutcomeOfOtherWritesIsOpen) {
   cluster_.Write("n1", "x", "0");
   ASSERT_EQ(cluster_.leader(), "n1");
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
-  const Error error = ErrorOf(WriteRequest{kv::Write{"x", "1"}});
+  const Error error = ErrorOf(WriteRequest{protocol::Write{"x", "1"}});
   EXPECT_EQ(error.code, ErrorCode::kIndefinite);
   EXPECT_THAT(error.text, HasSubstr("was not known before n1 had to stop; it may have happened"));
 }

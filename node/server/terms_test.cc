@@ -7,6 +7,11 @@
 #include "node/server/testing/cluster.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ReplyBody;
+using protocol::WriteOk;
+using protocol::WriteRequest;
+
 namespace {
 
 bool Written(const ReplyBody& body) { return std::holds_alternative<WriteOk>(body); }
@@ -22,7 +27,7 @@ class EmptiedFounder : public ::testing::Test {
     cluster_.Partition({{"n1"}, {"n2", "n3"}});
     cluster_.Restart("n1", /*wipe=*/true);
     for (int i = 0; i < 5; ++i) {
-      cluster_.Send("n1", WriteRequest{kv::Write{"x", "1"}});
+      cluster_.Send("n1", WriteRequest{protocol::Write{"x", "1"}});
       cluster_.Advance(500);
       cluster_.Restart("n1");
     }
@@ -34,7 +39,7 @@ class EmptiedFounder : public ::testing::Test {
 
 TEST_F(EmptiedFounder, LearnsAgain) {
   StartThreeTimesCutOff();
-  const raft::Member before = Raft("n1").self();
+  const Member before = Raft("n1").self();
   EXPECT_TRUE(Written(cluster_.Write("n2", "x", "2")));
   ASSERT_GT(Raft("n1").term(), Raft("n2").term());
   cluster_.Heal();
@@ -49,7 +54,7 @@ TEST_F(EmptiedFounder, IsTheNewIncarnationAfterAStartToo) {
   StartThreeTimesCutOff();
   cluster_.Heal();
   cluster_.Advance(2'000);
-  const raft::Member anew = Raft("n1").self();
+  const Member anew = Raft("n1").self();
   cluster_.Restart("n1");
   EXPECT_EQ(Raft("n1").self(), anew);
   cluster_.Advance(2'000);
@@ -60,8 +65,8 @@ TEST_F(EmptiedFounder, IsTheNewIncarnationAfterAStartToo) {
 TEST_F(EmptiedFounder, DeposesNobody) {
   StartThreeTimesCutOff();
   EXPECT_TRUE(Written(cluster_.Write("n2", "x", "2")));
-  const raft::Term term = Raft("n2").term();
-  const raft::NodeId leader = Raft("n2").leader();
+  const Term term = Raft("n2").term();
+  const NodeId leader = Raft("n2").leader();
   cluster_.Heal();
   cluster_.Advance(3'000);
   EXPECT_EQ(Raft("n2").term(), term);

@@ -35,43 +35,43 @@ constexpr size_t kFlushBytes = size_t{256} << 10;
 // than a step of its own would, but with more of them their memory no longer fits into the caches.
 constexpr size_t kMostInStep = 128;
 
-// Kinds of notices whose texts others determine (log::Repetitions).
+// Kinds of notices whose texts others determine (logging::Repetitions).
 constexpr std::string_view kRefused = "refused";
 constexpr std::string_view kMisdirected = "misdirected";
 constexpr std::string_view kTooEarly = "too early";
 
 // Returns whether a node that is alone must finish all earlier writes before it is given this
 // request, so that the answer shows them. It orders linearizable reads itself.
-bool NeedsFinishedWrites(const server::RequestBody& body) {
-  return std::visit(Overloaded{[](const server::WriteRequest&) { return false; },
-                               [](const server::ReadRequest&) { return false; },
-                               [](const server::RywReadRequest&) { return true; },
-                               [](const server::StatusRequest&) { return true; },
-                               [](const server::EchoRequest&) { return true; },
-                               [](const server::TransferRequest&) { return true; },
-                               [](const server::MembersRequest&) { return true; },
-                               [](const server::ScanRequest&) { return true; },
-                               [](const server::ChangesRequest&) { return true; },
-                               [](const server::BackupRequest&) { return true; }},
+bool NeedsFinishedWrites(const protocol::RequestBody& body) {
+  return std::visit(Overloaded{[](const protocol::WriteRequest&) { return false; },
+                               [](const protocol::ReadRequest&) { return false; },
+                               [](const protocol::RywReadRequest&) { return true; },
+                               [](const protocol::StatusRequest&) { return true; },
+                               [](const protocol::EchoRequest&) { return true; },
+                               [](const protocol::TransferRequest&) { return true; },
+                               [](const protocol::MembersRequest&) { return true; },
+                               [](const protocol::ScanRequest&) { return true; },
+                               [](const protocol::ChangesRequest&) { return true; },
+                               [](const protocol::BackupRequest&) { return true; }},
                     body);
 }
 
-server::Error NotInitialized() {
-  return {.code = server::ErrorCode::kUnavailable,
+protocol::Error NotInitialized() {
+  return {.code = protocol::ErrorCode::kUnavailable,
           .text = "this node has no name yet: send init first",
-          .reason = server::Reason::kNotInitialized};
+          .reason = protocol::Reason::kNotInitialized};
 }
 
-server::Error AlreadyInitialized(const raft::NodeId& self) {
-  return {.code = server::ErrorCode::kMalformed,
+protocol::Error AlreadyInitialized(const NodeId& self) {
+  return {.code = protocol::ErrorCode::kMalformed,
           .text = absl::StrCat("this node was initialized as ", self,
                                " already; to give it another name, start another process"),
-          .reason = server::Reason::kAlreadyInitialized};
+          .reason = protocol::Reason::kAlreadyInitialized};
 }
 
 }  // namespace
 
-StdioDriver::StdioDriver(const StdioOptions& options, int in_fd, int out_fd, log::Log* log)
+StdioDriver::StdioDriver(const StdioOptions& options, int in_fd, int out_fd, logging::Log* log)
     : options_(options),
       in_fd_(in_fd),
       out_fd_(out_fd),
@@ -142,7 +142,7 @@ void StdioDriver::TakeLine(const TextLine& line) {
   rejected_ += line.number - std::exchange(last_line_, line.number) - 1;
   if (!line.problem.empty()) {
     ++rejected_;
-    return Log(log::Level::kWarning, Concat("refused a message: ", line.problem), kRefused);
+    return Log(logging::Level::kWarning, Concat("refused a message: ", line.problem), kRefused);
   }
   // A mark may begin a file. Later it is a fault of the sender, who is told so.
   const std::string_view text = line.number == 1 ? line.text : line.with_marks;
@@ -152,31 +152,31 @@ void StdioDriver::TakeLine(const TextLine& line) {
   std::visit([&](auto& message) { Take(incoming.dest, message); }, incoming.message);
 }
 
-void StdioDriver::Take(const std::string& dest, wire::InitRequest& init) {
+void StdioDriver::Take(const std::string& dest, protocol::InitRequest& init) {
   if (node_ != nullptr) {
     return Refuse(dest, init.from, AlreadyInitialized(node_->server().node_id()));
   }
   StartNode(init);
 }
 
-void StdioDriver::Take(const std::string& dest, wire::AdvanceRequest& advance) {
+void StdioDriver::Take(const std::string& dest, protocol::AdvanceRequest& advance) {
   StepPending();
   AdvanceTo(virtual_now_ + Duration::Millis(advance.ms));
   std::optional<int64_t> next_ms;
   if (deadline_ != Time::Never()) next_ms = (deadline_.us + 999) / 1000;
   const std::string& src = node_ != nullptr ? node_->server().node_id() : dest;
-  wire::AppendAdvanceOk(src, advance.from, virtual_now_.us / 1000, next_ms, &out_);
+  protocol::AppendAdvanceOk(src, advance.from, virtual_now_.us / 1000, next_ms, &out_);
   out_ += '\n';
 }
 
-void StdioDriver::Take(const std::string& dest, server::ClientRequest& request) {
+void StdioDriver::Take(const std::string& dest, protocol::ClientRequest& request) {
   if (node_ == nullptr) return Refuse(dest, request.from, NotInitialized());
   if (Misdirected(dest, &request.from)) return;
   // Requests that are under way at the same time are concurrent, so a read may overtake an earlier
   // write. If this node is alone, its writes do not wait for other nodes, so reads can wait for
   // them.
   if (NeedsFinishedWrites(request.body) || HoldsMany()) FinishWrites();
-  write_pending_ = write_pending_ || std::holds_alternative<server::WriteRequest>(request.body);
+  write_pending_ = write_pending_ || std::holds_alternative<protocol::WriteRequest>(request.body);
   pending_.emplace_back(std::move(request));
   if (pending_.size() >= kMostInStep) StepPending();
 }
@@ -184,7 +184,7 @@ void StdioDriver::Take(const std::string& dest, server::ClientRequest& request) 
 void StdioDriver::Take(const std::string& dest, server::PeerMessage& message) {
   if (node_ == nullptr) {
     ++rejected_;
-    return Log(log::Level::kInfo,
+    return Log(logging::Level::kInfo,
                absl::StrCat("dropped a message from ", message.header.from.id,
                             ": this node has not been initialized"),
                kTooEarly);
@@ -192,12 +192,12 @@ void StdioDriver::Take(const std::string& dest, server::PeerMessage& message) {
   if (!Misdirected(dest, nullptr)) pending_.emplace_back(std::move(message));
 }
 
-void StdioDriver::Take(const std::string& /*dest*/, wire::AuthRequest& /*auth*/) {
+void StdioDriver::Take(const std::string& /*dest*/, protocol::AuthRequest& /*auth*/) {
   TM_ASSERT(!"auth on stdin");
 }
 
 void StdioDriver::Take(const std::string& dest, wire::Refused& refused) {
-  Log(log::Level::kWarning, std::move(refused.log), kRefused);
+  Log(logging::Level::kWarning, std::move(refused.log), kRefused);
   if (refused.from) return Refuse(dest, *refused.from, std::move(refused.error));
   ++rejected_;
 }
@@ -221,24 +221,24 @@ size_t StdioDriver::LimitFor(std::string_view beginning) const {
                                                   : options_.server.raft.limits);
 }
 
-bool StdioDriver::Misdirected(const std::string& dest, const server::ClientRef* from) {
+bool StdioDriver::Misdirected(const std::string& dest, const protocol::ClientRef* from) {
   if (SameText(dest, node_->server().node_id())) return false;
   RefuseMisdirected(dest, from);
   return true;
 }
 
-void StdioDriver::RefuseMisdirected(const std::string& dest, const server::ClientRef* from) {
+void StdioDriver::RefuseMisdirected(const std::string& dest, const protocol::ClientRef* from) {
   const std::string text = wire::Misdirected(node_->server().node_id(), dest);
-  Log(log::Level::kWarning, text, kMisdirected);
+  Log(logging::Level::kWarning, text, kMisdirected);
   if (from != nullptr) {
-    Refuse(dest, *from, {.code = server::ErrorCode::kMalformed, .text = text});
+    Refuse(dest, *from, {.code = protocol::ErrorCode::kMalformed, .text = text});
   } else {
     ++rejected_;
   }
 }
 
-void StdioDriver::Refuse(const std::string& dest, const server::ClientRef& to,
-                         server::Error error) {
+void StdioDriver::Refuse(const std::string& dest, const protocol::ClientRef& to,
+                         protocol::Error error) {
   StepPending();  // answers come in the order of what they answer
   ++rejected_;
   const std::string& src = node_ != nullptr ? node_->server().node_id() : dest;
@@ -246,13 +246,13 @@ void StdioDriver::Refuse(const std::string& dest, const server::ClientRef& to,
   Reply(src, {to, std::move(error)});
 }
 
-void StdioDriver::StartNode(const wire::InitRequest& init) {
+void StdioDriver::StartNode(const protocol::InitRequest& init) {
   const std::string problem =
       host::ProblemWithLearners(options_.server.raft.learners, init.node_ids);
   if (!problem.empty()) {
-    Log(log::Level::kError, problem);
+    Log(logging::Level::kError, problem);
     return Refuse(init.node_id, init.from,
-                  {.code = server::ErrorCode::kMalformed, .text = problem});
+                  {.code = protocol::ErrorCode::kMalformed, .text = problem});
   }
   absl::StatusOr<std::string> directory = DataDirectory(init);
   if (!directory.ok()) return CannotStart(init, directory.status());
@@ -275,9 +275,9 @@ void StdioDriver::StartNode(const wire::InitRequest& init) {
   server::Options server = options_.server;
   server.reads_in_order = true;
   host::FrontEnd* const front_end = this;
-  node_ = std::make_unique<host::LocalNode>(server, std::move(start), *std::move(opened),
-                                            threads ? disk::Runs::kInThread : disk::Runs::kInCall,
-                                            Now(), front_end);
+  node_ = std::make_unique<host::LocalNode>(
+      server, std::move(start), *std::move(opened),
+      threads ? disk_workers::Runs::kInThread : disk_workers::Runs::kInCall, Now(), front_end);
   node_->Begin(Now());
   AfterStep();
   if (!stopped_) LetLevelRise();
@@ -287,13 +287,13 @@ void StdioDriver::AnswerInit(bool now_or_never) {
   if (!held_init_) return;
   const bool due = now_or_never || held_init_->until <= Now() || node_->server().ready();
   if (!due) return;
-  wire::AppendInitOk(held_init_->node, held_init_->msg_id, held_init_->from, &out_);
+  protocol::AppendInitOk(held_init_->node, held_init_->msg_id, held_init_->from, &out_);
   out_ += '\n';
   held_init_.reset();
 }
 
 // Returns the directory that contains the node's. With --data-dir auto this depends on the test.
-absl::StatusOr<std::string> StdioDriver::DataDirectory(const wire::InitRequest& init) {
+absl::StatusOr<std::string> StdioDriver::DataDirectory(const protocol::InitRequest& init) {
   if (!options_.auto_data_dir || !incoming_id_) return options_.start.directory;
   absl::StatusOr<std::unique_ptr<SeenIds>> ids = SeenIds::Open(
       absl::StrCat(options_.start.directory, "/", storage::DirectoryName(init.node_id), ".ids"));
@@ -307,12 +307,12 @@ absl::StatusOr<std::string> StdioDriver::DataDirectory(const wire::InitRequest& 
   return absl::StrCat(options_.start.directory, "/test-", test);
 }
 
-void StdioDriver::CannotStart(const wire::InitRequest& init, const absl::Status& why) {
+void StdioDriver::CannotStart(const protocol::InitRequest& init, const absl::Status& why) {
   const std::string text(why.message());
-  Log(log::Level::kError, text);
+  Log(logging::Level::kError, text);
   if (!storage::IsOtherCluster(why)) return Stop(host::ExitStatusOf(why));
   // The request is wrong, and not the directory: another init may be right.
-  Refuse(init.node_id, init.from, {.code = server::ErrorCode::kMalformed, .text = text});
+  Refuse(init.node_id, init.from, {.code = protocol::ErrorCode::kMalformed, .text = text});
 }
 
 void StdioDriver::StepPending() {
@@ -339,7 +339,7 @@ void StdioDriver::AfterStep() {
   if (node_->status().ok()) return;
   Flush();
   if (stopped_) return;
-  Log(log::Level::kError, std::string(node_->status().message()));
+  Log(logging::Level::kError, std::string(node_->status().message()));
   Stop(host::ExitStatusOf(node_->status()));
 }
 
@@ -348,15 +348,15 @@ void StdioDriver::AdoptLimits(const Limits& limits) {
   reader_.set_max_line_bytes(limits.line);
 }
 
-void StdioDriver::SendReply(server::Reply&& reply) {
-  if (auto* status = std::get_if<server::StatusOk>(&reply.body)) {
+void StdioDriver::SendReply(protocol::Reply&& reply) {
+  if (auto* status = std::get_if<protocol::StatusOk>(&reply.body)) {
     status->rejected_messages += rejected_;
   }
   Reply(node_->server().node_id(), reply);
 }
 
-void StdioDriver::Reply(const raft::NodeId& src, const server::Reply& reply) {
-  wire::AppendReply(src, next_msg_id_++, reply, options_.stock_replies, &out_);
+void StdioDriver::Reply(const NodeId& src, const protocol::Reply& reply) {
+  protocol::AppendReply(src, next_msg_id_++, reply, options_.stock_replies, &out_);
   out_ += '\n';
   if (out_.size() >= kFlushBytes) Flush();
 }
@@ -395,10 +395,11 @@ void StdioDriver::AdvanceTo(Time target) {
 }
 
 void StdioDriver::Tell(const server::Event& event) {
-  log_->Tell(Now(), events::WordsFor(node_->server().node_id(), event), events::KindOf(event));
+  log_->Tell(Now(), log_messages::WordsFor(node_->server().node_id(), event),
+             log_messages::KindOf(event));
 }
 
-void StdioDriver::Log(log::Level level, std::string text, std::string_view kind) {
+void StdioDriver::Log(logging::Level level, std::string text, std::string_view kind) {
   log_->Tell(Now(), {level, std::move(text)}, kind);
 }
 
@@ -415,7 +416,7 @@ void StdioDriver::Flush() {
     } else if (errno != EINTR) {
       const std::string text =
           absl::StrCat("stdout cannot be written: ", std::strerror(errno), "; the node stops");
-      Log(log::Level::kError, text);
+      Log(logging::Level::kError, text);
       Stop(host::kExitOutput);
     }
   }

@@ -44,7 +44,7 @@ struct StdioOptions {
 class StdioDriver : private host::FrontEnd {
  public:
   // `log` must outlive this object. Run finishes it.
-  StdioDriver(const StdioOptions& options, int in_fd, int out_fd, log::Log* log);
+  StdioDriver(const StdioOptions& options, int in_fd, int out_fd, logging::Log* log);
 
   // Serves until the input ends, then answers everything that does not need other nodes, and
   // returns. If the cluster has no other nodes, every request is answered, at the latest with a
@@ -59,39 +59,39 @@ class StdioDriver : private host::FrontEnd {
   Time Now() const;
 
   void TakeLine(const TextLine& line);
-  void Take(const std::string& dest, wire::InitRequest& init);
-  void Take(const std::string& dest, wire::AdvanceRequest& advance);
-  void Take(const std::string& dest, server::ClientRequest& request);
+  void Take(const std::string& dest, protocol::InitRequest& init);
+  void Take(const std::string& dest, protocol::AdvanceRequest& advance);
+  void Take(const std::string& dest, protocol::ClientRequest& request);
   void Take(const std::string& dest, server::PeerMessage& message);
   // The gateway refuses `auth` on stdin.
-  void Take(const std::string& dest, wire::AuthRequest& auth);
+  void Take(const std::string& dest, protocol::AuthRequest& auth);
   void Take(const std::string& dest, wire::Refused& refused);
   // The limit for a line that begins with `beginning` and is too long for a client's message.
   // Messages between nodes may be longer, because they contain clients' values and more.
   size_t LimitFor(std::string_view beginning) const;
   bool HoldsMany() const;
   // Refuses a message that is for another node, and returns true then. `from` is null for a peer's.
-  bool Misdirected(const std::string& dest, const server::ClientRef* from);
-  [[gnu::cold]] void RefuseMisdirected(const std::string& dest, const server::ClientRef* from);
+  bool Misdirected(const std::string& dest, const protocol::ClientRef* from);
+  [[gnu::cold]] void RefuseMisdirected(const std::string& dest, const protocol::ClientRef* from);
 
-  void StartNode(const wire::InitRequest& init);
+  void StartNode(const protocol::InitRequest& init);
   void LetLevelRise();
   // Answers init if it is time to, or (`now_or_never`) in any case.
   void AnswerInit(bool now_or_never);
-  absl::StatusOr<std::string> DataDirectory(const wire::InitRequest& init);
-  void CannotStart(const wire::InitRequest& init, const absl::Status& why);
-  void Refuse(const std::string& dest, const server::ClientRef& to, server::Error error);
+  absl::StatusOr<std::string> DataDirectory(const protocol::InitRequest& init);
+  void CannotStart(const protocol::InitRequest& init, const absl::Status& why);
+  void Refuse(const std::string& dest, const protocol::ClientRef& to, protocol::Error error);
   void StepPending();
   void Step(std::vector<server::Input>* inputs);
   // Does what this front end has to do after the node has been given something.
   void AfterStep();
   // Numbers the reply and prints it.
-  void Reply(const raft::NodeId& src, const server::Reply& reply);
+  void Reply(const NodeId& src, const protocol::Reply& reply);
 
   void Tell(const server::Event& event) override;
-  void Log(log::Level level, std::string text) override { Log(level, text, {}); }
+  void Log(logging::Level level, std::string text) override { Log(level, text, {}); }
   void Send(server::PeerMessage message) override;
-  void SendReply(server::Reply&& reply) override;
+  void SendReply(protocol::Reply&& reply) override;
   // Sets the limit for lines to that of the node's cluster.
   void AdoptLimits(const Limits& limits) override;
   bool open() const override { return !stopped_.has_value(); }
@@ -111,15 +111,15 @@ class StdioDriver : private host::FrontEnd {
   void TellUnanswered();
   void PassDeadline();
   void AdvanceTo(Time target);
-  // For `kind` see log::Repetitions::Take. It must be given if others determine the text.
-  void Log(log::Level level, std::string text, std::string_view kind);
+  // For `kind` see logging::Repetitions::Take. It must be given if others determine the text.
+  void Log(logging::Level level, std::string text, std::string_view kind);
   void Flush();
   void Stop(host::ExitStatus status);
 
   const StdioOptions options_;
   const int in_fd_;
   const int out_fd_;
-  log::Log* const log_;
+  logging::Log* const log_;
   wire::GatewayOptions gateway_;
   LineReader reader_;
   size_t last_line_ = 0;  // its number
@@ -127,8 +127,8 @@ class StdioDriver : private host::FrontEnd {
   std::unique_ptr<host::LocalNode> node_;  // null until init
   std::vector<server::Input> pending_;
   struct HeldInit {
-    raft::NodeId node;
-    server::ClientRef from;
+    NodeId node;
+    protocol::ClientRef from;
     int64_t msg_id = 0;  // the msg_id of the answer
     Time until;
   };

@@ -26,7 +26,7 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
   }
   if (!stopped_) TellUnanswered();
   if (stopped_ || state == LineReader::State::kEnded) return stopped_.value_or(host::kExitOk);
-  Log(log::Level::kError,
+  Log(logging::Level::kError,
       absl::StrCat("stdin cannot be read: ", std::strerror(why),
                    "; the node stops. It reads requests from a pipe, a file or a terminal"));
   return host::kExitInput;
@@ -86,7 +86,7 @@ void StdioDriver::TellUnanswered() {
   std::string changes;
   if (open.watches > 0) absl::StrAppend(&changes, ", ", open.watches, " requests for changes");
   if (open.changes > 0) absl::StrAppend(&changes, ", ", open.changes, " changes of the members");
-  Log(log::Level::kWarning,
+  Log(logging::Level::kWarning,
       absl::StrCat(node_->server().node_id(), ": stdin has ended, and ", open.all(),
                    open.all() == 1 ? " request is" : " requests are", " left unanswered (",
                    open.writes, " of writes, ", open.reads, " linearizable reads, ", open.ryw_reads,

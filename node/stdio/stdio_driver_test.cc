@@ -48,7 +48,7 @@ class StdioDriverTest : public ::testing::Test {
     const int out = open((place_ + "/out").c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
     const int errors = open("/dev/null", O_WRONLY);
     {
-      log::Log log(errors, {});
+      logging::Log log(errors, {});
       status_ = StdioDriver(options_, in, out, &log).Run();
     }
     for (const int fd : {in, out, errors}) close(fd);
@@ -156,7 +156,7 @@ TEST_F(StdioDriverTest, AnswersWhileItWaitsForMoreInput) {
   ASSERT_EQ(pipe(out), 0);
   const int errors = open("/dev/null", O_WRONLY);
   std::thread driver([&] {
-    log::Log log(errors, {});
+    logging::Log log(errors, {});
     status_ = StdioDriver(options_, in[0], out[1], &log).Run();
   });
   for (const std::string& body : {std::string(kInit), WriteOf(7)}) {

@@ -23,11 +23,8 @@ constexpr uint32_t kOurs = 0xc1;
 
 server::Record BootstrapOf(uint32_t cluster) {
   raft::ConfigurationEntry body{
-      {raft::ClusterId(cluster), {raft::Member{"n1", raft::Incarnation(11)}}},
-      raft::Stamp(kStamp),
-      {}};
-  return std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(1), raft::Index(1)}, std::move(body)});
+      {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
+  return std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, std::move(body)});
 }
 
 class Clusters : public testing::Test {
@@ -51,21 +48,20 @@ class Clusters : public testing::Test {
   }
   void Snapshot(SimulatedNode* node) {
     Open(node);
-    ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(3)}),
-              absl::OkStatus());
+    ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(3)}), absl::OkStatus());
     storage_ = {};
   }
   void Force(SimulatedNode* node) {
     ASSERT_NO_FATAL_FAILURE(Open(node));
-    ASSERT_EQ(ForceNewCluster("n1", raft::ClusterId(kOurs), &random_, &storage_), absl::OkStatus());
+    ASSERT_EQ(ForceNewCluster("n1", ClusterId(kOurs), &random_, &storage_), absl::OkStatus());
     forced_ = LatestCluster();
     while (*storage_.log->MakeRoom()) continue;
     storage_ = {};
   }
-  raft::ClusterId LatestCluster() const {
+  ClusterId LatestCluster() const {
     return ConfigurationIn(*storage_.recovered.log.back())->configuration.cluster;
   }
-  static raft::ClusterId IdentityOf(SimulatedNode* node) {
+  static ClusterId IdentityOf(SimulatedNode* node) {
     return (*ReadIdentity(&node->files, "data/n1"))->cluster;
   }
   static void Copy(const std::string& name, const SimulatedNode& from, SimulatedNode* to) {
@@ -84,14 +80,14 @@ class Clusters : public testing::Test {
   NodeStorage storage_;
   SimulatedNode node_;
   SimulatedNode other_;
-  raft::ClusterId forced_;
+  ClusterId forced_;
 };
 
 TEST_F(Clusters, AreNamedInTheIdentityOnceTheirFirstEntryIsOnDisk) {
   Open(&node_);
-  EXPECT_EQ(IdentityOf(&node_), raft::ClusterId());
+  EXPECT_EQ(IdentityOf(&node_), ClusterId());
   Store({BootstrapOf(kOurs)});
-  EXPECT_EQ(IdentityOf(&node_), raft::ClusterId(kOurs));
+  EXPECT_EQ(IdentityOf(&node_), ClusterId(kOurs));
   Open(&node_);
 }
 
@@ -104,7 +100,7 @@ TEST_F(Clusters, AreNeverNamedBeforeThat) {
   node_.files.EnumerateCrashes(&random_, [&](size_t, SimulatedFileSystem* after) {
     SimulatedNode crashed;
     crashed.files = *after;
-    named += IdentityOf(&crashed) == raft::ClusterId(kOurs);
+    named += IdentityOf(&crashed) == ClusterId(kOurs);
     const absl::Status opened = crashed.Open().status();
     ASSERT_TRUE(opened.ok()) << opened;
   });
@@ -146,7 +142,7 @@ TEST_F(Clusters, AreKnownWhenTheFirstEntryIsDropped) {
   for (uint64_t index = 5; node_.Segments().size() < 3; ++index) {
     Store({EntryOf(index, 1, std::string(900, '7'))});
   }
-  ASSERT_EQ(storage_.log->DropBelow(raft::Index(3)), absl::OkStatus());
+  ASSERT_EQ(storage_.log->DropBelow(Index(3)), absl::OkStatus());
   Open(&node_);
   storage_ = {};
   Found(&other_, 0xc2);
@@ -175,7 +171,7 @@ TEST_F(Clusters, ThatAreForcedAreNotNamedBeforeTheirEntryIsOnDisk) {
   Found(&node_, kOurs);
   Open(&node_);
   node_.files.StartTrace();
-  ASSERT_EQ(ForceNewCluster("n1", raft::ClusterId(kOurs), &random_, &storage_), absl::OkStatus());
+  ASSERT_EQ(ForceNewCluster("n1", ClusterId(kOurs), &random_, &storage_), absl::OkStatus());
   while (*storage_.log->MakeRoom()) continue;
   storage_ = {};
   node_.files.EnumerateCrashes(&random_, [&](size_t, SimulatedFileSystem* after) {
@@ -192,8 +188,7 @@ TEST_F(Clusters, ThatWereReplacedAreRefusedBehindTheEntryThatReplacedThem) {
   Force(&other_);
   Open(&other_);
   Store({EntryOf(6, 2)});
-  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(2), raft::Index(6)}),
-            absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(2), Index(6)}), absl::OkStatus());
   storage_ = {};
   ExpectRefused(&other_, "the snapshot up to there to cluster 000000c1");
 }
@@ -201,12 +196,10 @@ TEST_F(Clusters, ThatWereReplacedAreRefusedBehindTheEntryThatReplacedThem) {
 TEST_F(Clusters, ThatAreForcedStandBehindWhatTheyReplace) {
   Found(&node_, kOurs);
   Open(&node_);
-  raft::ConfigurationEntry body{
-      {raft::ClusterId(0xc3), {raft::Member{"n1", raft::Incarnation(11)}}},
-      raft::Stamp(kStamp),
-      raft::Predecessor{raft::ClusterId(0xc2), {raft::Term(1), raft::Index(4)}}};
-  Store({std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(2), raft::Index(5)}, std::move(body)})});
+  raft::ConfigurationEntry body{{ClusterId(0xc3), {Member{"n1", Incarnation(11)}}},
+                                raft::Stamp(kStamp),
+                                raft::Predecessor{ClusterId(0xc2), {Term(1), Index(4)}}};
+  Store({std::make_shared<raft::Entry>(raft::Entry{{Term(2), Index(5)}, std::move(body)})});
   storage_ = {};
   ExpectRefused(&node_, "takes the place of cluster 000000c2");
 }
@@ -216,8 +209,7 @@ TEST_F(Clusters, OfALevelThatThisProgramDoesNotKnowAreLeftAlone) {
   const auto bootstrap = std::get<raft::EntryRef>(BootstrapOf(kOurs));
   raft::ConfigurationEntry body = *ConfigurationIn(*bootstrap);
   body.configuration.level = raft::kNewestLevel.Next();
-  Store({std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(1), raft::Index(1)}, std::move(body)})});
+  Store({std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, std::move(body)})});
   storage_ = {};
   const absl::Status refused = node_.Open().status();
   EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;

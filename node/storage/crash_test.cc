@@ -133,17 +133,17 @@ class NodeRun {
       model->base = included;
       model->log.erase(model->log.begin(), model->log.begin() + static_cast<ptrdiff_t>(at) + 1);
     }
-    return storage_.log->DropBelow(raft::Index(included.index.value() - 2));
+    return storage_.log->DropBelow(Index(included.index.value() - 2));
   }
 
   // Replaces the log by a snapshot from another node.
   absl::Status Replace() {
-    const raft::LogPosition included = {raft::Term(std::max<uint64_t>(1, model_.last_term())),
-                                        raft::Index(model_.last() + 7)};
+    const raft::LogPosition included = {Term(std::max<uint64_t>(1, model_.last_term())),
+                                        Index(model_.last() + 7)};
     absl::Status taken = TakeSnapshot(storage_.snapshots.get(), included, model_.terms);
     if (!taken.ok()) return taken;
     const absl::Status synced = Sync({raft::LogBase{included}});
-    return synced.ok() ? storage_.log->DropBelow(raft::Index(included.index.value() + 1)) : synced;
+    return synced.ok() ? storage_.log->DropBelow(Index(included.index.value() + 1)) : synced;
   }
 
   SimulatedNode* node_;
@@ -167,7 +167,7 @@ void ExpectRecovered(const server::Recovered& found, const Model& least, const M
   for (const raft::EntryRef& entry : found.log) ASSERT_EQ(entry->at.index.value(), ++index);
   for (const server::Record& record : least.log) {
     const raft::EntryRef& wanted = std::get<raft::EntryRef>(record);
-    const raft::Index at = wanted->at.index;
+    const Index at = wanted->at.index;
     if (at <= included.index) continue;
     // An entry may be missing if a later operation was replacing it.
     const bool replaced =
@@ -260,7 +260,7 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
       const uint64_t at = node.files.operations();
       run.log()->Append({Promise(run.model().term + 9)});
       ASSERT_FALSE(run.log()->Sync().ok());
-      ASSERT_FALSE(run.log()->DropBelow(raft::Index(1'000'000)).ok());
+      ASSERT_FALSE(run.log()->DropBelow(Index(1'000'000)).ok());
       ASSERT_EQ(run.log()->room(), 0u);
       ASSERT_EQ(node.files.operations(), at) << "it went on after a failure";
     }

@@ -409,9 +409,9 @@ TEST_F(SegmentsTest, AMissingSegmentIsDamage) {
 
 TEST_F(SegmentsTest, ASegmentOfAnotherStartOrUnderAnotherNameIsDamage) {
   SimulatedNode other;
-  ASSERT_TRUE(OpenNodeStorage(&other.files, "data", {"n1", {"n1"}}, raft::Incarnation(8),
-                              {.segment_bytes = 0})
-                  .ok());
+  ASSERT_TRUE(
+      OpenNodeStorage(&other.files, "data", {"n1", {"n1"}}, Incarnation(8), {.segment_bytes = 0})
+          .ok());
   const std::string foreign = other.files.Contents(log_);
   ExpectDamage(foreign, 0);
   ExpectDamage(node_.files.Contents(SimulatedNode::SegmentPath(2)), 0);

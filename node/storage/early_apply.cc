@@ -25,7 +25,7 @@ bool EarlyApply::MayApply(const RecordReplay& replay) const {
 
 void EarlyApply::Advance(RecordReplay* replay) {
   if (kept_bytes_ == 0) return;
-  const raft::Index end = MayApply(*replay) ? replay->last().index : last_.index;
+  const Index end = MayApply(*replay) ? replay->last().index : last_.index;
   for (const raft::EntryRef& entry : replay->Release(end, kept_bytes_)) {
     if (entry->at.index <= last_.index) continue;
     Apply(*entry);

@@ -24,28 +24,27 @@ class LongLog : public testing::Test {
 
   static server::Record Configuring(uint64_t index, uint64_t term, const char* second) {
     raft::ConfigurationEntry body;
-    body.configuration = {
-        raft::ClusterId(0xc1),
-        {raft::Member{"n1", raft::Incarnation(11)}, raft::Member{second, raft::Incarnation(22)}}};
+    body.configuration = {ClusterId(0xc1),
+                          {Member{"n1", Incarnation(11)}, Member{second, Incarnation(22)}}};
     if (index == 1) body.stamp = raft::Stamp(kStamp);
     return std::make_shared<const raft::Entry>(
-        raft::Entry{{raft::Term(term), raft::Index(index)}, std::move(body)});
+        raft::Entry{{Term(term), Index(index)}, std::move(body)});
   }
   // Term 2 begins at 100, and entry 150 changes the members. Each other entry writes its own key.
   void Fill(uint64_t committed) {
     for (uint64_t i = 1; i <= kLast; ++i) {
       const uint64_t term = i < 100 ? 1 : 2;
-      const kv::Command write{{1, i, i}, kv::Write{Concat(i), std::string(300, '7')}};
+      const protocol::Command write{{1, i, i}, protocol::Write{Concat(i), std::string(300, '7')}};
       server::Record record = EntryOf(i, term, write);
       if (i == 1 || i == 150) record = Configuring(i, term, i == 1 ? "n2" : "n3");
       if (i == 100) record = StartOf(i, term);
       storage_.log->Append({record});
-      if (i - 1 <= committed) storage_.log->NoteCommitted(raft::Index(i - 1));
+      if (i - 1 <= committed) storage_.log->NoteCommitted(Index(i - 1));
       ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
     }
   }
   void Snapshot(uint64_t term, uint64_t index, std::vector<kv::TermRun> terms) {
-    const raft::LogPosition at{raft::Term(term), raft::Index(index)};
+    const raft::LogPosition at{Term(term), Index(index)};
     ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), at, std::move(terms)), absl::OkStatus());
   }
   absl::Status Restart(uint64_t resident = kResident) {
@@ -67,8 +66,8 @@ TEST_F(LongLog, IsAppliedUpToItsLastPart) {
   ASSERT_EQ(Restart(), absl::OkStatus());
   EXPECT_LT(found_.log.size(), 12u);
   EXPECT_EQ(found_.log.front()->at.index, found_.applied().Next());
-  EXPECT_EQ(found_.log.back()->at.index, raft::Index(kLast));
-  EXPECT_EQ(found_.log_base.term, raft::Term(2));
+  EXPECT_EQ(found_.log.back()->at.index, Index(kLast));
+  EXPECT_EQ(found_.log_base.term, Term(2));
   EXPECT_EQ(found_.machine->last_applied(), found_.applied().value());
   EXPECT_EQ(found_.machine->history().terms().size(), 2u);
   EXPECT_GT(found_.applied_early.bytes, 280 * 300u);
@@ -79,7 +78,7 @@ TEST_F(LongLog, IsAppliedUpToItsLastPart) {
 TEST_F(LongLog, IsAppliedOnlyAsFarAsItIsCommitted) {
   Fill(120);
   ASSERT_EQ(Restart(), absl::OkStatus());
-  EXPECT_EQ(found_.applied(), raft::Index(120));
+  EXPECT_EQ(found_.applied(), Index(120));
   EXPECT_EQ(found_.log.size(), kLast - 120);
   EXPECT_NE(found_.applied_early.configuration->Find("n2"), nullptr);
 }
@@ -88,7 +87,7 @@ TEST_F(LongLog, IsAppliedBehindTheSnapshotOnly) {
   Fill(kLast);
   Snapshot(2, 200, {{1, 1, kStamp}, {100, 2, kStamp}});
   ASSERT_EQ(Restart(), absl::OkStatus());
-  EXPECT_GT(found_.applied(), raft::Index(280));
+  EXPECT_GT(found_.applied(), Index(280));
   EXPECT_EQ(found_.machine->last_applied(), found_.applied().value());
   EXPECT_LT(found_.applied_early.bytes, 100 * 400u);
   EXPECT_FALSE(found_.applied_early.configuration);

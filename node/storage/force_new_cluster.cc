@@ -16,13 +16,12 @@ namespace {
 // Copies everything else from `old`, including the limits, because the entries in the log were
 // accepted under them.
 raft::EntryRef NewConfiguration(raft::LogPosition at, const raft::Configuration& old,
-                                const raft::LogPosition& last, const raft::Member& self,
-                                Random* random) {
+                                const raft::LogPosition& last, const Member& self, Random* random) {
   raft::ConfigurationEntry body;
   body.configuration = old;
   body.configuration.former.reset();
   body.configuration.removed.reset();
-  body.configuration.cluster = raft::ClusterId(random->NextIdentity32());
+  body.configuration.cluster = ClusterId(random->NextIdentity32());
   raft::ConfiguredMember survivor(self);
   if (const raft::ConfiguredMember* before = old.Find(self.id)) {
     survivor.peer_address = before->peer_address;
@@ -46,13 +45,13 @@ absl::Status MakeRoomFor(const raft::Entry& entry, LogStore* log) {
       "then start the node again");
 }
 
-std::string Hex(raft::ClusterId cluster) {
+std::string Hex(ClusterId cluster) {
   std::string text;
   AppendHex(cluster.value(), 8, &text);
   return text;
 }
 
-std::string Notice(const raft::NodeId& node_id, const raft::Configuration& old,
+std::string Notice(const NodeId& node_id, const raft::Configuration& old,
                    const server::Quarantine& quarantine, const raft::Entry& entry) {
   std::string others;
   for (const raft::ConfiguredMember& member : old.members) {
@@ -76,7 +75,7 @@ std::string Notice(const raft::NodeId& node_id, const raft::Configuration& old,
 }
 
 // Returns why no new cluster can be forced on this node, or OK.
-absl::Status CanForce(const raft::NodeId& node_id, raft::ClusterId replaced,
+absl::Status CanForce(const NodeId& node_id, ClusterId replaced,
                       const server::Recovered& recovered) {
   const raft::Configuration* latest = LatestConfiguration(recovered);
   if (latest == nullptr) {
@@ -105,12 +104,12 @@ absl::Status CanForce(const raft::NodeId& node_id, raft::ClusterId replaced,
 
 }  // namespace
 
-raft::ClusterId ClusterOf(const server::Recovered& recovered) {
+ClusterId ClusterOf(const server::Recovered& recovered) {
   const raft::Configuration* const latest = LatestConfiguration(recovered);
-  return latest == nullptr ? raft::ClusterId() : latest->cluster;
+  return latest == nullptr ? ClusterId() : latest->cluster;
 }
 
-absl::Status ForceNewCluster(const raft::NodeId& node_id, raft::ClusterId replaced, Random* random,
+absl::Status ForceNewCluster(const NodeId& node_id, ClusterId replaced, Random* random,
                              NodeStorage* storage) {
   server::Recovered& recovered = storage->recovered;
   if (absl::Status can = CanForce(node_id, replaced, recovered); !can.ok()) return can;
@@ -125,11 +124,11 @@ absl::Status ForceNewCluster(const raft::NodeId& node_id, raft::ClusterId replac
     return absl::OkStatus();
   }
   const raft::LogPosition last = LastOf(recovered);
-  const raft::Term term = last.term.Next();
+  const Term term = last.term.Next();
   // The node forgets how it voted in terms after that of its last entry. And the log may say of its
   // former incarnation that it was removed, or has opened a writer that this disk does not know.
-  const raft::NewIncarnation new_incarnation{raft::Incarnation(random->NextIdentity())};
-  const raft::Member self{node_id, new_incarnation.incarnation};
+  const raft::NewIncarnation new_incarnation{Incarnation(random->NextIdentity())};
+  const Member self{node_id, new_incarnation.incarnation};
   const raft::HardState vote{term, self};
   const raft::EntryRef entry = NewConfiguration({term, last.index.Next()}, old, last, self, random);
   if (absl::Status room = MakeRoomFor(*entry, storage->log.get()); !room.ok()) return room;

@@ -12,7 +12,7 @@
 namespace tidemark::storage {
 
 // The cluster that the log and the snapshot belong to; zero if they name none.
-raft::ClusterId ClusterOf(const server::Recovered& recovered);
+ClusterId ClusterOf(const server::Recovered& recovered);
 
 // Appends a configuration to the log of `storage`, which must just have been opened. Its only
 // member is this node, its cluster id and stamp are drawn from `random`, it names cluster
@@ -30,7 +30,7 @@ raft::ClusterId ClusterOf(const server::Recovered& recovered);
 // Errors: InvalidArgument (`replaced` is zero; says which value to use), FailedPrecondition (the
 // directory names no cluster, or the last term is the highest possible one), ResourceExhausted (the
 // disk is full), and those of LogStore::Sync.
-absl::Status ForceNewCluster(const raft::NodeId& node_id, raft::ClusterId replaced, Random* random,
+absl::Status ForceNewCluster(const NodeId& node_id, ClusterId replaced, Random* random,
                              NodeStorage* storage);
 
 }  // namespace tidemark::storage

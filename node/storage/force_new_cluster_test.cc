@@ -27,7 +27,7 @@ class Notebook final : public LogStore {
     if (sync_status.ok()) synced = appended.size();
     return sync_status;
   }
-  void NoteCommitted(raft::Index) override {}
+  void NoteCommitted(Index) override {}
   absl::Status WriteHint() override { return absl::OkStatus(); }
   uint64_t room() const override { return room_bytes; }
   absl::StatusOr<bool> MakeRoom() override {
@@ -35,7 +35,7 @@ class Notebook final : public LogStore {
     room_bytes += 100;
     return --parts_to_prepare > 0;
   }
-  absl::Status DropBelow(raft::Index) override { return absl::OkStatus(); }
+  absl::Status DropBelow(Index) override { return absl::OkStatus(); }
 
   std::vector<server::Record> appended;
   size_t synced = 0;
@@ -45,22 +45,21 @@ class Notebook final : public LogStore {
 };
 
 raft::EntryRef EntryAt(uint64_t index, uint64_t term, decltype(raft::Entry::body) body) {
-  return std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(term), raft::Index(index)}, std::move(body)});
+  return std::make_shared<raft::Entry>(raft::Entry{{Term(term), Index(index)}, std::move(body)});
 }
 
 raft::Configuration ThreeNodes() {
-  return {raft::ClusterId(0xc1),
-          {raft::Member{"n1", raft::Incarnation(11)}, raft::Member{"n2", raft::Incarnation(22)},
-           raft::Member{"n3", raft::Incarnation(33)}}};
+  return {ClusterId(0xc1),
+          {Member{"n1", Incarnation(11)}, Member{"n2", Incarnation(22)},
+           Member{"n3", Incarnation(33)}}};
 }
 
 class ForcedNewCluster : public testing::Test {
  protected:
   ForcedNewCluster() {
-    storage_.incarnation = raft::Incarnation(22);
+    storage_.incarnation = Incarnation(22);
     storage_.log = std::make_unique<Notebook>();
-    storage_.recovered.hard_state = {raft::Term(5), {"n3", raft::Incarnation(33)}};
+    storage_.recovered.hard_state = {Term(5), {"n3", Incarnation(33)}};
   }
 
   void RecoverLog() {
@@ -68,7 +67,7 @@ class ForcedNewCluster : public testing::Test {
                               EntryAt(2, 4, raft::NoOp{raft::Stamp(8)})};
   }
   absl::Status Force(uint32_t replaced = 0xc1) {
-    return ForceNewCluster("n2", raft::ClusterId(replaced), &random_, &storage_);
+    return ForceNewCluster("n2", ClusterId(replaced), &random_, &storage_);
   }
   Notebook& log() { return static_cast<Notebook&>(*storage_.log); }
   const raft::Entry& LastEntry() const { return *storage_.recovered.log.back(); }
@@ -83,14 +82,14 @@ class ForcedNewCluster : public testing::Test {
 TEST_F(ForcedNewCluster, IsOfThisNodeAlone) {
   RecoverLog();
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at, (raft::LogPosition{raft::Term(5), raft::Index(3)}));
-  const raft::Member self{"n2", storage_.incarnation};
+  EXPECT_EQ(LastEntry().at, (raft::LogPosition{Term(5), Index(3)}));
+  const Member self{"n2", storage_.incarnation};
   const raft::ConfigurationEntry& entry = LastConfiguration();
   EXPECT_EQ(entry.configuration.members, std::vector<raft::ConfiguredMember>{self});
   EXPECT_TRUE(entry.configuration.cluster);
-  EXPECT_NE(entry.configuration.cluster, raft::ClusterId(0xc1));
+  EXPECT_NE(entry.configuration.cluster, ClusterId(0xc1));
   EXPECT_TRUE(entry.stamp);
-  EXPECT_EQ(storage_.recovered.hard_state, (raft::HardState{raft::Term(5), self}));
+  EXPECT_EQ(storage_.recovered.hard_state, (raft::HardState{Term(5), self}));
 }
 
 // The entries in the log were accepted under these limits.
@@ -108,7 +107,7 @@ TEST_F(ForcedNewCluster, EndsAChangeOfMembersAndKeepsAddresses) {
   RecoverLog();
   raft::ConfigurationEntry change{ThreeNodes(), raft::Stamp(7)};
   change.configuration.former = raft::FormerMembers{ThreeNodes().members};
-  change.configuration.removed = {{raft::Member{"n4", raft::Incarnation(44)}}};
+  change.configuration.removed = {{Member{"n4", Incarnation(44)}}};
   change.configuration.members[1].peer_address = "n2:7412";
   change.configuration.members[1].client_address = "n2:7411";
   storage_.recovered.log[0] = EntryAt(1, 1, change);
@@ -125,7 +124,7 @@ TEST_F(ForcedNewCluster, NamesWhatItTakesThePlaceOf) {
   ASSERT_TRUE(Force().ok());
   ASSERT_TRUE(LastConfiguration().predecessor.has_value());
   EXPECT_EQ(*LastConfiguration().predecessor,
-            (raft::Predecessor{raft::ClusterId(0xc1), {raft::Term(4), raft::Index(2)}}));
+            (raft::Predecessor{ClusterId(0xc1), {Term(4), Index(2)}}));
 }
 
 // The flag may have been left in a service's unit file.
@@ -166,7 +165,7 @@ TEST_F(ForcedNewCluster, IsOnDiskBeforeAnythingIsSaid) {
 
 TEST_F(ForcedNewCluster, TrustsTheStateItIsMadeOf) {
   RecoverLog();
-  storage_.recovered.quarantine = {raft::Index(2)};
+  storage_.recovered.quarantine = {Index(2)};
   ASSERT_TRUE(Force().ok());
   EXPECT_EQ(storage_.recovered.quarantine, server::Quarantine());
   EXPECT_NE(storage_.notices[0].find("The quarantine of n2 has ended"), std::string::npos);
@@ -174,7 +173,7 @@ TEST_F(ForcedNewCluster, TrustsTheStateItIsMadeOf) {
 
 TEST_F(ForcedNewCluster, TakesAMemoryThatHasRolledBack) {
   RecoverLog();
-  storage_.recovered.rolled_back = {{raft::Term(4), raft::Index(9)}};
+  storage_.recovered.rolled_back = {{Term(4), Index(9)}};
   ASSERT_TRUE(Force().ok());
   EXPECT_EQ(storage_.recovered.rolled_back, server::RolledBack());
 }
@@ -182,7 +181,7 @@ TEST_F(ForcedNewCluster, TakesAMemoryThatHasRolledBack) {
 // Its data may be all that is left.
 TEST_F(ForcedNewCluster, TakesANodeThatWasRemoved) {
   RecoverLog();
-  storage_.recovered.removal = {raft::Index(9)};
+  storage_.recovered.removal = {Index(9)};
   ASSERT_TRUE(Force().ok());
   EXPECT_EQ(storage_.recovered.removal, server::Removal());
 }
@@ -200,18 +199,17 @@ TEST_F(ForcedNewCluster, TellsWhatToDoNext) {
 }
 
 TEST_F(ForcedNewCluster, GoesOnBehindASnapshot) {
-  storage_.recovered.snapshot =
-      raft::Snapshot{{raft::Term(4), raft::Index(100)}, ThreeNodes(), 1, 1};
-  storage_.recovered.log_base = {raft::Term(4), raft::Index(100)};
+  storage_.recovered.snapshot = raft::Snapshot{{Term(4), Index(100)}, ThreeNodes(), 1, 1};
+  storage_.recovered.log_base = {Term(4), Index(100)};
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at, (raft::LogPosition{raft::Term(5), raft::Index(101)}));
+  EXPECT_EQ(LastEntry().at, (raft::LogPosition{Term(5), Index(101)}));
 }
 
 TEST_F(ForcedNewCluster, IsOfALaterTermThanTheLogsLastEntry) {
   RecoverLog();
   storage_.recovered.log.push_back(EntryAt(3, 9, raft::NoOp{raft::Stamp(9)}));
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at.term, raft::Term(10));
+  EXPECT_EQ(LastEntry().at.term, Term(10));
 }
 
 TEST_F(ForcedNewCluster, NeedsAClusterThatWas) {
@@ -243,16 +241,16 @@ TEST_F(ForcedNewCluster, IsNotSaidToBeWhatTheDiskRefused) {
   EXPECT_EQ(Force(), log().sync_status);
   EXPECT_TRUE(storage_.notices.empty());
   EXPECT_EQ(storage_.recovered.hard_state.voted_for.id, "n3");
-  EXPECT_EQ(storage_.incarnation, raft::Incarnation(22));
+  EXPECT_EQ(storage_.incarnation, Incarnation(22));
 }
 
 // The node forgets how it voted in the terms that its log does not contain.
 TEST_F(ForcedNewCluster, IsOfAnotherIncarnation) {
   RecoverLog();
-  storage_.recovered.hard_state.term = raft::Term(uint64_t{1} << 60);
+  storage_.recovered.hard_state.term = Term(uint64_t{1} << 60);
   ASSERT_TRUE(Force().ok());
-  EXPECT_EQ(LastEntry().at.term, raft::Term(5));
-  EXPECT_NE(storage_.incarnation, raft::Incarnation(22));
+  EXPECT_EQ(LastEntry().at.term, Term(5));
+  EXPECT_NE(storage_.incarnation, Incarnation(22));
   EXPECT_EQ(storage_.recovered.new_incarnation, raft::NewIncarnation{storage_.incarnation});
 }
 
@@ -271,17 +269,16 @@ TEST_F(ForcedNewCluster, NeedsATermInWhichANodeCanLead) {
 class ForcedNewClusterOnDisk : public testing::Test {
  protected:
   static NodeStorage Open(SimulatedFileSystem* files) {
-    absl::StatusOr<NodeStorage> storage =
-        OpenNodeStorage(files, "data", {"n2", {"n1", "n2", "n3"}}, raft::Incarnation(22),
-                        {.segment_bytes = 16'384});
+    absl::StatusOr<NodeStorage> storage = OpenNodeStorage(
+        files, "data", {"n2", {"n1", "n2", "n3"}}, Incarnation(22), {.segment_bytes = 16'384});
     EXPECT_TRUE(storage.ok()) << storage.status();
     return *std::move(storage);
   }
   absl::Status Force(NodeStorage* storage) {
-    return ForceNewCluster("n2", raft::ClusterId(0xc1), &random_, storage);
+    return ForceNewCluster("n2", ClusterId(0xc1), &random_, storage);
   }
   void StoreLog(NodeStorage* storage) {
-    storage->log->Append({raft::HardState{raft::Term(5), {"n3", raft::Incarnation(33)}},
+    storage->log->Append({raft::HardState{Term(5), {"n3", Incarnation(33)}},
                           EntryAt(1, 1, raft::ConfigurationEntry{ThreeNodes(), raft::Stamp(7)}),
                           EntryAt(2, 4, raft::NoOp{raft::Stamp(8)})});
     ASSERT_TRUE(storage->log->Sync().ok());
@@ -316,12 +313,12 @@ TEST_F(ForcedNewClusterOnDisk, IsThereAfterACrash) {
 // The operator starts the node once more with the same flags. Otherwise the node would belong to
 // the new cluster and refuse to start, because its directory would still be marked.
 TEST_F(ForcedNewClusterOnDisk, IsCompleteAfterACrashAndASecondStart) {
-  const server::RolledBack mark{{raft::Term(4), raft::Index(9)}};
-  const server::Quarantine quarantine{raft::Index(2)};
+  const server::RolledBack mark{{Term(4), Index(9)}};
+  const server::Quarantine quarantine{Index(2)};
   {
     NodeStorage survivor = Open(&files_);
     StoreLog(&survivor);
-    survivor.log->Append({mark, quarantine, server::Removal{raft::Index(9)}});
+    survivor.log->Append({mark, quarantine, server::Removal{Index(9)}});
     ASSERT_TRUE(survivor.log->Sync().ok());
   }
   {
@@ -353,7 +350,7 @@ TEST_F(ForcedNewClusterOnDisk, IsCompleteAfterACrashAndASecondStart) {
 TEST_F(ForcedNewClusterOnDisk, IsNotMarkedByLaterSegments) {
   NodeStorage storage = Open(&files_);
   StoreLog(&storage);
-  storage.log->Append({server::RolledBack{{raft::Term(4), raft::Index(9)}}});
+  storage.log->Append({server::RolledBack{{Term(4), Index(9)}}});
   ASSERT_TRUE(storage.log->Sync().ok());
   storage = {};
   storage = Open(&files_);

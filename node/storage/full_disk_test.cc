@@ -74,7 +74,7 @@ TEST_F(FullDiskTest, RoomIsScarceLongBeforeTheDiskIsFullAndUntilTheLogIsDropped)
   }
   EXPECT_GT(node_.files.FreeBytes(""), kFree * 3 / 4);
   EXPECT_LT(node_.files.FreeBytes(""), kFree * 7 / 8);
-  ASSERT_EQ(storage_.log->DropBelow(raft::Index(index_)), absl::OkStatus());
+  ASSERT_EQ(storage_.log->DropBelow(Index(index_)), absl::OkStatus());
   MakeAllRoom();
   EXPECT_FALSE(storage_.log->scarce());
 }
@@ -155,13 +155,12 @@ TEST_F(FullDiskTest, WhatASnapshotStandsForMakesRoomOnAFullDisk) {
   Open();
   MakeAllRoom();
   while (node_.Segments().size() < 4) ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
-  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(index_)}),
-            absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(index_)}), absl::OkStatus());
   node_.files.set_capacity(node_.files.used_bytes());
   FillWithEntries(300);
   MakeAllRoom();
   const uint64_t before = storage_.log->room();
-  ASSERT_EQ(storage_.log->DropBelow(raft::Index(index_ - 10)), absl::OkStatus());
+  ASSERT_EQ(storage_.log->DropBelow(Index(index_ - 10)), absl::OkStatus());
   MakeAllRoom();
   EXPECT_GT(storage_.log->room(), before + (8 << 10));
   FillWithEntries(300);
@@ -176,9 +175,8 @@ TEST_F(FullDiskTest, AnIdleLogTakesTwoSegmentsAndAReserve) {
       ASSERT_EQ(Store(NextEntry(300)), absl::OkStatus());
       ASSERT_TRUE(storage_.log->MakeRoom().ok());
     }
-    ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(index_)}),
-              absl::OkStatus());
-    ASSERT_EQ(storage_.log->DropBelow(raft::Index(index_ + 1)), absl::OkStatus());
+    ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(index_)}), absl::OkStatus());
+    ASSERT_EQ(storage_.log->DropBelow(Index(index_ + 1)), absl::OkStatus());
     MakeAllRoom();
     EXPECT_EQ(node_.Segments().size(), 1u);
     EXPECT_LE(node_.files.used_bytes(), (3u << 14) + (2u << 12));

@@ -28,11 +28,11 @@ class Hints : public testing::Test {
   }
   void Store(const std::vector<server::Record>& records, uint64_t committed) {
     storage_.log->Append(records);
-    storage_.log->NoteCommitted(raft::Index(committed));
+    storage_.log->NoteCommitted(Index(committed));
     ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
   }
   void WriteHint(uint64_t committed) {
-    storage_.log->NoteCommitted(raft::Index(committed));
+    storage_.log->NoteCommitted(Index(committed));
     ASSERT_EQ(storage_.log->WriteHint(), absl::OkStatus());
   }
   uint64_t Committed() const { return storage_.recovered.committed.value(); }
@@ -75,7 +75,7 @@ TEST_F(Hints, ThatWereFoundAtAStartOutliveTheMachine) {
     crashed.files.Crash(&random);
     const absl::StatusOr<NodeStorage> opened = crashed.Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
-    ASSERT_EQ(opened->recovered.committed, raft::Index(2));
+    ASSERT_EQ(opened->recovered.committed, Index(2));
   }
 }
 
@@ -113,10 +113,8 @@ TEST_F(Hints, AreRestatedWhereASegmentBegins) {
     ++last;
     Store({EntryOf(last, 1, std::string(900, '7'))}, last < 5 ? last - 1 : 4);
   }
-  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(2)}),
-            absl::OkStatus());
-  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(3)}),
-            absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(2)}), absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(3)}), absl::OkStatus());
   Open();
   EXPECT_EQ(Committed(), 4u);
   for (const uint64_t number : {1, 2}) {
@@ -124,9 +122,9 @@ TEST_F(Hints, AreRestatedWhereASegmentBegins) {
   }
   const absl::StatusOr<FoundLog> found =
       ReadLog(&node_.files, "data/n1", SimulatedNode::kIncarnation,
-              raft::Snapshot{{raft::Term(1), raft::Index(last)}, {}, 0, 0});
+              raft::Snapshot{{Term(1), Index(last)}, {}, 0, 0});
   ASSERT_TRUE(found.ok()) << found.status();
-  EXPECT_EQ(found->noted_commit, raft::Index(4));
+  EXPECT_EQ(found->noted_commit, Index(4));
 }
 
 // If the last record of a segment is a hint, the segment's records end behind it.
@@ -158,7 +156,7 @@ TEST_F(Hints, BehindTheLastBatchProveThatItIsLost) {
 }
 
 TEST_F(Hints, BeyondTheLogsEndAreDamage) {
-  Store({EntryOf(1, 1), server::CommitHint{raft::Index(2)}}, 0);
+  Store({EntryOf(1, 1), server::CommitHint{Index(2)}}, 0);
   storage_ = {};
   const absl::Status refused = node_.Open().status();
   EXPECT_TRUE(absl::IsDataLoss(refused)) << refused;
@@ -177,9 +175,9 @@ TEST_F(Hints, AreNotFollowedByOtherEntriesInTheirPlace) {
 
 TEST_F(Hints, AreNotFollowedByALogThatBeginsBeforeThem) {
   Store({EntryOf(1, 1), EntryOf(2, 1), EntryOf(3, 1)}, 0);
-  const raft::LogPosition earlier{raft::Term(1), raft::Index(2)};
+  const raft::LogPosition earlier{Term(1), Index(2)};
   ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), earlier), absl::OkStatus());
-  Store({server::CommitHint{raft::Index(3)}, raft::LogBase{earlier, {}}}, 0);
+  Store({server::CommitHint{Index(3)}, raft::LogBase{earlier, {}}}, 0);
   storage_ = {};
   const absl::Status refused = node_.Open().status();
   EXPECT_TRUE(absl::IsDataLoss(refused)) << refused;

@@ -35,13 +35,13 @@ class Histories : public testing::Test {
     Open(&node_);
     storage_.log->Append({begins_its_term ? StartOf(1, 1) : EntryOf(1, 1)});
     for (uint64_t index = 2; index <= 6; ++index) storage_.log->Append({EntryOf(index, 1)});
-    storage_.log->NoteCommitted(raft::Index(6));
+    storage_.log->NoteCommitted(Index(6));
     ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
     ASSERT_EQ(storage_.log->WriteHint(), absl::OkStatus());
   }
   // Puts a snapshot there that another directory had.
   void PutSnapshot(uint64_t term, uint64_t index, uint32_t stamp) {
-    const raft::LogPosition at{raft::Term(term), raft::Index(index)};
+    const raft::LogPosition at{Term(term), Index(index)};
     SimulatedNode other;
     Open(&other);
     ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), at, {{1, term, stamp}}), absl::OkStatus());
@@ -61,14 +61,14 @@ class Histories : public testing::Test {
   // removes the segments that it replaces.
   void Use(SimulatedNode* node, uint64_t last, bool with_snapshot) {
     Open(node);
-    raft::Index index = storage_.recovered.log.back()->at.index;
+    Index index = storage_.recovered.log.back()->at.index;
     while (node->Segments().back() < last) {
       index = index.Next();
       storage_.log->Append({EntryOf(index.value(), 1, std::string(900, '7'))});
       ASSERT_EQ(storage_.log->Sync(), absl::OkStatus());
     }
     if (with_snapshot) {
-      ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), index}), absl::OkStatus());
+      ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), index}), absl::OkStatus());
       ASSERT_EQ(storage_.log->DropBelow(index), absl::OkStatus());
     }
     storage_ = {};
@@ -114,8 +114,7 @@ TEST_F(Histories, AreToldApartByTheStampsOfTheirTerms) {
 
 TEST_F(Histories, OfTwoSnapshotsMustBeTheSame) {
   MakeLog(/*begins_its_term=*/false);
-  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(3)}),
-            absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(3)}), absl::OkStatus());
   PutSnapshot(1, 5, kOtherStamp);
   ExpectRefused("does not continue snapshot-0000000000000003-0000000000000001");
 }
@@ -149,11 +148,10 @@ TEST_F(Histories, OfSegmentsThatFollowEachOtherMustBeTheSame) {
 // A crash came after a snapshot was installed, and before the former one was removed.
 TEST_F(Histories, ThatAreTheSameGoOn) {
   MakeLog();
-  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {raft::Term(1), raft::Index(3)}),
-            absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), {Term(1), Index(3)}), absl::OkStatus());
   PutSnapshot(1, 9, kStamp);
   ASSERT_NO_FATAL_FAILURE(Open(&node_));
-  EXPECT_EQ(storage_.recovered.log_base.index, raft::Index(9));
+  EXPECT_EQ(storage_.recovered.log_base.index, Index(9));
 }
 
 }  // namespace

@@ -15,8 +15,7 @@ namespace tidemark::storage {
 namespace {
 
 raft::EntryRef EntryWith(uint64_t index, decltype(raft::Entry::body) body) {
-  return std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(1), raft::Index(index)}, std::move(body)});
+  return std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(index)}, std::move(body)});
 }
 
 TEST(LargestEntry, HasToFitIntoHalfASegment) {
@@ -36,9 +35,9 @@ TEST(LargestEntry, HasToFitIntoHalfASegment) {
 // short as possible.
 TEST(LargestEntry, OfALineTakesNoMoreThanHalfOfTheLeastSegment) {
   const Limits limits;
-  kv::Txn txn;
+  protocol::Txn txn;
   const std::string op = R"(["r",1,1],)";
-  txn.ops.assign(limits.line / op.size(), {kv::TxnOp::Kind::kWrite, "1", "1"});
+  txn.ops.assign(limits.line / op.size(), {protocol::TxnOp::Kind::kWrite, "1", "1"});
   EXPECT_LT(raft::RoomFor(*EntryWith(3, kv::Encode({{2, 1, 1}, txn}))),
             LeastSegmentBytes(limits) / 2);
 }

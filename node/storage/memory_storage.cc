@@ -15,16 +15,16 @@ class MemoryLog final : public LogStore {
  public:
   void Append(const std::vector<server::Record>& /*records*/) override {}
   absl::Status Sync() override { return absl::OkStatus(); }
-  void NoteCommitted(raft::Index /*index*/) override {}
+  void NoteCommitted(Index /*index*/) override {}
   absl::Status WriteHint() override { return absl::OkStatus(); }
   uint64_t room() const override { return kUnlimitedRoom; }
   absl::StatusOr<bool> MakeRoom() override { return false; }
-  absl::Status DropBelow(raft::Index /*first*/) override { return absl::OkStatus(); }
+  absl::Status DropBelow(Index /*first*/) override { return absl::OkStatus(); }
 };
 
 }  // namespace
 
-NodeStorage NewMemoryStorage(raft::Incarnation incarnation) {
+NodeStorage NewMemoryStorage(Incarnation incarnation) {
   NodeStorage storage;
   storage.incarnation = incarnation;
   storage.fresh = true;

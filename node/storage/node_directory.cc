@@ -22,7 +22,7 @@ constexpr std::string_view kNames[] = {
     "identity", kIdentityDraftName, "lock",         "reserve",
     "spare",    kTakingName,        kReceivingName, kRestoredName};
 
-bool IsOnlyVoter(const raft::Member& self, const raft::Configuration& configuration) {
+bool IsOnlyVoter(const Member& self, const raft::Configuration& configuration) {
   const std::vector<raft::ConfiguredMember>& members = configuration.members;
   if (members.empty() || configuration.former) return false;
   return std::all_of(members.begin(), members.end(), [&](const raft::ConfiguredMember& member) {
@@ -34,11 +34,11 @@ bool IsOnlyVoter(const raft::Member& self, const raft::Configuration& configurat
 // entry that names a new cluster reaches the disk before the identity does.
 absl::Status CheckCluster(const std::string& node_dir, const Identity& identity,
                           const FoundLog& found) {
-  const std::vector<raft::ClusterId>& replaced = found.result.predecessors;
+  const std::vector<ClusterId>& replaced = found.result.predecessors;
   const bool same = !identity.cluster || identity.cluster == found.result.cluster ||
                     std::find(replaced.begin(), replaced.end(), identity.cluster) != replaced.end();
   if (same) return absl::OkStatus();
-  const auto name = [](raft::ClusterId cluster) {
+  const auto name = [](ClusterId cluster) {
     std::string text;
     AppendHex(cluster.value(), 8, &text);
     return text;
@@ -68,8 +68,8 @@ absl::Status CheckHistory(const std::string& node_dir, const LoadedSnapshot& new
 absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
                         const FoundLog& found) {
   const server::Recovered& recovered = found.result.recovered;
-  const raft::Incarnation reborn = recovered.new_incarnation.incarnation;
-  const raft::Member self{identity.owner.id, reborn ? reborn : identity.owner.incarnation};
+  const Incarnation reborn = recovered.new_incarnation.incarnation;
+  const Member self{identity.owner.id, reborn ? reborn : identity.owner.incarnation};
   const bool goes_on = !recovered.snapshot || !found.result.reset;
   // The founder of a restored cluster installs a snapshot before it has had any entry.
   const bool founded = !identity.cluster && !found.last.index;
@@ -89,9 +89,9 @@ bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry
   const raft::LogPosition& last = snapshot.snapshot->last_included;
   if (entry.at.index == last.index && entry.at.term != last.term) return false;
   const kv::History& history = snapshot.machine->history();
-  const kv::LogIndex index = entry.at.index.value();
+  const protocol::LogIndex index = entry.at.index.value();
   if (history.empty() || history.terms().front().first > index) return true;  // It does not say.
-  const kv::Session there = history.At(index);
+  const protocol::Session there = history.At(index);
   return there.term == entry.at.term.value() &&
          (!entry.stamp || there.stamp == entry.stamp.value());
 }

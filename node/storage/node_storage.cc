@@ -21,7 +21,7 @@ namespace {
 
 constexpr char kOtherCluster[] = "tidemark/other-cluster";
 
-absl::Status CheckName(const std::string& dir, const raft::NodeId& node_id) {
+absl::Status CheckName(const std::string& dir, const NodeId& node_id) {
   if (!node_id.empty() && node_id.size() <= kMaxNodeIdBytes) return absl::OkStatus();
   return absl::InvalidArgumentError(Concat("a node that keeps its data in ", dir,
                                            " needs a name of 1 to ", kMaxNodeIdBytes,
@@ -38,9 +38,9 @@ absl::Status CheckNoUpgrade(const FileSystem& file_system, const std::string& no
              "is the value of --data-dir"));
 }
 
-std::string Joined(const std::vector<raft::NodeId>& ids) {
+std::string Joined(const std::vector<NodeId>& ids) {
   std::string joined;
-  for (const raft::NodeId& id : ids) ConcatTo(&joined, joined.empty() ? "" : ", ", id);
+  for (const NodeId& id : ids) ConcatTo(&joined, joined.empty() ? "" : ", ", id);
   return joined;
 }
 
@@ -112,7 +112,7 @@ bool IsOtherCluster(const absl::Status& status) {
 }
 
 absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& dir,
-                                            const Owner& owner, raft::Incarnation fresh_incarnation,
+                                            const Owner& owner, Incarnation fresh_incarnation,
                                             const Options& options) {
   if (absl::Status named = CheckName(dir, owner.node_id); !named.ok()) return named;
   const std::string node_dir = dir + "/" + DirectoryName(owner.node_id);
@@ -125,7 +125,7 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
 
   NodeStorage storage;
   storage.fresh = !identity->has_value();
-  const Identity fresh{{owner.node_id, fresh_incarnation}, owner.node_ids, raft::ClusterId()};
+  const Identity fresh{{owner.node_id, fresh_incarnation}, owner.node_ids, ClusterId()};
   const LogPlace place = {node_dir, identity->value_or(fresh), options.segment_bytes};
   if (storage.fresh) {
     if (absl::Status made = MakeNode(file_system, place); !made.ok()) return made;

@@ -29,15 +29,15 @@ struct Options {
 };
 
 struct Owner {
-  raft::NodeId node_id;
-  std::vector<raft::NodeId> node_ids;  // sorted: the nodes that this start was told of
+  NodeId node_id;
+  std::vector<NodeId> node_ids;  // sorted: the nodes that this start was told of
   // Whether earlier starts may have been told of others. Then the node does not rely on the names
   // to find out that a directory is another cluster's.
   bool may_differ = false;
 };
 
 struct NodeStorage {
-  raft::Incarnation incarnation;
+  Incarnation incarnation;
   bool fresh = false;  // this is the node's first start: there was no data
   server::Recovered recovered;
   std::vector<std::string> notices;    // for the operator, one line each ("cut 17 bytes …")
@@ -56,7 +56,7 @@ struct NodeStorage {
 // `owner.node_ids` although these may not differ, or has another format), InvalidArgument (the node
 // id is empty or too long), and those of the file system. Each message says what to do.
 absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::string& dir,
-                                            const Owner& owner, raft::Incarnation fresh_incarnation,
+                                            const Owner& owner, Incarnation fresh_incarnation,
                                             const Options& options = {});
 
 // Whether OpenNodeStorage failed because the directory belongs to a cluster of other nodes than
@@ -65,7 +65,7 @@ bool IsOtherCluster(const absl::Status& status);
 
 // Storage in memory only, which ends with the process: each start is a new incarnation. The log
 // always has room, because it stores nothing. Snapshots are files in memory.
-NodeStorage NewMemoryStorage(raft::Incarnation incarnation);
+NodeStorage NewMemoryStorage(Incarnation incarnation);
 
 }  // namespace tidemark::storage
 

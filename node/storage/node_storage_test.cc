@@ -18,14 +18,14 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr raft::Incarnation kFirst{0x0102030405060708u};
-constexpr raft::Incarnation kSecond{99};
+constexpr Incarnation kFirst{0x0102030405060708u};
+constexpr Incarnation kSecond{99};
 
 class NodeStorageTest : public testing::Test {
  protected:
   static Owner OwnerOf(const std::string& id) { return {id, {"n1", "n2", "n3"}}; }
 
-  NodeStorage Open(const std::string& id = "n1", raft::Incarnation fresh = kFirst) {
+  NodeStorage Open(const std::string& id = "n1", Incarnation fresh = kFirst) {
     absl::StatusOr<NodeStorage> storage =
         OpenNodeStorage(PosixFileSystem(), dir_, OwnerOf(id), fresh);
     EXPECT_TRUE(storage.ok()) << storage.status();
@@ -115,7 +115,7 @@ TEST_F(NodeStorageTest, OneThatBeganAnewIsTheOtherIncarnationWithTermsOfItsOwn) 
   NodeStorage storage = Open();
   EXPECT_EQ(storage.incarnation, kSecond);
   EXPECT_EQ(storage.recovered.new_incarnation, new_incarnation);
-  EXPECT_EQ(storage.recovered.hard_state.term, raft::Term(2));
+  EXPECT_EQ(storage.recovered.hard_state.term, Term(2));
   EXPECT_EQ(storage.recovered.hard_state.voted_for.id, "n2");
 }
 
@@ -129,7 +129,7 @@ TEST_F(NodeStorageTest, OneThatBeganAnewIsSoInEachSegment) {
   }
   const NodeStorage storage = Open();
   EXPECT_EQ(storage.incarnation, kSecond);
-  EXPECT_EQ(storage.recovered.hard_state.term, raft::Term(2));
+  EXPECT_EQ(storage.recovered.hard_state.term, Term(2));
   EXPECT_EQ(storage.recovered.log.size(), 19u);
 }
 

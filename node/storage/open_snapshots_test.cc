@@ -52,15 +52,15 @@ Sample SampleUpTo(uint64_t index, size_t value_bytes = 20) {
   Random random(index);
   machine.BeginTerm(1, 1, 0xabc);
   machine.Configure(1, 0xc1, Limits());
-  machine.Apply(2, {{0, 0, 0}, kv::OpenWriter{"n1", 11, 1}});
+  machine.Apply(2, {{0, 0, 0}, protocol::OpenWriter{"n1", 11, 1}});
   for (uint64_t i = 3; i <= index; ++i) {
     std::string value;
     while (value.size() < value_bytes) value += std::to_string(random.Next());
-    machine.Apply(i, {{2, i, i}, kv::Write{'"' + std::to_string(i) + '"', value}});
+    machine.Apply(i, {{2, i, i}, protocol::Write{'"' + std::to_string(i) + '"', value}});
   }
   raft::Snapshot snapshot;
-  snapshot.last_included = {raft::Term(1), raft::Index(index)};
-  snapshot.configuration = {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}};
+  snapshot.last_included = {Term(1), Index(index)};
+  snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}};
   return {snapshot, machine.Hash(), BytesOf(&machine)};
 }
 
@@ -353,13 +353,13 @@ TEST_F(BadSnapshot, OfAnotherLength) {
 
 TEST_F(BadSnapshot, OfAnotherPlace) {
   raft::SnapshotPiece file = FileOf(SampleUpTo(30));
-  file.snapshot.last_included.index = raft::Index(31);
+  file.snapshot.last_included.index = Index(31);
   ExpectRefused(file);
 }
 
 TEST_F(BadSnapshot, OfAnotherConfiguration) {
   raft::SnapshotPiece file = FileOf(SampleUpTo(30));
-  file.snapshot.configuration.cluster = raft::ClusterId(0xc2);
+  file.snapshot.configuration.cluster = ClusterId(0xc2);
   ExpectRefused(file);
 }
 
@@ -383,7 +383,7 @@ TEST_F(BadSnapshot, WithAStateThatIsNone) {
 
 TEST_F(BadSnapshot, WhoseStateGoesFurtherThanItSays) {
   Sample sample = SampleUpTo(30);
-  sample.snapshot.last_included.index = raft::Index(29);
+  sample.snapshot.last_included.index = Index(29);
   ExpectRefused(FileOf(sample));
 }
 

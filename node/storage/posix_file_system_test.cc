@@ -30,8 +30,7 @@ namespace fs = std::filesystem;
 class PosixFiles : public testing::Test {
  protected:
   absl::StatusOr<NodeStorage> OpenNode() {
-    return OpenNodeStorage(files_, dir_, {"n1", {"n1"}}, raft::Incarnation(7),
-                           {.segment_bytes = 65'536});
+    return OpenNodeStorage(files_, dir_, {"n1", {"n1"}}, Incarnation(7), {.segment_bytes = 65'536});
   }
   std::string PathOf(const std::string& name) const { return dir_ + "/n1/" + name; }
   // Creates a node whose directory contains all kinds of files.
@@ -41,7 +40,7 @@ class PosixFiles : public testing::Test {
     node->log->Append({EntryOf(1, 1), EntryOf(2, 1)});
     ASSERT_EQ(node->log->Sync(), absl::OkStatus());
     while (*node->log->MakeRoom()) continue;
-    const raft::LogPosition at{raft::Term(1), raft::Index(1)};
+    const raft::LogPosition at{Term(1), Index(1)};
     ASSERT_EQ(TakeSnapshot(node->snapshots.get(), at), absl::OkStatus());
   }
 

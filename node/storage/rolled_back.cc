@@ -9,7 +9,7 @@
 namespace tidemark::storage {
 namespace {
 
-std::string PathOf(const std::string& dir, const raft::NodeId& node_id) {
+std::string PathOf(const std::string& dir, const NodeId& node_id) {
   return Concat(dir, "/", DirectoryName(node_id));
 }
 
@@ -55,7 +55,7 @@ std::string WhatToDo(const MarkedDirectory& marked) {
 }
 
 absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const std::string& dir,
-                                      const raft::NodeId& node_id, Aside why) {
+                                      const NodeId& node_id, Aside why) {
   TM_ASSERT(!dir.empty());
   const std::string path = PathOf(dir, node_id);
   std::string name = FreeName(*file_system, path, why);
@@ -79,7 +79,7 @@ absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const MarkedDirec
                 name, " when you know how the old copy got there");
 }
 
-bool IsMovedAside(std::string_view name, const raft::NodeId& node_id) {
+bool IsMovedAside(std::string_view name, const NodeId& node_id) {
   for (const Aside why : {Aside::kRolledBack, Aside::kFormer}) {
     const std::string first = Concat(DirectoryName(node_id), SuffixOf(why));
     if (!name.starts_with(first)) continue;

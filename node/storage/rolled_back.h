@@ -15,7 +15,7 @@ namespace tidemark::storage {
 
 struct MarkedDirectory {
   std::string dir;  // the value of --data-dir; empty: the node keeps nothing on disk
-  raft::NodeId node_id;
+  NodeId node_id;
   server::RolledBack mark;
 };
 
@@ -30,12 +30,12 @@ enum class Aside { kRolledBack, kFormer };
 // Returns it. After an error of the file system, either nothing was renamed, or the new name may
 // not be on disk.
 absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const std::string& dir,
-                                      const raft::NodeId& node_id, Aside why);
+                                      const NodeId& node_id, Aside why);
 // The same for a marked directory. Returns a notice for the operator.
 absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const MarkedDirectory& marked);
 
 // Whether MoveAside has given this name to a directory of `node_id`.
-bool IsMovedAside(std::string_view name, const raft::NodeId& node_id);
+bool IsMovedAside(std::string_view name, const NodeId& node_id);
 
 }  // namespace tidemark::storage
 

@@ -37,11 +37,11 @@ class Segments : public testing::Test {
     while (node_.Segments().size() < segments) Store(EntryOf(++last_, 1, std::string(300, '7')));
   }
   void Snapshot(uint64_t term, uint64_t index) {
-    const raft::LogPosition at{raft::Term(term), raft::Index(index)};
+    const raft::LogPosition at{Term(term), Index(index)};
     ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), at), absl::OkStatus());
   }
   void DropBelow(uint64_t first) {
-    ASSERT_EQ(storage_.log->DropBelow(raft::Index(first)), absl::OkStatus());
+    ASSERT_EQ(storage_.log->DropBelow(Index(first)), absl::OkStatus());
   }
 
   SimulatedNode node_;
@@ -50,13 +50,13 @@ class Segments : public testing::Test {
 };
 
 TEST_F(Segments, RestateAQuarantineSoThatTheFirstCanGo) {
-  Store(server::Quarantine{raft::Index(3)});
+  Store(server::Quarantine{Index(3)});
   Fill(3);
   Snapshot(1, last_);
   DropBelow(last_);
   ASSERT_GT(node_.Segments().front(), 1u) << "the segment with the record is gone";
   Open();
-  EXPECT_EQ(storage_.recovered.quarantine.index, raft::Index(3));
+  EXPECT_EQ(storage_.recovered.quarantine.index, Index(3));
 }
 
 TEST_F(Segments, AreDroppedAFewAtATime) {
@@ -76,8 +76,7 @@ TEST_F(Segments, LeaveNoRoomToASnapshotOfAMuchLargerState) {
   Random random(1);
   std::string state(1'000'000, '\0');
   for (char& c : state) c = static_cast<char>(random.Next());
-  raft::Snapshot large{{raft::Term(1), raft::Index(1)},
-                       {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}}};
+  raft::Snapshot large{{Term(1), Index(1)}, {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}}};
   ASSERT_EQ(storage_.snapshots->Begin(large), absl::OkStatus());
   ASSERT_EQ(storage_.snapshots->Add(state), absl::OkStatus());
   large = *storage_.snapshots->Finish();
@@ -87,7 +86,7 @@ TEST_F(Segments, LeaveNoRoomToASnapshotOfAMuchLargerState) {
 }
 
 TEST_F(Segments, RestateAMarkSoThatTheFirstCanGo) {
-  const server::RolledBack mark{{raft::Term(2), raft::Index(3)}};
+  const server::RolledBack mark{{Term(2), Index(3)}};
   Store(mark);
   Fill(3);
   Snapshot(1, last_);
@@ -98,7 +97,7 @@ TEST_F(Segments, RestateAMarkSoThatTheFirstCanGo) {
 }
 
 TEST_F(Segments, RestateThatTheNodeWasRemoved) {
-  const server::Removal removal{raft::Index(3)};
+  const server::Removal removal{Index(3)};
   Store(removal);
   Fill(3);
   Snapshot(1, last_);
@@ -110,10 +109,10 @@ TEST_F(Segments, RestateThatTheNodeWasRemoved) {
 
 // Otherwise the node would vote twice in a term, and use numbers twice.
 TEST_F(Segments, RestateWhatWasStoredBeforeTheLastStart) {
-  const raft::NewIncarnation incarnation{raft::Incarnation(12)};
-  const raft::HardState vote{raft::Term(4), {"n3", raft::Incarnation(33)}};
+  const raft::NewIncarnation incarnation{Incarnation(12)};
+  const raft::HardState vote{Term(4), {"n3", Incarnation(33)}};
   const server::WriterNumber number{5};
-  const server::Quarantine quarantine{raft::Index(3)};
+  const server::Quarantine quarantine{Index(3)};
   Store(incarnation);
   Store(vote);
   Store(number);
@@ -145,7 +144,7 @@ TEST_F(Segments, AreKeptForTheirLastEntry) {
 TEST_F(Segments, OfALogThatDisagreesWithTheSnapshotSayNothing) {
   for (uint64_t index = 1; index <= 8; ++index) Store(EntryOf(index, 1));
   Snapshot(2, 5);
-  const raft::LogPosition base{raft::Term(2), raft::Index(5)};
+  const raft::LogPosition base{Term(2), Index(5)};
   for (int starts = 0; starts < 2; ++starts) {
     Open();
     EXPECT_TRUE(storage_.recovered.log.empty());
@@ -155,12 +154,12 @@ TEST_F(Segments, OfALogThatDisagreesWithTheSnapshotSayNothing) {
   Store(EntryOf(6, 2));
   Open();
   ASSERT_EQ(storage_.recovered.log.size(), 1u);
-  EXPECT_EQ(storage_.recovered.log[0]->at.term, raft::Term(2));
+  EXPECT_EQ(storage_.recovered.log[0]->at.term, Term(2));
 }
 
 // Such a node is sent no snapshots, so an older copy of its log has been put beside the newest one.
 TEST_F(Segments, OfTheOnlyVoterReachUpToItsSnapshot) {
-  Store(raft::NewIncarnation{raft::Incarnation(11)});  // the only voter in TakeSnapshot
+  Store(raft::NewIncarnation{Incarnation(11)});  // the only voter in TakeSnapshot
   for (uint64_t index = 1; index <= 8; ++index) Store(EntryOf(index, 1));
   Snapshot(1, 8);
   Open();
@@ -176,8 +175,8 @@ TEST_F(Segments, OfTheOnlyVoterReachUpToItsSnapshot) {
   // Learners do not change that: only a voter can have committed the entries.
   node_.files = before;
   Open();
-  const raft::ConfiguredMember learner({"n2", raft::Incarnation(22)}, MemberRole::kLearner);
-  const raft::LogPosition at{raft::Term(1), raft::Index(9)};
+  const raft::ConfiguredMember learner({"n2", Incarnation(22)}, MemberRole::kLearner);
+  const raft::LogPosition at{Term(1), Index(9)};
   ASSERT_EQ(TakeSnapshot(storage_.snapshots.get(), at, {}, {learner}), absl::OkStatus());
   storage_ = {};
   EXPECT_EQ(node_.Open().status(), refused);
@@ -185,22 +184,22 @@ TEST_F(Segments, OfTheOnlyVoterReachUpToItsSnapshot) {
 
 // Somebody has put a newer snapshot there from elsewhere, and can take it away again.
 TEST_F(Segments, ThatAreRefusedKeepTheirSnapshot) {
-  Store(raft::NewIncarnation{raft::Incarnation(11)});  // the only voter in TakeSnapshot
+  Store(raft::NewIncarnation{Incarnation(11)});  // the only voter in TakeSnapshot
   Fill(3);
   Snapshot(1, last_);
   DropBelow(last_);
   const std::string path =
-      SimulatedNode::PathOf(SnapshotName(raft::LogPosition{raft::Term(1), raft::Index(last_)}));
+      SimulatedNode::PathOf(SnapshotName(raft::LogPosition{Term(1), Index(last_)}));
   const std::string own = node_.files.Contents(path);
   Snapshot(1, last_ + 9);
   storage_ = {};
   node_.files.SetContents(path, own);
   EXPECT_TRUE(absl::IsDataLoss(node_.Open().status()));
   ASSERT_TRUE(node_.files.Exists(path));
-  const raft::LogPosition foreign{raft::Term(1), raft::Index(last_ + 9)};
+  const raft::LogPosition foreign{Term(1), Index(last_ + 9)};
   ASSERT_EQ(node_.files.Remove(SimulatedNode::PathOf(SnapshotName(foreign))), absl::OkStatus());
   Open();
-  EXPECT_EQ(storage_.recovered.snapshot->last_included.index, raft::Index(last_));
+  EXPECT_EQ(storage_.recovered.snapshot->last_included.index, Index(last_));
 }
 
 // Operators may delete the newest segments, and a copy that was made too early lacks them.
@@ -285,7 +284,7 @@ TEST_F(Segments, MayFollowWithoutBeingAnnouncedAfterACrash) {
 
 TEST_F(Segments, InWhichATermOrANumberGoesBackAreDamaged) {
   const std::vector<std::vector<server::Record>> impossible = {
-      {raft::HardState{raft::Term(4), {}}, raft::HardState{raft::Term(3), {}}},
+      {raft::HardState{Term(4), {}}, raft::HardState{Term(3), {}}},
       {server::WriterNumber{5}, server::WriterNumber{4}},
   };
   for (const std::vector<server::Record>& records : impossible) {

@@ -27,10 +27,9 @@ constexpr char kPath[] = "d/snapshot";
 
 raft::Snapshot SnapshotOf(uint64_t index, uint64_t term) {
   raft::Snapshot snapshot;
-  snapshot.last_included = {raft::Term(term), raft::Index(index)};
-  snapshot.configuration.cluster = raft::ClusterId(0xc1);
-  snapshot.configuration.members = {raft::Member{"n1", raft::Incarnation(11)},
-                                    raft::Member{"n2", raft::Incarnation(22)}};
+  snapshot.last_included = {Term(term), Index(index)};
+  snapshot.configuration.cluster = ClusterId(0xc1);
+  snapshot.configuration.members = {Member{"n1", Incarnation(11)}, Member{"n2", Incarnation(22)}};
   return snapshot;
 }
 
@@ -226,7 +225,7 @@ TEST_F(SnapshotFormat, AFullDiskIsSaidToBeFull) {
 }
 
 TEST(SnapshotNames, GoThereAndBack) {
-  const raft::LogPosition position{raft::Term(0xab), raft::Index(0x1234567890)};
+  const raft::LogPosition position{Term(0xab), Index(0x1234567890)};
   EXPECT_EQ(SnapshotName(position), "snapshot-0000001234567890-00000000000000ab");
   EXPECT_EQ(ParseSnapshotName(SnapshotName(position)), position);
   for (const char* other :

@@ -17,7 +17,7 @@ namespace {
 
 raft::Snapshot SnapshotOf(uint64_t bytes) {
   raft::Snapshot snapshot;
-  snapshot.last_included = {raft::Term(3), raft::Index(40)};
+  snapshot.last_included = {Term(3), Index(40)};
   snapshot.bytes = bytes;
   return snapshot;
 }

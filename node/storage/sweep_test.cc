@@ -24,9 +24,9 @@ constexpr char kSnapshot[] = "snapshot-0000000000000003-0000000000000001";
 
 // A node with a directory in "data" that has several segments, a snapshot, a spare and a reserve.
 struct Node {
-  raft::NodeId id = "n1";
+  NodeId id = "n1";
   uint32_t cluster = 0xc1;  // that of TakeSnapshot
-  raft::Incarnation incarnation{7};
+  Incarnation incarnation{7};
   SimulatedFileSystem files;
 
   absl::StatusOr<NodeStorage> Open() {
@@ -38,19 +38,15 @@ struct Node {
     absl::StatusOr<NodeStorage> opened = Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
     raft::ConfigurationEntry bootstrap{
-        {raft::ClusterId(cluster), {raft::Member{"n1", raft::Incarnation(11)}}},
-        raft::Stamp(kStamp),
-        {}};
-    Store(&*opened, {Promise(1, "n1"), std::make_shared<raft::Entry>(raft::Entry{
-                                           {raft::Term(1), raft::Index(1)}, bootstrap})});
-    ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {raft::Term(1), raft::Index(1)}),
-              absl::OkStatus());
+        {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
+    Store(&*opened, {Promise(1, "n1"),
+                     std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, bootstrap})});
+    ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {Term(1), Index(1)}), absl::OkStatus());
     for (uint64_t index = 2; index <= 36; ++index) {
       Store(&*opened, {EntryOf(index, 1, std::string(1000, '7'))});
     }
-    ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {raft::Term(1), raft::Index(3)}),
-              absl::OkStatus());
-    opened->log->NoteCommitted(raft::Index(36));
+    ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {Term(1), Index(3)}), absl::OkStatus());
+    opened->log->NoteCommitted(Index(36));
     ASSERT_EQ(opened->log->WriteHint(), absl::OkStatus());
   }
   static void Store(NodeStorage* storage, const std::vector<server::Record>& records) {
@@ -202,9 +198,8 @@ TEST_F(Sweep, OfFilesThatAreMissing) {
 TEST_F(Sweep, OfASnapshotThatTheLogNeeds) {
   absl::StatusOr<NodeStorage> opened = node_.Open();
   ASSERT_TRUE(opened.ok()) << opened.status();
-  ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {raft::Term(1), raft::Index(20)}),
-            absl::OkStatus());
-  ASSERT_EQ(opened->log->DropBelow(raft::Index(20)), absl::OkStatus());
+  ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {Term(1), Index(20)}), absl::OkStatus());
+  ASSERT_EQ(opened->log->DropBelow(Index(20)), absl::OkStatus());
   opened = absl::UnknownError("closed");
   SimulatedFileSystem files = node_.files;
   ASSERT_EQ(files.Remove(node_.PathOf("snapshot-0000000000000014-0000000000000001")),
@@ -213,7 +208,7 @@ TEST_F(Sweep, OfASnapshotThatTheLogNeeds) {
 }
 
 TEST_F(Sweep, OfFilesOfAnotherNodeOfTheCluster) {
-  Node other{.id = "n2", .incarnation = raft::Incarnation(8)};
+  Node other{.id = "n2", .incarnation = Incarnation(8)};
   other.Make();
   // Snapshots contain nothing that belongs to a node, so both nodes have the same file.
   ExpectExchanged(other, {kSnapshot});
@@ -221,17 +216,13 @@ TEST_F(Sweep, OfFilesOfAnotherNodeOfTheCluster) {
 
 TEST_F(Sweep, OfFilesOfANodeOfAnotherCluster) {
   // All snapshots from TakeSnapshot belong to cluster c1.
-  Node other{.cluster = 0xc2, .incarnation = raft::Incarnation(8)};
+  Node other{.cluster = 0xc2, .incarnation = Incarnation(8)};
   absl::StatusOr<NodeStorage> opened = other.Open();
   ASSERT_TRUE(opened.ok()) << opened.status();
   raft::ConfigurationEntry bootstrap{
-      {raft::ClusterId(0xc2), {raft::Member{"n1", raft::Incarnation(11)}}},
-      raft::Stamp(kStamp),
-      {}};
-  Node::Store(
-      &*opened,
-      {std::make_shared<raft::Entry>(raft::Entry{{raft::Term(1), raft::Index(1)}, bootstrap}),
-       EntryOf(2, 1), EntryOf(3, 1)});
+      {ClusterId(0xc2), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
+  Node::Store(&*opened, {std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, bootstrap}),
+                         EntryOf(2, 1), EntryOf(3, 1)});
   opened = absl::UnknownError("closed");
   ExpectExchanged(other, {});
   // Put this node's snapshot into the other node's directory.

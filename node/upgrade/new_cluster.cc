@@ -20,17 +20,16 @@ namespace tidemark::upgrade {
 
 // The state is that of a cluster which was bootstrapped in term 1, and in which an earlier
 // incarnation of the first node has written the keys one by one.
-NewCluster::NewCluster(const std::vector<raft::NodeId>& names, const Limits& limits, Keys keys,
-                       raft::Index last, Random* random)
+NewCluster::NewCluster(const std::vector<NodeId>& names, const Limits& limits, Keys keys,
+                       Index last, Random* random)
     : names_(names) {
   raft::Configuration& configuration = snapshot_.configuration;
-  configuration.cluster = raft::ClusterId(random->NextIdentity32());
+  configuration.cluster = ClusterId(random->NextIdentity32());
   configuration.limits = limits;
   configuration.level = raft::kNewestLevel;
   std::vector<WantedMember> members;
-  for (const raft::NodeId& name : names) {
-    configuration.members.emplace_back(
-        raft::Member{name, raft::Incarnation(random->NextIdentity())});
+  for (const NodeId& name : names) {
+    configuration.members.emplace_back(Member{name, Incarnation(random->NextIdentity())});
     members.push_back({.node = name});
   }
   machine_.BeginTerm(1, 1, random->NextIdentity32());
@@ -38,17 +37,18 @@ NewCluster::NewCluster(const std::vector<raft::NodeId>& names, const Limits& lim
   machine_.ConfigureMembers(1, std::move(members), /*founds=*/true);
   machine_.ReachLevel(configuration.level.value());
 
-  const kv::LogIndex writer = std::max<kv::LogIndex>(last.value(), 1) + 1;
-  const kv::OpenWriter opening{names.front(), random->NextIdentity(), 1, random->Next()};
+  const protocol::LogIndex writer = std::max<protocol::LogIndex>(last.value(), 1) + 1;
+  const protocol::OpenWriter opening{names.front(), random->NextIdentity(), 1, random->Next()};
   machine_.Apply(writer, {.operation = opening});
   for (uint64_t seq = 1; !keys.empty(); ++seq) {
     auto key = keys.extract(keys.begin());
-    const kv::ApplyResult applied = machine_.Apply(
-        writer + seq, {.id = {writer, seq, seq, opening.bits},
-                       .operation = kv::Write{std::move(key.key()), std::move(key.mapped())}});
-    TM_ASSERT(std::holds_alternative<kv::Done>(applied.outcome.result));
+    const protocol::ApplyResult applied = machine_.Apply(
+        writer + seq,
+        {.id = {writer, seq, seq, opening.bits},
+         .operation = protocol::Write{std::move(key.key()), std::move(key.mapped())}});
+    TM_ASSERT(std::holds_alternative<protocol::Done>(applied.outcome.result));
   }
-  snapshot_.last_included = {raft::Term(1), raft::Index(machine_.last_applied())};
+  snapshot_.last_included = {Term(1), Index(machine_.last_applied())};
 }
 
 absl::Status NewCluster::WriteSnapshot(storage::FileSystem* files, const std::string& path) {
@@ -69,7 +69,7 @@ absl::Status NewCluster::WriteSnapshot(storage::FileSystem* files, const std::st
 }
 
 absl::Status NewCluster::WriteDirectory(storage::FileSystem* files, const std::string& path,
-                                        const raft::Member& member) {
+                                        const Member& member) {
   const storage::LogPlace place{path,
                                 {member, names_, configuration().cluster},
                                 std::max(storage::Options().segment_bytes,

@@ -21,20 +21,20 @@ class NewCluster {
   // All of `names`, which are sorted, are voters. `keys` are within `limits`. The cluster's indexes
   // go on behind `last`, so that a `last_write_index` that a client has kept is not from the
   // future.
-  NewCluster(const std::vector<raft::NodeId>& names, const Limits& limits, Keys keys,
-             raft::Index last, Random* random);
+  NewCluster(const std::vector<NodeId>& names, const Limits& limits, Keys keys, Index last,
+             Random* random);
 
   const raft::Configuration& configuration() const { return snapshot_.configuration; }
 
   // Fills the empty directory `path` for a member: a snapshot, and an empty log behind it. The
   // identity comes last. Everything is on disk when this returns.
   absl::Status WriteDirectory(storage::FileSystem* files, const std::string& path,
-                              const raft::Member& member);
+                              const Member& member);
 
  private:
   absl::Status WriteSnapshot(storage::FileSystem* files, const std::string& path);
 
-  std::vector<raft::NodeId> names_;
+  std::vector<NodeId> names_;
   kv::StateMachine machine_;
   raft::Snapshot snapshot_;
 };

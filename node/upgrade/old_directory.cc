@@ -69,7 +69,7 @@ absl::StatusOr<raft::Snapshot> DecodeSnapshotHeader(std::string_view header) {
   if (body == nullptr) return absl::DataLossError("its header has no configuration");
   raft::Snapshot snapshot;
   snapshot.last_included = entry->at;
-  snapshot.configuration.cluster = raft::ClusterId(body->cluster);
+  snapshot.configuration.cluster = ClusterId(body->cluster);
   snapshot.configuration.members.assign(body->voters.begin(), body->voters.end());
   return snapshot;
 }
@@ -94,8 +94,8 @@ absl::StatusOr<Segment> ReadSegment(FileSystem* files, const Node& node, uint64_
             .size = in.U64("size"),
             .previous_end = in.U64("previous_end"),
             .named_end = in.U64("named_end"),
-            .before = {raft::Term(in.U64("term")), raft::Index(in.U64("index"))},
-            .incarnation = raft::Incarnation(in.U64("incarnation"))};
+            .before = {Term(in.U64("term")), Index(in.U64("index"))},
+            .incarnation = Incarnation(in.U64("incarnation"))};
   if (!in.Finish().ok() || version != storage::kUpgradableFormat ||
       header.size < storage::kBlockBytes || header.size > kMostFileBytes ||
       header.size % storage::kBlockBytes != 0) {
@@ -128,7 +128,7 @@ class LogReader {
   // `known_end`: where the next segment says that these records end.
   absl::Status Take(const Segment& segment, std::optional<uint64_t> known_end) {
     node_->segment_bytes = std::max(node_->segment_bytes, segment.header.size);
-    absl::Status status = replay_.BeginSegment(segment.header.before, raft::ClusterId());
+    absl::Status status = replay_.BeginSegment(segment.header.before, ClusterId());
     storage::SegmentReader reader(segment.bytes, kHeaderBytes, segment.header, known_end);
     while (status.ok()) {
       const absl::StatusOr<storage::SegmentReader::Payload> payload = reader.Next();
@@ -183,7 +183,7 @@ class LogReader {
 
   Node* node_;
   storage::RecordReplay replay_;
-  std::map<raft::Index, Entry> entries_;  // the last one that was written at each index
+  std::map<Index, Entry> entries_;  // the last one that was written at each index
 };
 
 absl::Status ReadSegments(FileSystem* files, const Node& node, LogReader* log) {
@@ -248,9 +248,9 @@ absl::StatusOr<std::optional<Identity>> ReadIdentity(FileSystem* files, const st
   if (in.U32("version") != storage::kUpgradableFormat && in.ok()) return std::optional<Identity>();
   Identity identity;
   identity.node_ids.resize(in.Count("nodes", sizeof(uint32_t)));
-  identity.owner.incarnation = raft::Incarnation(in.U64("incarnation"));
+  identity.owner.incarnation = Incarnation(in.U64("incarnation"));
   identity.owner.id = in.String("node");
-  for (raft::NodeId& id : identity.node_ids) id = in.String("node");
+  for (NodeId& id : identity.node_ids) id = in.String("node");
   std::sort(identity.node_ids.begin(), identity.node_ids.end());
   if (!in.Finish().ok() ||
       !std::binary_search(identity.node_ids.begin(), identity.node_ids.end(), identity.owner.id)) {

@@ -17,8 +17,8 @@
 namespace tidemark::upgrade::old {
 
 struct Identity {
-  raft::Member owner;
-  std::vector<raft::NodeId> node_ids;
+  Member owner;
+  std::vector<NodeId> node_ids;
 };
 
 struct Node {

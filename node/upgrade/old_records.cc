@@ -21,11 +21,11 @@ constexpr uint8_t kClaimsOnce = 1;
 constexpr uint8_t kClaimsSession = 2;
 
 raft::LogPosition ReadPosition(ByteReader* in) {
-  return {raft::Term(in->U64("term")), raft::Index(in->U64("index"))};
+  return {Term(in->U64("term")), Index(in->U64("index"))};
 }
 
-raft::Member ReadMember(ByteReader* in) {
-  return {in->String("member"), raft::Incarnation(in->U64("incarnation"))};
+Member ReadMember(ByteReader* in) {
+  return {in->String("member"), Incarnation(in->U64("incarnation"))};
 }
 
 Operation ReadOperation(ByteReader* in) {
@@ -63,7 +63,7 @@ Configuration ReadConfiguration(ByteReader* in) {
   constexpr size_t kLeastMemberBytes = 12;
   Configuration configuration{in->U32("stamp"), in->U32("cluster"), {}};
   configuration.voters.resize(in->Count("members", kLeastMemberBytes));
-  for (raft::Member& voter : configuration.voters) voter = ReadMember(in);
+  for (Member& voter : configuration.voters) voter = ReadMember(in);
   return configuration;
 }
 

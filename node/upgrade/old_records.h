@@ -73,7 +73,7 @@ struct TermStart {
 struct Configuration {
   uint32_t stamp = 0;
   uint32_t cluster = 0;
-  std::vector<raft::Member> voters;
+  std::vector<Member> voters;
 };
 
 struct Entry {

@@ -13,7 +13,7 @@ namespace {
 class OldState : public testing::Test {
  protected:
   uint64_t Apply(Command command) {
-    state_.Apply({{raft::Term(1), raft::Index(++index_)}, std::move(command)});
+    state_.Apply({{Term(1), Index(++index_)}, std::move(command)});
     return index_;
   }
   uint64_t Open(const std::string& node, uint64_t number) {

@@ -31,8 +31,7 @@ absl::Status CheckOneCluster(const std::vector<old::Node>& nodes) {
 
 // An acknowledged write is on a majority of the voters. A node that has lost its data is none of
 // them any more, and the state of one under quarantine may be wrong.
-bool MeetEveryMajority(const std::vector<old::Node>& nodes,
-                       const std::vector<raft::Member>& voters) {
+bool MeetEveryMajority(const std::vector<old::Node>& nodes, const std::vector<Member>& voters) {
   size_t present = 0;
   for (const old::Node& node : nodes) {
     const bool votes = std::find(voters.begin(), voters.end(), node.identity.owner) != voters.end();
@@ -43,7 +42,7 @@ bool MeetEveryMajority(const std::vector<old::Node>& nodes,
 
 std::string MissingNames(const std::vector<old::Node>& nodes) {
   std::string names;
-  for (const raft::NodeId& id : nodes.front().identity.node_ids) {
+  for (const NodeId& id : nodes.front().identity.node_ids) {
     const auto is_its = [&](const old::Node& node) { return node.identity.owner.id == id; };
     if (std::none_of(nodes.begin(), nodes.end(), is_its)) {
       ConcatTo(&names, names.empty() ? "" : ", ", id);

@@ -15,9 +15,9 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 old::Node NodeWith(const std::string& name, uint64_t entries) {
-  const raft::Incarnation first(1);
+  const Incarnation first(1);
   old::Node node{.path = name, .identity = {{name, first}, {"n1", "n2", "n3"}}};
-  node.last = {raft::Term(entries > 0 ? 1 : 0), raft::Index(entries)};
+  node.last = {Term(entries > 0 ? 1 : 0), Index(entries)};
   if (entries > 0) node.configuration = {1, 0xc1, {{"n1", first}, {"n2", first}, {"n3", first}}};
   return node;
 }
@@ -43,8 +43,7 @@ TEST_F(Source, IsNotUnderQuarantine) {
 
 TEST_F(Source, IsUnderQuarantineIfNobodyElseHasData) {
   nodes_ = {NodeWith("n1", 0), NodeWith("n2", 8), NodeWith("n3", 0)};
-  for (const int emptied : {0, 2})
-    nodes_[emptied].identity.owner.incarnation = raft::Incarnation(2);
+  for (const int emptied : {0, 2}) nodes_[emptied].identity.owner.incarnation = Incarnation(2);
   nodes_[1].quarantined = true;
   EXPECT_EQ(Chosen(), "n2");
   EXPECT_THAT(warnings_, Contains(HasSubstr("may be lost")));

@@ -75,7 +75,7 @@ class Run {
     old::Identity identity;
   };
 
-  std::string PlaceOf(const raft::NodeId& id) const {
+  std::string PlaceOf(const NodeId& id) const {
     return Concat(dir_, "/", storage::DirectoryName(id));
   }
 
@@ -150,8 +150,8 @@ class Run {
   }
 
   // Notes what must be renamed, and checks that all names are free that will be needed.
-  absl::Status PlanMoves(const std::vector<raft::NodeId>& names) {
-    for (const raft::NodeId& id : names) {
+  absl::Status PlanMoves(const std::vector<NodeId>& names) {
+    for (const NodeId& id : names) {
       const std::string place = PlaceOf(id);
       const auto is_its = [&](const Found& found) { return found.identity.owner.id == id; };
       const auto found = std::find_if(in_place_.begin(), in_place_.end(), is_its);
@@ -176,7 +176,7 @@ class Run {
                  "in their places"));
     }
     for (const std::string& draft : drafts_) {
-      const auto is_its = [&](const raft::NodeId& id) {
+      const auto is_its = [&](const NodeId& id) {
         return draft == Concat(PlaceOf(id), kUpgradingSuffix);
       };
       if (std::none_of(names.begin(), names.end(), is_its)) return InTheWay(draft);
@@ -202,7 +202,7 @@ class Run {
   absl::Status Convert(const Options& options, Random* random) {
     const absl::StatusOr<std::vector<old::Node>> nodes = ReadNodes();
     if (!nodes.ok()) return nodes.status();
-    const std::vector<raft::NodeId>& names = nodes->front().identity.node_ids;
+    const std::vector<NodeId>& names = nodes->front().identity.node_ids;
     if (absl::Status free = PlanMoves(names); !free.ok()) return free;
     const absl::StatusOr<const old::Node*> chosen =
         ChooseSource(*nodes, options, &report_->warnings);

@@ -26,10 +26,36 @@
 #include "protocol/requests.h"
 
 namespace tidemark::wire {
-namespace {
 
-using server::ClientRef;
-using server::ErrorCode;
+using json::BrokenScan;
+using json::Checked;
+using json::Escaped;
+using json::Json;
+using json::JsonScan;
+using json::JsonView;
+using json::kByteOrderMark;
+using json::kNestedLimits;
+using json::ParseError;
+using json::ParseInWords;
+using json::ParseLimits;
+using json::Problem;
+using json::ScanJson;
+using json::Shortened;
+using json::ViewsOf;
+using protocol::AdvanceRequest;
+using protocol::AuthRequest;
+using protocol::ClientRef;
+using protocol::DecodeClientRequest;
+using protocol::DecodeConnectionRequest;
+using protocol::ErrorCode;
+using protocol::FindRequest;
+using protocol::InitRequest;
+using protocol::IsForServer;
+using protocol::KnownRequests;
+using protocol::RequestType;
+using protocol::Source;
+
+namespace {
 
 Source SourceOf(const GatewayOptions& options) {
   if (options.of_one_client) return Source::kClient;
@@ -74,7 +100,7 @@ std::optional<ClientRef> Answerable(const Value& message, const GatewayOptions& 
 
 // `message` contains what could be read.
 template <typename Value>
-[[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, server::Error error,
+[[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, protocol::Error error,
                               const GatewayOptions& options) {
   TM_ASSERT(!error.text.empty());
   std::string log = Concat("refused a message: ", Escaped(error.text, 1000),
@@ -85,18 +111,18 @@ template <typename Value>
           BodyIn(message, options) == &message};
 }
 
-server::Error Malformed(std::string text) {
-  server::Error error;
+protocol::Error Malformed(std::string text) {
+  protocol::Error error;
   error.code = ErrorCode::kMalformed;
   error.text = std::move(text);
   return error;
 }
 
-server::Error TooLong(const GatewayOptions& options) {
-  server::Error error =
+protocol::Error TooLong(const GatewayOptions& options) {
+  protocol::Error error =
       Malformed(Concat("the line is longer than ", options.max_line_bytes, " bytes, the limit (",
                        NameOf(Limit::kLine), "); nothing was done: send a shorter message"));
-  error.reason = server::Reason::kTooLarge;
+  error.reason = protocol::Reason::kTooLarge;
   error.limit = {Limit::kLine, options.max_line_bytes};
   return error;
 }
@@ -105,7 +131,7 @@ Incoming RefuseUnknown(const JsonView& message, std::string_view line, std::stri
                        const GatewayOptions& options) {
   const JsonView* const body = BodyIn(message, options);
   TM_ASSERT(body != nullptr);
-  server::Error error;
+  protocol::Error error;
   if (body->Find("in_reply_to") != nullptr) {
     error = Malformed(Concat("a reply that this node did not ask for: \"", Shortened(type), "\""));
   } else {
@@ -215,7 +241,8 @@ size_t BytesInWords(std::string_view line, const BrokenScan& broken) {
 
 // Says what our scanner knows. Lines beyond the limit were read because their `src` is a peer's
 // name.
-server::Error MalformedLate(const BrokenScan& broken, size_t size, const GatewayOptions& options) {
+protocol::Error MalformedLate(const BrokenScan& broken, size_t size,
+                              const GatewayOptions& options) {
   if (size > options.max_line_bytes) {
     return Malformed(Concat("malformed JSON, in a line of ", size,
                             " bytes, which only messages of other nodes may have"));
@@ -278,7 +305,7 @@ ClientLine DecodeClientLine(std::string_view line, bool truncated, const Gateway
   };
   const auto impossible = [] { TM_ASSERT(!"no client's connection brings this"); };
   std::visit(Overloaded{[&](AuthRequest& auth) { take(auth); },
-                        [&](server::ClientRequest& request) { take(request); },
+                        [&](protocol::ClientRequest& request) { take(request); },
                         [&](Refused& refused) { take(refused); },
                         [&](InitRequest&) { impossible(); }, [&](AdvanceRequest&) { impossible(); },
                         [&](server::PeerMessage&) { impossible(); }},

@@ -19,8 +19,8 @@ namespace tidemark::wire {
 // A refused message. `from` is set if it can be answered: `src` and an integer msg_id were
 // readable, and it is not a reply. The error says what is wrong. `log` is the text for stderr.
 struct Refused {
-  std::optional<server::ClientRef> from;
-  server::Error error;
+  std::optional<protocol::ClientRef> from;
+  protocol::Error error;
   std::string log;
 };
 
@@ -28,8 +28,8 @@ struct Incoming {
   std::string dest;  // empty if it was not readable
   // The `id` beside `body`, with which Maelstrom numbers its messages.
   std::optional<uint64_t> id;
-  std::variant<InitRequest, AdvanceRequest, AuthRequest, server::ClientRequest, server::PeerMessage,
-               Refused>
+  std::variant<protocol::InitRequest, protocol::AdvanceRequest, protocol::AuthRequest,
+               protocol::ClientRequest, server::PeerMessage, Refused>
       message;
   bool bare = false;  // see ClientLine
 };
@@ -57,7 +57,7 @@ std::string SenderIn(std::string_view beginning);
 struct ClientLine {
   std::string dest;  // empty if the line has none
   // In a request, from.client is the line's `src`, which may be empty.
-  std::variant<AuthRequest, server::ClientRequest, Refused> message;
+  std::variant<protocol::AuthRequest, protocol::ClientRequest, Refused> message;
   bool bare = false;  // it has no `body`, but the `type` or `msg_id` of one
 };
 // Does the same as Decode for such a line. REQUIRES: options.of_one_client.

@@ -15,8 +15,8 @@
 namespace tidemark::wire {
 namespace {
 
-using server::ClientRef;
-using server::ErrorCode;
+using protocol::ClientRef;
+using protocol::ErrorCode;
 using namespace std::string_literals;
 
 Refused Refusal(std::string_view line, bool truncated = false, const GatewayOptions& options = {}) {
@@ -79,7 +79,7 @@ TEST(MsgId, IsAnIntegerOrThereIsNobodyToAnswer) {
                    "9223372036854775807, got nothing"}});
   Incoming in =
       Decode(R"({"src":"c1","dest":"n1","body":{"type":"status","msg_id":-5}})", false, {});
-  EXPECT_EQ(std::get<server::ClientRequest>(in.message).from.request, -5);
+  EXPECT_EQ(std::get<protocol::ClientRequest>(in.message).from.request, -5);
 }
 
 TEST(Reply, ThatNobodyAskedForIsNeverAnswered) {
@@ -151,7 +151,7 @@ TEST(BlankLine, IsRefused) {
 TEST(Line, MayEndAsDosEndsIt) {
   Incoming in = Decode(
       "{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"status\",\"msg_id\":1}}\r", false, {});
-  EXPECT_TRUE(std::holds_alternative<server::ClientRequest>(in.message));
+  EXPECT_TRUE(std::holds_alternative<protocol::ClientRequest>(in.message));
 }
 
 TEST(LongLine, IsAnsweredWhereItsBeginningSaysWhom) {
@@ -179,8 +179,8 @@ TEST(LongLine, IsAnsweredWhereItsBeginningSaysWhom) {
     EXPECT_EQ(refused.from, from) << line;
     EXPECT_EQ(refused.error.text, kText);
     EXPECT_EQ(refused.error.code, ErrorCode::kMalformed);
-    EXPECT_EQ(refused.error.reason, server::Reason::kTooLarge);
-    EXPECT_EQ(refused.error.limit, (kv::TooLarge{Limit::kLine, 100}));
+    EXPECT_EQ(refused.error.reason, protocol::Reason::kTooLarge);
+    EXPECT_EQ(refused.error.limit, (protocol::TooLarge{Limit::kLine, 100}));
   }
 }
 
@@ -193,8 +193,8 @@ TEST(LongLine, OfAClientIsRefusedEvenIfItWasReadWhole) {
                                     R"("msg_id":17,"key":1,"value":)", value, "}}");
     const Refused refused = Refusal(line, /*truncated=*/false, options);
     EXPECT_EQ(refused.from, (ClientRef{std::string(src), 17}));
-    EXPECT_EQ(refused.error.reason, server::Reason::kTooLarge);
-    EXPECT_EQ(refused.error.limit, (kv::TooLarge{Limit::kLine, 100}));
+    EXPECT_EQ(refused.error.reason, protocol::Reason::kTooLarge);
+    EXPECT_EQ(refused.error.limit, (protocol::TooLarge{Limit::kLine, 100}));
     EXPECT_EQ(Refusal(line, false, {.max_line_bytes = line.size()}).log, "taken");
   }
   const std::string of_node =
@@ -217,7 +217,7 @@ TEST(LongLine, ThatIsMalformedIsNotReadTwice) {
   const std::string short_line = beginning + "1]]}";
   EXPECT_EQ(Refusal(short_line, false, options).error.text.find("malformed JSON: "), 0u);
   const std::string well_formed = beginning + std::string(10'000, '1') + "]}}";
-  EXPECT_EQ(Refusal(well_formed, false, options).error.reason, server::Reason::kTooLarge);
+  EXPECT_EQ(Refusal(well_formed, false, options).error.reason, protocol::Reason::kTooLarge);
 }
 
 constexpr GatewayOptions kOfOneClient{.of_one_client = true};
@@ -225,11 +225,11 @@ constexpr GatewayOptions kOfOneClient{.of_one_client = true};
 TEST(ClientLineTest, NeedNotNameSenderAndReceiver) {
   const ClientLine line =
       DecodeClientLine(R"({"body":{"type":"status","msg_id":17}})", false, kOfOneClient);
-  EXPECT_EQ(std::get<server::ClientRequest>(line.message).from, (ClientRef{"", 17}));
+  EXPECT_EQ(std::get<protocol::ClientRequest>(line.message).from, (ClientRef{"", 17}));
   EXPECT_EQ(line.dest, "");
   const ClientLine named = DecodeClientLine(
       R"({"src":"c1","dest":"n1","body":{"type":"status","msg_id":17}})", false, kOfOneClient);
-  EXPECT_EQ(std::get<server::ClientRequest>(named.message).from, kClient);
+  EXPECT_EQ(std::get<protocol::ClientRequest>(named.message).from, kClient);
   EXPECT_EQ(named.dest, "n1");
 }
 

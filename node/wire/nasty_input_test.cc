@@ -12,6 +12,9 @@
 #include "node/wire/gateway.h"
 
 namespace tidemark::wire {
+
+using json::Escaped;
+
 namespace {
 
 using namespace std::string_literals;

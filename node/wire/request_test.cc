@@ -15,10 +15,13 @@
 #include "protocol/requests.h"
 
 namespace tidemark::wire {
-namespace {
 
-using server::ErrorCode;
-using Change = kv::ChangeMember::Kind;
+using protocol::AdvanceRequest;
+using protocol::ErrorCode;
+using protocol::InitRequest;
+
+namespace {
+using Change = protocol::ChangeMember::Kind;
 
 constexpr GatewayOptions kRealClock;
 constexpr GatewayOptions kVirtualClock{.virtual_clock = true};
@@ -29,100 +32,101 @@ std::string Line(std::string_view body) {
 
 // The `session` of the request; nullopt: there is none.
 struct SessionKey {
-  std::optional<kv::Session> seen;
+  std::optional<protocol::Session> seen;
 };
 
-void ExpectRequest(std::string_view body, const server::RequestBody& expected,
+void ExpectRequest(std::string_view body, const protocol::RequestBody& expected,
                    std::optional<SessionKey> session = std::nullopt) {
   Incoming in = Decode(Line(body), false, kRealClock);
-  const auto* request = std::get_if<server::ClientRequest>(&in.message);
+  const auto* request = std::get_if<protocol::ClientRequest>(&in.message);
   ASSERT_NE(request, nullptr) << body << std::get<Refused>(in.message).error.text;
   EXPECT_EQ(in.dest, "n1");
-  EXPECT_EQ(request->from, (server::ClientRef{"c1", 17, session.has_value()})) << body;
+  EXPECT_EQ(request->from, (protocol::ClientRef{"c1", 17, session.has_value()})) << body;
   EXPECT_TRUE(request->body == expected) << body;
   EXPECT_EQ(request->session, session ? session->seen : std::nullopt) << body;
 }
 
-void ExpectChange(std::string_view body, kv::Operation expected) {
-  ExpectRequest(body, server::WriteRequest{std::move(expected)});
+void ExpectChange(std::string_view body, protocol::Operation expected) {
+  ExpectRequest(body, protocol::WriteRequest{std::move(expected)});
 }
 
 // Returns the error that the client gets.
-server::Error RequestRefusal(std::string_view body, const GatewayOptions& options = kRealClock) {
+protocol::Error RequestRefusal(std::string_view body, const GatewayOptions& options = kRealClock) {
   Incoming in = Decode(Line(body), false, options);
   const auto* refused = std::get_if<Refused>(&in.message);
   if (refused == nullptr) return {ErrorCode::kMalformed, "taken", {}, {}, {}, {}, {}};
   EXPECT_EQ(in.dest, "n1");
-  EXPECT_EQ(refused->from, (server::ClientRef{"c1", 17})) << body;
+  EXPECT_EQ(refused->from, (protocol::ClientRef{"c1", 17})) << body;
   return refused->error;
 }
 std::string TextOf(std::string_view body) {
-  server::Error error = RequestRefusal(body);
+  protocol::Error error = RequestRefusal(body);
   EXPECT_EQ(error.code, ErrorCode::kMalformed);
   return error.text;
 }
 
 TEST(Request, ReadsKeysAndValuesAsCanonicalTexts) {
   ExpectRequest(R"("type": "read", "key": {"b": 1.0, "a": [ ]})",
-                server::ReadRequest{R"({"a":[],"b":1.0})"});
+                protocol::ReadRequest{R"({"a":[],"b":1.0})"});
   ExpectRequest(R"("type": "echo", "echo": "Please \u0065cho 35")",
-                server::EchoRequest{R"("Please echo 35")"});
-  ExpectRequest(R"("type": "status")", server::StatusRequest{});
+                protocol::EchoRequest{R"("Please echo 35")"});
+  ExpectRequest(R"("type": "status")", protocol::StatusRequest{});
 }
 
 TEST(Request, ReadsChanges) {
   ExpectChange(R"("type": "write", "key": 1, "value": [1, -0, 1e999])",
-               kv::Write{"1", "[1,-0,1e999]"});
-  ExpectChange(R"("type": "write", "key": null, "value": null)", kv::Write{"null", "null"});
+               protocol::Write{"1", "[1,-0,1e999]"});
+  ExpectChange(R"("type": "write", "key": null, "value": null)", protocol::Write{"null", "null"});
   ExpectChange(R"("type": "cas", "key": "1", "from": 1, "to": 2)",
-               kv::Cas{"\"1\"", "1", "2", false});
+               protocol::Cas{"\"1\"", "1", "2", false});
   ExpectChange(R"("type": "cas", "key": 1, "from": 1, "to": 2, "create_if_not_exists": true)",
-               kv::Cas{"1", "1", "2", true});
-  ExpectChange(R"("type": "delete", "key": 1)", kv::Delete{"1"});
+               protocol::Cas{"1", "1", "2", true});
+  ExpectChange(R"("type": "delete", "key": 1)", protocol::Delete{"1"});
 }
 
 TEST(Request, ReadsTransactions) {
-  using Kind = kv::TxnOp::Kind;
+  using Kind = protocol::TxnOp::Kind;
   ExpectChange(
       R"("type": "txn", "txn": [["r", 1, null], ["r", 2], ["r", 3, [4]], ["w", 1, 6], ["append", 2, {"a": 1}]])",
-      kv::Txn{{{Kind::kRead, "1", ""},
-               {Kind::kRead, "2", ""},
-               {Kind::kRead, "3", ""},
-               {Kind::kWrite, "1", "6"},
-               {Kind::kAppend, "2", R"({"a":1})"}}});
-  ExpectChange(R"("type": "txn", "txn": [])", kv::Txn{});
+      protocol::Txn{{{Kind::kRead, "1", ""},
+                     {Kind::kRead, "2", ""},
+                     {Kind::kRead, "3", ""},
+                     {Kind::kWrite, "1", "6"},
+                     {Kind::kAppend, "2", R"({"a":1})"}}});
+  ExpectChange(R"("type": "txn", "txn": [])", protocol::Txn{});
 }
 
 TEST(Request, ReadsRywReads) {
   ExpectRequest(
       R"("type": "ryw_read", "key": "x", "last_write_index": 10, "prefer_follower": true)",
-      server::RywReadRequest{"\"x\"", raft::Index(10), true, std::nullopt});
+      protocol::RywReadRequest{"\"x\"", Index(10), true, std::nullopt});
   ExpectRequest(
       R"("type": "ryw_read", "key": "x", "last_write_index": 0, "prefer_follower": false)",
-      server::RywReadRequest{"\"x\"", raft::Index(0), false, std::nullopt});
+      protocol::RywReadRequest{"\"x\"", Index(0), false, std::nullopt});
   ExpectRequest(
       R"("type": "ryw_read", "key": "x", "last_write_index": 9007199254740991, "max_wait_ms": 0)",
-      server::RywReadRequest{"\"x\"", raft::Index(9007199254740991), true, Duration::Millis(0)});
+      protocol::RywReadRequest{"\"x\"", Index(9007199254740991), true, Duration::Millis(0)});
   ExpectRequest(R"("type": "ryw_read", "key": "x", "last_write_index": 1, "max_wait_ms": 86400000)",
-                server::RywReadRequest{"\"x\"", raft::Index(1), true, Duration::Millis(86400000)});
+                protocol::RywReadRequest{"\"x\"", Index(1), true, Duration::Millis(86400000)});
   ExpectRequest(R"("type": "ryw_read", "key": 1, "last_write_index": 1, "explain": true)",
-                server::RywReadRequest{"1", raft::Index(1), true, std::nullopt, true});
+                protocol::RywReadRequest{"1", Index(1), true, std::nullopt, true});
   ExpectRequest(R"("type": "ryw_read", "key": 1, "last_write_index": 1, "explain": false)",
-                server::RywReadRequest{"1", raft::Index(1), true, std::nullopt, false});
+                protocol::RywReadRequest{"1", Index(1), true, std::nullopt, false});
 }
 
 TEST(Request, MakesAScanOrChangesLinearizableUnlessItSaysWhatItNeeds) {
-  const server::ReadBounds linearizable{.max_staleness = Duration()};
-  ExpectRequest(R"("type": "scan")", server::ScanRequest{.bounds = linearizable});
-  ExpectRequest(R"("type": "scan", "last_write_index": 0)", server::ScanRequest{});
+  const protocol::ReadBounds linearizable{.max_staleness = Duration()};
+  ExpectRequest(R"("type": "scan")", protocol::ScanRequest{.bounds = linearizable});
+  ExpectRequest(R"("type": "scan", "last_write_index": 0)", protocol::ScanRequest{});
   ExpectRequest(R"("type": "scan", "last_write_index": 0, "linearizable": true)",
-                server::ScanRequest{.bounds = linearizable});
+                protocol::ScanRequest{.bounds = linearizable});
   ExpectRequest(R"("type": "scan", "max_staleness_ms": 5, "if_behind": "fail")",
-                server::ScanRequest{.bounds = {Duration::Millis(5), server::IfBehind::kFail}});
+                protocol::ScanRequest{.bounds = {Duration::Millis(5), protocol::IfBehind::kFail}});
   ExpectRequest(R"("type": "changes", "max_wait_ms": 7)",
-                server::ChangesRequest{.max_wait = Duration::Millis(7), .bounds = linearizable});
-  ExpectRequest(R"("type": "changes", "since": "9f3a1c20:12:2:5be1c09a")",
-                server::ChangesRequest{{.since = kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}}});
+                protocol::ChangesRequest{.max_wait = Duration::Millis(7), .bounds = linearizable});
+  ExpectRequest(
+      R"("type": "changes", "since": "9f3a1c20:12:2:5be1c09a")",
+      protocol::ChangesRequest{{.since = protocol::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}}});
 }
 
 struct RefusedBody {
@@ -131,18 +135,18 @@ struct RefusedBody {
 };
 
 TEST(Request, OpensAClientAndAsksForAFate) {
-  ExpectChange(R"("type": "open")", kv::OpenClient{});
+  ExpectChange(R"("type": "open")", protocol::OpenClient{});
   ExpectChange(R"("type": "fate", "write_id": {"writer": 9, "seq": 0, "tag": "fedcba9876543210"})",
-               kv::Fate{{9, 0, 0xfedcba9876543210}});
+               protocol::Fate{{9, 0, 0xfedcba9876543210}});
   ExpectChange(
       R"("type": "fate", "write_id": {"seq": 9007199254740991, "tag": "0000000000000000", )"
       R"("writer": 9007199254740991})",
-      kv::Fate{{9007199254740991, 9007199254740991, 0}});
+      protocol::Fate{{9007199254740991, 9007199254740991, 0}});
 }
 
 TEST(Fate, OfAClientsOwnMayCarryTheKeyFromWhichTheTagIsMade) {
   ExpectChange(R"("type": "fate", "write_id": {"writer": 9, "seq": 3, "key": "00000000000000ab"})",
-               kv::Fate{kv::WriteId{9, 3, 0, 0xab}.Told()});
+               protocol::Fate{protocol::WriteId{9, 3, 0, 0xab}.Told()});
 }
 
 TEST(Fate, NeedsATagOrAKey) {
@@ -165,30 +169,30 @@ TEST(Fate, NeedsATagOrAKey) {
 }
 
 TEST(Request, ChangesTheMembers) {
-  using Kind = kv::ChangeMember::Kind;
-  kv::ChangeMember change;
+  using Kind = protocol::ChangeMember::Kind;
+  protocol::ChangeMember change;
   change.node = "n4";
   ExpectChange(R"("type": "add_member", "node": "n4")", change);
   ExpectChange(R"("type": "add_member", "node": "n4", "role": "voter")", change);
-  change.role = raft::MemberRole::kLearner;
+  change.role = MemberRole::kLearner;
   change.peer_address = "four:1";
   change.client_address = "four:2";
   ExpectChange(R"("type": "add_member", "node": "n4", "role": "learner", "peer": "four:1", )"
                R"("client": "four:2")",
                change);
-  change = {Kind::kReplace, "n3", "n4", raft::MemberRole::kVoter, "four:1"};
+  change = {Kind::kReplace, "n3", "n4", MemberRole::kVoter, "four:1"};
   ExpectChange(R"("type": "replace_member", "node": "n3", "by": "n4", "peer": "four:1")", change);
   change = {Kind::kRemove, "n3"};
   change.of = 12;
   change.force = true;
   ExpectChange(R"("type": "remove_member", "node": "n3", "changed_at": 12, "force": true)", change);
-  ExpectChange(R"("type": "promote", "node": "n3")", kv::ChangeMember{Kind::kPromote, "n3"});
-  ExpectChange(R"("type": "demote", "node": "n3")", kv::ChangeMember{Kind::kDemote, "n3"});
+  ExpectChange(R"("type": "promote", "node": "n3")", protocol::ChangeMember{Kind::kPromote, "n3"});
+  ExpectChange(R"("type": "demote", "node": "n3")", protocol::ChangeMember{Kind::kDemote, "n3"});
 }
 
 TEST(Request, GivesNoMemberALongName) {
   const std::string longest(255, 'n');
-  kv::ChangeMember change;
+  protocol::ChangeMember change;
   change.node = longest;
   ExpectChange(Concat(R"("type": "add_member", "node": ")", longest, "\""), change);
   for (std::string_view fields :
@@ -200,19 +204,20 @@ TEST(Request, GivesNoMemberALongName) {
 }
 
 TEST(Request, AsksForTheMembersAndForAnotherLeader) {
-  ExpectRequest(R"("type": "members")", server::MembersRequest{});
-  ExpectRequest(R"("type": "transfer_leader")", server::TransferRequest{});
-  ExpectRequest(R"("type": "transfer_leader", "to": "n3")", server::TransferRequest{"n3"});
+  ExpectRequest(R"("type": "members")", protocol::MembersRequest{});
+  ExpectRequest(R"("type": "transfer_leader")", protocol::TransferRequest{});
+  ExpectRequest(R"("type": "transfer_leader", "to": "n3")", protocol::TransferRequest{"n3"});
 }
 
 TEST(Request, IgnoresFieldsThatItDoesNotKnow) {
-  ExpectChange(R"("type": "delete", "key": 1, "nonce": {"x": []}, "value": 3)", kv::Delete{"1"});
+  ExpectChange(R"("type": "delete", "key": 1, "nonce": {"x": []}, "value": 3)",
+               protocol::Delete{"1"});
   for (std::string_view ignored : {R"("session": {})", R"("session": {"index": "x"})",
                                    R"("session": null, "once": 5)", R"("once": {})"}) {
-    ExpectRequest(Concat(R"("type": "status", )", ignored), server::StatusRequest{});
-    ExpectRequest(Concat(R"("type": "echo", "echo": 1, )", ignored), server::EchoRequest{"1"});
+    ExpectRequest(Concat(R"("type": "status", )", ignored), protocol::StatusRequest{});
+    ExpectRequest(Concat(R"("type": "echo", "echo": 1, )", ignored), protocol::EchoRequest{"1"});
   }
-  ExpectChange(R"("type": "open", "session": {"index": 3})", kv::OpenClient{});
+  ExpectChange(R"("type": "open", "session": {"index": 3})", protocol::OpenClient{});
 }
 
 TEST(Init, NamesTheNodeAndAllNodes) {
@@ -221,7 +226,7 @@ TEST(Init, NamesTheNodeAndAllNodes) {
       false, kRealClock);
   const auto* init = std::get_if<InitRequest>(&in.message);
   ASSERT_NE(init, nullptr);
-  EXPECT_EQ(init->from, (server::ClientRef{"c1", 17}));
+  EXPECT_EQ(init->from, (protocol::ClientRef{"c1", 17}));
   EXPECT_EQ(init->node_id, "n2");
   EXPECT_EQ(init->node_ids, (std::vector<std::string>{"n1", "n2", "n3"}));
 }
@@ -242,7 +247,7 @@ TEST(Advance, IsARequestUnderAVirtualClockOnly) {
   const auto* advance = std::get_if<AdvanceRequest>(&in.message);
   ASSERT_NE(advance, nullptr);
   EXPECT_EQ(advance->ms, 50);
-  EXPECT_EQ(advance->from, (server::ClientRef{"c1", 17}));
+  EXPECT_EQ(advance->from, (protocol::ClientRef{"c1", 17}));
   EXPECT_EQ(RequestRefusal(R"("type": "advance", "ms": 50)").code, ErrorCode::kNotSupported);
   EXPECT_EQ(RequestRefusal(R"("type": "advance", "ms": -1)", kVirtualClock).text,
             "body.ms: expected an integer from 0 to 9007199254740, got -1");
@@ -254,7 +259,7 @@ TEST(UnknownRequest, IsError10WithWhatIsKnown) {
       "add_member, remove_member, replace_member, promote, demote, transfer_leader, scan, changes, "
       "backup, set_limit";
   for (std::string_view type : {"Open", "fates", "Write", "write_ok", "error"}) {
-    server::Error error = RequestRefusal(Concat(R"("type": ")", type, "\""));
+    protocol::Error error = RequestRefusal(Concat(R"("type": ")", type, "\""));
     EXPECT_EQ(error.code, ErrorCode::kNotSupported);
     EXPECT_EQ(error.text, Concat("unknown request type \"", type, "\"", kKnown));
   }
@@ -267,30 +272,31 @@ TEST(UnknownRequest, IsError10WithWhatIsKnown) {
 // Each request that accepts a session, and how it is decoded.
 struct InSession {
   std::string body;
-  server::RequestBody expected;
+  protocol::RequestBody expected;
 };
 std::vector<InSession> TakersOfSessions() {
   return {
-      {R"("type": "read", "key": 1)", server::ReadRequest{"1"}},
-      {R"("type": "write", "key": 1, "value": 2)", server::WriteRequest{kv::Write{"1", "2"}}},
+      {R"("type": "read", "key": 1)", protocol::ReadRequest{"1"}},
+      {R"("type": "write", "key": 1, "value": 2)",
+       protocol::WriteRequest{protocol::Write{"1", "2"}}},
       {R"("type": "cas", "key": 1, "from": 2, "to": 3)",
-       server::WriteRequest{kv::Cas{"1", "2", "3", false}}},
-      {R"("type": "delete", "key": 1)", server::WriteRequest{kv::Delete{"1"}}},
-      {R"("type": "txn", "txn": [])", server::WriteRequest{kv::Txn{}}},
+       protocol::WriteRequest{protocol::Cas{"1", "2", "3", false}}},
+      {R"("type": "delete", "key": 1)", protocol::WriteRequest{protocol::Delete{"1"}}},
+      {R"("type": "txn", "txn": [])", protocol::WriteRequest{protocol::Txn{}}},
       {R"("type": "ryw_read", "key": 1, "last_write_index": 1)",
-       server::RywReadRequest{"1", raft::Index(1), true}},
+       protocol::RywReadRequest{"1", Index(1), true}},
       {R"("type": "fate", "write_id": {"writer": 9, "seq": 3, "tag": "00000000000000cd"})",
-       server::WriteRequest{kv::Fate{{9, 3, 0xcd}}}},
+       protocol::WriteRequest{protocol::Fate{{9, 3, 0xcd}}}},
       {R"("type": "add_member", "node": "n3")",
-       server::WriteRequest{kv::ChangeMember{Change::kAdd, "n3"}}},
+       protocol::WriteRequest{protocol::ChangeMember{Change::kAdd, "n3"}}},
       {R"("type": "remove_member", "node": "n3")",
-       server::WriteRequest{kv::ChangeMember{Change::kRemove, "n3"}}},
+       protocol::WriteRequest{protocol::ChangeMember{Change::kRemove, "n3"}}},
       {R"("type": "replace_member", "node": "n3", "by": "n4")",
-       server::WriteRequest{kv::ChangeMember{Change::kReplace, "n3", "n4"}}},
+       protocol::WriteRequest{protocol::ChangeMember{Change::kReplace, "n3", "n4"}}},
       {R"("type": "promote", "node": "n3")",
-       server::WriteRequest{kv::ChangeMember{Change::kPromote, "n3"}}},
+       protocol::WriteRequest{protocol::ChangeMember{Change::kPromote, "n3"}}},
       {R"("type": "demote", "node": "n3")",
-       server::WriteRequest{kv::ChangeMember{Change::kDemote, "n3"}}},
+       protocol::WriteRequest{protocol::ChangeMember{Change::kDemote, "n3"}}},
   };
 }
 
@@ -302,19 +308,17 @@ TEST(Session, SaysWhatTheClientHasSeen) {
     ExpectRequest(body, expected);
     ExpectRequest(Concat(body, R"(, "session": {})"), expected, SessionKey{});
     ExpectRequest(Concat(body, ", ", kSessionMember), expected,
-                  SessionKey{kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}});
+                  SessionKey{protocol::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}});
   }
 }
 
 TEST(Session, MayBeTheTextThatClientsPrint) {
-  const SessionKey token{kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}};
+  const SessionKey token{protocol::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}};
   for (const auto& [body, expected] : TakersOfSessions()) {
     ExpectRequest(Concat(body, R"(, "session": "9f3a1c20:12:2:5be1c09a")"), expected, token);
   }
   const std::string read = R"("type": "ryw_read", "key": 1, "session": )";
-  const auto at = [](uint64_t index) {
-    return server::RywReadRequest{"1", raft::Index(index), true};
-  };
+  const auto at = [](uint64_t index) { return protocol::RywReadRequest{"1", Index(index), true}; };
   ExpectRequest(read + "{}", at(0), SessionKey{});
   ExpectRequest(read + R"("9f3a1c20:12:2:5be1c09a")", at(0), token);
   ExpectRequest(read + R"("9f3a1c20:12-15:2:5be1c09a")", at(15), token);
@@ -328,14 +332,14 @@ TEST(Session, MayBeTheTextThatClientsPrint) {
 TEST(Session, KeepsWhatItHasSeenBeyondItsTokenInEveryRequest) {
   const auto seen_in = [](const std::string& body) {
     const Incoming in = Decode(Line(body), false, kRealClock);
-    return std::get<server::ClientRequest>(in.message).seen_index;
+    return std::get<protocol::ClientRequest>(in.message).seen_index;
   };
   for (const auto& [body, expected] : TakersOfSessions()) {
-    EXPECT_EQ(seen_in(Concat(body, R"(, "session": "9f3a1c20:12-15:2:5be1c09a")")), raft::Index(15))
+    EXPECT_EQ(seen_in(Concat(body, R"(, "session": "9f3a1c20:12-15:2:5be1c09a")")), Index(15))
         << body;
   }
   const std::string write = R"("type": "write", "key": 1, "value": 2, "last_write_index": )";
-  EXPECT_EQ(seen_in(Concat(write, "15, ", kSessionMember)), raft::Index(15));
+  EXPECT_EQ(seen_in(Concat(write, "15, ", kSessionMember)), Index(15));
   EXPECT_EQ(seen_in(Concat(write, "null, ", kSessionMember)), std::nullopt);
   EXPECT_EQ(seen_in(write + "15"), std::nullopt);
 }
@@ -344,7 +348,8 @@ TEST(Session, HasNumbersThatJsonCarriesAndMayHaveKeysOfLaterVersions) {
   ExpectRequest(
       R"("type": "read", "key": 1, "session": {"stamp": "00000000", "term": 9007199254740991, )"
       R"("cluster": "00000001", "index": 9007199254740991, "more": null})",
-      server::ReadRequest{"1"}, SessionKey{kv::Session{1, 9007199254740991, 9007199254740991, 0}});
+      protocol::ReadRequest{"1"},
+      SessionKey{protocol::Session{1, 9007199254740991, 9007199254740991, 0}});
 }
 
 TEST(Session, ThatIsNoneIsRefused) {
@@ -391,20 +396,20 @@ TEST(Session, IsRefusedForTheFirstFieldThatIsWrong) {
 
 struct Plain {
   std::string body;
-  kv::Operation operation;
+  protocol::Operation operation;
 };
 // Each write that accepts a `once`, and how it is decoded.
 const std::vector<Plain> kTakersOfOnce = {
-    {R"("type": "write", "key": 1, "value": 2)", kv::Write{"1", "2"}},
-    {R"("type": "cas", "key": 1, "from": 2, "to": 3)", kv::Cas{"1", "2", "3", false}},
-    {R"("type": "delete", "key": 1)", kv::Delete{"1"}},
-    {R"("type": "txn", "txn": [])", kv::Txn{}},
-    {R"("type": "add_member", "node": "n3")", kv::ChangeMember{Change::kAdd, "n3"}},
-    {R"("type": "remove_member", "node": "n3")", kv::ChangeMember{Change::kRemove, "n3"}},
+    {R"("type": "write", "key": 1, "value": 2)", protocol::Write{"1", "2"}},
+    {R"("type": "cas", "key": 1, "from": 2, "to": 3)", protocol::Cas{"1", "2", "3", false}},
+    {R"("type": "delete", "key": 1)", protocol::Delete{"1"}},
+    {R"("type": "txn", "txn": [])", protocol::Txn{}},
+    {R"("type": "add_member", "node": "n3")", protocol::ChangeMember{Change::kAdd, "n3"}},
+    {R"("type": "remove_member", "node": "n3")", protocol::ChangeMember{Change::kRemove, "n3"}},
     {R"("type": "replace_member", "node": "n3", "by": "n4")",
-     kv::ChangeMember{Change::kReplace, "n3", "n4"}},
-    {R"("type": "promote", "node": "n3")", kv::ChangeMember{Change::kPromote, "n3"}},
-    {R"("type": "demote", "node": "n3")", kv::ChangeMember{Change::kDemote, "n3"}},
+     protocol::ChangeMember{Change::kReplace, "n3", "n4"}},
+    {R"("type": "promote", "node": "n3")", protocol::ChangeMember{Change::kPromote, "n3"}},
+    {R"("type": "demote", "node": "n3")", protocol::ChangeMember{Change::kDemote, "n3"}},
 };
 
 constexpr std::string_view kKey = R"("key": "00000000000000ab")";
@@ -413,13 +418,13 @@ TEST(RequestOnce, NamesTheWriteForTheClient) {
   for (const auto& [body, operation] : kTakersOfOnce) {
     ExpectRequest(
         Concat(body, R"(, "once": {"client": 37, "seq": 5, "first_unanswered": 5, )", kKey, "}"),
-        server::WriteRequest{operation, kv::WriteId{37, 5, 5, 0xab}});
+        protocol::WriteRequest{operation, protocol::WriteId{37, 5, 5, 0xab}});
     ExpectRequest(Concat(body, R"(, "once": {"seq": 0, "client": 1, "more": [1], )", kKey, "}"),
-                  server::WriteRequest{operation, kv::WriteId{1, 0, 0, 0xab}});
+                  protocol::WriteRequest{operation, protocol::WriteId{1, 0, 0, 0xab}});
     ExpectRequest(Concat(body, R"(, "once": {"client": 37, "seq": 6, "first_unanswered": 4, )",
                          kKey, "}, ", kSessionMember),
-                  server::WriteRequest{operation, kv::WriteId{37, 6, 4, 0xab}},
-                  SessionKey{kv::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}});
+                  protocol::WriteRequest{operation, protocol::WriteId{37, 6, 4, 0xab}},
+                  SessionKey{protocol::Session{0x9f3a1c20, 12, 2, 0x5be1c09a}});
   }
 }
 

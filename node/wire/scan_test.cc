@@ -23,6 +23,20 @@
 #include "node/wire/gateway.h"
 
 namespace tidemark::wire {
+
+using json::BrokenScan;
+using json::Escaped;
+using json::Json;
+using json::JsonScan;
+using json::JsonView;
+using json::JsonViews;
+using json::kByteOrderMark;
+using json::ParseError;
+using json::ParseInWords;
+using json::ParseJson;
+using json::ScanJson;
+using json::ViewsOf;
+
 namespace {
 
 using namespace std::string_literals;
@@ -348,7 +362,7 @@ TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
     (void)ParseInWords(line, {}, &error);
     if (error.what.starts_with("duplicate") || line.starts_with(kByteOrderMark)) continue;
     const Incoming cut = Decode(line, /*truncated=*/true, {});
-    const std::optional<server::ClientRef>& from = std::get<Refused>(cut.message).from;
+    const std::optional<protocol::ClientRef>& from = std::get<Refused>(cut.message).from;
     if (from) {
       EXPECT_EQ(from->request, id) << Escaped(line, 1000);
     }

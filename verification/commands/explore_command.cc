@@ -61,7 +61,7 @@ std::string Mistake(const explore::WorldOptions& world) {
     return name.size() == 2 && name[0] == 'n' && name[1] > '0' &&
            static_cast<size_t>(name[1] - '0') <= world.nodes;
   };
-  for (const kv::ChangeMember& change : world.changes) {
+  for (const protocol::ChangeMember& change : world.changes) {
     if (!is_node(change.node)) return Concat("there is no node ", change.node);
     if (!change.by.empty() && !is_node(change.by)) return Concat("there is no node ", change.by);
   }

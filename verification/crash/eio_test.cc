@@ -109,7 +109,7 @@ absl::Status CheckWhatIsThere(cluster::RealWorld* world, const Outcome& outcome)
   std::map<std::string, int> last;
   for (const auto& [operation, yes] : outcome.acknowledged) last[KeyOf(operation)] = operation;
   for (const auto& [key, operation] : last) {
-    absl::StatusOr<wire::Json> body = dialogue.Ask("n1", Read(key));
+    absl::StatusOr<json::Json> body = dialogue.Ask("n1", Read(key));
     if (!body.ok()) return body.status();
     const int found = OperationOf(Text(*body, "value"));
     if (found < operation || KeyOf(found) != key) {

@@ -50,7 +50,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
   return options;
 }
 
-absl::Status Wrong(const std::string& what, const wire::Json& body) {
+absl::Status Wrong(const std::string& what, const json::Json& body) {
   return absl::InternalError(absl::StrCat(what, ": ", body.Spaced()));
 }
 
@@ -82,7 +82,7 @@ class FullDisks {
   std::string WhatNodesSay() {
     std::string said;
     for (const std::string& name : kNames) {
-      const absl::StatusOr<wire::Json> body = dialogue_.Ask(name, Status());
+      const absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
       absl::StrAppend(&said, "\n", name, ": ",
                       body.ok() ? body->Spaced() : std::string(body.status().message()));
       std::ifstream errors(absl::StrCat(dir_, "/", name, ".stderr"));
@@ -117,7 +117,7 @@ class FullDisks {
     const int number = ++last_write_;
     const std::string key = absl::StrCat("k", number % kKeys);
     const std::string value = absl::StrCat(number, ":", std::string(kValueBytes, 'v'));
-    absl::StatusOr<wire::Json> body = dialogue_.Ask(AnyNode(), Write(key, value));
+    absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), Write(key, value));
     if (!body.ok()) return body.status();
     open_[key].push_back(value);
     if (TypeOf(*body) == "write_ok") {
@@ -157,7 +157,7 @@ class FullDisks {
   absl::Status ReadEverywhere() {
     next_reader_.clear();
     for (const auto& [key, value] : values_) {
-      const absl::StatusOr<wire::Json> body = ReadSomewhere(key);
+      const absl::StatusOr<json::Json> body = ReadSomewhere(key);
       if (!body.ok()) return body.status();
       if (IsRefusal(*body) && full_at_term_) return LedByAnother(*body);
       const std::string found = Text(*body, "value");
@@ -170,16 +170,16 @@ class FullDisks {
     return absl::OkStatus();
   }
 
-  static bool IsRefusal(const wire::Json& body) { return Integer(body, "code") == kUnavailable; }
+  static bool IsRefusal(const json::Json& body) { return Integer(body, "code") == kUnavailable; }
 
   // Reads at any node. A node refuses if it has no room for the entries that it would have to apply
   // first; then the leader it names is asked, which is further ahead, and so on. When there is
   // space, every node serves in the end.
-  absl::StatusOr<wire::Json> ReadSomewhere(const std::string& key) {
+  absl::StatusOr<json::Json> ReadSomewhere(const std::string& key) {
     const Time limit = world_.Now() + kPatience;
     while (true) {
       const std::string node = next_reader_.empty() ? AnyNode() : next_reader_;
-      absl::StatusOr<wire::Json> body = dialogue_.Ask(node, Read(key));
+      absl::StatusOr<json::Json> body = dialogue_.Ask(node, Read(key));
       if (!body.ok() || !IsRefusal(*body) || world_.Now() >= limit) return body;
       next_reader_ = Text(*body, "leader");
       if (full_at_term_ && (next_reader_.empty() || next_reader_ == node)) return body;
@@ -189,7 +189,7 @@ class FullDisks {
   // If this machine was too busy for the heartbeats, another leader may have been elected
   // meanwhile. It can commit nothing while the others' disks are full, so it is right to have
   // `refused` a read.
-  absl::Status LedByAnother(const wire::Json& refused) {
+  absl::Status LedByAnother(const json::Json& refused) {
     int64_t latest = 0;
     for (const std::string& name : kNames) {
       const absl::StatusOr<int64_t> term = TermOf(name);
@@ -200,7 +200,7 @@ class FullDisks {
   }
 
   absl::StatusOr<int64_t> TermOf(const std::string& name) {
-    absl::StatusOr<wire::Json> body = dialogue_.Ask(name, Status());
+    absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
     if (!body.ok()) return body.status();
     return Integer(*body, "term");
   }
@@ -208,7 +208,7 @@ class FullDisks {
   // Cuts off the leader and gives space to one of the others. The remaining node has a full disk,
   // but must vote.
   absl::Status ElectSomebody() {
-    absl::StatusOr<wire::Json> body = dialogue_.Ask(AnyNode(), Status());
+    absl::StatusOr<json::Json> body = dialogue_.Ask(AnyNode(), Status());
     if (!body.ok()) return body.status();
     const std::string leader = Text(*body, "leader");
     std::vector<std::string> others;
@@ -251,7 +251,7 @@ class FullDisks {
     while (least < last_index_ && world_.Now() < limit) {
       least = last_index_;
       for (const std::string& name : kNames) {
-        absl::StatusOr<wire::Json> body = dialogue_.Ask(name, Status());
+        absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
         if (!body.ok()) return body.status();
         least = std::min(least, Integer(*body, "applied_index"));
       }

@@ -155,8 +155,8 @@ absl::Status KillRun::Take(const cluster::Line& line) {
   if (world_.Owns(line.to)) return terms_.See(line);
   const auto client = std::find_if(clients_.begin(), clients_.end(),
                                    [&](const SessionClient& c) { return c.name() == line.to; });
-  const absl::StatusOr<wire::Json> message = wire::ParseJson(line.text);
-  const wire::Json* body = message.ok() ? message->Find("body") : nullptr;
+  const absl::StatusOr<json::Json> message = json::ParseJson(line.text);
+  const json::Json* body = message.ok() ? message->Find("body") : nullptr;
   if (client == clients_.end() || body == nullptr) {
     return absl::DataLossError(
         absl::StrCat(line.node, " sent a message that is for no client: ", line.text));

@@ -58,7 +58,7 @@ class RolledBackTest : public ::testing::Test {
   bool N3Learns() {
     for (int tries = 0; tries < 600; ++tries) {
       const auto status = dialogue_.Ask("n3", Status());
-      const wire::Json* unlisted = status.ok() ? status->Find("unlisted") : nullptr;
+      const json::Json* unlisted = status.ok() ? status->Find("unlisted") : nullptr;
       if (unlisted != nullptr && unlisted->is_bool() && unlisted->bool_value()) return true;
       dialogue_.Listen(Duration::Millis(50));
     }

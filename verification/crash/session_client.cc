@@ -12,7 +12,7 @@
 namespace tidemark::crash {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr size_t kListLength = 32;
 constexpr size_t kLists = 8;

@@ -33,7 +33,7 @@ class SessionClient {
   std::string AskForNextList(const std::string& node);
   // Checks the body of an answer and remembers what it shows. Errors: DataLoss if something
   // acknowledged is missing or changed, or if the session went back.
-  absl::Status Take(const wire::Json& body);
+  absl::Status Take(const json::Json& body);
   // To be called when the node that was asked has died.
   void Lost();
 
@@ -49,15 +49,15 @@ class SessionClient {
   std::string Delete(const std::string& node);
   std::string KeyOf(uint64_t list) const;
   std::string Request(Kind kind, uint64_t list, const std::string& node,
-                      std::vector<wire::Json::Member> body);
-  absl::Status TakeError(const wire::Json& body);
-  absl::Status TakeSession(const wire::Json& body);
-  absl::Status CheckList(const wire::Json& value) const;
-  absl::Status Violation(const std::string& what, const wire::Json& seen) const;
+                      std::vector<json::Json::Member> body);
+  absl::Status TakeError(const json::Json& body);
+  absl::Status TakeSession(const json::Json& body);
+  absl::Status CheckList(const json::Json& value) const;
+  absl::Status Violation(const std::string& what, const json::Json& seen) const;
 
   const std::string name_;
   Random random_;
-  wire::Json session_ = wire::Json::Object();
+  json::Json session_ = json::Json::Object();
   int64_t session_index_ = 0;
   std::map<uint64_t, List> lists_;  // by number; the last one is appended to
   uint64_t last_list_ = 1;

@@ -47,10 +47,10 @@ std::string WriteOf(int msg_id, int value) {
 }
 std::string ReadOf(int msg_id) { return Message(msg_id, R"("type": "read", "key": "x")"); }
 
-std::vector<wire::Json::Member> RywRead(const std::string& key) {
-  return {{"type", wire::Json::String("ryw_read")},
-          {"key", wire::Json::String(key)},
-          {"last_write_index", wire::Json::Number(int64_t{0})}};
+std::vector<json::Json::Member> RywRead(const std::string& key) {
+  return {{"type", json::Json::String("ryw_read")},
+          {"key", json::Json::String(key)},
+          {"last_write_index", json::Json::Number(int64_t{0})}};
 }
 
 // Returns the log record that says up to which index the log is committed, encoded as in node/wire.
@@ -246,7 +246,7 @@ TEST_F(StartTest, ANodeServesWhatItKnewToBeCommitted) {
   cluster::RealWorld world(options);
   ASSERT_TRUE(world.StartAndInit(options.names).ok());
   Dialogue dialogue(&world, kPatience);
-  const wire::Json written = *dialogue.Ask("n1", Write("x", "kept"));
+  const json::Json written = *dialogue.Ask("n1", Write("x", "kept"));
   ASSERT_EQ(TypeOf(written), "write_ok");
   // There are no further writes, so the nodes must note on their own how far the log is committed.
   const auto all_have_noted = [&] {

@@ -8,7 +8,7 @@
 
 namespace tidemark::crash {
 
-using wire::Json;
+using json::Json;
 
 int64_t Dialogue::Send(const std::string& node, std::vector<Json::Member> body) {
   asked_[++last_msg_id_] = node;
@@ -28,7 +28,7 @@ void Dialogue::Listen(Duration span) {
       ended_.insert_or_assign(exit->node, exit->status);
       continue;
     }
-    const absl::StatusOr<Json> message = wire::ParseJson(std::get<cluster::Line>(seen).text);
+    const absl::StatusOr<Json> message = json::ParseJson(std::get<cluster::Line>(seen).text);
     const Json* body = message.ok() ? message->Find("body") : nullptr;
     if (body != nullptr) answers_.insert_or_assign(Integer(*body, "in_reply_to"), *body);
   }

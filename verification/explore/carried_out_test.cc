@@ -41,13 +41,13 @@ WorldOptions Options() {
 // All have voted for n1 in term 1 and have its first entry.
 DurableState FirstDisk() {
   raft::ConfigurationEntry first;
-  first.configuration.cluster = raft::ClusterId(0xc1);
+  first.configuration.cluster = ClusterId(0xc1);
   for (size_t n = 0; n < kNodes; ++n) first.configuration.members.push_back(MemberOf(n));
   first.stamp = raft::Stamp(7);
   DurableState disk;
-  disk.hard_state = {raft::Term(1), MemberOf(0)};
-  disk.log = {std::make_shared<const raft::Entry>(
-      raft::Entry{{raft::Term(1), raft::Index(1)}, std::move(first)})};
+  disk.hard_state = {Term(1), MemberOf(0)};
+  disk.log = {
+      std::make_shared<const raft::Entry>(raft::Entry{{Term(1), Index(1)}, std::move(first)})};
   return disk;
 }
 
@@ -119,7 +119,7 @@ class HostedNode final : private host::Ports {
     // Servers say more to each other than the core does.
     if (std::holds_alternative<raft::Body>(message.body)) sent_.push_back(std::move(message));
   }
-  void SendReply(server::Reply&& /*reply*/) override {}
+  void SendReply(protocol::Reply&& /*reply*/) override {}
 
   const size_t number_;
   server::Options options_;
@@ -225,9 +225,10 @@ class Twins {
     explored_[n]->Propose(WriteCommand(++writes_), &out);
     // A server takes commands from other servers. It sends them nothing more about an opening.
     const size_t other = (n + 1) % kNodes;
-    const kv::Command command{{}, kv::OpenWriter{Concat("w", writes_), 1, 1, 1}, false, {}};
+    const protocol::Command command{
+        {}, protocol::OpenWriter{Concat("w", writes_), 1, 1, 1}, false, {}};
     const server::ForwardWrite write{kv::Encode(command)};
-    hosted_[n]->Give(server::PeerMessage{{MemberOf(other), MemberOf(n), raft::ClusterId(0xc1)},
+    hosted_[n]->Give(server::PeerMessage{{MemberOf(other), MemberOf(n), ClusterId(0xc1)},
                                          server::Question{1, writes_, write}});
     Compare(n, "gets a write", std::move(out));
   }

@@ -22,18 +22,18 @@ namespace tidemark::explore {
 raft::Payload Opening();
 raft::Payload WriteCommand(uint64_t number);
 // The request with this number, which operators may repeat.
-raft::Payload ChangeCommand(size_t number, const kv::ChangeMember& change);
+raft::Payload ChangeCommand(size_t number, const protocol::ChangeMember& change);
 
 // Reads "add:n4", "remove:n3", "replace:n3:n4", "promote:n4" or "demote:n3"; nullopt if it is
 // something else.
-std::optional<kv::ChangeMember> ParseChange(std::string_view text);
+std::optional<protocol::ChangeMember> ParseChange(std::string_view text);
 // Returns, for example, "replace n3 by n4".
-std::string TextOf(const kv::ChangeMember& change);
+std::string TextOf(const protocol::ChangeMember& change);
 
 // The membership in the state of a node that has applied `log` up to `committed`.
-Membership MembershipIn(const raft::Log& log, raft::Index committed);
+Membership MembershipIn(const raft::Log& log, Index committed);
 // What operators have asked for according to the same entries, without the product's own code.
-check::WantedMembers WantedIn(const raft::Log& log, raft::Index committed);
+safety::WantedMembers WantedIn(const raft::Log& log, Index committed);
 
 }  // namespace tidemark::explore
 

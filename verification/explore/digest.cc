@@ -46,7 +46,7 @@ Digest& Digest::Add(std::string_view text) {
   return *this;
 }
 
-Digest& Digest::Add(const raft::Member& member) {
+Digest& Digest::Add(const Member& member) {
   const auto& [id, incarnation] = member;
   return Add(std::string_view(id)).Add(incarnation);
 }

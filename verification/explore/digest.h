@@ -30,7 +30,7 @@ class Digest {
     return Add(uint64_t{number.value()});
   }
 
-  Digest& Add(const raft::Member& member);
+  Digest& Add(const Member& member);
   Digest& Add(const raft::LogPosition& position);
   Digest& Add(const raft::HardState& hard_state);
   Digest& Add(const raft::LogBase& base);

@@ -6,9 +6,6 @@
 namespace tidemark::explore {
 namespace {
 
-using raft::Member;
-using raft::Term;
-
 bool Keeps(const DurableState& disk, Term term, const Member& vote) {
   const raft::HardState& kept = disk.hard_state;
   return kept.term > term || (kept.term == term && kept.voted_for == vote);
@@ -21,7 +18,7 @@ std::optional<std::string> BrokenVote(const DurableState& disk, Term term, const
 
 std::optional<std::string> BrokenAppend(const DurableState& disk, const raft::AppendReply& reply) {
   const auto* appended = std::get_if<raft::Appended>(&reply.result);
-  if (appended == nullptr || appended->match_index <= raft::Index(disk.log.size())) {
+  if (appended == nullptr || appended->match_index <= Index(disk.log.size())) {
     return std::nullopt;
   }
   return "entries are acknowledged before they are on disk";
@@ -36,7 +33,7 @@ void DurableState::Write(const Record& record) {
                           hard_state = {};
                         },
                         [this](const raft::EntryRef& entry) {
-                          TM_ASSERT(entry->at.index <= raft::Index(log.size() + 1));
+                          TM_ASSERT(entry->at.index <= Index(log.size() + 1));
                           log.resize(entry->at.index.value() - 1);
                           log.push_back(entry);
                         },

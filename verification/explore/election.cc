@@ -93,7 +93,7 @@ std::optional<check::Violation> Universe::CheckRecovery(const World& world) {
 // Returns whether the others are a majority in each configuration that may be in force: the last
 // committed one, and those behind it in any log. A node that has lost its disk has no vote.
 bool Universe::CanDoWithout(size_t absent, const World& world) const {
-  const auto counts = [&](size_t n, raft::Incarnation incarnation) {
+  const auto counts = [&](size_t n, Incarnation incarnation) {
     return n != absent && model_.node(world.nodes[n]).incarnation == incarnation;
   };
   const std::vector<Past::Committed>& committed = pasts_[world.past].past.committed;

@@ -7,7 +7,7 @@
 #include "node/kv/membership.h"
 #include "verification/explore/digest.h"
 
-namespace tidemark::raft {
+namespace tidemark {
 namespace {
 
 uint64_t Distance(Time now, Time moment) {
@@ -22,7 +22,7 @@ uint64_t DistanceAhead(Time now, Time moment) { return Distance(now, std::max(no
 // Has access to the private members of the core's classes. It reads each class through a structured
 // binding. So after a new field is added, this does not compile until the field is added here too,
 // or left out on purpose.
-struct StateView {
+struct raft::StateView {
   const Time now;
   const bool members_change;
   explore::Digest* const digest;
@@ -53,7 +53,7 @@ struct StateView {
 
 // The omitted fields follow from the others, are empty after CollectReady, or are only for the
 // operator. The time-outs do not adapt here, and nobody is pinged.
-void StateView::Add(const Raft& raft) {
+void raft::StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
@@ -95,14 +95,14 @@ void StateView::Add(const Raft& raft) {
 }
 
 // The configurations of the log are among its entries, and the one at its base is in the snapshot.
-void StateView::Add(const Log& log) const {
+void raft::StateView::Add(const Log& log) const {
   const auto& [base, last, base_end_bytes, base_configuration, entries, configurations,
                latest_configuration, hashes] = log;
   digest->Add(base).Add(log.last_index());
   for (const auto& [entry, term, end_bytes] : entries) digest->Add(entry);
 }
 
-void StateView::Add(const Room& room) const {
+void raft::StateView::Add(const Room& room) const {
   const auto& [known, full, sequence, bytes, under_way, used, steps] = room;
   digest->Add(uint64_t{known}).Add(uint64_t{full});
   if (!known) return;
@@ -110,21 +110,21 @@ void StateView::Add(const Room& room) const {
   for (const auto& [step, used_by_step] : steps) digest->Add(step - persisted).Add(used_by_step);
 }
 
-void StateView::Add(const IncomingSnapshot& incoming) const {
+void raft::StateView::Add(const IncomingSnapshot& incoming) const {
   const auto& [snapshot, last_message, received, written, unwritten_pieces, failed] = incoming;
   const auto& [leader, echo] = last_message;
   digest->Add(snapshot).Add(leader).Add(echo).Add(received).Add(written).Add(unwritten_pieces);
   digest->Add(uint64_t{failed});
 }
 
-void StateView::Add(const Follower& role) const {
+void raft::StateView::Add(const Follower& role) const {
   const auto& [leader, sticky_until, election_deadline] = role;
   digest->Add(std::string_view(leader))
       .Add(DistanceAhead(now, sticky_until))
       .Add(DistanceAhead(now, election_deadline));
 }
 
-void StateView::Add(const Candidate& role) const {
+void raft::StateView::Add(const Candidate& role) const {
   const auto& [ballot, deadline, own_vote_sequence, votes] = role;
   digest->Add(static_cast<uint64_t>(ballot))
       .Add(DistanceAhead(now, deadline))
@@ -133,7 +133,7 @@ void StateView::Add(const Candidate& role) const {
 }
 
 // No disk is ever full here, so it does not matter when the leader may leave a full one.
-void StateView::Add(const Leader& role) const {
+void raft::StateView::Add(const Leader& role) const {
   const auto& [no_op_index, rounds, heartbeat_deadline, patience, quorum_deadline, peers, reads,
                own_disk, former, transfer, did_not_take_over, may_ask_again_at,
                may_leave_full_disk_at, wanted, last_at_heartbeats, readmitted] = role;
@@ -161,7 +161,7 @@ void StateView::Add(const Leader& role) const {
 
 // As long as it is not told a membership, a leader never changes the members, and what it notes for
 // that purpose has no effect.
-void StateView::AddChanges(const Leader& role) const {
+void raft::StateView::AddChanges(const Leader& role) const {
   digest->Add(uint64_t{role.wanted.has_value()});
   if (role.wanted) digest->Add(kv::HashMembership(*role.wanted));
   digest->Add(uint64_t{role.last_at_heartbeats.size()});
@@ -170,7 +170,7 @@ void StateView::AddChanges(const Leader& role) const {
   for (const Progress& peer : role.peers) digest->Add(uint64_t{peer.heartbeats_near_ > 0});
 }
 
-void StateView::Add(const Rounds& rounds) const {
+void raft::StateView::Add(const Rounds& rounds) const {
   const auto& [keep, grain, last, begun] = rounds;
   digest->Add(last);
   for (const auto& [first, at] : begun) {
@@ -180,13 +180,13 @@ void StateView::Add(const Rounds& rounds) const {
   }
 }
 
-void StateView::Add(const DiskWatch& disk) const {
+void raft::StateView::Add(const DiskWatch& disk) const {
   const auto& [watched, since, others_have] = disk;
   digest->Add(watched);
   if (watched) digest->Add(Distance(now, since)).Add(Distance(now, others_have));
 }
 
-void StateView::Add(const Progress& progress) const {
+void raft::StateView::Add(const Progress& progress) const {
   const auto& [peer, state, probe_unanswered, round_due, notice_due, entries_sent, probed,
                match_index, acknowledged, acknowledged_round, lost, is_sent_rollback,
                rollback_round, next_index, sent_commit, inflight, transfer, receiver_watch,
@@ -218,7 +218,7 @@ void StateView::Add(const Progress& progress) const {
   if (receiver_watch) Add(*receiver_watch);
 }
 
-void StateView::Add(const SnapshotTransfer& transfer) const {
+void raft::StateView::Add(const SnapshotTransfer& transfer) const {
   const auto& [snapshot, probe_due, position_known, one_at_a_time, next, written, reads, probed,
                last_probe, sent_bytes] = transfer;
   digest->Add(snapshot)
@@ -230,12 +230,12 @@ void StateView::Add(const SnapshotTransfer& transfer) const {
   digest->Add(reads).Add(probed).Add(last_probe);
 }
 
-void StateView::Add(const ReceiverWatch& receiver_watch) const {
+void raft::StateView::Add(const ReceiverWatch& receiver_watch) const {
   const auto& [advanced_at, written, least_lacking] = receiver_watch;
   digest->Add(Distance(now, advanced_at)).Add(written).Add(least_lacking);
 }
 
-}  // namespace tidemark::raft
+}  // namespace tidemark
 
 namespace tidemark::explore {
 

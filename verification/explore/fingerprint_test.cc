@@ -12,11 +12,29 @@
 #include "node/raft/testing/node_under_test.h"
 #include "verification/explore/digest.h"
 
-namespace tidemark::raft {
-namespace {
+namespace tidemark::explore {
 
-using explore::CopyOf;
-using explore::FingerprintOf;
+using raft::Admission;
+using raft::Appended;
+using raft::AppendReply;
+using raft::Ballot;
+using raft::Body;
+using raft::Bootstrap;
+using raft::HardState;
+using raft::Header;
+using raft::kBootId;
+using raft::kCluster;
+using raft::kN1;
+using raft::kN2;
+using raft::Options;
+using raft::Payload;
+using raft::Raft;
+using raft::Ready;
+using raft::RequestVote;
+using raft::Restored;
+using raft::Vote;
+
+namespace {
 
 // Timeouts that are always the same.
 Options WithoutChance() {
@@ -129,4 +147,4 @@ TEST(Copy, GoesOnByItself) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::explore

@@ -24,7 +24,7 @@ Marks MarksOf(size_t size, At at) {
 
 std::vector<Electors> ElectorsOf(const raft::Log& log) {
   std::vector<Electors> electors;
-  for (raft::Index i(1); i <= log.last_index(); i = i.Next()) {
+  for (Index i(1); i <= log.last_index(); i = i.Next()) {
     const raft::ConfigurationEntry* const entry = ConfigurationIn(*log.At(i));
     if (entry != nullptr) electors.push_back(ElectorsIn(i, entry->configuration));
   }
@@ -52,7 +52,7 @@ KnownNode Know(std::unique_ptr<const Node> node, uint64_t fingerprint, bool memb
   known.pending_records = node->pending_records();
   known.commit = raft.commit_index().value();
   known.log = MarksOf(raft.log().last_index().value(),
-                      [&](size_t i) { return raft.log().At(raft::Index(i + 1)); });
+                      [&](size_t i) { return raft.log().At(Index(i + 1)); });
   known.disk = MarksOf(node->disk().log.size(), [&](size_t i) { return node->disk().log[i]; });
   known.electors = ElectorsOf(raft.log());
   known.incarnation = raft.self().incarnation;
@@ -174,7 +174,7 @@ Step Model::Run(const Node& before, Event event) {
   }
   step.node = Add(*after);
   for (const raft::Message& message : out.messages) step.sent.push_back(Add(message));
-  for (const raft::Index index : out.confirmed_reads) {
+  for (const Index index : out.confirmed_reads) {
     step.confirmed_reads.push_back(index.value());
   }
   return step;

@@ -25,7 +25,7 @@ namespace tidemark::explore {
 // One position of a log, in the form in which logs are compared: `chain` is a hash of everything up
 // to there.
 struct Mark {
-  raft::Term term;
+  Term term;
   uint64_t chain = 0;
   bool operator==(const Mark&) const = default;
 };
@@ -36,7 +36,7 @@ using Marks = absl::InlinedVector<Mark, 6>;
 struct KnownNode {
   std::unique_ptr<const Node> node;
   uint64_t fingerprint = 0;
-  raft::Term term;
+  Term term;
   bool leads = false;
   bool transfers = false;  // hands its leadership over
   bool sticky_follower = false;
@@ -47,7 +47,7 @@ struct KnownNode {
   Marks log;                       // in memory
   Marks disk;                      // what a crash would leave
   std::vector<Electors> electors;  // of each configuration in `log`
-  raft::Incarnation incarnation;
+  Incarnation incarnation;
   // Leads, has a vote, and has no change of the members to make. Only if members change.
   bool settled = false;
 };

@@ -50,16 +50,16 @@ void MoveAppend(std::vector<T>* from, std::vector<T>* to) {
 
 }  // namespace
 
-raft::NodeId NameOf(size_t node) { return Concat("n", node + 1); }
-size_t NumberOf(const raft::NodeId& name) {
+NodeId NameOf(size_t node) { return Concat("n", node + 1); }
+size_t NumberOf(const NodeId& name) {
   size_t node = 0;
   while (node < kMostNodes && NameOf(node) != name) ++node;
   TM_ASSERT(node < kMostNodes);
   return node;
 }
-raft::Member MemberOf(size_t node) { return MemberOf(node, 0); }
-raft::Member MemberOf(size_t node, size_t wipes) {
-  return {NameOf(node), raft::Incarnation(11 * (node + 1) + 100 * wipes)};
+Member MemberOf(size_t node) { return MemberOf(node, 0); }
+Member MemberOf(size_t node, size_t wipes) {
+  return {NameOf(node), Incarnation(11 * (node + 1) + 100 * wipes)};
 }
 
 Node::Node(size_t number, const WorldOptions& options, DurableState disk, Lives lives)

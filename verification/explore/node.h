@@ -19,17 +19,17 @@
 namespace tidemark::explore {
 
 // Returns, for example, "n1" for 0.
-raft::NodeId NameOf(size_t node);
+NodeId NameOf(size_t node);
 // Returns 0 for "n1".
-size_t NumberOf(const raft::NodeId& name);
-raft::Member MemberOf(size_t node);
+size_t NumberOf(const NodeId& name);
+Member MemberOf(size_t node);
 // Returns the member with the incarnation that it has after losing its disk `wipes` times.
-raft::Member MemberOf(size_t node, size_t wipes);
+Member MemberOf(size_t node, size_t wipes);
 
 // What a node sends in one step, and the reads that it confirms.
 struct Departures {
   std::vector<raft::Message> messages;
-  std::vector<raft::Index> confirmed_reads;
+  std::vector<Index> confirmed_reads;
   std::optional<std::string> broken_promise;
 };
 
@@ -121,7 +121,7 @@ class Node {
   // What the core was told last, and in which term. It has the same, so this makes no two nodes
   // different.
   Membership told_;
-  raft::Term told_in_;
+  Term told_in_;
 };
 
 }  // namespace tidemark::explore

@@ -11,7 +11,7 @@ namespace {
 
 bool IsPrefix(const raft::Log& prefix, const raft::Log& log) {
   if (prefix.last_index() > log.last_index()) return false;
-  for (raft::Index i(1); i <= prefix.last_index(); i = i.Next()) {
+  for (Index i(1); i <= prefix.last_index(); i = i.Next()) {
     if (prefix.At(i) != log.At(i)) return false;
   }
   return true;
@@ -60,7 +60,7 @@ bool RaisedByStranger(const raft::Raft& before, const raft::Raft& after, const H
 bool WantsOthers(const Node& node) {
   if (node.wanted() == nullptr) return false;
   const raft::Raft& raft = node.raft();
-  const check::WantedMembers wanted = WantedIn(raft.log(), raft.commit_index());
+  const safety::WantedMembers wanted = WantedIn(raft.log(), raft.commit_index());
   const auto& members = node.wanted()->members;
   return !std::equal(members.begin(), members.end(), wanted.members().begin(),
                      wanted.members().end(), [](const WantedMember& one, const auto& other) {

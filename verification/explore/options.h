@@ -89,7 +89,7 @@ struct WorldOptions {
   // Leaders change the members until they are those that operators want, and take members back that
   // have lost their disks. Otherwise the members stay those of the bootstrap.
   bool members_change = false;
-  std::vector<kv::ChangeMember> changes = {};  // what operators may ask for
+  std::vector<protocol::ChangeMember> changes = {};  // what operators may ask for
   // The names of rules that are not checked, to see what breaking them leads to.
   std::vector<std::string> unchecked = {};
 

@@ -14,7 +14,7 @@ using Broken = std::optional<check::Violation>;
 // Returns the node with this number when it was this incarnation. What its disk had then still
 // counts, since nobody relies on the promises of another incarnation.
 const KnownNode& AsIncarnation(Standings nodes, const Past& past, size_t n,
-                               raft::Incarnation incarnation) {
+                               Incarnation incarnation) {
   for (const KnownNode* const former : past.former) {
     if (former->node->number() == n && former->incarnation == incarnation) return *former;
   }
@@ -24,7 +24,7 @@ const KnownNode& AsIncarnation(Standings nodes, const Past& past, size_t n,
 // A voter may be in a later term by now.
 Broken CheckVotes(Standings nodes, size_t stepped, const Past& past) {
   const KnownNode& leader = *nodes[stepped];
-  const auto voted = [&](size_t n, raft::Incarnation incarnation) {
+  const auto voted = [&](size_t n, Incarnation incarnation) {
     const KnownNode& voter = AsIncarnation(nodes, past, n, incarnation);
     const raft::HardState& disk = voter.node->disk().hard_state;
     return voter.incarnation == incarnation &&
@@ -111,7 +111,7 @@ Broken CheckMatching(Standings nodes, size_t stepped) {
 Broken CheckDurable(Standings nodes, const Past& past) {
   if (past.committed.empty()) return std::nullopt;
   const size_t last = past.committed.size() - 1;
-  const auto keeps = [&](size_t n, raft::Incarnation incarnation) {
+  const auto keeps = [&](size_t n, Incarnation incarnation) {
     const KnownNode& node = AsIncarnation(nodes, past, n, incarnation);
     return node.incarnation == incarnation && Has(node.disk, last, past.committed[last].chain);
   };

@@ -33,10 +33,10 @@ namespace tidemark::explore {
 struct Past {
   struct Committed {
     uint64_t chain = 0;
-    raft::Term term;  // the term of the node that first took it for committed
+    Term term;  // the term of the node that first took it for committed
   };
   std::vector<Committed> committed;  // from index 1 on
-  std::vector<std::pair<raft::Term, size_t>> leaders;
+  std::vector<std::pair<Term, size_t>> leaders;
   size_t asked_at = 0;  // how much was committed when the last read began
   // These point to what the model knows for ever:
   const Electors* deciders = nullptr;    // who decided that the last of `committed` is

@@ -36,7 +36,7 @@ Voters VotersAmong(const std::vector<raft::ConfiguredMember>& members) {
 
 }  // namespace
 
-Electors ElectorsIn(raft::Index index, const raft::Configuration& configuration) {
+Electors ElectorsIn(Index index, const raft::Configuration& configuration) {
   Electors electors{
       index.value(), Digest().Add(configuration).value(), VotersAmong(configuration.members), {}};
   if (configuration.former) electors.former = VotersAmong(configuration.former->members);

@@ -16,7 +16,7 @@
 namespace tidemark::explore {
 
 // The incarnation of each node that has a vote, by the node's number; zero: it has none.
-using Voters = std::array<raft::Incarnation, kMostNodes>;
+using Voters = std::array<Incarnation, kMostNodes>;
 
 struct Electors {
   size_t index = 0;  // of the configuration
@@ -25,9 +25,9 @@ struct Electors {
   std::optional<Voters> former;  // while the voters are being changed
 };
 
-Electors ElectorsIn(raft::Index index, const raft::Configuration& configuration);
+Electors ElectorsIn(Index index, const raft::Configuration& configuration);
 
-using Counts = absl::FunctionRef<bool(size_t node, raft::Incarnation incarnation)>;
+using Counts = absl::FunctionRef<bool(size_t node, Incarnation incarnation)>;
 
 // Whether those that count are more than half of the voters, and also of the former ones if there
 // are any.

@@ -15,9 +15,7 @@
 namespace tidemark::explore {
 namespace {
 
-using raft::Index;
 using raft::Stamp;
-using raft::Term;
 
 constexpr size_t kFirstOfStart = 50;  // requests that are made before the start
 
@@ -186,8 +184,8 @@ World Unbootstrapped(const WorldOptions& options, Universe* universe) {
 }
 
 void AddLearner(size_t n, Calm* calm) {
-  const kv::ChangeMember add{
-      .kind = kv::ChangeMember::Kind::kAdd, .node = NameOf(n), .role = MemberRole::kLearner};
+  const protocol::ChangeMember add{
+      .kind = protocol::ChangeMember::Kind::kAdd, .node = NameOf(n), .role = MemberRole::kLearner};
   calm->Do(0, [&](Node* node, Departures* out) {
     node->Propose(ChangeCommand(kFirstOfStart + n, add), out);
   });

@@ -18,46 +18,47 @@
 namespace tidemark::fuzz_parsers {
 namespace {
 
-constexpr kv::Session kState{0x9f3a1c20, 12, 2, 0x5be1c09a};
+constexpr protocol::Session kState{0x9f3a1c20, 12, 2, 0x5be1c09a};
 
 // The line protocol takes the same request, so its keys and values are canonical, and its numbers
 // within their ranges.
-std::string CheckedLine(server::ClientRequest request) {
+std::string CheckedLine(protocol::ClientRequest request) {
   request.from.client = "c1";
-  const std::string line = wire::RequestLine("n1", request);
-  const std::optional<wire::JsonScan> scan = wire::ScanJson(line, /*max_depth=*/200);
+  const std::string line = protocol::RequestLine("n1", request);
+  const std::optional<json::JsonScan> scan = json::ScanJson(line, /*max_depth=*/200);
   TM_ASSERT(scan.has_value());
-  wire::Problem problem;
-  const wire::Checked body(*scan->root().Find("body"), &problem);
-  const server::ClientRequest again = wire::DecodeClientRequest(
-      *wire::FindRequest(body.Field("type").Text(), wire::Source::kClient), body, "c1", 0);
+  json::Problem problem;
+  const json::Checked body(*scan->root().Find("body"), &problem);
+  const protocol::ClientRequest again = protocol::DecodeClientRequest(
+      *protocol::FindRequest(body.Field("type").Text(), protocol::Source::kClient), body, "c1", 0);
   TM_ASSERT(!problem.found() && again.body == request.body && again.session == request.session);
   return line;
 }
 
 // The reply repeats the client's keys, to see that they stay text.
-server::ReplyBody ReplyTo(const server::RequestBody& request, bool fails) {
-  const server::Served served = server::ServedByLeader{"n\r\n1"};
-  const raft::Index index(kState.index);
-  if (fails) return server::Error{server::ErrorCode::kUnavailable, "no leader"};
-  if (const auto* read = std::get_if<server::RywReadRequest>(&request)) {
-    return server::RywReadOk{read->key, served, kv::KeyMeta{kState.index, kState.stamp, 5}};
+protocol::ReplyBody ReplyTo(const protocol::RequestBody& request, bool fails) {
+  const protocol::Served served = protocol::ServedByLeader{"n\r\n1"};
+  const Index index(kState.index);
+  if (fails) return protocol::Error{protocol::ErrorCode::kUnavailable, "no leader"};
+  if (const auto* read = std::get_if<protocol::RywReadRequest>(&request)) {
+    return protocol::RywReadOk{read->key, served, protocol::KeyMeta{kState.index, kState.stamp, 5}};
   }
-  if (const auto* scan = std::get_if<server::ScanRequest>(&request)) {
-    return server::ScanOk{{{}, 0, std::max(scan->scan.after, scan->scan.prefix)}, kState, served};
+  if (const auto* scan = std::get_if<protocol::ScanRequest>(&request)) {
+    return protocol::ScanOk{{{}, 0, std::max(scan->scan.after, scan->scan.prefix)}, kState, served};
   }
-  if (const auto* changes = std::get_if<server::ChangesRequest>(&request)) {
+  if (const auto* changes = std::get_if<protocol::ChangesRequest>(&request)) {
     const std::string key = std::max<std::string>(changes->watch.key, "\"\"");
-    return server::ChangesOk{{{{12, kv::Change::Kind::kWrite, key, key, kState}}, kState}, served};
+    return protocol::ChangesOk{{{{12, protocol::Change::Kind::kWrite, key, key, kState}}, kState},
+                               served};
   }
-  const auto* const write = std::get_if<server::WriteRequest>(&request);
-  if (write == nullptr) return server::Error{server::ErrorCode::kUnavailable, "removed"};
-  if (const auto* txn = std::get_if<kv::Txn>(&write->operation)) {
-    return server::TxnOk{txn->ops, index};
+  const auto* const write = std::get_if<protocol::WriteRequest>(&request);
+  if (write == nullptr) return protocol::Error{protocol::ErrorCode::kUnavailable, "removed"};
+  if (const auto* txn = std::get_if<protocol::Txn>(&write->operation)) {
+    return protocol::TxnOk{txn->ops, index};
   }
-  if (std::holds_alternative<kv::Write>(write->operation)) return server::WriteOk{index};
-  if (std::holds_alternative<kv::Delete>(write->operation)) return server::DeleteOk{index};
-  return server::OpenOk{3, 4};
+  if (std::holds_alternative<protocol::Write>(write->operation)) return protocol::WriteOk{index};
+  if (std::holds_alternative<protocol::Delete>(write->operation)) return protocol::DeleteOk{index};
+  return protocol::OpenOk{3, 4};
 }
 
 // Each head consists of printable lines, and each body is as long as its head says, and is JSON.
@@ -74,7 +75,7 @@ void CheckResponses(std::string_view output) {
     if (output.empty() || output.starts_with("HTTP/1.1 ")) continue;  // HEAD, 100, 304
     if (is_stream) return;
     TM_ASSERT(length && *length <= output.size());
-    TM_ASSERT(wire::ScanJson(output.substr(0, *length), /*max_depth=*/200).has_value());
+    TM_ASSERT(json::ScanJson(output.substr(0, *length), /*max_depth=*/200).has_value());
     output.remove_prefix(*length);
   }
 }
@@ -88,7 +89,7 @@ std::vector<std::string> Converse(std::string_view input, size_t piece) {
   for (; !input.empty(); input.remove_prefix(std::min(piece, input.size()))) {
     client.Send(input.substr(0, piece));
     while (lines.size() < client.asked.size()) {
-      const server::ClientRequest request = client.asked[lines.size()];
+      const protocol::ClientRequest request = client.asked[lines.size()];
       lines.push_back(CheckedLine(request));
       // An error ends a stream.
       client.Answer(ReplyTo(request.body, /*fails=*/lines.size() % 3 == 0), kState);

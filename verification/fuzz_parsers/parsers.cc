@@ -64,19 +64,19 @@ constexpr wire::GatewayOptions kOptions{.of_one_client = true};
 
 std::string Recorded(const server::Input& input) {
   std::string part;
-  recording::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
+  recorder::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
   return part.substr(1);
 }
 
 // A recorded request is the same when it is read, and so is the line that `harness merge` prints.
-void CheckRecorded(server::ClientRequest request) {
+void CheckRecorded(protocol::ClientRequest request) {
   if (request.from.client.empty()) request.from.client = "c1";
   const std::string recorded = Recorded(request);
-  const absl::StatusOr<recording::StepInputs> read = recording::ReadInputs(recorded);
+  const absl::StatusOr<recorder::StepInputs> read = recorder::ReadInputs(recorded);
   TM_ASSERT(read.ok() && Recorded(read->inputs.front()) == recorded);
-  const std::string line = wire::RequestLine("n1", request);
+  const std::string line = protocol::RequestLine("n1", request);
   const wire::ClientLine again = wire::DecodeClientLine(line, /*truncated=*/false, kOptions);
-  const auto* const same = std::get_if<server::ClientRequest>(&again.message);
+  const auto* const same = std::get_if<protocol::ClientRequest>(&again.message);
   TM_ASSERT(same != nullptr && Recorded(*same) == recorded);
 }
 
@@ -84,17 +84,17 @@ bool AcceptsLine(std::string_view input) {
   const bool truncated = input.starts_with('~');  // the beginning of a line that is too long
   if (truncated) input.remove_prefix(1);
   const wire::ClientLine line = wire::DecodeClientLine(input, truncated, kOptions);
-  const auto* const request = std::get_if<server::ClientRequest>(&line.message);
+  const auto* const request = std::get_if<protocol::ClientRequest>(&line.message);
   if (request != nullptr) CheckRecorded(*request);
   const auto* refused = std::get_if<wire::Refused>(&line.message);
   if (refused == nullptr) return true;
   std::string reply;
   if (refused->from) {
-    wire::AppendReply("n1", 0, {*refused->from, refused->error}, /*stock=*/false, &reply);
+    protocol::AppendReply("n1", 0, {*refused->from, refused->error}, /*stock=*/false, &reply);
   } else {
-    wire::AppendRefusal(0, refused->error, &reply);
+    protocol::AppendRefusal(0, refused->error, &reply);
   }
-  TM_ASSERT(reply.find('\n') == std::string::npos && wire::ParseJson(reply).ok());
+  TM_ASSERT(reply.find('\n') == std::string::npos && json::ParseJson(reply).ok());
   return false;
 }
 
@@ -153,7 +153,7 @@ std::vector<std::string> ValidLines() {
 // --- The inputs of a recorded step ---
 
 bool AcceptsRecorded(std::string_view input) {
-  const absl::StatusOr<recording::StepInputs> step = recording::ReadInputs(input);
+  const absl::StatusOr<recorder::StepInputs> step = recorder::ReadInputs(input);
   if (!step.ok()) return false;
   for (const server::Input& one : step->inputs) {
     TM_ASSERT(!recording::InputText("n1", one).empty());
@@ -169,7 +169,7 @@ std::vector<std::string> ValidRecorded() {
   };
   for (const std::string& line : ValidLines()) {
     wire::ClientLine decoded = wire::DecodeClientLine(line, /*truncated=*/false, kOptions);
-    auto* const request = std::get_if<server::ClientRequest>(&decoded.message);
+    auto* const request = std::get_if<protocol::ClientRequest>(&decoded.message);
     if (request != nullptr) steps.push_back(Recorded(std::move(*request)));
   }
   Random random(1);
@@ -179,10 +179,10 @@ std::vector<std::string> ValidRecorded() {
 
 // --- Hellos ---
 
-net::Hello HelloOf(const raft::NodeId& node) {
+net::Hello HelloOf(const NodeId& node) {
   net::Hello hello;
-  hello.node = {node, raft::Incarnation(17)};
-  hello.cluster = raft::ClusterId(5);
+  hello.node = {node, Incarnation(17)};
+  hello.cluster = ClusterId(5);
   hello.node_ids = {"n1", "n2", "n3"};
   hello.peer_address = "10.0.0.1:7412";
   return hello;

@@ -95,10 +95,10 @@ TEST(HelloParserTest, ALongNameIsRefusedWithAShortText) {
 // Only a node opens a writer. No line of a client has the meaning of such a request.
 TEST(RecordedParserTest, ClientsOpenNoWritersOfNodes) {
   const server::Input input =
-      server::ClientRequest{{"c1", 1, false}, server::WriteRequest{kv::OpenWriter{}}, {}};
+      protocol::ClientRequest{{"c1", 1, false}, protocol::WriteRequest{protocol::OpenWriter{}}, {}};
   std::string part;
-  recording::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
-  EXPECT_FALSE(recording::ReadInputs(part.substr(1)).ok());
+  recorder::AppendInputs(Time{}, absl::MakeSpan(&input, 1), &part);
+  EXPECT_FALSE(recorder::ReadInputs(part.substr(1)).ok());
 }
 
 }  // namespace

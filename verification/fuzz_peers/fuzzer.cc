@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 namespace {
 
 // If one step has more output than this, its work has no limit.
@@ -45,10 +45,10 @@ class Fuzzer::NodePorts final : public host::Ports {
     ++fuzzer_->counts_.messages;
     fuzzer_->Hear(message);
   }
-  void SendReply(server::Reply&& reply) override {
+  void SendReply(protocol::Reply&& reply) override {
     fuzzer_->requests_.Note(reply);
-    ++(std::holds_alternative<server::Error>(reply.body) ? fuzzer_->counts_.answered_error
-                                                         : fuzzer_->counts_.answered_ok);
+    ++(std::holds_alternative<protocol::Error>(reply.body) ? fuzzer_->counts_.answered_error
+                                                           : fuzzer_->counts_.answered_ok);
   }
 
  private:
@@ -64,12 +64,12 @@ Fuzzer::~Fuzzer() = default;
 
 void Fuzzer::BeginCluster() {
   ++counts_.clusters;
-  std::vector<raft::NodeId> ids = {"n1", "n2", "n3"};
+  std::vector<NodeId> ids = {"n1", "n2", "n3"};
   const auto own = static_cast<ptrdiff_t>(Below(3));
-  self_ = {ids[static_cast<size_t>(own)], raft::Incarnation(random_.NextIdentity())};
+  self_ = {ids[static_cast<size_t>(own)], Incarnation(random_.NextIdentity())};
   ids.erase(ids.begin() + own);
   for (size_t i = 0; i < 2; ++i) {
-    peers_[i] = {ids[i], raft::Incarnation(random_.NextIdentity())};
+    peers_[i] = {ids[i], Incarnation(random_.NextIdentity())};
     boot_id_[i] = random_.NextIdentity();
   }
   cluster_ = {};
@@ -121,7 +121,7 @@ void Fuzzer::Start() {
 void Fuzzer::Restart(bool wipe) {
   ++counts_.restarts;
   if (wipe) {
-    self_.incarnation = raft::Incarnation(random_.NextIdentity());
+    self_.incarnation = Incarnation(random_.NextIdentity());
     disk_ = server::testing::MemoryDisk(self_.incarnation);
   }
   Start();
@@ -160,13 +160,13 @@ void Fuzzer::AfterStep(const server::Output& out) {
   counts_.longest_output = std::max<uint64_t>(counts_.longest_output, said);
   const raft::Raft& raft = node_->raft();
   counts_.led += !before_.led && raft.leads();
-  counts_.bootstrapped += !before_.led && raft.leads() && raft.log().last_index() == raft::Index(1);
+  counts_.bootstrapped += !before_.led && raft.leads() && raft.log().last_index() == Index(1);
   counts_.deposed += before_.led && !raft.leads();
   counts_.doubted += before_.sound && !node_->sound();
   counts_.quarantined += !before_.quarantined && raft.quarantined();
   counts_.committed_as_leader +=
       before_.led && raft.leads() && raft.commit_index() > before_.committed;
-  if (!learns_ && raft.unlisted() && node_->applied() != raft::Index()) {
+  if (!learns_ && raft.unlisted() && node_->applied() != Index()) {
     learns_ = true;
     ++counts_.learned;
   }
@@ -243,4 +243,4 @@ void Fuzzer::Step() {
   NextEvent();
 }
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers

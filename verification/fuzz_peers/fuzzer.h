@@ -22,7 +22,7 @@
 #include "verification/fuzz_peers/peers_log.h"
 #include "verification/fuzz_peers/requests.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 
 // Counts what the run has reached.
 struct Counts {
@@ -83,11 +83,11 @@ class Fuzzer {
 
   // peers.cc: what the peers do on their own
   void Post(size_t peer, server::PeerBody body);
-  void Send(size_t peer, server::PeerBody body, raft::Member to, raft::ClusterId cluster);
+  void Send(size_t peer, server::PeerBody body, Member to, ClusterId cluster);
   void BecomeLeader();
   void FoundByPeer();
   void Propose();
-  void Commit(raft::Index index);
+  void Commit(Index index);
   void LeadOn();
   void SendEntries();
   void SendNotice();
@@ -95,11 +95,11 @@ class Fuzzer {
   void Stand();
   void Ask();
   void Lie();
-  raft::Term NearTerm();
-  raft::Term FarTerm();
+  Term NearTerm();
+  Term FarTerm();
   raft::Payload PeersCommand();
   size_t AnyPeer() { return static_cast<size_t>(Below(2)); }
-  bool PeersLead() const { return phase_ == Phase::kLead && lead_term_ != raft::Term(); }
+  bool PeersLead() const { return phase_ == Phase::kLead && lead_term_ != Term(); }
 
   // reactions.cc: how the peers react to the node's messages
   void Hear(const server::PeerMessage& message);
@@ -136,9 +136,9 @@ class Fuzzer {
   Time now_;
 
   // The node.
-  raft::Member self_;
+  Member self_;
   server::Options options_;
-  server::testing::MemoryDisk disk_{raft::Incarnation()};
+  server::testing::MemoryDisk disk_{Incarnation()};
   std::unique_ptr<host::Ports> ports_;
   std::unique_ptr<host::NodeHost> host_;
   const server::Server* node_ = nullptr;  // host_'s
@@ -149,31 +149,31 @@ class Fuzzer {
     bool led = false;
     bool sound = false;
     bool quarantined = false;
-    raft::Index committed;
+    Index committed;
   };
   Before before_;
   uint64_t cluster_ends_ = 0;
 
   // Its peers.
-  std::array<raft::Member, 2> peers_;
-  raft::ClusterId cluster_;
+  std::array<Member, 2> peers_;
+  ClusterId cluster_;
   std::unique_ptr<PeersLog> log_;
-  raft::Term term_;  // the highest term so far
+  Term term_;  // the highest term so far
   Phase phase_ = Phase::kIdle;
   uint64_t phase_ends_ = 0;
   bool proposes_ = false;  // while a peer leads
   Words words_ = Words::kHonest;
-  raft::Term lead_term_;  // the term of the peer that leads; zero if none does
+  Term lead_term_;  // the term of the peer that leads; zero if none does
   size_t leader_ = 0;
-  raft::Index next_;  // the next entry that it sends
-  raft::Index match_;
+  Index next_;  // the next entry that it sends
+  Index match_;
   uint64_t round_ = 0;
   std::optional<Transfer> transfer_;
-  std::map<raft::Index, std::pair<size_t, server::Question>> askers_;
+  std::map<Index, std::pair<size_t, server::Question>> askers_;
   std::array<uint64_t, 2> written_{};  // of the snapshot that the node sends
   bool lacks_ = false;                 // the second peer has an empty log
   std::array<uint64_t, 2> boot_id_{};
-  kv::LogIndex writer_ = 0;
+  protocol::LogIndex writer_ = 0;
   uint64_t writer_key_ = 0;
   uint64_t next_seq_ = 1;
   uint64_t next_number_ = 1;
@@ -181,6 +181,6 @@ class Fuzzer {
   Requests requests_;
 };
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers
 
 #endif  // TIDEMARK_VERIFICATION_FUZZ_PEERS_FUZZER_H_

@@ -13,7 +13,7 @@
 #include "absl/strings/strip.h"
 #include "verification/fuzz_peers/fuzzer.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 namespace {
 
 // What the signal handler prints.
@@ -111,7 +111,7 @@ int Run(uint64_t seed, uint64_t steps) {
 }
 
 }  // namespace
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers
 
 int main(int argc, char** argv) {
   uint64_t seed = 1;
@@ -127,5 +127,5 @@ int main(int argc, char** argv) {
     std::fprintf(asks ? stdout : stderr, "usage: fuzz_peers [--seed=N] [--steps=N], N from 1 on\n");
     return asks ? 0 : 2;
   }
-  return tidemark::fuzz::Run(seed, steps);
+  return tidemark::fuzz_peers::Run(seed, steps);
 }

@@ -12,11 +12,11 @@
 #include "node/wire/testing/random_messages.h"
 #include "verification/fuzz_peers/fuzzer.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 namespace {
 
 // Sets the body's own term, if it has one.
-void SetTerm(raft::Term term, raft::Body* body) {
+void SetTerm(Term term, raft::Body* body) {
   std::visit(
       [term](auto& one) {
         if constexpr (requires { one.term; }) one.term = term;
@@ -27,17 +27,17 @@ void SetTerm(raft::Term term, raft::Body* body) {
 }  // namespace
 
 void Fuzzer::Post(size_t peer, server::PeerBody body) {
-  raft::Member to = self_;
+  Member to = self_;
   if (Chance(10)) to.incarnation = {};
   // A node without a log belongs to no cluster.
   const bool bootstraps =
       std::holds_alternative<raft::Body>(body) &&
       std::holds_alternative<raft::RequestBootstrap>(std::get<raft::Body>(body));
-  Send(peer, std::move(body), std::move(to), bootstraps ? raft::ClusterId() : cluster_);
+  Send(peer, std::move(body), std::move(to), bootstraps ? ClusterId() : cluster_);
 }
 
 // Messages pass through the gateway like all others. If it refuses one, the message was malformed.
-void Fuzzer::Send(size_t peer, server::PeerBody body, raft::Member to, raft::ClusterId cluster) {
+void Fuzzer::Send(size_t peer, server::PeerBody body, Member to, ClusterId cluster) {
   const server::PeerMessage message{{peers_[peer], std::move(to), cluster}, std::move(body)};
   std::string line;
   wire::AppendPeerMessage(message, &line);
@@ -56,36 +56,36 @@ void Fuzzer::Send(size_t peer, server::PeerBody body, raft::Member to, raft::Clu
 }
 
 // Returns a term that no cluster reaches by elections.
-raft::Term Fuzzer::FarTerm() {
+Term Fuzzer::FarTerm() {
   constexpr uint64_t kEnd = uint64_t{1} << 53;
   constexpr uint64_t kJump = uint64_t{1} << 32;
   const auto away = static_cast<uint64_t>(Below(3));
   switch (Below(3)) {
     case 0:
-      return raft::Term(kEnd - 1 - away);
+      return Term(kEnd - 1 - away);
     case 1:
-      return raft::Term(kEnd - kJump - 1 + away);
+      return Term(kEnd - kJump - 1 + away);
     default:
       return node_->raft().term().Plus(kJump + away);
   }
 }
 
-raft::Term Fuzzer::NearTerm() {
+Term Fuzzer::NearTerm() {
   const uint64_t term = std::max(term_.value(), node_->raft().term().value());
   const auto away = static_cast<uint64_t>(Below(4));
-  return Chance(50) ? raft::Term(term + away / 2) : raft::Term(term - std::min(term, away));
+  return Chance(50) ? Term(term + away / 2) : Term(term - std::min(term, away));
 }
 
 // The peers bootstrap a cluster of all three nodes, as if the node had voted.
 void Fuzzer::FoundByPeer() {
-  if (cluster_ == raft::ClusterId()) cluster_ = raft::ClusterId(random_.NextIdentity32());
-  std::vector<raft::Member> members = {self_, peers_[0], peers_[1]};
+  if (cluster_ == ClusterId()) cluster_ = ClusterId(random_.NextIdentity32());
+  std::vector<Member> members = {self_, peers_[0], peers_[1]};
   std::sort(members.begin(), members.end());
   raft::Configuration configuration{cluster_, {members.begin(), members.end()}};
   if (Chance(80)) configuration.level = raft::kNewestLevel;
   raft::ConfigurationEntry entry{std::move(configuration), raft::Stamp(random_.NextIdentity32())};
-  log_->Append(std::make_shared<const raft::Entry>(
-      raft::Entry{{lead_term_, raft::Index(1)}, std::move(entry)}));
+  log_->Append(
+      std::make_shared<const raft::Entry>(raft::Entry{{lead_term_, Index(1)}, std::move(entry)}));
   writer_ = 0;
 }
 
@@ -112,14 +112,15 @@ raft::Payload Fuzzer::PeersCommand() {
     writer_ = log_->last().index.value() + 1;
     next_seq_ = 1;
     writer_key_ = random_.Next();
-    const raft::Member& owner = Chance(95) ? peers_[leader_] : self_;
-    return kv::Encode(
-        {{},
-         kv::OpenWriter{owner.id, owner.incarnation.value(), random_.Next() >> 16, writer_key_}});
+    const Member& owner = Chance(95) ? peers_[leader_] : self_;
+    return kv::Encode({{},
+                       protocol::OpenWriter{owner.id, owner.incarnation.value(),
+                                            random_.Next() >> 16, writer_key_}});
   }
   if (Chance(5)) {
     return kv::Encode(
-        {{}, kv::Tick{Chance(2) ? kv::kMostTtlMs : static_cast<uint64_t>(Below(1'000))}});
+        {{},
+         protocol::Tick{Chance(2) ? protocol::kMostTtlMs : static_cast<uint64_t>(Below(1'000))}});
   }
   const uint64_t seq = Chance(95) ? next_seq_++ : std::max<uint64_t>(1, next_seq_ - 1);
   const uint64_t first = seq - std::min<uint64_t>(seq, static_cast<uint64_t>(Below(10)));
@@ -131,7 +132,7 @@ void Fuzzer::Propose() {
       raft::Entry{{lead_term_, log_->last().index.Next()}, PeersCommand()}));
 }
 
-void Fuzzer::Commit(raft::Index index) {
+void Fuzzer::Commit(Index index) {
   for (const PeersLog::Done& done : log_->Commit(index)) {
     auto it = askers_.find(done.index);
     if (it == askers_.end()) continue;
@@ -148,7 +149,7 @@ void Fuzzer::Commit(raft::Index index) {
 void Fuzzer::LeadOn() {
   // A leader that was replaced may go on for a while, and be elected again later.
   const bool overtaken = std::max(term_, node_->raft().term()) > lead_term_;
-  if (lead_term_ == raft::Term() || (overtaken && Chance(20))) BecomeLeader();
+  if (lead_term_ == Term() || (overtaken && Chance(20))) BecomeLeader();
   const bool far = log_->last().index.value() > log_->committed().value() + 500;
   if (proposes_ && !far && Chance(30)) {
     for (int64_t i = Below(6); i > 0; --i) Propose();
@@ -168,23 +169,23 @@ void Fuzzer::LeadOn() {
 
 // Entries that the node has not received yet may be committed, and it cannot know that.
 void Fuzzer::SendNotice() {
-  raft::Index committed = log_->committed();
+  Index committed = log_->committed();
   if (Chance(5)) {
     const auto end = static_cast<int64_t>(log_->last().index.value());
-    committed = raft::Index(static_cast<uint64_t>(Below(end + 2)));
+    committed = Index(static_cast<uint64_t>(Below(end + 2)));
   }
   raft::LogPosition at{log_->TermAt(committed), committed};
-  if (at.index && !at.term) at.term = raft::Term(1);
-  if (!at.index) at.term = raft::Term();
+  if (at.index && !at.term) at.term = Term(1);
+  if (!at.index) at.term = Term();
   Post(leader_, raft::Body(raft::CommitNotice{lead_term_, at}));
 }
 
 void Fuzzer::SendEntries() {
-  raft::Index prev = std::min(next_.Prev(), log_->last().index);
+  Index prev = std::min(next_.Prev(), log_->last().index);
   if (Chance(3)) {
     const uint64_t span = log_->last().index.value() - log_->base().index.value() + 1;
-    prev = raft::Index(log_->base().index.value() +
-                       static_cast<uint64_t>(Below(static_cast<int64_t>(span))));
+    prev = Index(log_->base().index.value() +
+                 static_cast<uint64_t>(Below(static_cast<int64_t>(span))));
   }
   prev = std::max(prev, log_->base().index);
   raft::AppendEntries append;
@@ -202,7 +203,7 @@ void Fuzzer::SendEntries() {
 
 void Fuzzer::SendPiece() {
   if (!transfer_) {
-    if (log_->committed() == raft::Index()) return;
+    if (log_->committed() == Index()) return;
     transfer_ = Transfer{log_->Snapshot(), 0};
   }
   const PeersLog::File& file = transfer_->file;
@@ -230,7 +231,7 @@ void Fuzzer::Stand() {
   ask.last = log_->last();
   if (Chance(10)) ask.last.term = NearTerm();
   if (ask.last.term >= ask.term) ask.last.term = ask.term.Prev();
-  if (cluster_ == raft::ClusterId()) {
+  if (cluster_ == ClusterId()) {
     if (self_.id == "n1" || Chance(90)) return;  // the node bootstraps the cluster itself
     term_ = std::max(term_, ask.term);
     return Post(0, raft::Body(raft::RequestBootstrap{ask.term, {"n1", "n2", "n3"}}));
@@ -250,7 +251,7 @@ void Fuzzer::Ask() {
       question.ask = server::ForwardWrite{PeersCommand()};
       break;
     case 2: {
-      server::ForwardRead read{.need = raft::Index(applied + static_cast<uint64_t>(Below(6)))};
+      server::ForwardRead read{.need = Index(applied + static_cast<uint64_t>(Below(6)))};
       if (Chance(30)) read.max_staleness = Duration::Millis(Below(500));
       if (Chance(20)) {
         read.scan = requests_.Scan();
@@ -265,8 +266,7 @@ void Fuzzer::Ask() {
     }
     default:
       if (Chance(50)) {
-        question.ask =
-            server::CatchUpRequest{raft::Index(applied + static_cast<uint64_t>(Below(6)))};
+        question.ask = server::CatchUpRequest{Index(applied + static_cast<uint64_t>(Below(6)))};
       } else if (Chance(10)) {
         question.ask = server::ForwardTransfer{Chance(50) ? peers_[peer].id : ""};
       }
@@ -281,9 +281,9 @@ void Fuzzer::Lie() {
   if (auto* body = std::get_if<raft::Body>(&lie.body))
     SetTerm(Chance(1) ? FarTerm() : NearTerm(), body);
   if (auto* question = std::get_if<server::Question>(&lie.body)) question->boot_id = boot_id_[0];
-  raft::Member to = self_;
-  if (Chance(10)) to.incarnation = raft::Incarnation(random_.NextIdentity());
+  Member to = self_;
+  if (Chance(10)) to.incarnation = Incarnation(random_.NextIdentity());
   Send(AnyPeer(), std::move(lie.body), std::move(to), Chance(90) ? cluster_ : lie.header.cluster);
 }
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers

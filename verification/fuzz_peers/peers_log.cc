@@ -8,15 +8,15 @@
 #include "node/server/apply.h"
 #include "node/wire/disk/state_codec.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 
-raft::Term PeersLog::TermAt(raft::Index index) const {
+Term PeersLog::TermAt(Index index) const {
   if (index == base_.index) return base_.term;
   if (index < base_.index || index > last().index) return {};
   return entries_[index.value() - base_.index.value() - 1]->at.term;
 }
 
-raft::SentEntries PeersLog::Behind(raft::Index prev, size_t count) const {
+raft::SentEntries PeersLog::Behind(Index prev, size_t count) const {
   TM_ASSERT(prev >= base_.index && prev <= last().index);
   const size_t from = prev.value() - base_.index.value();
   const size_t to = std::min(entries_.size(), from + count);
@@ -25,7 +25,7 @@ raft::SentEntries PeersLog::Behind(raft::Index prev, size_t count) const {
 }
 
 bool PeersLog::Append(const raft::EntryRef& entry) {
-  const raft::Index index = entry->at.index;
+  const Index index = entry->at.index;
   if (index <= base_.index || index > last().index.Next()) return false;
   if (TermAt(index) == entry->at.term) return true;
   if (index <= committed_ || entry->at.term < TermAt(index.Prev())) return false;
@@ -34,9 +34,9 @@ bool PeersLog::Append(const raft::EntryRef& entry) {
   return true;
 }
 
-std::vector<PeersLog::Done> PeersLog::Commit(raft::Index index) {
+std::vector<PeersLog::Done> PeersLog::Commit(Index index) {
   std::vector<Done> done;
-  const raft::Index end = std::min(index, last().index);
+  const Index end = std::min(index, last().index);
   while (committed_ < end) {
     committed_ = committed_.Next();
     const raft::Entry& entry = *entries_[committed_.value() - base_.index.value() - 1];
@@ -60,7 +60,7 @@ void PeersLog::Trim(size_t keep) {
 }
 
 PeersLog::File PeersLog::Snapshot() const {
-  TM_ASSERT(committed_ != raft::Index());
+  TM_ASSERT(committed_ != Index());
   File file;
   machine_->BeginCopy();
   std::vector<kv::StatePart> parts;
@@ -73,4 +73,4 @@ PeersLog::File PeersLog::Snapshot() const {
   return file;
 }
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers

@@ -14,7 +14,7 @@
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 
 class PeersLog {
  public:
@@ -23,28 +23,28 @@ class PeersLog {
     std::string bytes;
   };
   struct Done {
-    raft::Index index;
-    std::optional<kv::ApplyResult> applied;  // if it is a command
+    Index index;
+    std::optional<protocol::ApplyResult> applied;  // if it is a command
   };
 
   PeersLog() : machine_(std::make_unique<kv::StateMachine>()) {}
 
-  bool empty() const { return last().index == raft::Index(); }
+  bool empty() const { return last().index == Index(); }
   raft::LogPosition base() const { return base_; }
   raft::LogPosition last() const { return entries_.empty() ? base_ : entries_.back()->at; }
-  raft::Index committed() const { return committed_; }
+  Index committed() const { return committed_; }
   const raft::Configuration& configuration() const { return configuration_; }
   uint64_t Hash() const { return machine_->Hash(); }
 
   // Returns zero if nothing is known about that index.
-  raft::Term TermAt(raft::Index index) const;
+  Term TermAt(Index index) const;
   // Returns at most `count` entries after `prev`.
-  raft::SentEntries Behind(raft::Index prev, size_t count) const;
+  raft::SentEntries Behind(Index prev, size_t count) const;
   // Replaces the entries from this index on. Returns false if the entry does not fit, or
   // contradicts a committed one.
   bool Append(const raft::EntryRef& entry);
   // Commits up to `index` and returns the newly committed entries with their results.
-  std::vector<Done> Commit(raft::Index index);
+  std::vector<Done> Commit(Index index);
   // Drops all committed entries except the last `keep`.
   void Trim(size_t keep);
   // Returns a snapshot of the committed state.
@@ -53,12 +53,12 @@ class PeersLog {
  private:
   raft::LogPosition base_;
   std::deque<raft::EntryRef> entries_;  // after base_
-  raft::Index committed_;
+  Index committed_;
   raft::LogPosition applied_;
   raft::Configuration configuration_;
   std::unique_ptr<kv::StateMachine> machine_;
 };
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers
 
 #endif  // TIDEMARK_VERIFICATION_FUZZ_PEERS_PEERS_LOG_H_

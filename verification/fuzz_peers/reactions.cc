@@ -7,12 +7,12 @@
 #include "common/base/assert.h"
 #include "verification/fuzz_peers/fuzzer.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 
 void Fuzzer::Hear(const server::PeerMessage& message) {
   for (size_t peer = 0; peer < 2; ++peer) {
     if (message.header.to.id != peers_[peer].id) continue;
-    if (message.header.cluster != raft::ClusterId()) cluster_ = message.header.cluster;
+    if (message.header.cluster != ClusterId()) cluster_ = message.header.cluster;
     std::visit([&](const auto& body) { Hear(peer, body); }, message.body);
   }
 }
@@ -26,7 +26,7 @@ void Fuzzer::Hear(size_t peer, const raft::RequestVote& ask) {
   const bool behind = ask.last < log_->last();
   const bool granted = phase_ == Phase::kFollow ? Chance(behind ? 3 : 95) : Chance(3);
   if (phase_ == Phase::kDeaf || Chance(5)) return;
-  const raft::Term own = ask.ballot == raft::Ballot::kPreVote || Chance(5) ? NearTerm() : ask.term;
+  const Term own = ask.ballot == raft::Ballot::kPreVote || Chance(5) ? NearTerm() : ask.term;
   Post(peer, raft::Body(raft::Vote{own, ask.ballot, ask.term, granted}));
 }
 
@@ -40,7 +40,7 @@ void Fuzzer::Hear(size_t peer, const raft::RequestBootstrap& ask) {
 void Fuzzer::Hear(size_t /*peer*/, const raft::Vote& vote) {
   term_ = std::max(term_, vote.term);
   const bool elected = vote.granted && vote.ballot != raft::Ballot::kPreVote && Chance(30);
-  if (elected && phase_ == Phase::kLead && lead_term_ == raft::Term()) BecomeLeader();
+  if (elected && phase_ == Phase::kLead && lead_term_ == Term()) BecomeLeader();
 }
 
 raft::RoundEcho Fuzzer::Echo(raft::RoundEcho echo) {
@@ -56,8 +56,8 @@ void Fuzzer::Adopt(const raft::AppendEntries& append) {
   for (const raft::EntryRef& entry : append.entries) {
     if (!log_->Append(entry)) return;
   }
-  const raft::Index end = append.prev.index.Plus(append.entries.size());
-  if (log_->TermAt(end) != raft::Term()) Commit(std::min(append.commit_index, end));
+  const Index end = append.prev.index.Plus(append.entries.size());
+  if (log_->TermAt(end) != Term()) Commit(std::min(append.commit_index, end));
 }
 
 void Fuzzer::Hear(size_t peer, const raft::AppendEntries& append) {
@@ -69,25 +69,23 @@ void Fuzzer::Hear(size_t peer, const raft::AppendEntries& append) {
   raft::AppendReply reply;
   reply.term = Chance(97) ? append.term : NearTerm();
   reply.echo = Echo(raft::EchoOf(append));
-  raft::Index match = append.prev.index.Plus(append.entries.size());
+  Index match = append.prev.index.Plus(append.entries.size());
   if (Chance(2)) match = match.Plus(static_cast<uint64_t>(Below(3)));
   reply.result = raft::Appended{match};
-  if (Chance(4) && append.prev.index != raft::Index()) {
+  if (Chance(4) && append.prev.index != Index()) {
     const auto back = static_cast<uint64_t>(Below(Chance(40) ? 1'000'000 : 10));
-    const raft::Index first(append.prev.index.value() -
-                            std::min(append.prev.index.value() - 1, back));
-    reply.result =
-        raft::Conflict{append.prev.index, Chance(50) ? raft::Term() : append.prev.term, first};
+    const Index first(append.prev.index.value() - std::min(append.prev.index.value() - 1, back));
+    reply.result = raft::Conflict{append.prev.index, Chance(50) ? Term() : append.prev.term, first};
   }
-  if (peer == 1 && lacks_ && append.prev.index != raft::Index()) {
-    reply.result = raft::Conflict{append.prev.index, {}, raft::Index(1)};
+  if (peer == 1 && lacks_ && append.prev.index != Index()) {
+    reply.result = raft::Conflict{append.prev.index, {}, Index(1)};
   }
   Post(peer, raft::Body(reply));
 }
 
 void Fuzzer::Hear(size_t peer, const raft::AppendReply& reply) {
   term_ = std::max(term_, reply.term);
-  if (reply.term > lead_term_ && lead_term_ != raft::Term() && Chance(10)) {
+  if (reply.term > lead_term_ && lead_term_ != Term() && Chance(10)) {
     Post(peer, raft::Body(raft::Unlisted{lead_term_}));
   }
   if (!PeersLead() || peer != leader_ || reply.term != lead_term_) return;
@@ -98,7 +96,7 @@ void Fuzzer::Hear(size_t peer, const raft::AppendReply& reply) {
     return;
   }
   const auto& conflict = std::get<raft::Conflict>(reply.result);
-  next_ = std::min(std::max(conflict.first_index, raft::Index(1)), log_->last().index.Next());
+  next_ = std::min(std::max(conflict.first_index, Index(1)), log_->last().index.Next());
 }
 
 void Fuzzer::Hear(size_t /*peer*/, const raft::CommitNotice& notice) {
@@ -177,7 +175,7 @@ void Fuzzer::Hear(size_t peer, const server::Question& question) {
   server::Answer answer{question.boot_id, question.number, server::NotLeader{peers_[leader_].id}};
   if (Chance(1)) ++answer.number;
   if (!PeersLead() || Chance(5)) return Post(peer, std::move(answer));
-  const raft::Index committed = log_->committed();
+  const Index committed = log_->committed();
   if (const auto* ask = std::get_if<server::ForwardWrite>(&question.ask)) {
     if (Chance(3)) {
       answer.result = server::CannotAppend{Chance(40)   ? server::Obstacle::kDisk
@@ -198,7 +196,7 @@ void Fuzzer::Hear(size_t peer, const server::Question& question) {
   } else if (const auto* pull = std::get_if<server::CatchUpRequest>(&question.ask)) {
     answer.result = server::CatchUpReply{committed, cluster_, pull->need > committed || Chance(10)};
   } else if (Chance(20)) {
-    answer.result = server::ReadRefused{kv::Verdict::kFromFuture, committed};
+    answer.result = server::ReadRefused{protocol::Verdict::kFromFuture, committed};
   } else {
     answer.result = Serve(std::get<server::ForwardRead>(question.ask));
   }
@@ -209,14 +207,15 @@ void Fuzzer::Hear(size_t peer, const server::Question& question) {
 server::ReadServed Fuzzer::Serve(const server::ForwardRead& read) {
   if (!(read.scan || read.watch) == Chance(95)) return {"1", {}};
   const uint64_t index = log_->committed().value() + static_cast<uint64_t>(Below(3));
-  const kv::Session position{cluster_.value(), std::max<uint64_t>(index, 1), lead_term_.value(), 1};
+  const protocol::Session position{cluster_.value(), std::max<uint64_t>(index, 1),
+                                   lead_term_.value(), 1};
   server::ReadServed served{.session = position};
   if (read.scan.has_value() == Chance(95)) {
-    served.page = kv::Page{{{"1", "2"}}, 1};
+    served.page = protocol::Page{{{"1", "2"}}, 1};
   } else if (Chance(10)) {
-    served.compacted = raft::Index(position.index);
+    served.compacted = Index(position.index);
   } else {
-    served.changes = kv::ChangePage{{}, position, Chance(80)};
+    served.changes = protocol::ChangePage{{}, position, Chance(80)};
     if (Chance(50)) served.changes->changes.push_back({position.index, {}, "1", "2"});
   }
   return served;
@@ -243,4 +242,4 @@ void Fuzzer::Hear(size_t peer, const server::StateHash& told) {
   Post(peer, word);
 }
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers

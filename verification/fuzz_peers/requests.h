@@ -11,45 +11,45 @@
 #include "protocol/command.h"
 #include "protocol/requests.h"
 
-namespace tidemark::fuzz {
+namespace tidemark::fuzz_peers {
 
 class Requests {
  public:
   explicit Requests(Random* random) : random_(random) {}
 
   // `applied` is roughly what the node or a peer has applied.
-  server::ClientRequest Next(uint64_t applied);
+  protocol::ClientRequest Next(uint64_t applied);
   // Remembers the sessions, write names and writers of a reply, to use them in later requests.
-  void Note(const server::Reply& reply);
+  void Note(const protocol::Reply& reply);
   // Draws a write, cas, delete or txn.
-  kv::Operation Update();
-  kv::ChangeMember MemberChange();
-  kv::Scan Scan();
-  kv::Watch Watch();
+  protocol::Operation Update();
+  protocol::ChangeMember MemberChange();
+  protocol::Scan Scan();
+  protocol::Watch Watch();
   // Forgets everything, because a new cluster has begun.
   void Forget();
 
  private:
   std::string Key();
   std::string Value();
-  kv::Txn Transaction();
-  server::RequestBody Write();
-  server::RequestBody OwnRead(uint64_t applied);
-  kv::Condition Condition();
-  server::ReadBounds Bounds();
-  std::optional<kv::Session> Token();
+  protocol::Txn Transaction();
+  protocol::RequestBody Write();
+  protocol::RequestBody OwnRead(uint64_t applied);
+  protocol::Condition Condition();
+  protocol::ReadBounds Bounds();
+  std::optional<protocol::Session> Token();
   int64_t Below(int64_t limit) { return random_->Between(0, limit - 1); }
 
   Random* const random_;
   int64_t next_msg_id_ = 1;
-  std::deque<kv::Session> sessions_;
-  std::deque<kv::ToldName> open_;
-  std::deque<server::WriteRequest> once_;
-  kv::LogIndex client_ = 0;
+  std::deque<protocol::Session> sessions_;
+  std::deque<protocol::ToldName> open_;
+  std::deque<protocol::WriteRequest> once_;
+  protocol::LogIndex client_ = 0;
   uint64_t key_ = 0;
   uint64_t next_seq_ = 1;
 };
 
-}  // namespace tidemark::fuzz
+}  // namespace tidemark::fuzz_peers
 
 #endif  // TIDEMARK_VERIFICATION_FUZZ_PEERS_REQUESTS_H_

@@ -30,6 +30,10 @@
 #include "verification/network/times.h"
 
 namespace tidemark::network {
+
+using cluster::ServedCluster;
+using cluster::StringIn;
+
 namespace {
 
 const std::vector<std::string> kAll = {"n1", "n2", "n3", "n4", "n5"};
@@ -121,7 +125,7 @@ void Run::Measure(const std::string& name, absl::FunctionRef<void()> action) {
 void Run::Change(const std::string& type, const std::string& name) {
   Expect(cluster_.AwaitReply(
       members_.back(), Concat(R"("type": ")", type, R"(", "node": ")", name, "\""),
-      [&type](const wire::Json& reply) { return StringIn(reply, "type") == type + "_ok"; }));
+      [&type](const json::Json& reply) { return StringIn(reply, "type") == type + "_ok"; }));
 }
 
 void Run::Join(const std::string& name) {

@@ -10,6 +10,10 @@
 #include "verification/network/recorded_clients.h"
 
 namespace tidemark::network {
+
+using cluster::ServedCluster;
+using cluster::StringIn;
+
 namespace {
 
 using client::ChangeMember;
@@ -46,14 +50,14 @@ class MembersTest : public ::testing::Test {
   void AwaitRemovalKnown(const std::string& name) {
     EXPECT_EQ(cluster_.AwaitReply(
                   name, R"("type": "read", "key": "x")",
-                  [](const wire::Json& read) { return StringIn(read, "reason") == "removed"; }),
+                  [](const json::Json& read) { return StringIn(read, "reason") == "removed"; }),
               absl::OkStatus());
   }
   // Waits until the configuration says that clients reach n3 at this machine.
   void AwaitN3At(const std::string& machine) {
     const std::string address = cluster_.EndpointsOf({machine})[0];
-    const auto names_it = [&](const wire::Json& reply) {
-      const wire::Json* const members = reply.Find("members");
+    const auto names_it = [&](const json::Json& reply) {
+      const json::Json* const members = reply.Find("members");
       return members != nullptr && members->items().size() == 3 &&
              StringIn(members->items()[2], "client") == address;
     };
@@ -149,7 +153,7 @@ TEST_F(MembersTest, AReplacedMachineThatComesBackIsToldSoAndTakesNothingFromTheM
   cluster_.process("n2").Kill();
   EXPECT_EQ(cluster_.AwaitReply(
                 "n1", R"("type": "write", "key": "x", "value": 1)",
-                [](const wire::Json& reply) { return StringIn(reply, "type") == "write_ok"; }),
+                [](const json::Json& reply) { return StringIn(reply, "type") == "write_ok"; }),
             absl::OkStatus());
 }
 

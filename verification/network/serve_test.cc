@@ -17,18 +17,22 @@
 #include "node/storage/wal/identity.h"
 
 namespace tidemark::network {
+
+using cluster::ServedCluster;
+using cluster::StringIn;
+
 namespace {
 
 using ::testing::HasSubstr;
 
 constexpr Duration kTimeToExit = Duration::Millis(30'000);
 
-std::string TypeOf(const absl::StatusOr<wire::Json>& body) {
+std::string TypeOf(const absl::StatusOr<json::Json>& body) {
   return body.ok() ? StringIn(*body, "type") : std::string(body.status().message());
 }
 
-std::string SessionIn(const absl::StatusOr<wire::Json>& body) {
-  const wire::Json* session = body.ok() ? body->Find("session") : nullptr;
+std::string SessionIn(const absl::StatusOr<json::Json>& body) {
+  const json::Json* session = body.ok() ? body->Find("session") : nullptr;
   return session == nullptr ? "{}" : session->Canonical();
 }
 
@@ -171,7 +175,7 @@ TEST(ServeTest, ANodeThatIsToldToStopLosesNoAnswerThatIsOnItsWay) {
                                 R"("txn": [["append", "l", 1], ["r", "big", null]]}})"
                                 "\n";
     for (int i = 0; i < kRequests; ++i) client.Send(request);
-    const auto has_all = [](const wire::Json& read) {
+    const auto has_all = [](const json::Json& read) {
       return read.Find("value") != nullptr && read.Find("value")->items().size() == kRequests;
     };
     ASSERT_EQ(cluster.AwaitReply("n1", R"("type": "read", "key": "l")", has_all), absl::OkStatus());

@@ -14,6 +14,9 @@
 #include "verification/network/fill.h"
 
 namespace tidemark::network {
+
+using cluster::ServedCluster;
+
 namespace {
 
 using ::testing::HasSubstr;

@@ -22,47 +22,47 @@
 namespace tidemark::restore {
 namespace {
 
-using server::Reason;
-using server::RequestBody;
+using protocol::Reason;
+using protocol::RequestBody;
 using testing::HasSubstr;
 
-std::optional<Reason> ReasonIn(const server::Reply& reply) {
-  const auto* const error = std::get_if<server::Error>(&reply.body);
+std::optional<Reason> ReasonIn(const protocol::Reply& reply) {
+  const auto* const error = std::get_if<protocol::Error>(&reply.body);
   return error == nullptr ? std::nullopt : error->reason;
 }
 
 RequestBody Get(std::string key, uint64_t last_write_index = 0) {
-  return server::RywReadRequest{std::move(key), raft::Index(last_write_index), true};
+  return protocol::RywReadRequest{std::move(key), Index(last_write_index), true};
 }
 
 class Backups : public testing::Test {
  protected:
   void SetUp() override { Begin({"n1", "n2", "n3"}); }
 
-  void Begin(const std::vector<raft::NodeId>& names, const std::string& backup = "") {
+  void Begin(const std::vector<NodeId>& names, const std::string& backup = "") {
     Prepare(names, backup);
-    for (const raft::NodeId& name : names) EXPECT_EQ(site_->Start(name), absl::OkStatus());
+    for (const NodeId& name : names) EXPECT_EQ(site_->Start(name), absl::OkStatus());
     EXPECT_TRUE(site_->Settle()) << site_->log();
   }
-  void Prepare(const std::vector<raft::NodeId>& names, const std::string& backup) {
+  void Prepare(const std::vector<NodeId>& names, const std::string& backup) {
     site_ = std::make_unique<Site>(names, ++sites_);
     if (backup.empty()) return;
-    for (const raft::NodeId& name : names)
-      EXPECT_EQ(site_->Restore(name, backup), absl::OkStatus());
+    for (const NodeId& name : names) EXPECT_EQ(site_->Restore(name, backup), absl::OkStatus());
   }
 
-  static server::ClientRequest InSession(RequestBody body, std::optional<kv::Session> token) {
+  static protocol::ClientRequest InSession(RequestBody body,
+                                           std::optional<protocol::Session> token) {
     return {{.in_session = true}, std::move(body), token, /*accept_restored=*/true};
   }
   // At the last node, which is no founder if there are several.
-  server::Reply Ask(RequestBody body, std::optional<kv::Session> token = {}) {
+  protocol::Reply Ask(RequestBody body, std::optional<protocol::Session> token = {}) {
     return site_->Ask(site_->names().back(), InSession(std::move(body), token)).value();
   }
-  kv::Session Write(kv::Write write) {
-    return Ask(server::WriteRequest{std::move(write)}).session.value();
+  protocol::Session Write(protocol::Write write) {
+    return Ask(protocol::WriteRequest{std::move(write)}).session.value();
   }
-  kv::Session Write(std::string key) { return Write({std::move(key), "1"}); }
-  std::string Backup(const raft::NodeId& name) {
+  protocol::Session Write(std::string key) { return Write({std::move(key), "1"}); }
+  std::string Backup(const NodeId& name) {
     const absl::StatusOr<std::string> file = site_->Backup(name);
     EXPECT_EQ(file.status(), absl::OkStatus());
     return file.value_or("");
@@ -76,7 +76,7 @@ class Backups : public testing::Test {
       Write({Concat(key), value + "\""});
     }
   }
-  const kv::StateMachine& State(const raft::NodeId& name) {
+  const kv::StateMachine& State(const NodeId& name) {
     return site_->node(name)->server().machine();
   }
 
@@ -87,7 +87,8 @@ class Backups : public testing::Test {
 TEST_F(Backups, AtAFollowerIncludeWhatItHasNotApplied) {
   Backup("n3");
   site_->Isolate("n3");
-  ASSERT_TRUE(site_->Ask("n1", InSession(server::WriteRequest{kv::Write{"7", "1"}}, {}))->session);
+  ASSERT_TRUE(
+      site_->Ask("n1", InSession(protocol::WriteRequest{protocol::Write{"7", "1"}}, {}))->session);
   EXPECT_FALSE(site_->Backup("n3").ok());
   site_->set_filter(nullptr);
   EXPECT_TRUE(Open(Backup("n3"))->state->Get("7"));
@@ -101,37 +102,38 @@ TEST_F(Backups, AreNotGivenByALeaderThatIsCutOff) {
 
 TEST_F(Backups, KeepTheirFileWhileNewerSnapshotsAreTaken) {
   Fill();
-  wire::BackupPieces slow;
-  std::string file = *slow.Take(std::get<server::BackupOk>(Ask(slow.request()).body));
+  protocol::BackupPieces slow;
+  std::string file = *slow.Take(std::get<protocol::BackupOk>(Ask(slow.request()).body));
   ASSERT_FALSE(slow.complete());
   for (int i = 0; i < 3; ++i) {
     Write(Concat(1000 + i));
     Backup("n3");
   }
-  while (!slow.complete()) file += *slow.Take(std::get<server::BackupOk>(Ask(slow.request()).body));
+  while (!slow.complete())
+    file += *slow.Take(std::get<protocol::BackupOk>(Ask(slow.request()).body));
   EXPECT_EQ(Open(file)->state->size(), 900u);
 }
 
 TEST_F(Backups, GiveUpTheFileOfAReceiverThatHasGone) {
   Fill();
-  const auto first = std::get<server::BackupOk>(Ask(server::BackupRequest{}).body);
-  const server::Reply beyond = Ask(server::BackupRequest{first.checksum, first.bytes});
-  EXPECT_THAT(std::get<server::Error>(beyond.body).text, HasSubstr("offset"));
+  const auto first = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
+  const protocol::Reply beyond = Ask(protocol::BackupRequest{first.checksum, first.bytes});
+  EXPECT_THAT(std::get<protocol::Error>(beyond.body).text, HasSubstr("offset"));
   site_->Run(server::PendingBackups::kKeptFor);
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{first.checksum, 1})), Reason::kCompacted);
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{first.checksum, 1})), Reason::kCompacted);
 }
 
 TEST_F(Backups, KeepTheirFileFromTheLatestPieceUntilTheLastOne) {
   Fill();
-  wire::BackupPieces slow;
+  protocol::BackupPieces slow;
   uint64_t checksum = 0;
   while (!slow.complete()) {
     site_->Run(Duration::Millis(290'000));
-    const auto piece = std::get<server::BackupOk>(Ask(slow.request()).body);
+    const auto piece = std::get<protocol::BackupOk>(Ask(slow.request()).body);
     checksum = piece.checksum;
     EXPECT_LE(slow.Take(piece).value().size(), 192u << 10);
   }
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{checksum, 1})), Reason::kCompacted);
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{checksum, 1})), Reason::kCompacted);
 }
 
 TEST_F(Backups, KeepAFileUntilEightOthersAreRead) {
@@ -139,19 +141,19 @@ TEST_F(Backups, KeepAFileUntilEightOthersAreRead) {
   std::vector<uint64_t> files;
   for (int i = 0; i < 9; ++i) {
     Write(Concat(1000 + i));
-    files.push_back(std::get<server::BackupOk>(Ask(server::BackupRequest{}).body).checksum);
+    files.push_back(std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body).checksum);
   }
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{files[0], 1})), Reason::kCompacted);
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{files[0], 1})), Reason::kCompacted);
   EXPECT_TRUE(
-      std::holds_alternative<server::BackupOk>(Ask(server::BackupRequest{files[1], 1}).body));
+      std::holds_alternative<protocol::BackupOk>(Ask(protocol::BackupRequest{files[1], 1}).body));
 }
 
 TEST_F(Backups, KeepTheirFileForASecondReceiver) {
   Fill();
-  const auto first = std::get<server::BackupOk>(Ask(server::BackupRequest{}).body);
+  const auto first = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
   Backup("n3");
-  const server::Reply next = Ask(server::BackupRequest{first.checksum, 1});
-  EXPECT_TRUE(std::holds_alternative<server::BackupOk>(next.body));
+  const protocol::Reply next = Ask(protocol::BackupRequest{first.checksum, 1});
+  EXPECT_TRUE(std::holds_alternative<protocol::BackupOk>(next.body));
 }
 
 TEST_F(Backups, NeedNoNewSnapshotIfTheLastOneHasEverything) {
@@ -164,15 +166,15 @@ TEST_F(Backups, NeedNoNewSnapshotIfTheLastOneHasEverything) {
 TEST_F(Backups, FailOnAFullDiskUntilThereIsRoom) {
   Fill();
   site_->disk("n3")->set_capacity(site_->disk("n3")->used_bytes() + (64 << 10));
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{})), Reason::kNoRoom);
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{})), Reason::kNoRoom);
   site_->disk("n3")->set_capacity(uint64_t{1} << 30);
   EXPECT_EQ(Open(Backup("n3"))->state->size(), 900u);
 }
 
 TEST_F(Backups, ThatChangeOnTheNodesDiskDoNotComplete) {
-  auto piece = std::get<server::BackupOk>(Ask(server::BackupRequest{}).body);
+  auto piece = std::get<protocol::BackupOk>(Ask(protocol::BackupRequest{}).body);
   piece.data[20] = piece.data[20] == 'A' ? 'B' : 'A';
-  EXPECT_TRUE(absl::IsDataLoss(wire::BackupPieces().Take(piece).status()));
+  EXPECT_TRUE(absl::IsDataLoss(protocol::BackupPieces().Take(piece).status()));
 }
 
 using Restores = Backups;
@@ -214,23 +216,23 @@ TEST_F(Restores, NeverOverwriteData) {
 }
 
 TEST_F(Restores, AcceptTheDirectoriesOfNodesThatHaveOnlyWaited) {
-  const kv::Session token = Write("7");
+  const protocol::Session token = Write("7");
   const std::string file = Backup("n1");
   Prepare({"a", "b", "c"}, "");
   for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
   site_->Run(Duration::Millis(5'000));
   EXPECT_TRUE(storage::IsInUse(site_->Restore("a", file)));
-  for (const raft::NodeId& name : site_->names()) {
+  for (const NodeId& name : site_->names()) {
     site_->Crash(name);
     ASSERT_EQ(site_->Restore(name, file), absl::OkStatus());
   }
-  for (const raft::NodeId& name : site_->names()) ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  for (const NodeId& name : site_->names()) ASSERT_EQ(site_->Start(name), absl::OkStatus());
   ASSERT_TRUE(site_->Settle()) << site_->log();
-  EXPECT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+  EXPECT_TRUE(std::holds_alternative<protocol::RywReadOk>(Ask(Get("7"), token).body));
 }
 
 TEST_F(Restores, AcceptANodeThatHasVotedButNotOneWithTheFirstEntry) {
-  const kv::Session token = Write("7");
+  const protocol::Session token = Write("7");
   const std::string file = Backup("n1");
   Prepare({"a", "b"}, "");
   site_->set_filter([](const server::PeerMessage& message) {
@@ -248,16 +250,16 @@ TEST_F(Restores, AcceptANodeThatHasVotedButNotOneWithTheFirstEntry) {
     ASSERT_EQ(site_->Start(name), absl::OkStatus());
   }
   ASSERT_TRUE(site_->Settle()) << site_->log();
-  EXPECT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+  EXPECT_TRUE(std::holds_alternative<protocol::RywReadOk>(Ask(Get("7"), token).body));
 }
 
 // The first start is cut off at each of its operations, also when its log has an entry while its
 // identity names no cluster yet.
 TEST_F(Restores, AcceptADirectoryExactlyIfItsLogHasNoEntry) {
-  const kv::Session token = Write("7");
+  const protocol::Session token = Write("7");
   const std::string file = Backup("n1");
   const auto crash_at = [this](uint64_t operation) {
-    site_ = std::make_unique<Site>(std::vector<raft::NodeId>{"a"}, operation);
+    site_ = std::make_unique<Site>(std::vector<NodeId>{"a"}, operation);
     site_->disk("a")->FailAt(operation);
     const bool ran = site_->Start("a").ok() && site_->Settle() && site_->node("a") != nullptr;
     site_->Crash("a");
@@ -268,7 +270,7 @@ TEST_F(Restores, AcceptADirectoryExactlyIfItsLogHasNoEntry) {
   for (uint64_t at = 1; crash_at(at); ++at) {
     SCOPED_TRACE(at);
     const bool has_entry = !storage::OpenNodeStorage(site_->disk("a"), "data", {"a", {"a"}},
-                                                     raft::Incarnation(1), {4 * 4096})
+                                                     Incarnation(1), {4 * 4096})
                                 .value()
                                 .recovered.log.empty();
     crash_at(at);
@@ -276,7 +278,7 @@ TEST_F(Restores, AcceptADirectoryExactlyIfItsLogHasNoEntry) {
     refused += has_entry;
     if (has_entry) continue;
     ASSERT_EQ(site_->Start("a"), absl::OkStatus());
-    ASSERT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+    ASSERT_TRUE(std::holds_alternative<protocol::RywReadOk>(Ask(Get("7"), token).body));
   }
   EXPECT_GT(refused, 0);
 }
@@ -301,9 +303,9 @@ TEST_F(Restores, ThatChangeOnTheDiskPreventTheStart) {
 TEST_F(Restores, OfOneBackupRepeatIndexesButNoToken) {
   const std::string file = Backup("n1");
   Begin({"a"}, file);
-  const kv::Session first = Write("7");
+  const protocol::Session first = Write("7");
   Begin({"a"}, file);
-  const kv::Session second = Write("7");
+  const protocol::Session second = Write("7");
   EXPECT_EQ(first.index, second.index);
   EXPECT_NE(first.stamp, second.stamp);
   EXPECT_EQ(ReasonIn(Ask(Get("7"), first)), Reason::kTokenOtherCluster);
@@ -311,7 +313,7 @@ TEST_F(Restores, OfOneBackupRepeatIndexesButNoToken) {
 
 // A lone node has nobody who would notice that it begins an empty cluster.
 TEST_F(Restores, SurviveAFailureAtEveryOperation) {
-  const kv::Session token = Write("7");
+  const protocol::Session token = Write("7");
   const std::string file = Backup("n1");
   bool failed = true;
   for (uint64_t at = 1; failed; ++at) {
@@ -334,7 +336,7 @@ TEST_F(Restores, SurviveAFailureAtEveryOperation) {
     if (site_->node("a") == nullptr) {
       ASSERT_EQ(site_->Start("a"), absl::OkStatus());
     }
-    ASSERT_TRUE(std::holds_alternative<server::RywReadOk>(Ask(Get("7"), token).body));
+    ASSERT_TRUE(std::holds_alternative<protocol::RywReadOk>(Ask(Get("7"), token).body));
   }
 }
 
@@ -343,7 +345,7 @@ TEST_F(Restores, KeepVersionsLifetimesAndLimits) {
   site_->Run(Duration::Millis(20'000));
   const std::string file = Backup("n2");
   const Limits limits = State("n2").limits();
-  const kv::KeyMeta before = Open(file)->state->MetaOf("7").value();
+  const protocol::KeyMeta before = Open(file)->state->MetaOf("7").value();
   ASSERT_LT(before.ttl_ms.value(), 45'000u);
   Prepare({"a", "b"}, file);
   site_->options()->raft.limits = kLeastLimits;
@@ -358,31 +360,31 @@ TEST_F(Restores, KeepVersionsLifetimesAndLimits) {
 }
 
 TEST_F(Restores, HonourExactlyTheTokensThatTheBackupCovers) {
-  const kv::Session kept = Write("7");
+  const protocol::Session kept = Write("7");
   const std::string file = Backup("n2");
-  const kv::Session lost = Write("8");
-  kv::Session other_stamp = kept;
+  const protocol::Session lost = Write("8");
+  protocol::Session other_stamp = kept;
   other_stamp.stamp ^= 1;
   Begin({"a", "b"}, file);
-  const kv::Session next = Ask(Get("7"), kept).session.value();
+  const protocol::Session next = Ask(Get("7"), kept).session.value();
   EXPECT_NE(next.cluster, kept.cluster);
   EXPECT_GT(next.index, kept.index + kv::kSkippedByRestore);
   EXPECT_EQ(ReasonIn(Ask(Get("8"), lost)), Reason::kTokenLostHistory);
   EXPECT_EQ(ReasonIn(Ask(Get("7"), other_stamp)), Reason::kTokenLostHistory);
-  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"9", "1"}}, lost)),
+  EXPECT_EQ(ReasonIn(Ask(protocol::WriteRequest{protocol::Write{"9", "1"}}, lost)),
             Reason::kTokenLostHistory);
   EXPECT_FALSE(State("b").Get("9"));
   // The parent has gone on beyond the skipped indexes, and has drawn the same stamp.
-  kv::Session far = next;
+  protocol::Session far = next;
   far.cluster = kept.cluster;
   EXPECT_EQ(ReasonIn(Ask(Get("7"), far)), Reason::kTokenLostHistory);
 }
 
 TEST_F(Restores, RefuseAnIndexThatWasLost) {
-  const kv::Session kept = Write("7");
+  const protocol::Session kept = Write("7");
   const std::string file = Backup("n2");
-  const kv::Session lost = Write("8");
-  EXPECT_EQ(Open(file)->Judge(kept, lost.index), kv::Verdict::kLostHistory);
+  const protocol::Session lost = Write("8");
+  EXPECT_EQ(Open(file)->Judge(kept, lost.index), protocol::Verdict::kLostHistory);
   Begin({"a", "b"}, file);
   EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index), kept)), Reason::kTokenLostHistory);
   EXPECT_EQ(ReasonIn(Ask(Get("8", lost.index))), Reason::kTokenLostHistory);
@@ -391,18 +393,19 @@ TEST_F(Restores, RefuseAnIndexThatWasLost) {
 }
 
 TEST_F(Restores, RefuseEveryRequestOfASessionWhoseSecondIndexWasLost) {
-  const kv::Session kept = Write("7");
+  const protocol::Session kept = Write("7");
   const std::string file = Backup("n2");
-  const kv::Session lost = Write("8");
+  const protocol::Session lost = Write("8");
   Begin({"a", "b"}, file);
-  const kv::LogIndex present = Write("9").index;
+  const protocol::LogIndex present = Write("9").index;
   for (const RequestBody& body : std::vector<RequestBody>{
-           server::ReadRequest{"8"}, Get("8", present), server::WriteRequest{kv::Write{"8", "2"}},
-           server::WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kRead, "8", ""}}}},
-           server::ScanRequest{}, server::ChangesRequest{}, server::BackupRequest{}}) {
-    server::ClientRequest request = InSession(body, kept);
-    wire::AddSeenIndex(lost.index, &request);
-    const server::Reply reply = site_->Ask("b", request).value();
+           protocol::ReadRequest{"8"}, Get("8", present),
+           protocol::WriteRequest{protocol::Write{"8", "2"}},
+           protocol::WriteRequest{protocol::Txn{{{protocol::TxnOp::Kind::kRead, "8", ""}}}},
+           protocol::ScanRequest{}, protocol::ChangesRequest{}, protocol::BackupRequest{}}) {
+    protocol::ClientRequest request = InSession(body, kept);
+    protocol::AddSeenIndex(lost.index, &request);
+    const protocol::Reply reply = site_->Ask("b", request).value();
     EXPECT_EQ(ReasonIn(reply), Reason::kTokenLostHistory) << body.index();
     EXPECT_FALSE(reply.session);
   }
@@ -410,50 +413,52 @@ TEST_F(Restores, RefuseEveryRequestOfASessionWhoseSecondIndexWasLost) {
 }
 
 TEST_F(Restores, GiveNoBackupToASessionThatTheyRefuse) {
-  const kv::Session kept = Write("7");
+  const protocol::Session kept = Write("7");
   const std::string file = Backup("n2");
-  const kv::Session lost = Write("8");
+  const protocol::Session lost = Write("8");
   Begin({"a", "b"}, file);
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{}, lost)), Reason::kTokenLostHistory);
-  kv::Session future = Write("9");
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{}, lost)), Reason::kTokenLostHistory);
+  protocol::Session future = Write("9");
   future.index += 100;
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{}, future)), Reason::kTokenFromFuture);
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{}, future)), Reason::kTokenFromFuture);
   ++future.cluster;
-  EXPECT_EQ(ReasonIn(Ask(server::BackupRequest{}, future)), Reason::kTokenOtherCluster);
-  EXPECT_TRUE(std::holds_alternative<server::BackupOk>(Ask(server::BackupRequest{}, kept).body));
+  EXPECT_EQ(ReasonIn(Ask(protocol::BackupRequest{}, future)), Reason::kTokenOtherCluster);
+  EXPECT_TRUE(
+      std::holds_alternative<protocol::BackupOk>(Ask(protocol::BackupRequest{}, kept).body));
 }
 
 TEST_F(Restores, RefuseAClientThatWouldKeepItsOldToken) {
-  server::ClientRequest request = InSession(Get("7"), Write("7"));
+  protocol::ClientRequest request = InSession(Get("7"), Write("7"));
   request.accept_restored = false;
   Begin({"a"}, Backup("n2"));
   EXPECT_EQ(ReasonIn(site_->Ask("a", request).value()), Reason::kTokenOtherCluster);
 }
 
 TEST_F(Restores, AreNoticedByAWatcher) {
-  const kv::Session kept = Write("7");
+  const protocol::Session kept = Write("7");
   const std::string file = Backup("n2");
-  const kv::Session lost = Write("8");
+  const protocol::Session lost = Write("8");
   Begin({"a", "b"}, file);
-  EXPECT_EQ(ReasonIn(Ask(server::ChangesRequest{{.since = kept}})), Reason::kCompacted);
-  EXPECT_EQ(ReasonIn(Ask(server::ChangesRequest{{.since = lost}})), Reason::kTokenLostHistory);
+  EXPECT_EQ(ReasonIn(Ask(protocol::ChangesRequest{{.since = kept}})), Reason::kCompacted);
+  EXPECT_EQ(ReasonIn(Ask(protocol::ChangesRequest{{.since = lost}})), Reason::kTokenLostHistory);
 }
 
 TEST_F(Restores, LetNoOldWriterAndNoLostLockAct) {
-  const auto client = std::get<server::OpenOk>(Ask(server::WriteRequest{kv::OpenClient{}}).body);
+  const auto client =
+      std::get<protocol::OpenOk>(Ask(protocol::WriteRequest{protocol::OpenClient{}}).body);
   const std::string file = Backup("n2");
-  const kv::LogIndex lock = Write({"7", "1", {.index = 0}}).index;
+  const protocol::LogIndex lock = Write({"7", "1", {.index = 0}}).index;
   Begin({"a", "b"}, file);
-  const kv::WriteId id{client.client, 1, 1, client.key};
-  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Write{"8", "1"}, id})),
+  const protocol::WriteId id{client.client, 1, 1, client.key};
+  EXPECT_EQ(ReasonIn(Ask(protocol::WriteRequest{protocol::Write{"8", "1"}, id})),
             Reason::kOutcomeForgotten);
   EXPECT_GT(Write({"7", "2", {.index = 0}}).index, lock + kv::kSkippedByRestore / 2);
-  EXPECT_EQ(ReasonIn(Ask(server::WriteRequest{kv::Delete{"7", {.index = lock}}})),
+  EXPECT_EQ(ReasonIn(Ask(protocol::WriteRequest{protocol::Delete{"7", {.index = lock}}})),
             Reason::kIndexMismatch);
 }
 
 TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
-  const kv::Session kept = Write("7");
+  const protocol::Session kept = Write("7");
   Prepare({"a", "b", "c"}, Backup("n2"));
   site_->options()->request_timeout = Duration::Millis(10'000);
   // c hears the leader, but gets no snapshot.
@@ -463,10 +468,10 @@ TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
            std::holds_alternative<raft::InstallSnapshot>(*body);
   });
   int served = 0;
-  for (const raft::NodeId& name : site_->names()) {
+  for (const NodeId& name : site_->names()) {
     ASSERT_EQ(site_->Start(name), absl::OkStatus());
-    site_->Send(name, InSession(Get("7"), kept), [&served](const server::Reply& reply) {
-      served += std::holds_alternative<server::RywReadOk>(reply.body);
+    site_->Send(name, InSession(Get("7"), kept), [&served](const protocol::Reply& reply) {
+      served += std::holds_alternative<protocol::RywReadOk>(reply.body);
     });
   }
   site_->Run(Duration::Millis(3'000));
@@ -479,8 +484,8 @@ TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
 TEST_F(Restores, ASecondTimeMakeAnotherIncarnation) {
   const std::string file = Backup("n2");
   Begin({"a", "b", "c"}, file);
-  const kv::Session token = Write("7");
-  const raft::Member former = site_->node("a")->server().raft().self();
+  const protocol::Session token = Write("7");
+  const Member former = site_->node("a")->server().raft().self();
   site_->Wipe("a");
   ASSERT_EQ(site_->Restore("a", file), absl::OkStatus());
   ASSERT_EQ(site_->Start("a"), absl::OkStatus());

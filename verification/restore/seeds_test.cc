@@ -17,10 +17,10 @@
 namespace tidemark::restore {
 namespace {
 
-using server::Reason;
+using protocol::Reason;
 
 // How far each ancestor's history has been kept, by the id of its cluster.
-using Ancestors = std::map<uint32_t, kv::LogIndex>;
+using Ancestors = std::map<uint32_t, protocol::LogIndex>;
 
 struct Taken {
   std::string file;
@@ -29,7 +29,7 @@ struct Taken {
 
 struct User {
   bool accepts_restored = true;
-  std::optional<kv::Session> token;
+  std::optional<protocol::Session> token;
   std::vector<std::string> seen;  // keys
   std::weak_ptr<int> waits;       // lives as long as its request is open
 };
@@ -69,7 +69,7 @@ class Generations {
 
   // Mostly from the last backup, but also from any earlier one.
   void Begin() {
-    std::vector<raft::NodeId> names;
+    std::vector<NodeId> names;
     for (int64_t i = Draw(1, 5); i > 0; --i)
       names.insert(names.begin(), Concat("g", generation_, "n", i));
     site_ = std::make_unique<Site>(names, random_.Next());
@@ -80,7 +80,7 @@ class Generations {
     cluster_ = 0;
     acknowledged_.clear();
     if (generation_ > 0) origin_ = Draw(0, 2) > 0 ? backups_.back() : OneOf(backups_);
-    for (const raft::NodeId& name : names) {
+    for (const NodeId& name : names) {
       if (origin_) {
         ASSERT_EQ(site_->Restore(name, origin_->file), absl::OkStatus());
       }
@@ -103,7 +103,7 @@ class Generations {
   }
 
   void Fault() {
-    const raft::NodeId& name = OneOf(site_->names());
+    const NodeId& name = OneOf(site_->names());
     if (Draw(0, 1) == 0) return site_->Crash(name);
     if (Draw(0, 1) == 0) return site_->Isolate(name);
     site_->set_filter(nullptr);
@@ -111,7 +111,7 @@ class Generations {
 
   // Only the failure that was planted may prevent a start, and only once.
   void StartAll() {
-    for (const raft::NodeId& name : site_->names()) {
+    for (const NodeId& name : site_->names()) {
       if (site_->node(name) != nullptr) continue;
       const bool may_fail = founder_is_to_fail_ && name == site_->names().front();
       if (may_fail && site_->disk(name)->Exists(Concat("data/", name, "/restored")))
@@ -132,24 +132,24 @@ class Generations {
   }
 
   void Request(User* user) {
-    server::ClientRequest request{.from = {.in_session = true},
-                                  .session = user->token,
-                                  .accept_restored = user->accepts_restored};
+    protocol::ClientRequest request{.from = {.in_session = true},
+                                    .session = user->token,
+                                    .accept_restored = user->accepts_restored};
     const User& other = Draw(0, 3) == 0 ? OneOf(users_) : *user;
     const bool writes = other.seen.empty() || Draw(0, 3) == 0;
     const bool must_exist = !writes && &other == user;
     const std::string key =
         writes ? Concat(++keys_) : (Draw(0, 1) == 0 ? other.seen.back() : OneOf(other.seen));
     if (writes) {
-      request.body = server::WriteRequest{kv::Write{key, "1"}};
+      request.body = protocol::WriteRequest{protocol::Write{key, "1"}};
     } else if (Draw(0, 3) == 0) {
-      request.body = server::ReadRequest{key};
+      request.body = protocol::ReadRequest{key};
     } else {
-      request.body = server::RywReadRequest{key, {}, /*prefer_follower=*/Draw(0, 3) > 0};
+      request.body = protocol::RywReadRequest{key, {}, /*prefer_follower=*/Draw(0, 3) > 0};
     }
     const auto alive = std::make_shared<int>();
     user->waits = alive;
-    site_->Send(OneOf(site_->names()), request, [=, this](const server::Reply& reply) {
+    site_->Send(OneOf(site_->names()), request, [=, this](const protocol::Reply& reply) {
       *alive = 0;
       Check(user, key, must_exist, reply);
     });
@@ -166,9 +166,9 @@ class Generations {
     return std::nullopt;
   }
 
-  void Check(User* user, const std::string& key, bool must_exist, const server::Reply& reply) {
-    const auto* const error = std::get_if<server::Error>(&reply.body);
-    const bool missing = error != nullptr && error->code == server::ErrorCode::kKeyMissing;
+  void Check(User* user, const std::string& key, bool must_exist, const protocol::Reply& reply) {
+    const auto* const error = std::get_if<protocol::Error>(&reply.body);
+    const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
     if (error != nullptr && !missing) return CheckRefusal(user, *error);
     ASSERT_EQ(Expected(*user), std::nullopt) << "a token is honoured that must be refused";
     ASSERT_FALSE(missing && must_exist) << "stale read of " << key;
@@ -184,13 +184,13 @@ class Generations {
     }
     user->token = reply.session;
     if (!missing) user->seen.push_back(key);
-    if (std::holds_alternative<server::WriteOk>(reply.body)) acknowledged_.push_back(key);
+    if (std::holds_alternative<protocol::WriteOk>(reply.body)) acknowledged_.push_back(key);
   }
 
-  void CheckRefusal(User* user, const server::Error& error) {
-    if (error.code == server::ErrorCode::kUnavailable) return;
-    if (error.code == server::ErrorCode::kIndefinite) return;
-    ASSERT_EQ(error.code, server::ErrorCode::kPreconditionFailed) << error.text;
+  void CheckRefusal(User* user, const protocol::Error& error) {
+    if (error.code == protocol::ErrorCode::kUnavailable) return;
+    if (error.code == protocol::ErrorCode::kIndefinite) return;
+    ASSERT_EQ(error.code, protocol::ErrorCode::kPreconditionFailed) << error.text;
     ASSERT_EQ(error.reason, Expected(*user)) << error.text;
     ++(error.reason == Reason::kTokenLostHistory ? reached_.lost : reached_.foreign);
     *user = {.accepts_restored = user->accepts_restored};
@@ -213,7 +213,7 @@ class Generations {
       const auto ancestor = taken.ancestors.find(user.token->cluster);
       const bool covered =
           ancestor != taken.ancestors.end() && user.token->index <= ancestor->second;
-      ASSERT_EQ(backup->Judge(*user.token) == kv::Verdict::kHolds, covered);
+      ASSERT_EQ(backup->Judge(*user.token) == protocol::Verdict::kHolds, covered);
     }
     backups_.push_back(std::move(taken));
   }
@@ -221,12 +221,12 @@ class Generations {
   void ExpectEqualToBackup() {
     if (!origin_ || testing::Test::HasFailure()) return;
     const absl::StatusOr<backup::Backup> backup = Open(origin_->file);
-    for (const raft::NodeId& name : site_->names()) {
+    for (const NodeId& name : site_->names()) {
       const kv::StateMachine& state = site_->node(name)->server().machine();
       ASSERT_EQ(state.history().cluster(), cluster_);
       ASSERT_FALSE(site_->disk(name)->Exists(Concat("data/", name, "/restored")));
       for (int number = 1; number <= keys_; ++number) {
-        const std::optional<kv::KeyMeta> meta = state.MetaOf(Concat(number));
+        const std::optional<protocol::KeyMeta> meta = state.MetaOf(Concat(number));
         const bool is_new = meta && meta->mod_index > backup->last() + kv::kSkippedByRestore;
         ASSERT_EQ(is_new ? std::nullopt : meta, backup->state->MetaOf(Concat(number)));
       }

@@ -34,9 +34,9 @@ class Site::Machine final : public host::FrontEnd {
   explicit Machine(Site* site) : site_(site) {}
 
   void Tell(const server::Event& /*event*/) override {}
-  void Log(log::Level /*level*/, std::string text) override { site_->log_ += text + '\n'; }
+  void Log(logging::Level /*level*/, std::string text) override { site_->log_ += text + '\n'; }
   void Send(server::PeerMessage message) override { site_->Post(std::move(message)); }
-  void SendReply(server::Reply&& reply) override { replies.push_back(std::move(reply)); }
+  void SendReply(protocol::Reply&& reply) override { replies.push_back(std::move(reply)); }
   void AdoptLimits(const Limits& /*limits*/) override {}
 
   void Crash(Random* random) {
@@ -49,37 +49,32 @@ class Site::Machine final : public host::FrontEnd {
   storage::SimulatedFileSystem disk;
   std::unique_ptr<host::LocalNode> node;
   std::map<int64_t, OnReply> open_requests;
-  std::vector<server::Reply> replies;
+  std::vector<protocol::Reply> replies;
 
  private:
   Site* const site_;
 };
 
-Site::Site(std::vector<raft::NodeId> names, uint64_t seed)
-    : names_(std::move(names)), random_(seed) {
+Site::Site(std::vector<NodeId> names, uint64_t seed) : names_(std::move(names)), random_(seed) {
   options_.bootstrap_after = Duration();
   options_.request_timeout = Duration::Millis(2'000);
   options_.raft.limits = kLimits;
-  for (const raft::NodeId& name : names_) machines_[name] = std::make_unique<Machine>(this);
+  for (const NodeId& name : names_) machines_[name] = std::make_unique<Machine>(this);
 }
 
 Site::~Site() = default;
 
-storage::SimulatedFileSystem* Site::disk(const raft::NodeId& name) {
-  return &machines_.at(name)->disk;
-}
+storage::SimulatedFileSystem* Site::disk(const NodeId& name) { return &machines_.at(name)->disk; }
 
-const host::LocalNode* Site::node(const raft::NodeId& name) {
-  return machines_.at(name)->node.get();
-}
+const host::LocalNode* Site::node(const NodeId& name) { return machines_.at(name)->node.get(); }
 
-absl::Status Site::Restore(const raft::NodeId& name, const std::string& backup) {
+absl::Status Site::Restore(const NodeId& name, const std::string& backup) {
   if (!disk(name)->Exists(kBackupPath) || disk(name)->Contents(kBackupPath) != backup)
     Put(backup, disk(name));
   return backup::Restore(disk(name), kBackupPath, kDataDir, name).status();
 }
 
-absl::Status Site::Start(const raft::NodeId& name) {
+absl::Status Site::Start(const NodeId& name) {
   Machine* const machine = machines_.at(name).get();
   TM_ASSERT(machine->node == nullptr);
   const host::StartOptions options{.directory = kDataDir,
@@ -92,7 +87,7 @@ absl::Status Site::Start(const raft::NodeId& name) {
   absl::Status status = opened.status();
   if (status.ok()) {
     machine->node = std::make_unique<host::LocalNode>(
-        options_, std::move(start), *std::move(opened), disk::Runs::kInCall, now_, machine);
+        options_, std::move(start), *std::move(opened), disk_workers::Runs::kInCall, now_, machine);
     machine->node->Begin(now_);
     status = machine->node->status();
   }
@@ -100,15 +95,15 @@ absl::Status Site::Start(const raft::NodeId& name) {
   return status;
 }
 
-void Site::Crash(const raft::NodeId& name) { machines_.at(name)->Crash(&random_); }
+void Site::Crash(const NodeId& name) { machines_.at(name)->Crash(&random_); }
 
-void Site::Wipe(const raft::NodeId& name) { machines_.at(name) = std::make_unique<Machine>(this); }
+void Site::Wipe(const NodeId& name) { machines_.at(name) = std::make_unique<Machine>(this); }
 
 void Site::set_filter(std::function<bool(const server::PeerMessage&)> drops) {
   drops_ = std::move(drops);
 }
 
-void Site::Isolate(const raft::NodeId& name) {
+void Site::Isolate(const NodeId& name) {
   set_filter([name](const server::PeerMessage& message) {
     return message.header.from.id == name || message.header.to.id == name;
   });
@@ -122,7 +117,7 @@ void Site::Post(server::PeerMessage message) {
   messages_.emplace(now_ + delay(), std::move(message));
 }
 
-void Site::Send(const raft::NodeId& name, server::ClientRequest request, OnReply then) {
+void Site::Send(const NodeId& name, protocol::ClientRequest request, OnReply then) {
   Machine* const machine = machines_.at(name).get();
   if (machine->node == nullptr) return;
   request.from.client = "c1";
@@ -137,8 +132,8 @@ void Site::Step(Machine* machine, server::Input input) {
   while (machine->node->status().ok() && machine->node->disk_ready()) {
     machine->node->TakeFromDisk(now_);
   }
-  std::vector<std::pair<OnReply, server::Reply>> answered;
-  for (server::Reply& reply : std::exchange(machine->replies, {})) {
+  std::vector<std::pair<OnReply, protocol::Reply>> answered;
+  for (protocol::Reply& reply : std::exchange(machine->replies, {})) {
     auto request = machine->open_requests.extract(reply.to.request);
     TM_ASSERT(!request.empty());
     answered.emplace_back(std::move(request.mapped()), std::move(reply));
@@ -179,23 +174,24 @@ void Site::Run(Duration span) {
   RunUntil([] { return false; }, span);
 }
 
-std::optional<server::Reply> Site::Ask(const raft::NodeId& name, server::ClientRequest request) {
-  const auto answer = std::make_shared<std::optional<server::Reply>>();
-  Send(name, std::move(request), [answer](const server::Reply& reply) { *answer = reply; });
+std::optional<protocol::Reply> Site::Ask(const NodeId& name, protocol::ClientRequest request) {
+  const auto answer = std::make_shared<std::optional<protocol::Reply>>();
+  Send(name, std::move(request), [answer](const protocol::Reply& reply) { *answer = reply; });
   RunUntil([&] { return answer->has_value() || node(name) == nullptr; });
   return *answer;
 }
 
-absl::StatusOr<std::string> Site::Backup(const raft::NodeId& name) {
-  wire::BackupPieces pieces;
+absl::StatusOr<std::string> Site::Backup(const NodeId& name) {
+  protocol::BackupPieces pieces;
   std::string file;
   while (!pieces.complete()) {
-    const std::optional<server::Reply> reply = Ask(name, {.body = pieces.request()});
+    const std::optional<protocol::Reply> reply = Ask(name, {.body = pieces.request()});
     if (!reply) return absl::UnavailableError("no answer");
-    if (const auto* error = std::get_if<server::Error>(&reply->body)) {
+    if (const auto* error = std::get_if<protocol::Error>(&reply->body)) {
       return absl::UnavailableError(error->text);
     }
-    const absl::StatusOr<std::string> bytes = pieces.Take(std::get<server::BackupOk>(reply->body));
+    const absl::StatusOr<std::string> bytes =
+        pieces.Take(std::get<protocol::BackupOk>(reply->body));
     if (!bytes.ok()) return bytes.status();
     file += *bytes;
   }
@@ -204,8 +200,8 @@ absl::StatusOr<std::string> Site::Backup(const raft::NodeId& name) {
 
 bool Site::Settle() {
   return RunUntil([this] {
-    std::optional<raft::Index> applied;
-    return std::ranges::all_of(names_, [&](const raft::NodeId& name) {
+    std::optional<Index> applied;
+    return std::ranges::all_of(names_, [&](const NodeId& name) {
       if (node(name) == nullptr) return true;
       const server::Server& server = node(name)->server();
       applied = applied.value_or(server.applied());

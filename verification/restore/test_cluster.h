@@ -27,40 +27,40 @@ absl::StatusOr<backup::Backup> Open(const std::string& bytes);
 
 class Site {
  public:
-  using OnReply = std::function<void(const server::Reply&)>;
+  using OnReply = std::function<void(const protocol::Reply&)>;
 
   // No node runs yet. `names` are sorted.
-  Site(std::vector<raft::NodeId> names, uint64_t seed);
+  Site(std::vector<NodeId> names, uint64_t seed);
   ~Site();
 
-  const std::vector<raft::NodeId>& names() const { return names_; }
+  const std::vector<NodeId>& names() const { return names_; }
   // Of the nodes that are started from now on.
   server::Options* options() { return &options_; }
-  storage::SimulatedFileSystem* disk(const raft::NodeId& name);
+  storage::SimulatedFileSystem* disk(const NodeId& name);
   // Null if it does not run.
-  const host::LocalNode* node(const raft::NodeId& name);
+  const host::LocalNode* node(const NodeId& name);
   const std::string& log() const { return log_; }
 
-  absl::Status Restore(const raft::NodeId& name, const std::string& backup);
-  absl::Status Start(const raft::NodeId& name);
+  absl::Status Restore(const NodeId& name, const std::string& backup);
+  absl::Status Start(const NodeId& name);
   // The machine loses its power. A node whose disk fails does so by itself.
-  void Crash(const raft::NodeId& name);
-  void Wipe(const raft::NodeId& name);
+  void Crash(const NodeId& name);
+  void Wipe(const NodeId& name);
 
   void set_loss_permille(int64_t permille) { loss_permille_ = permille; }
   // Messages for which it returns true are lost. May be null.
   void set_filter(std::function<bool(const server::PeerMessage&)> drops);
-  void Isolate(const raft::NodeId& name);
+  void Isolate(const NodeId& name);
 
   // `then` is dropped if the node does not run, or crashes before it answers.
-  void Send(const raft::NodeId& name, server::ClientRequest request, OnReply then);
+  void Send(const NodeId& name, protocol::ClientRequest request, OnReply then);
   // Lets time pass until `done` returns true, or for `at_most`. Returns whether it is done.
   bool RunUntil(const std::function<bool()>& done, Duration at_most = Duration::Millis(30'000));
   void Run(Duration span);
 
   // These wait. Ask returns nullopt if no answer comes.
-  std::optional<server::Reply> Ask(const raft::NodeId& name, server::ClientRequest request);
-  absl::StatusOr<std::string> Backup(const raft::NodeId& name);
+  std::optional<protocol::Reply> Ask(const NodeId& name, protocol::ClientRequest request);
+  absl::StatusOr<std::string> Backup(const NodeId& name);
   // Until all nodes that run can serve writes, and have applied the same.
   bool Settle();
 
@@ -72,11 +72,11 @@ class Site {
   // Returns false if nothing happens up to `end`, which is the time then.
   bool Advance(Time end);
 
-  const std::vector<raft::NodeId> names_;
+  const std::vector<NodeId> names_;
   Random random_;
   server::Options options_;
   Time now_;
-  std::map<raft::NodeId, std::unique_ptr<Machine>> machines_;
+  std::map<NodeId, std::unique_ptr<Machine>> machines_;
   std::multimap<Time, server::PeerMessage> messages_;
   int64_t loss_permille_ = 0;
   std::function<bool(const server::PeerMessage&)> drops_;

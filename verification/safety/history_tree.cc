@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "verification/safety/past.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 HistoryTree::Place HistoryTree::Shortened(Place history, uint64_t index) const {
   TM_ASSERT(index <= history.index);
@@ -37,7 +37,7 @@ std::optional<HistoryTree::Place> HistoryTree::Append(Place last, const raft::En
   return Place{number, index};
 }
 
-std::optional<HistoryTree::Place> HistoryTree::Find(const kv::Session& session) const {
+std::optional<HistoryTree::Place> HistoryTree::Find(const protocol::Session& session) const {
   const auto known = numbers_.find({session.term, session.stamp});
   if (known == numbers_.end()) return std::nullopt;
   const Branch& branch = branches_[known->second];
@@ -64,4 +64,4 @@ const Ledger& HistoryTree::Execute(Place history) {
   return executed.ledger;
 }
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

@@ -19,7 +19,7 @@
 #include "protocol/session.h"
 #include "verification/safety/reference_executor.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 class HistoryTree {
  public:
@@ -38,7 +38,7 @@ class HistoryTree {
   std::optional<Place> Append(Place last, const raft::EntryRef& entry);
 
   // Returns the entry that `session` names; nullopt if no log has had it.
-  std::optional<Place> Find(const kv::Session& session) const;
+  std::optional<Place> Find(const protocol::Session& session) const;
   // Returns whether `history` is `part` or continues it.
   bool Continues(Place history, Place part) const;
   // Returns a ledger that has executed `history`, and perhaps entries after it.
@@ -48,7 +48,7 @@ class HistoryTree {
   // The entries that one leader has written in one term.
   struct Branch {
     Place after;
-    raft::Term term;
+    Term term;
     std::vector<raft::EntryRef> entries;
   };
   struct Executed {
@@ -65,6 +65,6 @@ class HistoryTree {
   std::deque<Executed> executed_;
 };
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety
 
 #endif  // TIDEMARK_VERIFICATION_SAFETY_HISTORY_TREE_H_

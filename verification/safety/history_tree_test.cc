@@ -7,7 +7,7 @@
 #include "gtest/gtest.h"
 #include "node/kv/command_bytes.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 namespace {
 
 using TreePlace = HistoryTree::Place;
@@ -17,17 +17,17 @@ class TwoHistories : public testing::Test {
  protected:
   static raft::EntryRef Opening(uint64_t term, uint64_t index, uint32_t stamp) {
     return std::make_shared<const raft::Entry>(
-        raft::Entry{{raft::Term(term), raft::Index(index)}, raft::NoOp{raft::Stamp(stamp)}});
+        raft::Entry{{Term(term), Index(index)}, raft::NoOp{raft::Stamp(stamp)}});
   }
-  static raft::EntryRef Holding(uint64_t term, uint64_t index, const kv::Command& command) {
+  static raft::EntryRef Holding(uint64_t term, uint64_t index, const protocol::Command& command) {
     return std::make_shared<const raft::Entry>(
-        raft::Entry{{raft::Term(term), raft::Index(index)}, kv::Encode(command)});
+        raft::Entry{{Term(term), Index(index)}, kv::Encode(command)});
   }
   static raft::EntryRef Writing(uint64_t index, const std::string& value) {
-    kv::Command command;
+    protocol::Command command;
     command.id.writer = 2;
     command.id.seq = index;
-    command.operation = kv::Write{"1", value};
+    command.operation = protocol::Write{"1", value};
     return Holding(2, index, command);
   }
   TreePlace Add(TreePlace last, const raft::EntryRef& entry) {
@@ -35,8 +35,8 @@ class TwoHistories : public testing::Test {
   }
 
   TwoHistories() {
-    kv::Command opens;
-    opens.operation = kv::OpenWriter{.node = "n1", .incarnation = 1, .number = 1};
+    protocol::Command opens;
+    opens.operation = protocol::OpenWriter{.node = "n1", .incarnation = 1, .number = 1};
     common_ = Add(Add({}, Opening(1, 1, 0x11)), Holding(1, 2, opens));
     lost_ = Add(Add(common_, Opening(2, 3, 0xa)), Writing(4, "7"));
     kept_ = Add(Add(Add(common_, Opening(2, 3, 0xb)), Writing(4, "8")), Writing(5, "9"));
@@ -83,4 +83,4 @@ TEST_F(TwoHistories, CannotBeSpliced) {
 }
 
 }  // namespace
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

@@ -10,18 +10,18 @@
 #include "verification/safety/safety_checker.h"
 #include "verification/safety/wanted_members.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 namespace {
 
 using Members = std::vector<raft::ConfiguredMember>;
 
 raft::ConfiguredMember Voter(const std::string& id, uint64_t incarnation = 1) {
-  return raft::Member{id, raft::Incarnation(incarnation)};
+  return Member{id, Incarnation(incarnation)};
 }
 
 raft::Configuration Of(Members members) {
   raft::Configuration configuration;
-  configuration.cluster = raft::ClusterId(7);
+  configuration.cluster = ClusterId(7);
   configuration.members = std::move(members);
   return configuration;
 }
@@ -33,7 +33,7 @@ raft::Configuration Joint(Members members, Members former) {
 }
 
 auto Among(std::string ids) {
-  return [ids = std::move(ids)](const raft::Member& member) {
+  return [ids = std::move(ids)](const Member& member) {
     return ids.find(member.id) != std::string::npos;
   };
 }
@@ -60,7 +60,7 @@ TEST(IsMajority, IsOneOfEachSetWhileTheVotersChange) {
 std::string Judge(const std::vector<raft::Configuration>& configurations) {
   RaftLaws laws;
   for (size_t i = 0; i < configurations.size(); ++i) {
-    const raft::LogPosition at{raft::Term(1), raft::Index(i + 1)};
+    const raft::LogPosition at{Term(1), Index(i + 1)};
     laws.Commit("a", std::make_shared<const raft::Entry>(
                          raft::Entry{at, raft::ConfigurationEntry{configurations[i], {}, {}}}));
   }
@@ -84,12 +84,12 @@ TEST(JointConsensus, WhoHasLeftComesBackAsAnotherIncarnation) {
   EXPECT_EQ(Judge({Of(two), Joint(one, two), Of(one), Joint(two, one)}), "Joint Consensus");
 }
 
-kv::ChangeMember AnyChange(Random* random) {
+protocol::ChangeMember AnyChange(Random* random) {
   const auto node = [&] { return std::string("n") + std::to_string(random->Between(1, 5)); };
-  kv::ChangeMember change;
-  change.kind = static_cast<kv::ChangeMember::Kind>(random->Between(0, 4));
+  protocol::ChangeMember change;
+  change.kind = static_cast<protocol::ChangeMember::Kind>(random->Between(0, 4));
   change.node = node();
-  if (change.kind == kv::ChangeMember::Kind::kReplace) change.by = node();
+  if (change.kind == protocol::ChangeMember::Kind::kReplace) change.by = node();
   if (random->Between(0, 2) == 0) change.role = MemberRole::kLearner;
   return change;
 }
@@ -101,8 +101,9 @@ TEST(WantedMembers, AreThoseOfTheStateMachine) {
   members.Configure(1, bootstrap);
   Membership membership{1, {{"n1"}, {"n2"}}};
   for (uint64_t index = 2; index < 20'000; ++index) {
-    const kv::ChangeMember change = AnyChange(&random);
-    const bool changed = std::holds_alternative<kv::Done>(kv::Execute(index, change, &membership));
+    const protocol::ChangeMember change = AnyChange(&random);
+    const bool changed =
+        std::holds_alternative<protocol::Done>(kv::Execute(index, change, &membership));
     ASSERT_EQ(members.Change(index, change), changed) << index;
     ASSERT_EQ(members.changed_at(), membership.changed_at);
     ASSERT_EQ(members.members().size(), membership.members.size());
@@ -116,4 +117,4 @@ TEST(WantedMembers, AreThoseOfTheStateMachine) {
 }
 
 }  // namespace
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

@@ -4,7 +4,7 @@
 
 #include "common/base/overloaded.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 std::optional<raft::Stamp> StampIn(const raft::Entry& entry) {
   using Stamp = std::optional<raft::Stamp>;
@@ -29,7 +29,7 @@ void Past::Add(const raft::Entry& entry) {
   }
 }
 
-kv::Session Past::At(uint64_t index) const {
+protocol::Session Past::At(uint64_t index) const {
   const Place& place = places_[index - 1];
   return {cluster_, index, place.term, place.stamp};
 }
@@ -42,24 +42,24 @@ bool Past::WasInForce(uint32_t cluster, uint64_t index) const {
   return false;
 }
 
-bool Past::Held(const kv::Session& session) const {
-  kv::Session now = session;
+bool Past::Held(const protocol::Session& session) const {
+  protocol::Session now = session;
   now.cluster = cluster_;
   return WasInForce(session.cluster, session.index) && Holds(now);
 }
 
-bool Past::WasLost(const kv::Session& session) const {
-  kv::Session now = session;
+bool Past::WasLost(const protocol::Session& session) const {
+  protocol::Session now = session;
   now.cluster = cluster_;
   return WasInForce(session.cluster, session.index) &&
-         Judge(now, last_index()) == kv::Verdict::kLostHistory;
+         Judge(now, last_index()) == protocol::Verdict::kLostHistory;
 }
 
-kv::Verdict Past::Judge(const kv::Session& session, uint64_t last) const {
-  if (session.cluster != cluster_) return kv::Verdict::kOtherCluster;
-  if (session.index > last) return kv::Verdict::kFromFuture;
+protocol::Verdict Past::Judge(const protocol::Session& session, uint64_t last) const {
+  if (session.cluster != cluster_) return protocol::Verdict::kOtherCluster;
+  if (session.index > last) return protocol::Verdict::kFromFuture;
   const bool stands = session.index != 0 && At(session.index) == session;
-  return stands ? kv::Verdict::kHolds : kv::Verdict::kLostHistory;
+  return stands ? protocol::Verdict::kHolds : protocol::Verdict::kLostHistory;
 }
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

@@ -12,7 +12,7 @@
 #include "node/raft/types.h"
 #include "protocol/session.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 // Returns the stamp with which `entry` begins its term; nullopt if it begins none.
 std::optional<raft::Stamp> StampIn(const raft::Entry& entry);
@@ -24,18 +24,18 @@ class Past {
 
   uint64_t last_index() const { return places_.size(); }
   // REQUIRES: 1 ≤ index ≤ last_index().
-  kv::Session At(uint64_t index) const;
+  protocol::Session At(uint64_t index) const;
   // Judges `session` by what is known up to index `last`.
-  kv::Verdict Judge(const kv::Session& session, uint64_t last) const;
-  bool Holds(const kv::Session& session) const {
-    return Judge(session, last_index()) == kv::Verdict::kHolds;
+  protocol::Verdict Judge(const protocol::Session& session, uint64_t last) const;
+  bool Holds(const protocol::Session& session) const {
+    return Judge(session, last_index()) == protocol::Verdict::kHolds;
   }
   // Returns whether the session was valid for a node that had applied only a part of the log. A
   // forced entry gives the log another cluster's id, and a node may not have reached that entry.
-  bool Held(const kv::Session& session) const;
+  bool Held(const protocol::Session& session) const;
   // Returns whether a node that had applied only a part of the log could say that the session's
   // history is lost.
-  bool WasLost(const kv::Session& session) const;
+  bool WasLost(const protocol::Session& session) const;
   uint32_t cluster() const { return cluster_; }
   bool was_forced() const { return !clusters_.empty() && clusters_.front().second != cluster_; }
 
@@ -52,6 +52,6 @@ class Past {
   uint32_t cluster_ = 0;
 };
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety
 
 #endif  // TIDEMARK_VERIFICATION_SAFETY_PAST_H_

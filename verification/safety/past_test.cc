@@ -2,16 +2,16 @@
 
 #include "gtest/gtest.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 namespace {
 
 constexpr uint32_t kOld = 0xa, kNew = 0xb;
 
 raft::Entry Configuration(uint64_t term, uint64_t index, uint32_t cluster) {
   raft::ConfigurationEntry body;
-  body.configuration.cluster = raft::ClusterId(cluster);
+  body.configuration.cluster = ClusterId(cluster);
   body.stamp = raft::Stamp(static_cast<uint32_t>(term));
-  return {{raft::Term(term), raft::Index(index)}, body};
+  return {{Term(term), Index(index)}, body};
 }
 
 // Entries 1 and 2 belong to the old cluster; entry 3 makes it the new one.
@@ -19,7 +19,7 @@ class ForcedPast : public testing::Test {
  protected:
   ForcedPast() {
     past_.Add(Configuration(1, 1, kOld));
-    past_.Add({{raft::Term(2), raft::Index(2)}, raft::NoOp{raft::Stamp(2)}});
+    past_.Add({{Term(2), Index(2)}, raft::NoOp{raft::Stamp(2)}});
     past_.Add(Configuration(3, 3, kNew));
   }
 
@@ -27,10 +27,10 @@ class ForcedPast : public testing::Test {
 };
 
 TEST_F(ForcedPast, WhatStoodInTheFormerClusterHeldAndHoldsNoMore) {
-  const kv::Session session{kOld, 2, 2, 2};
+  const protocol::Session session{kOld, 2, 2, 2};
   EXPECT_TRUE(past_.Held(session));
   EXPECT_FALSE(past_.Holds(session));
-  EXPECT_EQ(past_.Judge(session, 3), kv::Verdict::kOtherCluster);
+  EXPECT_EQ(past_.Judge(session, 3), protocol::Verdict::kOtherCluster);
 }
 
 TEST_F(ForcedPast, TheFormerClusterNeverHadTheEntryThatForcedTheOther) {
@@ -47,4 +47,4 @@ TEST_F(ForcedPast, WhatTheFormerClusterHadElseIsLost) {
 }
 
 }  // namespace
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

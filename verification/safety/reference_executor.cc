@@ -10,7 +10,12 @@
 #include "harness/check/list_text.h"
 #include "node/kv/command_bytes.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
+
+using check::IsList;
+using check::OpenList;
+using check::RankOf;
+
 namespace {
 
 std::string WithElement(const std::optional<std::string>& list, const std::string& element) {
@@ -33,11 +38,11 @@ const Ledger::Entry& Ledger::Commit(const raft::EntryRef& entry) {
   const auto* body = std::get_if<raft::Payload>(&entry->body);
   if (body == nullptr) return entries_.back();
   entries_.back().is_command = true;
-  entries_.back().command = std::make_shared<const kv::Command>(kv::CommandIn(*body));
-  const kv::Command& command = *entries_.back().command;
-  if (const auto* opening = std::get_if<kv::OpenWriter>(&command.operation)) {
+  entries_.back().command = std::make_shared<const protocol::Command>(kv::CommandIn(*body));
+  const protocol::Command& command = *entries_.back().command;
+  if (const auto* opening = std::get_if<protocol::OpenWriter>(&command.operation)) {
     Open(entries_.size(), *opening);
-  } else if (const auto* tick = std::get_if<kv::Tick>(&command.operation)) {
+  } else if (const auto* tick = std::get_if<protocol::Tick>(&command.operation)) {
     Pass(*tick);
   } else if (IsFirst(command)) {
     Execute(command, &entries_.back());
@@ -45,7 +50,7 @@ const Ledger::Entry& Ledger::Commit(const raft::EntryRef& entry) {
   return entries_.back();
 }
 
-void Ledger::Open(uint64_t index, const kv::OpenWriter& opening) {
+void Ledger::Open(uint64_t index, const protocol::OpenWriter& opening) {
   for (auto& [name, writer] : writers_) {
     const bool same = !writer.forgotten && writer.node == opening.node &&
                       writer.incarnation == opening.incarnation;
@@ -64,8 +69,8 @@ void Ledger::Open(uint64_t index, const kv::OpenWriter& opening) {
   writer.bits = opening.bits;
 }
 
-bool Ledger::IsFirst(const kv::Command& command) {
-  const kv::WriteId& id = command.id;
+bool Ledger::IsFirst(const protocol::Command& command) {
+  const protocol::WriteId& id = command.id;
   auto at = writers_.find(id.writer);
   if (at == writers_.end() || at->second.of_client != command.has_clients_id) return false;
   if (at->second.forgotten) return false;
@@ -103,87 +108,88 @@ bool Ledger::Settle(Writer* writer, uint64_t seq, const Settled& settled) {
   return true;
 }
 
-void Ledger::Execute(const kv::Command& command, Entry* entry) {
+void Ledger::Execute(const protocol::Command& command, Entry* entry) {
   if (command.session) entry->refusal = RefusedFor(*command.session);
-  if (entry->refusal != kv::Fated::Refusal::kNone) return;
+  if (entry->refusal != protocol::Fated::Refusal::kNone) return;
   entry->executed = true;
   entry->refusal = Do(command.operation, entry);
-  entry->took_effect = entry->refusal == kv::Fated::Refusal::kNone;
+  entry->took_effect = entry->refusal == protocol::Fated::Refusal::kNone;
 }
 
-kv::Fated::Refusal Ledger::RefusedFor(const kv::Session& session) const {
-  using Refusal = kv::Fated::Refusal;
+protocol::Fated::Refusal Ledger::RefusedFor(const protocol::Session& session) const {
+  using Refusal = protocol::Fated::Refusal;
   switch (past_.Judge(session, entries_.size() - 1)) {
-    case kv::Verdict::kHolds:
+    case protocol::Verdict::kHolds:
       return Refusal::kNone;
-    case kv::Verdict::kOtherCluster:
+    case protocol::Verdict::kOtherCluster:
       return Refusal::kOtherCluster;
-    case kv::Verdict::kLostHistory:
+    case protocol::Verdict::kLostHistory:
       return Refusal::kLostHistory;
-    case kv::Verdict::kFromFuture:
+    case protocol::Verdict::kFromFuture:
       return Refusal::kFromFuture;
   }
   return Refusal::kNone;
 }
 
-kv::Fated::Refusal Ledger::Do(const kv::Operation& operation, Entry* entry) {
-  using Refusal = kv::Fated::Refusal;
-  return std::visit(Overloaded{[&](const kv::Write& write) { return Do(write); },
-                               [&](const kv::Cas& cas) { return Do(cas); },
-                               [&](const kv::Delete& deletion) { return Do(deletion); },
-                               [&](const kv::Txn& txn) { return ExecuteTxn(txn, &entry->read); },
-                               [&](const kv::Fate& fate) {
-                                 Decide(fate.of);
-                                 return Refusal::kNone;
-                               },
-                               [&](const kv::OpenClient& opening) {
-                                 OpenClient(opening);
-                                 return Refusal::kNone;
-                               },
-                               [&](const kv::ChangeMember& change) {
-                                 const bool done = wanted_members_.Change(entries_.size(), change);
-                                 return done ? Refusal::kNone : Refusal::kMembership;
-                               },
-                               [](const kv::SetLimit&) {
-                                 TM_ASSERT(false && "no simulated client asks for one");
-                                 return Refusal::kNone;
-                               },
-                               [](const kv::Tick&) {
-                                 TM_ASSERT(false && "it has no id: Commit sees to it");
-                                 return Refusal::kNone;
-                               },
-                               [](const kv::OpenWriter&) {
-                                 TM_ASSERT(false && "it has no id: Commit sees to it");
-                                 return Refusal::kNone;
-                               }},
-                    operation);
+protocol::Fated::Refusal Ledger::Do(const protocol::Operation& operation, Entry* entry) {
+  using Refusal = protocol::Fated::Refusal;
+  return std::visit(
+      Overloaded{[&](const protocol::Write& write) { return Do(write); },
+                 [&](const protocol::Cas& cas) { return Do(cas); },
+                 [&](const protocol::Delete& deletion) { return Do(deletion); },
+                 [&](const protocol::Txn& txn) { return ExecuteTxn(txn, &entry->read); },
+                 [&](const protocol::Fate& fate) {
+                   Decide(fate.of);
+                   return Refusal::kNone;
+                 },
+                 [&](const protocol::OpenClient& opening) {
+                   OpenClient(opening);
+                   return Refusal::kNone;
+                 },
+                 [&](const protocol::ChangeMember& change) {
+                   const bool done = wanted_members_.Change(entries_.size(), change);
+                   return done ? Refusal::kNone : Refusal::kMembership;
+                 },
+                 [](const protocol::SetLimit&) {
+                   TM_ASSERT(false && "no simulated client asks for one");
+                   return Refusal::kNone;
+                 },
+                 [](const protocol::Tick&) {
+                   TM_ASSERT(false && "it has no id: Commit sees to it");
+                   return Refusal::kNone;
+                 },
+                 [](const protocol::OpenWriter&) {
+                   TM_ASSERT(false && "it has no id: Commit sees to it");
+                   return Refusal::kNone;
+                 }},
+      operation);
 }
 
-void Ledger::OpenClient(const kv::OpenClient& opening) {
+void Ledger::OpenClient(const protocol::OpenClient& opening) {
   Writer& writer = writers_[entries_.size()];
   writer.of_client = true;
   writer.bits = opening.bits;
   ForgetOldest(/*of_client=*/true);
 }
 
-kv::Fated::Refusal Ledger::Do(const kv::Write& write) {
-  using Refusal = kv::Fated::Refusal;
+protocol::Fated::Refusal Ledger::Do(const protocol::Write& write) {
+  using Refusal = protocol::Fated::Refusal;
   if (TooLarge(write.key, write.value)) return Refusal::kTooLarge;
   if (!Holds(write.condition, VersionsOf(write.key).back())) return Refusal::kIndexMismatch;
   Put(write.key, write.value, write.ttl_ms.value_or(0));
   return Refusal::kNone;
 }
 
-kv::Fated::Refusal Ledger::Do(const kv::Delete& deletion) {
-  using Refusal = kv::Fated::Refusal;
+protocol::Fated::Refusal Ledger::Do(const protocol::Delete& deletion) {
+  using Refusal = protocol::Fated::Refusal;
   if (!Holds(deletion.condition, VersionsOf(deletion.key).back())) return Refusal::kIndexMismatch;
   if (!Current(deletion.key)) return Refusal::kKeyMissing;
   Put(deletion.key, std::nullopt);
   return Refusal::kNone;
 }
 
-kv::Fated::Refusal Ledger::Do(const kv::Cas& cas) {
-  using Refusal = kv::Fated::Refusal;
+protocol::Fated::Refusal Ledger::Do(const protocol::Cas& cas) {
+  using Refusal = protocol::Fated::Refusal;
   if (TooLarge(cas.key, cas.to)) return Refusal::kTooLarge;
   const std::optional<std::string>& current = Current(cas.key);
   if (!current && !cas.create_if_not_exists) return Refusal::kKeyMissing;
@@ -194,27 +200,28 @@ kv::Fated::Refusal Ledger::Do(const kv::Cas& cas) {
 
 // If the fate of an unknown write is asked for, that write will never happen, provided that the
 // client was told its name.
-void Ledger::Decide(const kv::ToldName& told) {
+void Ledger::Decide(const protocol::ToldName& told) {
   auto at = writers_.find(told.writer);
   if (at == writers_.end() || told.seq < at->second.first_unanswered) return;
-  if (told.tag != kv::TagOf(at->second.bits, told.writer, told.seq)) return;
+  if (told.tag != protocol::TagOf(at->second.bits, told.writer, told.seq)) return;
   if (at->second.forgotten) return;
   Settle(&at->second, told.seq, Settled{entries_.size(), true});
 }
 
-bool Ledger::IsNameHere(const kv::ToldName& told) const {
+bool Ledger::IsNameHere(const protocol::ToldName& told) const {
   auto at = writers_.find(told.writer);
-  return at != writers_.end() && told.tag == kv::TagOf(at->second.bits, told.writer, told.seq);
+  return at != writers_.end() &&
+         told.tag == protocol::TagOf(at->second.bits, told.writer, told.seq);
 }
 
-const Ledger::Settled* Ledger::Find(const kv::ToldName& told) const {
+const Ledger::Settled* Ledger::Find(const protocol::ToldName& told) const {
   if (!IsNameHere(told)) return nullptr;
   auto at = writers_.find(told.writer);
   auto settled = at->second.settled.find(told.seq);
   return settled == at->second.settled.end() ? nullptr : &settled->second;
 }
 
-bool Ledger::MayBeForgotten(const kv::ToldName& told) const {
+bool Ledger::MayBeForgotten(const protocol::ToldName& told) const {
   constexpr size_t kKept = 65'536;  // the most that is kept for each writer
   if (!IsNameHere(told)) return true;
   auto at = writers_.find(told.writer);
@@ -226,10 +233,11 @@ bool Ledger::TooLarge(const std::string& key, const std::string& value) const {
   return key.size() > sizes_.key || value.size() > sizes_.value;
 }
 
-kv::Fated::Refusal Ledger::ExecuteTxn(const kv::Txn& txn, std::vector<kv::TxnOp>* read) {
-  using Refusal = kv::Fated::Refusal;
-  for (const kv::TxnOp& op : txn.ops) {
-    if (op.kind != kv::TxnOp::Kind::kIfIndex) continue;
+protocol::Fated::Refusal Ledger::ExecuteTxn(const protocol::Txn& txn,
+                                            std::vector<protocol::TxnOp>* read) {
+  using Refusal = protocol::Fated::Refusal;
+  for (const protocol::TxnOp& op : txn.ops) {
+    if (op.kind != protocol::TxnOp::Kind::kIfIndex) continue;
     if (op.value != Concat(ModIndexOf(VersionsOf(op.key).back()))) return Refusal::kIndexMismatch;
   }
   uint64_t answer = 0;
@@ -238,16 +246,17 @@ kv::Fated::Refusal Ledger::ExecuteTxn(const kv::Txn& txn, std::vector<kv::TxnOp>
     auto own = changed.find(key);
     return own != changed.end() ? own->second : Current(key);
   };
-  for (kv::TxnOp op : txn.ops) {
+  for (protocol::TxnOp op : txn.ops) {
     const std::optional<std::string> now = current(op.key);
-    if (op.kind == kv::TxnOp::Kind::kRead) op.value = now.value_or("null");
-    if (op.kind == kv::TxnOp::Kind::kWrite) changed[op.key] = op.value;
-    if (op.kind == kv::TxnOp::Kind::kAppend) {
+    if (op.kind == protocol::TxnOp::Kind::kRead) op.value = now.value_or("null");
+    if (op.kind == protocol::TxnOp::Kind::kWrite) changed[op.key] = op.value;
+    if (op.kind == protocol::TxnOp::Kind::kAppend) {
       if (op.key.size() > sizes_.key) return Refusal::kTooLarge;
       if (now && !IsList(*now)) return Refusal::kNotAList;
       changed[op.key] = WithElement(now, op.value);
     }
-    const bool puts = op.kind == kv::TxnOp::Kind::kWrite || op.kind == kv::TxnOp::Kind::kAppend;
+    const bool puts =
+        op.kind == protocol::TxnOp::Kind::kWrite || op.kind == protocol::TxnOp::Kind::kAppend;
     if (puts && TooLarge(op.key, *changed[op.key])) return Refusal::kTooLarge;
     answer += AnswerBytesOf(op.key.size(), op.value.size());
     if (answer > sizes_.answer) return Refusal::kTooLarge;
@@ -268,7 +277,7 @@ void Ledger::Put(const std::string& key, std::optional<std::string> value, uint6
     by_rank_[RankOf(key)] = key;
   }
   entries_.back().changes.push_back(
-      {key, value ? kv::Change::Kind::kWrite : kv::Change::Kind::kDelete});
+      {key, value ? protocol::Change::Kind::kWrite : protocol::Change::Kind::kDelete});
   versions.push_back({entries_.size(), std::move(value), ttl_ms});
   expiring_.erase(key);
   if (ttl_ms != 0) expiring_.insert(key);
@@ -288,4 +297,4 @@ const Ledger::Version& Ledger::VersionAt(const std::string& key, uint64_t index)
   return *std::prev(after);
 }
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

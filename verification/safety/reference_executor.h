@@ -25,7 +25,7 @@
 #include "verification/safety/past.h"
 #include "verification/safety/wanted_members.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 class Ledger {
  public:
@@ -33,17 +33,18 @@ class Ledger {
 
   struct Changed {
     std::string key;
-    kv::Change::Kind kind = kv::Change::Kind::kWrite;
+    protocol::Change::Kind kind = protocol::Change::Kind::kWrite;
   };
   struct Entry {
     bool is_command = false;
     // False for a repetition, a command of a closed writer or one that was cancelled before, and
     // for an opening and a tick.
     bool executed = false;
-    bool took_effect = false;     // executed, and not refused
-    std::vector<kv::TxnOp> read;  // of a txn that took effect
-    std::shared_ptr<const kv::Command> command;
-    kv::Fated::Refusal refusal = kv::Fated::Refusal::kNone;  // the reason, if it was refused
+    bool took_effect = false;           // executed, and not refused
+    std::vector<protocol::TxnOp> read;  // of a txn that took effect
+    std::shared_ptr<const protocol::Command> command;
+    protocol::Fated::Refusal refusal =
+        protocol::Fated::Refusal::kNone;  // the reason, if it was refused
     std::vector<Changed> changes;
     uint64_t clock_ms = 0;  // the sum of the ticks up to here
   };
@@ -73,12 +74,12 @@ class Ledger {
     return VersionAt(key, index).value;
   }
   // Returns the keys in `range` that the state after `index` has, in their order.
-  std::vector<std::string> KeysAt(const KeyRange& range, uint64_t index) const;
+  std::vector<std::string> KeysAt(const check::KeyRange& range, uint64_t index) const;
   // Returns 0 for a missing key.
   uint64_t ModIndexOf(const Version& version) const;
   // Returns what a read at `index` is told about `version`, which must have a value.
-  kv::KeyMeta MetaAt(const Version& version, uint64_t index) const;
-  bool Holds(const kv::Condition& condition, const Version& version) const;
+  protocol::KeyMeta MetaAt(const Version& version, uint64_t index) const;
+  bool Holds(const protocol::Condition& condition, const Version& version) const;
   // The keys that are still to expire.
   const std::set<std::string>& expiring() const { return expiring_; }
   const Past& past() const { return past_; }
@@ -87,12 +88,12 @@ class Ledger {
 
   // Returns nullptr if the log does not have that name, or if the tag belongs to a writer of
   // another history.
-  const Settled* Find(const kv::ToldName& told) const;
+  const Settled* Find(const protocol::ToldName& told) const;
   // Returns whether a node may have forgotten the outcome, because the writer may have dropped it
   // or belongs to another history.
-  bool MayBeForgotten(const kv::ToldName& told) const;
+  bool MayBeForgotten(const protocol::ToldName& told) const;
   // Returns whether a writer of this log was given that name.
-  bool IsNameHere(const kv::ToldName& told) const;
+  bool IsNameHere(const protocol::ToldName& told) const;
 
  private:
   struct Writer {
@@ -108,20 +109,20 @@ class Ledger {
     absl::flat_hash_map<uint64_t, Settled> settled;  // by seq
   };
 
-  void Open(uint64_t index, const kv::OpenWriter& opening);
-  bool IsFirst(const kv::Command& command);
+  void Open(uint64_t index, const protocol::OpenWriter& opening);
+  bool IsFirst(const protocol::Command& command);
   void ForgetOldest(bool of_client);
   bool Settle(Writer* writer, uint64_t seq, const Settled& settled);
-  void Execute(const kv::Command& command, Entry* entry);
-  kv::Fated::Refusal RefusedFor(const kv::Session& session) const;
-  kv::Fated::Refusal Do(const kv::Operation& operation, Entry* entry);
-  kv::Fated::Refusal Do(const kv::Write& write);
-  kv::Fated::Refusal Do(const kv::Cas& cas);
-  kv::Fated::Refusal Do(const kv::Delete& deletion);
-  void Pass(const kv::Tick& tick);
-  void OpenClient(const kv::OpenClient& opening);
-  void Decide(const kv::ToldName& told);
-  kv::Fated::Refusal ExecuteTxn(const kv::Txn& txn, std::vector<kv::TxnOp>* read);
+  void Execute(const protocol::Command& command, Entry* entry);
+  protocol::Fated::Refusal RefusedFor(const protocol::Session& session) const;
+  protocol::Fated::Refusal Do(const protocol::Operation& operation, Entry* entry);
+  protocol::Fated::Refusal Do(const protocol::Write& write);
+  protocol::Fated::Refusal Do(const protocol::Cas& cas);
+  protocol::Fated::Refusal Do(const protocol::Delete& deletion);
+  void Pass(const protocol::Tick& tick);
+  void OpenClient(const protocol::OpenClient& opening);
+  void Decide(const protocol::ToldName& told);
+  protocol::Fated::Refusal ExecuteTxn(const protocol::Txn& txn, std::vector<protocol::TxnOp>* read);
   bool TooLarge(const std::string& key, const std::string& value) const;
   const std::optional<std::string>& Current(const std::string& key) const;
   void Put(const std::string& key, std::optional<std::string> value, uint64_t ttl_ms = 0);
@@ -138,6 +139,6 @@ class Ledger {
   uint64_t versions_from_ = 0;  // the first configuration of level 2
 };
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety
 
 #endif  // TIDEMARK_VERIFICATION_SAFETY_REFERENCE_EXECUTOR_H_

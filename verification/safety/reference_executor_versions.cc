@@ -4,21 +4,24 @@
 
 #include "verification/safety/reference_executor.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
+
+using check::KeyRange;
+using check::RankOf;
 
 uint64_t Ledger::ModIndexOf(const Version& version) const {
   return version.value ? std::max(version.since, versions_from_) : 0;
 }
 
-bool Ledger::Holds(const kv::Condition& condition, const Version& version) const {
+bool Ledger::Holds(const protocol::Condition& condition, const Version& version) const {
   const uint64_t mod_index = ModIndexOf(version);
   if (condition.index && *condition.index != mod_index) return false;
   if (mod_index == 0) return !condition.exists;
   return !condition.stamp || *condition.stamp == past_.At(mod_index).stamp;
 }
 
-kv::KeyMeta Ledger::MetaAt(const Version& version, uint64_t index) const {
-  kv::KeyMeta meta{ModIndexOf(version), past_.At(ModIndexOf(version)).stamp, {}};
+protocol::KeyMeta Ledger::MetaAt(const Version& version, uint64_t index) const {
+  protocol::KeyMeta meta{ModIndexOf(version), past_.At(ModIndexOf(version)).stamp, {}};
   if (version.ttl_ms == 0) return meta;
   meta.ttl_ms = version.ttl_ms;
   if (version.fixed_at == 0 || index < version.fixed_at) return meta;
@@ -38,7 +41,7 @@ std::vector<std::string> Ledger::KeysAt(const KeyRange& range, uint64_t index) c
 
 // No run has so many keys that a tick's own limit of a thousand matters. The limit of answers does,
 // since the changes of one entry are never split.
-void Ledger::Pass(const kv::Tick& tick) {
+void Ledger::Pass(const protocol::Tick& tick) {
   constexpr uint64_t kAroundChange = 160;
   const uint64_t clock_ms = entries_.back().clock_ms += tick.elapsed_ms;
   std::vector<std::tuple<uint64_t, std::string, std::string>> due;  // deadline, rank, key
@@ -55,8 +58,8 @@ void Ledger::Pass(const kv::Tick& tick) {
     bytes += key.size() + kAroundChange;
     if (!first && bytes > sizes_.answer) return;
     Put(key, std::nullopt);
-    entries_.back().changes.back().kind = kv::Change::Kind::kExpire;
+    entries_.back().changes.back().kind = protocol::Change::Kind::kExpire;
   }
 }
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

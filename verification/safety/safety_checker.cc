@@ -7,7 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "verification/safety/past.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
+
+using check::Violation;
+
 namespace {
 
 std::string At(raft::LogPosition at) {
@@ -16,8 +19,8 @@ std::string At(raft::LogPosition at) {
 
 using Members = std::vector<raft::ConfiguredMember>;
 
-std::set<raft::Member> VotersAmong(const Members& members) {
-  std::set<raft::Member> voters;
+std::set<Member> VotersAmong(const Members& members) {
+  std::set<Member> voters;
   for (const raft::ConfiguredMember& member : members) {
     if (member.votes()) voters.insert(member.node);
   }
@@ -39,8 +42,8 @@ std::pair<size_t, size_t> CountVoters(const Members& members, Counts counts) {
   return {some, all};
 }
 
-std::set<raft::Member> AllIn(const raft::Configuration& configuration) {
-  std::set<raft::Member> all;
+std::set<Member> AllIn(const raft::Configuration& configuration) {
+  std::set<Member> all;
   for (const raft::ConfiguredMember& member : configuration.members) all.insert(member.node);
   if (!configuration.former) return all;
   for (const raft::ConfiguredMember& member : configuration.former->members) {
@@ -80,7 +83,7 @@ RaftLaws::Seen* RaftLaws::Find(raft::LogPosition at) {
 
 // By induction over the index: if there is only one entry for each (index, term), and only one term
 // before it, then two logs that agree at a position agree in everything before it.
-void RaftLaws::Append(const raft::NodeId& node, const raft::EntryRef& entry, raft::Term prev_term) {
+void RaftLaws::Append(const NodeId& node, const raft::EntryRef& entry, Term prev_term) {
   const raft::LogPosition at = entry->at;
   if (seen_.size() <= at.index.value()) seen_.resize(at.index.value() + 1);
   const Seen* seen = Find(at);
@@ -101,13 +104,13 @@ void RaftLaws::Append(const raft::NodeId& node, const raft::EntryRef& entry, raf
        absl::StrCat("the entry of ", node, " at ", At(at), " differs from another log's"));
 }
 
-void RaftLaws::AppendAsLeader(const raft::NodeId& node, raft::Index index, raft::Index last) {
+void RaftLaws::AppendAsLeader(const NodeId& node, Index index, Index last) {
   if (index == last.Next()) return;
   Fail("Leader Append-Only", absl::StrCat(node, " leads with a log up to index ", last.value(),
                                           " but wrote index ", index.value()));
 }
 
-void RaftLaws::Lead(const raft::Member& node, raft::Term term, const raft::Log& log) {
+void RaftLaws::Lead(const Member& node, Term term, const raft::Log& log) {
   const auto [known, is_new] = leaders_.emplace(term, node);
   if (!is_new && known->second != node) {
     return Fail("Election Safety", absl::StrCat("both ", known->second.id, " and ", node.id,
@@ -121,7 +124,7 @@ void RaftLaws::Lead(const raft::Member& node, raft::Term term, const raft::Log& 
                                            At(last), ", which is committed"));
 }
 
-bool RaftLaws::Commit(const raft::NodeId& node, const raft::EntryRef& entry) {
+bool RaftLaws::Commit(const NodeId& node, const raft::EntryRef& entry) {
   const uint64_t index = entry->at.index.value();
   if (index <= committed_.size()) {
     const raft::EntryRef& known = committed_[index - 1];
@@ -160,39 +163,39 @@ void RaftLaws::CheckChange(const raft::Configuration& before, const raft::Config
     Fail("Joint Consensus", absl::StrCat("the configuration at index ", committed_.size(),
                                          " has other voters than the one before it"));
   }
-  const std::set<raft::Member> now = AllIn(after);
-  for (const raft::Member& member : AllIn(before)) {
+  const std::set<Member> now = AllIn(after);
+  for (const Member& member : AllIn(before)) {
     if (!now.contains(member)) removed_.insert(member);
   }
-  for (const raft::Member& member : now) {
+  for (const Member& member : now) {
     if (!removed_.contains(member)) continue;
     Fail("Joint Consensus", absl::StrCat("at index ", committed_.size(), " an incarnation of ",
                                          member.id, " is a member that had left the cluster"));
   }
 }
 
-void RaftLaws::CommitBySnapshot(const raft::NodeId& node, raft::Index index) {
+void RaftLaws::CommitBySnapshot(const NodeId& node, Index index) {
   if (index.value() <= committed_.size()) return;
   Fail("State Machine Safety",
        absl::StrCat(node, " has a snapshot up to index ", index.value(), ", but only ",
                     committed_.size(), " entries were ever committed"));
 }
 
-void RaftLaws::State(const raft::NodeId& node, raft::Index applied, uint64_t hash) {
+void RaftLaws::State(const NodeId& node, Index applied, uint64_t hash) {
   const auto [known, is_new] = states_.emplace(applied, hash);
   if (is_new || known->second == hash) return;
   Fail("State Machine Safety", absl::StrCat("the state of ", node, " at index ", applied.value(),
                                             " differs from another node's state at this index"));
 }
 
-kv::Session RaftLaws::SessionOf(const raft::Entry& entry) const {
+protocol::Session RaftLaws::SessionOf(const raft::Entry& entry) const {
   const raft::Configuration* configuration = this->configuration();
   const auto stamp = stamps_.find(entry.at.term);
   return {configuration == nullptr ? 0 : configuration->cluster.value(), entry.at.index.value(),
           entry.at.term.value(), stamp == stamps_.end() ? 0 : stamp->second.value()};
 }
 
-bool RaftLaws::EverHeld(const kv::Session& session) const {
+bool RaftLaws::EverHeld(const protocol::Session& session) const {
   if (session.index >= seen_.size()) return false;
   for (const Seen& seen : seen_[session.index]) {
     if (SessionOf(*seen.entry) == session) return true;
@@ -200,7 +203,7 @@ bool RaftLaws::EverHeld(const kv::Session& session) const {
   return false;
 }
 
-std::optional<kv::Session> RaftLaws::NotCommitted(uint64_t index) const {
+std::optional<protocol::Session> RaftLaws::NotCommitted(uint64_t index) const {
   if (index <= committed_.size() || index >= seen_.size() || seen_[index].empty()) {
     return std::nullopt;
   }
@@ -212,10 +215,10 @@ const raft::Configuration* RaftLaws::configuration() const {
   return &ConfigurationIn(*committed_[configurations_.back()])->configuration;
 }
 
-bool RaftLaws::WasMajorityAlone(const raft::Member& member) const {
+bool RaftLaws::WasMajorityAlone(const Member& member) const {
   return std::any_of(configurations_.begin(), configurations_.end(), [&](size_t at) {
     return IsMajority(ConfigurationIn(*committed_[at])->configuration,
-                      [&](const raft::Member& one) { return one == member; });
+                      [&](const Member& one) { return one == member; });
   });
 }
 
@@ -231,4 +234,4 @@ std::vector<const raft::Configuration*> RaftLaws::PerhapsInForce() const {
   return all;
 }
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

@@ -22,38 +22,38 @@
 #include "node/raft/types.h"
 #include "protocol/session.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 class RaftLaws {
  public:
   // An entry was appended to `node`'s log after one of `prev_term` (zero: it is the first). Checks
   // Log Matching: entries of the same index and term are equal, and so are all those before them.
-  void Append(const raft::NodeId& node, const raft::EntryRef& entry, raft::Term prev_term);
+  void Append(const NodeId& node, const raft::EntryRef& entry, Term prev_term);
 
   // A leader appended at `index` when its log ended at `last`. Checks Leader Append-Only.
-  void AppendAsLeader(const raft::NodeId& node, raft::Index index, raft::Index last);
+  void AppendAsLeader(const NodeId& node, Index index, Index last);
 
   // `node` leads in `term` with this log. Checks Election Safety and Leader Completeness.
-  void Lead(const raft::Member& node, raft::Term term, const raft::Log& log);
+  void Lead(const Member& node, Term term, const raft::Log& log);
 
   // `node` takes `entry` for committed. Checks State Machine Safety: no node ever has another
   // committed entry at that index. Returns true if no node had committed it before. Then a
   // configuration is compared with the one before it (Joint Consensus).
-  bool Commit(const raft::NodeId& node, const raft::EntryRef& entry);
+  bool Commit(const NodeId& node, const raft::EntryRef& entry);
 
   // `node` takes everything up to `index` for committed, because its snapshot says so. Checks State
   // Machine Safety: some node has committed it.
-  void CommitBySnapshot(const raft::NodeId& node, raft::Index index);
+  void CommitBySnapshot(const NodeId& node, Index index);
 
   // To be called after the state machine of `node` has applied everything up to `applied`. Checks
   // that all states at one index are equal.
-  void State(const raft::NodeId& node, raft::Index applied, uint64_t hash);
+  void State(const NodeId& node, Index applied, uint64_t hash);
 
   // Returns whether some log has ever had the entry that `session` names, committed or not.
-  bool EverHeld(const kv::Session& session) const;
+  bool EverHeld(const protocol::Session& session) const;
   // Returns the session of the entry that some log had at `index` most recently, if `index` is not
   // committed yet; nullopt if no log has had one.
-  std::optional<kv::Session> NotCommitted(uint64_t index) const;
+  std::optional<protocol::Session> NotCommitted(uint64_t index) const;
 
   // All entries committed so far, without gaps: element i has index i + 1.
   const std::vector<raft::EntryRef>& committed() const { return committed_; }
@@ -63,37 +63,37 @@ class RaftLaws {
   // logs have had after it.
   std::vector<const raft::Configuration*> PerhapsInForce() const;
   // Returns whether this incarnation alone was a majority in some committed configuration.
-  bool WasMajorityAlone(const raft::Member& member) const;
+  bool WasMajorityAlone(const Member& member) const;
   // Returns whether this incarnation was a member and has left, by a committed configuration.
-  bool WasRemoved(const raft::Member& member) const { return removed_.contains(member); }
+  bool WasRemoved(const Member& member) const { return removed_.contains(member); }
 
   // The first violation, which Fail records; later ones are ignored.
-  const std::optional<Violation>& violation() const { return violation_; }
+  const std::optional<check::Violation>& violation() const { return violation_; }
   void Fail(std::string check, std::string text);
 
  private:
   struct Seen {
     raft::EntryRef entry;
-    raft::Term prev_term;
+    Term prev_term;
   };
 
   Seen* Find(raft::LogPosition at);
   void CheckChange(const raft::Configuration& before, const raft::Configuration& after);
-  kv::Session SessionOf(const raft::Entry& entry) const;
+  protocol::Session SessionOf(const raft::Entry& entry) const;
 
   // By index: one entry for each term that was ever seen there.
   std::vector<absl::InlinedVector<Seen, 1>> seen_;
-  std::map<raft::Term, raft::Member> leaders_;
-  std::map<raft::Term, raft::Stamp> stamps_;
+  std::map<Term, Member> leaders_;
+  std::map<Term, raft::Stamp> stamps_;
   std::vector<raft::EntryRef> committed_;
   std::vector<size_t> configurations_;  // their positions in committed_
-  std::set<raft::Member> removed_;      // former members, by committed configurations
-  std::map<raft::Index, uint64_t> states_;
-  std::optional<Violation> violation_;
+  std::set<Member> removed_;            // former members, by committed configurations
+  std::map<Index, uint64_t> states_;
+  std::optional<check::Violation> violation_;
 };
 
 // Says of each member whether it counts. Only the votes of voters do.
-using Counts = absl::FunctionRef<bool(const raft::Member&)>;
+using Counts = absl::FunctionRef<bool(const Member&)>;
 
 // Returns whether those that count are a majority: more than half of the voters, and, while the
 // voters are being changed, also more than half of the former ones (§6). The laws do not use the
@@ -102,6 +102,6 @@ bool IsMajority(const raft::Configuration& configuration, Counts counts);
 // Returns how many count, for example "2 of 5 voters and 2 of 3 former ones".
 std::string TallyText(const raft::Configuration& configuration, Counts counts);
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety
 
 #endif  // TIDEMARK_VERIFICATION_SAFETY_SAFETY_CHECKER_H_

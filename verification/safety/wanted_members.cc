@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 // The configuration that founds a cluster says who belongs to it. Any other one only shows how far
 // the leader has come with what was asked for.
@@ -31,37 +31,37 @@ void WantedMembers::Configure(uint64_t index, const raft::ConfigurationEntry& en
   changed_at_ = index;
 }
 
-bool WantedMembers::Change(uint64_t index, const kv::ChangeMember& change) {
+bool WantedMembers::Change(uint64_t index, const protocol::ChangeMember& change) {
   if (change.of != 0 && change.of != changed_at_) return false;
   const auto member = members_.find(change.node);
   const bool known = member != members_.end();
-  if (known == (change.kind == kv::ChangeMember::Kind::kAdd)) return false;
+  if (known == (change.kind == protocol::ChangeMember::Kind::kAdd)) return false;
   const std::map<std::string, Member> before = members_;
   switch (change.kind) {
-    case kv::ChangeMember::Kind::kAdd:
+    case protocol::ChangeMember::Kind::kAdd:
       if (!Add(change.node, change.role == MemberRole::kVoter)) return false;
       break;
-    case kv::ChangeMember::Kind::kReplace:
+    case protocol::ChangeMember::Kind::kReplace:
       if (!Add(change.by, member->second.votes)) return false;
       for (auto& [node, other] : members_) {
         if (node == change.node || other.replaced_by == change.node) other.replaced_by = change.by;
       }
       break;
-    case kv::ChangeMember::Kind::kPromote:
+    case protocol::ChangeMember::Kind::kPromote:
       member->second.votes = true;
       break;
-    case kv::ChangeMember::Kind::kDemote:
+    case protocol::ChangeMember::Kind::kDemote:
       member->second.votes = false;
       break;
-    case kv::ChangeMember::Kind::kRemove:
+    case protocol::ChangeMember::Kind::kRemove:
       members_.erase(member);
       for (auto& [node, other] : members_) {
         if (other.replaced_by == change.node) other.replaced_by.clear();
       }
       break;
   }
-  const bool takes = change.kind == kv::ChangeMember::Kind::kDemote ||
-                     change.kind == kv::ChangeMember::Kind::kRemove;
+  const bool takes = change.kind == protocol::ChangeMember::Kind::kDemote ||
+                     change.kind == protocol::ChangeMember::Kind::kRemove;
   if (takes && !HasVoter()) {
     members_ = before;
     return false;
@@ -93,4 +93,4 @@ bool WantedMembers::HasVoter() const {
   });
 }
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety

@@ -10,7 +10,7 @@
 #include "node/raft/types.h"
 #include "protocol/command.h"
 
-namespace tidemark::check {
+namespace tidemark::safety {
 
 class WantedMembers {
  public:
@@ -22,7 +22,7 @@ class WantedMembers {
   // Takes the configuration at `index`, which is committed.
   void Configure(uint64_t index, const raft::ConfigurationEntry& entry);
   // Takes the change at `index`. Returns false if it is refused and changes nothing.
-  bool Change(uint64_t index, const kv::ChangeMember& change);
+  bool Change(uint64_t index, const protocol::ChangeMember& change);
 
   // By name.
   const std::map<std::string, Member>& members() const { return members_; }
@@ -40,6 +40,6 @@ class WantedMembers {
   uint64_t changed_at_ = 0;
 };
 
-}  // namespace tidemark::check
+}  // namespace tidemark::safety
 
 #endif  // TIDEMARK_VERIFICATION_SAFETY_WANTED_MEMBERS_H_

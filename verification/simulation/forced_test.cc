@@ -28,7 +28,7 @@ constexpr const char* kNodes[] = {"n1", "n2", "n3"};
 // A client with a client id, and what it was told.
 struct OldClient {
   Client writer;
-  std::optional<kv::Session> token;
+  std::optional<protocol::Session> token;
   uint64_t written_at = 0;  // the index of its write with seq 1
 };
 
@@ -39,26 +39,26 @@ class Forced : public testing::TestWithParam<uint64_t> {
     cluster_.Advance(200);
   }
 
-  raft::NodeId AnyNode() { return kNodes[random_.Between(0, 2)]; }
+  NodeId AnyNode() { return kNodes[random_.Between(0, 2)]; }
 
-  OldClient Begin(const raft::NodeId& node) {
+  OldClient Begin(const NodeId& node) {
     OldClient client;
     client.writer = server::testing::OpenAt(&cluster_, node);
-    const server::Reply reply = cluster_.AskInSession(node, PutOnce("1", client.writer.Id(1)));
+    const protocol::Reply reply = cluster_.AskInSession(node, PutOnce("1", client.writer.Id(1)));
     client.token = reply.session;
     client.written_at = IndexOf(reply.body);
     return client;
   }
 
   // Does what storage::ForceNewCluster does to a directory.
-  void Force(const raft::NodeId& survivor) {
+  void Force(const NodeId& survivor) {
     server::testing::MemoryDisk& disk = cluster_.disk(survivor);
     const server::Recovered found = disk.Recover();
     const raft::LogPosition last = found.log.empty() ? found.log_base : found.log.back()->at;
-    const raft::Term term = std::max(last.term, found.hard_state.term).Next();
-    const raft::Member self{survivor, disk.incarnation()};
+    const Term term = std::max(last.term, found.hard_state.term).Next();
+    const Member self{survivor, disk.incarnation()};
     raft::ConfigurationEntry body;
-    body.configuration.cluster = raft::ClusterId(random_.NextIdentity32());
+    body.configuration.cluster = ClusterId(random_.NextIdentity32());
     body.configuration.members = {self};
     body.stamp = raft::Stamp(random_.NextIdentity32());
     server::Output out;
@@ -70,7 +70,7 @@ class Forced : public testing::TestWithParam<uint64_t> {
   }
 
   // Continues with the survivor only, which was away while the lost operations happened.
-  void GoOnWith(const raft::NodeId& survivor) {
+  void GoOnWith(const NodeId& survivor) {
     for (const char* node : kNodes) cluster_.Kill(node);
     cluster_.Heal();
     Force(survivor);
@@ -87,12 +87,12 @@ class Forced : public testing::TestWithParam<uint64_t> {
 };
 
 TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
-  const raft::NodeId survivor = AnyNode();
+  const NodeId survivor = AnyNode();
   const std::string others = survivor == "n1" ? "n2" : "n1";
   std::vector<OldClient> kept;
   for (int i = 0; i < 4; ++i) kept.push_back(Begin(AnyNode()));
   cluster_.Advance(500);
-  std::vector<std::vector<raft::NodeId>> sides = {{survivor}, {}};
+  std::vector<std::vector<NodeId>> sides = {{survivor}, {}};
   for (const char* node : kNodes) {
     if (node != survivor) sides[1].push_back(node);
   }
@@ -112,9 +112,9 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
   for (const std::vector<OldClient>* old : {&kept, &lost}) {
     for (const OldClient& client : *old) {
       ASSERT_NE(client.written_at, 0u);
-      const server::Reply reply =
+      const protocol::Reply reply =
           cluster_.AskInSession(AnyNode(), server::testing::Get(), client.token);
-      EXPECT_EQ(AsError(reply.body).reason, server::Reason::kTokenOtherCluster);
+      EXPECT_EQ(AsError(reply.body).reason, protocol::Reason::kTokenOtherCluster);
       EXPECT_FALSE(reply.session);
     }
   }
@@ -126,9 +126,9 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
   for (const OldClient& client : lost) {
     for (const uint64_t seq : {1, 2}) {
       EXPECT_EQ(AsError(cluster_.Ask(AnyNode(), PutOnce("1", client.writer.Id(seq)))).reason,
-                server::Reason::kOutcomeForgotten);
+                protocol::Reason::kOutcomeForgotten);
       EXPECT_EQ(FateIn(cluster_.Ask(AnyNode(), FateOf(client.writer.Name(seq)))).kind,
-                kv::Fated::Kind::kUnknown);
+                protocol::Fated::Kind::kUnknown);
     }
   }
   for (const OldClient& client : fresh) {
@@ -141,11 +141,11 @@ TEST_P(Forced, ClientsOfTheOldClusterGoOn) {
 // The old cluster's entries come first, and they are more than fit into one message.
 TEST_P(Forced, WhoJoinsTakesTheOldLogToo) {
   for (int i = 0; i < 1'200; ++i) cluster_.Write("n1", "y", absl::StrCat(i));
-  const raft::NodeId survivor = AnyNode();
+  const NodeId survivor = AnyNode();
   cluster_.Advance(500);
   GoOnWith(survivor);
-  const raft::Index last = cluster_.node(survivor).raft().log().last_index();
-  ASSERT_GT(last, raft::Index(1'200));
+  const Index last = cluster_.node(survivor).raft().log().last_index();
+  ASSERT_GT(last, Index(1'200));
   cluster_.Advance(5'000);
   for (const char* node : kNodes) EXPECT_GE(cluster_.node(node).applied(), last) << node;
 }

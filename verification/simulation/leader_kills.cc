@@ -23,10 +23,10 @@ constexpr int64_t kKillEveryMs = 2'000;
 
 struct Written {
   int64_t request = 0;
-  std::optional<kv::WriteId> once;
-  std::optional<kv::ToldName> name;
-  std::optional<server::ReplyBody> answer;
-  std::optional<kv::Fated> fate;
+  std::optional<protocol::WriteId> once;
+  std::optional<protocol::ToldName> name;
+  std::optional<protocol::ReplyBody> answer;
+  std::optional<protocol::Fated> fate;
 };
 
 Cluster::Setup SetupOf(const LeaderKillSettings& settings) {
@@ -48,7 +48,7 @@ class Run {
 
   LeaderKillResult Do() {
     OpenClients();
-    cluster_.on_reply = [this](int64_t request, const server::ReplyBody& body) {
+    cluster_.on_reply = [this](int64_t request, const protocol::ReplyBody& body) {
       auto known = by_request_.find(request);
       if (known != by_request_.end()) written_[known->second].answer = body;
     };
@@ -63,14 +63,14 @@ class Run {
  private:
   void OpenClients() {
     for (int i = 0; i < kClients; ++i) {
-      const auto body = cluster_.Ask("n1", server::WriteRequest{kv::OpenClient{}, {}});
-      clients_.push_back(std::get<server::OpenOk>(body));
+      const auto body = cluster_.Ask("n1", protocol::WriteRequest{protocol::OpenClient{}, {}});
+      clients_.push_back(std::get<protocol::OpenOk>(body));
     }
   }
 
-  raft::NodeId AnyNodeUp() {
+  NodeId AnyNodeUp() {
     for (;;) {
-      raft::NodeId node = absl::StrCat("n", random_.Between(1, kNodes));
+      NodeId node = absl::StrCat("n", random_.Between(1, kNodes));
       if (cluster_.alive(node)) return node;
     }
   }
@@ -93,7 +93,7 @@ class Run {
       dead_.clear();
     }
     if (cluster_.now_ms() < next_kill_ms_) return;
-    const raft::NodeId leader = cluster_.leader();
+    const NodeId leader = cluster_.leader();
     if (leader.empty()) return;
     next_kill_ms_ += kKillEveryMs;
     cluster_.Kill(leader);
@@ -108,21 +108,21 @@ class Run {
       const size_t client = static_cast<size_t>(random_.Between(0, kClients - 1));
       // Many writes are open at the same time, and the fate of any of them may be asked for until
       // the end.
-      write.once = kv::WriteId{clients_[client].client, static_cast<uint64_t>(number) + 1, 0,
-                               clients_[client].key};
+      write.once = protocol::WriteId{clients_[client].client, static_cast<uint64_t>(number) + 1, 0,
+                                     clients_[client].key};
       write.name = write.once->Told();
     }
     const std::string key = absl::StrCat(random_.Between(1, 100));
-    kv::Operation operation = kv::Write{key, absl::StrCat(number)};
+    protocol::Operation operation = protocol::Write{key, absl::StrCat(number)};
     if (number % 3 == 0) {
-      const auto append = kv::TxnOp::Kind::kAppend;
-      operation = kv::Txn{{{append, absl::StrCat("1000", key), absl::StrCat(number)}}};
+      const auto append = protocol::TxnOp::Kind::kAppend;
+      operation = protocol::Txn{{{append, absl::StrCat("1000", key), absl::StrCat(number)}}};
     }
     // The answer may come before Send returns.
     const size_t place = written_.size() - 1;
     by_request_[next_request_] = place;
     write.request =
-        cluster_.Send(AnyNodeUp(), server::WriteRequest{std::move(operation), write.once});
+        cluster_.Send(AnyNodeUp(), protocol::WriteRequest{std::move(operation), write.once});
     TM_ASSERT(write.request == next_request_);
     ++next_request_;
   }
@@ -143,12 +143,12 @@ class Run {
       if (!write->name) ++result_.nameless;
       return;
     }
-    const auto* error = std::get_if<server::Error>(&*write->answer);
+    const auto* error = std::get_if<protocol::Error>(&*write->answer);
     if (error == nullptr) {
       ++result_.acknowledged;
-    } else if (error->code == server::ErrorCode::kUnavailable) {
+    } else if (error->code == protocol::ErrorCode::kUnavailable) {
       ++result_.refused;
-    } else if (error->code == server::ErrorCode::kIndefinite && error->write_id) {
+    } else if (error->code == protocol::ErrorCode::kIndefinite && error->write_id) {
       ++result_.left_open;
       if (write->name && *write->name != *error->write_id) {
         Wrong(*write, "was left open under a name that is not its own");
@@ -161,17 +161,18 @@ class Run {
 
   bool IsOpen(const Written& write) const {
     if (!write.answer) return true;
-    const auto* error = std::get_if<server::Error>(&*write.answer);
-    return error != nullptr && error->code == server::ErrorCode::kIndefinite;
+    const auto* error = std::get_if<protocol::Error>(&*write.answer);
+    return error != nullptr && error->code == protocol::ErrorCode::kIndefinite;
   }
 
   void AskFate(Written* write) {
     if (!IsOpen(*write) || !write->name) return;
     while (!write->fate) {
-      const auto body = cluster_.Ask(AnyNodeUp(), server::WriteRequest{kv::Fate{*write->name}, {}});
-      if (const auto* ok = std::get_if<server::FateOk>(&body)) write->fate = ok->fate;
+      const auto body =
+          cluster_.Ask(AnyNodeUp(), protocol::WriteRequest{protocol::Fate{*write->name}, {}});
+      if (const auto* ok = std::get_if<protocol::FateOk>(&body)) write->fate = ok->fate;
     }
-    using Kind = kv::Fated::Kind;
+    using Kind = protocol::Fated::Kind;
     if (write->fate->kind == Kind::kCommitted) ++result_.committed;
     if (write->fate->kind == Kind::kCancelled) ++result_.cancelled;
     if (write->fate->kind == Kind::kUnknown) Wrong(*write, "has an unknown fate");
@@ -182,15 +183,15 @@ class Run {
   void Judge() {
     cluster_.Advance(5'000);
     const auto& server = cluster_.node(cluster_.leader());
-    check::Ledger ledger;
+    safety::Ledger ledger;
     for (uint64_t i = 1; i <= server.raft().commit_index().value(); ++i) {
-      const check::Ledger::Entry& entry = ledger.Commit(server.raft().log().At(raft::Index(i)));
+      const safety::Ledger::Entry& entry = ledger.Commit(server.raft().log().At(Index(i)));
       if (entry.took_effect) NoteEffect(i, entry.command->operation);
     }
     for (size_t i = 0; i < written_.size(); ++i) JudgeOne(written_[i], effects_[i]);
   }
 
-  void NoteEffect(uint64_t index, const kv::Operation& operation) {
+  void NoteEffect(uint64_t index, const protocol::Operation& operation) {
     const std::string* const value = ValueWrittenBy(operation);
     size_t number = 0;
     if (value != nullptr && absl::SimpleAtoi(*value, &number)) effects_[number].push_back(index);
@@ -200,7 +201,7 @@ class Run {
     if (effects.size() > 1) Wrong(write, "took effect twice");
     std::optional<uint64_t> told;
     if (write.answer) told = CommitIndexIn(*write.answer);
-    if (write.fate && write.fate->kind == kv::Fated::Kind::kCommitted) {
+    if (write.fate && write.fate->kind == protocol::Fated::Kind::kCommitted) {
       told = write.fate->commit_index;
     }
     const bool anywhere = !effects.empty();
@@ -216,14 +217,14 @@ class Run {
   const LeaderKillSettings settings_;
   Cluster cluster_;
   Random random_;
-  std::vector<server::OpenOk> clients_;
+  std::vector<protocol::OpenOk> clients_;
   std::vector<Written> written_;
   int64_t next_request_ = kClients + 1;
   absl::flat_hash_map<int64_t, size_t> by_request_;
   absl::flat_hash_map<size_t, std::vector<uint64_t>> effects_;
   int64_t next_kill_ms_ = 0;
   int64_t restart_ms_ = 0;
-  raft::NodeId dead_;
+  NodeId dead_;
   LeaderKillResult result_;
 };
 

@@ -18,7 +18,7 @@ struct KindOfAsk {
 };
 
 struct KindOfResult {
-  MessageKind operator()(const kv::ApplyResult&) const { return MessageKind::kApplied; }
+  MessageKind operator()(const protocol::ApplyResult&) const { return MessageKind::kApplied; }
   MessageKind operator()(const server::ReadServed&) const { return MessageKind::kReadServed; }
   MessageKind operator()(const server::ReadRefused&) const { return MessageKind::kReadRefused; }
   MessageKind operator()(const server::ReadIndexReply&) const {
@@ -83,7 +83,7 @@ struct KindOfBody {
 };
 
 struct TermOfRaft {
-  using Term = std::optional<raft::Term>;
+  using Term = std::optional<tidemark::Term>;
   Term operator()(const auto& body) const { return body.term; }
   Term operator()(const raft::BootstrapWanted&) const { return std::nullopt; }
   Term operator()(const raft::WrongIncarnation&) const { return std::nullopt; }
@@ -97,7 +97,7 @@ MessageKind KindOf(const server::PeerMessage& message) {
   return std::visit(KindOfBody(), message.body);
 }
 
-std::optional<raft::Term> TermOf(const server::PeerMessage& message) {
+std::optional<Term> TermOf(const server::PeerMessage& message) {
   const auto* body = std::get_if<raft::Body>(&message.body);
   return body == nullptr ? std::nullopt : std::visit(TermOfRaft(), *body);
 }

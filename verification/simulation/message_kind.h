@@ -57,7 +57,7 @@ MessageKind KindOf(const server::PeerMessage& message);
 const char* NameOf(MessageKind kind);
 
 // Returns the message's term; nullopt if it has none.
-std::optional<raft::Term> TermOf(const server::PeerMessage& message);
+std::optional<Term> TermOf(const server::PeerMessage& message);
 
 // Returns the body if it is of this type; otherwise null.
 template <typename Body>

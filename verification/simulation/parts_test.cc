@@ -18,8 +18,7 @@ namespace tidemark::simulation {
 namespace {
 
 raft::EntryRef EntryAt(uint64_t term, uint64_t index) {
-  return std::make_shared<const raft::Entry>(
-      raft::Entry{{raft::Term(term), raft::Index(index)}, raft::NoOp{}});
+  return std::make_shared<const raft::Entry>(raft::Entry{{Term(term), Index(index)}, raft::NoOp{}});
 }
 
 storage::Owner Me() { return {"n1", {"n1", "n2", "n3"}}; }
@@ -112,15 +111,15 @@ TEST(SimulatedDisk, KeepsWhatIsSyncedAndPerhapsTheRest) {
     std::string problem;
     SimulatedDisk disk(64 << 10);
     disk.Open(Me(), 1, &problem);
-    disk.Write(1, {EntryAt(1, 1)}, raft::Index(1));
+    disk.Write(1, {EntryAt(1, 1)}, Index(1));
     disk.BeginSync();
-    disk.Write(2, {EntryAt(1, 2), EntryAt(1, 3)}, raft::Index(1));
+    disk.Write(2, {EntryAt(1, 2), EntryAt(1, 3)}, Index(1));
     EXPECT_EQ(std::get<server::Persisted>(disk.EndSync().front()).sequence, 1u);
     disk.BeginSync();
     disk.Crash(&random);
     survived.insert(disk.Open(Me(), 1, &problem).recovered.log.size());
     EXPECT_EQ(problem, "");
-    EXPECT_TRUE(disk.Holds({raft::Term(1), raft::Index(1)}));
+    EXPECT_TRUE(disk.Holds({Term(1), Index(1)}));
     EXPECT_TRUE(disk.idle());
   }
   // Both records are in one sector, which is written as a whole or not at all.
@@ -131,8 +130,8 @@ TEST(SimulatedDisk, ASyncCoversAllThatWasWrittenBeforeIt) {
   std::string problem;
   SimulatedDisk disk(64 << 10);
   disk.Open(Me(), 1, &problem);
-  disk.Write(1, {EntryAt(1, 1)}, raft::Index(1));
-  disk.Write(2, {EntryAt(1, 2)}, raft::Index(1));
+  disk.Write(1, {EntryAt(1, 1)}, Index(1));
+  disk.Write(2, {EntryAt(1, 2)}, Index(1));
   disk.BeginSync();
   EXPECT_EQ(std::get<server::Persisted>(disk.EndSync().front()).sequence, 2u);
   EXPECT_TRUE(disk.idle());
@@ -143,7 +142,7 @@ TEST(SimulatedDisk, TellsWhatDidNotComeBack) {
   Random random(1);
   SimulatedDisk disk(64 << 10);
   disk.Open(Me(), 1, &problem);
-  disk.Write(1, {EntryAt(1, 1)}, raft::Index(1));
+  disk.Write(1, {EntryAt(1, 1)}, Index(1));
   disk.BeginSync();
   disk.EndSync();
   disk.Forget();
@@ -158,9 +157,9 @@ TEST(Memory, AnEntryReplacesWhatStoodAtItsIndexAndBehind) {
        {EntryAt(1, 1), EntryAt(1, 2), EntryAt(1, 3), EntryAt(2, 2)}) {
     memory.Keep(record);
   }
-  EXPECT_EQ(memory.last(), (raft::LogPosition{raft::Term(2), raft::Index(2)}));
-  EXPECT_TRUE(memory.Holds({raft::Term(2), raft::Index(2)}));
-  EXPECT_FALSE(memory.Holds({raft::Term(1), raft::Index(2)}));
+  EXPECT_EQ(memory.last(), (raft::LogPosition{Term(2), Index(2)}));
+  EXPECT_TRUE(memory.Holds({Term(2), Index(2)}));
+  EXPECT_FALSE(memory.Holds({Term(1), Index(2)}));
 }
 
 TEST(Clock, RunsAtItsRateAndNeverBack) {
@@ -223,17 +222,17 @@ TEST(SimulatedDisk, ACopyIsWhatACrashWouldHaveLeft) {
   SimulatedDisk disk(64 << 10);
   std::string problem;
   disk.Open(Me(), 1, &problem);
-  disk.Write(1, {raft::HardState{raft::Term(2), {}}}, {});
+  disk.Write(1, {raft::HardState{Term(2), {}}}, {});
   disk.BeginSync();
   disk.EndSync();
   Random random(7);
   SimulatedDisk copy = disk.Copy(&random);
-  disk.Write(2, {raft::HardState{raft::Term(3), {}}}, {});
+  disk.Write(2, {raft::HardState{Term(3), {}}}, {});
   disk.BeginSync();
   disk.EndSync();
-  EXPECT_EQ(copy.Open(Me(), 1, &problem).recovered.hard_state.term, raft::Term(2));
+  EXPECT_EQ(copy.Open(Me(), 1, &problem).recovered.hard_state.term, Term(2));
   EXPECT_EQ(problem, "");
-  EXPECT_EQ(disk.durable().hard_state.term, raft::Term(3));
+  EXPECT_EQ(disk.durable().hard_state.term, Term(3));
 }
 
 TEST(Network, LosesDoublesAndDelaysAsOftenAsItIsTold) {

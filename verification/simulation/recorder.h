@@ -24,8 +24,8 @@ struct NodeState {
 class Recorder {
  public:
   virtual ~Recorder() = default;
-  virtual void Requested(int64_t now_us, int node, const server::ClientRequest& request) = 0;
-  virtual void Replied(int64_t now_us, int node, const server::Reply& reply) = 0;
+  virtual void Requested(int64_t now_us, int node, const protocol::ClientRequest& request) = 0;
+  virtual void Replied(int64_t now_us, int node, const protocol::Reply& reply) = 0;
   // A message between nodes is on its way, under a number that no other message on its way has.
   virtual void Sent(int64_t now_us, uint32_t number) = 0;
   virtual void Delivered(int64_t now_us, uint32_t number, const server::PeerMessage& message) = 0;

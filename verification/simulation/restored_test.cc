@@ -14,7 +14,7 @@ namespace tidemark::simulation {
 namespace {
 
 using server::testing::Cluster;
-using Tokens = std::vector<kv::Session>;
+using Tokens = std::vector<protocol::Session>;
 
 class Restored {
  public:
@@ -22,13 +22,14 @@ class Restored {
 
   // Writes and reads in a session of its own, and adds the tokens that it gets to `given`.
   void Work(const std::string& what, int operations, Tokens* given) {
-    std::optional<kv::Session> token;
+    std::optional<protocol::Session> token;
     for (int i = 0; i < operations; ++i) {
       const std::string key = absl::StrCat(random_.Between(1, 5));
-      server::RequestBody body = server::ReadRequest{key};
-      if (i % 3 == 0) body = server::WriteRequest{kv::Write{key, absl::StrCat(what, i)}, {}};
-      if (i % 3 == 1) body = server::RywReadRequest{key, {}, true, {}};
-      const server::Reply reply = cluster_.AskInSession(AnyNode(), std::move(body), token);
+      protocol::RequestBody body = protocol::ReadRequest{key};
+      if (i % 3 == 0)
+        body = protocol::WriteRequest{protocol::Write{key, absl::StrCat(what, i)}, {}};
+      if (i % 3 == 1) body = protocol::RywReadRequest{key, {}, true, {}};
+      const protocol::Reply reply = cluster_.AskInSession(AnyNode(), std::move(body), token);
       if (!reply.session) continue;
       token = reply.session;
       given->push_back(*token);
@@ -36,7 +37,7 @@ class Restored {
   }
 
   void ChangeLeader() {
-    const raft::NodeId old = cluster_.leader();
+    const NodeId old = cluster_.leader();
     cluster_.Kill(old);
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
     cluster_.Restart(old);
@@ -49,16 +50,16 @@ class Restored {
   }
 
   // Sends every kind of request that can carry `token` to every node.
-  std::vector<server::Reply> Present(const kv::Session& token) {
-    std::vector<server::Reply> replies;
+  std::vector<protocol::Reply> Present(const protocol::Session& token) {
+    std::vector<protocol::Reply> replies;
     for (const char* node : {"n1", "n2", "n3"}) {
       for (const bool prefer_follower : {false, true}) {
         replies.push_back(cluster_.AskInSession(
-            node, server::RywReadRequest{"1", {}, prefer_follower, {}}, token));
+            node, protocol::RywReadRequest{"1", {}, prefer_follower, {}}, token));
       }
-      replies.push_back(cluster_.AskInSession(node, server::ReadRequest{"1"}, token));
+      replies.push_back(cluster_.AskInSession(node, protocol::ReadRequest{"1"}, token));
       replies.push_back(cluster_.AskInSession(
-          node, server::WriteRequest{kv::Write{"9", absl::StrCat(++writes_)}, {}}, token));
+          node, protocol::WriteRequest{protocol::Write{"9", absl::StrCat(++writes_)}, {}}, token));
     }
     return replies;
   }
@@ -66,24 +67,24 @@ class Restored {
   Cluster& cluster() { return cluster_; }
 
  private:
-  raft::NodeId AnyNode() { return absl::StrCat("n", random_.Between(1, 3)); }
+  NodeId AnyNode() { return absl::StrCat("n", random_.Between(1, 3)); }
 
   Cluster cluster_;
   Random random_;
   int writes_ = 0;
 };
 
-bool Refused(const server::Reply& reply) {
-  const auto* error = std::get_if<server::Error>(&reply.body);
-  return error != nullptr && error->code == server::ErrorCode::kPreconditionFailed &&
-         (error->reason == server::Reason::kTokenLostHistory ||
-          error->reason == server::Reason::kTokenFromFuture) &&
+bool Refused(const protocol::Reply& reply) {
+  const auto* error = std::get_if<protocol::Error>(&reply.body);
+  return error != nullptr && error->code == protocol::ErrorCode::kPreconditionFailed &&
+         (error->reason == protocol::Reason::kTokenLostHistory ||
+          error->reason == protocol::Reason::kTokenFromFuture) &&
          !reply.session;
 }
 
-bool Taken(const server::Reply& reply) {
-  const auto* error = std::get_if<server::Error>(&reply.body);
-  const bool missing = error != nullptr && error->code == server::ErrorCode::kKeyMissing;
+bool Taken(const protocol::Reply& reply) {
+  const auto* error = std::get_if<protocol::Error>(&reply.body);
+  const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
   return (error == nullptr || missing) && reply.session.has_value();
 }
 
@@ -115,15 +116,15 @@ void RunOnce(uint64_t seed, int behind) {
     ASSERT_GT(others.back().index, lost.back().index);
   }
 
-  for (const kv::Session& token : lost) {
-    for (const server::Reply& reply : run.Present(token)) {
+  for (const protocol::Session& token : lost) {
+    for (const protocol::Reply& reply : run.Present(token)) {
       ASSERT_TRUE(Refused(reply)) << "seed " << seed << ", index " << token.index << " of term "
                                   << token.term << " is taken";
     }
   }
   for (const Tokens* good : {&kept, &others}) {
-    for (const kv::Session& token : *good) {
-      for (const server::Reply& reply : run.Present(token)) {
+    for (const protocol::Session& token : *good) {
+      for (const protocol::Reply& reply : run.Present(token)) {
         ASSERT_TRUE(Taken(reply)) << "seed " << seed << ", index " << token.index << " of term "
                                   << token.term << " is refused";
       }

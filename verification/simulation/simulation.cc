@@ -297,13 +297,13 @@ void Simulation::Arrive(Attempt* attempt) {
   Machine* const machine = &machines_[static_cast<size_t>(attempt->node)];
   if (!machine->up()) return;
   attempt->boot_id = machine->boot_id;
-  server::ClientRequest request = clients_.Request(*attempt);
+  protocol::ClientRequest request = clients_.Request(*attempt);
   if (recorder_ != nullptr) recorder_->Requested(now_us_, attempt->node, request);
   Feed(machine, std::move(request));
 }
 
 void Simulation::PassProgram(const Event& event) {
-  std::optional<server::ClientRequest> request = programs_->Pass(event);
+  std::optional<protocol::ClientRequest> request = programs_->Pass(event);
   if (!request) return;
   if (recorder_ != nullptr) recorder_->Requested(now_us_, event.node, *request);
   Feed(&machines_[event.node], *std::move(request));

@@ -90,7 +90,7 @@ class Simulation {
   struct Answer {
     uint32_t ordinal = 0;
     int64_t sent_us = 0;
-    server::Reply reply;
+    protocol::Reply reply;
   };
   struct Act {
     ActKind kind = ActKind::kPartition;
@@ -169,7 +169,7 @@ class Simulation {
   void Send(Machine* from, server::PeerMessage&& message);
   bool Launched(const Machine& machine) const;
   void Post(int64_t arrives_us, int to, server::PeerMessage&& message);
-  void Reply(Machine* machine, server::Reply&& reply);
+  void Reply(Machine* machine, protocol::Reply&& reply);
   void PlanWake(Machine* machine);
   bool ThroughCodec(server::PeerMessage* message);
 
@@ -180,26 +180,26 @@ class Simulation {
   void ObserveAppend(Machine* machine, const raft::EntryRef& entry);
   void ObserveLeader(const Machine& machine);
   // `last_before`: the end of the log before this step.
-  void ObserveCommits(Machine* machine, raft::Index last_before);
-  void CheckDurableCommit(const Machine& machine, raft::LogPosition at, raft::Index last_before);
+  void ObserveCommits(Machine* machine, Index last_before);
+  void CheckDurableCommit(const Machine& machine, raft::LogPosition at, Index last_before);
   void CheckCommitOfOwnTerm(const Machine& machine, raft::LogPosition at);
   void PlanHint(Machine* machine);
   void WriteHint(Machine* machine, uint32_t boot_id);
   void PlanWork(Machine* machine);
   void FeedAll(Machine* machine, std::vector<server::Input> inputs);
-  bool OnDisk(const raft::Member& member, raft::LogPosition at) const;
-  bool VoteOnDisk(const raft::Member& voter, const raft::Member& leader, raft::Term term) const;
+  bool OnDisk(const Member& member, raft::LogPosition at) const;
+  bool VoteOnDisk(const Member& voter, const Member& leader, Term term) const;
 
   // histories.cc: where each log is in the tree of all histories
   void TraceStart(Machine* machine, const server::Recovered& recovered);
   void TraceStep(Machine* machine, const server::Output& out);
-  void TraceBase(Machine* machine, raft::Index base, const kv::StateMachine& state);
+  void TraceBase(Machine* machine, Index base, const kv::StateMachine& state);
   void TraceEntry(Machine* machine, const raft::EntryRef& entry);
 
   // statuses.cc: the answers to `status`
   static Machine::Figures FiguresOf(const Machine& machine);
   void CheckStatus(const Machine& machine, const server::Output& out,
-                   const server::StatusOk& status);
+                   const protocol::StatusOk& status);
 
   // faults.cc: faults of machines and links
   void BeginAct();
@@ -250,18 +250,18 @@ class Simulation {
   void EndFullTail(const Act& act);
 
   // members.cc: changes of the members, and what the cluster can bear
-  bool IsAble(const raft::Member& member) const;
+  bool IsAble(const Member& member) const;
   bool IsMember(const Machine& machine) const;
   bool IsPerhapsMember(const Machine& machine) const;
   bool IsWanted(const Machine& machine) const;
   bool CanLose(const Machine& machine) const;
   void LoseDisk(Machine* machine);
   bool StartEmpty(Machine* machine);
-  bool MayTakeVoteOf(const raft::NodeId& id) const;
-  server::RequestBody DrawOrder(Random* random) const;
+  bool MayTakeVoteOf(const NodeId& id) const;
+  protocol::RequestBody DrawOrder(Random* random) const;
   void DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random);
   // A machine that is added starts after `starts_us`.
-  void Order(server::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
+  void Order(protocol::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
              Random* random);
   bool MembersMustChange() const;
   bool MembersMayChange() const;
@@ -312,7 +312,7 @@ class Simulation {
   bool MayForceSecond(const Machine& machine) const;
   void ForceSecond(Machine* machine, uint32_t ordinal, int64_t span_us);
   void EndSecond(Machine* machine);
-  void JudgeSecond(const Machine& machine, const Attempt& attempt, const server::Reply& reply);
+  void JudgeSecond(const Machine& machine, const Attempt& attempt, const protocol::Reply& reply);
 
   // rolled_back.cc: a disk that is rolled back
   void DoRollBack(Machine* machine, uint32_t ordinal, int64_t span_us);
@@ -334,7 +334,7 @@ class Simulation {
   void DoOddState(Machine* machine, uint32_t ordinal, Random* random);
   void CutOffThird(const Machine& odd, uint32_t ordinal, Random* random);
   void ObserveQuarantine(Machine* machine);
-  void CheckQuarantine(const Machine& machine, const server::Reply& reply);
+  void CheckQuarantine(const Machine& machine, const protocol::Reply& reply);
 
   // replaced.cc: the history that clients have seen is replaced by another
   void CopyDisks(uint32_t ordinal, int64_t span_us);
@@ -342,7 +342,7 @@ class Simulation {
   void DoForce(Machine* survivor);
   bool MayReplaceHistory() const;
   void StopAll();
-  void ReplaceHistory(check::RaftLaws&& laws, check::Ledger&& ledger, uint64_t common);
+  void ReplaceHistory(safety::RaftLaws&& laws, safety::Ledger&& ledger, uint64_t common);
 
   // healing.cc: who recovers after the faults
   // With `heals_last`, the majority is as small as possible, and does without that machine if it
@@ -383,7 +383,7 @@ class Simulation {
   std::vector<Machine> machines_;
   std::unique_ptr<Connections> connections_;  // null if nodes have no addresses
   // Wiped disks. The promises that they had made still count.
-  std::vector<std::pair<raft::Member, SimulatedDisk>> lost_disks_;
+  std::vector<std::pair<Member, SimulatedDisk>> lost_disks_;
   // For disks that are rolled back, by fault: the copy that will replace the disk, and after that
   // the disk itself.
   std::map<uint32_t, SimulatedDisk> copies_;
@@ -391,11 +391,11 @@ class Simulation {
   Slots<server::PeerMessage> post_;
   Slots<Answer> answers_;
 
-  check::RaftLaws laws_;
-  check::Ledger ledger_;
+  safety::RaftLaws laws_;
+  safety::Ledger ledger_;
   Clients clients_;
   Onlooker onlooker_;
-  check::HistoryTree histories_;
+  safety::HistoryTree histories_;
   std::unique_ptr<Programs> programs_;  // null if the run has none
   size_t next_reseed_ = 0;
   uint32_t next_operation_ = 1;
@@ -411,8 +411,8 @@ class Simulation {
     std::vector<SimulatedDisk> disks;
     std::vector<bool> was_odd;
     size_t lost_disks = 0;
-    check::RaftLaws laws;
-    check::Ledger ledger;
+    safety::RaftLaws laws;
+    safety::Ledger ledger;
   };
   std::unique_ptr<Copy> copy_;
   std::optional<check::History> former_;

@@ -77,7 +77,7 @@ TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
   const Result sums = RunSome({.sim_seconds = 10, .faults = kCrash}, 5, [](const Plan& plan) {
     return plan.store && plan.store->upgrade_us;
   });
-  EXPECT_TRUE(sums.reached.told[NumberOf(server::Reason::kLevelTooLow)]);
+  EXPECT_TRUE(sums.reached.told[NumberOf(protocol::Reason::kLevelTooLow)]);
   EXPECT_GT(sums.clients.pages, 20u);
 }
 
@@ -179,7 +179,7 @@ TEST(Simulation, OthersMakeProgressBesideGreedyReaders) {
 
 TEST(Simulation, AWaitForAMadeUpPositionIsExcusedAsOneForAMadeUpSession) {
   Call call{.function = check::Function::kChanges, .extras = std::make_unique<Extras>()};
-  call.extras->bounds.if_behind = server::IfBehind::kWait;
+  call.extras->bounds.if_behind = protocol::IfBehind::kWait;
   EXPECT_FALSE(MayWaitInVain(call, /*request_catch_up=*/false));
   call.extras->since_may_be_refused = true;
   EXPECT_TRUE(MayWaitInVain(call, /*request_catch_up=*/false));

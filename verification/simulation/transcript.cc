@@ -24,7 +24,7 @@ constexpr int kNotWritten = 1;
 
 std::string Quoted(const std::string& text) {
   std::string out;
-  wire::AppendQuoted(text, &out);
+  json::AppendQuoted(text, &out);
   return out;
 }
 
@@ -56,15 +56,16 @@ void TranscriptRecorder::Note(const std::string& text) {
   Print(Concat(R"({"note": )", Quoted(text), "}"));
 }
 
-void TranscriptRecorder::Requested(int64_t now_us, int node, const server::ClientRequest& request) {
+void TranscriptRecorder::Requested(int64_t now_us, int node,
+                                   const protocol::ClientRequest& request) {
   Advance(now_us);
-  PrintMessage(wire::RequestLine(Concat("n", node + 1), request), Concat(now_us));
+  PrintMessage(protocol::RequestLine(Concat("n", node + 1), request), Concat(now_us));
 }
 
-void TranscriptRecorder::Replied(int64_t now_us, int node, const server::Reply& reply) {
+void TranscriptRecorder::Replied(int64_t now_us, int node, const protocol::Reply& reply) {
   Advance(now_us);
   std::string line;
-  wire::AppendReply(Concat("n", node + 1), replies_[node]++, reply, /*stock=*/false, &line);
+  protocol::AppendReply(Concat("n", node + 1), replies_[node]++, reply, /*stock=*/false, &line);
   PrintMessage(std::move(line), Concat(now_us));
 }
 
@@ -96,8 +97,8 @@ void TranscriptRecorder::Stepped(int64_t now_us, int node, const NodeState& stat
 
 void TranscriptRecorder::Noticed(int64_t now_us, int node, const server::Event& event) {
   Advance(now_us);
-  const raft::NodeId id = Concat("n", node + 1);
-  Note(Concat(id, " logs: ", events::WordsFor(id, event).text));
+  const NodeId id = Concat("n", node + 1);
+  Note(Concat(id, " logs: ", log_messages::WordsFor(id, event).text));
 }
 
 void TranscriptRecorder::Happened(int64_t now_us, const std::string& text,

@@ -29,8 +29,8 @@ class TranscriptRecorder final : public Recorder {
   // Writes a note, or the line that starts the nodes.
   void Note(const std::string& text);
   void Started(int nodes);
-  void Requested(int64_t now_us, int node, const server::ClientRequest& request) override;
-  void Replied(int64_t now_us, int node, const server::Reply& reply) override;
+  void Requested(int64_t now_us, int node, const protocol::ClientRequest& request) override;
+  void Replied(int64_t now_us, int node, const protocol::Reply& reply) override;
   void Sent(int64_t now_us, uint32_t number) override;
   void Delivered(int64_t now_us, uint32_t number, const server::PeerMessage& message) override;
   void Lost(int64_t now_us, const server::PeerMessage& message) override;

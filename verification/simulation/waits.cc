@@ -28,18 +28,18 @@ Cluster::Setup SetupOf(const WaitSettings& settings) {
   return setup;
 }
 
-raft::NodeId AnyNode(Random* random) { return absl::StrCat("n", random->Between(1, kNodes)); }
+NodeId AnyNode(Random* random) { return absl::StrCat("n", random->Between(1, kNodes)); }
 
-raft::NodeId AnyFollower(const Cluster& cluster, Random* random) {
-  raft::NodeId node = cluster.leader();
+NodeId AnyFollower(const Cluster& cluster, Random* random) {
+  NodeId node = cluster.leader();
   while (node == cluster.leader()) node = AnyNode(random);
   return node;
 }
 
-void Count(const server::Reply& reply, int64_t took_ms, Waits* waits) {
-  const auto& ok = std::get<server::RywReadOk>(reply.body);
+void Count(const protocol::Reply& reply, int64_t took_ms, Waits* waits) {
+  const auto& ok = std::get<protocol::RywReadOk>(reply.body);
   waits->waited_ms.push_back(took_ms);
-  const auto* follower = std::get_if<server::ServedByFollower>(&ok.served);
+  const auto* follower = std::get_if<protocol::ServedByFollower>(&ok.served);
   if (follower == nullptr) {
     ++waits->redirected;
   } else if (follower->waited_ms > 0) {
@@ -54,12 +54,12 @@ void Count(const server::Reply& reply, int64_t took_ms, Waits* waits) {
 // Writes once and then reads once.
 void ReadAfterWrite(const WaitSettings& settings, int number, Cluster* cluster, Random* random,
                     Waits* waits) {
-  const server::Reply write = cluster->AskInSession(
-      AnyNode(random), server::WriteRequest{kv::Write{"1", absl::StrCat(number)}, {}});
-  const raft::NodeId follower = AnyFollower(*cluster, random);
+  const protocol::Reply write = cluster->AskInSession(
+      AnyNode(random), protocol::WriteRequest{protocol::Write{"1", absl::StrCat(number)}, {}});
+  const NodeId follower = AnyFollower(*cluster, random);
   const int64_t asked_ms = cluster->now_ms();
-  const raft::Index index = std::get<server::WriteOk>(write.body).commit_index;
-  server::RywReadRequest read{"1", settings.tokens ? raft::Index() : index, true, {}};
+  const Index index = std::get<protocol::WriteOk>(write.body).commit_index;
+  protocol::RywReadRequest read{"1", settings.tokens ? Index() : index, true, {}};
   const int64_t request = settings.tokens ? cluster->Send(follower, std::move(read), write.session)
                                           : cluster->Send(follower, std::move(read));
   TM_ASSERT(cluster->AdvanceUntil([&] { return cluster->Answer(request) != nullptr; }));

@@ -19,7 +19,7 @@
 namespace tidemark::check {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 absl::Status ErrorAt(const Edn& edn, std::string_view what) {
   return absl::InvalidArgumentError(Concat(edn.Place(), ": ", what));

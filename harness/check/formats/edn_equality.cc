@@ -17,7 +17,7 @@
 namespace tidemark::check {
 namespace {
 
-std::string StringText(std::string text) { return wire::Json::String(std::move(text)).Canonical(); }
+std::string StringText(std::string text) { return json::Json::String(std::move(text)).Canonical(); }
 
 bool IsDigits(std::string_view text) { return text.find_first_not_of("0123456789") == text.npos; }
 

@@ -48,7 +48,7 @@ Edn::Kind KindOf(std::string_view atom) {
 
 std::string Quoted(std::string_view text) {
   std::string out;
-  wire::AppendQuoted(text, &out);
+  json::AppendQuoted(text, &out);
   return out;
 }
 

@@ -34,7 +34,7 @@ bool IsEdn(const std::string& path, std::string_view text) {
 }  // namespace
 
 bool IsHistory(const std::string& path, std::string_view text) {
-  const wire::Json first = FirstRecord(text);
+  const json::Json first = FirstRecord(text);
   return IsEdn(path, text) || first.Find("f") != nullptr || first.Find("process") != nullptr;
 }
 

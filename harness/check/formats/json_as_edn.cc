@@ -3,7 +3,7 @@
 namespace tidemark::check {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 Edn Atom(Edn::Kind kind, std::string text) { return {kind, std::move(text), {}}; }
 

@@ -10,7 +10,7 @@
 namespace tidemark::check {
 
 // `line` is where the value stands in its file.
-Edn AsEdn(const wire::Json& json, size_t line);
+Edn AsEdn(const json::Json& json, size_t line);
 
 }  // namespace tidemark::check
 

@@ -8,7 +8,7 @@
 
 namespace tidemark::check {
 
-using wire::Json;
+using json::Json;
 
 int64_t JsonFields::Integer(std::string_view name, int64_t least, int64_t most) {
   const Json* json = Take(name);
@@ -110,7 +110,7 @@ void JsonFields::Objects(std::string_view name, absl::FunctionRef<void(JsonField
 
 void JsonFields::Wrong(std::string_view name, std::string_view expected, const Json* came) {
   if (!status_.ok()) return;
-  const std::string what = came == nullptr ? "missing" : wire::Shortened(came->Spaced());
+  const std::string what = came == nullptr ? "missing" : json::Shortened(came->Spaced());
   status_ = absl::InvalidArgumentError(Concat("\"", name, "\" must be ", expected, ", not ", what));
 }
 
@@ -119,7 +119,7 @@ absl::Status JsonFields::Finish() {
     if (!status_.ok()) break;
     if (std::find(taken_.begin(), taken_.end(), name) == taken_.end()) {
       status_ = absl::InvalidArgumentError(Concat(
-          "\"", name, "\" is not a known field; its value is ", wire::Shortened(value.Spaced())));
+          "\"", name, "\" is not a known field; its value is ", json::Shortened(value.Spaced())));
     }
   }
   return status_;

@@ -18,9 +18,9 @@ namespace tidemark::check {
 
 class JsonFields {
  public:
-  JsonFields(const wire::Json& object, History* history) : object_(object), history_(history) {}
+  JsonFields(const json::Json& object, History* history) : object_(object), history_(history) {}
 
-  const wire::Json* Peek(std::string_view name) const { return object_.Find(name); }
+  const json::Json* Peek(std::string_view name) const { return object_.Find(name); }
   bool Has(std::string_view name) const { return Peek(name) != nullptr; }
 
   int64_t Integer(std::string_view name, int64_t least, int64_t most);
@@ -37,16 +37,16 @@ class JsonFields {
   void Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
 
   // Remembers an error about a member, unless there is an earlier one.
-  void Wrong(std::string_view name, std::string_view expected, const wire::Json* came);
+  void Wrong(std::string_view name, std::string_view expected, const json::Json* came);
   // Returns the first error, which may be an unknown member.
   absl::Status Finish();
 
  private:
-  const wire::Json* Take(std::string_view name);
-  std::optional<TxnStep> Step(const wire::Json& json);
-  std::optional<KeyIndex> Condition(const wire::Json& json);
+  const json::Json* Take(std::string_view name);
+  std::optional<TxnStep> Step(const json::Json& json);
+  std::optional<KeyIndex> Condition(const json::Json& json);
 
-  const wire::Json& object_;
+  const json::Json& object_;
   History* const history_;
   std::vector<std::string_view> taken_;
   absl::Status status_;

@@ -55,8 +55,8 @@ absl::Status ForEachRecord(std::string_view text, const RecordHandler& take) {
     if (in_array && skip(']')) continue;
     do {
       const std::string_view record = RecordAt(text.substr(at), in_array);
-      wire::ParseError error;
-      const absl::StatusOr<wire::Json> json = wire::ParseJson(record, {}, &error);
+      json::ParseError error;
+      const absl::StatusOr<json::Json> json = json::ParseJson(record, {}, &error);
       if (!json.ok()) return ErrorAtByte(text, at + error.offset, error.what);
       if (absl::Status status = take(*json, line); !status.ok()) return status;
       skip_to(at + record.size());
@@ -66,9 +66,9 @@ absl::Status ForEachRecord(std::string_view text, const RecordHandler& take) {
   return absl::OkStatus();
 }
 
-wire::Json FirstRecord(std::string_view text) {
-  wire::Json first;
-  ForEachRecord(text, [&](const wire::Json& record, size_t) {
+json::Json FirstRecord(std::string_view text) {
+  json::Json first;
+  ForEachRecord(text, [&](const json::Json& record, size_t) {
     first = record;
     return absl::CancelledError("");
   }).IgnoreError();

@@ -12,14 +12,14 @@
 
 namespace tidemark::check {
 
-using RecordHandler = std::function<absl::Status(const wire::Json& record, size_t line)>;
+using RecordHandler = std::function<absl::Status(const json::Json& record, size_t line)>;
 
 // Calls `take` for each record, up to the first error. Errors: those of `take`; InvalidArgument,
 // with the line and the byte in it.
 absl::Status ForEachRecord(std::string_view text, const RecordHandler& take);
 
 // Returns null if the text does not begin with a record.
-wire::Json FirstRecord(std::string_view text);
+json::Json FirstRecord(std::string_view text);
 
 }  // namespace tidemark::check
 

@@ -18,7 +18,7 @@
 namespace tidemark::check {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 const std::vector<std::string_view>& FunctionNames() {
   static const auto* const kNames = new std::vector<std::string_view>{

@@ -15,7 +15,7 @@
 namespace tidemark::recording {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // An election may end so much later than the recorded one.
 constexpr Duration kAnswerPatience = Duration::Millis(1'000);

@@ -31,8 +31,8 @@ struct Access {
   }
 };
 
-std::string ValueAt(const wire::Json& body, std::string_view name) {
-  const wire::Json* const value = body.Find(name);
+std::string ValueAt(const json::Json& body, std::string_view name) {
+  const json::Json* const value = body.Find(name);
   return value == nullptr || value->is_null() ? "" : value->Canonical();
 }
 

@@ -22,7 +22,7 @@
 namespace tidemark::recording {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // Maelstrom's codes for "timeout", "temporarily unavailable" and "crash".
 constexpr int64_t kTimedOut = 0, kNotReady = 11, kCrashed = 13;
@@ -208,7 +208,7 @@ class Serializer {
   std::string Input(size_t index) const {
     const Asked& request = schedule_.requests[index];
     Json body =
-        wire::ParseJson(transcript::KeepFromFilling(request.body.Spaced()), wire::kNestedLimits)
+        json::ParseJson(transcript::KeepFromFilling(request.body.Spaced()), json::kNestedLimits)
             .value_or(request.body);
     for (const auto& [field, name] : learned_[index].brings) {
       const Json nothing = field == "session" ? Json::Object() : Json::Number(int64_t{0});
@@ -263,7 +263,7 @@ class Serializer {
     if (!played.mismatch) return true;
     const transcript::Mismatch& mismatch = *played.mismatch;
     const auto index = expecting.find(mismatch.line);
-    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kNestedLimits);
+    const absl::StatusOr<Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
     const bool replaces = index != expecting.end() && came.ok() && came->Find("body") != nullptr &&
                           came->Find("body")->is_object() &&
                           transcript::SameOccasion(Expected(index->second), *came);

@@ -16,7 +16,7 @@
 namespace tidemark::recording {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr int64_t kLatelyUs = 150'000;
 // What a node sends so soon after it has heard something is a reaction to that.
@@ -39,7 +39,7 @@ std::string StartLine(const Schedule& schedule, const std::set<std::string>& nod
 
 // With a msg_id of our own where the recording has none.
 Json BodyOf(const Event& event) {
-  Json body = wire::ParseJson(event.text, wire::kNestedLimits).value_or(Json());
+  Json body = json::ParseJson(event.text, json::kNestedLimits).value_or(Json());
   if (event.number && body.is_object()) {
     const char* const name = event.kind == Event::Kind::kHeard ? "msg_id" : "in_reply_to";
     body.mutable_members().emplace_back(name, Json::Number(*event.number));
@@ -237,7 +237,7 @@ std::vector<std::string> Opening(const Schedule& schedule, int64_t seed) {
 
 std::string InputLine(const Asked& request, const Json& body) {
   std::string line;
-  wire::AppendEnvelope(request.client, request.node, &line);
+  json::AppendEnvelope(request.client, request.node, &line);
   return Concat(line, body.Spaced(), "}");
 }
 
@@ -277,7 +277,7 @@ std::string InputsOnly(const Timeline& timeline) {
     const int64_t ms = (event.us - began_us.value_or(0)) / 1000;
     if (ms > stated_ms) ConcatTo(&text, AdvanceLine(ms - stated_ms), "\n");
     stated_ms = ms;
-    wire::AppendEnvelope(event.src, event.dest, &text);
+    json::AppendEnvelope(event.src, event.dest, &text);
     ConcatTo(&text, transcript::KeepFromFilling(BodyOf(event).Spaced()), "}\n");
   }
   return Concat(StartLine(schedule, timeline.recorded, 1, schedule.services), "\n", text);

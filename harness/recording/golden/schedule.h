@@ -26,9 +26,9 @@ struct Copied {
 struct Asked {
   std::string client;
   std::string node;
-  wire::Json body;
+  json::Json body;
   std::optional<int64_t> msg_id;          // without one, it needs no answer
-  std::optional<wire::Json> answer = {};  // the body
+  std::optional<json::Json> answer = {};  // the body
   std::vector<Copied> copied = {};
 };
 
@@ -57,7 +57,7 @@ Schedule ScheduleOf(const Timeline& timeline);
 // Returns the lines with which a transcript begins.
 std::vector<std::string> Opening(const Schedule& schedule, int64_t seed = 1);
 // Returns a request as a line of a transcript.
-std::string InputLine(const Asked& request, const wire::Json& body);
+std::string InputLine(const Asked& request, const json::Json& body);
 // Returns a transcript with requests and faults at their times, and without answers.
 std::string RequestsOnly(const Schedule& schedule);
 // Returns one that starts only the recorded nodes, and plays their other peers like clients. It has
@@ -70,7 +70,7 @@ class Askers {
   void Add(const Asked& request, size_t index);
   // Each request is found only once.
   std::optional<size_t> Take(const std::string& node, const std::string& client,
-                             const wire::Json& body);
+                             const json::Json& body);
 
  private:
   // By client, msg_id and node. Of equal ones, the oldest is first.
@@ -91,7 +91,7 @@ class LeaderWatch {
 };
 
 // Returns the member of an object, if it is an integer.
-std::optional<int64_t> IntegerAt(const wire::Json& object, std::string_view name);
+std::optional<int64_t> IntegerAt(const json::Json& object, std::string_view name);
 
 }  // namespace tidemark::recording
 

@@ -15,7 +15,7 @@
 namespace tidemark::recording {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr size_t kShownBytes = 300;
 
@@ -147,7 +147,7 @@ void Stage::Listen() {
       continue;
     }
     const auto& line = std::get<cluster::Line>(seen);
-    absl::StatusOr<Json> message = wire::ParseJson(line.text, wire::kNestedLimits);
+    absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
     const Json* const body = message.ok() ? message->Find("body") : nullptr;
     if (body == nullptr || !body->is_object()) {
       status_.Update(absl::UnavailableError(Concat(line.node, " printed what is no message: ",

@@ -31,7 +31,7 @@ class Stage final : private cluster::Network::Observer {
   void Do(const std::string& directive);
   // `index` is the request's place in the schedule, or one behind them all. Forgets an earlier
   // answer.
-  void Send(size_t index, const Asked& request, const wire::Json& body);
+  void Send(size_t index, const Asked& request, const json::Json& body);
   void Pass(Duration span);
   // Lets time pass until the request is answered, but at most for `span`. Returns whether it is.
   bool Await(size_t index, Duration span);
@@ -40,12 +40,12 @@ class Stage final : private cluster::Network::Observer {
   // recorded run, or else the client's latest one that has such a field.
   std::optional<size_t> SourceOf(size_t index, const Copied& copied) const;
   // Returns the body of a request, with what its client would have copied from the answers here.
-  wire::Json BodyOf(size_t index) const;
+  json::Json BodyOf(size_t index) const;
 
   // The whole message; null if there is none yet.
-  const wire::Json* answer(size_t index) const;
+  const json::Json* answer(size_t index) const;
   // Returns the messages to clients since the last call.
-  std::vector<wire::Json> TakeHeard() { return std::exchange(heard_, {}); }
+  std::vector<json::Json> TakeHeard() { return std::exchange(heard_, {}); }
   bool Running(const std::string& node) const { return status_.ok() && world_->Running(node); }
   Time Now() const { return world_ == nullptr ? Time() : world_->Now(); }
   std::string Leader() const { return leaders_.LeaderAt(Now().us); }
@@ -65,17 +65,17 @@ class Stage final : private cluster::Network::Observer {
   absl::Status status_;
   Askers askers_;
   LeaderWatch leaders_;
-  std::vector<std::optional<wire::Json>> answers_;
-  std::vector<wire::Json> heard_;
+  std::vector<std::optional<json::Json>> answers_;
+  std::vector<json::Json> heard_;
 };
 
 // Gives another value to a member that the object has.
-void Replace(wire::Json* object, std::string_view name, wire::Json value);
+void Replace(json::Json* object, std::string_view name, json::Json value);
 // Returns the directive that says that this request has no answer at the end.
 std::string UnansweredLine(const Asked& request);
 // Returns whether `expected`, a body that may have patterns, says what the recorded answer said.
 // What names a place in a log, a node or a time is not compared, and of an error only its code.
-bool Reproduces(const wire::Json& expected, const wire::Json& recorded);
+bool Reproduces(const json::Json& expected, const json::Json& recorded);
 
 }  // namespace tidemark::recording
 

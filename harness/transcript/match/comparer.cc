@@ -10,7 +10,7 @@
 
 namespace tidemark::transcript {
 
-using wire::Json;
+using json::Json;
 
 const Json& Comparer::JsonOf(size_t line) const {
   return std::get<Expected>(script_.lines[line].step).json;
@@ -29,7 +29,7 @@ bool Comparer::Same(size_t line, const std::string& came) {
 }
 
 bool Comparer::IsForbidden(size_t line, const std::string& came) const {
-  const absl::StatusOr<Json> json = wire::ParseJson(came, wire::kNestedLimits);
+  const absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
   Captures captures = captures_;
   return json.ok() && SameJson(std::get<Never>(script_.lines[line].step).json, *json, &captures);
 }
@@ -38,7 +38,7 @@ std::vector<size_t> Comparer::PairUp(const std::vector<size_t>& lines,
                                      const std::vector<std::string>& came) const {
   // Each message is compared with many lines.
   std::vector<absl::StatusOr<Json>> jsons;
-  for (const std::string& text : came) jsons.push_back(wire::ParseJson(text, wire::kNestedLimits));
+  for (const std::string& text : came) jsons.push_back(json::ParseJson(text, json::kNestedLimits));
   const auto matches = [&](size_t line, size_t message) {
     Captures captures = captures_;
     if (mode_ == MatchMode::kBytes) return Compare(lines[line], came[message], &captures);
@@ -55,7 +55,7 @@ std::vector<size_t> Comparer::PairUp(const std::vector<size_t>& lines,
 }
 
 void Comparer::Learn(size_t line, const std::string& came) {
-  const absl::StatusOr<Json> json = wire::ParseJson(came, wire::kNestedLimits);
+  const absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
   if (json.ok() && SameOccasion(JsonOf(line), *json)) WithPatterns(JsonOf(line), *json, &captures_);
 }
 

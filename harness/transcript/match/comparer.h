@@ -40,7 +40,7 @@ class Comparer {
   KnownCaptures TakeKnown() { return std::move(known_); }
 
  private:
-  const wire::Json& JsonOf(size_t line) const;
+  const json::Json& JsonOf(size_t line) const;
   bool Compare(size_t line, const std::string& came, Captures* captures) const;
 
   const Script& script_;

@@ -10,12 +10,12 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr size_t kLongestValue = 60;
 
 std::string Described(const Json* value) {
-  return value == nullptr ? "nothing" : wire::Shortened(value->Spaced(), kLongestValue);
+  return value == nullptr ? "nothing" : json::Shortened(value->Spaced(), kLongestValue);
 }
 
 // How two values are compared.
@@ -87,7 +87,7 @@ class Marker {
       separator = ", ";
       const Json* counterpart = other.Find(key);
       const size_t begin = out_.text.size();
-      wire::AppendQuoted(key, &out_.text);
+      json::AppendQuoted(key, &out_.text);
       out_.text += ": ";
       if (counterpart != nullptr) {
         Value(value, counterpart);

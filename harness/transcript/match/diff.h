@@ -25,9 +25,9 @@ struct Difference {
 };
 
 // Compares member by member. Patterns in `expected` equal what they fit.
-Difference DiffJson(const wire::Json& expected, const wire::Json& came);
+Difference DiffJson(const json::Json& expected, const json::Json& came);
 // Compares two lines of transcripts, in which patterns are texts like any other.
-Difference DiffPlain(const wire::Json& before, const wire::Json& after);
+Difference DiffPlain(const json::Json& before, const json::Json& after);
 // Marks everything from the first byte that differs. For texts that are equal as JSON, or are not
 // JSON.
 Difference DiffBytes(std::string_view expected, std::string_view came);

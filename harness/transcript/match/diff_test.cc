@@ -12,7 +12,7 @@ namespace {
 using Strings = std::vector<std::string>;
 
 Difference Diff(std::string_view expected, std::string_view came) {
-  return DiffJson(*wire::ParseJson(expected), *wire::ParseJson(came));
+  return DiffJson(*json::ParseJson(expected), *json::ParseJson(came));
 }
 
 Strings Parts(const Marked& marked) {

@@ -15,7 +15,7 @@
 
 namespace tidemark::transcript {
 
-using wire::Json;
+using json::Json;
 
 namespace {
 
@@ -80,7 +80,7 @@ bool MatchesBytes(std::string_view expected, const Json& json, std::string_view 
   const bool may_have_patterns = expected.find("\"<") != std::string_view::npos ||
                                  expected.find("\"$") != std::string_view::npos;
   if (!may_have_patterns || !HasPattern(json)) return expected == came;
-  absl::StatusOr<Json> parsed = wire::ParseJson(came, wire::kNestedLimits);
+  absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);
   if (!parsed.ok() || parsed->Spaced() != came || !SameJson(json, *parsed, captures)) return false;
   return WithPatterns(json, *std::move(parsed), captures).Spaced() == expected;
 }
@@ -125,7 +125,7 @@ bool Matches(std::string_view expected, const Json& json, std::string_view came,
              Captures* captures) {
   came = WithoutLastBlanks(came);  // no line of a transcript has them
   if (mode == MatchMode::kBytes) return MatchesBytes(expected, json, came, captures);
-  absl::StatusOr<Json> parsed = wire::ParseJson(came, wire::kNestedLimits);
+  absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);
   return parsed.ok() && SameJson(json, *parsed, captures);
 }
 

@@ -19,25 +19,25 @@ enum class MatchMode { kJson, kBytes };
 
 // Returns whether the expected object has the member "...": "<any>", which stands for any further
 // members.
-bool IsOpen(const wire::Json& expected);
+bool IsOpen(const json::Json& expected);
 
 // Compares two values as JSON. Captures get their values as in Fits, also if the values differ.
-bool SameJson(const wire::Json& expected, const wire::Json& came, Captures* captures);
+bool SameJson(const json::Json& expected, const json::Json& came, Captures* captures);
 
 // `json` is `expected`, parsed. A line that came and is no JSON never matches.
-bool Matches(std::string_view expected, const wire::Json& json, std::string_view came,
+bool Matches(std::string_view expected, const json::Json& json, std::string_view came,
              MatchMode mode, Captures* captures);
 
 // Returns true if `came` may replace `expected` in a transcript. It must be the answer of the same
 // node to the same request of the same client, or, if it is no answer, a message of the same type
 // between the same two, or the end of the same node.
-bool SameOccasion(const wire::Json& expected, const wire::Json& came);
+bool SameOccasion(const json::Json& expected, const json::Json& came);
 
 // Returns `came` as a transcript expects it, with the patterns of `expected` wherever they fit.
-wire::Json WithPatterns(const wire::Json& expected, wire::Json came, Captures* captures);
+json::Json WithPatterns(const json::Json& expected, json::Json came, Captures* captures);
 
 // Returns `expected` with the values of the captures that have one, for a report.
-wire::Json WithValues(wire::Json expected, const Captures& captures);
+json::Json WithValues(json::Json expected, const Captures& captures);
 
 }  // namespace tidemark::transcript
 

@@ -8,8 +8,8 @@
 namespace tidemark::transcript {
 namespace {
 
-wire::Json Parsed(std::string_view text) {
-  auto json = wire::ParseJson(text);
+json::Json Parsed(std::string_view text) {
+  auto json = json::ParseJson(text);
   EXPECT_TRUE(json.ok()) << text;
   return *std::move(json);
 }
@@ -128,7 +128,7 @@ TEST(Match, AReportShowsTheValuesOfCaptures) {
 }
 
 bool Occasion(std::string_view expected, std::string_view came) {
-  return SameOccasion(*wire::ParseJson(expected), *wire::ParseJson(came));
+  return SameOccasion(*json::ParseJson(expected), *json::ParseJson(came));
 }
 
 TEST(Match, OnlyTheSameRequestOfTheSameClientToTheSameNodeIsTheSameOccasion) {

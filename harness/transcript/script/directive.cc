@@ -12,7 +12,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 absl::StatusOr<Step> ParseStart(Fields& fields) {
   Start start;

@@ -12,11 +12,11 @@ namespace tidemark::transcript {
 
 // Returns the key that says which directive this is, as in {"restart": "n1", "wipe": true}; empty
 // if it is none.
-std::string_view DirectiveIn(const wire::Json& object);
+std::string_view DirectiveIn(const json::Json& object);
 
 // Returns the step that the directive stands for. Errors: InvalidArgument, which says what is
 // wrong.
-absl::StatusOr<Step> ParseDirective(const wire::Json& object);
+absl::StatusOr<Step> ParseDirective(const json::Json& object);
 
 }  // namespace tidemark::transcript
 

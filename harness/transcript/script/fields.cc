@@ -6,7 +6,7 @@
 
 namespace tidemark::transcript {
 
-using wire::Json;
+using json::Json;
 
 const Json* Fields::Take(std::string_view key, std::string_view expected) {
   taken_.emplace(key);

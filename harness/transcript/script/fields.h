@@ -16,9 +16,9 @@ namespace tidemark::transcript {
 
 class Fields {
  public:
-  explicit Fields(const wire::Json& object) : object_(object) {}
+  explicit Fields(const json::Json& object) : object_(object) {}
 
-  const wire::Json& object() const { return object_; }
+  const json::Json& object() const { return object_; }
   bool Has(std::string_view key) const { return object_.Find(key) != nullptr; }
 
   // Each of these returns the member's value. If it is missing or malformed, that is remembered as
@@ -29,18 +29,18 @@ class Fields {
   std::vector<std::string> Strings(std::string_view key);
   std::vector<int64_t> Integers(std::string_view key);
   std::vector<std::vector<std::string>> Groups(std::string_view key);
-  const wire::Json& Object(std::string_view key);
+  const json::Json& Object(std::string_view key);
   void Anything(std::string_view key) { Take(key, "a value"); }
 
   // Returns the first error, which may be an unknown member.
   absl::Status Finish();
 
  private:
-  const wire::Json* Take(std::string_view key, std::string_view expected);
-  void Wrong(std::string_view key, std::string_view expected, const wire::Json* came);
-  bool TakeStrings(const wire::Json& array, std::vector<std::string>* out);
+  const json::Json* Take(std::string_view key, std::string_view expected);
+  void Wrong(std::string_view key, std::string_view expected, const json::Json* came);
+  bool TakeStrings(const json::Json& array, std::vector<std::string>* out);
 
-  const wire::Json& object_;
+  const json::Json& object_;
   std::set<std::string, std::less<>> taken_;
   absl::Status status_;
 };

@@ -50,7 +50,7 @@ absl::StatusOr<std::string> FillIn(std::string_view text, const Captures& captur
   std::string filled = CopyWith(text, [&](std::string_view string, std::string* out) {
     if (CaptureName(string).empty()) {
       ConcatTo(out, "\"", TextOf(string), "\"");
-    } else if (const std::optional<wire::Json> value = ValueOf(string, captures)) {
+    } else if (const std::optional<json::Json> value = ValueOf(string, captures)) {
       value->AppendSpaced(out);
     } else {
       status.Update(absl::NotFoundError(Concat(string, " has no value")));

@@ -7,8 +7,8 @@
 namespace tidemark::transcript {
 namespace {
 
-const Captures kCaptures = {{"term", wire::Json::Number(int64_t{3})},
-                            {"token", wire::Json::String("a\"b")}};
+const Captures kCaptures = {{"term", json::Json::Number(int64_t{3})},
+                            {"token", json::Json::String("a\"b")}};
 
 std::string FilledIn(std::string_view text) {
   EXPECT_TRUE(MayHaveCaptures(text)) << text;

@@ -26,7 +26,7 @@ std::string Echoed(const std::string& id, const std::string& echo) {
 class LanguageTest : public ::testing::Test {
  protected:
   LanguageTest() {
-    options_.play.command = {testing::FakeNode()};
+    options_.play.command = {cluster::FakeNodePath()};
     options_.play.dir = dir_.path();
     options_.play.match = MatchMode::kBytes;
   }

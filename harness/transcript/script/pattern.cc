@@ -11,7 +11,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 enum class Form { kLiteral, kAny, kAnyOrder, kRange, kRegex, kCapture, kEscaped };
 

@@ -23,33 +23,33 @@
 namespace tidemark::transcript {
 
 // The values of captures, by their names without the "$".
-using Captures = std::map<std::string, wire::Json, std::less<>>;
+using Captures = std::map<std::string, json::Json, std::less<>>;
 
 // Returns whether `text` is written in one of these forms, including those with a doubled first
 // character.
 bool IsPattern(std::string_view text);
 // Returns whether the value is the string "<any>".
-bool IsAny(const wire::Json& expected);
+bool IsAny(const json::Json& expected);
 // Returns an error, which says what to write instead, if `text` is meant as a pattern but cannot
 // match anything: "<50..1>", "</[/>".
 absl::Status CheckPattern(std::string_view text);
 // Returns whether `expected` is a list that begins with "<any_order>".
-bool IsInAnyOrder(const wire::Json& expected);
+bool IsInAnyOrder(const json::Json& expected);
 // Returns the name of a capture without its "$" and without what is added; empty if `text` is not a
 // capture.
 std::string_view CaptureName(std::string_view text);
 // Returns the value that a capture stands for. It has none if nothing was captured under this name,
 // or no integer to which something can be added.
-std::optional<wire::Json> ValueOf(std::string_view capture, const Captures& captures);
+std::optional<json::Json> ValueOf(std::string_view capture, const Captures& captures);
 
 // Returns whether `came` is what the pattern stands for. A capture without a value takes `came` as
 // its value. If `captures` is null, captures match any value.
-bool Fits(std::string_view pattern, const wire::Json& came, Captures* captures);
+bool Fits(std::string_view pattern, const json::Json& came, Captures* captures);
 
 // Returns how the string `text` is written if it stands for itself.
 std::string Literally(std::string text);
 // The same for each string in `value`.
-wire::Json Literally(wire::Json value);
+json::Json Literally(json::Json value);
 // Returns the text that a string stands for if it stands for itself: the inverse of Literally.
 std::string_view TextOf(std::string_view literal);
 

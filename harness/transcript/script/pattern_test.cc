@@ -9,7 +9,7 @@
 namespace tidemark::transcript {
 namespace {
 
-wire::Json JsonOf(std::string_view text) { return *wire::ParseJson(text); }
+json::Json JsonOf(std::string_view text) { return *json::ParseJson(text); }
 
 bool FitsText(std::string_view pattern, std::string_view came) {
   Captures captures;
@@ -73,8 +73,8 @@ TEST(Pattern, ADoubledFirstCharacterMakesItAnOrdinaryString) {
     const std::string literal = Literally(std::string(text));
     EXPECT_EQ(literal, text[0] + std::string(text));
     EXPECT_EQ(TextOf(literal), text);
-    EXPECT_TRUE(Fits(literal, wire::Json::String(text), nullptr)) << literal;
-    EXPECT_FALSE(Fits(literal, wire::Json::String("x"), nullptr)) << literal;
+    EXPECT_TRUE(Fits(literal, json::Json::String(text), nullptr)) << literal;
+    EXPECT_FALSE(Fits(literal, json::Json::String("x"), nullptr)) << literal;
   }
   EXPECT_EQ(Literally(JsonOf(R"({"a": ["<any>", 1, "b"]})")).Spaced(),
             R"({"a": ["<<any>", 1, "b"]})");
@@ -88,7 +88,7 @@ void ExpectWrong(std::string_view pattern, std::string_view part) {
 
 TEST(Pattern, RegularExpressionsMayReferToTheirGroups) {
   const auto fits = [](std::string_view pattern, std::string text) {
-    return Fits(pattern, wire::Json::String(std::move(text)), nullptr);
+    return Fits(pattern, json::Json::String(std::move(text)), nullptr);
   };
   EXPECT_TRUE(fits(R"(</(ab)\1/>)", "abab"));
   EXPECT_FALSE(fits(R"(</(ab)\1/>)", "ababab"));

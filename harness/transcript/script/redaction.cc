@@ -9,7 +9,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 void RedactFrom(Json* value, const Redaction& redaction, size_t depth) {
   if (depth == redaction.path.size()) {

@@ -23,7 +23,7 @@ struct Redaction {
 absl::StatusOr<Redaction> ParseRedaction(std::string_view path, std::string_view pattern);
 
 // Returns the message with the patterns in the fields that it has.
-wire::Json Redacted(wire::Json message, const std::vector<Redaction>& redactions);
+json::Json Redacted(json::Json message, const std::vector<Redaction>& redactions);
 
 }  // namespace tidemark::transcript
 

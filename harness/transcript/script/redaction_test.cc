@@ -9,7 +9,7 @@ namespace tidemark::transcript {
 namespace {
 
 std::string AfterRedaction(std::string_view path, std::string_view message) {
-  return Redacted(*wire::ParseJson(message), {*ParseRedaction(path, "<any>")}).Spaced();
+  return Redacted(*json::ParseJson(message), {*ParseRedaction(path, "<any>")}).Spaced();
 }
 
 TEST(Redaction, ReplacesTheFieldsThatAreThere) {

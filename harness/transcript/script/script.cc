@@ -17,7 +17,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 const std::string* StringMember(const Json& object, std::string_view key) {
   const Json* value = object.Find(key);
@@ -61,7 +61,7 @@ absl::StatusOr<Json> ParseObject(std::string_view text) {
   if (Trimmed(text).starts_with('#') || Trimmed(text).starts_with("//")) {
     return absl::InvalidArgumentError(R"(a comment is written {"note": "…"})");
   }
-  absl::StatusOr<Json> json = wire::ParseJson(text, wire::kNestedLimits);
+  absl::StatusOr<Json> json = json::ParseJson(text, json::kNestedLimits);
   if (!json.ok() && !Trimmed(text).starts_with('[')) {
     return absl::InvalidArgumentError(Concat("the line is not JSON: ", MessageOf(json.status())));
   }

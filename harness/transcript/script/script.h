@@ -21,7 +21,7 @@ namespace tidemark::transcript {
 struct Silent {};
 // A line that must come from a node: a message, or an `exit`.
 struct Expected {
-  wire::Json json;  // with the file's redactions
+  json::Json json;  // with the file's redactions
   // The line with the file's redactions; empty if they do not concern it.
   std::string redacted = {};
   // The next expected line belongs to the same group, whose lines may come in any order.
@@ -34,7 +34,7 @@ struct AnyOrder {
 inline constexpr std::string_view kAnyOrder = R"({"any_order": true})";
 // Claims that no message that matches comes from here on.
 struct Never {
-  wire::Json json;
+  json::Json json;
 };
 // Holds for the whole file; see Script::redactions.
 struct Redact {

@@ -37,7 +37,7 @@ inline constexpr char kAdvance49[] = R"({"advance_ms": 49})";
 class ReplayTest : public ::testing::Test {
  protected:
   ReplayTest() {
-    options_.play.command = {testing::FakeNode()};
+    options_.play.command = {cluster::FakeNodePath()};
     options_.play.dir = dir_.path();
     options_.play.match = MatchMode::kBytes;
     options_.update_command = [](const std::string& path) { return "UPDATE " + path; };

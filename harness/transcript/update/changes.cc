@@ -11,12 +11,12 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
   std::vector<Json> jsons;
   for (size_t i = begin; i < end; ++i) {
-    absl::StatusOr<Json> json = wire::ParseJson(lines[i], wire::kNestedLimits);
+    absl::StatusOr<Json> json = json::ParseJson(lines[i], json::kNestedLimits);
     jsons.push_back(json.ok() ? *std::move(json) : Json());
   }
   return jsons;

@@ -16,13 +16,13 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr std::string_view kOwnNumber = "body.msg_id";
 
 // Returns a message without the number that its node gave it.
 std::string WithoutNumber(const std::string& message) {
-  const absl::StatusOr<Json> json = wire::ParseJson(message, wire::kNestedLimits);
+  const absl::StatusOr<Json> json = json::ParseJson(message, json::kNestedLimits);
   if (!json.ok()) return message;
   return Redacted(*json, {*ParseRedaction(kOwnNumber, "<any>")}).Canonical();
 }
@@ -30,7 +30,7 @@ std::string WithoutNumber(const std::string& message) {
 std::string FieldsThatDiffer(const Script& script, const Mismatch& mismatch) {
   const Json& line = std::get<Expected>(script.lines[mismatch.line].step).json;
   const Json expected = WithValues(line, mismatch.captures);
-  const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kNestedLimits);
+  const absl::StatusOr<Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
   if (!came.ok()) return mismatch.came;
   std::string fields;
   for (const std::string& field : DiffJson(expected, *came).fields) {

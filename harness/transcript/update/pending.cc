@@ -21,7 +21,7 @@ namespace tidemark::transcript {
 namespace {
 
 namespace fs = std::filesystem;
-using wire::Json;
+using json::Json;
 
 constexpr std::string_view kExtension = ".pending";
 
@@ -65,7 +65,7 @@ bool IsInPendingFolder(const fs::path& file) {
 std::optional<Pending> ReadPending(const std::string& file) {
   const absl::StatusOr<std::string> text = ReadTextFile(file);
   if (!text.ok()) return std::nullopt;
-  const absl::StatusOr<Json> json = wire::ParseJson(*text);
+  const absl::StatusOr<Json> json = json::ParseJson(*text);
   if (!json.ok()) return std::nullopt;
   Pending pending{file, "", "", ""};
   for (const auto& [key, value] :
@@ -109,7 +109,7 @@ bool IsNewer(const Pending& one, const Pending& other) {
 absl::Status WritePending(const std::string& file, const std::string& transcript,
                           std::string_view before, std::string_view after) {
   // JSON cannot hold a path that is not UTF-8. Beside its transcript, the file does not need it.
-  const bool fits = wire::ParseJson(Json::String(transcript).Spaced()).ok();
+  const bool fits = json::ParseJson(Json::String(transcript).Spaced()).ok();
   std::string text = Json::Object({{"transcript", Json::String(fits ? transcript : "")},
                                    {"before", Json::String(std::string(before))},
                                    {"after", Json::String(std::string(after))}})

@@ -19,7 +19,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 constexpr size_t kIndent = 12;  // the labels of DifferenceText
 constexpr std::string_view kKeys =
@@ -32,12 +32,12 @@ bool SameValue(const Json* one, const Json* other) {
 // Returns the last line before `change` that sends the request which the changed line answers.
 std::string_view RequestOf(const Change& change, const Lines& lines) {
   const absl::StatusOr<Json> answer =
-      wire::ParseJson(change.after ? *change.after : *change.before, wire::kNestedLimits);
+      json::ParseJson(change.after ? *change.after : *change.before, json::kNestedLimits);
   const Json* body = answer.ok() ? answer->Find("body") : nullptr;
   const Json* number = body == nullptr ? nullptr : body->Find("in_reply_to");
   if (number == nullptr) return "";
   for (size_t i = std::min(change.line, lines.size()); i-- > 0;) {
-    const absl::StatusOr<Json> line = wire::ParseJson(lines[i], wire::kNestedLimits);
+    const absl::StatusOr<Json> line = json::ParseJson(lines[i], json::kNestedLimits);
     const Json* sent = line.ok() ? line->Find("body") : nullptr;
     if (sent != nullptr && SameValue(sent->Find("msg_id"), number) &&
         SameValue(line->Find("src"), answer->Find("dest")) &&

@@ -15,7 +15,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // Collects the replacement of each expected line, and the texts that are inserted after lines.
 class Editor {
@@ -70,7 +70,7 @@ class Editor {
                size_t came_end) {
     std::vector<std::optional<Json>> jsons;
     for (size_t i = came; i < came_end; ++i) {
-      absl::StatusOr<Json> json = wire::ParseJson(block.came[i].text, wire::kNestedLimits);
+      absl::StatusOr<Json> json = json::ParseJson(block.came[i].text, json::kNestedLimits);
       jsons.push_back(json.ok() ? std::optional(*std::move(json)) : std::nullopt);
     }
     const Pairs pairs =
@@ -127,14 +127,14 @@ class Editor {
   }
 
   std::string Replacement(size_t line, const std::string& came) const {
-    absl::StatusOr<Json> json = wire::ParseJson(came, wire::kNestedLimits);
+    absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
     if (!json.ok()) return came;
     Captures captures = CapturesAt(line);
     return Written(came, WithPatterns(JsonOf(line), *json, &captures), *json);
   }
 
   std::string Insertion(const std::string& came) const {
-    absl::StatusOr<Json> json = wire::ParseJson(came, wire::kNestedLimits);
+    absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
     return json.ok() ? Written(came, Literally(*json), *json) : came;
   }
 

@@ -17,7 +17,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // Lines that are removed together: a request, its answers, and what says that it has none.
 struct Unit {
@@ -120,7 +120,7 @@ class Shrinker {
 
   // Keeps only those fields of the failing line that differ.
   void WeakenFailing(const std::vector<Unit>& units, const Mismatch& mismatch) {
-    const absl::StatusOr<Json> came = wire::ParseJson(mismatch.came, wire::kNestedLimits);
+    const absl::StatusOr<Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
     const Json* body = came.ok() ? came->Find("body") : nullptr;
     if (body == nullptr) return;
     std::string text =
@@ -171,7 +171,7 @@ class Shrinker {
   }
 
   static std::string WithoutNode(const std::string& start, const std::string& node) {
-    absl::StatusOr<Json> json = wire::ParseJson(start);
+    absl::StatusOr<Json> json = json::ParseJson(start);
     for (auto& [key, value] : json->mutable_members()) {
       if (key == "start") std::erase(value.mutable_items(), Json::String(node));
     }

@@ -26,7 +26,7 @@ std::string EchoAnswer(int id, const std::string& what) {
 class ShrinkTest : public ::testing::Test {
  protected:
   ShrinkTest() {
-    options_.command = {testing::FakeNode()};
+    options_.command = {cluster::FakeNodePath()};
     options_.dir = dir_.path();
   }
   std::string Shrunken(const std::string& text) const {

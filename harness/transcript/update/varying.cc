@@ -17,7 +17,7 @@
 namespace tidemark::transcript {
 namespace {
 
-using wire::Json;
+using json::Json;
 
 // Consecutive expected lines. Notes and blank lines may stand between them.
 struct Group {

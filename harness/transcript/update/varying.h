@@ -27,7 +27,7 @@ std::string InCommon(const Script& before, const Script& after);
 std::string LeaveNumbersOpen(const Script& before, const Script& after);
 
 // Returns a value with patterns that matches both. Only `before` may have patterns of its own.
-wire::Json CommonValue(const wire::Json& before, const wire::Json& after);
+json::Json CommonValue(const json::Json& before, const json::Json& after);
 
 }  // namespace tidemark::transcript
 

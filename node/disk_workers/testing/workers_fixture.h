@@ -24,7 +24,7 @@
 #include "gtest/gtest.h"
 #include "node/disk_workers/workers.h"
 
-namespace tidemark::disk {
+namespace tidemark::disk_workers {
 
 // A test that has to wait longer than this fails.
 inline constexpr std::chrono::seconds kPatience(10);
@@ -79,7 +79,7 @@ class PlayedLog final : public storage::LogStore {
     batches.push_back(std::exchange(appended, 0));
     return sync_status;
   }
-  void NoteCommitted(raft::Index index) override { noted = std::max(noted, index); }
+  void NoteCommitted(Index index) override { noted = std::max(noted, index); }
   absl::Status WriteHint() override {
     const std::lock_guard lock(mutex_);
     if (noted.value() > (hints.empty() ? 0 : hints.back())) hints.push_back(noted.value());
@@ -109,7 +109,7 @@ class PlayedLog final : public storage::LogStore {
     const int before = looks_;
     EXPECT_TRUE(changed_.wait_for(lock, kPatience, [&] { return looks_ > before; }));
   }
-  absl::Status DropBelow(raft::Index first) override {
+  absl::Status DropBelow(Index first) override {
     dropped_below.push_back(first.value());
     return absl::OkStatus();
   }
@@ -120,7 +120,7 @@ class PlayedLog final : public storage::LogStore {
   int parts_to_make = 0;
   absl::Status sync_status;
   size_t appended = 0;
-  raft::Index noted;
+  Index noted;
   std::vector<uint64_t> hints;  // hints that were written without records
   std::vector<size_t> batches;  // the number of records in each sync
   std::vector<uint64_t> dropped_below;
@@ -195,8 +195,7 @@ inline server::Output WithRecords(uint64_t sequence, size_t count) {
 }
 
 inline raft::Snapshot At(uint64_t index, uint64_t bytes = 0) {
-  return {
-      .last_included = {raft::Term(1), raft::Index(index)}, .configuration = {}, .bytes = bytes};
+  return {.last_included = {Term(1), Index(index)}, .configuration = {}, .bytes = bytes};
 }
 
 inline server::Output WithSlice(uint64_t index, bool first, bool last) {
@@ -237,7 +236,7 @@ inline std::string Word(const server::Input& input) {
                    return received.machine != nullptr ? "installed"
                                                       : "not installed: " + received.problem;
                  },
-                 [](const server::ClientRequest&) -> std::string { return "?"; },
+                 [](const protocol::ClientRequest&) -> std::string { return "?"; },
                  [](const server::PeerMessage&) -> std::string { return "?"; },
                  [](const server::PeerConnected&) -> std::string { return "?"; },
                  [](const server::PeerDisconnected&) -> std::string { return "?"; },
@@ -298,6 +297,6 @@ class WorkersTest : public ::testing::Test {
 inline const absl::Status kFull = absl::ResourceExhaustedError("full");
 inline const absl::Status kBroken = absl::InternalError("fdatasync of x: Input/output error");
 
-}  // namespace tidemark::disk
+}  // namespace tidemark::disk_workers
 
 #endif  // TIDEMARK_NODE_DISK_WORKERS_TESTING_WORKERS_FIXTURE_H_

@@ -2,6 +2,26 @@
 
 namespace tidemark::kv {
 
+using protocol::Cas;
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::Condition;
+using protocol::Delete;
+using protocol::Fate;
+using protocol::LogIndex;
+using protocol::OpenClient;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Session;
+using protocol::SetLimit;
+using protocol::Tick;
+using protocol::ToldName;
+using protocol::Txn;
+using protocol::TxnOp;
+using protocol::Write;
+using protocol::WriteId;
+using protocol::WriteName;
+
 Drawer::Drawer(uint64_t seed) : random_(seed) {
   keys_ = Below(6) + 1;
   spread_ = Below(30) + 2;

@@ -29,7 +29,7 @@ struct Configured {
   bool founds = false;
   uint32_t level = 1;
 };
-using Step = std::variant<Command, TermBegins, Configured>;
+using Step = std::variant<protocol::Command, TermBegins, Configured>;
 
 class Drawer {
  public:
@@ -40,66 +40,67 @@ class Drawer {
 
   WriterLimits SmallLimits();
   // What stands in the log at `index`. `index` must rise by one from call to call.
-  Step Draw(LogIndex index);
+  Step Draw(protocol::LogIndex index);
 
   // An operation on keys and values, not on writers.
-  Operation OnData();
+  protocol::Operation OnData();
   std::vector<std::string> keys() const;
 
  private:
-  Command ACommand(LogIndex index);
+  protocol::Command ACommand(protocol::LogIndex index);
   // A command that was drawn before, unchanged or slightly changed.
-  Command Again(LogIndex index);
-  Operation AnOperation(LogIndex index, const WriteId& own);
-  WriteId Id(LogIndex index, const std::vector<LogIndex>& writers);
-  ToldName AName(const WriteId& own);
-  WriteName APlainName(const WriteId& own);
+  protocol::Command Again(protocol::LogIndex index);
+  protocol::Operation AnOperation(protocol::LogIndex index, const protocol::WriteId& own);
+  protocol::WriteId Id(protocol::LogIndex index, const std::vector<protocol::LogIndex>& writers);
+  protocol::ToldName AName(const protocol::WriteId& own);
+  protocol::WriteName APlainName(const protocol::WriteId& own);
   // The bits of the writer that was opened at `writer`, but sometimes wrong ones.
-  uint64_t Bits(LogIndex writer);
+  uint64_t Bits(protocol::LogIndex writer);
   // Usually valid, sometimes wrong in one of the possible ways.
-  Session ASession(LogIndex index);
+  protocol::Session ASession(protocol::LogIndex index);
   // Limits that some of the commands drawn exceed.
   Limits SomeLimits();
   // One to five members, sorted.
   std::vector<WantedMember> SomeMembers();
-  ChangeMember AMemberChange(LogIndex index);
+  protocol::ChangeMember AMemberChange(protocol::LogIndex index);
   std::string ANode() { return "n" + std::to_string(Below(6)); }
   std::string Key() { return std::to_string(Below(keys_)); }
   std::string AValue();
-  Txn ATxn();
+  protocol::Txn ATxn();
   // An operation with a condition or a lifetime.
-  Operation OnVersions(LogIndex index);
-  Condition ACondition(const std::string& key);
+  protocol::Operation OnVersions(protocol::LogIndex index);
+  protocol::Condition ACondition(const std::string& key);
 
   Random random_;
   uint64_t keys_ = 1;
   uint64_t spread_ = 1;
-  std::vector<Command> sent_;
+  std::vector<protocol::Command> sent_;
   // The indexes where writers may have been opened.
-  std::vector<LogIndex> nodes_;
-  std::vector<LogIndex> clients_;
+  std::vector<protocol::LogIndex> nodes_;
+  std::vector<protocol::LogIndex> clients_;
   // The correct terms so far, by index. Index 0 stands for no term.
   std::vector<TermBegins> terms_{{}};
   uint32_t cluster_ = 0;
   uint32_t level_ = 1;
-  std::map<std::string, LogIndex> written_;  // where OnVersions has drawn a write of each key last
+  std::map<std::string, protocol::LogIndex>
+      written_;  // where OnVersions has drawn a write of each key last
 };
 
 // Applies `step` to `machine`, a StateMachine or its Twin. Returns an empty ApplyResult if `step`
 // is not a command.
 template <typename Machine>
-ApplyResult Take(LogIndex index, const Step& step, Machine* machine) {
+protocol::ApplyResult Take(protocol::LogIndex index, const Step& step, Machine* machine) {
   return std::visit(
-      Overloaded{[&](const Command& command) { return machine->Apply(index, command); },
+      Overloaded{[&](const protocol::Command& command) { return machine->Apply(index, command); },
                  [&](const TermBegins& term) {
                    machine->BeginTerm(index, term.term, term.stamp);
-                   return ApplyResult();
+                   return protocol::ApplyResult();
                  },
                  [&](const Configured& configured) {
                    machine->Configure(index, configured.cluster, configured.limits);
                    machine->ConfigureMembers(index, configured.members, configured.founds);
                    machine->ReachLevel(configured.level);
-                   return ApplyResult();
+                   return protocol::ApplyResult();
                  }},
       step);
 }

@@ -11,6 +11,52 @@
 #include "node/kv/quote.h"
 
 namespace tidemark::kv {
+
+using protocol::ApplyResult;
+using protocol::Cancelled;
+using protocol::Cas;
+using protocol::CasMismatch;
+using protocol::Change;
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::Condition;
+using protocol::DataFull;
+using protocol::Delete;
+using protocol::Done;
+using protocol::Fate;
+using protocol::Fated;
+using protocol::IndexMismatch;
+using protocol::KeyMeta;
+using protocol::KeyMissing;
+using protocol::LogIndex;
+using protocol::MemberRefused;
+using protocol::NotAList;
+using protocol::OpenClient;
+using protocol::Opened;
+using protocol::OpeningVoid;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Outcome;
+using protocol::OutcomeForgotten;
+using protocol::ReadsForgotten;
+using protocol::Result;
+using protocol::SeqReused;
+using protocol::Session;
+using protocol::SessionRefused;
+using protocol::SetLimit;
+using protocol::TagOf;
+using protocol::Tick;
+using protocol::ToldName;
+using protocol::TooLarge;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+using protocol::Verdict;
+using protocol::Write;
+using protocol::WriteId;
+using protocol::WriteName;
+using protocol::WriterClosed;
+
 namespace {
 
 using Data = std::map<std::string, std::string>;

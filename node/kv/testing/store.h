@@ -23,22 +23,22 @@ class Store {
     machine_->BeginTerm(1, 1, kStamp);
     machine_->Configure(1, 9, limits);
     machine_->ReachLevel(level);
-    machine_->Apply(2, {{}, OpenWriter{"n1", 7, 1}});
+    machine_->Apply(2, {{}, protocol::OpenWriter{"n1", 7, 1}});
   }
 
   StateMachine* operator->() { return machine_.get(); }
   StateMachine* get() { return machine_.get(); }
 
   // The command with which `operation` would be the next entry.
-  Command Next(Operation operation) const {
-    const LogIndex index = machine_->last_applied() + 1;
+  protocol::Command Next(protocol::Operation operation) const {
+    const protocol::LogIndex index = machine_->last_applied() + 1;
     return {{2, index, index}, std::move(operation)};
   }
-  Result Apply(const Command& command) {
+  protocol::Result Apply(const protocol::Command& command) {
     return machine_->Apply(machine_->last_applied() + 1, command).outcome.result;
   }
-  Result Do(Operation operation) { return Apply(Next(std::move(operation))); }
-  void Pass(uint64_t ms) { Apply({{}, Tick{ms}}); }
+  protocol::Result Do(protocol::Operation operation) { return Apply(Next(std::move(operation))); }
+  void Pass(uint64_t ms) { Apply({{}, protocol::Tick{ms}}); }
   void Raise() {
     machine_->Configure(machine_->last_applied() + 1, 9, machine_->limits());
     machine_->ReachLevel(kLevelOfVersions);

@@ -9,12 +9,14 @@
 
 namespace tidemark::kv {
 
-inline TxnOp R(std::string key) { return {TxnOp::Kind::kRead, std::move(key), ""}; }
-inline TxnOp W(std::string key, std::string v) {
-  return {TxnOp::Kind::kWrite, std::move(key), std::move(v)};
+inline protocol::TxnOp R(std::string key) {
+  return {protocol::TxnOp::Kind::kRead, std::move(key), ""};
 }
-inline TxnOp A(std::string key, std::string v) {
-  return {TxnOp::Kind::kAppend, std::move(key), std::move(v)};
+inline protocol::TxnOp W(std::string key, std::string v) {
+  return {protocol::TxnOp::Kind::kWrite, std::move(key), std::move(v)};
+}
+inline protocol::TxnOp A(std::string key, std::string v) {
+  return {protocol::TxnOp::Kind::kAppend, std::move(key), std::move(v)};
 }
 
 }  // namespace tidemark::kv

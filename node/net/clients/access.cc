@@ -34,23 +34,23 @@ std::optional<Access> AccessNamed(std::string_view name) {
   return std::nullopt;
 }
 
-Access RequiredFor(const server::RequestBody& request) {
+Access RequiredFor(const protocol::RequestBody& request) {
   return std::visit(
-      Overloaded{[](const server::ReadRequest&) { return Access::kRead; },
-                 [](const server::WriteRequest& write) {
-                   return std::holds_alternative<kv::ChangeMember>(write.operation) ||
-                                  std::holds_alternative<kv::SetLimit>(write.operation)
+      Overloaded{[](const protocol::ReadRequest&) { return Access::kRead; },
+                 [](const protocol::WriteRequest& write) {
+                   return std::holds_alternative<protocol::ChangeMember>(write.operation) ||
+                                  std::holds_alternative<protocol::SetLimit>(write.operation)
                               ? Access::kAdmin
                               : Access::kWrite;
                  },
-                 [](const server::RywReadRequest&) { return Access::kRead; },
-                 [](const server::StatusRequest&) { return Access::kRead; },
-                 [](const server::EchoRequest&) { return Access::kRead; },
-                 [](const server::TransferRequest&) { return Access::kAdmin; },
-                 [](const server::MembersRequest&) { return Access::kRead; },
-                 [](const server::ScanRequest&) { return Access::kRead; },
-                 [](const server::ChangesRequest&) { return Access::kRead; },
-                 [](const server::BackupRequest&) { return Access::kAdmin; }},
+                 [](const protocol::RywReadRequest&) { return Access::kRead; },
+                 [](const protocol::StatusRequest&) { return Access::kRead; },
+                 [](const protocol::EchoRequest&) { return Access::kRead; },
+                 [](const protocol::TransferRequest&) { return Access::kAdmin; },
+                 [](const protocol::MembersRequest&) { return Access::kRead; },
+                 [](const protocol::ScanRequest&) { return Access::kRead; },
+                 [](const protocol::ChangesRequest&) { return Access::kRead; },
+                 [](const protocol::BackupRequest&) { return Access::kAdmin; }},
       request);
 }
 

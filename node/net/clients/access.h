@@ -25,7 +25,7 @@ std::string_view NameOf(Access access);
 std::optional<Access> AccessNamed(std::string_view name);
 
 // Returns what a request needs.
-Access RequiredFor(const server::RequestBody& request);
+Access RequiredFor(const protocol::RequestBody& request);
 
 // Returns what the holder of a certificate with these URIs may do. Only one of the form
 // tidemark:access/NAME gives access.

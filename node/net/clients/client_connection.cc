@@ -21,8 +21,8 @@ namespace {
 constexpr size_t kOpenAnswerBytes = size_t{1} << 20;
 constexpr int kMaxFailedAuthentications = 3;
 
-server::Error ErrorOf(server::ErrorCode code, std::string text) {
-  server::Error error;
+protocol::Error ErrorOf(protocol::ErrorCode code, std::string text) {
+  protocol::Error error;
   error.code = code;
   error.text = std::move(text);
   return error;
@@ -38,9 +38,9 @@ Protocol LineProtocol() {
                 return std::make_shared<ClientConnection>(std::move(accepted));
               },
           .refusal =
-              [](const server::Error& error) {
+              [](const protocol::Error& error) {
                 std::string line;
-                wire::AppendRefusal(/*msg_id=*/0, error, &line);
+                protocol::AppendRefusal(/*msg_id=*/0, error, &line);
                 return line + "\n";
               }};
 }
@@ -73,7 +73,8 @@ void ClientConnection::OnBytes(std::string_view bytes) {
   if (!std::exchange(has_sent_, true)) {
     const Stranger stranger = StrangerWith(bytes, owner()->options().node);
     if (!stranger.text.empty()) {
-      return Disconnect(ErrorOf(server::ErrorCode::kNotSupported, stranger.text), stranger.header);
+      return Disconnect(ErrorOf(protocol::ErrorCode::kNotSupported, stranger.text),
+                        stranger.header);
     }
   }
   HandleLines(bytes);
@@ -105,14 +106,14 @@ void ClientConnection::HandleLines(std::string_view bytes) {
 
 void ClientConnection::HandleLine(const LineSplitter::Line& line) {
   std::string_view text = line.text;
-  if (text.starts_with(wire::kByteOrderMark)) text.remove_prefix(wire::kByteOrderMark.size());
+  if (text.starts_with(json::kByteOrderMark)) text.remove_prefix(json::kByteOrderMark.size());
   if (!line.truncated && wire::IsBlank(text)) return;
   wire::ClientLine decoded =
       wire::DecodeClientLine(text, line.truncated, owner()->gateway_options());
   const auto* const bad = std::get_if<wire::Refused>(&decoded.message);
   if (decoded.bare || bad == nullptr || bad->from) bare_ = decoded.bare;
-  std::visit(Overloaded{[&](wire::AuthRequest& auth) { Authenticate(auth); },
-                        [&](server::ClientRequest& request) {
+  std::visit(Overloaded{[&](protocol::AuthRequest& auth) { Authenticate(auth); },
+                        [&](protocol::ClientRequest& request) {
                           HandleRequest(line.text, decoded.dest, &request);
                         },
                         [&](wire::Refused& refused) { Refuse(refused); }},
@@ -120,12 +121,12 @@ void ClientConnection::HandleLine(const LineSplitter::Line& line) {
 }
 
 void ClientConnection::HandleRequest(std::string_view line, const std::string& dest,
-                                     server::ClientRequest* request) {
-  const raft::NodeId& node = owner()->options().node;
+                                     protocol::ClientRequest* request) {
+  const NodeId& node = owner()->options().node;
   if (owner()->finishing()) return Refuse({request->from, ShuttingDown(), ""});
   if (!dest.empty() && dest != node) {
     std::string text = wire::Misdirected(node, dest);
-    return Refuse({request->from, ErrorOf(server::ErrorCode::kMalformed, text), text});
+    return Refuse({request->from, ErrorOf(protocol::ErrorCode::kMalformed, text), text});
   }
   if (const Access required = RequiredFor(request->body); access_ < required) {
     std::string text = Concat("this request needs the access \"", NameOf(required),
@@ -133,14 +134,14 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
                               "\": authenticate with a token or a certificate that has it");
     return Refuse({request->from, Denied(text), text});
   }
-  const auto* const changes = std::get_if<server::ChangesRequest>(&request->body);
+  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request->body);
   const bool waits = changes != nullptr && changes->max_wait > Duration();
   const size_t place = requests_.Add({std::move(request->from.client), request->from.request,
                                       line.size(), bare_, waits, CountedTypeOf(request->body)});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
-void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
+void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {
   const ClientOptions& options = owner()->options();
   if (options.tokens == nullptr) {
     return Refuse({auth.from, Denied(Concat(options.node, " was started without --tokens")), ""});
@@ -148,11 +149,11 @@ void ClientConnection::Authenticate(const wire::AuthRequest& auth) {
   if (std::optional<Tokens::Holder> holder = options.tokens->Check(auth.token)) {
     holder_ = std::move(holder);
     access_ = holder_->access;
-    wire::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(access_), out());
+    protocol::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(access_), out());
     return out()->push_back('\n');
   }
   constexpr std::string_view kText = "the token is not valid";
-  const server::Error error = Denied(std::string(kText));
+  const protocol::Error error = Denied(std::string(kText));
   if (++failed_authentications_ == kMaxFailedAuthentications) return Disconnect(error);
   waits_after_failure_ = true;
   Refuse({auth.from, error, std::string(kText)});
@@ -169,10 +170,10 @@ void ClientConnection::RecheckAccess() {
 void ClientConnection::Refuse(const wire::Refused& refused) {
   if (!refused.log.empty()) LogRefused(refused.log);
   if (refused.from) {
-    wire::AppendReply(owner()->options().node, TakeMsgId(bare_), {*refused.from, refused.error},
-                      /*stock=*/false, out());
+    protocol::AppendReply(owner()->options().node, TakeMsgId(bare_), {*refused.from, refused.error},
+                          /*stock=*/false, out());
   } else {
-    wire::AppendRefusal(TakeMsgId(bare_), refused.error, out());
+    protocol::AppendRefusal(TakeMsgId(bare_), refused.error, out());
   }
   out()->push_back('\n');
 }
@@ -181,14 +182,14 @@ std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
   return bare ? std::nullopt : std::optional(next_msg_id_++);
 }
 
-void ClientConnection::AddReply(server::Reply reply) {
+void ClientConnection::AddReply(protocol::Reply reply) {
   RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
   owner()->answered()->Add(request.type, reply.body);
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();
-  wire::AppendReply(owner()->options().node, TakeMsgId(request.bare), reply, /*stock=*/false,
-                    out());
+  protocol::AppendReply(owner()->options().node, TakeMsgId(request.bare), reply, /*stock=*/false,
+                        out());
   out()->push_back('\n');
   answer_bytes_ = std::max(unsent_bytes() - before, answer_bytes_ - answer_bytes_ / 8);
 }
@@ -241,7 +242,7 @@ void ClientConnection::CheckTimeouts(Time now) {
   const int64_t extra_seconds = static_cast<int64_t>(lines_.buffered_bytes() >> 16);
   const Duration for_line{options.line_timeout.us + extra_seconds * 1'000'000};
   if (!disconnects() && line_begun_at_ != Time::Never() && now >= line_begun_at_ + for_line) {
-    return Disconnect(ErrorOf(server::ErrorCode::kMalformed,
+    return Disconnect(ErrorOf(protocol::ErrorCode::kMalformed,
                               Concat("a line had no end after ", Seconds(for_line),
                                      ": it was ignored. A message must end with a newline")));
   }
@@ -250,7 +251,7 @@ void ClientConnection::CheckTimeouts(Time now) {
   owner()->UpdateBufferedBytes(this);
 }
 
-void ClientConnection::Disconnect(const server::Error& error, std::string_view header) {
+void ClientConnection::Disconnect(const protocol::Error& error, std::string_view header) {
   if (!open() || disconnects()) return;
   NoteDisconnecting(error.text);
   last_words_.emplace(error, header);
@@ -259,16 +260,16 @@ void ClientConnection::Disconnect(const server::Error& error, std::string_view h
   ResumeReading();
 }
 
-void ClientConnection::Drop(const server::Error& error) {
+void ClientConnection::Drop(const protocol::Error& error) {
   if (!open()) return;
   if (handshake_done() && unsent_bytes() == 0) AppendLastWords(error, "");
   Close(error.text);
   if (!disconnects()) owner()->CountDisconnected();
 }
 
-void ClientConnection::AppendLastWords(const server::Error& error, std::string_view header) {
+void ClientConnection::AppendLastWords(const protocol::Error& error, std::string_view header) {
   out()->append(header);
-  wire::AppendRefusal(TakeMsgId(bare_), error, out());
+  protocol::AppendRefusal(TakeMsgId(bare_), error, out());
   out()->push_back('\n');
   Flush();
 }

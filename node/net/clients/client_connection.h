@@ -26,17 +26,17 @@ class ClientConnection final : public ServedConnection {
  public:
   explicit ClientConnection(NewConnection accepted);
 
-  void AddReply(server::Reply reply) override;
+  void AddReply(protocol::Reply reply) override;
   void Continue() override;
   void CheckTimeouts(Time now) override;
   void RecheckAccess() override;
-  void Drop(const server::Error& error) override;
+  void Drop(const protocol::Error& error) override;
   size_t buffered_bytes() const override {
     return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
   }
   // Handles no more lines. Once the open requests are answered, sends `error`, behind `header`, and
   // closes the connection.
-  void Disconnect(const server::Error& error, std::string_view header = "");
+  void Disconnect(const protocol::Error& error, std::string_view header = "");
 
  private:
   void OnOpen() override;
@@ -48,8 +48,8 @@ class ClientConnection final : public ServedConnection {
   void HandleLines(std::string_view bytes);
   void HandleLine(const LineSplitter::Line& line);
   void HandleRequest(std::string_view line, const std::string& dest,
-                     server::ClientRequest* request);
-  void Authenticate(const wire::AuthRequest& auth);
+                     protocol::ClientRequest* request);
+  void Authenticate(const protocol::AuthRequest& auth);
   void Refuse(const wire::Refused& refused);
   // Returns the msg_id of the next reply; nullopt for a bare one.
   std::optional<int64_t> TakeMsgId(bool bare);
@@ -59,7 +59,7 @@ class ClientConnection final : public ServedConnection {
   // nothing must not get a thousand answers prepared.
   size_t MaxRequests() const;
   void CloseIfDone();
-  void AppendLastWords(const server::Error& error, std::string_view header);
+  void AppendLastWords(const protocol::Error& error, std::string_view header);
   // Handles the next lines after the thread has served others, unless they have to wait.
   void ContinueLater();
 
@@ -75,8 +75,9 @@ class ClientConnection final : public ServedConnection {
   Access access_ = Access::kNone;
   std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token
   int failed_authentications_ = 0;
-  bool waits_after_failure_ = false;                                 // until the next CheckTimeouts
-  std::optional<std::pair<server::Error, std::string>> last_words_;  // to be sent, with the header
+  bool waits_after_failure_ = false;  // until the next CheckTimeouts
+  std::optional<std::pair<protocol::Error, std::string>>
+      last_words_;  // to be sent, with the header
 };
 
 Protocol LineProtocol();

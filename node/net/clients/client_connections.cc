@@ -13,13 +13,13 @@ namespace tidemark::net {
 namespace {
 
 // The node knows a client by the number of its connection.
-server::ClientRef RefOf(uint64_t connection, size_t request, bool in_session) {
+protocol::ClientRef RefOf(uint64_t connection, size_t request, bool in_session) {
   std::string client(sizeof connection, '\0');
   std::memcpy(client.data(), &connection, sizeof connection);
   return {std::move(client), static_cast<int64_t>(request), in_session};
 }
 
-uint64_t ConnectionOf(const server::ClientRef& ref) {
+uint64_t ConnectionOf(const protocol::ClientRef& ref) {
   uint64_t connection = 0;
   TM_ASSERT(ref.client.size() == sizeof connection);
   std::memcpy(&connection, ref.client.data(), sizeof connection);
@@ -42,7 +42,7 @@ ClientConnections::ClientConnections(const IoContext& io, ThreadNumber thread,
   TM_ASSERT(thread.index < thread.count);
 }
 
-size_t ClientConnections::ThreadOf(const server::ClientRef& client, size_t threads) {
+size_t ClientConnections::ThreadOf(const protocol::ClientRef& client, size_t threads) {
   return ConnectionOf(client) % threads;
 }
 
@@ -61,11 +61,11 @@ void ClientConnections::AddSpare(int fd, std::unique_ptr<Transport> transport,
   Start({.owner = this, .fd = fd, .transport = std::move(transport), .is_spare = true}, protocol);
 }
 
-server::Error ClientConnections::TooManyConnections() const {
-  return {.code = server::ErrorCode::kUnavailable,
+protocol::Error ClientConnections::TooManyConnections() const {
+  return {.code = protocol::ErrorCode::kUnavailable,
           .text = Concat(options_.node, " has as many connections as it accepts (",
                          options_.max_connections, "): ask another node, or try later"),
-          .reason = server::Reason::kOverloaded,
+          .reason = protocol::Reason::kOverloaded,
           .retry_after_ms = 1'000};
 }
 
@@ -78,9 +78,9 @@ void ClientConnections::Start(NewConnection accepted, const Protocol& protocol) 
   if (finishing_) connection->Continue();  // another thread has accepted it a moment ago
 }
 
-void ClientConnections::SendReplies(std::vector<server::Reply> replies) {
+void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
   std::vector<std::shared_ptr<ServedConnection>> answered;
-  for (server::Reply& reply : replies) {
+  for (protocol::Reply& reply : replies) {
     const auto found = connections_.find(ConnectionOf(reply.to));
     if (found == connections_.end()) continue;
     found->second->AddReply(std::move(reply));
@@ -127,7 +127,7 @@ const wire::GatewayOptions& ClientConnections::gateway_options() {
 }
 
 void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t bytes,
-                                   server::ClientRequest request) {
+                                   protocol::ClientRequest request) {
   request.from = RefOf(connection, number, request.from.in_session);
   requests_.emplace_back(std::move(request));
   request_bytes_ += bytes;
@@ -137,7 +137,7 @@ void ClientConnections::SubmitRequests() {
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
 }
 
-void ClientConnections::Log(log::Level level, std::string text, std::string kind) {
+void ClientConnections::Log(logging::Level level, std::string text, std::string kind) {
   core_->Put(LogMessage{{level, std::move(text)}, std::move(kind)});
 }
 
@@ -166,12 +166,12 @@ void ClientConnections::DisconnectTheLargest() {
       });
   TM_ASSERT(largest != connections_.end());
   const std::shared_ptr<ServedConnection> connection = largest->second;
-  server::Error error;
-  error.code = server::ErrorCode::kUnavailable;
+  protocol::Error error;
+  error.code = protocol::ErrorCode::kUnavailable;
   error.text = Concat("the clients of ", options_.node, " leave too many answers unread and too ",
                       "many lines unfinished, and of those that share a thread this one the most: ",
                       connection->buffered_bytes(), " bytes");
-  error.reason = server::Reason::kOverloaded;
+  error.reason = protocol::Reason::kOverloaded;
   error.retry_after_ms = 1'000;
   connection->Drop(error);
 }

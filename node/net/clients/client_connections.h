@@ -54,7 +54,7 @@ class ClientConnections {
   void AddSpare(int fd, std::unique_ptr<Transport> transport, const Protocol& protocol);
   // Sends each reply to the connection that the request came from. If that is closed, the reply is
   // dropped.
-  void SendReplies(std::vector<server::Reply> replies);
+  void SendReplies(std::vector<protocol::Reply> replies);
   // To be called when the mailbox was full and has been emptied.
   void ResumeReading();
   // To be called once a second.
@@ -67,7 +67,7 @@ class ClientConnections {
   void Abandon();
 
   // Returns the index of the thread, of `threads`, that has the connection of `client`.
-  static size_t ThreadOf(const server::ClientRef& client, size_t threads);
+  static size_t ThreadOf(const protocol::ClientRef& client, size_t threads);
 
   // The rest is for the connections.
 
@@ -75,17 +75,18 @@ class ClientConnections {
   const ClientOptions& options() const { return options_; }
   const SharedLimits& limits() const { return *limits_; }
   const wire::GatewayOptions& gateway_options();
-  server::Error TooManyConnections() const;
+  protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
   // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
   // request's in the connection's RequestTable, and `bytes` the length of its line.
-  void AddRequest(uint64_t connection, size_t number, size_t bytes, server::ClientRequest request);
+  void AddRequest(uint64_t connection, size_t number, size_t bytes,
+                  protocol::ClientRequest request);
   void SubmitRequests();
   RequestCounts* answered() { return &answered_; }  // any thread may read it
   void CountRefusedLine() { ++counts_->refused_lines; }
   void CountDisconnected() { ++counts_->disconnected; }
-  void Log(log::Level level, std::string text, std::string kind);
+  void Log(logging::Level level, std::string text, std::string kind);
   // To be called when connection->buffered_bytes() may have changed. If the connections of all
   // threads buffer too much together, and those of this thread more than its share, closes one of
   // the latter, maybe this one.

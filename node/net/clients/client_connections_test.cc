@@ -68,8 +68,8 @@ class PatienceTest : public ::testing::Test {
       asked = core_.TakeAll().inputs;
       return !asked.empty();
     }));
-    const server::ClientRef from = std::get<server::ClientRequest>(asked.at(0)).from;
-    Run([&] { connections_->SendReplies({{from, server::EchoOk{Concat("\"", text, "\"")}}}); });
+    const protocol::ClientRef from = std::get<protocol::ClientRequest>(asked.at(0)).from;
+    Run([&] { connections_->SendReplies({{from, protocol::EchoOk{Concat("\"", text, "\"")}}}); });
   }
 
   ClientOptions options_;

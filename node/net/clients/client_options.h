@@ -18,7 +18,7 @@ namespace tidemark::net {
 inline constexpr size_t kSpareConnections = 32;
 
 struct ClientOptions {
-  raft::NodeId node;  // this node's name
+  NodeId node;  // this node's name
   // How clients authenticate. If there are neither tokens nor certificates, every client may do
   // everything.
   const Tokens* tokens = nullptr;  // may be null

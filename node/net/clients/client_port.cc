@@ -47,9 +47,9 @@ void ClientPort::ListenOn(int listening_fd, TransportFactory new_transport, Prot
       std::make_shared<const Entrance>(Entrance{std::move(new_transport), std::move(protocol)});
   const auto failed = [this](const std::string& reason) {
     core_->Put(LogMessage{
-        {log::Level::kError, Concat("no client's connection can be accepted: ", reason,
-                                    ". Raise the limit of open files (ulimit -n) or lower "
-                                    "--max-connections")},
+        {logging::Level::kError, Concat("no client's connection can be accepted: ", reason,
+                                        ". Raise the limit of open files (ulimit -n) or lower "
+                                        "--max-connections")},
         "accept"});
   };
   listeners_.push_back(std::make_shared<Listener>(
@@ -73,10 +73,10 @@ void ClientPort::Accept(int fd, const std::shared_ptr<const Entrance>& entrance)
 
 void ClientPort::RefuseConnection(int fd, const Entrance& entrance) {
   ClientConnections* const of_this_thread = connections_[0].get();
-  const server::Error error = of_this_thread->TooManyConnections();
+  const protocol::Error error = of_this_thread->TooManyConnections();
   const bool is_spare = entrance.protocol.refusal == nullptr;
   core_->Put(LogMessage{
-      {log::Level::kWarning,
+      {logging::Level::kWarning,
        Concat("refused a connection of ", RemoteEndpoint(fd).ToString(),
               is_spare ? ", unless it asks for /livez or /metrics" : "", ": ", error.text)},
       "too many connections"});
@@ -91,7 +91,7 @@ void ClientPort::RefuseConnection(int fd, const Entrance& entrance) {
   close(fd);
 }
 
-void ClientPort::Send(server::Reply reply) {
+void ClientPort::Send(protocol::Reply reply) {
   Outbox& outbox = outboxes_[ClientConnections::ThreadOf(reply.to, threads_.size())];
   outbox.bytes += server::AnswerBytes(reply.body);
   outbox.replies.push_back(std::move(reply));

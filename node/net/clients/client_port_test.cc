@@ -71,23 +71,24 @@ class ClientPortTest : public ::testing::Test {
 
   // Returns the next `count` requests that arrive at the core thread. Aborts if none comes within
   // thirty seconds.
-  std::vector<server::ClientRequest> Asked(size_t count) {
+  std::vector<protocol::ClientRequest> Asked(size_t count) {
     while (asked_.size() < count) {
       TM_ASSERT(bell_.Wait(30'000).rung);
       MailboxContents mail = core_.TakeAll();
       for (server::Input& input : mail.inputs) {
-        asked_.push_back(std::move(std::get<server::ClientRequest>(input)));
+        asked_.push_back(std::move(std::get<protocol::ClientRequest>(input)));
       }
       if (mail.was_full) port_->ResumeReading();
     }
-    std::vector<server::ClientRequest> first(asked_.begin(), asked_.begin() + count);
+    std::vector<protocol::ClientRequest> first(asked_.begin(), asked_.begin() + count);
     asked_.erase(asked_.begin(), asked_.begin() + count);
     return first;
   }
   // Whether no request has arrived that Asked has not returned.
   bool NothingElseAsked() { return asked_.empty() && core_.TakeAll().inputs.empty(); }
-  void AnswerEcho(const server::ClientRequest& request) {
-    port_->Send({request.from, server::EchoOk{std::get<server::EchoRequest>(request.body).echo}});
+  void AnswerEcho(const protocol::ClientRequest& request) {
+    port_->Send(
+        {request.from, protocol::EchoOk{std::get<protocol::EchoRequest>(request.body).echo}});
     port_->Flush();
   }
 
@@ -98,7 +99,7 @@ class ClientPortTest : public ::testing::Test {
   SharedLimits limits_;
   std::vector<std::unique_ptr<IoThread>> threads_;
   std::unique_ptr<ClientPort> port_;
-  std::vector<server::ClientRequest> asked_;
+  std::vector<protocol::ClientRequest> asked_;
 };
 
 TEST_F(ClientPortTest, RepliesGoToTheConnectionOfTheRequestInTheOrderOfCompletion) {
@@ -106,7 +107,7 @@ TEST_F(ClientPortTest, RepliesGoToTheConnectionOfTheRequestInTheOrderOfCompletio
   Client one(at_);
   Client other(at_);
   one.Send(Echo(1, "\"a\"") + Echo(2, "\"b\""));
-  std::vector<server::ClientRequest> asked = Asked(2);
+  std::vector<protocol::ClientRequest> asked = Asked(2);
   other.Send(Echo(1, "\"c\""));
   asked.push_back(Asked(1)[0]);
   for (const int i : {2, 1, 0}) AnswerEcho(asked[i]);
@@ -121,7 +122,7 @@ TEST_F(ClientPortTest, RepliesGoToTheConnectionOfTheRequestInTheOrderOfCompletio
 TEST_F(ClientPortTest, AReplyToAClientThatIsGoneReachesNobodyElse) {
   Listen();
   const Client staying(at_);
-  std::vector<server::ClientRequest> asked;
+  std::vector<protocol::ClientRequest> asked;
   {
     Client leaving(at_);
     for (int i = 0; i < 60; ++i) leaving.Send(Echo(i, "\"for nobody\""));
@@ -137,9 +138,9 @@ TEST_F(ClientPortTest, AReplyToAClientThatIsGoneReachesNobodyElse) {
   Client one(at_);
   Client other(at_);
   one.Send(Echo(1, "\"one\""));
-  const server::ClientRequest of_one = Asked(1)[0];
+  const protocol::ClientRequest of_one = Asked(1)[0];
   other.Send(Echo(1, "\"other\""));
-  const server::ClientRequest of_other = Asked(1)[0];
+  const protocol::ClientRequest of_other = Asked(1)[0];
   AnswerEcho(asked[0]);
   AnswerEcho(of_one);
   AnswerEcho(of_other);
@@ -229,7 +230,7 @@ TEST_F(ClientPortTest, NothingIsReadWhileTooManyRequestsAreOpen) {
   Listen();
   Client client(at_);
   client.Send(Echo(1, "1") + Echo(2, "2") + Echo(3, "3") + Echo(4, "4"));
-  std::vector<server::ClientRequest> asked = Asked(2);
+  std::vector<protocol::ClientRequest> asked = Asked(2);
   EXPECT_TRUE(NothingElseAsked());
   AnswerEcho(asked[1]);
   EXPECT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 2)")));
@@ -248,7 +249,7 @@ TEST_F(ClientPortTest, NothingIsReadWhileOpenRequestsAreTooLong) {
   Listen();
   Client client(at_);
   client.Send(Concat(line, line, line));
-  const std::vector<server::ClientRequest> asked = Asked(2);
+  const std::vector<protocol::ClientRequest> asked = Asked(2);
   EXPECT_TRUE(NothingElseAsked());
   AnswerEcho(asked[0]);
   Asked(1);
@@ -265,7 +266,7 @@ TEST_F(ClientPortTest, AClientThatHasClosedItsOutputStillGetsItsAnswers) {
   last.pop_back();
   client.Send(last);
   client.CloseOutput();
-  const server::ClientRequest request = Asked(1)[0];
+  const protocol::ClientRequest request = Asked(1)[0];
   of_same_thread.Send("{");
   ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
   AnswerEcho(request);
@@ -391,8 +392,8 @@ TEST_F(ClientPortTest, OneClientMayUseWhatTheOthersLeave) {
   Listen();
   Client client(at_);
   client.Send(Echo(1, "1"));
-  server::ClientRequest request = Asked(1)[0];
-  std::get<server::EchoRequest>(request.body).echo =
+  protocol::ClientRequest request = Asked(1)[0];
+  std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(18'000'000, 'x'), "\"");
   AnswerEcho(request);
   EXPECT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
@@ -403,12 +404,12 @@ TEST_F(ClientPortTest, TheCoreThreadWaitsIfTooManyAnswersAreNotEncoded) {
   Listen();
   Client client(at_);
   client.Send(Echo(1, "1"));
-  server::ClientRequest request = Asked(1)[0];
-  std::get<server::EchoRequest>(request.body).echo =
+  protocol::ClientRequest request = Asked(1)[0];
+  std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(5'000'000, 'x'), "\"");
   std::promise<void> goes_on;
   threads_[0]->loop()->Post([&goes_on] { goes_on.get_future().wait(); });
-  port_->Send({request.from, server::EchoOk{std::get<server::EchoRequest>(request.body).echo}});
+  port_->Send({request.from, protocol::EchoOk{std::get<protocol::EchoRequest>(request.body).echo}});
   std::future<void> flushed = std::async(std::launch::async, [this] { port_->Flush(); });
   EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
   goes_on.set_value();
@@ -424,8 +425,8 @@ TEST_F(ClientPortTest, ALineThatTheNodeDoesNotReadMayTakeLonger) {
   const Client of_other_thread(at_);
   Client of_same_thread(at_);
   client.Send(Echo(1, "1") + R"({"body": )");
-  server::ClientRequest request = Asked(1)[0];
-  std::get<server::EchoRequest>(request.body).echo =
+  protocol::ClientRequest request = Asked(1)[0];
+  std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(8'000'000, 'x'), "\"");
   AnswerEcho(request);
   of_same_thread.Send(R"({"body": )");
@@ -442,12 +443,12 @@ TEST_F(ClientPortTest, AClientThatReadsNoAnswersIsDisconnected) {
   Client other(at_);
   const std::string long_text = Concat("\"", std::string(500'000, 'x'), "\"");
   client.Send(Echo(1, "1"));
-  server::ClientRequest request = Asked(1)[0];
+  protocol::ClientRequest request = Asked(1)[0];
   for (int i = 2; i <= 64; ++i) client.Send(Echo(i, Concat(i)));
-  std::vector<server::ClientRequest> asked = Asked(63);
+  std::vector<protocol::ClientRequest> asked = Asked(63);
   asked.push_back(request);
-  for (server::ClientRequest& one : asked) {
-    std::get<server::EchoRequest>(one.body).echo = long_text;
+  for (protocol::ClientRequest& one : asked) {
+    std::get<protocol::EchoRequest>(one.body).echo = long_text;
     AnswerEcho(one);
   }
   while (port_->counts().disconnected == 0) {
@@ -465,8 +466,8 @@ TEST_F(ClientPortTest, AClientThatHasReadALongAnswerIsHeardAgain) {
   Client of_other_thread(at_);
   Client of_same_thread(at_);
   client.Send(Echo(1, "1"));
-  server::ClientRequest request = Asked(1)[0];
-  std::get<server::EchoRequest>(request.body).echo =
+  protocol::ClientRequest request = Asked(1)[0];
+  std::get<protocol::EchoRequest>(request.body).echo =
       Concat("\"", std::string(8'000'000, 'x'), "\"");
   AnswerEcho(request);
   client.Send(Echo(2, "2"));
@@ -484,13 +485,13 @@ TEST_F(ClientPortTest, FewRequestsAreOpenBeforeTheFirstAnswerAndIfAnswersAreLong
   std::string lines;
   for (int i = 0; i < 200; ++i) lines += Echo(i, Concat(i));
   client.Send(lines);
-  std::vector<server::ClientRequest> asked = Asked(64);
+  std::vector<protocol::ClientRequest> asked = Asked(64);
   EXPECT_TRUE(NothingElseAsked());
-  for (const server::ClientRequest& one : asked) AnswerEcho(one);
+  for (const protocol::ClientRequest& one : asked) AnswerEcho(one);
   asked = Asked(136);
-  std::get<server::EchoRequest>(asked.back().body).echo =
+  std::get<protocol::EchoRequest>(asked.back().body).echo =
       Concat("\"", std::string(200'000, 'x'), "\"");
-  for (const server::ClientRequest& one : asked) AnswerEcho(one);
+  for (const protocol::ClientRequest& one : asked) AnswerEcho(one);
   for (int i = 0; i < 200; ++i) ASSERT_THAT(client.Line(), Optional(HasSubstr("echo_ok")));
   client.Send(lines);
   EXPECT_EQ(Asked(5).size(), 5u);
@@ -502,7 +503,7 @@ TEST_F(ClientPortTest, AfterFinishNewRequestsAreRefusedAndOpenOnesAnswered) {
   Client client(at_);
   Client idle(at_);
   client.Send(Echo(1, "1"));
-  const server::ClientRequest asked = Asked(1)[0];
+  const protocol::ClientRequest asked = Asked(1)[0];
   port_->StopListening();
   port_->Finish();
   EXPECT_EQ(idle.Line(), std::nullopt);
@@ -526,8 +527,8 @@ class UnreadAnswersTest : public ClientPortTest {
  protected:
   void AskAndAnswer(Client* client) {
     for (int i = 0; i < kUnreadAnswers; ++i) client->Send(Echo(i, "1"));
-    for (server::ClientRequest& one : Asked(kUnreadAnswers)) {
-      std::get<server::EchoRequest>(one.body).echo = Concat("\"", std::string(20'000, 'x'), "\"");
+    for (protocol::ClientRequest& one : Asked(kUnreadAnswers)) {
+      std::get<protocol::EchoRequest>(one.body).echo = Concat("\"", std::string(20'000, 'x'), "\"");
       AnswerEcho(one);
     }
   }
@@ -578,7 +579,7 @@ TEST_F(ClientPortTest, OpenRequestsAreAnsweredBeforeAClientIsDisconnected) {
   Listen();
   Client client(at_);
   client.Send(Echo(1, "1") + "{");
-  const server::ClientRequest request = Asked(1)[0];
+  const protocol::ClientRequest request = Asked(1)[0];
   ASSERT_TRUE(Await([this] { return port_->counts().disconnected == 1; }));
   client.Send("\n" + Echo(2, "2"));
   AnswerEcho(request);

@@ -23,11 +23,11 @@ bool BeginsMethod(char c) {
 
 std::string RefusalLine(std::string text) {
   TM_ASSERT(!text.empty());
-  server::Error error;
-  error.code = server::ErrorCode::kNotSupported;
+  protocol::Error error;
+  error.code = protocol::ErrorCode::kNotSupported;
   error.text = std::move(text);
   std::string line;
-  wire::AppendRefusal(/*msg_id=*/0, error, &line);
+  protocol::AppendRefusal(/*msg_id=*/0, error, &line);
   return line + "\n";
 }
 

@@ -51,12 +51,12 @@ inline constexpr auto kRequestOutcomeNames = std::to_array<std::string_view>(
 // What /readyz reads.
 inline constexpr std::string_view kProbedKey = R"("")";
 
-RequestType CountedTypeOf(const server::RequestBody& request);
+RequestType CountedTypeOf(const protocol::RequestBody& request);
 
 class RequestCounts {
  public:
   // For one thread only, so it needs no locked instruction.
-  void Add(RequestType type, const server::ReplyBody& reply);
+  void Add(RequestType type, const protocol::ReplyBody& reply);
   // For any thread.
   uint64_t Get(RequestType type, RequestOutcome outcome) const {
     return counts_[static_cast<size_t>(type)][static_cast<size_t>(outcome)].load(

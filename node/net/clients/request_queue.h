@@ -36,7 +36,7 @@ class RequestQueue {
     size_t bytes = 0;
     for (taken_ = 0; taken_ < limit_ && bytes < kMostBytes && !empty(); ++taken_) {
       server::Input& input = requests_[next_++];
-      const auto* request = std::get_if<server::ClientRequest>(&input);
+      const auto* request = std::get_if<protocol::ClientRequest>(&input);
       if (request != nullptr) bytes += server::HeldBytes(*request);
       inputs->push_back(std::move(input));
     }

@@ -35,7 +35,7 @@ TEST(RequestQueueTest, MoreRequestsShareAStepWhileStepsAreShort) {
 }
 
 TEST(RequestQueueTest, LargeRequestsHaveStepsOfTheirOwn) {
-  const server::ClientRequest large{{}, server::EchoRequest{std::string(1'000'000, '1')}};
+  const protocol::ClientRequest large{{}, protocol::EchoRequest{std::string(1'000'000, '1')}};
   RequestQueue queue;
   queue.Fill(std::vector<server::Input>(8, large));
   for (int i = 0; i < 8; ++i) EXPECT_EQ(Next(&queue, kShort), 1u);

@@ -22,21 +22,21 @@ Access ServedConnection::AccessWithoutToken() const {
                                            : Access::kAdmin;
 }
 
-server::Error ServedConnection::ShuttingDown() const {
-  return {.code = server::ErrorCode::kUnavailable,
+protocol::Error ServedConnection::ShuttingDown() const {
+  return {.code = protocol::ErrorCode::kUnavailable,
           .text = Concat(owner_->options().node,
                          " is shutting down: nothing was done; ask another node"),
-          .reason = server::Reason::kOverloaded,
+          .reason = protocol::Reason::kOverloaded,
           .retry_after_ms = 0};
 }
 
-server::Error ServedConnection::Denied(std::string text) {
-  return {.code = server::ErrorCode::kNotSupported,
+protocol::Error ServedConnection::Denied(std::string text) {
+  return {.code = protocol::ErrorCode::kNotSupported,
           .text = std::move(text),
-          .reason = server::Reason::kAccessDenied};
+          .reason = protocol::Reason::kAccessDenied};
 }
 
-server::Error ServedConnection::Revoked() {
+protocol::Error ServedConnection::Revoked() {
   return Denied("the token or certificate of this client is not accepted any more");
 }
 
@@ -72,7 +72,7 @@ void ServedConnection::PostContinue() {
 
 void ServedConnection::LogRefused(const std::string& problem) {
   owner_->CountRefusedLine();
-  owner_->Log(log::Level::kWarning, Concat(remote_address(), ": ", problem), "refused");
+  owner_->Log(logging::Level::kWarning, Concat(remote_address(), ": ", problem), "refused");
 }
 
 void ServedConnection::NoteDisconnecting(const std::string& reason) {
@@ -82,7 +82,7 @@ void ServedConnection::NoteDisconnecting(const std::string& reason) {
 }
 
 void ServedConnection::LogDisconnected(const std::string& reason) {
-  owner_->Log(log::Level::kWarning,
+  owner_->Log(logging::Level::kWarning,
               Concat("disconnected the client at ", remote_address(), ": ", reason),
               was_lost() ? "lost" : "disconnected");
 }

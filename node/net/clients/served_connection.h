@@ -33,7 +33,7 @@ class ServedConnection : public Connection {
   bool is_spare() const { return is_spare_; }
 
   // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
-  virtual void AddReply(server::Reply reply) = 0;
+  virtual void AddReply(protocol::Reply reply) = 0;
   // Sends the replies, and handles the requests that had to wait for them.
   virtual void Continue() = 0;
   // Closes the connection if the client is too slow. To be called once a second.
@@ -41,7 +41,7 @@ class ServedConnection : public Connection {
   // Closes the connection if the client's token or certificate is not accepted any more.
   virtual void RecheckAccess() = 0;
   // Closes the connection at once, to free its memory. Sends `error` if the client reads.
-  virtual void Drop(const server::Error& error) = 0;
+  virtual void Drop(const protocol::Error& error) = 0;
   // Closes the connection when the replies that it has got are sent. No more will come.
   void Abandon() { CloseWhenSent(); }
 
@@ -58,9 +58,9 @@ class ServedConnection : public Connection {
   ClientConnections* owner() const { return owner_; }
   Time opened_at() const { return opened_at_; }
   Access AccessWithoutToken() const;
-  server::Error ShuttingDown() const;
-  static server::Error Denied(std::string text);
-  static server::Error Revoked();
+  protocol::Error ShuttingDown() const;
+  static protocol::Error Denied(std::string text);
+  static protocol::Error Revoked();
 
   // Returns whether the handshake is not done. Closes the connection if it takes too long.
   bool AwaitsHandshake(Time now);
@@ -98,7 +98,7 @@ struct Protocol {
   std::function<std::shared_ptr<ServedConnection>(NewConnection)> serve;
   // Returns what is sent to a connection beyond --max-connections. If this is null, such a
   // connection is served as a spare one.
-  std::function<std::string(const server::Error&)> refusal;
+  std::function<std::string(const protocol::Error&)> refusal;
 };
 
 }  // namespace tidemark::net

@@ -16,19 +16,19 @@
 namespace tidemark::http {
 namespace {
 
-using Pieces = std::shared_ptr<wire::BackupPieces>;
+using Pieces = std::shared_ptr<protocol::BackupPieces>;
 
-void AskForPiece(const Pieces& pieces, server::ClientRequest&& request, Exchange* exchange);
+void AskForPiece(const Pieces& pieces, protocol::ClientRequest&& request, Exchange* exchange);
 
-void SendPiece(const Pieces& pieces, const server::BackupOk& piece, Exchange* exchange) {
+void SendPiece(const Pieces& pieces, const protocol::BackupOk& piece, Exchange* exchange) {
   const absl::StatusOr<std::string> bytes = pieces->Take(piece);
   if (!bytes.ok()) {
-    return exchange->Fail(ProblemOf(
-        {.code = server::ErrorCode::kUnavailable, .text = std::string(bytes.status().message())}));
+    return exchange->Fail(ProblemOf({.code = protocol::ErrorCode::kUnavailable,
+                                     .text = std::string(bytes.status().message())}));
   }
   if (!exchange->in_body()) {
     std::string covers;
-    wire::AppendSessionText(piece.covers, &covers);
+    protocol::AppendSessionText(piece.covers, &covers);
     ConcatTo(exchange->headers(), "Tidemark-Index: ", piece.covers.index,
              "\r\nTidemark-Session: ", covers, "\r\n");
     if (!exchange->BeginBody("application/octet-stream", piece.bytes)) return;
@@ -39,22 +39,22 @@ void SendPiece(const Pieces& pieces, const server::BackupOk& piece, Exchange* ex
       [pieces](Exchange* again) { AskForPiece(pieces, {.body = pieces->request()}, again); });
 }
 
-void AskForPiece(const Pieces& pieces, server::ClientRequest&& request, Exchange* exchange) {
-  exchange->Ask(std::move(request), [pieces](server::Reply&& reply, Exchange* again) {
-    if (auto* const error = std::get_if<server::Error>(&reply.body)) {
+void AskForPiece(const Pieces& pieces, protocol::ClientRequest&& request, Exchange* exchange) {
+  exchange->Ask(std::move(request), [pieces](protocol::Reply&& reply, Exchange* again) {
+    if (auto* const error = std::get_if<protocol::Error>(&reply.body)) {
       return again->Fail(ProblemOf(std::move(*error)));
     }
-    SendPiece(pieces, std::get<server::BackupOk>(reply.body), again);
+    SendPiece(pieces, std::get<protocol::BackupOk>(reply.body), again);
   });
 }
 
 }  // namespace
 
 void GetBackup(Exchange* exchange) {
-  std::optional<server::ClientRequest> first = Translate(exchange, "backup", {});
+  std::optional<protocol::ClientRequest> first = Translate(exchange, "backup", {});
   if (!first) return;
   exchange->MayWaitLong();
-  AskForPiece(std::make_shared<wire::BackupPieces>(), *std::move(first), exchange);
+  AskForPiece(std::make_shared<protocol::BackupPieces>(), *std::move(first), exchange);
 }
 
 }  // namespace tidemark::http

@@ -85,13 +85,13 @@ bool ServesLink(const Route& route, std::string_view path, const Request& reques
 Problem Denied(int status, std::string text, std::string_view token_error = "") {
   Problem problem = Unsupported(status, std::move(text));
   problem.token_error = token_error;
-  problem.error.reason = server::Reason::kAccessDenied;
+  problem.error.reason = protocol::Reason::kAccessDenied;
   return problem;
 }
 
 Problem ProblemOfParser(const Parser::Error& error, uint64_t max_body_bytes) {
   Problem problem = Malformed(error.text, error.status);
-  if (error.status != 400) problem.error.reason = server::Reason::kTooLarge;
+  if (error.status != 400) problem.error.reason = protocol::Reason::kTooLarge;
   if (error.status == 413) problem.error.limit = {Limit::kLine, max_body_bytes};
   return problem;
 }
@@ -122,7 +122,7 @@ size_t Conversation::buffered_bytes() const {
   return input_.size() + request.body.size() + (head > kOrdinaryHead ? head : 0);
 }
 
-void Conversation::Answer(server::Reply&& reply) {
+void Conversation::Answer(protocol::Reply&& reply) {
   if (exchange_.state_ != State::kAsked) return;  // the exchange was broken off
   exchange_.state_ = State::kInStep;
   std::exchange(exchange_.on_reply_, nullptr)(std::move(reply), &exchange_);

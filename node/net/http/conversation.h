@@ -33,7 +33,7 @@ class Conversation {
   // Each of these is to be followed by Advance.
   void Receive(std::string_view bytes);
   void EndInput() { input_ended_ = true; }
-  void Answer(server::Reply&& reply);
+  void Answer(protocol::Reply&& reply);
   void Run(const Step& step);
   // The connection ends after the open request. If that may wait for long, or has not arrived
   // whole, it gets `why`.

@@ -13,8 +13,8 @@
 namespace tidemark::http {
 namespace {
 
-using server::ErrorCode;
-using server::Reason;
+using protocol::ErrorCode;
+using protocol::Reason;
 using ::testing::AllOf;
 using ::testing::EndsWith;
 using ::testing::HasSubstr;
@@ -22,7 +22,7 @@ using ::testing::Not;
 using ::testing::StartsWith;
 
 constexpr std::string_view kHost = " HTTP/1.1\r\nHost: localhost\r\n";
-constexpr kv::Session kToken{0x9f3a1c20, 12, 2, 0x5be1c09a};
+constexpr protocol::Session kToken{0x9f3a1c20, 12, 2, 0x5be1c09a};
 
 class ConversationTest : public ::testing::Test {
  protected:
@@ -33,12 +33,13 @@ class ConversationTest : public ::testing::Test {
   bool CheckAt(int64_t seconds, bool reads = true) {
     return client_.conversation.CheckTime(Time{seconds * 1'000'000}, reads);
   }
-  void AnswerWithAChange(kv::LogIndex index) {
-    kv::Session at = kToken;
+  void AnswerWithAChange(protocol::LogIndex index) {
+    protocol::Session at = kToken;
     at.index = index;
-    client_.Answer(server::ChangesOk{{{{index, kv::Change::Kind::kWrite, "1", "2", at}}, at, true},
-                                     server::ServedByLeader{"n1"}},
-                   at);
+    client_.Answer(
+        protocol::ChangesOk{{{{index, protocol::Change::Kind::kWrite, "1", "2", at}}, at, true},
+                            protocol::ServedByLeader{"n1"}},
+        at);
   }
 
   Site site_{.node = "n1"};
@@ -94,7 +95,7 @@ TEST_F(ConversationTest, AStreamPausesWhileItsClientDoesNotRead) {
   client_.Take();
   client_.conversation.Advance();
   ASSERT_EQ(client_.asked.size(), 2u);
-  EXPECT_EQ(std::get<server::ChangesRequest>(client_.asked[1].body).watch.since->index, 13u);
+  EXPECT_EQ(std::get<protocol::ChangesRequest>(client_.asked[1].body).watch.since->index, 13u);
   AnswerWithAChange(14);
   EXPECT_TRUE(CheckAt(0));
   EXPECT_FALSE(CheckAt(120));
@@ -104,7 +105,7 @@ TEST_F(ConversationTest, AStreamThatFallsBehindEndsWithItsProblem) {
   Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
   AnswerWithAChange(13);
   client_.Take();
-  client_.Answer(server::Error{ErrorCode::kPreconditionFailed, "gone", {}, Reason::kCompacted});
+  client_.Answer(protocol::Error{ErrorCode::kPreconditionFailed, "gone", {}, Reason::kCompacted});
   EXPECT_THAT(client_.output, AllOf(HasSubstr("event: problem\ndata: {"), HasSubstr("410"),
                                     EndsWith("\n\n\r\n0\r\n\r\n")));
 }
@@ -126,7 +127,7 @@ TEST_F(ConversationTest, AStopLetsAnOpenWriteHaveItsAnswer) {
   client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
   client_.conversation.Advance();
   EXPECT_EQ(client_.output, "");
-  client_.Answer(server::WriteOk{raft::Index(12)}, kToken);
+  client_.Answer(protocol::WriteOk{Index(12)}, kToken);
   EXPECT_THAT(client_.output, AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("Connection: close")));
   EXPECT_EQ(client_.asked.size(), 1u);
   EXPECT_TRUE(client_.conversation.over());
@@ -134,11 +135,11 @@ TEST_F(ConversationTest, AStopLetsAnOpenWriteHaveItsAnswer) {
 
 TEST_F(ConversationTest, AnOpenOutcomeIsUnknown) {
   Put();
-  client_.Answer(server::Error{ErrorCode::kIndefinite, "late", {}, Reason::kTimedOut});
+  client_.Answer(protocol::Error{ErrorCode::kIndefinite, "late", {}, Reason::kTimedOut});
   EXPECT_THAT(client_.Take(),
               AllOf(StartsWith("HTTP/1.1 504"), HasSubstr(R"("effect": "unknown")")));
   Put();
-  client_.Answer(server::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
   EXPECT_THAT(client_.Take(), AllOf(StartsWith("HTTP/1.1 503"), HasSubstr("Retry-After: 1\r"),
                                     HasSubstr(R"("effect": "none")")));
 }
@@ -147,8 +148,8 @@ TEST_F(ConversationTest, OnlyAReadWithTheHeaderMayBeStale) {
   site_.max_staleness = Duration::Millis(250);
   const auto bound = [this](std::string_view query, std::string_view headers) {
     Ask(Concat("GET /v1/keys/x", query), headers);
-    client_.Answer(server::Error{ErrorCode::kKeyMissing, "missing"});
-    const auto& read = std::get<server::RywReadRequest>(client_.asked.back().body);
+    client_.Answer(protocol::Error{ErrorCode::kKeyMissing, "missing"});
+    const auto& read = std::get<protocol::RywReadRequest>(client_.asked.back().body);
     return read.bounds.max_staleness.value().ToMillis();
   };
   constexpr std::string_view kNew = "Tidemark-Session: new\r\n";
@@ -159,18 +160,18 @@ TEST_F(ConversationTest, OnlyAReadWithTheHeaderMayBeStale) {
   EXPECT_EQ(bound("?linearizable", kNew), 0);
   EXPECT_EQ(bound("", "Tidemark-Session: 9f3a1c20:12-15:2:5be1c09a\r\n"), 250);
   EXPECT_EQ(client_.asked.back().session, kToken);
-  EXPECT_EQ(std::get<server::RywReadRequest>(client_.asked.back().body).last_write_index.value(),
+  EXPECT_EQ(std::get<protocol::RywReadRequest>(client_.asked.back().body).last_write_index.value(),
             15u);
-  EXPECT_EQ(client_.asked.back().seen_index, raft::Index(15));
+  EXPECT_EQ(client_.asked.back().seen_index, Index(15));
 }
 
 TEST_F(ConversationTest, AtLevel1AReadIsLinearizableAndKeepsItsSession) {
   Ask("GET /v1/keys/x?max_staleness_ms=9", "Tidemark-Session: 9f3a1c20:12:2:5be1c09a\r\n");
-  client_.Answer(server::Error{ErrorCode::kUnavailable, "low", {}, Reason::kLevelTooLow});
+  client_.Answer(protocol::Error{ErrorCode::kUnavailable, "low", {}, Reason::kLevelTooLow});
   ASSERT_EQ(client_.asked.size(), 2u);
-  EXPECT_EQ(client_.asked[1].body, server::RequestBody(server::ReadRequest{"\"x\""}));
+  EXPECT_EQ(client_.asked[1].body, protocol::RequestBody(protocol::ReadRequest{"\"x\""}));
   EXPECT_EQ(client_.asked[1].session, kToken);
-  client_.Answer(server::ReadOk{"7"}, kToken);
+  client_.Answer(protocol::ReadOk{"7"}, kToken);
   EXPECT_THAT(client_.output,
               AllOf(StartsWith("HTTP/1.1 200"), Not(HasSubstr("ETag")), EndsWith("\r\n7\n")));
 }
@@ -178,36 +179,36 @@ TEST_F(ConversationTest, AtLevel1AReadIsLinearizableAndKeepsItsSession) {
 // The stamp of a later entry may be of another term, and If-Match would then never hold.
 TEST_F(ConversationTest, TheETagOfARetriedWriteHasNoStampOfAnotherEntry) {
   Put();
-  client_.Answer(server::WriteOk{raft::Index(12)}, kToken);
+  client_.Answer(protocol::WriteOk{Index(12)}, kToken);
   EXPECT_THAT(client_.Take(), HasSubstr("ETag: \"12-5be1c09a\"\r"));
   Put();
-  client_.Answer(server::WriteOk{raft::Index(7)}, kToken);
+  client_.Answer(protocol::WriteOk{Index(7)}, kToken);
   EXPECT_THAT(client_.Take(), AllOf(HasSubstr("ETag: \"7\"\r"), HasSubstr("Tidemark-Index: 7\r")));
 }
 
 TEST_F(ConversationTest, NoWaitOutlastsTheTimeoutOfAProxy) {
   const auto ask = [this](std::string_view line) {
     Ask(line);
-    client_.Answer(server::Error{ErrorCode::kUnavailable, "none"});
+    client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none"});
     return client_.asked.back().body;
   };
   constexpr Duration kMax = Duration::Millis(45'000);
-  EXPECT_EQ(std::get<server::ChangesRequest>(ask("GET /v1/changes?max_wait_ms=60000")).max_wait,
+  EXPECT_EQ(std::get<protocol::ChangesRequest>(ask("GET /v1/changes?max_wait_ms=60000")).max_wait,
             kMax);
-  EXPECT_EQ(std::get<server::ChangesRequest>(ask("GET /v1/changes?max_wait_ms=9")).max_wait,
+  EXPECT_EQ(std::get<protocol::ChangesRequest>(ask("GET /v1/changes?max_wait_ms=9")).max_wait,
             Duration::Millis(9));
-  EXPECT_EQ(std::get<server::RywReadRequest>(ask("GET /v1/keys/x?max_wait_ms=60000")).max_wait,
+  EXPECT_EQ(std::get<protocol::RywReadRequest>(ask("GET /v1/keys/x?max_wait_ms=60000")).max_wait,
             kMax);
-  EXPECT_EQ(std::get<server::ScanRequest>(ask("GET /v1/keys")).max_wait, std::nullopt);
+  EXPECT_EQ(std::get<protocol::ScanRequest>(ask("GET /v1/keys")).max_wait, std::nullopt);
   Ask("GET /v1/changes?max_wait_ms=60000", "Accept: text/event-stream\r\n");
   AnswerWithAChange(13);
-  EXPECT_EQ(std::get<server::ChangesRequest>(client_.asked.back().body).max_wait, kMax);
+  EXPECT_EQ(std::get<protocol::ChangesRequest>(client_.asked.back().body).max_wait, kMax);
 }
 
 TEST_F(ConversationTest, TheWeightsOfAcceptChooseBetweenJsonAndEvents) {
   const auto gets_events = [this](std::string_view accept) {
     Ask("GET /v1/changes", Concat("Accept: ", accept, "\r\n"));
-    client_.Answer(server::Error{ErrorCode::kUnavailable, "none"});
+    client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none"});
     return client_.Take().find("event: problem") != std::string::npos;
   };
   for (const char* accept : {"application/json, Text/Event-Stream", "text/event-stream;q=0.001",
@@ -229,13 +230,13 @@ TEST_F(ConversationTest, OnlyATemporaryErrorOfAStreamComesAsAnEvent) {
                               HasSubstr("X-Accel-Buffering: no\r"), HasSubstr("event: problem\n"),
                               EndsWith("\r\n0\r\n\r\n"));
   Ask("GET /v1/changes", kEvents);
-  client_.Answer(server::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
   EXPECT_THAT(client_.Take(), as_event);
   Ask("GET /v1/changes", kEvents);
-  client_.Answer(server::Error{ErrorCode::kPreconditionFailed, "gone", {}, Reason::kCompacted});
+  client_.Answer(protocol::Error{ErrorCode::kPreconditionFailed, "gone", {}, Reason::kCompacted});
   EXPECT_THAT(client_.Take(), StartsWith("HTTP/1.1 410"));
   Ask("GET /v1/keys/x", kEvents);
-  client_.Answer(server::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
+  client_.Answer(protocol::Error{ErrorCode::kUnavailable, "none", {}, Reason::kNoLeader});
   EXPECT_THAT(client_.Take(), StartsWith("HTTP/1.1 503"));
   client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
   Ask("GET /v1/changes", kEvents);
@@ -248,15 +249,15 @@ TEST_F(ConversationTest, AStreamKeepsItsSessionAndSendsKeepAlivesAtItsPace) {
   Ask("GET /v1/changes?max_wait_ms=1", "Accept: text/event-stream\r\nTidemark-Session: new\r\n");
   AnswerWithAChange(13);
   EXPECT_EQ(client_.asked.back().session->index, 13u);
-  EXPECT_EQ(std::get<server::ChangesRequest>(client_.asked.back().body).max_wait,
+  EXPECT_EQ(std::get<protocol::ChangesRequest>(client_.asked.back().body).max_wait,
             Duration::Millis(100));
 }
 
 TEST_F(ConversationTest, AStreamThatHasNotCaughtUpSendsNoKeepAlive) {
   Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
-  client_.Answer(server::ChangesOk{{{}, kToken, false}, server::ServedByLeader{"n1"}}, kToken);
+  client_.Answer(protocol::ChangesOk{{{}, kToken, false}, protocol::ServedByLeader{"n1"}}, kToken);
   EXPECT_THAT(client_.Take(), Not(HasSubstr("event: keep-alive")));
-  client_.Answer(server::ChangesOk{{{}, kToken, true}, server::ServedByLeader{"n1"}}, kToken);
+  client_.Answer(protocol::ChangesOk{{{}, kToken, true}, protocol::ServedByLeader{"n1"}}, kToken);
   EXPECT_THAT(client_.Take(), HasSubstr("event: keep-alive"));
 }
 

@@ -32,8 +32,8 @@ struct Cursor {
 
   // The keys of which this is true are adjacent (protocol/key_order.h).
   bool IsAlike(std::string_view key) const {
-    return beginning.empty() ? !kv::IsStringKey(key) && key.size() == length
-                             : kv::HasKeyPrefix(key, beginning);
+    return beginning.empty() ? !protocol::IsStringKey(key) && key.size() == length
+                             : protocol::HasKeyPrefix(key, beginning);
   }
   // Other keys are ordered by length and then by bytes.
   std::string FirstAlike() const {
@@ -55,13 +55,13 @@ std::optional<Cursor> ParseCursor(std::string_view text, uint64_t max_length) {
     return std::nullopt;
   }
   if (text.empty()) return cursor.length <= max_length ? std::optional(cursor) : std::nullopt;
-  wire::AppendQuoted(text, &cursor.beginning);
+  json::AppendQuoted(text, &cursor.beginning);
   return cursor;
 }
 
 class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
  public:
-  CursorSearch(Cursor cursor, server::ClientRequest request, Exchange::OnReply then)
+  CursorSearch(Cursor cursor, protocol::ClientRequest request, Exchange::OnReply then)
       : cursor_(std::move(cursor)), request_(std::move(request)), then_(std::move(then)) {}
 
   void Start(Exchange* exchange) {
@@ -69,23 +69,23 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
   }
 
  private:
-  static kv::Scan& ScanOf(server::ClientRequest* request) {
-    return std::get<server::ScanRequest>(request->body).scan;
+  static protocol::Scan& ScanOf(protocol::ClientRequest* request) {
+    return std::get<protocol::ScanRequest>(request->body).scan;
   }
 
-  void Search(kv::Scan scan, Exchange* exchange) {
-    server::ClientRequest search = request_;
+  void Search(protocol::Scan scan, Exchange* exchange) {
+    protocol::ClientRequest search = request_;
     ScanOf(&search) = std::move(scan);
     exchange->Ask(std::move(search),
-                  [self = shared_from_this()](server::Reply&& reply, Exchange* again) {
+                  [self = shared_from_this()](protocol::Reply&& reply, Exchange* again) {
                     self->Examine(std::move(reply), again);
                   });
   }
 
-  void Examine(server::Reply reply, Exchange* exchange) {
+  void Examine(protocol::Reply reply, Exchange* exchange) {
     if (RespondIfError(&reply, exchange)) return;
-    kv::Page& page = std::get<server::ScanOk>(reply.body).page;
-    for (kv::PageItem& item : page.items) {
+    protocol::Page& page = std::get<protocol::ScanOk>(reply.body).page;
+    for (protocol::PageItem& item : page.items) {
       if (!cursor_.IsAlike(item.key)) return ContinueWithAllAlike(std::move(item.key), exchange);
       if (item.key.size() == cursor_.length && HashOfKey(item.key) == cursor_.hash) {
         return ContinueAfter(std::move(item.key), exchange);
@@ -106,7 +106,7 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
   }
 
   const Cursor cursor_;
-  server::ClientRequest request_;
+  protocol::ClientRequest request_;
   Exchange::OnReply then_;
 };
 
@@ -114,9 +114,9 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
 
 std::optional<std::string> CursorFor(std::string_view key, std::string_view prefix) {
   std::string cursor = Concat(HashOfKey(key), ".", key.size(), ".");
-  if (!kv::IsStringKey(key))
+  if (!protocol::IsStringKey(key))
     return key.size() < kShortestKey ? std::nullopt : std::optional(cursor);
-  const std::optional<wire::JsonScan> scan = wire::ScanJson(key, /*max_depth=*/1);
+  const std::optional<json::JsonScan> scan = json::ScanJson(key, /*max_depth=*/1);
   TM_ASSERT(scan.has_value());
   const std::string_view text = scan->root().string_value();
   if (text.size() < prefix.size() + kShortestKey) return std::nullopt;
@@ -125,8 +125,8 @@ std::optional<std::string> CursorFor(std::string_view key, std::string_view pref
   return cursor.append(text.substr(0, kept));
 }
 
-void AskAfterCursor(std::string_view cursor, server::ClientRequest request, Exchange::OnReply then,
-                    Exchange* exchange) {
+void AskAfterCursor(std::string_view cursor, protocol::ClientRequest request,
+                    Exchange::OnReply then, Exchange* exchange) {
   std::optional<Cursor> parsed = ParseCursor(cursor, exchange->max_line_bytes());
   if (!parsed) {
     return exchange->Fail(

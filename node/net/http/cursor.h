@@ -18,8 +18,8 @@ std::optional<std::string> CursorFor(std::string_view key, std::string_view pref
 
 // Asks for the page of the scan `request` that follows `cursor`. If the cursor's key was deleted,
 // the page begins with the keys that begin like it: these may come twice, but none is skipped.
-void AskAfterCursor(std::string_view cursor, server::ClientRequest request, Exchange::OnReply then,
-                    Exchange* exchange);
+void AskAfterCursor(std::string_view cursor, protocol::ClientRequest request,
+                    Exchange::OnReply then, Exchange* exchange);
 
 }  // namespace tidemark::http
 

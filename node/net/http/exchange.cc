@@ -93,7 +93,7 @@ void Exchange::Fail(const Problem& problem) {
   Respond(problem.status, kProblemJson, JsonOf(problem) + "\n");
 }
 
-void Exchange::Ask(server::ClientRequest request, OnReply then) {
+void Exchange::Ask(protocol::ClientRequest request, OnReply then) {
   Leave(State::kAsked);
   on_reply_ = std::move(then);
   channel_->Submit(std::move(request), request_->target.size() + request_->body.size());

@@ -40,7 +40,7 @@ class Channel {
   // Returns what a request with this Authorization may do; nullopt if that is not valid.
   virtual std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) = 0;
   // `bytes` is about what the request holds. The reply goes to Conversation::Answer.
-  virtual void Submit(server::ClientRequest request, size_t bytes) = 0;
+  virtual void Submit(protocol::ClientRequest request, size_t bytes) = 0;
   // Its step goes to Conversation::Run.
   virtual Resume NewResume() = 0;
   // A client was refused, and the operator should know why.
@@ -58,7 +58,7 @@ struct Parameter {
 // pointer.
 class Exchange {
  public:
-  using OnReply = std::function<void(server::Reply&&, Exchange*)>;
+  using OnReply = std::function<void(protocol::Reply&&, Exchange*)>;
 
   const Site& site() const { return *site_; }
   // These stay valid during all steps, but only the first one has the request's body.
@@ -82,7 +82,7 @@ class Exchange {
   void Fail(const Problem& problem);
 
   // Gives a request to the node, whatever the client's access is: the route's has been checked.
-  void Ask(server::ClientRequest request, OnReply then);
+  void Ask(protocol::ClientRequest request, OnReply then);
   // Runs `then` when the client has read most of what it was sent.
   void WhenSent(Step then);
   // For what another thread has to do.

@@ -57,7 +57,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     if (is_spare()) conversation_.ServeOnlyMonitoring(ProblemOf(owner()->TooManyConnections()));
   }
 
-  void AddReply(server::Reply reply) override {
+  void AddReply(protocol::Reply reply) override {
     owner()->answered()->Add(asked_type_, reply.body);
     conversation_.Answer(std::move(reply));
   }
@@ -99,7 +99,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     Continue();
   }
 
-  void Drop(const server::Error& error) override {
+  void Drop(const protocol::Error& error) override {
     if (!open()) return;
     // An open request may still take effect, which the error would deny.
     if (handshake_done() && unsent_bytes() == 0 && !conversation_.is_answering() &&
@@ -171,7 +171,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     return holder_->access;
   }
 
-  void Submit(server::ClientRequest request, size_t bytes) override {
+  void Submit(protocol::ClientRequest request, size_t bytes) override {
     asked_type_ = net::CountedTypeOf(request.body);
     owner()->AddRequest(number(), /*number=*/0, bytes, std::move(request));
     has_asked_ = true;

@@ -16,12 +16,12 @@
 namespace tidemark::http {
 namespace {
 
-using server::Reply;
+using protocol::Reply;
 
 // --- Versions -----------------------------------------------------------------------------------
 
 struct Version {
-  kv::LogIndex index = 0;
+  protocol::LogIndex index = 0;
   std::optional<uint32_t> stamp;
 };
 
@@ -49,16 +49,16 @@ std::optional<Version> VersionIn(std::string_view tag) {
   const bool has_stamp = tag.find('-') != std::string_view::npos;
   const std::string_view index = TakeUntil('-', &tag);
   if (index.starts_with('0')) return std::nullopt;
-  wire::Problem problem;
+  json::Problem problem;
   Version version{
-      wire::Checked(wire::JsonView::Number(index), &problem).Uint(1, wire::kMaxSafeInteger)};
+      json::Checked(json::JsonView::Number(index), &problem).Uint(1, json::kMaxSafeInteger)};
   if (has_stamp) {
-    version.stamp = static_cast<uint32_t>(wire::Checked(TextView(tag), &problem).Hex(8));
+    version.stamp = static_cast<uint32_t>(json::Checked(TextView(tag), &problem).Hex(8));
   }
   return problem.found() ? std::nullopt : std::optional(version);
 }
 
-bool ListsVersion(std::string_view tags, const std::optional<kv::KeyMeta>& meta) {
+bool ListsVersion(std::string_view tags, const std::optional<protocol::KeyMeta>& meta) {
   if (tags == "*") return true;
   while (meta && !tags.empty()) {
     const std::string_view tag = WithoutSpaces(TakeUntil(',', &tags));
@@ -71,15 +71,15 @@ bool ListsVersion(std::string_view tags, const std::optional<kv::KeyMeta>& meta)
   return false;
 }
 
-Problem OtherVersion(std::string text, std::optional<kv::LogIndex> mod_index) {
-  return ProblemOf({.code = server::ErrorCode::kPreconditionFailed,
+Problem OtherVersion(std::string text, std::optional<protocol::LogIndex> mod_index) {
+  return ProblemOf({.code = protocol::ErrorCode::kPreconditionFailed,
                     .text = std::move(text),
-                    .reason = server::Reason::kIndexMismatch,
+                    .reason = protocol::Reason::kIndexMismatch,
                     .mod_index = mod_index});
 }
 
 // `*condition` has what the parameters say, and gets what the headers say.
-std::optional<Problem> ReadCondition(const Request& request, kv::Condition* condition) {
+std::optional<Problem> ReadCondition(const Request& request, protocol::Condition* condition) {
   const std::optional<std::string_view> match = request.Find(Header::kIfMatch);
   const std::optional<std::string_view> none_match = request.Find(Header::kIfNoneMatch);
   if (match.has_value() + none_match.has_value() + !condition->empty() > 1) {
@@ -105,7 +105,7 @@ std::optional<Problem> ReadCondition(const Request& request, kv::Condition* cond
 
 // --- Reads --------------------------------------------------------------------------------------
 
-void RespondWithValue(std::string value, const std::optional<kv::KeyMeta>& meta,
+void RespondWithValue(std::string value, const std::optional<protocol::KeyMeta>& meta,
                       Exchange* exchange) {
   if (meta) TellVersion({meta->mod_index, meta->mod_stamp}, exchange);
   if (meta && meta->ttl_ms) {
@@ -124,25 +124,25 @@ void RespondWithValue(std::string value, const std::optional<kv::KeyMeta>& meta,
 // At level 1 keys have no versions and reads no bounds. A linearizable read is within any bound, so
 // the users of a cluster that is being upgraded need not wait for its last node.
 void ReadAtLevel1(Exchange* exchange) {
-  std::optional<server::ClientRequest> request =
+  std::optional<protocol::ClientRequest> request =
       Translate(exchange, "read", {{"key", TextView(exchange->key())}});
   if (!request) return;
   exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
-    if (reply.session) TellServed(server::ServedByFollower{again->site().node}, again);
+    if (reply.session) TellServed(protocol::ServedByFollower{again->site().node}, again);
     if (RespondIfError(&reply, again)) return;
     TellSession(reply, again);
-    RespondWithValue(std::move(std::get<server::ReadOk>(reply.body).value), std::nullopt, again);
+    RespondWithValue(std::move(std::get<protocol::ReadOk>(reply.body).value), std::nullopt, again);
   });
 }
 
 void AnswerRead(Reply&& reply, Exchange* exchange) {
-  const auto* const error = std::get_if<server::Error>(&reply.body);
-  if (error != nullptr && error->reason == server::Reason::kLevelTooLow &&
+  const auto* const error = std::get_if<protocol::Error>(&reply.body);
+  if (error != nullptr && error->reason == protocol::Reason::kLevelTooLow &&
       !exchange->request().Find(Header::kIfMatch)) {
     return ReadAtLevel1(exchange);
   }
   if (RespondIfError(&reply, exchange)) return;
-  auto& ok = std::get<server::RywReadOk>(reply.body);
+  auto& ok = std::get<protocol::RywReadOk>(reply.body);
   TellSession(reply, exchange);
   TellServed(ok.served, exchange);
   RespondWithValue(std::move(ok.value), ok.meta, exchange);
@@ -154,25 +154,25 @@ template <typename Ok>
 void AnswerWrite(Reply&& reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
   const Ok& ok = std::get<Ok>(reply.body);
-  const kv::LogIndex index = ok.commit_index.value();
+  const protocol::LogIndex index = ok.commit_index.value();
   TellSession(reply, exchange, index);
-  if constexpr (std::is_same_v<Ok, server::WriteOk>) {
+  if constexpr (std::is_same_v<Ok, protocol::WriteOk>) {
     // The token of a retry names a later entry, perhaps of another term.
     const bool names_write = reply.session && reply.session->index == index;
     TellVersion({index, names_write ? std::optional(reply.session->stamp) : std::nullopt},
                 exchange);
   }
   const auto write = [&ok](ReplyJson& fields) {
-    if constexpr (std::is_same_v<Ok, server::TxnOk>) fields.Rows("txn", ok.ops);
+    if constexpr (std::is_same_v<Ok, protocol::TxnOk>) fields.Rows("txn", ok.ops);
     fields.Count("commit_index", ok.commit_index);
   };
   RespondWithJson(JsonObject(write), exchange);
 }
 
 template <typename Operation, typename Ok>
-void WriteIfConditionHolds(std::optional<server::ClientRequest> request, Exchange* exchange) {
+void WriteIfConditionHolds(std::optional<protocol::ClientRequest> request, Exchange* exchange) {
   if (!request) return;
-  auto& operation = std::get<Operation>(std::get<server::WriteRequest>(request->body).operation);
+  auto& operation = std::get<Operation>(std::get<protocol::WriteRequest>(request->body).operation);
   if (const auto problem = ReadCondition(exchange->request(), &operation.condition)) {
     return exchange->Fail(*problem);
   }
@@ -188,7 +188,7 @@ bool RefuseConditions(Exchange* exchange) {
   return true;
 }
 
-bool RefuseOtherFields(const wire::JsonView& body, std::string_view known, Exchange* exchange) {
+bool RefuseOtherFields(const json::JsonView& body, std::string_view known, Exchange* exchange) {
   for (size_t i = 0; i < body.member_count(); ++i) {
     const std::string_view name = body.key(i).string_value();
     if (!known.empty() && name == known) continue;
@@ -202,17 +202,17 @@ bool RefuseOtherFields(const wire::JsonView& body, std::string_view known, Excha
 }  // namespace
 
 void GetKey(Exchange* exchange) {
-  std::optional<server::ClientRequest> request =
+  std::optional<protocol::ClientRequest> request =
       Translate(exchange, "ryw_read",
-                {{"key", TextView(exchange->key())}, {"meta", wire::JsonView::Bool(true)}});
+                {{"key", TextView(exchange->key())}, {"meta", json::JsonView::Bool(true)}});
   if (request) exchange->Ask(*std::move(request), AnswerRead);
 }
 
 void PutKey(Exchange* exchange) {
-  const std::optional<wire::JsonScan> body =
+  const std::optional<json::JsonScan> body =
       ReadJson(exchange, "the body", exchange->request().body);
   if (!body) return;
-  WriteIfConditionHolds<kv::Write, server::WriteOk>(
+  WriteIfConditionHolds<protocol::Write, protocol::WriteOk>(
       Translate(exchange, "write", {{"key", TextView(exchange->key())}, {"value", body->root()}}),
       exchange);
 }
@@ -221,53 +221,53 @@ void DeleteKey(Exchange* exchange) {
   if (!exchange->request().body.empty()) {
     return exchange->Fail(Malformed("a DELETE takes no body; If-Match makes it conditional"));
   }
-  WriteIfConditionHolds<kv::Delete, server::DeleteOk>(
+  WriteIfConditionHolds<protocol::Delete, protocol::DeleteOk>(
       Translate(exchange, "delete", {{"key", TextView(exchange->key())}}), exchange);
 }
 
 void PostTxn(Exchange* exchange) {
   if (RefuseConditions(exchange)) return;
-  const std::optional<wire::JsonScan> body =
+  const std::optional<json::JsonScan> body =
       ReadJson(exchange, "the body", exchange->request().body);
   if (!body) return;
-  const wire::JsonView& root = body->root();
+  const json::JsonView& root = body->root();
   if (root.is_object() && RefuseOtherFields(root, "txn", exchange)) return;
-  const wire::JsonView* const ops = root.Find("txn");
-  std::optional<server::ClientRequest> request =
+  const json::JsonView* const ops = root.Find("txn");
+  std::optional<protocol::ClientRequest> request =
       Translate(exchange, "txn", {{"txn", ops == nullptr ? root : *ops}});
-  if (request) exchange->Ask(*std::move(request), AnswerWrite<server::TxnOk>);
+  if (request) exchange->Ask(*std::move(request), AnswerWrite<protocol::TxnOk>);
 }
 
 void PutLimit(Exchange* exchange) {
   if (RefuseConditions(exchange)) return;
-  const std::optional<wire::JsonScan> body =
+  const std::optional<json::JsonScan> body =
       ReadJson(exchange, "the body", exchange->request().body);
   if (!body) return;
   constexpr std::string_view kField = "max_data_bytes";
-  const wire::JsonView* const bytes = body->root().Find(kField);
+  const json::JsonView* const bytes = body->root().Find(kField);
   if (bytes == nullptr) {
     return exchange->Fail(Malformed(R"(the body must be {"max_data_bytes": N}; 0 means no limit)"));
   }
   if (RefuseOtherFields(body->root(), kField, exchange)) return;
-  std::optional<server::ClientRequest> request =
+  std::optional<protocol::ClientRequest> request =
       Translate(exchange, "set_limit", {{kField, *bytes}});
-  if (request) exchange->Ask(*std::move(request), AnswerWrite<server::SetLimitOk>);
+  if (request) exchange->Ask(*std::move(request), AnswerWrite<protocol::SetLimitOk>);
 }
 
 void PostClient(Exchange* exchange) {
   if (RefuseConditions(exchange)) return;
   if (const std::string& text = exchange->request().body; !text.empty()) {
-    const std::optional<wire::JsonScan> body = ReadJson(exchange, "the body", text);
+    const std::optional<json::JsonScan> body = ReadJson(exchange, "the body", text);
     if (!body) return;
     if (!body->root().is_object())
       return exchange->Fail(Malformed("the body must be {}, or empty"));
     if (RefuseOtherFields(body->root(), "", exchange)) return;
   }
-  std::optional<server::ClientRequest> request = Translate(exchange, "open");
+  std::optional<protocol::ClientRequest> request = Translate(exchange, "open");
   if (!request) return;
   exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
     if (RespondIfError(&reply, again)) return;
-    const auto& ok = std::get<server::OpenOk>(reply.body);
+    const auto& ok = std::get<protocol::OpenOk>(reply.body);
     RespondWithJson(JsonObject([&ok](ReplyJson& fields) { Describe(fields, ok); }), again);
   });
 }

@@ -46,8 +46,8 @@ std::string UrlWith(std::string_view name, std::string_view last, const Exchange
 }
 
 std::string UrlAfter(const std::string& key, const Exchange& exchange) {
-  if (!kv::IsStringKey(key)) return UrlWith("after_json", key, exchange);
-  const std::optional<wire::JsonScan> scan = wire::ScanJson(key, /*max_depth=*/1);
+  if (!protocol::IsStringKey(key)) return UrlWith("after_json", key, exchange);
+  const std::optional<json::JsonScan> scan = json::ScanJson(key, /*max_depth=*/1);
   TM_ASSERT(scan.has_value());
   return UrlWith("after", scan->root().string_value(), exchange);
 }
@@ -67,9 +67,9 @@ NextPage PageAfter(const std::string& key, const Exchange& exchange) {
   return {UrlWith("cursor", *cursor, exchange), *cursor};
 }
 
-void AnswerScan(bool count_only, server::Reply reply, Exchange* exchange) {
+void AnswerScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
-  const auto& ok = std::get<server::ScanOk>(reply.body);
+  const auto& ok = std::get<protocol::ScanOk>(reply.body);
   TellSession(reply, exchange, ok.since.index);
   TellServed(ok.served, exchange);
   const NextPage next = PageAfter(ok.page.next, *exchange);
@@ -93,9 +93,9 @@ void AnswerScan(bool count_only, server::Reply reply, Exchange* exchange) {
 
 // --- Changes ------------------------------------------------------------------------------------
 
-void AnswerPoll(server::Reply&& reply, Exchange* exchange) {
+void AnswerPoll(protocol::Reply&& reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
-  const auto& ok = std::get<server::ChangesOk>(reply.body);
+  const auto& ok = std::get<protocol::ChangesOk>(reply.body);
   TellSession(reply, exchange, ok.page.since.index);
   TellServed(ok.served, exchange);
   const auto write = [&ok](ReplyJson& fields) {
@@ -109,8 +109,8 @@ void AnswerPoll(server::Reply&& reply, Exchange* exchange) {
 // a client that does not read.
 class EventStream : public std::enable_shared_from_this<EventStream> {
  public:
-  EventStream(server::ClientRequest request, bool names_wait) : request_(std::move(request)) {
-    server::ChangesRequest& changes = next();
+  EventStream(protocol::ClientRequest request, bool names_wait) : request_(std::move(request)) {
+    protocol::ChangesRequest& changes = next();
     keep_alive_ = names_wait ? std::max(changes.max_wait, kShortestKeepAlive) : kDefaultKeepAlive;
     // The status is known at once, and so is when the stream has caught up.
     changes.max_wait = Duration();
@@ -119,17 +119,17 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   }
 
   void Poll(Exchange* exchange) {
-    exchange->Ask(request_, [self = shared_from_this()](server::Reply&& reply, Exchange* again) {
+    exchange->Ask(request_, [self = shared_from_this()](protocol::Reply&& reply, Exchange* again) {
       self->Answer(std::move(reply), again);
     });
   }
 
  private:
-  server::ChangesRequest& next() { return std::get<server::ChangesRequest>(request_.body); }
+  protocol::ChangesRequest& next() { return std::get<protocol::ChangesRequest>(request_.body); }
 
-  void Answer(server::Reply reply, Exchange* exchange) {
+  void Answer(protocol::Reply reply, Exchange* exchange) {
     if (RespondIfError(&reply, exchange)) return;
-    auto& ok = std::get<server::ChangesOk>(reply.body);
+    auto& ok = std::get<protocol::ChangesOk>(reply.body);
     if (!exchange->in_body()) {
       TellSession(reply, exchange, ok.page.since.index);
       TellServed(ok.served, exchange);
@@ -148,14 +148,15 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     exchange->WhenSent([self = shared_from_this()](Exchange* again) { self->Poll(again); });
   }
 
-  std::string EventsOf(std::vector<kv::Change>* changes) const {
+  std::string EventsOf(std::vector<protocol::Change>* changes) const {
     std::string events;
-    std::vector<kv::Change> entry;
+    std::vector<protocol::Change> entry;
     for (auto at = changes->begin(); at != changes->end();) {
       TM_ASSERT(at->since.has_value());
-      const kv::Session position = *at->since;
+      const protocol::Session position = *at->since;
       entry.clear();
-      for (const kv::LogIndex index = at->index; at != changes->end() && at->index == index; ++at) {
+      for (const protocol::LogIndex index = at->index; at != changes->end() && at->index == index;
+           ++at) {
         if (!wants_meta_) at->since.reset();
         entry.push_back(std::move(*at));
       }
@@ -165,10 +166,10 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   }
 
   // Without changes it is a keep-alive.
-  static void AppendEvent(const kv::Session& position, const std::vector<kv::Change>& changes,
-                          std::string* events) {
+  static void AppendEvent(const protocol::Session& position,
+                          const std::vector<protocol::Change>& changes, std::string* events) {
     events->append("id: ");
-    wire::AppendSessionText(position, events);
+    protocol::AppendSessionText(position, events);
     const auto write = [&](ReplyJson& fields) {
       if (!changes.empty()) fields.List("changes", changes);
       fields.Object("since", position);
@@ -177,7 +178,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
              "\n\n");
   }
 
-  server::ClientRequest request_;
+  protocol::ClientRequest request_;
   Duration keep_alive_;
   bool wants_meta_ = false;
 };
@@ -188,15 +189,15 @@ void GetKeys(Exchange* exchange) {
   if (std::ranges::count_if(exchange->parameters(), NamesLastKey) > 1) {
     return exchange->Fail(Malformed("a scan takes only one of after, after_json and cursor"));
   }
-  std::optional<server::ClientRequest> request;
+  std::optional<protocol::ClientRequest> request;
   if (const std::string* const text = exchange->Find("after_json"); text == nullptr) {
     request = Translate(exchange, "scan");
-  } else if (const std::optional<wire::JsonScan> after = ReadJson(exchange, "after_json", *text)) {
+  } else if (const std::optional<json::JsonScan> after = ReadJson(exchange, "after_json", *text)) {
     request = Translate(exchange, "scan", {{"after", after->root()}});
   }
   if (!request) return;
-  const bool count_only = std::get<server::ScanRequest>(request->body).scan.count_only;
-  const auto answer = [count_only](server::Reply&& reply, Exchange* again) {
+  const bool count_only = std::get<protocol::ScanRequest>(request->body).scan.count_only;
+  const auto answer = [count_only](protocol::Reply&& reply, Exchange* again) {
     AnswerScan(count_only, std::move(reply), again);
   };
   const std::string* const cursor = exchange->Find("cursor");
@@ -206,11 +207,11 @@ void GetKeys(Exchange* exchange) {
 
 void GetChanges(Exchange* exchange) {
   const std::string_view last_id = exchange->request().Find(Header::kLastEventId).value_or("");
-  if (!last_id.empty() && (!IsPrintable(last_id) || !wire::ParseSessionText(last_id).ok())) {
+  if (!last_id.empty() && (!IsPrintable(last_id) || !protocol::ParseSessionText(last_id).ok())) {
     return exchange->Fail(
         Malformed(Concat("Last-Event-ID: expected the id of an event, got ", Excerpt(last_id))));
   }
-  std::optional<server::ClientRequest> request =
+  std::optional<protocol::ClientRequest> request =
       last_id.empty() ? Translate(exchange, "changes")
                       : Translate(exchange, "changes", {{"since", TextView(last_id)}});
   if (!request) return;
@@ -218,7 +219,8 @@ void GetChanges(Exchange* exchange) {
     const bool names_wait = exchange->Find("max_wait_ms") != nullptr;
     return std::make_shared<EventStream>(*std::move(request), names_wait)->Poll(exchange);
   }
-  if (std::get<server::ChangesRequest>(request->body).max_wait.us > 0) exchange->MayWaitSilently();
+  if (std::get<protocol::ChangesRequest>(request->body).max_wait.us > 0)
+    exchange->MayWaitSilently();
   exchange->Ask(*std::move(request), AnswerPoll);
 }
 

@@ -9,9 +9,9 @@
 namespace tidemark::http {
 namespace {
 
-int StatusOf(const server::Error& error) {
-  using server::ErrorCode;
-  using server::Reason;
+int StatusOf(const protocol::Error& error) {
+  using protocol::ErrorCode;
+  using protocol::Reason;
   if (error.reason == Reason::kTooLarge) return 413;
   switch (error.code) {
     case ErrorCode::kNotSupported:
@@ -37,7 +37,7 @@ int StatusOf(const server::Error& error) {
 
 }  // namespace
 
-Problem ProblemOf(server::Error error) {
+Problem ProblemOf(protocol::Error error) {
   const int status = StatusOf(error);
   // Headers say how a read was served, and `reason` is to be that of the error alone.
   error.served.reset();
@@ -46,14 +46,14 @@ Problem ProblemOf(server::Error error) {
 }
 
 Problem Malformed(std::string text, int status) {
-  return {status, {.code = server::ErrorCode::kMalformed, .text = std::move(text)}};
+  return {status, {.code = protocol::ErrorCode::kMalformed, .text = std::move(text)}};
 }
 
 Problem Unsupported(int status, std::string text) {
-  return {status, {.code = server::ErrorCode::kNotSupported, .text = std::move(text)}};
+  return {status, {.code = protocol::ErrorCode::kNotSupported, .text = std::move(text)}};
 }
 
-std::string Excerpt(std::string_view bytes) { return Concat("\"", wire::Escaped(bytes, 60), "\""); }
+std::string Excerpt(std::string_view bytes) { return Concat("\"", json::Escaped(bytes, 60), "\""); }
 
 std::string_view TitleOf(int status) {
   constexpr std::pair<int, std::string_view> kTitles[] = {
@@ -88,10 +88,10 @@ std::string_view TitleOf(int status) {
 
 std::string JsonOf(const Problem& problem) {
   return JsonObject([&problem](ReplyJson& fields) {
-    const server::Error& error = problem.error;
+    const protocol::Error& error = problem.error;
     fields.Name("title", TitleOf(problem.status));
     fields.Count("status", problem.status);
-    fields.Name("effect", error.code == server::ErrorCode::kIndefinite ? "unknown" : "none");
+    fields.Name("effect", error.code == protocol::ErrorCode::kIndefinite ? "unknown" : "none");
     Describe(fields, error);
     fields.Null("reason", error.reason.has_value());
   });

@@ -13,12 +13,12 @@ inline constexpr std::string_view kProblemJson = "application/problem+json";
 
 struct Problem {
   int status = 400;
-  server::Error error;
+  protocol::Error error;
   std::string_view token_error = {};  // for WWW-Authenticate (RFC 6750, section 3.1)
 };
 
 // Gives the error the status that users of HTTP expect for it.
-Problem ProblemOf(server::Error error);
+Problem ProblemOf(protocol::Error error);
 // Errors 12 and 10. Bytes from outside must be quoted in `text` by Excerpt.
 Problem Malformed(std::string text, int status = 400);
 Problem Unsupported(int status, std::string text);

@@ -15,7 +15,7 @@
 
 namespace tidemark::http {
 
-class ReplyJson : public wire::ClientJsonWriter {
+class ReplyJson : public protocol::ClientJsonWriter {
  public:
   using ClientJsonWriter::ClientJsonWriter;
 
@@ -24,10 +24,10 @@ class ReplyJson : public wire::ClientJsonWriter {
     object()->String(name == "text" ? "detail" : name, text);
   }
   using ClientJsonWriter::Object;
-  void Object(std::string_view name, const kv::Session& token) {
+  void Object(std::string_view name, const protocol::Session& token) {
     std::string* const out = object()->Begin(name);
     out->push_back('"');
-    wire::AppendSessionText(token, out);
+    protocol::AppendSessionText(token, out);
     out->push_back('"');
   }
   template <typename Part>
@@ -37,7 +37,7 @@ class ReplyJson : public wire::ClientJsonWriter {
     std::string_view separator = "[";
     for (const Part& part : parts) {
       out->append(std::exchange(separator, ", "));
-      wire::ObjectWriter row(out);
+      json::ObjectWriter row(out);
       ReplyJson fields(&row);
       Describe(fields, part);
       row.Close();
@@ -49,7 +49,7 @@ class ReplyJson : public wire::ClientJsonWriter {
 // Returns an object with the fields that `write` gives to a ReplyJson.
 std::string JsonObject(const auto& write) {
   std::string text;
-  wire::ObjectWriter object(&text);
+  json::ObjectWriter object(&text);
   ReplyJson fields(&object);
   write(fields);
   object.Close();

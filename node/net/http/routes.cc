@@ -18,10 +18,11 @@ namespace {
 
 template <typename Ok>
 void AskFor(std::string_view type, Exchange* exchange) {
-  std::optional<server::ClientRequest> request = Translate(exchange, type);
+  std::optional<protocol::ClientRequest> request = Translate(exchange, type);
   if (!request) return;
-  if (auto* const status = std::get_if<server::StatusRequest>(&request->body)) status->meta = true;
-  exchange->Ask(*std::move(request), [](server::Reply&& reply, Exchange* again) {
+  if (auto* const status = std::get_if<protocol::StatusRequest>(&request->body))
+    status->meta = true;
+  exchange->Ask(*std::move(request), [](protocol::Reply&& reply, Exchange* again) {
     if (RespondIfError(&reply, again)) return;
     const Ok& ok = std::get<Ok>(reply.body);
     RespondWithJson(JsonObject([&ok](ReplyJson& fields) { Describe(fields, ok); }), again);
@@ -82,12 +83,12 @@ std::vector<Route> StoreRoutes() {
        "/v1/status",
        Access::kRead,
        {},
-       [](Exchange* exchange) { AskFor<server::StatusOk>("status", exchange); }},
+       [](Exchange* exchange) { AskFor<protocol::StatusOk>("status", exchange); }},
       {"GET",
        "/v1/members",
        Access::kRead,
        {},
-       [](Exchange* exchange) { AskFor<server::MembersOk>("members", exchange); }},
+       [](Exchange* exchange) { AskFor<protocol::MembersOk>("members", exchange); }},
       {"PUT", "/v1/limit", Access::kAdmin, {}, PutLimit},
       {"GET", "/v1/backup", Access::kAdmin, {}, GetBackup},
       {"GET", "/v1/openapi.json", Access::kNone, {}, GetDescription},

@@ -41,7 +41,7 @@ std::vector<Route> StoreRoutes();
 
 // It does not change once the node listens.
 struct Site {
-  raft::NodeId node;
+  NodeId node;
   std::vector<Route> routes = StoreRoutes();
   // Without TLS, `Host` must be an IP address, localhost, or one of `hosts`.
   bool checks_host = true;

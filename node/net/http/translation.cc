@@ -19,7 +19,7 @@
 namespace tidemark::http {
 namespace {
 
-using wire::JsonView;
+using json::JsonView;
 
 // Proxies give up after 60 s (nginx) or 50 s (Debian's haproxy.cfg), and take the node for failed.
 constexpr Duration kLongestWait = Duration::Millis(45'000);
@@ -68,14 +68,14 @@ bool FitsIntoALine(Exchange* exchange) {
   Problem problem = Malformed(Concat("key, parameters and body together are longer than ", most,
                                      " bytes, the limit (", NameOf(Limit::kLine), ")"),
                               413);
-  problem.error.reason = server::Reason::kTooLarge;
+  problem.error.reason = protocol::Reason::kTooLarge;
   problem.error.limit = {Limit::kLine, most};
   exchange->Fail(problem);
   return false;
 }
 
 // Takes a token that is certainly valid, in a twentieth of the time of ParseSessionText.
-std::optional<kv::Session> PlainToken(std::string_view text) {
+std::optional<protocol::Session> PlainToken(std::string_view text) {
   const auto take = [&text](auto* number, int base) {
     const std::string_view part = TakeUntil(':', &text);
     const bool spelled = base == 16 ? part.size() == 8 && part.find_first_of("ABCDEF") == part.npos
@@ -83,7 +83,7 @@ std::optional<kv::Session> PlainToken(std::string_view text) {
     const char* const end = part.data() + part.size();
     return spelled && std::from_chars(part.data(), end, *number, base).ptr == end;
   };
-  kv::Session token;
+  protocol::Session token;
   const bool valid = !text.ends_with(':') && take(&token.cluster, 16) && take(&token.index, 10) &&
                      take(&token.term, 10) && take(&token.stamp, 16);
   return valid && text.empty() && token.cluster != 0 ? std::optional(token) : std::nullopt;
@@ -91,7 +91,7 @@ std::optional<kv::Session> PlainToken(std::string_view text) {
 
 struct Seen {
   bool in_session = false;
-  std::optional<kv::Session> token;
+  std::optional<protocol::Session> token;
   uint64_t up_to = 0;
 };
 
@@ -102,17 +102,17 @@ std::string ReadSession(std::string_view text, Seen* seen) {
   seen->token = PlainToken(text);
   if (seen->token) return "";
   if (!IsPrintable(text)) return Concat("expected a session token or new, got ", Excerpt(text));
-  if (wire::HasSeveralTokens(text)) {
+  if (protocol::HasSeveralTokens(text)) {
     return "a request takes one session token: send each of these in a read, oldest first";
   }
-  const absl::StatusOr<kv::Session> token = wire::ParseSessionText(text, &seen->up_to);
+  const absl::StatusOr<protocol::Session> token = protocol::ParseSessionText(text, &seen->up_to);
   if (!token.ok()) return Concat(std::string(token.status().message()), ". To begin one, send new");
   seen->token = *token;
   return "";
 }
 
 // Returns false if the text has too few or too many parts.
-bool AddOnce(std::string_view text, wire::JsonViews* views) {
+bool AddOnce(std::string_view text, json::JsonViews* views) {
   const auto colons = std::ranges::count(text, ':');
   if (!IsPrintable(text) || colons < 2 || colons > 3) return false;
   views->Add(TextView("once"));
@@ -129,7 +129,7 @@ bool AddOnce(std::string_view text, wire::JsonViews* views) {
 // Without the header a read is linearizable, whatever bound it names. Otherwise: a client always
 // sends its bound, loses the token of a write, and reads the old value.
 void SetSession(const Seen& seen, bool linearizable, const Site& site,
-                server::ClientRequest* request) {
+                protocol::ClientRequest* request) {
   request->session = seen.token;
   const auto set_bounds = [&](auto& read) {
     if constexpr (requires { read.bounds; }) {
@@ -138,10 +138,10 @@ void SetSession(const Seen& seen, bool linearizable, const Site& site,
     }
   };
   std::visit(set_bounds, request->body);
-  wire::AddSeenIndex(seen.up_to, request);
+  protocol::AddSeenIndex(seen.up_to, request);
 }
 
-void LimitWait(server::ClientRequest* request) {
+void LimitWait(protocol::ClientRequest* request) {
   const auto limit = [](auto& read) {
     if constexpr (requires { read.max_wait; }) {
       if (read.max_wait > kLongestWait) read.max_wait = kLongestWait;
@@ -169,8 +169,8 @@ bool IsPrintable(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
 }
 
-std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_view type,
-                                               std::initializer_list<Field> fields) {
+std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string_view type,
+                                                 std::initializer_list<Field> fields) {
   const auto refuse = [exchange](std::string text) {
     exchange->Fail(Malformed(std::move(text)));
     return std::nullopt;
@@ -183,7 +183,7 @@ std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_v
   }
 
   constexpr size_t kOtherValues = 20;
-  wire::JsonViews views(2 * (fields.size() + exchange->parameters().size()) + kOtherValues);
+  json::JsonViews views(2 * (fields.size() + exchange->parameters().size()) + kOtherValues);
   JsonView* const begin = views.end();
   for (const auto& [name, value] : fields) {
     views.Add(TextView(name));
@@ -204,11 +204,11 @@ std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_v
   const bool distinct = views.CloseObject(begin);
   TM_ASSERT(distinct);
 
-  wire::Problem problem;
-  const wire::Checked body(views.root(), &problem);
-  const wire::RequestType* const known = wire::FindRequest(type, wire::Source::kClient);
+  json::Problem problem;
+  const json::Checked body(views.root(), &problem);
+  const protocol::RequestType* const known = protocol::FindRequest(type, protocol::Source::kClient);
   TM_ASSERT(known != nullptr);
-  server::ClientRequest request = wire::DecodeClientRequest(*known, body, "", 0);
+  protocol::ClientRequest request = protocol::DecodeClientRequest(*known, body, "", 0);
   const bool linearizable = body.Field("linearizable").BoolOr(false);
   if (problem.text.starts_with("once")) problem.text.replace(0, 4, NameOf(Header::kOnce));
   if (problem.found()) return refuse(std::move(problem.text));
@@ -220,16 +220,16 @@ std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_v
   return request;
 }
 
-std::optional<wire::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
+std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
                                        std::string_view text) {
   // In a message between nodes, a value lies as deep as one that came in a line.
-  constexpr int kMaxDepth = wire::ParseLimits().max_depth - 1;
+  constexpr int kMaxDepth = json::ParseLimits().max_depth - 1;
   // Editors and shells on Windows write a byte-order mark (RFC 8259, section 8.1).
   constexpr std::string_view kMark = "\xEF\xBB\xBF";
   const size_t skipped = text.starts_with(kMark) ? kMark.size() : 0;
   text.remove_prefix(skipped);
-  wire::BrokenScan broken;
-  std::optional<wire::JsonScan> scan = wire::ScanJson(text, kMaxDepth, &broken);
+  json::BrokenScan broken;
+  std::optional<json::JsonScan> scan = json::ScanJson(text, kMaxDepth, &broken);
   if (scan) return scan;
   exchange->Fail(
       Malformed(Concat(what, " is malformed JSON: ", broken.what, " at byte ",
@@ -237,33 +237,33 @@ std::optional<wire::JsonScan> ReadJson(Exchange* exchange, std::string_view what
   return std::nullopt;
 }
 
-void TellSession(const server::Reply& reply, Exchange* exchange,
-                 std::optional<kv::LogIndex> index) {
+void TellSession(const protocol::Reply& reply, Exchange* exchange,
+                 std::optional<protocol::LogIndex> index) {
   std::string* const headers = exchange->headers();
   if (reply.session) {
     headers->append("Tidemark-Session: ");
-    wire::AppendSessionText(*reply.session, headers);
+    protocol::AppendSessionText(*reply.session, headers);
     headers->append("\r\n");
     if (!index) index = reply.session->index;
   }
   if (index) ConcatTo(headers, "Tidemark-Index: ", *index, "\r\n");
 }
 
-const raft::NodeId& NodeOf(const server::Served& served) {
-  return std::visit([](const auto& by) -> const raft::NodeId& { return by.served_by; }, served);
+const NodeId& NodeOf(const protocol::Served& served) {
+  return std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
 }
 
-void TellServed(const server::Served& served, Exchange* exchange) {
+void TellServed(const protocol::Served& served, Exchange* exchange) {
   std::string* const headers = exchange->headers();
   headers->append("Tidemark-Served-By: ");
   AppendEscaped(NodeOf(served), headers);
-  const auto* const follower = std::get_if<server::ServedByFollower>(&served);
+  const auto* const follower = std::get_if<protocol::ServedByFollower>(&served);
   ConcatTo(headers, "\r\nTidemark-Waited-Ms: ", follower == nullptr ? 0 : follower->waited_ms,
            "\r\n");
 }
 
-bool RespondIfError(server::Reply* reply, Exchange* exchange) {
-  auto* const error = std::get_if<server::Error>(&reply->body);
+bool RespondIfError(protocol::Reply* reply, Exchange* exchange) {
+  auto* const error = std::get_if<protocol::Error>(&reply->body);
   if (error == nullptr) return false;
   TellSession(*reply, exchange);
   if (error->served) TellServed(*error->served, exchange);

@@ -16,11 +16,11 @@
 
 namespace tidemark::http {
 
-using Field = std::pair<std::string_view, wire::JsonView>;
+using Field = std::pair<std::string_view, json::JsonView>;
 
 // Refers to `text`, which must be UTF-8.
-inline wire::JsonView TextView(std::string_view text) {
-  return wire::JsonView::String(text, wire::JsonView::Spelling::kWithEscapes);
+inline json::JsonView TextView(std::string_view text) {
+  return json::JsonView::String(text, json::JsonView::Spelling::kWithEscapes);
 }
 
 // These two return nullopt after they have refused the request.
@@ -28,21 +28,21 @@ inline wire::JsonView TextView(std::string_view text) {
 // Returns the request of this `type` that has `fields`, and what the parameters and our headers
 // say. A field takes the place of the parameter with its name. The line protocol's decoder checks
 // them, so both accept the same.
-std::optional<server::ClientRequest> Translate(Exchange* exchange, std::string_view type,
-                                               std::initializer_list<Field> fields = {});
+std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string_view type,
+                                                 std::initializer_list<Field> fields = {});
 // `what` names the text in the error. The result refers to `text`.
-std::optional<wire::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
+std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what,
                                        std::string_view text);
 
 bool IsPrintable(std::string_view text);
 
 // Adds the headers that tell the session and the index; by default that is the session's.
-void TellSession(const server::Reply& reply, Exchange* exchange,
-                 std::optional<kv::LogIndex> index = std::nullopt);
-void TellServed(const server::Served& served, Exchange* exchange);
-const raft::NodeId& NodeOf(const server::Served& served);
+void TellSession(const protocol::Reply& reply, Exchange* exchange,
+                 std::optional<protocol::LogIndex> index = std::nullopt);
+void TellServed(const protocol::Served& served, Exchange* exchange);
+const NodeId& NodeOf(const protocol::Served& served);
 // If the reply is an error, responds with it and returns true.
-bool RespondIfError(server::Reply* reply, Exchange* exchange);
+bool RespondIfError(protocol::Reply* reply, Exchange* exchange);
 // Adds a newline, for the terminal.
 void RespondWithJson(std::string json, Exchange* exchange);
 

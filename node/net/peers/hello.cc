@@ -24,9 +24,9 @@ constexpr size_t kMaxMemberBytes = size_t{16} << 10;
 // As names in a membership.
 constexpr size_t kMostNameBytes = 255;
 
-std::string NamesOf(const std::vector<raft::NodeId>& ids) {
+std::string NamesOf(const std::vector<NodeId>& ids) {
   std::string names;
-  for (const raft::NodeId& id : ids) ConcatTo(&names, names.empty() ? "" : ", ", id);
+  for (const NodeId& id : ids) ConcatTo(&names, names.empty() ? "" : ", ", id);
   return names;
 }
 
@@ -36,7 +36,7 @@ std::string TextOf(const Versions& versions) {
              : Concat("versions ", versions.oldest, " to ", versions.newest);
 }
 
-std::string TextOf(raft::ClusterId cluster) {
+std::string TextOf(ClusterId cluster) {
   std::string text;
   AppendHex(cluster.value(), 8, &text);
   return text;
@@ -70,8 +70,8 @@ std::string ProblemWithLevel(const Hello& node, const Hello& other) {
 // Returns why the two cannot bootstrap a cluster together, or an empty string. All its nodes must
 // have been told the same.
 std::string ProblemWithBootstrap(const Hello& own, const Hello& theirs) {
-  const raft::NodeId& self = own.node.id;
-  const raft::NodeId& peer = theirs.node.id;
+  const NodeId& self = own.node.id;
+  const NodeId& peer = theirs.node.id;
   if (own.node_ids != theirs.node_ids) {
     return Concat(peer, " was started with the nodes ", NamesOf(theirs.node_ids), ", and ", self,
                   " with ", NamesOf(own.node_ids), ": give all nodes the same --cluster");
@@ -110,29 +110,29 @@ std::string_view DescribeStranger(std::string_view bytes) {
   return "this is not the hello of a Tidemark node";
 }
 
-std::vector<raft::NodeId> ReadNames(ByteReader* in) {
-  std::vector<raft::NodeId> names;
+std::vector<NodeId> ReadNames(ByteReader* in) {
+  std::vector<NodeId> names;
   const size_t count = in->Count("names", 4);
   for (size_t i = 0; i < count; ++i) names.push_back(in->String("name"));
   return names;
 }
 
-void AppendNames(const std::vector<raft::NodeId>& names, ByteWriter* out) {
+void AppendNames(const std::vector<NodeId>& names, ByteWriter* out) {
   out->Size(names.size());
-  for (const raft::NodeId& name : names) out->String(name);
+  for (const NodeId& name : names) out->String(name);
 }
 
-std::map<raft::NodeId, std::string> ReadMembers(ByteReader* in) {
-  std::map<raft::NodeId, std::string> members;
+std::map<NodeId, std::string> ReadMembers(ByteReader* in) {
+  std::map<NodeId, std::string> members;
   const size_t count = in->Count("members", 8);
   for (size_t i = 0; i < count; ++i) {
-    const raft::NodeId node = in->String("member");
+    const NodeId node = in->String("member");
     members[node] = in->String("address");
   }
   return members;
 }
 
-void AppendMembers(const std::map<raft::NodeId, std::string>& members, ByteWriter* out) {
+void AppendMembers(const std::map<NodeId, std::string>& members, ByteWriter* out) {
   size_t bytes = 0;
   auto end = members.begin();
   for (; end != members.end(); ++end) {
@@ -152,9 +152,9 @@ Hello ReadFields(ByteReader* in) {
   hello.versions.newest = in->U32("newest version");
   hello.purpose = in->Tag<Purpose>("purpose");
   hello.node.id = in->String("node");
-  hello.node.incarnation = raft::Incarnation(in->U64("incarnation"));
+  hello.node.incarnation = Incarnation(in->U64("incarnation"));
   hello.boot_id = raft::BootId(in->U64("boot id"));
-  hello.cluster = raft::ClusterId(in->U32("cluster"));
+  hello.cluster = ClusterId(in->U32("cluster"));
   hello.to = in->String("to");
   hello.node_ids = ReadNames(in);
   hello.peer_address = in->String("peer address");
@@ -222,8 +222,8 @@ absl::StatusOr<std::optional<ParsedHello>> ParseHello(std::string_view bytes) {
 }
 
 std::string ReasonToRefuse(const Hello& own, const Hello& theirs) {
-  const raft::NodeId& self = own.node.id;
-  const raft::NodeId& peer = theirs.node.id;
+  const NodeId& self = own.node.id;
+  const NodeId& peer = theirs.node.id;
   std::string problem = ProblemWithNameAndAddresses(theirs);
   if (!problem.empty()) return problem;
   if (!HaveCommonVersion(own.versions, theirs.versions)) {

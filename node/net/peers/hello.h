@@ -33,24 +33,24 @@ enum class Purpose : uint8_t { kMessages = 1, kSnapshots = 2, kUrgent = 3 };
 struct Hello {
   Versions versions;
   Purpose purpose = Purpose::kMessages;
-  raft::Member node;  // the sender
+  Member node;  // the sender
   raft::BootId boot_id;
   // The sender's cluster. If it belongs to none yet, the one that it is to join, or zero.
-  raft::ClusterId cluster;
-  raft::NodeId to;  // the node that the sender wants to reach; empty in an answer
-  std::vector<raft::NodeId> node_ids;  // the names in the sender's --cluster, sorted
-  std::string peer_address;            // where other nodes reach the sender
-  std::string client_address;          // where clients reach the sender
-  bool bootstraps = false;             // the sender was started with --bootstrap
+  ClusterId cluster;
+  NodeId to;                     // the node that the sender wants to reach; empty in an answer
+  std::vector<NodeId> node_ids;  // the names in the sender's --cluster, sorted
+  std::string peer_address;      // where other nodes reach the sender
+  std::string client_address;    // where clients reach the sender
+  bool bootstraps = false;       // the sender was started with --bootstrap
   // The level of the sender's cluster, zero if it belongs to none, and the highest level that the
   // sender's program knows (docs/consensus.md, levels).
   raft::Level level;
   raft::Level newest_level = raft::kNewestLevel;
   std::string refusal;  // in an answer: why the connection is refused; empty if it is accepted
-  std::vector<raft::NodeId> learners;  // the names in the sender's --learners, sorted
+  std::vector<NodeId> learners;  // the names in the sender's --learners, sorted
   // Where the other members of the sender's cluster are reached, so that a node without data finds
   // all of them if it knows one.
-  std::map<raft::NodeId, std::string> members;
+  std::map<NodeId, std::string> members;
   // The checksum of the backup that the sender was restored from and has not used yet, or zero.
   uint64_t backup = 0;
   bool operator==(const Hello&) const = default;

@@ -14,7 +14,7 @@ using ::testing::HasSubstr;
 
 Hello HelloOf(const std::string& node, uint64_t incarnation) {
   Hello hello;
-  hello.node = {node, raft::Incarnation(incarnation)};
+  hello.node = {node, Incarnation(incarnation)};
   hello.boot_id = raft::BootId(incarnation + 1);
   hello.node_ids = {"n1", "n2", "n3"};
   hello.peer_address = node + ".example:7412";
@@ -38,7 +38,7 @@ TEST(HelloTest, IsParsedAsItWasWritten) {
   Hello hello = HelloOf("n1", 17);
   hello.versions = {2, 5};
   hello.purpose = Purpose::kSnapshots;
-  hello.cluster = raft::ClusterId(0xc0ffee);
+  hello.cluster = ClusterId(0xc0ffee);
   hello.level = raft::Level(3);
   hello.newest_level = raft::Level(4);
   hello.to = "n2";
@@ -103,7 +103,7 @@ TEST(HelloTest, TheErrorSaysWhoConnectsInsteadOfANode) {
 TEST(ReasonToRefuseTest, IsEmptyForNodesOfOneCluster) {
   Hello n2 = HelloOf("n2", 2);
   EXPECT_EQ(ReasonToRefuse(HelloOf("n1", 1), n2), "");
-  n2.cluster = raft::ClusterId(5);  // n1 has none yet
+  n2.cluster = ClusterId(5);  // n1 has none yet
   n2.to = "n1";
   EXPECT_EQ(ReasonToRefuse(HelloOf("n1", 1), n2), "");
   Hello n1 = HelloOf("n1", 1);
@@ -132,9 +132,9 @@ TEST(ReasonToRefuseTest, NamesBothNodesAndWhatDiffers) {
   EXPECT_THAT(ReasonToRefuse(n1, n2),
               AllOf(HasSubstr("with the learners n3, and"), HasSubstr("with none:")));
   Hello member = n1;
-  member.cluster = raft::ClusterId(0xa);
+  member.cluster = ClusterId(0xa);
   n2 = HelloOf("n2", 2);
-  n2.cluster = raft::ClusterId(0xb);
+  n2.cluster = ClusterId(0xb);
   EXPECT_THAT(ReasonToRefuse(member, n2), AllOf(HasSubstr("0000000a"), HasSubstr("0000000b")));
 }
 
@@ -159,10 +159,10 @@ TEST(ReasonToRefuseTest, LetsANewNodeJoinThatKnowsOnlySomeMembers) {
   Hello n1 = HelloOf("n1", 1);
   Hello n4 = HelloOf("n4", 4);
   n4.node_ids = {"n1", "n4"};
-  n1.cluster = raft::ClusterId(0xa);
+  n1.cluster = ClusterId(0xa);
   EXPECT_EQ(ReasonToRefuse(n1, n4), "");
   EXPECT_EQ(ReasonToRefuse(n4, n1), "");
-  n1.cluster = raft::ClusterId();
+  n1.cluster = ClusterId();
   EXPECT_NE(ReasonToRefuse(n1, n4), "") << "they cannot bootstrap a cluster together";
   n4.bootstraps = false;
   EXPECT_EQ(ReasonToRefuse(n1, n4), "") << "n4 can wait until there is a cluster";
@@ -187,7 +187,7 @@ TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
   Hello n1 = HelloOf("n1", 1);
   Hello n2 = HelloOf("n2", 2);
   n2.backup = 7;
-  n2.cluster = raft::ClusterId(5);  // it has heard of one
+  n2.cluster = ClusterId(5);  // it has heard of one
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("n1 has no backup"));
   n1.backup = 8;
   EXPECT_THAT(ReasonToRefuse(n1, n2), HasSubstr("checksum 0000000000000008"));

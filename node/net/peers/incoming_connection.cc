@@ -85,7 +85,7 @@ void IncomingConnection::Answer(const Greeting& greeting) {
   AppendHello(greeting.answer, out());
   id_ = greeting.id;
   if (!id_) {
-    context_->Log(log::Level::kWarning,
+    context_->Log(logging::Level::kWarning,
                   Concat("refused a connection of ", peer_->id, " at ", remote_address(), ": ",
                          greeting.answer.refusal),
                   Concat("refused ", peer_->id));
@@ -151,7 +151,7 @@ void IncomingConnection::CheckTimeouts(Time now) {
 void IncomingConnection::OnClosed(const std::string& reason) {
   if (!reason.empty()) {
     const std::string name = peer_ ? peer_->id : "an unknown peer";
-    context_->Log(log::Level::kWarning,
+    context_->Log(logging::Level::kWarning,
                   Concat("closed the connection of ", name, " at ", remote_address(), ": ", reason),
                   Concat(was_lost() ? "lost" : "closed", " the connection of ", name));
   }

@@ -51,9 +51,9 @@ class IncomingConnection final : public Connection {
   IncomingConnections* const owner_;
   Mailbox* const mailbox_;
   const Time opened_at_;
-  std::optional<raft::Member> peer_;  // absent before its hello
-  ConnectionId id_;                   // zero until that is accepted
-  std::string partial_;               // the beginning of an incomplete hello or frame
+  std::optional<Member> peer_;  // absent before its hello
+  ConnectionId id_;             // zero until that is accepted
+  std::string partial_;         // the beginning of an incomplete hello or frame
   std::vector<server::Input> messages_;
   int notes_ = 0;  // since the last CheckTimeouts
 };

@@ -10,7 +10,7 @@
 namespace tidemark::net {
 
 void LogTooManyIncoming(const PeerContext& context) {
-  context.Log(log::Level::kWarning,
+  context.Log(logging::Level::kWarning,
               "refused a connection to the port for nodes: there are too many. Find out who else "
               "connects there",
               "too many peers");

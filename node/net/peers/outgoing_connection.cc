@@ -67,7 +67,7 @@ void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, 
     all_taken = (waits ? SendLater(*id, message, version) : SendNow(message, version)) && all_taken;
   }
   if (!all_taken) {
-    context_->Log(log::Level::kWarning,
+    context_->Log(logging::Level::kWarning,
                   Concat(call_.hello.to, " has ", unsent_bytes() + waiting_.bytes(),
                          " bytes to read: further messages to it are dropped"),
                   Concat("slow peer ", call_.hello.to));

@@ -26,23 +26,22 @@ namespace {
 
 constexpr Duration kPatience = Duration::Millis(30'000);
 
-Hello HelloFrom(const raft::NodeId& node) {
+Hello HelloFrom(const NodeId& node) {
   Hello hello;
-  hello.node = {node, raft::Incarnation(5)};
+  hello.node = {node, Incarnation(5)};
   hello.node_ids = {"n1", "n2"};
   return hello;
 }
 
 server::PeerMessage ToN2(server::PeerBody body) {
-  return {{{"n1", raft::Incarnation(5)}, {"n2", raft::Incarnation(5)}, {}}, std::move(body)};
+  return {{{"n1", Incarnation(5)}, {"n2", Incarnation(5)}, {}}, std::move(body)};
 }
 
 server::PeerMessage PieceOf(size_t bytes) {
   raft::InstallSnapshot install;
-  install.term = raft::Term(1);
-  install.piece.snapshot.last_included = {raft::Term(1), raft::Index(9)};
-  install.piece.snapshot.configuration = {raft::ClusterId(1),
-                                          {raft::Member{"n1", raft::Incarnation(5)}}};
+  install.term = Term(1);
+  install.piece.snapshot.last_included = {Term(1), Index(9)};
+  install.piece.snapshot.configuration = {ClusterId(1), {Member{"n1", Incarnation(5)}}};
   install.piece.snapshot.bytes = bytes;
   install.piece.bytes = std::string(bytes, 'x');
   return ToN2(raft::Body(std::move(install)));
@@ -161,7 +160,7 @@ TEST_F(OutgoingTest, DropsWhatAPeerDoesNotRead) {
 }
 
 server::PeerMessage QuestionOf(uint64_t number, size_t bytes) {
-  const server::ForwardRead read{std::string(bytes, 'x'), raft::Index(1), {}};
+  const server::ForwardRead read{std::string(bytes, 'x'), Index(1), {}};
   return ToN2(server::Question{1, number, read});
 }
 
@@ -213,7 +212,7 @@ TEST_F(OutgoingTest, LargeQuestionsWaitWhileThePeerHasMuchToRead) {
   std::vector<server::PeerMessage> all;
   for (int i = 0; i < 3; ++i) all.insert(all.end(), questions.begin(), questions.end());
   all.push_back(QuestionOf(kQuestions, 1'000'000));
-  all.push_back(ToN2(raft::Body(raft::AppendEntries{.term = raft::Term(1)})));
+  all.push_back(ToN2(raft::Body(raft::AppendEntries{.term = Term(1)})));
   n1_.Send(all);
   Reader reader(fd);
   // The system buffers some MiB for the two sockets.

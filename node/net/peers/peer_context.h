@@ -64,10 +64,10 @@ class PeerEvents {
 };
 
 // The name that a node's certificate for its peers must have.
-inline std::string NodeUri(const raft::NodeId& node) { return Concat("tidemark:node/", node); }
+inline std::string NodeUri(const NodeId& node) { return Concat("tidemark:node/", node); }
 
 // Whether a certificate with `uris` may be that of `node`. One with `shared_uri` may be anybody's.
-inline bool MayBeOf(const raft::NodeId& node, const std::string& shared_uri,
+inline bool MayBeOf(const NodeId& node, const std::string& shared_uri,
                     const std::vector<std::string>& uris) {
   return std::any_of(uris.begin(), uris.end(), [&](const std::string& uri) {
     return uri == NodeUri(node) || (!shared_uri.empty() && uri == shared_uri);
@@ -86,20 +86,20 @@ struct PeerContext {
   std::string shared_uri;     // see MayBeOf
 
   // Is called by the core with each note (wire/peer/frame.h). May be null.
-  std::function<void(const raft::NodeId& from, const std::string& text)> on_note;
+  std::function<void(const NodeId& from, const std::string& text)> on_note;
 
   // PeerPort sets these, the last two from its LinkOptions.
   PeerEvents* events = nullptr;
-  std::optional<raft::ClusterId> join;
+  std::optional<ClusterId> join;
   Duration handshake_timeout;
 
   // Returns why the hello of `node` does not fit its certificate, or an empty string.
-  std::string CertificateProblem(const Transport& transport, const raft::NodeId& node) const {
+  std::string CertificateProblem(const Transport& transport, const NodeId& node) const {
     if (!certificates || MayBeOf(node, shared_uri, transport.CertificateUris())) return "";
     return Concat("the certificate of ", node, " does not contain the name URI:", NodeUri(node));
   }
 
-  void Log(log::Level level, std::string text, std::string kind) const {
+  void Log(logging::Level level, std::string text, std::string kind) const {
     core->Put(LogMessage{{level, std::move(text)}, std::move(kind)});
   }
 };

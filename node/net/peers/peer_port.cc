@@ -35,7 +35,7 @@ PeerPort::PeerPort(PeerThreads threads, int listening_fd, PeerContext context, L
 
 void PeerPort::ListenOn(int listening_fd) {
   const auto failed = [this](const std::string& reason) {
-    context_.Log(log::Level::kError, Concat("no peer's connection can be accepted: ", reason),
+    context_.Log(logging::Level::kError, Concat("no peer's connection can be accepted: ", reason),
                  "accept peers");
   };
   EventLoop* const loop = threads_.shared.back()->loop();

@@ -31,8 +31,8 @@ class PeerPortTest : public ::testing::Test {
     };
     return complete(n2->Rest(complete));
   }
-  static std::string FrameOf(const raft::Member& from, raft::ClusterId cluster = {}) {
-    const raft::CommitNotice notice{raft::Term(1), {raft::Term(1), raft::Index(1)}};
+  static std::string FrameOf(const Member& from, ClusterId cluster = {}) {
+    const raft::CommitNotice notice{Term(1), {Term(1), Index(1)}};
     std::string frame;
     wire::AppendFrame({{from, {"n1", kSame}, cluster}, raft::Body(notice)},
                       wire::kNewestPeerVersion, &frame);
@@ -42,8 +42,8 @@ class PeerPortTest : public ::testing::Test {
   bool AwaitMessages(size_t count) { return n1_.AwaitInput<server::PeerMessage>(count); }
   bool AwaitLog(std::string_view text) { return n1_.AwaitLog(text); }
 
-  static constexpr raft::Incarnation kSame{5};
-  static inline const raft::Member kN2{"n2", kSame};
+  static constexpr Incarnation kSame{5};
+  static inline const Member kN2{"n2", kSame};
 
   PeerNode n1_{"n1"};
   const uint16_t at_ = n1_.address().port;
@@ -71,13 +71,13 @@ TEST_F(PeerPortTest, AMessageMayArriveInParts) {
 
 // n2 had no cluster when it said hello, and bootstraps one.
 TEST_F(PeerPortTest, AMessageOfAnotherClusterThanTheOneToJoinEndsTheConnection) {
-  n1_.links.join = raft::ClusterId(0xc);
+  n1_.links.join = ClusterId(0xc);
   Listen();
   Client n2(at_);
   ASSERT_TRUE(SayHello(&n2));
-  n2.Send(FrameOf(kN2) + FrameOf(kN2, raft::ClusterId(0xc)));
+  n2.Send(FrameOf(kN2) + FrameOf(kN2, ClusterId(0xc)));
   EXPECT_TRUE(AwaitMessages(2));
-  n2.Send(FrameOf(kN2, raft::ClusterId(0xb)));
+  n2.Send(FrameOf(kN2, ClusterId(0xb)));
   EXPECT_EQ(n2.Line(), std::nullopt);
   EXPECT_TRUE(AwaitLog("it belongs to another cluster than the one in --join"));
   EXPECT_EQ(heard(), 2u);
@@ -85,7 +85,7 @@ TEST_F(PeerPortTest, AMessageOfAnotherClusterThanTheOneToJoinEndsTheConnection) 
 
 TEST_F(PeerPortTest, AMessageInTheNameOfAnotherNodeEndsTheConnection) {
   Listen();
-  for (const raft::Member& other : {raft::Member{"n3", kSame}, {"n2", raft::Incarnation(6)}}) {
+  for (const Member& other : {Member{"n3", kSame}, {"n2", Incarnation(6)}}) {
     Client n2(at_);
     ASSERT_TRUE(SayHello(&n2));
     n2.Send(FrameOf(other));

@@ -24,15 +24,15 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-Hello SecureHelloOf(const raft::NodeId& node) {
+Hello SecureHelloOf(const NodeId& node) {
   Hello hello;
-  hello.node = {node, raft::Incarnation(5)};
+  hello.node = {node, Incarnation(5)};
   hello.node_ids = {"n1", "n2", "n3"};
   return hello;
 }
 
 struct SecureNode {
-  SecureNode(const raft::NodeId& id, const TlsFiles& files, const std::string& shared_name = "")
+  SecureNode(const NodeId& id, const TlsFiles& files, const std::string& shared_name = "")
       : peers(id) {
     absl::StatusOr<std::unique_ptr<Security>> loaded =
         Security::Load(id, {.peers = files, .peer_name = shared_name});
@@ -67,11 +67,11 @@ class SecurePeersTest : public ::testing::Test {
     }
   }
   // Says hello as `node` and returns the answer's refusal, or the problem of the connection.
-  std::string Refusal(const Tls* tls, const raft::NodeId& node) {
+  std::string Refusal(const Tls* tls, const NodeId& node) {
     Client client(n1_->port_number, tls);
     return RefusalOf(&client, node);
   }
-  static std::string RefusalOf(Client* client, const raft::NodeId& node,
+  static std::string RefusalOf(Client* client, const NodeId& node,
                                Purpose purpose = Purpose::kMessages) {
     Hello own = SecureHelloOf(node);
     own.purpose = purpose;

@@ -31,7 +31,7 @@ const Release kNew{kVersionsOfNextRelease, CodecOfNextRelease(), raft::Level(2)}
 
 class NodeOfRelease : public PeerNode {
  public:
-  NodeOfRelease(const raft::NodeId& id, const Release& release) : PeerNode(id) {
+  NodeOfRelease(const NodeId& id, const Release& release) : PeerNode(id) {
     context.frames = release.frames;
     links.hello.versions = release.versions;
     links.hello.newest_level = release.newest_level;
@@ -52,7 +52,7 @@ class NodeOfRelease : public PeerNode {
   bool Says(const std::string& text) { return AwaitLog(text); }
 };
 
-const raft::Body kNotice = raft::CommitNotice{raft::Term(1), {raft::Term(1), raft::Index(1)}};
+const raft::Body kNotice = raft::CommitNotice{Term(1), {Term(1), Index(1)}};
 
 struct Pair {
   Pair(const Release& first, const Release& second) : n1("n1", first), n2("n2", second) {
@@ -129,7 +129,7 @@ TEST(Releases, SayWhichLevelTheyKnow) {
 
 // No node sends it. If one did, the older node would say what it does not know.
 TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
-  const server::PeerMessage message{{{"n1", raft::Incarnation(1)}, {"n2", {}}, {}}, kNotice};
+  const server::PeerMessage message{{{"n1", Incarnation(1)}, {"n2", {}}, {}}, kNotice};
   std::string frame;
   CodecOfNextRelease().append(message, kNextVersion, &frame);
   EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 3, got 4");

@@ -6,7 +6,7 @@
 
 namespace tidemark::net {
 
-PeerNode::PeerNode(const raft::NodeId& id)
+PeerNode::PeerNode(const NodeId& id)
     : node_{id, kIncarnation}, listening_(*Listen({"127.0.0.1", 0})) {
   context.limits = &limits_;
   context.core = &core_;

@@ -22,16 +22,16 @@ namespace tidemark::net {
 
 class PeerNode {
  public:
-  static constexpr raft::Incarnation kIncarnation{5};
+  static constexpr Incarnation kIncarnation{5};
 
-  explicit PeerNode(const raft::NodeId& id);
+  explicit PeerNode(const NodeId& id);
   ~PeerNode();
 
   // These may be changed before Start.
   PeerContext context;
   LinkOptions links;
 
-  const raft::Member& node() const { return node_; }
+  const Member& node() const { return node_; }
   Address address() const { return {"127.0.0.1", listening_.endpoint.port()}; }
   // The thread for all connections but those of urgent messages.
   IoThread* shared_thread() { return &shared_; }
@@ -62,7 +62,7 @@ class PeerNode {
  private:
   void Run();
 
-  raft::Member node_;
+  Member node_;
   const ListeningSocket listening_;
   Doorbell bell_;
   Mailbox core_{size_t{32} << 20, [this] { bell_.Ring(); }};

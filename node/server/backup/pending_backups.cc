@@ -9,6 +9,14 @@
 #include "node/server/refusals.h"
 
 namespace tidemark::server {
+
+using protocol::BackupOk;
+using protocol::BackupRequest;
+using protocol::ClientRef;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Reason;
+
 namespace {
 
 Error TooManyBackups(const NodeView& node) {
@@ -56,7 +64,7 @@ void PendingBackups::Add(ClientRef&& from, const BackupRequest& request) {
 }
 
 bool PendingBackups::AdvanceAll() {
-  wanted_ = raft::Index();
+  wanted_ = Index();
   std::vector<Beginning> waiting;
   for (Beginning& request : beginning_) {
     if (!Begin(&request)) waiting.push_back(std::move(request));
@@ -95,7 +103,7 @@ PendingBackups::File* PendingBackups::Keep(const raft::Snapshot& snapshot) {
   if (File* const file = FindFile(snapshot.checksum)) return file;
   if (files_.size() == kMostFiles) files_.erase(std::ranges::min_element(files_, {}, &File::until));
   files_changed_ = true;
-  kv::Session covers = node_.state().history().At(snapshot.last_included.index.value());
+  protocol::Session covers = node_.state().history().At(snapshot.last_included.index.value());
   covers.cluster = snapshot.configuration.cluster.value();
   return &files_.emplace_back(File{snapshot, covers});
 }
@@ -152,7 +160,7 @@ void PendingBackups::EndBeginning(const auto& ends, const Error& error) {
     }
   }
   beginning_ = std::move(waiting);
-  wanted_ = raft::Index();  // until the next Advance
+  wanted_ = Index();  // until the next Advance
 }
 
 void PendingBackups::SnapshotFailed() {

@@ -29,11 +29,11 @@ class PendingBackups {
   PendingBackups(const NodeView* node, ReplyPort* clients, Freshness* freshness, Output* out);
   ~PendingBackups();
 
-  void Add(ClientRef&& from, const BackupRequest& request);
+  void Add(protocol::ClientRef&& from, const protocol::BackupRequest& request);
   // Takes each first request as far as it can get. Returns whether one may have asked a question.
   bool Advance() { return !beginning_.empty() && AdvanceAll(); }
   // The index that this node's next snapshot must include; zero if none is needed.
-  raft::Index wanted() const { return wanted_; }
+  Index wanted() const { return wanted_; }
   // The disk had no room for that snapshot.
   void SnapshotFailed();
   // Returns false if no backup has asked the disk for this piece.
@@ -57,21 +57,21 @@ class PendingBackups {
  private:
   // A request for a first piece.
   struct Beginning {
-    ClientRef from;
+    protocol::ClientRef from;
     Moment arrived;
     // Only until `need` is known. A snapshot takes as long as it takes.
     Time expires;
     Time retry_at;
-    std::optional<raft::Index> need;
+    std::optional<Index> need;
   };
   struct Reading {
-    ClientRef from;
+    protocol::ClientRef from;
     raft::SnapshotRead read;
-    kv::Session covers;
+    protocol::Session covers;
   };
   struct File {
     raft::Snapshot snapshot;
-    kv::Session covers;
+    protocol::Session covers;
     size_t receivers = 0;  // that have not asked for the last piece
     Time until;
   };
@@ -81,11 +81,11 @@ class PendingBackups {
   bool Begin(Beginning* request);
   File* FindFile(uint64_t checksum);
   File* Keep(const raft::Snapshot& snapshot);
-  void Read(ClientRef&& from, File* file, uint64_t offset);
+  void Read(protocol::ClientRef&& from, File* file, uint64_t offset);
   void Release(uint64_t checksum);
   void UniteKeptFiles();
   // Answers the requests for a first piece that `ends` selects.
-  void EndBeginning(const auto& ends, const Error& error);
+  void EndBeginning(const auto& ends, const protocol::Error& error);
   Time Earliest() const;
 
   const NodeView& node_;
@@ -98,7 +98,7 @@ class PendingBackups {
   std::vector<File> files_;
   bool files_changed_ = false;
   std::vector<raft::Snapshot> kept_for_peers_;
-  raft::Index wanted_;
+  Index wanted_;
 };
 
 }  // namespace tidemark::server

@@ -5,9 +5,12 @@
 
 namespace tidemark::server {
 
+using protocol::MembersOk;
+using protocol::MemberState;
+
 MembersOk ListMembers(const NodeView& node) {
   const Membership& wanted = node.state().membership();
-  MembersOk members{raft::Index(wanted.changed_at), false, node.leader(), {}};
+  MembersOk members{Index(wanted.changed_at), false, node.leader(), {}};
   const raft::Configuration* configuration = node.log().ConfigurationAt(node.raft().commit_index());
   if (configuration == nullptr) {
     members.changing = !node.raft().IsCounted();

@@ -9,7 +9,7 @@ namespace tidemark::server {
 
 // Combines what was asked for with the committed configuration: another leader may not have a later
 // one. Who is told that a node has left may switch it off.
-MembersOk ListMembers(const NodeView& node);
+protocol::MembersOk ListMembers(const NodeView& node);
 
 }  // namespace tidemark::server
 

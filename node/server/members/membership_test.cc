@@ -16,31 +16,49 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ChangeMemberOk;
+using protocol::ClientRequest;
+using protocol::EchoRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::MembersOk;
+using protocol::MembersRequest;
+using protocol::MemberState;
+using protocol::PeerProgress;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::StatusOk;
+using protocol::StatusRequest;
+using protocol::TransferOk;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
-using Changes = kv::ChangeMember::Kind;
+using Changes = protocol::ChangeMember::Kind;
 
 // n1, n2 and n3, with n1 as the leader. x is "0".
 class Members : public Sessions {
  protected:
   using Sessions::Sessions;
 
-  static RequestBody ChangeOf(Changes kind, const raft::NodeId& node, const raft::NodeId& by = "",
+  static RequestBody ChangeOf(Changes kind, const NodeId& node, const NodeId& by = "",
                               bool force = false) {
-    kv::ChangeMember change;
+    protocol::ChangeMember change;
     change.kind = kind;
     change.node = node;
     change.by = by;
     change.force = force;
     return WriteRequest{std::move(change)};
   }
-  void ExpectDone(const raft::NodeId& asked, Changes kind, const raft::NodeId& node,
-                  const raft::NodeId& by = "") {
+  void ExpectDone(const NodeId& asked, Changes kind, const NodeId& node, const NodeId& by = "") {
     const ReplyBody reply = cluster_.Ask(asked, ChangeOf(kind, node, by));
     ASSERT_TRUE(std::holds_alternative<ChangeMemberOk>(reply)) << AsError(reply).text;
     EXPECT_EQ(std::get<ChangeMemberOk>(reply).change, kind);
   }
-  void ExpectRefusal(const raft::NodeId& asked, const RequestBody& request, Reason reason,
+  void ExpectRefusal(const NodeId& asked, const RequestBody& request, Reason reason,
                      const std::string& text) {
     const ReplyBody reply = cluster_.Ask(asked, request, 1'000);
     EXPECT_EQ(AsError(reply).reason, reason) << AsError(reply).text;
@@ -48,7 +66,7 @@ class Members : public Sessions {
   }
   // The committed configuration of the leader: "n1 n2 (n4)" has two voters and a learner.
   std::string Configuration() const {
-    const raft::NodeId leader = cluster_.leader();
+    const NodeId leader = cluster_.leader();
     if (leader.empty()) return "";
     const raft::Raft& raft = cluster_.node(leader).raft();
     const raft::Configuration* configuration = raft.log().ConfigurationAt(raft.commit_index());
@@ -64,13 +82,11 @@ class Members : public Sessions {
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return Configuration() == configuration; }, 20'000))
         << Configuration();
   }
-  void AwaitRemovalOf(const raft::NodeId& node) {
+  void AwaitRemovalOf(const NodeId& node) {
     EXPECT_TRUE(cluster_.AdvanceUntil(
-        [&] { return cluster_.node(node).raft().removed_at() > raft::Index(); }, 5'000));
+        [&] { return cluster_.node(node).raft().removed_at() > Index(); }, 5'000));
   }
-  void ExpectWrites(const raft::NodeId& node) {
-    EXPECT_NE(IndexOf(cluster_.Write(node, "y", "1")), 0u);
-  }
+  void ExpectWrites(const NodeId& node) { EXPECT_NE(IndexOf(cluster_.Write(node, "y", "1")), 0u); }
 };
 
 TEST_F(Members, BecomeFiveAndThreeAgain) {
@@ -129,7 +145,7 @@ TEST_F(Members, TakeThePlaceOfOneThatNeverCame) {
   ASSERT_TRUE(std::holds_alternative<MembersOk>(reply));
   EXPECT_FALSE(std::get<MembersOk>(reply).changing);
   EXPECT_EQ(std::get<MembersOk>(reply).members.size(), 3u);
-  EXPECT_LT(cluster_.node("n1").raft().log().last_index(), raft::Index(20));
+  EXPECT_LT(cluster_.node("n1").raft().log().last_index(), Index(20));
 }
 
 TEST_F(Members, LeaveThoughTheyLead) {
@@ -155,18 +171,18 @@ TEST_F(Members, LearnOfTheirRemovalTogetherWithOtherEntries) {
   cluster_.Write("n1", "x", "1");
   cluster_.lose = nullptr;
   cluster_.DeliverTogether("n3", std::move(for_n3));
-  EXPECT_NE(cluster_.node("n3").raft().removed_at(), raft::Index());
+  EXPECT_NE(cluster_.node("n3").raft().removed_at(), Index());
   cluster_.Restart("n3");
-  EXPECT_NE(cluster_.node("n3").raft().removed_at(), raft::Index());
+  EXPECT_NE(cluster_.node("n3").raft().removed_at(), Index());
   ExpectRefusal("n3", Get(), Reason::kRemoved, "empty its directory");
   EXPECT_FALSE(std::get<StatusOk>(cluster_.Ask("n3", StatusRequest{})).diverged);
 }
 
 TEST_F(Members, LearnOfTheirRemovalAfterTheyWereDown) {
   cluster_.Join("n4");
-  kv::ChangeMember learner;
+  protocol::ChangeMember learner;
   learner.node = "n4";
-  learner.role = raft::MemberRole::kLearner;
+  learner.role = MemberRole::kLearner;
   cluster_.Ask("n1", WriteRequest{learner});
   Await("n1 n2 n3 (n4)");
   cluster_.Kill("n4");
@@ -223,7 +239,7 @@ TEST_F(MembersWithSnapshots, AreWhatTheSnapshotSays) {
   ExpectDone("n1", Changes::kAdd, "n4");
   cluster_.Advance(1'000);  // the log keeps what n4 lacks while n4 may answer
   Fill();
-  EXPECT_GT(cluster_.node("n1").raft().log().base().index, raft::Index(1));
+  EXPECT_GT(cluster_.node("n1").raft().log().base().index, Index(1));
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Kill(node);
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   cluster_.Join("n4");
@@ -261,24 +277,24 @@ class RecoveringLeader : public ::testing::Test {
   }
   static Recovered Before() {
     const raft::Configuration configuration{
-        raft::ClusterId(9), {kStart.identity.self}, Limits(), raft::kNewestLevel};
+        ClusterId(9), {kStart.identity.self}, Limits(), raft::kNewestLevel};
     Recovered recovered;
-    recovered.hard_state = {raft::Term(1), kStart.identity.self};
+    recovered.hard_state = {Term(1), kStart.identity.self};
     const auto append = [&](auto body) {
-      const raft::LogPosition at{raft::Term(1), raft::Index(recovered.log.size() + 1)};
+      const raft::LogPosition at{Term(1), Index(recovered.log.size() + 1)};
       recovered.log.push_back(std::make_shared<raft::Entry>(raft::Entry{at, std::move(body)}));
     };
     const auto change = [](uint64_t seq, Changes kind) {
-      kv::ChangeMember one;
+      protocol::ChangeMember one;
       one.kind = kind;
       one.node = "n2";
       return kv::Encode({{2, seq, 1}, std::move(one)});
     };
     append(raft::ConfigurationEntry{configuration, raft::Stamp(7), {}});
-    append(kv::Encode({{}, kv::OpenWriter{"n9", 7, 1}}));
+    append(kv::Encode({{}, protocol::OpenWriter{"n9", 7, 1}}));
     append(change(1, Changes::kAdd));
     append(change(2, Changes::kRemove));
-    recovered.committed = raft::Index(3);
+    recovered.committed = Index(3);
     return recovered;
   }
   // Everything is on disk.
@@ -288,7 +304,7 @@ class RecoveringLeader : public ::testing::Test {
   }
 
   inline static const StartParameters kStart{
-      {{"n1", raft::Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1};
+      {{"n1", Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1};
   Server server_;
   uint64_t sequence_ = 0;
 };
@@ -301,11 +317,11 @@ TEST_F(RecoveringLeader, TellsConsensusOfNoMembershipBeforeAllIsApplied) {
   std::vector<Input> inputs;
   inputs.emplace_back(ClientRequest{{"c1", 1}, EchoRequest{"\"a long text\""}, {}});
   Step(std::move(inputs));
-  ASSERT_EQ(server_.raft().commit_index(), raft::Index(5));
-  ASSERT_EQ(server_.applied(), raft::Index(3));
+  ASSERT_EQ(server_.raft().commit_index(), Index(5));
+  ASSERT_EQ(server_.applied(), Index(3));
   EXPECT_TRUE(server_.raft().peers().empty()) << "n2 was removed";
   Step();
-  EXPECT_EQ(server_.applied(), raft::Index(5));
+  EXPECT_EQ(server_.applied(), Index(5));
   EXPECT_TRUE(server_.raft().peers().empty());
 }
 
@@ -339,8 +355,8 @@ TEST_F(Members, HaveChangedWhenTheAnswerComesIfTheClientWaits) {
   cluster_.Join("n4");
   const struct {
     Changes kind;
-    raft::NodeId node;
-    raft::NodeId by;
+    NodeId node;
+    NodeId by;
     std::string after;
   } steps[] = {{Changes::kAdd, "n4", "", "n1 n2 n3 n4"},
                {Changes::kDemote, "n4", "", "n1 n2 n3 (n4)"},
@@ -375,7 +391,7 @@ TEST_F(Members, AreStillChangingUntilTheConfigurationIsCommitted) {
 
 // Nobody else tells the client of a node that leaves that it has left.
 TEST_F(Members, HaveLeftWhenTheirOwnClientIsAnswered) {
-  for (const raft::NodeId leaving : {"n1", "n3"}) {
+  for (const NodeId leaving : {"n1", "n3"}) {
     RequestBody change = ChangeOf(Changes::kRemove, leaving);
     std::get<WriteRequest>(change).wait = true;
     const ReplyBody reply = cluster_.Ask(leaving, change);
@@ -473,7 +489,7 @@ TEST_F(Members, AreListedWithWhatIsWanted) {
   EXPECT_TRUE(members.changing);
   EXPECT_EQ(members.leader, "n1");
   ASSERT_EQ(members.members.size(), 4u);
-  EXPECT_EQ(members.members[3], (MemberState{"n4", {}, raft::MemberRole::kVoter, "", ""}));
+  EXPECT_EQ(members.members[3], (MemberState{"n4", {}, MemberRole::kVoter, "", ""}));
 }
 
 // n1 appends the joint configuration that promotes n4, and nobody gets it. The first entry of the
@@ -493,7 +509,7 @@ TEST_F(Members, ElectALearnerThatBlocksEveryOtherElection) {
     return In<raft::AppendEntries>(message) != nullptr && header.to.id != "n4";
   };
   ExpectDone("n1", Changes::kPromote, "n4");
-  const raft::NodeId second = AwaitSuccessor();
+  const NodeId second = AwaitSuccessor();
   cluster_.Advance(5);
   cluster_.Kill(second);
   cluster_.lose = nullptr;
@@ -507,7 +523,7 @@ class ReadmitsOnRequest : public Members {
     cluster_.Restart("n3", /*wipe=*/true);
     cluster_.Advance(1'017);
   }
-  bool Counts(const raft::NodeId& node) {
+  bool Counts(const NodeId& node) {
     return !std::get<StatusOk>(cluster_.Ask(node, StatusRequest{})).unlisted;
   }
 };
@@ -595,7 +611,7 @@ TEST_F(Members, OfTwoNeedEachOtherForEverything) {
   Await("n1 n2");
   cluster_.Advance(200);
   cluster_.Kill("n2");
-  const raft::Index committed = cluster_.node("n1").raft().commit_index();
+  const Index committed = cluster_.node("n1").raft().commit_index();
   const int64_t write = cluster_.Send("n1", Put("1"));
   const int64_t read = cluster_.Send("n1", Get());
   cluster_.Advance(600);
@@ -608,7 +624,7 @@ TEST_F(Members, OfTwoNeedEachOtherForEverything) {
 }
 
 TEST_F(Members, SayExactlyHowFarTheyAre) {
-  const raft::Index written(IndexOf(cluster_.Write("n1", "x", "1")));
+  const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
   cluster_.Advance(200);
   CutOffLeader();
   cluster_.Send("n1", Put("2"));
@@ -618,7 +634,7 @@ TEST_F(Members, SayExactlyHowFarTheyAre) {
     EXPECT_EQ(status.applied_index, written);
     EXPECT_EQ(status.commit_index, written);
     EXPECT_EQ(status.last_index, status.node.id == "n1" ? written.Next() : written);
-    EXPECT_EQ(status.term, raft::Term(1));
+    EXPECT_EQ(status.term, Term(1));
     for (const PeerProgress& peer : status.peers) EXPECT_EQ(peer.match_index, written);
   }
 }

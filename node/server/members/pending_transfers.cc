@@ -7,11 +7,15 @@
 
 namespace tidemark::server {
 
+using protocol::ClientRef;
+using protocol::ReplyBody;
+using protocol::TransferOk;
+
 PendingTransfers::PendingTransfers(const NodeView* node, ReplyPort* clients, PeerPort* peers,
                                    LogPort* log)
     : node_(*node), clients_(*clients), peers_(*peers), log_(*log) {}
 
-void PendingTransfers::Add(ClientRef from, raft::NodeId to) {
+void PendingTransfers::Add(ClientRef from, NodeId to) {
   Pending transfer;
   transfer.from = std::move(from);
   transfer.to = std::move(to);
@@ -20,7 +24,7 @@ void PendingTransfers::Add(ClientRef from, raft::NodeId to) {
 
 void PendingTransfers::Ask(Pending* transfer) {
   TM_ASSERT(transfer != nullptr && pending_.Find(transfer->number) == transfer);
-  const raft::NodeId leader = node_.leader();
+  const NodeId leader = node_.leader();
   if (leader.empty()) return;  // waits until there is one
   if (transfer->before.empty()) transfer->before = leader;
   const bool done = transfer->to.empty() ? leader != transfer->before : leader == transfer->to;

@@ -19,7 +19,7 @@ class PendingTransfers {
   PendingTransfers(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log);
 
   // Hands the leadership over to `to`, or, if that is empty, to any other voter.
-  void Add(ClientRef from, raft::NodeId to);
+  void Add(protocol::ClientRef from, NodeId to);
   // The leader answers question `number`: the node cannot take the leadership over.
   void Refused(uint64_t number);
   void LeaderChanged();
@@ -35,15 +35,15 @@ class PendingTransfers {
 
  private:
   struct Pending : OutstandingRequest {
-    ClientRef from;
-    raft::NodeId to;
-    raft::NodeId before;  // the first leader that was asked
-    uint32_t tries = 0;   // how often a leader was asked
+    protocol::ClientRef from;
+    NodeId to;
+    NodeId before;       // the first leader that was asked
+    uint32_t tries = 0;  // how often a leader was asked
   };
 
   // Asks the leader, or answers if there is nothing to do any more.
   void Ask(Pending* transfer);
-  void Finish(Pending* transfer, ReplyBody body);
+  void Finish(Pending* transfer, protocol::ReplyBody body);
 
   const NodeView& node_;
   ReplyPort& clients_;

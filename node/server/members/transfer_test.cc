@@ -12,6 +12,14 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::ErrorCode;
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::AsError;
@@ -23,7 +31,7 @@ class HandingOver : public testing::Sessions {
  protected:
   HandingOver() { cluster_.Write("n1", "x", "0"); }
 
-  void Transfer(const raft::NodeId& to) {
+  void Transfer(const NodeId& to) {
     std::vector<Input> inputs;
     inputs.emplace_back(TransferLeadership{to});
     cluster_.DeliverTogether("n1", std::move(inputs));
@@ -37,7 +45,7 @@ class HandingOver : public testing::Sessions {
   std::vector<int64_t> WriteEverywhere() {
     std::vector<int64_t> writes;
     for (const char* node : {"n1", "n2", "n3"}) {
-      writes.push_back(cluster_.Send(node, WriteRequest{kv::Write{node, "1"}}));
+      writes.push_back(cluster_.Send(node, WriteRequest{protocol::Write{node, "1"}}));
     }
     return writes;
   }
@@ -112,8 +120,8 @@ TEST_F(HandingOver, StaysUncertainAfterATransferToAnotherNodeHasFailedToo) {
 TEST_F(HandingOver, StaysUncertainIfTheNodeThatHasAskedIsRemoved) {
   LetNobodyTakeOver();
   const int64_t transfer = cluster_.Send("n2", TransferRequest{"n3"});
-  kv::ChangeMember removal;
-  removal.kind = kv::ChangeMember::Kind::kRemove;
+  protocol::ChangeMember removal;
+  removal.kind = protocol::ChangeMember::Kind::kRemove;
   removal.node = "n2";
   cluster_.Ask("n1", WriteRequest{removal});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(transfer) != nullptr; }));

@@ -8,11 +8,15 @@
 #include "protocol/membership.h"
 
 namespace tidemark::server {
+
+using protocol::ChangeMemberOk;
+using protocol::ClientRef;
+
 namespace {
 
 // Returns whether `node` is in the cluster what operators want it to be.
 bool IsAsWanted(const raft::Configuration& configuration, const Membership& membership,
-                const raft::NodeId& node) {
+                const NodeId& node) {
   const WantedMember* const wanted = membership.Find(node);
   const raft::ConfiguredMember* const member = configuration.Find(node);
   if (wanted == nullptr || !wanted->replaced_by.empty()) return member == nullptr;
@@ -24,8 +28,8 @@ bool IsAsWanted(const raft::Configuration& configuration, const Membership& memb
 WaitingChanges::WaitingChanges(const NodeView* node, ReplyPort* clients)
     : node_(*node), clients_(*clients) {}
 
-void WaitingChanges::Add(uint64_t number, ClientRef from, std::vector<raft::NodeId> nodes,
-                         ChangeMemberOk ok, std::optional<kv::Session> session) {
+void WaitingChanges::Add(uint64_t number, ClientRef from, std::vector<NodeId> nodes,
+                         ChangeMemberOk ok, std::optional<protocol::Session> session) {
   TM_ASSERT(!nodes.empty() && !ok.changing);
   Pending change;
   change.from = std::move(from);
@@ -42,7 +46,7 @@ bool WaitingChanges::IsCarriedOut(const Pending& change) const {
   const raft::Configuration* const configuration = node_.log().configuration();
   if (configuration == nullptr || configuration->former) return false;
   if (node_.log().configuration_index() > node_.raft().commit_index()) return false;
-  return std::all_of(change.nodes.begin(), change.nodes.end(), [&](const raft::NodeId& node) {
+  return std::all_of(change.nodes.begin(), change.nodes.end(), [&](const NodeId& node) {
     return IsAsWanted(*configuration, node_.state().membership(), node);
   });
 }

@@ -23,8 +23,8 @@ class WaitingChanges {
   // Replies to `from` with `ok` and `session` when each of `nodes` has the role in the cluster that
   // operators want for it, or has left if they want that. If this takes longer than the timeout of
   // a request, the reply says that the members are still changing. `number` is a new one.
-  void Add(uint64_t number, ClientRef from, std::vector<raft::NodeId> nodes, ChangeMemberOk ok,
-           std::optional<kv::Session> session);
+  void Add(uint64_t number, protocol::ClientRef from, std::vector<NodeId> nodes,
+           protocol::ChangeMemberOk ok, std::optional<protocol::Session> session);
   // Entries were applied.
   void Advanced();
   // Answers those whose time ends up to `until`.
@@ -39,10 +39,10 @@ class WaitingChanges {
 
  private:
   struct Pending : OutstandingRequest {
-    ClientRef from;
-    std::vector<raft::NodeId> nodes;
-    ChangeMemberOk ok;
-    std::optional<kv::Session> session;
+    protocol::ClientRef from;
+    std::vector<NodeId> nodes;
+    protocol::ChangeMemberOk ok;
+    std::optional<protocol::Session> session;
   };
 
   enum class Outcome { kCarriedOut, kNotKnown };

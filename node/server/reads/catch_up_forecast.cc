@@ -19,9 +19,9 @@ void CatchUpForecast::RoundTrip(Duration took) {
   round_trip_ = Duration{round_trip_ ? Smoothed(round_trip_->us, took.us) : took.us};
 }
 
-void CatchUpForecast::Told(raft::Index committed) { told_ = std::max(told_, committed); }
+void CatchUpForecast::Told(Index committed) { told_ = std::max(told_, committed); }
 
-void CatchUpForecast::Advanced(Time now, raft::Index applied) {
+void CatchUpForecast::Advanced(Time now, Index applied) {
   TM_ASSERT(!behind_since_ || behind_since_->at <= now);
   TM_ASSERT(!behind_since_ || behind_since_->applied <= applied);
   if (behind_since_ && now > behind_since_->at) {
@@ -38,7 +38,7 @@ void CatchUpForecast::Advanced(Time now, raft::Index applied) {
   }
 }
 
-Prospect CatchUpForecast::Predict(raft::Index applied, raft::Index need) const {
+Prospect CatchUpForecast::Predict(Index applied, Index need) const {
   TM_ASSERT(need > applied);
   Prospect prospect;
   if (!round_trip_) return prospect;

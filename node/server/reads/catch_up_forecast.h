@@ -27,17 +27,17 @@ class CatchUpForecast {
   // The leader took this long for a question that it answers at once.
   void RoundTrip(Duration took);
   // The leader has said that it has committed `committed`.
-  void Told(raft::Index committed);
+  void Told(Index committed);
   // applied() has risen to `applied`. The rate is measured only between two moments at which this
   // node knew of more committed entries, because an idle node is not a slow one.
-  void Advanced(Time now, raft::Index applied);
+  void Advanced(Time now, Index applied);
   // Forgets the round trip time, which was that to the former leader.
   void LeaderChanged() { round_trip_.reset(); }
 
   // Returns the prediction for a read that needs `need`, which is higher than `applied`. The
   // missing entries are on their way or will be requested, so the first of them is expected after
   // half a round trip, and the others at the measured rate.
-  Prospect Predict(raft::Index applied, raft::Index need) const;
+  Prospect Predict(Index applied, Index need) const;
 
   std::optional<Duration> round_trip() const { return round_trip_; }
   std::optional<int64_t> entries_per_second() const { return entries_per_second_; }
@@ -45,11 +45,11 @@ class CatchUpForecast {
  private:
   std::optional<Duration> round_trip_;
   std::optional<int64_t> entries_per_second_;
-  raft::Index told_;
+  Index told_;
   // The last moment at which this node was known to be behind.
   struct Mark {
     Time at;
-    raft::Index applied;
+    Index applied;
   };
   std::optional<Mark> behind_since_;
 };

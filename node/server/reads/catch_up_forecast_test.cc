@@ -6,7 +6,7 @@ namespace tidemark::server {
 namespace {
 
 Time AtMs(int64_t ms) { return Time{ms * 1000}; }
-raft::Index I(uint64_t index) { return raft::Index(index); }
+Index I(uint64_t index) { return Index(index); }
 
 TEST(CatchUpForecast, KnowsNothingAtFirstAndHasItTried) {
   const CatchUpForecast forecast;

@@ -10,7 +10,7 @@ namespace tidemark::server {
 CatchUpRequests::CatchUpRequests(const NodeView* node, PeerPort* peers)
     : node_(*node), peers_(*peers) {}
 
-void CatchUpRequests::Want(raft::Index need, std::optional<Duration> round_trip) {
+void CatchUpRequests::Want(Index need, std::optional<Duration> round_trip) {
   TM_ASSERT(need > node_.applied());
   if (!node_.options().request_catch_up) return;
   wanted_ = true;
@@ -20,7 +20,7 @@ void CatchUpRequests::Want(raft::Index need, std::optional<Duration> round_trip)
 }
 
 void CatchUpRequests::Ask() {
-  const raft::NodeId leader = node_.leader();
+  const NodeId leader = node_.leader();
   wanted_ = wanted_ && !leader.empty() && !node_.leads();
   if (!wanted_) return;
   while (Asked* const lost = under_way_.NextExpired(node_.now())) under_way_.Remove(lost);
@@ -28,7 +28,7 @@ void CatchUpRequests::Ask() {
   under_way_.Add(number, node_.NextRetry(), Asked{{}, node_.now()});
   may_ask_at_ = node_.now() + interval_;
   wanted_ = false;
-  peers_.Ask(leader, number, CatchUpRequest{std::exchange(need_, raft::Index())});
+  peers_.Ask(leader, number, CatchUpRequest{std::exchange(need_, Index())});
 }
 
 std::optional<Time> CatchUpRequests::Answered(uint64_t number) {
@@ -44,7 +44,7 @@ std::optional<Time> CatchUpRequests::Answered(uint64_t number) {
 void CatchUpRequests::LeaderChanged() {
   under_way_ = {};
   wanted_ = false;
-  need_ = raft::Index();
+  need_ = Index();
   may_ask_at_ = Time();
 }
 

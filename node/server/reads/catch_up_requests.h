@@ -19,7 +19,7 @@ class CatchUpRequests {
   CatchUpRequests(const NodeView* node, PeerPort* peers);
 
   // A read waits for `need`. Sends a request now, or as soon as one is allowed.
-  void Want(raft::Index need, std::optional<Duration> round_trip);
+  void Want(Index need, std::optional<Duration> round_trip);
   // The leader has answered question `number`. Returns when that was asked, or nullopt if it was
   // not asked here.
   std::optional<Time> Answered(uint64_t number);
@@ -41,7 +41,7 @@ class CatchUpRequests {
 
   Outstanding<Asked> under_way_;  // requests without an answer, until they count as lost
   bool wanted_ = false;
-  raft::Index need_;
+  Index need_;
   // The shortest known time for an answer.
   Duration interval_;
   Time may_ask_at_;

@@ -17,15 +17,17 @@ constexpr size_t kLongValue = kLargestChunk;
 // So many changes are looked at for one page, in about a millisecond.
 constexpr size_t kMostVisited = 100'000;
 
-bool OnlyAppends(const kv::Operation& operation) {
-  const auto* const txn = std::get_if<kv::Txn>(&operation);
-  const auto writes = [](const kv::TxnOp& op) { return op.kind == kv::TxnOp::Kind::kWrite; };
+bool OnlyAppends(const protocol::Operation& operation) {
+  const auto* const txn = std::get_if<protocol::Txn>(&operation);
+  const auto writes = [](const protocol::TxnOp& op) {
+    return op.kind == protocol::TxnOp::Kind::kWrite;
+  };
   return txn != nullptr && std::none_of(txn->ops.begin(), txn->ops.end(), writes);
 }
 
-bool Selects(const kv::Watch& watch, std::string_view key) {
+bool Selects(const protocol::Watch& watch, std::string_view key) {
   if (!watch.key.empty()) return key == watch.key;
-  return watch.prefix.empty() || kv::HasKeyPrefix(key, watch.prefix);
+  return watch.prefix.empty() || protocol::HasKeyPrefix(key, watch.prefix);
 }
 
 }  // namespace
@@ -39,12 +41,13 @@ ChangeHistory::ChangeHistory(size_t most_bytes)
 
 ChangeHistory::~ChangeHistory() = default;
 
-void ChangeHistory::Add(kv::Operation&& operation, const kv::StateMachine& state) {
+void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine& state) {
   // A plain write spares the look-up.
-  auto* const write = std::get_if<kv::Write>(&operation);
+  auto* const write = std::get_if<protocol::Write>(&operation);
   const auto value_of = [&](const kv::ChangedKey& change) -> std::string_view {
     if (write != nullptr) return write->value;
-    return change.kind == kv::Change::Kind::kWrite ? *state.Get(change.key) : std::string_view();
+    return change.kind == protocol::Change::Kind::kWrite ? *state.Get(change.key)
+                                                         : std::string_view();
   };
   uint64_t answer_bytes = 0;
   for (const kv::ChangedKey& change : state.changed()) {
@@ -62,8 +65,8 @@ void ChangeHistory::Add(kv::Operation&& operation, const kv::StateMachine& state
   }
 }
 
-void ChangeHistory::Append(kv::LogIndex index, kv::Change::Kind kind, std::string_view key,
-                           std::string_view value, bool appended) {
+void ChangeHistory::Append(protocol::LogIndex index, protocol::Change::Kind kind,
+                           std::string_view key, std::string_view value, bool appended) {
   const bool shares = appended && value.size() >= kLongList;
   const size_t bytes = sizeof(Record) + key.size() + (shares ? 0 : value.size());
   if (chunks_.empty() || chunks_.back().bytes() + bytes > chunk_bytes_ ||
@@ -84,12 +87,12 @@ void ChangeHistory::Append(kv::LogIndex index, kv::Change::Kind kind, std::strin
 }
 
 // It fills a chunk, as a copy of it would.
-void ChangeHistory::AppendLong(kv::LogIndex index, kv::Write&& write) {
+void ChangeHistory::AppendLong(protocol::LogIndex index, protocol::Write&& write) {
   BeginChunk();
   Chunk& chunk = chunks_.back();
   chunk.records.push_back({index, 0, static_cast<uint32_t>(write.key.size()),
                            static_cast<uint32_t>(write.value.size()), 0,
-                           static_cast<uint8_t>(kv::Change::Kind::kWrite)});
+                           static_cast<uint8_t>(protocol::Change::Kind::kWrite)});
   chunk.texts.append(write.key);
   chunk.long_value = std::move(write.value);
   bytes_ += chunk.bytes();
@@ -123,7 +126,7 @@ uint16_t ChangeHistory::ExtendList(std::string_view key, std::string_view value)
   return known->second;
 }
 
-void ChangeHistory::BeginAfter(kv::LogIndex index) {
+void ChangeHistory::BeginAfter(protocol::LogIndex index) {
   horizon_ = index;
   chunks_.clear();
   bytes_ = 0;
@@ -160,19 +163,19 @@ std::string ChangeHistory::Chunk::ValueOf(const Record& record) const {
   return lists[record.list - 1].substr(0, record.value_bytes - 1) + ']';
 }
 
-kv::ChangePage ChangeHistory::Page(const kv::Watch& watch, kv::LogIndex after,
-                                   const kv::StateMachine& state, kv::LogIndex applied,
-                                   size_t* visited) const {
+protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol::LogIndex after,
+                                         const kv::StateMachine& state, protocol::LogIndex applied,
+                                         size_t* visited) const {
   TM_ASSERT(horizon_ <= after && after <= applied);
-  kv::ChangePage page;
-  const auto end_at = [&](kv::LogIndex index) {
+  protocol::ChangePage page;
+  const auto end_at = [&](protocol::LogIndex index) {
     page.since = state.history().At(index);
     page.complete = index == applied;
     return std::move(page);
   };
   const size_t most_visited = *visited + kMostVisited;
   size_t bytes = 0;
-  kv::LogIndex index = after;  // of `entry`
+  protocol::LogIndex index = after;  // of `entry`
   std::vector<Found> entry;
   const auto is_past = [after](const Record& record) { return record.index <= after; };
   auto chunk = std::partition_point(chunks_.begin(), chunks_.end(),
@@ -194,8 +197,9 @@ kv::ChangePage ChangeHistory::Page(const kv::Watch& watch, kv::LogIndex after,
 }
 
 // The first entry of a page is taken whatever its size. Otherwise a watcher could not get past it.
-bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const kv::Watch& watch,
-                             const kv::StateMachine& state, kv::ChangePage* page, size_t* bytes) {
+bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
+                             const kv::StateMachine& state, protocol::ChangePage* page,
+                             size_t* bytes) {
   if (entry.empty()) return true;
   for (const auto& [chunk, record] : entry) {
     *bytes += ChangeBytes(record->key_bytes, watch.keys_only ? 0 : record->value_bytes, watch.meta);
@@ -204,9 +208,9 @@ bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const kv::Watch& w
       page->changes.size() + entry.size() <= watch.limit && *bytes <= state.limits().answer;
   if (!fits && !page->changes.empty()) return false;
   for (const auto& [chunk, record] : entry) {
-    kv::Change& change = page->changes.emplace_back();
+    protocol::Change& change = page->changes.emplace_back();
     change.index = record->index;
-    change.kind = static_cast<kv::Change::Kind>(record->kind);
+    change.kind = static_cast<protocol::Change::Kind>(record->kind);
     change.key = chunk->KeyOf(*record);
     if (!watch.keys_only) change.value = chunk->ValueOf(*record);
     if (watch.meta) change.since = state.history().At(record->index);

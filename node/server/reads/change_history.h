@@ -28,9 +28,9 @@ class ChangeHistory {
 
   // Records the changes of `operation`, which `state` has just applied. It keeps the memory of a
   // long value instead of copying it.
-  void Add(kv::Operation&& operation, const kv::StateMachine& state);
+  void Add(protocol::Operation&& operation, const kv::StateMachine& state);
   // Forgets everything. The next changes are those after `index`.
-  void BeginAfter(kv::LogIndex index);
+  void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
   bool overfull() const { return bytes_ > most_bytes_; }
@@ -38,16 +38,17 @@ class ChangeHistory {
   void Trim();
 
   // All changes after this index are here.
-  kv::LogIndex horizon() const { return horizon_; }
+  protocol::LogIndex horizon() const { return horizon_; }
   // Returns what `watch` selects after the index `after`, up to `applied`, where `state` is. Adds
   // the number of changes that it has looked at, which is bounded, to `*visited`. REQUIRES:
   // horizon() <= after <= applied.
-  kv::ChangePage Page(const kv::Watch& watch, kv::LogIndex after, const kv::StateMachine& state,
-                      kv::LogIndex applied, size_t* visited) const;
+  protocol::ChangePage Page(const protocol::Watch& watch, protocol::LogIndex after,
+                            const kv::StateMachine& state, protocol::LogIndex applied,
+                            size_t* visited) const;
 
  private:
   struct Record {
-    kv::LogIndex index;
+    protocol::LogIndex index;
     uint32_t at;  // of the key in `texts`. The value follows, unless it is in `lists`
     uint32_t key_bytes;
     uint32_t value_bytes;  // zero: there is no value
@@ -75,18 +76,18 @@ class ChangeHistory {
     const Record* record;
   };
 
-  void Append(kv::LogIndex index, kv::Change::Kind kind, std::string_view key,
+  void Append(protocol::LogIndex index, protocol::Change::Kind kind, std::string_view key,
               std::string_view value, bool appended);
-  void AppendLong(kv::LogIndex index, kv::Write&& write);
+  void AppendLong(protocol::LogIndex index, protocol::Write&& write);
   void BeginChunk();
   uint16_t ExtendList(std::string_view key, std::string_view value);
   // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.
-  static bool AddEntry(const std::vector<Found>& entry, const kv::Watch& watch,
-                       const kv::StateMachine& state, kv::ChangePage* page, size_t* bytes);
+  static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
+                       const kv::StateMachine& state, protocol::ChangePage* page, size_t* bytes);
 
   const size_t most_bytes_;
   const size_t chunk_bytes_;
-  kv::LogIndex horizon_ = 0;
+  protocol::LogIndex horizon_ = 0;
   std::deque<Chunk> chunks_;  // none is empty
   Chunk spare_;               // the memory of the last one that was forgotten
   size_t bytes_ = 0;

@@ -17,26 +17,26 @@ namespace {
 
 class RecordedChanges : public ::testing::Test {
  protected:
-  using Kind = kv::TxnOp::Kind;
+  using Kind = protocol::TxnOp::Kind;
   static constexpr size_t kHistoryBytes = 100'000;
 
   RecordedChanges() {
     state_.BeginTerm(1, 1, 7);
     state_.Configure(1, 9, Limits{.answer = 20'000});
     state_.ReachLevel(2);
-    state_.Apply(2, kv::Command{.operation = kv::OpenWriter{"n1", 1, 1}});
+    state_.Apply(2, protocol::Command{.operation = protocol::OpenWriter{"n1", 1, 1}});
   }
 
-  void Apply(const kv::Operation& operation) {
-    const kv::LogIndex index = state_.last_applied() + 1;
-    state_.Apply(index, kv::Command{.id = {2, index, index}, .operation = operation});
-    history_.Add(kv::Operation(operation), state_);
+  void Apply(const protocol::Operation& operation) {
+    const protocol::LogIndex index = state_.last_applied() + 1;
+    state_.Apply(index, protocol::Command{.id = {2, index, index}, .operation = operation});
+    history_.Add(protocol::Operation(operation), state_);
     history_.Trim();
     for (const kv::ChangedKey& one : state_.changed()) {
       all_.push_back({index, one.kind, one.key, std::string(state_.Get(one.key).value_or(""))});
     }
   }
-  kv::ChangePage PageAfter(kv::LogIndex after, const kv::Watch& watch = {}) {
+  protocol::ChangePage PageAfter(protocol::LogIndex after, const protocol::Watch& watch = {}) {
     size_t visited = 0;
     return history_.Page(watch, after, state_, state_.last_applied(), &visited);
   }
@@ -44,17 +44,17 @@ class RecordedChanges : public ::testing::Test {
 
   kv::StateMachine state_;
   ChangeHistory history_{kHistoryBytes};
-  std::vector<kv::Change> all_;
+  std::vector<protocol::Change> all_;
 };
 
 TEST_F(RecordedChanges, ALongValueIsKeptAndCountedLikeOthers) {
   state_.Configure(3, 9, Limits());
-  Apply(kv::Write{"a", "1"});
-  Apply(kv::Write{"b", TextOf(70'000)});
-  Apply(kv::Write{"c", TextOf(70'000), {.exists = true}});  // is refused
-  Apply(kv::Write{"d", "2"});
+  Apply(protocol::Write{"a", "1"});
+  Apply(protocol::Write{"b", TextOf(70'000)});
+  Apply(protocol::Write{"c", TextOf(70'000), {.exists = true}});  // is refused
+  Apply(protocol::Write{"d", "2"});
   EXPECT_EQ(PageAfter(3).changes, all_);
-  Apply(kv::Write{"e", TextOf(70'000)});
+  Apply(protocol::Write{"e", TextOf(70'000)});
   EXPECT_EQ(history_.horizon(), 5u);
 }
 
@@ -65,24 +65,25 @@ TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
     const std::string key = Concat(below(4));
     const std::string element = Concat(round, std::string(below(200), '0'));
     if (state_.Get(key).value_or("").size() > 5'000) {
-      Apply(kv::Delete{key});
+      Apply(protocol::Delete{key});
     } else if (below(30) == 0) {
-      Apply(kv::Write{key, Concat("[", TextOf(below(3'000)), "]")});
+      Apply(protocol::Write{key, Concat("[", TextOf(below(3'000)), "]")});
     } else if (below(30) == 0) {
-      Apply(kv::Txn{
+      Apply(protocol::Txn{
           {{Kind::kWrite, key, Concat("[", TextOf(4'000), "]")}, {Kind::kAppend, key, "1"}}});
     } else {
-      Apply(kv::Txn{{{Kind::kAppend, key, element}, {Kind::kAppend, Concat(below(4)), "1"}}});
+      Apply(protocol::Txn{{{Kind::kAppend, key, element}, {Kind::kAppend, Concat(below(4)), "1"}}});
     }
     if (round % 50 != 0) continue;
-    const kv::Watch watch{.key = below(2) == 0 ? key : "", .limit = 1 + below(9)};
-    kv::LogIndex after = history_.horizon() + below(state_.last_applied() - history_.horizon());
-    std::vector<kv::Change> expected;
+    const protocol::Watch watch{.key = below(2) == 0 ? key : "", .limit = 1 + below(9)};
+    protocol::LogIndex after =
+        history_.horizon() + below(state_.last_applied() - history_.horizon());
+    std::vector<protocol::Change> expected;
     std::copy_if(all_.begin(), all_.end(), std::back_inserter(expected), [&](const auto& one) {
       return one.index > after && (watch.key.empty() || one.key == key);
     });
-    std::vector<kv::Change> got;
-    for (kv::ChangePage page; !page.complete; after = page.since.index) {
+    std::vector<protocol::Change> got;
+    for (protocol::ChangePage page; !page.complete; after = page.since.index) {
       page = PageAfter(after, watch);
       got.insert(got.end(), page.changes.begin(), page.changes.end());
     }
@@ -92,63 +93,65 @@ TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
 }
 
 TEST_F(RecordedChanges, AnAppendDoesNotCostACopyOfItsList) {
-  Apply(kv::Write{"1", Concat("[", TextOf(10'000), "]")});
-  for (int i = 0; i < 1'000; ++i) Apply(kv::Txn{{{Kind::kAppend, "1", "1"}}});
+  Apply(protocol::Write{"1", Concat("[", TextOf(10'000), "]")});
+  for (int i = 0; i < 1'000; ++i) Apply(protocol::Txn{{{Kind::kAppend, "1", "1"}}});
   EXPECT_EQ(history_.horizon(), 0u);
 }
 
 TEST_F(RecordedChanges, APageIsBoundedAndAnEntryThatIsTooLargeHasNoValues) {
-  Apply(kv::Write{"1", Concat("[", TextOf(15'000), "]")});
-  Apply(kv::Write{"2", Concat("[", TextOf(15'000), "]")});
-  Apply(kv::Txn{{{Kind::kAppend, "1", "1"}, {Kind::kAppend, "2", "1"}}});
+  Apply(protocol::Write{"1", Concat("[", TextOf(15'000), "]")});
+  Apply(protocol::Write{"2", Concat("[", TextOf(15'000), "]")});
+  Apply(protocol::Txn{{{Kind::kAppend, "1", "1"}, {Kind::kAppend, "2", "1"}}});
   EXPECT_EQ(PageAfter(0).changes.size(), 1u);
   EXPECT_EQ(PageAfter(0, {.keys_only = true}).changes.size(), 4u);
-  const auto write = kv::Change::Kind::kWrite;
-  EXPECT_EQ(PageAfter(4).changes, (std::vector<kv::Change>{{5, write, "1"}, {5, write, "2"}}));
+  const auto write = protocol::Change::Kind::kWrite;
+  EXPECT_EQ(PageAfter(4).changes,
+            (std::vector<protocol::Change>{{5, write, "1"}, {5, write, "2"}}));
 }
 
 // A page ends after 100,000 changes, even if none of them was selected. Wherever that is, the next
 // page goes on with the entry that was not looked at, and no transaction is split.
 TEST_F(RecordedChanges, APageThatGivesUpSkipsNothing) {
   ChangeHistory history(size_t{16} << 20);
-  const auto apply = [&](const kv::Operation& operation) {
-    const kv::LogIndex index = state_.last_applied() + 1;
-    state_.Apply(index, kv::Command{.id = {2, index, index}, .operation = operation});
-    history.Add(kv::Operation(operation), state_);
+  const auto apply = [&](const protocol::Operation& operation) {
+    const protocol::LogIndex index = state_.last_applied() + 1;
+    state_.Apply(index, protocol::Command{.id = {2, index, index}, .operation = operation});
+    history.Add(protocol::Operation(operation), state_);
   };
-  for (int i = 0; i < 100'002; ++i) apply(kv::Write{"1", "0"});
-  apply(kv::Txn{{{Kind::kWrite, "1", "0"}, {Kind::kWrite, "2", "7"}}});
-  apply(kv::Write{"2", "8"});
-  const kv::LogIndex last = state_.last_applied();
-  const auto write = kv::Change::Kind::kWrite;
-  for (kv::LogIndex start = 2; start <= 6; ++start) {
-    std::vector<kv::Change> got;
+  for (int i = 0; i < 100'002; ++i) apply(protocol::Write{"1", "0"});
+  apply(protocol::Txn{{{Kind::kWrite, "1", "0"}, {Kind::kWrite, "2", "7"}}});
+  apply(protocol::Write{"2", "8"});
+  const protocol::LogIndex last = state_.last_applied();
+  const auto write = protocol::Change::Kind::kWrite;
+  for (protocol::LogIndex start = 2; start <= 6; ++start) {
+    std::vector<protocol::Change> got;
     int pages = 0;
-    kv::ChangePage page;
-    for (kv::LogIndex after = start; !page.complete; after = page.since.index, ++pages) {
+    protocol::ChangePage page;
+    for (protocol::LogIndex after = start; !page.complete; after = page.since.index, ++pages) {
       size_t visited = 0;
       page = history.Page({.key = "2"}, after, state_, last, &visited);
       got.insert(got.end(), page.changes.begin(), page.changes.end());
     }
     EXPECT_EQ(pages, 2) << start;
-    EXPECT_EQ(got, (std::vector<kv::Change>{{last - 1, write, "2", "7"}, {last, write, "2", "8"}}))
+    EXPECT_EQ(got,
+              (std::vector<protocol::Change>{{last - 1, write, "2", "7"}, {last, write, "2", "8"}}))
         << start;
   }
 }
 
 TEST_F(RecordedChanges, AChangeCostsItsKeyItsValueAnd24Bytes) {
   const std::string value = TextOf(73);  // with the key, 100 bytes
-  for (size_t i = 0; i < kHistoryBytes / 100; ++i) Apply(kv::Write{"1", value});
+  for (size_t i = 0; i < kHistoryBytes / 100; ++i) Apply(protocol::Write{"1", value});
   EXPECT_EQ(history_.horizon(), 0u);
-  Apply(kv::Write{"1", value});
+  Apply(protocol::Write{"1", value});
   EXPECT_GT(history_.horizon(), 0u);
   EXPECT_LE(history_.horizon(), 2 + kHistoryBytes / 100 / 8) << "an eighth goes at a time";
 }
 
 TEST_F(RecordedChanges, TheLastEntryStaysHoweverLargeItIs) {
   state_.Configure(3, 9, Limits());
-  Apply(kv::Write{"1", "1"});
-  Apply(kv::Write{"2", TextOf(2 * kHistoryBytes)});
+  Apply(protocol::Write{"1", "1"});
+  Apply(protocol::Write{"2", TextOf(2 * kHistoryBytes)});
   ASSERT_EQ(history_.horizon(), 4u);
   EXPECT_EQ(PageAfter(4).changes, std::vector{all_.back()});
 }
@@ -161,21 +164,21 @@ TEST(WatchedKeys, FindsWhatALoopFinds) {
     return random.Next() % 4 == 0 ? "1" + text : Concat("\"", text, "\"");
   };
   WatchedKeys index;
-  std::map<uint64_t, kv::Watch> watches;
+  std::map<uint64_t, protocol::Watch> watches;
   for (int round = 0; round < 20'000; ++round) {
     const uint64_t number = random.Next() % 24;
     if (const auto known = watches.extract(number)) {
       index.Remove(known.mapped(), number);
     } else {
       const std::string text = number == 0 ? "" : key();
-      const bool is_prefix = number % 2 == 0 && kv::IsStringKey(text);
-      watches[number] = is_prefix ? kv::Watch{.prefix = text} : kv::Watch{.key = text};
+      const bool is_prefix = number % 2 == 0 && protocol::IsStringKey(text);
+      watches[number] = is_prefix ? protocol::Watch{.prefix = text} : protocol::Watch{.key = text};
       index.Add(watches[number], number);
     }
     const std::string changed = key();
     std::vector<uint64_t> expected;
     for (const auto& [one, watch] : watches) {
-      const bool by_prefix = watch.prefix.empty() || kv::HasKeyPrefix(changed, watch.prefix);
+      const bool by_prefix = watch.prefix.empty() || protocol::HasKeyPrefix(changed, watch.prefix);
       if (watch.key.empty() ? by_prefix : watch.key == changed) expected.push_back(one);
     }
     std::vector<uint64_t> found;

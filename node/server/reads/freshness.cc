@@ -74,7 +74,7 @@ void Freshness::ForgetOldest() {
   asked_.erase(asked_.begin());
 }
 
-bool Freshness::Confirmed(uint64_t read_id, raft::Index read_index) {
+bool Freshness::Confirmed(uint64_t read_id, Index read_index) {
   const auto found = by_read_id_.extract(read_id);
   if (found) ReadIndexKnown(found.mapped(), read_index, node_.log().HashAt(read_index));
   return !found.empty();
@@ -83,7 +83,7 @@ bool Freshness::Confirmed(uint64_t read_id, raft::Index read_index) {
 // The next leader is asked.
 bool Freshness::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
-void Freshness::ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash) {
+void Freshness::ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash) {
   const auto found = asked_.find(number);
   if (found == asked_.end() || found->second.read_index) return;
   Asked& asked = found->second;

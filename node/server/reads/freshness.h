@@ -38,7 +38,7 @@ class Freshness {
   Moment Demanded(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
   // The read index by which it is fresh, which is applied.
-  raft::Index read_index() const { return read_index_applied_; }
+  Index read_index() const { return read_index_applied_; }
 
   // A read waits until IsFreshAsOf(moment). Asks, unless a recent question will do.
   void Want(Moment moment);
@@ -47,9 +47,9 @@ class Freshness {
   void Expect(Duration bound);
 
   // As in PendingReads.
-  bool Confirmed(uint64_t read_id, raft::Index read_index);
+  bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
-  void ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash);
+  void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
   void LeaderChanged();
   // applied() has risen.
   void Advanced() {
@@ -64,10 +64,10 @@ class Freshness {
  private:
   struct Asked {
     Moment moment;
-    uint64_t read_id = 0;                   // raft's, if this node led; otherwise zero
-    std::optional<raft::Index> read_index;  // once confirmed
+    uint64_t read_id = 0;             // raft's, if this node led; otherwise zero
+    std::optional<Index> read_index;  // once confirmed
     raft::HistoryHash read_hash;
-    raft::ClusterId cluster;
+    ClusterId cluster;
   };
 
   // Whether no write can be acknowledged that this node has not applied.
@@ -83,12 +83,12 @@ class Freshness {
 
   uint64_t step_ = 0;
   std::optional<Moment> fresh_as_of_;
-  raft::Index read_index_applied_;
+  Index read_index_applied_;
 
   std::map<uint64_t, Asked> asked_;  // by number; all are later than fresh_as_of_
   std::map<uint64_t, uint64_t> by_read_id_;
-  std::set<std::pair<raft::Index, uint64_t>> known_;  // read indexes that are not applied yet
-  std::optional<Moment> last_asked_;                  // of the present leader
+  std::set<std::pair<Index, uint64_t>> known_;  // read indexes that are not applied yet
+  std::optional<Moment> last_asked_;            // of the present leader
 
   Duration expected_;  // the smallest bound of recent reads
   Time expected_until_;

@@ -22,7 +22,8 @@ size_t Listing::TextBytes() const {
   return scan->prefix.size() + scan->start.size() + scan->end.size() + scan->after.size();
 }
 
-RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv::Watch>& watch) {
+RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
+                     const std::optional<protocol::Watch>& watch) {
   if (watch) return RequestClass::kChanges;
   const bool is_large = scan && (scan->count_only || scan->limit > kSmallPage);
   return is_large ? RequestClass::kScan : RequestClass::kRead;
@@ -32,12 +33,12 @@ RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv
 bool FitIntoMessage(ReadServed* served, const Limits& limits) {
   const size_t max_bytes = LongestPeerLine(limits) / 3 * 2;
   if (!served->page) return AnswerBytes(*served) <= max_bytes;
-  kv::Page& page = *served->page;
-  const auto bytes_of = [](const kv::PageItem& item) {
-    return kv::BytesAroundItem(item.meta.has_value()) + item.key.size() + item.value.size();
+  protocol::Page& page = *served->page;
+  const auto bytes_of = [](const protocol::PageItem& item) {
+    return protocol::BytesAroundItem(item.meta.has_value()) + item.key.size() + item.value.size();
   };
   size_t bytes = 0;
-  for (const kv::PageItem& item : page.items) bytes += bytes_of(item);
+  for (const protocol::PageItem& item : page.items) bytes += bytes_of(item);
   // `next` repeats the last key, which may be very long.
   while (bytes + page.next.size() > max_bytes && page.items.size() > 1) {
     bytes -= bytes_of(page.items.back());
@@ -53,20 +54,20 @@ bool Answers(const ReadServed& served, const Listing& listing) {
   return listing.scan ? served.page.has_value() : served.changes || served.compacted;
 }
 
-ReadServed ListKeys(const NodeView& node, const kv::Scan& scan, size_t* work) {
+ReadServed ListKeys(const NodeView& node, const protocol::Scan& scan, size_t* work) {
   ReadServed served{.session = node.session(), .page = node.state().Scan(scan)};
   *work = served.page->count * kWorkPerVisit;
   return served;
 }
 
-ReadServed ListChanges(const NodeView& node, const ChangeHistory& history, const kv::Watch& watch,
-                       raft::Index now, size_t* work) {
+ReadServed ListChanges(const NodeView& node, const ChangeHistory& history,
+                       const protocol::Watch& watch, Index now, size_t* work) {
   ReadServed served{.session = node.session()};
-  kv::LogIndex after = watch.from_start ? 0 : std::max(now.value(), history.horizon());
+  protocol::LogIndex after = watch.from_start ? 0 : std::max(now.value(), history.horizon());
   if (watch.since) after = watch.since->index;
   size_t visited = 0;
   if (after < history.horizon()) {
-    served.compacted = raft::Index(history.horizon());
+    served.compacted = Index(history.horizon());
   } else {
     served.changes = history.Page(watch, after, node.state(), node.applied().value(), &visited);
   }

@@ -19,8 +19,8 @@ namespace tidemark::server {
 
 // It has one of `scan` and `watch`.
 struct Listing {
-  std::optional<kv::Scan> scan;
-  std::optional<kv::Watch> watch;
+  std::optional<protocol::Scan> scan;
+  std::optional<protocol::Watch> watch;
   Time until;               // of a watch: so long it waits for a change
   bool has_waited = false;  // for a change, so it has its place among those that may wait
 
@@ -28,7 +28,8 @@ struct Listing {
 };
 
 // Returns the class of a read that has this scan, this watch, or neither.
-RequestClass ClassOf(const std::optional<kv::Scan>& scan, const std::optional<kv::Watch>& watch);
+RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
+                     const std::optional<protocol::Watch>& watch);
 
 // Shortens a page until a message between nodes can hold it. Returns false if that is impossible.
 bool FitIntoMessage(ReadServed* served, const Limits& limits);
@@ -38,10 +39,10 @@ bool Answers(const ReadServed& served, const Listing& listing);
 
 // These answer from the applied state, which must have index 1. `*work` is what the answer has cost
 // beyond its bytes, in bytes of an AnswerBudget.
-ReadServed ListKeys(const NodeView& node, const kv::Scan& scan, size_t* work);
+ReadServed ListKeys(const NodeView& node, const protocol::Scan& scan, size_t* work);
 // A watch without a position begins after `now`, which is applied, as its position is.
-ReadServed ListChanges(const NodeView& node, const ChangeHistory& history, const kv::Watch& watch,
-                       raft::Index now, size_t* work);
+ReadServed ListChanges(const NodeView& node, const ChangeHistory& history,
+                       const protocol::Watch& watch, Index now, size_t* work);
 
 }  // namespace tidemark::server
 

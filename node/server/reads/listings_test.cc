@@ -7,9 +7,27 @@
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ChangesRequest;
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::IfBehind;
+using protocol::ReadOk;
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadOk;
+using protocol::RywReadRequest;
+using protocol::ScanOk;
+using protocol::ScanRequest;
+using protocol::WriteRequest;
+
 namespace {
 
-using TxnKind = kv::TxnOp::Kind;
+using TxnKind = protocol::TxnOp::Kind;
 
 class Listings : public Queries {
  protected:
@@ -33,8 +51,8 @@ class Listings : public Queries {
 };
 
 TEST_F(Listings, EveryWayOfReadingGivesTheVersion) {
-  const kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
-  const kv::KeyMeta meta{token.index, token.stamp};
+  const protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  const protocol::KeyMeta meta{token.index, token.stamp};
   RywReadRequest read{.key = "x", .prefer_follower = true, .meta = true};
   const ReplyBody proved = cluster_.AskInSession("n2", read, token).body;
   ASSERT_TRUE(Follower(proved) != nullptr && Follower(proved)->proved_index);
@@ -52,7 +70,7 @@ TEST_F(Listings, EveryWayOfReadingGivesTheVersion) {
 }
 
 TEST_F(Listings, AScanWaitsWhereAReadIsProved) {
-  const kv::Session token = Set("a", "1");
+  const protocol::Session token = Set("a", "1");
   ASSERT_LT(cluster_.node("n2").applied().value(), token.index);
   const Reply reply = cluster_.AskInSession("n2", ScanOf("a"), token);
   EXPECT_EQ(Listed(reply.body), R"("a"=1 )");
@@ -61,9 +79,9 @@ TEST_F(Listings, AScanWaitsWhereAReadIsProved) {
 }
 
 TEST_F(Listings, TheLeaderListsForAFollowerThatIsBehind) {
-  const kv::Session before = Position();
+  const protocol::Session before = Position();
   StarveN2();
-  const kv::Session token = Set("a", "1");
+  const protocol::Session token = Set("a", "1");
   for (const RequestBody& request : {RequestBody(ScanOf("a")), {ChangesOf("a", before)}}) {
     const Reply reply = cluster_.AskInSession("n2", request, token);
     EXPECT_EQ(Listed(reply.body), R"("a"=1 )");
@@ -73,7 +91,7 @@ TEST_F(Listings, TheLeaderListsForAFollowerThatIsBehind) {
 
 // No entry will ever reach its token, so only the first entry can end its wait.
 TEST_F(Listings, AScanAtAnEmptyNodeGoesToTheLeaderOnceThereIsALog) {
-  kv::Session made_up = Position();
+  protocol::Session made_up = Position();
   made_up.index += 1'000;
   const Error of_leader = AsError(cluster_.AskInSession("n1", ScanOf("a"), made_up).body);
   cluster_.Kill("n2");
@@ -106,7 +124,7 @@ TEST_F(Listings, AnAnswerOfAnotherShapeIsIgnored) {
 }
 
 TEST_F(Listings, CountsAndWokenWatchersShareTheStepsBudget) {
-  kv::Txn txn;
+  protocol::Txn txn;
   for (int i = 0; i < 200; ++i) txn.ops.push_back({TxnKind::kWrite, Concat(i), "1"});
   cluster_.Ask("n1", WriteRequest{txn});
   size_t most = 0;
@@ -133,12 +151,12 @@ TEST_F(Listings, ChangesComeInWholeEntries) {
   request.watch.limit = 2;
   Set("a1", "1");
   Set("b", "1");
-  cluster_.Ask("n1", WriteRequest{kv::Txn{{{TxnKind::kWrite, Text("a2"), "1"},
-                                           {TxnKind::kWrite, Text("a3"), "1"},
-                                           {TxnKind::kAppend, Text("a4"), "1"},
-                                           {TxnKind::kWrite, Text("a2"), "2"}}}});
-  cluster_.Ask("n1", WriteRequest{kv::Delete{Text("a1")}});
-  const kv::Session last = Set("b", "2");
+  cluster_.Ask("n1", WriteRequest{protocol::Txn{{{TxnKind::kWrite, Text("a2"), "1"},
+                                                 {TxnKind::kWrite, Text("a3"), "1"},
+                                                 {TxnKind::kAppend, Text("a4"), "1"},
+                                                 {TxnKind::kWrite, Text("a2"), "2"}}}});
+  cluster_.Ask("n1", WriteRequest{protocol::Delete{Text("a1")}});
+  const protocol::Session last = Set("b", "2");
   for (const char* const expected : {R"("a1"=1 )", R"("a2"=2 "a3"=1 "a4"=[1] )", R"("a1"= )"}) {
     const ReplyBody reply = cluster_.AskInSession("n2", request, last).body;
     EXPECT_EQ(Listed(reply), expected) << "the session must not move the position";
@@ -164,25 +182,26 @@ TEST_F(Listings, AWatcherWaitsForItsKeysOnly) {
 TEST_F(Listings, AWatcherIsAnsweredAfterAMinute) {
   const int64_t began = cluster_.now_ms();
   EXPECT_EQ(ChangesIn(cluster_.Ask("n2", ChangesOf("a", {}, 3'600'000), 61'000)),
-            (kv::ChangePage{{}, Position(), true}));
+            (protocol::ChangePage{{}, Position(), true}));
   EXPECT_EQ(cluster_.now_ms() - began, 60'000);
 }
 
 TEST_F(Listings, AnExpiryIsAChange) {
-  cluster_.Ask("n1", WriteRequest{kv::Write{Text("a"), "1", {}, 300}});
-  const kv::ChangePage page = ChangesIn(cluster_.Ask("n3", ChangesOf("a", Position(), 5'000)));
+  cluster_.Ask("n1", WriteRequest{protocol::Write{Text("a"), "1", {}, 300}});
+  const protocol::ChangePage page =
+      ChangesIn(cluster_.Ask("n3", ChangesOf("a", Position(), 5'000)));
   ASSERT_EQ(page.changes.size(), 1u);
-  EXPECT_EQ(page.changes[0].kind, kv::Change::Kind::kExpire);
+  EXPECT_EQ(page.changes[0].kind, protocol::Change::Kind::kExpire);
 }
 
 TEST_F(Listings, AQuietKeyIsNotCompacted) {
-  const kv::Session before = Position();
+  const protocol::Session before = Position();
   const int64_t woken = cluster_.Send("n2", ChangesOf("a", before, 5'000));
   const int64_t quiet = cluster_.Send("n2", ChangesOf("b", before, 5'000));
   Flood();
-  const kv::Session last = Set("a", "1");
+  const protocol::Session last = Set("a", "1");
   EXPECT_EQ(Listed(Await(woken)), R"("a"=1 )");
-  EXPECT_EQ(ChangesIn(Await(quiet)), (kv::ChangePage{{}, last, true}));
+  EXPECT_EQ(ChangesIn(Await(quiet)), (protocol::ChangePage{{}, last, true}));
   ExpectCompacted(cluster_.Ask("n2", ChangesOf("b", before)));
   ExpectCompacted(cluster_.Ask("n2", ChangesRequest{{.from_start = true}}));
 }
@@ -208,7 +227,7 @@ TEST_F(Listings, ASnapshotHidesNoChange) {
 }
 
 TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
-  const kv::Session before = Position();
+  const protocol::Session before = Position();
   Set("a", "1");
   for (const bool with_snapshot : {false, true}) {
     while (with_snapshot && !cluster_.node("n2").raft().snapshot()) Flood(1);
@@ -223,17 +242,17 @@ TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
 }
 
 TEST_F(Listings, APositionIsJudgedAsASessionIs) {
-  const kv::Session good = Set("a", "1");
-  const kv::Session later = Set("a", "2");
-  const kv::Session lost{good.cluster, good.index, good.term, good.stamp + 1};
-  const kv::Session future{good.cluster, 1'000, good.term, good.stamp};
-  const kv::Session other{good.cluster + 1, 1'000, good.term, good.stamp};
+  const protocol::Session good = Set("a", "1");
+  const protocol::Session later = Set("a", "2");
+  const protocol::Session lost{good.cluster, good.index, good.term, good.stamp + 1};
+  const protocol::Session future{good.cluster, 1'000, good.term, good.stamp};
+  const protocol::Session other{good.cluster + 1, 1'000, good.term, good.stamp};
   StarveN2();
-  const kv::Session unseen = Set("a", "3");
-  const kv::Session unseen_lost{good.cluster, unseen.index, good.term, good.stamp + 1};
+  const protocol::Session unseen = Set("a", "3");
+  const protocol::Session unseen_lost{good.cluster, unseen.index, good.term, good.stamp + 1};
   for (const char* const node : {"n1", "n2", "n3"}) {
     SCOPED_TRACE(node);
-    const auto ask = [&](const kv::Session& since, const kv::Session& session) {
+    const auto ask = [&](const protocol::Session& since, const protocol::Session& session) {
       return cluster_.AskInSession(node, ChangesOf("a", since, 5'000), session);
     };
     ExpectRefused(ask(lost, later), Reason::kTokenLostHistory);
@@ -306,7 +325,7 @@ TEST_F(Listings, AWatcherAtAFollowerThatStaysBehindGetsItsChange) {
 }
 
 TEST_F(Listings, ALateAnswerOfTheLeaderHidesNoChange) {
-  const kv::Session before = Position();
+  const protocol::Session before = Position();
   cluster_.route = [](const PeerMessage& message) {
     if (Asks<ReadIndexRequest>(message)) return std::vector<Duration>();
     return std::vector{Duration::Millis(Tells<ReadServed>(message) ? 200 : 0)};

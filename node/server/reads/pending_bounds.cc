@@ -6,6 +6,9 @@
 
 namespace tidemark::server {
 
+using protocol::Error;
+using protocol::IfBehind;
+
 // A linearizable read waits as long as a `read`, unless it asks for less. Others give a question
 // time for one repetition.
 void PendingRywReads::Bound(Read* read) {

@@ -19,8 +19,8 @@ void PendingRywReads::CountIfPrevented(const Read& read, std::optional<std::stri
   }
 }
 
-kv::LogIndex PendingRywReads::ModIndexOf(const Read& read) const {
-  return node_.state().MetaOf(read.request.key).value_or(kv::KeyMeta()).mod_index;
+protocol::LogIndex PendingRywReads::ModIndexOf(const Read& read) const {
+  return node_.state().MetaOf(read.request.key).value_or(protocol::KeyMeta()).mod_index;
 }
 
 }  // namespace tidemark::server

@@ -7,6 +7,16 @@
 #include "node/server/refusals.h"
 
 namespace tidemark::server {
+
+using protocol::ChangesOk;
+using protocol::ChangesRequest;
+using protocol::ClientRef;
+using protocol::IfBehind;
+using protocol::ReadBounds;
+using protocol::RywReadRequest;
+using protocol::ScanOk;
+using protocol::ScanRequest;
+
 namespace {
 
 constexpr Duration kLongestWaitForChanges = Duration::Millis(60'000);
@@ -37,10 +47,10 @@ void PendingRywReads::Add(ClientRef&& from, ChangesRequest&& request, const Toke
       std::make_unique<Listing>(Listing{.watch = std::move(watch), .until = until}));
 }
 
-void PendingRywReads::ServeListing(Read* read, server::Served&& served) {
+void PendingRywReads::ServeListing(Read* read, protocol::Served&& served) {
   const Listing& listing = *read->listing;
   const std::optional<Duration>& bound = read->request.bounds.max_staleness;
-  const raft::Index now = bound ? std::max(read->need, freshness_.read_index()) : read->need;
+  const Index now = bound ? std::max(read->need, freshness_.read_index()) : read->need;
   size_t work = 0;
   ReadServed found = listing.scan ? ListKeys(node_, *listing.scan, &work)
                                   : ListChanges(node_, history_, *listing.watch, now, &work);
@@ -50,7 +60,7 @@ void PendingRywReads::ServeListing(Read* read, server::Served&& served) {
   ReplyListing(read, std::move(found), std::move(served), is_fresh);
 }
 
-void PendingRywReads::ReplyListing(Read* read, ReadServed&& found, server::Served&& served,
+void PendingRywReads::ReplyListing(Read* read, ReadServed&& found, protocol::Served&& served,
                                    bool is_fresh) {
   const ReadBounds& bounds = read->request.bounds;
   if (read->listing->scan) {
@@ -58,14 +68,14 @@ void PendingRywReads::ReplyListing(Read* read, ReadServed&& found, server::Serve
                  found.session);
   }
   if (found.compacted) return Reply(read, Compacted(served, *found.compacted));
-  kv::ChangePage& page = *found.changes;
+  protocol::ChangePage& page = *found.changes;
   const bool may_wait = node_.now() < read->listing->until && !draining_;
   if (page.changes.empty() && page.complete && may_wait) return AwaitChange(read, page.since);
   page.complete = page.complete && is_fresh;
   Reply(read, ChangesOk{std::move(page), std::move(served), bounds}, found.session);
 }
 
-void PendingRywReads::AwaitChange(Read* read, const kv::Session& since) {
+void PendingRywReads::AwaitChange(Read* read, const protocol::Session& since) {
   if (!MayWatch(*read)) return Reply(read, TooManyWatchers(node_));
   Listing& listing = *read->listing;
   listing.has_waited = true;

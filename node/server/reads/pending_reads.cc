@@ -13,6 +13,12 @@
 
 namespace tidemark::server {
 
+using protocol::ClientRef;
+using protocol::Error;
+using protocol::ReadOk;
+using protocol::ReadRequest;
+using protocol::ReplyBody;
+
 PendingReads::PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* clients,
                            PeerPort* peers, ReadIndexPort* read_index)
     : node_(*node),
@@ -23,9 +29,9 @@ PendingReads::PendingReads(const NodeView* node, const PendingWrites* writes, Re
 
 void PendingReads::Add(ClientRef&& from, ReadRequest&& request, const Token& token) {
   // Applied entries are committed, so no leader is needed to judge the session against them.
-  const kv::Verdict verdict = VerdictOn(node_, token);
-  if (verdict != kv::Verdict::kHolds) {
-    const raft::Index need(token->index);
+  const protocol::Verdict verdict = VerdictOn(node_, token);
+  if (verdict != protocol::Verdict::kHolds) {
+    const Index need(token->index);
     return clients_.Reply(std::move(from),
                           RefusedRead(verdict, token, need, node_.leader(), node_.applied()));
   }
@@ -43,7 +49,7 @@ void PendingReads::Ask(Pending* read) {
   TM_ASSERT(!read->read_index);
   pending_.ScheduleRetry(read, Time::Never());
   if (node_.leads()) return Confirm(read);
-  const raft::NodeId leader = node_.leader();
+  const NodeId leader = node_.leader();
   if (leader.empty()) return;
   pending_.ScheduleRetry(read, node_.NextRetry());
   peers_.Ask(leader, read->number, ReadIndexRequest{});
@@ -73,7 +79,7 @@ void PendingReads::AbandonConfirmation(const Pending& read) {
   read_index_.Abandon(read.read_id);
 }
 
-bool PendingReads::Confirmed(uint64_t read_id, raft::Index read_index) {
+bool PendingReads::Confirmed(uint64_t read_id, Index read_index) {
   const auto shared = by_read_id_.find(read_id);
   if (shared == by_read_id_.end()) return false;
   const auto reads = std::move(shared->second.reads);
@@ -85,7 +91,7 @@ bool PendingReads::Confirmed(uint64_t read_id, raft::Index read_index) {
 
 bool PendingReads::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
-void PendingReads::ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash) {
+void PendingReads::ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash) {
   Pending* const read = pending_.Find(number);
   if (read == nullptr || read->read_index) return;
   pending_.ScheduleRetry(read, Time::Never());
@@ -100,7 +106,7 @@ void PendingReads::ReadIndexKnown(uint64_t number, raft::Index read_index, raft:
 }
 
 void PendingReads::ServeWhenApplied(Pending* read) {
-  const raft::Index read_index = *read->read_index;
+  const Index read_index = *read->read_index;
   if (node_.applied() >= read_index && !clients_.said_enough()) return ServeOrRefuse(read);
   by_read_index_.emplace(read_index, read->number);
 }
@@ -144,11 +150,11 @@ void PendingReads::ServeOrRefuse(Pending* read) {
     return Ask(read);
   }
   if (!read->token) return Serve(read);
-  const raft::Index applied = node_.applied();
-  const kv::Verdict verdict = node_.state().history().Judge(*read->token, applied.value());
-  if (verdict == kv::Verdict::kHolds) return Serve(read);
+  const Index applied = node_.applied();
+  const protocol::Verdict verdict = node_.state().history().Judge(*read->token, applied.value());
+  if (verdict == protocol::Verdict::kHolds) return Serve(read);
   const std::unique_ptr<Pending> refused = Remove(read);
-  const raft::Index need(refused->token->index);
+  const Index need(refused->token->index);
   clients_.Reply(std::move(refused->from),
                  RefusedRead(verdict, refused->token, need, node_.leader(), applied));
 }
@@ -162,7 +168,7 @@ void PendingReads::Serve(Pending* pending) {
     return clients_.Reply(std::move(read->from), LevelTooLow(node_));
   }
   const std::optional<std::string_view> value = node_.state().Get(read->key);
-  const std::optional<kv::Session> session = node_.SessionFor(read->from);
+  const std::optional<protocol::Session> session = node_.SessionFor(read->from);
   if (!value) {
     Error error = KeyMissing(read->key);
     if (read->meta) error.mod_index = 0;
@@ -187,7 +193,7 @@ void PendingReads::Expire(Time until) {
   WritesFinished();  // the writes that it waited for may have expired together with a read
   while (Pending* const read = pending_.NextExpired(until)) {
     AbandonConfirmation(*read);
-    clients_.Reply(std::move(Remove(read)->from), NoLeader(node_, raft::Index()));
+    clients_.Reply(std::move(Remove(read)->from), NoLeader(node_, Index()));
   }
 }
 

@@ -30,15 +30,15 @@ class PendingReads {
 
   // Call this before the first read of a step.
   void BeginStep() { read_id_of_step_ = 0; }
-  void Add(ClientRef&& from, ReadRequest&& request, const Token& token);
+  void Add(protocol::ClientRef&& from, protocol::ReadRequest&& request, const Token& token);
 
   // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
   // leadership was lost before that. Returns false if the read does not belong to this table.
-  bool Confirmed(uint64_t read_id, raft::Index read_index);
+  bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
   // The leader, which may be this node, has confirmed for question `number` that it leads, and that
   // the read index is `read_index`, where its log has this `hash`.
-  void ReadIndexKnown(uint64_t number, raft::Index read_index, raft::HistoryHash hash);
+  void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
   void LeaderChanged();
   // Answers what could not be answered before: applied() has risen, or a new step has begun.
   void Advanced();
@@ -61,14 +61,14 @@ class PendingReads {
 
  private:
   struct Pending : OutstandingRequest {
-    ClientRef from;
+    protocol::ClientRef from;
     std::string key;
     bool meta = false;
     Token token;
-    std::optional<raft::Index> read_index;  // once confirmed; served when this is applied
-    raft::HistoryHash read_hash;            // of the entry there, at the leader
-    raft::ClusterId cluster;                // whose leader has confirmed it
-    uint64_t read_id = 0;                   // raft's id, if this node leads; otherwise zero
+    std::optional<Index> read_index;  // once confirmed; served when this is applied
+    raft::HistoryHash read_hash;      // of the entry there, at the leader
+    ClusterId cluster;                // whose leader has confirmed it
+    uint64_t read_id = 0;             // raft's id, if this node leads; otherwise zero
 
     size_t SizeBytes() const;
   };
@@ -105,7 +105,7 @@ class PendingReads {
   absl::flat_hash_map<uint64_t, Shared> by_read_id_;
   uint64_t read_id_of_step_ = 0;  // what the reads of this step share; zero if there is none yet
   // Confirmed reads whose index is not applied yet, or that are not answered yet.
-  std::multimap<raft::Index, uint64_t> by_read_index_;
+  std::multimap<Index, uint64_t> by_read_index_;
   // The numbers of confirmed reads that wait for earlier writes, sorted.
   std::deque<uint64_t> after_writes_;
 };

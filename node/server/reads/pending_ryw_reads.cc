@@ -16,6 +16,17 @@
 
 namespace tidemark::server {
 
+using protocol::ClientRef;
+using protocol::Error;
+using protocol::Explanation;
+using protocol::ReadBounds;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::RywReadOk;
+using protocol::RywReadRequest;
+using protocol::ServedByFollower;
+using protocol::ServedByLeader;
+
 PendingRywReads::PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
                                  ReadIndexPort* read_index, Freshness* freshness,
                                  const ChangeHistory* history)
@@ -82,7 +93,7 @@ PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming
       pending_.Add(number, node_.NewExpiry(), std::make_unique<Pending>(incoming));
   if (read->need > node_.applied()) by_need_.emplace(read->need, number);
   if (read->token && read->token->index > node_.applied().value()) {
-    by_token_.emplace(raft::Index(read->token->index), number);
+    by_token_.emplace(Index(read->token->index), number);
   }
   // A woken watcher arrives after the step has passed its deadlines.
   if (read->wait_until > node_.now()) by_wait_.emplace(read->wait_until, number);
@@ -96,7 +107,7 @@ PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming
 std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read) {
   const uint64_t number = read->number;
   by_need_.erase({read->need, number});
-  if (read->token) by_token_.erase({raft::Index(read->token->index), number});
+  if (read->token) by_token_.erase({Index(read->token->index), number});
   hopeful_.erase({read->need, number});
   postponed_[PortFor(*read).kind()].erase(number);
   by_wait_.erase({read->wait_until, number});
@@ -129,7 +140,7 @@ Prospect PendingRywReads::ProspectOf(const Read& read) const {
 }
 
 RywSituation PendingRywReads::SituationOf(const Read& read) const {
-  RywSituation situation{.refused = VerdictOn(node_, Judged(read)) != kv::Verdict::kHolds,
+  RywSituation situation{.refused = VerdictOn(node_, Judged(read)) != protocol::Verdict::kHolds,
                          .leads = node_.leads(),
                          .applied = node_.applied(),
                          .need = read.need,
@@ -210,7 +221,7 @@ void PendingRywReads::Answer(RywDecision decision, Read* read) {
       return ServeProved(read);
     case RywDecision::kServeAsLeader:
       CountServed(*read, &counters_.as_leader);
-      return Serve(read, MakeVariant<server::Served>([this] {
+      return Serve(read, MakeVariant<protocol::Served>([this] {
                      return ServedByLeader{node_.self(), Reason::kServedByLeader};
                    }));
     case RywDecision::kConfirm:
@@ -255,7 +266,7 @@ void PendingRywReads::Explain(RywDecision decision, Read* read) const {
   const bool serves = AnsweredAtOnce(decision);
   if (serves && read->explanation) return;
   const Prospect prospect = ProspectOf(*read);
-  const raft::Index last = node_.log().last_index();
+  const Index last = node_.log().last_index();
   read->explanation = Explanation{.decision = *Explained(decision),
                                   .applied_index = node_.applied(),
                                   .need = read->need,
@@ -273,7 +284,7 @@ ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
 }
 
 // Value, check and reported index belong together, because nothing is applied in between.
-void PendingRywReads::Serve(Read* read, server::Served&& served) {
+void PendingRywReads::Serve(Read* read, protocol::Served&& served) {
   TM_ASSERT(node_.applied() >= read->need);
   if (read->listing) return ServeListing(read, std::move(served));
   if (read->mod_index_before && *read->mod_index_before != ModIndexOf(*read)) {
@@ -287,7 +298,7 @@ void PendingRywReads::Serve(Read* read, server::Served&& served) {
 void PendingRywReads::ServeProved(Read* read) {
   TM_ASSERT(read->token);
   ServedByFollower served = ServedHere(*read);
-  served.proved_index = raft::Index(read->token->index);
+  served.proved_index = Index(read->token->index);
   const std::string& key = read->request.key;
   const std::optional<std::string_view> value = proved_.Get(*read->token, key);
   CountServed(*read, &counters_.proved);
@@ -296,8 +307,8 @@ void PendingRywReads::ServeProved(Read* read) {
              read->request.meta ? proved_.MetaOf(key) : std::nullopt);
 }
 
-void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader,
-                             raft::Index committed) {
+void PendingRywReads::Refuse(Read* read, protocol::Verdict verdict, const NodeId& leader,
+                             Index committed) {
   const Token& judged = Judged(*read);
   Error error = RefusedRead(verdict, judged, read->need, leader, committed);
   if (&judged != &read->token) error.text.insert(0, "body.since is judged as a session is: ");
@@ -307,9 +318,9 @@ void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId
 
 // Flattened, because most reads end here.
 [[gnu::flatten]] void PendingRywReads::ReplyValue(Read* read, std::optional<std::string_view> value,
-                                                  server::Served&& served,
-                                                  const std::optional<kv::Session>& session,
-                                                  const std::optional<kv::KeyMeta>& meta) {
+                                                  protocol::Served&& served,
+                                                  const std::optional<protocol::Session>& session,
+                                                  const std::optional<protocol::KeyMeta>& meta) {
   const ReadBounds& bounds = read->request.bounds;
   if (!value) {
     Error error = KeyMissing(read->request.key);
@@ -324,7 +335,7 @@ void PendingRywReads::Refuse(Read* read, kv::Verdict verdict, const raft::NodeId
 }
 
 void PendingRywReads::Reply(Read* read, ReplyBody&& body,
-                            const std::optional<kv::Session>& session) {
+                            const std::optional<protocol::Session>& session) {
   PortFor(*read).Reply(std::move(read->from), std::move(body), session, read->explanation);
 }
 
@@ -385,7 +396,7 @@ void PendingRywReads::Forward(Pending* read, Reason reason) {
   peers_.Ask(node_.leader(), read->number, std::move(ask));
 }
 
-bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
+bool PendingRywReads::Confirmed(uint64_t read_id, Index committed) {
   auto known = by_read_id_.find(read_id);
   if (known == by_read_id_.end()) return false;
   Pending* const read = pending_.Find(known->second);
@@ -393,7 +404,7 @@ bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
   by_read_id_.erase(known);
   if (read->need > committed) {
     const std::unique_ptr<Pending> refused = Remove(read);
-    const kv::Verdict verdict = VerdictBeyond(committed, node_.cluster(), Judged(*refused));
+    const protocol::Verdict verdict = VerdictBeyond(committed, node_.cluster(), Judged(*refused));
     Refuse(refused.get(), verdict, node_.self(), committed);
   } else if (read->need <= node_.applied()) {
     DecideAgain(read);
@@ -405,7 +416,7 @@ bool PendingRywReads::Confirmed(uint64_t read_id, raft::Index committed) {
 // The read is decided again when there is a leader.
 bool PendingRywReads::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; }
 
-void PendingRywReads::Served(uint64_t number, const raft::NodeId& leader, ReadServed&& served) {
+void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&& served) {
   Pending* const pending = pending_.Find(number);
   if (pending == nullptr || (pending->listing && !Answers(served, *pending->listing))) return;
   const std::unique_ptr<Pending> read = Remove(pending);
@@ -421,15 +432,14 @@ void PendingRywReads::Served(uint64_t number, const raft::NodeId& leader, ReadSe
   ReplyValue(read.get(), served.value, std::move(by), served.session, served.meta);
 }
 
-void PendingRywReads::Refused(uint64_t number, const raft::NodeId& leader,
-                              const ReadRefused& refused) {
+void PendingRywReads::Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused) {
   Pending* const read = pending_.Find(number);
   if (read != nullptr) Refuse(Remove(read).get(), refused.verdict, leader, refused.committed);
 }
 
 // A confirmed reply covers everything that was committed when the leader was asked. So it decides
 // only about reads that had arrived by then.
-void PendingRywReads::CatchUpAnswered(uint64_t number, const raft::NodeId& leader,
+void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
                                       const CatchUpReply& reply) {
   const std::optional<Time> asked_at = catch_up_requests_.Answered(number);
   if (!asked_at) return;
@@ -444,7 +454,8 @@ void PendingRywReads::CatchUpAnswered(uint64_t number, const raft::NodeId& leade
   for (const uint64_t one : asked_for) {
     Pending* const read = pending_.Find(one);
     if (reply.confirmed && read->need > reply.committed) {
-      const kv::Verdict verdict = VerdictBeyond(reply.committed, reply.cluster, Judged(*read));
+      const protocol::Verdict verdict =
+          VerdictBeyond(reply.committed, reply.cluster, Judged(*read));
       Refuse(Remove(read).get(), verdict, leader, reply.committed);
     } else {
       DecideAgain(read);
@@ -465,7 +476,7 @@ void PendingRywReads::LogChanged() {
   const raft::Log& log = node_.log();
   if (log.last() == log_seen_) return;
   // Replaced entries may now be those that a session names.
-  const raft::Index from = log.Matches(log_seen_) ? log_seen_.index : raft::Index();
+  const Index from = log.Matches(log_seen_) ? log_seen_.index : Index();
   const bool was_empty = !log_seen_.index;
   log_seen_ = log.last();
   // Only now does the node know the level, and so whether these reads may go to the leader.

@@ -38,21 +38,21 @@ class PendingRywReads {
   // Call this at the beginning of each step.
   void BeginStep() { proved_.BeginStep(); }
   // With a `listing`, that is read instead of the request's key.
-  void Add(ClientRef&& from, RywReadRequest&& request, const Token& token,
+  void Add(protocol::ClientRef&& from, protocol::RywReadRequest&& request, const Token& token,
            std::unique_ptr<Listing> listing = nullptr);
-  void Add(ClientRef&& from, ScanRequest&& request, const Token& token);
-  void Add(ClientRef&& from, ChangesRequest&& request, const Token& token);
+  void Add(protocol::ClientRef&& from, protocol::ScanRequest&& request, const Token& token);
+  void Add(protocol::ClientRef&& from, protocol::ChangesRequest&& request, const Token& token);
 
   // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
   // leadership was lost before that. Returns false if the read does not belong to this table.
-  bool Confirmed(uint64_t read_id, raft::Index committed);
+  bool Confirmed(uint64_t read_id, Index committed);
   bool Lost(uint64_t read_id);
   // The leader's answers to question `number`: it has served the read; it has refused the read's
   // session or index, which does not belong to its history; or it says what is committed, which
   // concerns all reads that wait.
-  void Served(uint64_t number, const raft::NodeId& leader, ReadServed&& served);
-  void Refused(uint64_t number, const raft::NodeId& leader, const ReadRefused& refused);
-  void CatchUpAnswered(uint64_t number, const raft::NodeId& leader, const CatchUpReply& reply);
+  void Served(uint64_t number, const NodeId& leader, ReadServed&& served);
+  void Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused);
+  void CatchUpAnswered(uint64_t number, const NodeId& leader, const CatchUpReply& reply);
   // The role, the term or the leader has changed: decides about every read again.
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
@@ -92,24 +92,24 @@ class PendingRywReads {
   // What deciding and answering a read needs. It only refers to the request, because most reads are
   // answered when they arrive, and need no copy.
   struct Read {
-    ClientRef& from;
-    RywReadRequest& request;
+    protocol::ClientRef& from;
+    protocol::RywReadRequest& request;
     const Token& token;
-    raft::Index need;
+    Index need;
     Time arrived;
     Time wait_until;
-    std::optional<Explanation> explanation;
+    std::optional<protocol::Explanation> explanation;
     std::unique_ptr<Listing> listing;
     Moment fresh_as_of;                  // what its bound demands, if it has one
     Time patient_until = Time::Never();  // so long it waits for that
     // If it had to wait: the version that its key had here when it arrived.
-    std::optional<kv::LogIndex> mod_index_before;
+    std::optional<protocol::LogIndex> mod_index_before;
 
     bool watches() const { return listing != nullptr && listing->watch; }
     // Health checks and the judging of tokens read the key "".
     bool IsCounted() const { return !watches() && std::string_view(request.key) != R"("")"; }
     bool NeedsLevel2() const {
-      return listing != nullptr || request.meta || request.bounds != ReadBounds();
+      return listing != nullptr || request.meta || request.bounds != protocol::ReadBounds();
     }
     bool NeedsCluster() const {
       return from.in_session || listing != nullptr || request.bounds.max_staleness;
@@ -117,8 +117,8 @@ class PendingRywReads {
   };
   // The request of a read that waits.
   struct Kept {
-    ClientRef kept_from;
-    RywReadRequest kept_request;
+    protocol::ClientRef kept_from;
+    protocol::RywReadRequest kept_request;
     Token kept_token;
   };
   struct Pending : OutstandingRequest, private Kept, Read {
@@ -129,14 +129,14 @@ class PendingRywReads {
 
     // The question about this read that the leader has not answered yet.
     enum class Asked { kNothing, kCatchUpRequest, kServe } asked = Asked::kNothing;
-    uint64_t read_id = 0;                     // raft's id, if this node leads; otherwise zero
-    Reason reason = Reason::kFollowerBehind;  // why it was forwarded
+    uint64_t read_id = 0;  // raft's id, if this node leads; otherwise zero
+    protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why it was forwarded
     bool patience_set = false;
     Time first_forwarded = Time::Never();
 
     size_t SizeBytes() const;
   };
-  using ByIndex = std::set<std::pair<raft::Index, uint64_t>>;
+  using ByIndex = std::set<std::pair<Index, uint64_t>>;
 
   ReplyPort PortFor(const Read& read) const {
     return read.listing ? clients_.For(ClassOf(read.listing->scan, read.listing->watch)) : clients_;
@@ -161,28 +161,29 @@ class PendingRywReads {
 
   // Answers a read that is not, or no longer, in the table. REQUIRES: AnsweredAtOnce(decision).
   void Answer(RywDecision decision, Read* read);
-  ServedByFollower ServedHere(const Read& read) const;
-  void Serve(Read* read, server::Served&& served);
+  protocol::ServedByFollower ServedHere(const Read& read) const;
+  void Serve(Read* read, protocol::Served&& served);
   void ServeProved(Read* read);
-  void Refuse(Read* read, kv::Verdict verdict, const raft::NodeId& leader, raft::Index committed);
+  void Refuse(Read* read, protocol::Verdict verdict, const NodeId& leader, Index committed);
   // Replies with `value`, or with an error if the key is missing.
-  void ReplyValue(Read* read, std::optional<std::string_view> value, server::Served&& served,
-                  const std::optional<kv::Session>& session,
-                  const std::optional<kv::KeyMeta>& meta);
+  void ReplyValue(Read* read, std::optional<std::string_view> value, protocol::Served&& served,
+                  const std::optional<protocol::Session>& session,
+                  const std::optional<protocol::KeyMeta>& meta);
   // Count a read that is served, or refused, in this way.
   void CountServed(const Read& read, uint64_t* way);
   static void CountRefused(const Read& read, uint64_t* way) { *way += read.IsCounted() ? 1 : 0; }
   // Counts the read if this node's state at its arrival would not have given `value`.
   void CountIfPrevented(const Read& read, std::optional<std::string_view> value);
-  kv::LogIndex ModIndexOf(const Read& read) const;
-  Error Overdue(const Read& read);
-  void Reply(Read* read, ReplyBody&& body, const std::optional<kv::Session>& session = {});
+  protocol::LogIndex ModIndexOf(const Read& read) const;
+  protocol::Error Overdue(const Read& read);
+  void Reply(Read* read, protocol::ReplyBody&& body,
+             const std::optional<protocol::Session>& session = {});
 
   // pending_listings.cc
-  void ServeListing(Read* read, server::Served&& served);
+  void ServeListing(Read* read, protocol::Served&& served);
   // `is_fresh`: the bound holds for what was `found` even if it counts back from now.
-  void ReplyListing(Read* read, ReadServed&& found, server::Served&& served, bool is_fresh);
-  void AwaitChange(Read* read, const kv::Session& since);
+  void ReplyListing(Read* read, ReadServed&& found, protocol::Served&& served, bool is_fresh);
+  void AwaitChange(Read* read, const protocol::Session& since);
   bool MayWatch(const Read& read) const;
 
   // REQUIRES: not AnsweredAtOnce(decision).
@@ -191,7 +192,7 @@ class PendingRywReads {
   void AwaitEntries(Pending* read);
   void AwaitFreshness(Pending* read);
   void LimitWait(Pending* read);
-  void Forward(Pending* read, Reason reason);
+  void Forward(Pending* read, protocol::Reason reason);
   bool MayAsk(const Pending& read, Pending::Asked what) const;
   void SetAsked(Pending* read, Pending::Asked what);
 

@@ -14,9 +14,9 @@ namespace {
 constexpr uint64_t kMaxEntriesAhead = 1000;
 
 // Returns the stamp of the term of the entry at `index`, or zero if it has none.
-raft::Stamp StampAt(const NodeView& node, raft::Index index) {
+raft::Stamp StampAt(const NodeView& node, Index index) {
   const raft::Log& log = node.log();
-  const raft::Index first = log.FirstOfTermAt(index);
+  const Index first = log.FirstOfTermAt(index);
   if (first <= node.applied()) {
     const kv::History& history = node.state().history();
     return history.empty() ? raft::Stamp() : raft::Stamp(history.At(first.value()).stamp);
@@ -29,23 +29,23 @@ raft::Stamp StampAt(const NodeView& node, raft::Index index) {
 
 // A copy of `state` copies a list before it adds the first element.
 uint64_t CopiedBytes(const AppliedCommand& done, const kv::StateMachine& state) {
-  const auto* const txn = std::get_if<kv::Txn>(&done.command.operation);
+  const auto* const txn = std::get_if<protocol::Txn>(&done.command.operation);
   if (txn == nullptr) return 0;
   uint64_t copied = 0;
-  for (const kv::TxnOp& op : txn->ops) {
-    if (op.kind == kv::TxnOp::Kind::kAppend) copied += state.Get(op.key).value_or("").size();
+  for (const protocol::TxnOp& op : txn->ops) {
+    if (op.kind == protocol::TxnOp::Kind::kAppend) copied += state.Get(op.key).value_or("").size();
   }
   return copied;
 }
 
 }  // namespace
 
-bool Proves(const NodeView& node, const kv::Session& session) {
+bool Proves(const NodeView& node, const protocol::Session& session) {
   const raft::Log& log = node.log();
-  const raft::Index index(session.index);
+  const Index index(session.index);
   if (index < node.applied() || index > log.last_index()) return false;
   if (index.value() - node.applied().value() > kMaxEntriesAhead) return false;
-  if (!log.Matches({raft::Term(session.term), index})) return false;
+  if (!log.Matches({Term(session.term), index})) return false;
   if (StampAt(node, index).value() != session.stamp) return false;
   const raft::Configuration* configuration = log.ConfigurationAt(index);
   return configuration != nullptr && configuration->cluster.value() == session.cluster;
@@ -63,11 +63,11 @@ bool ProvedState::MayExecuteMore() const {
   return limit == 0 || executed_bytes_ < limit;
 }
 
-bool ProvedState::Reach(const kv::Session& session) {
+bool ProvedState::Reach(const protocol::Session& session) {
   const raft::Log& log = node_.log();
-  const raft::Index end(session.index);
+  const Index end(session.index);
   TM_ASSERT(node_.applied() <= end);
-  TM_ASSERT(log.Matches({raft::Term(session.term), end}));
+  TM_ASSERT(log.Matches({Term(session.term), end}));
   // The entries that were executed ahead may have been replaced since, or may be beyond this
   // session.
   const bool goes_on =
@@ -75,7 +75,7 @@ bool ProvedState::Reach(const kv::Session& session) {
   if (!goes_on) Begin();
   while (at_.index < end) {
     if (!MayExecuteMore()) return false;
-    const raft::Index next = at_.index.Next();
+    const Index next = at_.index.Next();
     const std::optional<AppliedCommand> done = ApplyAt(log, next, machine_.get());
     at_ = log.At(next)->at;
     hash_ = log.HashAt(next);
@@ -86,9 +86,9 @@ bool ProvedState::Reach(const kv::Session& session) {
   return true;
 }
 
-std::optional<std::string_view> ProvedState::Get(const kv::Session& session,
+std::optional<std::string_view> ProvedState::Get(const protocol::Session& session,
                                                  const std::string& key) const {
-  TM_ASSERT(at_.index == raft::Index(session.index));
+  TM_ASSERT(at_.index == Index(session.index));
   return machine_->Get(key);
 }
 

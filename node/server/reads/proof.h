@@ -18,7 +18,7 @@ namespace tidemark::server {
 
 // Returns whether this node's log has the entry that `session` names, in the session's cluster.
 // Only looks from applied() on, and not too far ahead of it.
-bool Proves(const NodeView& node, const kv::Session& session);
+bool Proves(const NodeView& node, const protocol::Session& session);
 
 // The state up to an entry that a session proves to be committed: a copy-on-write fork of the
 // applied state, on which the proved entries are executed. Neither the applied state nor the commit
@@ -31,12 +31,15 @@ class ProvedState {
   void BeginStep();
   // Executes the entries up to session.index. Returns false if this step has executed enough before
   // it got there. REQUIRES: Proves(node, session).
-  bool Reach(const kv::Session& session);
+  bool Reach(const protocol::Session& session);
   // Returns the value of `key` after the entry at session.index, or nullopt if it has none. The
   // result is valid until the next call or step. REQUIRES: Reach(session) has just returned true.
-  std::optional<std::string_view> Get(const kv::Session& session, const std::string& key) const;
+  std::optional<std::string_view> Get(const protocol::Session& session,
+                                      const std::string& key) const;
   // The same for its version.
-  std::optional<kv::KeyMeta> MetaOf(const std::string& key) const { return machine_->MetaOf(key); }
+  std::optional<protocol::KeyMeta> MetaOf(const std::string& key) const {
+    return machine_->MetaOf(key);
+  }
 
  private:
   void Begin();
@@ -45,7 +48,7 @@ class ProvedState {
   const NodeView& node_;
   // Shared by reads, because many of them often follow one write.
   std::unique_ptr<kv::StateMachine> machine_;
-  raft::Index from_;             // the value of applied() when the copy was made
+  Index from_;                   // the value of applied() when the copy was made
   raft::LogPosition at_;         // the last entry that the copy has
   raft::HistoryHash hash_;       // of that entry
   uint64_t executed_bytes_ = 0;  // in this step: of the entries, and what they have read and copied

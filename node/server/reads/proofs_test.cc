@@ -12,6 +12,15 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::ReplyBody;
+using protocol::RywReadRequest;
+using protocol::ServedByFollower;
+using protocol::WriteRequest;
+
 namespace {
 
 class Proofs : public Sessions {};
@@ -25,7 +34,7 @@ TEST_F(Proofs, AFollowerServesWhatTheTokenProves) {
   EXPECT_EQ(ValueOf(read.body), "1");
   const ServedByFollower* served = Follower(read.body);
   ASSERT_NE(served, nullptr);
-  EXPECT_EQ(served->proved_index, raft::Index(wrote.session->index));
+  EXPECT_EQ(served->proved_index, Index(wrote.session->index));
   EXPECT_EQ(served->follower_applied_index.value(), applied);
   EXPECT_EQ(served->waited_ms, 0);
   EXPECT_EQ(read.session, wrote.session);
@@ -50,8 +59,8 @@ TEST_F(Proofs, AForgedTokenHurtsItsForgerOnly) {
   cluster_.Send("n1", Put("666"));
   AwaitThatNobodyFollowsN1();
   const uint64_t state = cluster_.node("n1").machine().Hash();
-  const raft::Index commit_index = cluster_.node("n1").raft().commit_index();
-  kv::Session forged = *before;
+  const Index commit_index = cluster_.node("n1").raft().commit_index();
+  protocol::Session forged = *before;
   forged.index = cluster_.node("n1").raft().log().last_index().value();
   ASSERT_GT(forged.index, before->index);
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", GetOwn(), forged).body), "666");
@@ -63,7 +72,7 @@ TEST_F(Proofs, AForgedTokenHurtsItsForgerOnly) {
 }
 
 TEST_F(Proofs, ADeletionIsProvedToo) {
-  const Token gone = cluster_.AskInSession("n1", WriteRequest{kv::Delete{"x"}, {}}).session;
+  const Token gone = cluster_.AskInSession("n1", WriteRequest{protocol::Delete{"x"}, {}}).session;
   const Reply read = cluster_.AskInSession("n2", GetOwn(), gone);
   EXPECT_EQ(AsError(read.body).code, ErrorCode::kKeyMissing) << ValueOf(read.body);
   ASSERT_TRUE(AsError(read.body).served);
@@ -82,15 +91,15 @@ class TwoUnheardOf : public Proofs {
     EXPECT_LT(cluster_.node("n2").applied().value(), first_.index) << "there is no gap";
   }
 
-  kv::Session first_;
-  kv::Session second_;
+  protocol::Session first_;
+  protocol::Session second_;
 };
 
 TEST_F(TwoUnheardOf, EachTokenProvesWhatItNamesAndNoMore) {
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n2", GetOwn(), second_).body), "2");
   const Reply read = cluster_.AskInSession("n2", GetOwn(), first_);
   ASSERT_NE(Follower(read.body), nullptr);
-  EXPECT_EQ(Follower(read.body)->proved_index, raft::Index(first_.index));
+  EXPECT_EQ(Follower(read.body)->proved_index, Index(first_.index));
   EXPECT_EQ(ValueOf(read.body), "1") << "as of the index that it was proved for";
 }
 
@@ -102,11 +111,11 @@ TEST_F(TwoUnheardOf, ATokenDoesNotProveTheWriteBehindIt) {
 // In the follower's log, a new leader's first entry follows the entry in question.
 TEST_F(TwoUnheardOf, TheTermInWhichALogEndsProvesNothingOfWhatStandsBefore) {
   CutOffLeader();
-  const raft::NodeId leader = AwaitSuccessor();
-  const raft::NodeId node = leader == "n2" ? "n3" : "n2";
+  const NodeId leader = AwaitSuccessor();
+  const NodeId node = leader == "n2" ? "n3" : "n2";
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return Log(node).last().term.value() > first_.term; }));
   ASSERT_LT(cluster_.node(node).applied().value(), first_.index);
-  kv::Session forged = NameOf(node, Log(node).last_index());
+  protocol::Session forged = NameOf(node, Log(node).last_index());
   forged.index = first_.index;
   ExpectRefused(cluster_.AskInSession(node, GetOwn(), forged), Reason::kTokenLostHistory);
 }
@@ -114,12 +123,12 @@ TEST_F(TwoUnheardOf, TheTermInWhichALogEndsProvesNothingOfWhatStandsBefore) {
 // n1 executes its own uncommitted entry ahead for a client with a made-up token. Then the new
 // leader's entry replaces it, before n1 knows that it is committed.
 TEST_F(Proofs, WhatWasLookedAtAndIsLostIsNotSeenAgain) {
-  const kv::Session forged = MakeUpTokenOfN1sOwn();
+  const protocol::Session forged = MakeUpTokenOfN1sOwn();
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", GetOwn(), forged).body), "666");
   CutOffLeader();
-  const raft::NodeId leader = AwaitSuccessor();
+  const NodeId leader = AwaitSuccessor();
   cluster_.Partition({{"n1", leader}, {leader == "n2" ? "n3" : "n2"}});
-  const raft::Index index(forged.index);
+  const Index index(forged.index);
   ASSERT_TRUE(
       cluster_.AdvanceUntil([&] { return cluster_.node(leader).raft().commit_index() >= index; }));
   ASSERT_LT(cluster_.node("n1").applied(), index) << "it has heard of it already";
@@ -136,18 +145,18 @@ TEST(ProvedReads, ExecuteNoMoreThanAStepMay) {
   Cluster cluster(setup);
   cluster.Write("n1", "x", '"' + std::string(10'000, 'v') + '"');
   cluster.Advance(200);
-  const kv::Txn txn{{{kv::TxnOp::Kind::kRead, "x", ""}}};
+  const protocol::Txn txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}};
   std::vector<int64_t> sent;
   for (int i = 0; i < 20; ++i) sent.push_back(cluster.Send("n1", WriteRequest{txn}, std::nullopt));
   ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(sent.back()) != nullptr; }));
   const Token first = cluster.WholeAnswer(sent.front())->session;
   const Token last = cluster.WholeAnswer(sent.back())->session;
   ASSERT_LT(cluster.node("n2").applied().value(), first->index) << "there is no gap";
-  const int64_t much = cluster.Send("n2", RywReadRequest{"y", raft::Index(), true, {}}, last);
+  const int64_t much = cluster.Send("n2", RywReadRequest{"y", Index(), true, {}}, last);
   EXPECT_EQ(cluster.Answer(much), nullptr) << "it waits for the entries";
-  const int64_t also_much = cluster.Send("n2", RywReadRequest{"y", raft::Index(), true, {}}, last);
+  const int64_t also_much = cluster.Send("n2", RywReadRequest{"y", Index(), true, {}}, last);
   EXPECT_EQ(cluster.Answer(also_much), nullptr);
-  const int64_t little = cluster.Send("n2", RywReadRequest{"y", raft::Index(), true, {}}, first);
+  const int64_t little = cluster.Send("n2", RywReadRequest{"y", Index(), true, {}}, first);
   EXPECT_NE(cluster.Answer(little), nullptr);
   EXPECT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(also_much) != nullptr; }));
 }
@@ -166,7 +175,7 @@ TEST(ProvedReads, AreServedAsSoonAsTheEntryComes) {
   ASSERT_LT(cluster.node("n2").raft().log().last_index().value(), token->index);
   const Reply read = cluster.AskInSession("n2", GetOwn(), token);
   ASSERT_NE(Follower(read.body), nullptr);
-  EXPECT_EQ(Follower(read.body)->proved_index, raft::Index(token->index));
+  EXPECT_EQ(Follower(read.body)->proved_index, Index(token->index));
   EXPECT_LE(Follower(read.body)->waited_ms, 5);
 }
 
@@ -174,13 +183,13 @@ TEST(ProvedReads, AreServedAsSoonAsTheEntryComes) {
 TEST_F(Proofs, ALogThatWasReplacedIsLookedAtAgain) {
   CutOffLeader();
   for (int i = 0; i < 5; ++i) cluster_.Send("n1", Put("666"));
-  const raft::NodeId leader = AwaitSuccessor();
-  const raft::Index index = Log(leader).last_index();
+  const NodeId leader = AwaitSuccessor();
+  const Index index = Log(leader).last_index();
   ASSERT_TRUE(
       cluster_.AdvanceUntil([&] { return cluster_.node(leader).raft().commit_index() >= index; }));
   const Token token = NameOf(leader, index);
   cluster_.Partition({{leader}, {"n1", leader == "n2" ? "n3" : "n2"}});
-  const RywReadRequest patient{"x", raft::Index(), true, Duration::Millis(10'000)};
+  const RywReadRequest patient{"x", Index(), true, Duration::Millis(10'000)};
   const Reply read = cluster_.AskInSession("n1", patient, token);
   ASSERT_NE(Follower(read.body), nullptr) << ValueOf(read.body);
   EXPECT_EQ(Follower(read.body)->proved_index, index);
@@ -188,7 +197,7 @@ TEST_F(Proofs, ALogThatWasReplacedIsLookedAtAgain) {
 }
 
 TEST_F(Proofs, AnotherClustersTokenProvesNothing) {
-  kv::Session forged = MakeUpTokenOfN1sOwn();
+  protocol::Session forged = MakeUpTokenOfN1sOwn();
   ++forged.cluster;
   const int64_t asked = cluster_.Send("n1", GetOwn(), forged);
   cluster_.Advance(200);
@@ -196,7 +205,7 @@ TEST_F(Proofs, AnotherClustersTokenProvesNothing) {
 }
 
 TEST_F(Proofs, AWrongStampProvesNothing) {
-  kv::Session forged = MakeUpTokenOfN1sOwn();
+  protocol::Session forged = MakeUpTokenOfN1sOwn();
   ++forged.stamp;
   const int64_t asked = cluster_.Send("n1", GetOwn(), forged);
   cluster_.Advance(200);

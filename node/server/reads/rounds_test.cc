@@ -10,6 +10,10 @@
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {
+
+using protocol::Reason;
+using protocol::ReplyBody;
+
 namespace {
 
 using raft::AppendEntries;
@@ -27,7 +31,7 @@ class LeadsTwice : public Sessions {
  protected:
   LeadsTwice() : first_(Term("n1")) { EXPECT_EQ(cluster_.leader(), "n1"); }
 
-  raft::Term Term(const char* node) const { return cluster_.node(node).raft().term(); }
+  tidemark::Term Term(const char* node) const { return cluster_.node(node).raft().term(); }
 
   // Holds n1's messages to n2 for 40 rounds of its first term. n2 does not stand for election
   // meanwhile.
@@ -113,7 +117,7 @@ class LeadsTwice : public Sessions {
     EXPECT_FALSE(cluster_.node("n1").raft().leads()) << "nobody has followed it for 720 ms";
   }
 
-  const raft::Term first_;
+  const tidemark::Term first_;
   std::vector<PeerMessage> held_;
 };
 

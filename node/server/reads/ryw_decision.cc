@@ -3,6 +3,10 @@
 #include "common/base/assert.h"
 
 namespace tidemark::server {
+
+using protocol::Explanation;
+using protocol::IfBehind;
+
 namespace {
 
 RywDecision DecideAsLeader(const RywSituation& s) {

@@ -15,15 +15,15 @@ namespace tidemark::server {
 struct RywSituation {
   bool refused = false;  // the read's session does not belong to the history applied here
   bool leads = false;
-  raft::Index applied;  // what this node's state machine has applied
-  raft::Index need;     // the index that the client has seen
+  Index applied;  // what this node's state machine has applied
+  Index need;     // the index that the client has seen
   bool prefer_follower = false;
   bool proved = false;         // the session proves that the log's entry at `need` is committed
   bool waiting_helps = true;   // the missing entries are expected before the leader's answer
   bool wait_over = false;      // the reader has waited here as long as it may
   bool leader_known = false;   // another node leads and is known
   bool level_too_low = false;  // the cluster does not know all that the read asks for yet
-  std::optional<IfBehind> if_behind;
+  std::optional<protocol::IfBehind> if_behind;
   bool max_wait_over = false;  // the read has a `max_wait` of its own, and that has passed
   bool fresh = true;           // the node is as fresh as the read's bound demands
   bool patience_over = false;  // the read has waited as long as it may for that
@@ -57,7 +57,7 @@ RywDecision DecideRyw(const RywSituation& situation);
 // Returns whether the read is answered at once with this decision.
 bool AnsweredAtOnce(RywDecision decision);
 // Returns how `explain` names the decision; nullopt for a refusal.
-std::optional<Explanation::Decision> Explained(RywDecision decision);
+std::optional<protocol::Explanation::Decision> Explained(RywDecision decision);
 
 }  // namespace tidemark::server
 

@@ -8,8 +8,8 @@
 namespace tidemark::server {
 namespace {
 
-constexpr raft::Index kSeen(10);
-constexpr raft::Index kBehind(9);
+constexpr Index kSeen(10);
+constexpr Index kBehind(9);
 
 struct Row {
   const char* what;

@@ -5,6 +5,15 @@
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
+
+using protocol::IfBehind;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::RywReadOk;
+using protocol::RywReadRequest;
+using protocol::ScanRequest;
+using protocol::ServedByLeader;
+
 namespace {
 
 class Staleness : public Queries {
@@ -93,7 +102,7 @@ TEST_F(Staleness, AReadIndexCountsOnlyWhenItIsApplied) {
 }
 
 TEST_F(Staleness, AProofDoesNotReplaceTheBound) {
-  const kv::Session token = *cluster_.AskInSession("n1", Put("1")).session;
+  const protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   ASSERT_LT(cluster_.node("n2").applied().value(), token.index);
   CutOffN2();
   ExpectUnavailable(cluster_.AskInSession("n2", GetWith(Within(100)), token).body, Reason::kStale);

@@ -12,24 +12,24 @@
 
 namespace tidemark::server {
 
-using Token = std::optional<kv::Session>;  // nullopt if the client has seen nothing yet
+using Token = std::optional<protocol::Session>;  // nullopt if the client has seen nothing yet
 
 // Judges `token` by the history applied at this node. Returns kHolds too if that does not reach far
 // enough to tell.
-kv::Verdict VerdictOn(const NodeView& node, const Token& token);
+protocol::Verdict VerdictOn(const NodeView& node, const Token& token);
 
 // The position of a watch is judged as a session is. Returns the one of the two that decides: one
 // that this node refuses, or else the later one.
 const Token& Deciding(const NodeView& node, const Token& token,
-                      const std::optional<kv::Watch>& watch);
+                      const std::optional<protocol::Watch>& watch);
 
 // Judges a read that needs more than `committed`, the commit index of a leader that a quorum has
 // confirmed. `cluster` is that of its committed configuration. Never returns kHolds.
-kv::Verdict VerdictBeyond(raft::Index committed, raft::ClusterId cluster, const Token& token);
+protocol::Verdict VerdictBeyond(Index committed, ClusterId cluster, const Token& token);
 
 // Returns the index that must be applied before a read with this last_write_index and `token` is
 // served. In a session this is at least 1, because the reply must name the cluster.
-raft::Index NeedOf(raft::Index last_write_index, const Token& token, bool in_session);
+Index NeedOf(Index last_write_index, const Token& token, bool in_session);
 
 }  // namespace tidemark::server
 

@@ -12,6 +12,14 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Explanation;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::RywReadRequest;
+
 namespace {
 
 class Waiting : public Sessions {};
@@ -59,7 +67,7 @@ TEST_F(Waiting, ACutOffLeaderHasNoNewsOfWhatItLacks) {
     told = told || std::holds_alternative<server::Answer>(message.body);
   };
   cluster_.Deliver("n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
-                                     Question{7, 8, CatchUpRequest{raft::Index(1000)}}});
+                                     Question{7, 8, CatchUpRequest{Index(1000)}}});
   ASSERT_TRUE(cluster_.node("n1").raft().leads());
   cluster_.Advance(20);
   EXPECT_FALSE(told);
@@ -71,7 +79,7 @@ TEST(WaitingReads, GoToTheLeaderInTimeThoughTheLogGrows) {
   cluster.Advance(200);
   const int64_t start = cluster.now_ms();
   const int64_t asked =
-      cluster.Send("n2", RywReadRequest{"x", raft::Index(1000), true, Duration::Millis(20)});
+      cluster.Send("n2", RywReadRequest{"x", Index(1000), true, Duration::Millis(20)});
   cluster.Write("n1", "x", "1");
   ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.Answer(asked) != nullptr; }));
   EXPECT_EQ(AsError(*cluster.Answer(asked)).reason, Reason::kTokenFromFuture);
@@ -103,7 +111,7 @@ TEST(WaitingReads, AreBoundedInBytesToo) {
   const std::string long_key = '"' + std::string(60'000, 'k') + '"';
   std::vector<int64_t> asked;
   for (int i = 0; i < 3; ++i) {
-    asked.push_back(cluster.Send("n2", RywReadRequest{long_key, raft::Index(100), true, {}}));
+    asked.push_back(cluster.Send("n2", RywReadRequest{long_key, Index(100), true, {}}));
   }
   EXPECT_EQ(cluster.Answer(asked[1]), nullptr);
   ASSERT_NE(cluster.Answer(asked[2]), nullptr);
@@ -111,7 +119,7 @@ TEST(WaitingReads, AreBoundedInBytesToo) {
 }
 
 TEST_F(Waiting, AnExplanationHasTheNumbers) {
-  RywReadRequest request{"x", raft::Index(0), true, {}};
+  RywReadRequest request{"x", Index(0), true, {}};
   request.explain = true;
   Reply reply = cluster_.AskInSession("n2", request);
   ASSERT_TRUE(reply.explanation);
@@ -120,12 +128,12 @@ TEST_F(Waiting, AnExplanationHasTheNumbers) {
   reply = cluster_.AskInSession("n2", request, token);
   EXPECT_EQ(reply.explanation->decision, Explanation::Decision::kProve);
   EXPECT_TRUE(reply.explanation->entry_in_log);
-  request.last_write_index = raft::Index(IndexOf(cluster_.AskInSession("n1", Put("2")).body));
+  request.last_write_index = Index(IndexOf(cluster_.AskInSession("n1", Put("2")).body));
   reply = cluster_.AskInSession("n2", request);
   EXPECT_EQ(reply.explanation->decision, Explanation::Decision::kWait);
   EXPECT_EQ(reply.explanation->need, request.last_write_index);
   EXPECT_LT(reply.explanation->applied_index, request.last_write_index);
-  request.last_write_index = raft::Index(IndexOf(cluster_.AskInSession("n1", Put("3")).body));
+  request.last_write_index = Index(IndexOf(cluster_.AskInSession("n1", Put("3")).body));
   reply = cluster_.AskInSession("n2", request);
   EXPECT_TRUE(reply.explanation->round_trip) << "the last wait has measured it";
 }

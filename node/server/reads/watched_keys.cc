@@ -9,8 +9,8 @@
 namespace tidemark::server {
 namespace {
 
-// The key, or what the canonical texts of the selected keys begin with (kv::HasKeyPrefix).
-std::string_view TextOf(const kv::Watch& watch) {
+// The key, or what the canonical texts of the selected keys begin with (protocol::HasKeyPrefix).
+std::string_view TextOf(const protocol::Watch& watch) {
   if (watch.prefix.empty()) return watch.key;
   return {watch.prefix.data(), watch.prefix.size() - 1};
 }
@@ -20,7 +20,7 @@ std::string_view TextOf(const kv::Watch& watch) {
 WatchedKeys::WatchedKeys() = default;
 WatchedKeys::~WatchedKeys() = default;
 
-void WatchedKeys::Add(const kv::Watch& watch, uint64_t number) {
+void WatchedKeys::Add(const protocol::Watch& watch, uint64_t number) {
   Node* node = &root_;
   for (std::string_view rest = TextOf(watch); !rest.empty();) {
     const size_t at = std::min(node->firsts.find(rest.front()), node->firsts.size());
@@ -44,7 +44,7 @@ void WatchedKeys::Add(const kv::Watch& watch, uint64_t number) {
   node->NumbersLike(watch).insert(number);
 }
 
-void WatchedKeys::Remove(const kv::Watch& watch, uint64_t number) {
+void WatchedKeys::Remove(const protocol::Watch& watch, uint64_t number) {
   Node* parent = nullptr;
   Node* node = &root_;
   size_t at = 0;

@@ -19,9 +19,9 @@ class WatchedKeys {
   WatchedKeys();
   ~WatchedKeys();
 
-  void Add(const kv::Watch& watch, uint64_t number);
+  void Add(const protocol::Watch& watch, uint64_t number);
   // REQUIRES: it was added with the same key or prefix.
-  void Remove(const kv::Watch& watch, uint64_t number);
+  void Remove(const protocol::Watch& watch, uint64_t number);
   // Appends the numbers of those that select `key`.
   void Find(std::string_view key, std::vector<uint64_t>* numbers) const;
 
@@ -34,7 +34,7 @@ class WatchedKeys {
     std::set<uint64_t> of_prefix;
     std::set<uint64_t> of_key;
 
-    std::set<uint64_t>& NumbersLike(const kv::Watch& watch) {
+    std::set<uint64_t>& NumbersLike(const protocol::Watch& watch) {
       return watch.key.empty() ? of_prefix : of_key;
     }
     bool has_numbers() const { return !of_prefix.empty() || !of_key.empty(); }

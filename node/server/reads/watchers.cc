@@ -10,7 +10,7 @@ Watchers::~Watchers() = default;
 void Watchers::Add(Watcher&& watcher, Time wake_at) {
   TM_ASSERT(wake_at > node_.now());
   text_bytes_ += watcher.TextBytes();
-  const kv::Watch& watch = *watcher.listing->watch;
+  const protocol::Watch& watch = *watcher.listing->watch;
   // The position is the leader's, and this node has applied more since.
   if (watch.since->index < node_.applied().value()) return woken_.push_back(std::move(watcher));
   const uint64_t number = next_number_++;
@@ -23,7 +23,7 @@ void Watchers::Changed(std::string_view key) {
   std::vector<uint64_t> numbers;
   by_key_.Find(key, &numbers);
   for (const uint64_t number : numbers) {
-    const kv::Session& since = *waiting_.at(number).watcher.listing->watch->since;
+    const protocol::Session& since = *waiting_.at(number).watcher.listing->watch->since;
     if (since.index < node_.applied().value()) Wake(number, node_.applied().Prev());
   }
 }
@@ -38,12 +38,13 @@ void Watchers::PassDeadlines() {
 
 // The position moves past what did not concern the watcher, which the history may have forgotten.
 // One that the leader gave and that turns out to be of another history stays, and is refused.
-void Watchers::Wake(uint64_t number, raft::Index quiet) {
+void Watchers::Wake(uint64_t number, Index quiet) {
   auto [watcher, wake_at] = std::move(waiting_.extract(number).mapped());
-  kv::Watch& watch = *watcher.listing->watch;
+  protocol::Watch& watch = *watcher.listing->watch;
   by_key_.Remove(watch, number);
   by_time_.erase({wake_at, number});
-  if (watch.since->index < quiet.value() && VerdictOn(node_, watch.since) == kv::Verdict::kHolds) {
+  if (watch.since->index < quiet.value() &&
+      VerdictOn(node_, watch.since) == protocol::Verdict::kHolds) {
     watch.since = node_.state().history().At(quiet.value());
   }
   woken_.push_back(std::move(watcher));

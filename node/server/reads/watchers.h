@@ -24,8 +24,8 @@ namespace tidemark::server {
 
 // The arguments of PendingRywReads::Add. Its watch has a `since`.
 struct Watcher {
-  ClientRef from;
-  RywReadRequest request;
+  protocol::ClientRef from;
+  protocol::RywReadRequest request;
   Token token;
   std::unique_ptr<Listing> listing;
 
@@ -60,7 +60,7 @@ class Watchers {
   };
 
   // Nothing that it selects has changed up to `quiet`.
-  void Wake(uint64_t number, raft::Index quiet);
+  void Wake(uint64_t number, Index quiet);
 
   const NodeView& node_;
   uint64_t next_number_ = 0;

@@ -10,6 +10,19 @@
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ChangesOk;
+using protocol::ChangesRequest;
+using protocol::IfBehind;
+using protocol::ReadBounds;
+using protocol::Reason;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadRequest;
+using protocol::ScanOk;
+using protocol::ScanRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 class Watching : public Queries {
@@ -17,10 +30,9 @@ class Watching : public Queries {
   // A scan and a request for changes, which both list what is written to "a" from now on.
   std::vector<RequestBody> ListingsWith(const ReadBounds& bounds, uint64_t index = 0) const {
     ChangesRequest changes = ChangesOf("a", start_, 0, bounds);
-    changes.last_write_index = raft::Index(index);
-    return {ScanRequest{.scan = {.prefix = Text("a")},
-                        .last_write_index = raft::Index(index),
-                        .bounds = bounds},
+    changes.last_write_index = Index(index);
+    return {ScanRequest{
+                .scan = {.prefix = Text("a")}, .last_write_index = Index(index), .bounds = bounds},
             changes};
   }
   int64_t MsUntilError(RequestBody request, Reason reason) {
@@ -34,7 +46,7 @@ class Watching : public Queries {
     };
   }
 
-  const kv::Session start_ = Position();
+  const protocol::Session start_ = Position();
 };
 
 TEST_F(Watching, ABoundShowsTheWritesOfOthersAtALaggingFollower) {
@@ -108,13 +120,13 @@ TEST_F(Watching, CompleteLeavesATenthForASlowClock) {
 }
 
 TEST_F(Watching, AChangeHasTheVersionAndThePositionOfItsEntry) {
-  const kv::Session first = Set("a1", "1");
-  const kv::Session second = Set("a2", "2");
+  const protocol::Session first = Set("a1", "1");
+  const protocol::Session second = Set("a2", "2");
   ChangesRequest request = ChangesOf("a", start_);
   request.watch.meta = request.watch.keys_only = true;
-  const auto write = kv::Change::Kind::kWrite;
-  const std::vector<kv::Change> expected = {{first.index, write, Text("a1"), "", first},
-                                            {second.index, write, Text("a2"), "", second}};
+  const auto write = protocol::Change::Kind::kWrite;
+  const std::vector<protocol::Change> expected = {{first.index, write, Text("a1"), "", first},
+                                                  {second.index, write, Text("a2"), "", second}};
   EXPECT_EQ(ChangesIn(cluster_.Ask("n1", request)).changes, expected);
   EXPECT_EQ(Listed(cluster_.Ask("n1", ChangesOf("a", first))), R"("a2"=2 )");
 }
@@ -122,18 +134,18 @@ TEST_F(Watching, AChangeHasTheVersionAndThePositionOfItsEntry) {
 // Keys change on both sides of the scan between its pages, and each request goes to another node.
 TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
   for (const char* key : {"a1", "a2", "a3", "a4"}) Set(key, "0");
-  const std::vector<raft::NodeId> nodes = {"n1", "n2", "n3"};
+  const std::vector<NodeId> nodes = {"n1", "n2", "n3"};
   std::map<std::string, std::string> copy;
   ScanRequest scan{{.prefix = Text("a"), .limit = 1}};
-  std::vector<kv::Session> pages;
+  std::vector<protocol::Session> pages;
   do {
     const auto session = pages.empty() ? std::nullopt : std::optional(pages.back());
     const auto ok =
         std::get<ScanOk>(cluster_.AskInSession(nodes[pages.size() % 3], scan, session).body);
-    for (const kv::PageItem& item : ok.page.items) copy[item.key] = item.value;
+    for (const protocol::PageItem& item : ok.page.items) copy[item.key] = item.value;
     pages.push_back(ok.since);
     scan.scan.after = ok.page.next;
-    if (pages.size() == 1) cluster_.Ask("n1", WriteRequest{kv::Delete{Text("a1")}});
+    if (pages.size() == 1) cluster_.Ask("n1", WriteRequest{protocol::Delete{Text("a1")}});
     Set("a3", Concat(pages.size()));
     Set("a0", Concat(pages.size()));
   } while (!scan.scan.after.empty());
@@ -143,10 +155,10 @@ TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
   const uint64_t last = Position().index;
   for (size_t turn = 0; changes.watch.since->index < last; ++turn) {
     ASSERT_LT(turn, 100u);
-    const kv::ChangePage page = ChangesIn(cluster_.Ask(nodes[turn % 3], changes));
-    for (const kv::Change& change : page.changes) {
+    const protocol::ChangePage page = ChangesIn(cluster_.Ask(nodes[turn % 3], changes));
+    for (const protocol::Change& change : page.changes) {
       copy[change.key] = change.value;
-      if (change.kind != kv::Change::Kind::kWrite) copy.erase(change.key);
+      if (change.kind != protocol::Change::Kind::kWrite) copy.erase(change.key);
     }
     changes.watch.since = page.since;
   }

@@ -13,7 +13,7 @@ namespace tidemark::server {
 
 // The hash that a member of the configuration has sent for the round's index.
 struct MemberWord {
-  raft::Member member;
+  Member member;
   std::optional<uint64_t> hash;  // nullopt if it has sent none yet
   // A majority has found earlier that its state differs, so its hash does not count.
   bool odd = false;

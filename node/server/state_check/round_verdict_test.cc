@@ -22,7 +22,7 @@ MemberWord Odd(std::optional<uint64_t> hash) { return {{}, hash, true}; }
 RoundVerdict Of(std::vector<MemberWord> words) {
   std::vector<raft::ConfiguredMember> voters;
   for (MemberWord& word : words) {
-    word.member = {Concat("n", voters.size() + 1), raft::Incarnation(voters.size() + 1)};
+    word.member = {Concat("n", voters.size() + 1), Incarnation(voters.size() + 1)};
     voters.push_back(word.member);
   }
   return VerdictOfRound(kOwn, words, raft::Electorate(voters));

@@ -23,7 +23,7 @@ constexpr int64_t kIntervalsToDecide = 2;
 Audit::Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events)
     : node_(*node), others_(*others), storage_(*storage), events_(*events) {}
 
-void Audit::Applied(raft::Index index, uint64_t hash) {
+void Audit::Applied(Index index, uint64_t hash) {
   TM_ASSERT(index);
   if (own_.size() < kOwnHashes && (own_.empty() || own_[index.value() % own_.size()].index)) {
     std::vector<Known> longer(own_.empty() ? kFewHashes : 2 * own_.size());
@@ -35,14 +35,14 @@ void Audit::Applied(raft::Index index, uint64_t hash) {
   own_[index.value() % own_.size()] = {index, hash};
 }
 
-std::optional<uint64_t> Audit::OwnAt(raft::Index index) const {
+std::optional<uint64_t> Audit::OwnAt(Index index) const {
   if (own_.empty() || !index) return std::nullopt;
   const Known& known = own_[index.value() % own_.size()];
   if (known.index != index) return std::nullopt;
   return known.hash;
 }
 
-void Audit::Replaced(raft::Index index, uint64_t hash) {
+void Audit::Replaced(Index index, uint64_t hash) {
   own_.clear();
   rounds_.clear();
   Applied(index, hash);
@@ -71,7 +71,7 @@ void Audit::Advanced() {
     if (!first) Name(node_.applied());
   }
   if (finding_ == Finding::kDoubt) TellLeaderOfDoubt();
-  const raft::Index before = std::exchange(seen_, node_.applied());
+  const Index before = std::exchange(seen_, node_.applied());
   if (seen_ <= before) return;
   auto leader = peers_.find(node_.leader());
   if (leader == peers_.end()) return;
@@ -80,7 +80,7 @@ void Audit::Advanced() {
   }
 }
 
-void Audit::Name(raft::Index index) {
+void Audit::Name(Index index) {
   asked_ = index;
   ask_again_ = false;
   for (auto& [id, peer] : peers_) peer.answered = false;
@@ -97,7 +97,7 @@ void Audit::TellLeaderOfDoubt() {
   others_.Send(node_.leader(), StateHash{node_.applied(), *own});
 }
 
-void Audit::Received(const raft::Member& peer, const StateHash& hash) {
+void Audit::Received(const Member& peer, const StateHash& hash) {
   if (finding_ == Finding::kDiffers) return;
   Keep(peer, hash);
   // A node that answers twice is in doubt.
@@ -109,7 +109,7 @@ void Audit::Received(const raft::Member& peer, const StateHash& hash) {
   JudgeAt(hash.index);
 }
 
-void Audit::Keep(const raft::Member& peer, const StateHash& hash) {
+void Audit::Keep(const Member& peer, const StateHash& hash) {
   Peer& known = peers_[peer.id];
   if (known.incarnation != peer.incarnation) known = {peer.incarnation, {}};
   if (!IsOdd(peer)) odd_.erase(peer.id);  // it has come back as another incarnation
@@ -122,18 +122,18 @@ void Audit::Keep(const raft::Member& peer, const StateHash& hash) {
 
 // Does not answer for earlier rounds, or late copies would be answered by copies. If an answer to
 // the last round was lost, the leader asks for it again.
-void Audit::SendIfNamed(raft::Index index) {
+void Audit::SendIfNamed(Index index) {
   if (finding_ == Finding::kDiffers || index < last_sent_) return;
   if (index > node_.applied() || !OwnAt(index)) return;
   SendToAll(index);
 }
 
-void Audit::SendToAll(raft::Index index) {
+void Audit::SendToAll(Index index) {
   TM_ASSERT(finding_ != Finding::kDiffers);
   TM_ASSERT(index <= node_.applied());
   const std::optional<uint64_t> own = OwnAt(index);
   TM_ASSERT(own);
-  for (const raft::NodeId& id : node_.raft().peer_ids()) {
+  for (const NodeId& id : node_.raft().peer_ids()) {
     others_.Send(id, StateHash{index, *own});
   }
   const bool begun = std::any_of(rounds_.begin(), rounds_.end(),
@@ -144,12 +144,12 @@ void Audit::SendToAll(raft::Index index) {
   JudgeAt(index);
 }
 
-bool Audit::IsOdd(const raft::Member& member) const {
+bool Audit::IsOdd(const Member& member) const {
   auto it = odd_.find(member.id);
   return it != odd_.end() && it->second == member.incarnation;
 }
 
-std::optional<uint64_t> Audit::WordOf(const raft::Member& member, const Round& round) const {
+std::optional<uint64_t> Audit::WordOf(const Member& member, const Round& round) const {
   if (member == node_.raft().self()) return round.own.hash;
   auto it = peers_.find(member.id);
   if (it == peers_.end() || it->second.incarnation != member.incarnation) return std::nullopt;
@@ -163,13 +163,13 @@ std::vector<MemberWord> Audit::Words(const raft::Configuration& configuration,
                                      const Round& round) const {
   std::vector<MemberWord> words;
   // A learner casts no doubt on others.
-  for (const raft::Member& voter : raft::Electorate(configuration).Voters()) {
+  for (const Member& voter : raft::Electorate(configuration).Voters()) {
     words.push_back({voter, WordOf(voter, round), IsOdd(voter)});
   }
   return words;
 }
 
-void Audit::JudgeAt(raft::Index index) {
+void Audit::JudgeAt(Index index) {
   for (Round& round : rounds_) {
     if (round.own.index == index) return Judge(&round);
   }
@@ -177,7 +177,7 @@ void Audit::JudgeAt(raft::Index index) {
 
 // A difference no longer matters when a majority has agreed at a later index.
 void Audit::Judge(Round* round) {
-  const raft::Index index = round->own.index;
+  const Index index = round->own.index;
   const raft::Configuration* configuration = node_.log().ConfigurationAt(index);
   if (configuration == nullptr) return;
   switch (VerdictOfRound(round->own.hash, Words(*configuration, *round),
@@ -206,7 +206,7 @@ void Audit::Agreed(const raft::Configuration& configuration, Round* round) {
   agreed_ = std::max(agreed_, round->own.index);
   round->decide_by = Time::Never();
   for (const raft::ConfiguredMember& configured : configuration.members) {
-    const raft::Member& member = configured.node;
+    const Member& member = configured.node;
     const std::optional<uint64_t> word = WordOf(member, *round);
     if (!word || *word == round->own.hash || IsOdd(member)) continue;
     odd_[member.id] = member.incarnation;
@@ -229,7 +229,7 @@ Time Audit::deadline() const {
   return first;
 }
 
-void Audit::Conclude(raft::Index index, Finding finding) {
+void Audit::Conclude(Index index, Finding finding) {
   if (finding_ == Finding::kDiffers) return;
   if (finding == Finding::kSound && index < doubt_at_) return;
   if (finding == Finding::kDoubt) doubt_at_ = std::max(doubt_at_, index);
@@ -246,20 +246,20 @@ void Audit::Conclude(raft::Index index, Finding finding) {
 }
 
 // Consensus has reported this to the operator already.
-void Audit::Contradicted(raft::Index index) {
+void Audit::Contradicted(Index index) {
   if (finding_ == Finding::kDiffers) return;
   finding_ = Finding::kDiffers;
   BeginQuarantine(index);
 }
 
 // From now on this node sends no hashes, because the others know enough.
-void Audit::BeginQuarantine(raft::Index index) {
+void Audit::BeginQuarantine(Index index) {
   TM_ASSERT(finding_ == Finding::kDiffers);
   for (Round& round : rounds_) round.decide_by = Time::Never();
   storage_.Quarantine(index);
 }
 
-void Audit::EnterQuarantine(raft::Index index) {
+void Audit::EnterQuarantine(Index index) {
   BeginQuarantine(index);
   events_.Report(StateDiffers{index});
 }

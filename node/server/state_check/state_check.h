@@ -38,17 +38,17 @@ class Audit {
     if (quarantine.index) finding_ = Finding::kDiffers;
   }
   // The entry at `index` was just applied, and `hash` is the hash of the state since then.
-  void Applied(raft::Index index, uint64_t hash);
+  void Applied(Index index, uint64_t hash);
   // Call this in each step after everything committed is applied. Names an index if a comparison is
   // due, and sends the hashes that were asked for.
   void Advanced();
   // A peer has sent its hash. If that peer leads, this node sends its own hash to all.
-  void Received(const raft::Member& peer, const StateHash& hash);
+  void Received(const Member& peer, const StateHash& hash);
   // A snapshot has replaced the state. It goes up to `index` and has this hash. Forgets what was
   // known about the former state.
-  void Replaced(raft::Index index, uint64_t hash);
+  void Replaced(Index index, uint64_t hash);
   // A leader has another entry at `index` than the one that is committed here.
-  void Contradicted(raft::Index index);
+  void Contradicted(Index index);
   void PassDeadlines();
 
   Time deadline() const;
@@ -56,13 +56,13 @@ class Audit {
 
  private:
   struct Known {
-    raft::Index index;
+    Index index;
     uint64_t hash = 0;
   };
   // The last few hashes that a node has sent, in the order of arrival. Each node has its own, so a
   // node that sends many cannot displace those of others.
   struct Peer {
-    raft::Incarnation incarnation;
+    Incarnation incarnation;
     std::deque<Known> told;
     bool answered = false;  // since this node last named an index, and for that one
   };
@@ -72,25 +72,25 @@ class Audit {
     Time decide_by = Time::Never();  // if no majority agrees by then, there is doubt
   };
 
-  std::optional<uint64_t> OwnAt(raft::Index index) const;
+  std::optional<uint64_t> OwnAt(Index index) const;
   bool TimeToAsk() const;
   // Whether a round is open and no later round has ended with an agreement.
   bool SomeOpen() const;
-  void Name(raft::Index index);
+  void Name(Index index);
   void TellLeaderOfDoubt();
-  void Keep(const raft::Member& peer, const StateHash& hash);
+  void Keep(const Member& peer, const StateHash& hash);
   // Sends this node's hash if `index` is the one that the leader has named.
-  void SendIfNamed(raft::Index index);
-  void SendToAll(raft::Index index);
-  std::optional<uint64_t> WordOf(const raft::Member& member, const Round& round) const;
+  void SendIfNamed(Index index);
+  void SendToAll(Index index);
+  std::optional<uint64_t> WordOf(const Member& member, const Round& round) const;
   std::vector<MemberWord> Words(const raft::Configuration& configuration, const Round& round) const;
-  void JudgeAt(raft::Index index);
+  void JudgeAt(Index index);
   void Judge(Round* round);
   void Agreed(const raft::Configuration& configuration, Round* round);
-  bool IsOdd(const raft::Member& member) const;
-  void Conclude(raft::Index index, Finding finding);
-  void BeginQuarantine(raft::Index index);
-  void EnterQuarantine(raft::Index index);
+  bool IsOdd(const Member& member) const;
+  void Conclude(Index index, Finding finding);
+  void BeginQuarantine(Index index);
+  void EnterQuarantine(Index index);
 
   const NodeView& node_;
   PeerPort& others_;
@@ -98,18 +98,18 @@ class Audit {
   EventPort& events_;
 
   std::vector<Known> own_;  // hashes of the last states, at their index modulo the length
-  std::map<raft::NodeId, Peer> peers_;
+  std::map<NodeId, Peer> peers_;
   std::deque<Round> rounds_;  // a few; at most one for each index
   // Nodes whose state differed from that of a majority to which this node belonged. Their later
   // hashes do not count.
-  std::map<raft::NodeId, raft::Incarnation> odd_;
-  raft::Index last_sent_;   // the last index for which this node began a round
-  raft::Index agreed_;      // the last index at which a majority had this node's state
-  raft::Index seen_;        // the value of applied() at the last look
-  raft::Index asked_;       // the last index that this node named
+  std::map<NodeId, Incarnation> odd_;
+  Index last_sent_;         // the last index for which this node began a round
+  Index agreed_;            // the last index at which a majority had this node's state
+  Index seen_;              // the value of applied() at the last look
+  Index asked_;             // the last index that this node named
   bool ask_again_ = false;  // a node has repeated its hash for that index
   Time next_ask_;           // when this node may name the next one
-  raft::Index doubt_at_;    // the last index at which there was doubt
+  Index doubt_at_;          // the last index at which there was doubt
   Time told_leader_;        // when the leader last sent a hash, or was told of a doubt
   Finding finding_ = Finding::kSound;
 };

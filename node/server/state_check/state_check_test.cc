@@ -10,6 +10,13 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+using protocol::ReadRequest;
+using protocol::Reason;
+using protocol::RywReadRequest;
+using protocol::WriteOk;
+using protocol::WriteRequest;
+
 namespace {
 
 using testing::AsError;
@@ -33,7 +40,7 @@ class Audits : public ::testing::Test {
   // Writes something and lets the nodes compare their states.
   void Compare() {
     for (int i = 0; i < 3; ++i) {
-      cluster_.Send("n1", WriteRequest{kv::Write{"y", std::to_string(i)}, {}});
+      cluster_.Send("n1", WriteRequest{protocol::Write{"y", std::to_string(i)}, {}});
       cluster_.Advance(1'500);
     }
   }
@@ -128,7 +135,7 @@ TEST_F(Audits, AnswerThoseWhoWaitWithNothingFromTheState) {
   // wrong.
   const uint64_t ahead = cluster_.node("n1").applied().value() + 3;
   const int64_t read =
-      cluster_.Send("n3", RywReadRequest{"x", raft::Index(ahead), true, Duration::Millis(60'000)});
+      cluster_.Send("n3", RywReadRequest{"x", Index(ahead), true, Duration::Millis(60'000)});
   Compare();
   ASSERT_NE(cluster_.Answer(read), nullptr);
   EXPECT_NE(ValueOf(*cluster_.Answer(read)), "666");
@@ -211,15 +218,15 @@ class TestifiedAudits : public Audits {
 
   // Writes something, and waits until the leader compares states after it.
   void Name() {
-    const raft::Index before = named_.index;
-    cluster_.Send(right_, WriteRequest{kv::Write{"y", "1"}, {}});
+    const Index before = named_.index;
+    cluster_.Send(right_, WriteRequest{protocol::Write{"y", "1"}, {}});
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return named_.index > before; }));
   }
   // Sends the leader a hash in the name of `node`, for the last index or another one.
-  void Say(const std::string& node, uint64_t hash, raft::Index index = {}) {
+  void Say(const std::string& node, uint64_t hash, Index index = {}) {
     SayAs({node, cluster_.disk(node).incarnation()}, hash, index);
   }
-  void SayAs(const raft::Member& member, uint64_t hash, raft::Index index = {}) {
+  void SayAs(const Member& member, uint64_t hash, Index index = {}) {
     const raft::Raft& raft = cluster_.node(leader_).raft();
     const raft::Header header{member, raft.self(), raft.cluster()};
     cluster_.Deliver(leader_, {header, StateHash{index ? index : named_.index, hash}});
@@ -281,7 +288,7 @@ TEST_F(TestifiedAudits, DoubtAtOnceWhereNobodyIsLeftToAgree) {
 // are not a majority.
 TEST_F(TestifiedAudits, CountNobodyWhoIsNotNamed) {
   Say(right_, 0xbad);
-  SayAs({odd_, raft::Incarnation(0x99)}, 0xbad);
+  SayAs({odd_, Incarnation(0x99)}, 0xbad);
   EXPECT_FALSE(cluster_.node(leader_).raft().quarantined());
   Say(odd_, 0xbad);
   EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
@@ -299,7 +306,7 @@ TEST_F(TestifiedAudits, DoubtWhatCameLast) {
 
 // One peer sends hashes for many indexes that do not exist, and each peer is still heard.
 TEST_F(TestifiedAudits, SurviveWordsFromFarAway) {
-  for (uint64_t i = 0; i < 1'000; ++i) Say(odd_, 0xbad, raft::Index((uint64_t{1} << 53) - 1 - i));
+  for (uint64_t i = 0; i < 1'000; ++i) Say(odd_, 0xbad, Index((uint64_t{1} << 53) - 1 - i));
   Name();
   Say(odd_, 0xbad);
   Say(right_, 0xbad);
@@ -314,19 +321,20 @@ TEST_F(TestifiedAudits, AreAnsweredAfterWordsFromFarAway) {
   const raft::Header header{{odd_, cluster_.disk(odd_).incarnation()},
                             {follower, cluster_.disk(follower).incarnation()},
                             raft.cluster()};
-  cluster_.Deliver(follower, {header, StateHash{raft::Index((uint64_t{1} << 53) - 1), 0xbad}});
+  cluster_.Deliver(follower, {header, StateHash{Index((uint64_t{1} << 53) - 1), 0xbad}});
   cluster_.on_send = [&](const PeerMessage& message) {
     said += message.header.from.id == follower && std::holds_alternative<StateHash>(message.body);
   };
-  cluster_.Send(leader_, WriteRequest{kv::Write{"y", "2"}, {}});
+  cluster_.Send(leader_, WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(1'500);
   EXPECT_GT(said, 0);
 }
 
 TEST_F(TestifiedAudits, AreAnsweredThousandsOfEntriesLater) {
   const StateHash asked = named_;
-  for (int i = 0; i < 8'000; ++i) cluster_.Send(leader_, WriteRequest{kv::Write{"y", "2"}, {}});
-  const raft::Index last(asked.index.value() + 8'000);
+  for (int i = 0; i < 8'000; ++i)
+    cluster_.Send(leader_, WriteRequest{protocol::Write{"y", "2"}, {}});
+  const Index last(asked.index.value() + 8'000);
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node(right_).applied() >= last; }));
   std::optional<uint64_t> said;
   cluster_.on_send = [&](const PeerMessage& message) {
@@ -334,7 +342,7 @@ TEST_F(TestifiedAudits, AreAnsweredThousandsOfEntriesLater) {
     if (told != nullptr && told->index == asked.index) said = told->hash;
   };
   const raft::Raft& raft = cluster_.node(leader_).raft();
-  const raft::Member follower{right_, cluster_.disk(right_).incarnation()};
+  const Member follower{right_, cluster_.disk(right_).incarnation()};
   cluster_.Deliver(right_, {{raft.self(), follower, raft.cluster()}, asked});
   EXPECT_EQ(said, asked.hash);
 }
@@ -350,7 +358,7 @@ TEST_F(TestifiedAudits, OpenAWriterInDoubt) {
   (leader_ == right_ ? right_ : odd_) = former;
   named_ = {};
   Name();
-  const int64_t refused = cluster_.Send(leader_, WriteRequest{kv::Write{"x", "a"}, {}});
+  const int64_t refused = cluster_.Send(leader_, WriteRequest{protocol::Write{"x", "a"}, {}});
   Say(odd_, 0xbad);
   Say(right_, 0xbed);
   ASSERT_NE(cluster_.Answer(refused), nullptr);

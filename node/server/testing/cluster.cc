@@ -9,10 +9,20 @@
 
 namespace tidemark::server::testing {
 
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::ReadRequest;
+using protocol::Reply;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadRequest;
+using protocol::WriteRequest;
+
 // What is written is done at once, but where the disk hangs.
 class Cluster::NodePorts final : public host::Ports {
  public:
-  NodePorts(Cluster* cluster, raft::NodeId id) : cluster_(cluster), id_(std::move(id)) {}
+  NodePorts(Cluster* cluster, NodeId id) : cluster_(cluster), id_(std::move(id)) {}
 
   void AfterStep(const Output& out) override {
     if (cluster_->on_output) cluster_->on_output(out);
@@ -30,21 +40,21 @@ class Cluster::NodePorts final : public host::Ports {
 
  private:
   Cluster* const cluster_;
-  const raft::NodeId id_;
+  const NodeId id_;
 };
 
 Cluster::Cluster(Setup setup) : setup_(std::move(setup)), random_(setup_.seed) {
-  for (const raft::NodeId& id : setup_.node_ids) {
-    nodes_[id].disk = MemoryDisk(raft::Incarnation(random_.NextIdentity()));
+  for (const NodeId& id : setup_.node_ids) {
+    nodes_[id].disk = MemoryDisk(Incarnation(random_.NextIdentity()));
   }
-  for (const raft::NodeId& id : setup_.node_ids) Start(id);
+  for (const NodeId& id : setup_.node_ids) Start(id);
 }
 
 Cluster::~Cluster() = default;
 
-void Cluster::Start(const raft::NodeId& id) {
+void Cluster::Start(const NodeId& id) {
   Node& node = nodes_[id];
-  std::vector<raft::NodeId> ids = setup_.node_ids;
+  std::vector<NodeId> ids = setup_.node_ids;
   Options options = setup_.options;
   if (std::find(ids.begin(), ids.end(), id) == ids.end()) {
     ids = {id};
@@ -99,37 +109,37 @@ void Cluster::RunEvent(Time at) {
   }
 }
 
-int64_t Cluster::Send(const raft::NodeId& node, RequestBody body) {
+int64_t Cluster::Send(const NodeId& node, RequestBody body) {
   return Hand(node, {{"c1", next_msg_id_++, false}, std::move(body), {}});
 }
 
-int64_t Cluster::Send(const raft::NodeId& node, RequestBody body,
-                      std::optional<kv::Session> token) {
+int64_t Cluster::Send(const NodeId& node, RequestBody body,
+                      std::optional<protocol::Session> token) {
   return Hand(node, {{"c1", next_msg_id_++, true}, std::move(body), token});
 }
 
-int64_t Cluster::Hand(const raft::NodeId& node, ClientRequest request) {
+int64_t Cluster::Hand(const NodeId& node, ClientRequest request) {
   const int64_t msg_id = request.from.request;
   Give(node, std::move(request));
   return msg_id;
 }
 
-void Cluster::Partition(std::vector<std::vector<raft::NodeId>> groups) {
+void Cluster::Partition(std::vector<std::vector<NodeId>> groups) {
   group_.clear();
   for (size_t i = 0; i < groups.size(); ++i) {
-    for (const raft::NodeId& id : groups[i]) group_[id] = i + 1;
+    for (const NodeId& id : groups[i]) group_[id] = i + 1;
   }
 }
 
-bool Cluster::Cut(const raft::NodeId& a, const raft::NodeId& b) const {
-  const auto group = [this](const raft::NodeId& id) {
+bool Cluster::Cut(const NodeId& a, const NodeId& b) const {
+  const auto group = [this](const NodeId& id) {
     auto it = group_.find(id);
     return it == group_.end() ? size_t{0} : it->second;
   };
   return !group_.empty() && group(a) != group(b);
 }
 
-void Cluster::Kill(const raft::NodeId& node) {
+void Cluster::Kill(const NodeId& node) {
   Node& killed = nodes_.at(node);
   killed.server = nullptr;
   killed.host.reset();
@@ -137,20 +147,20 @@ void Cluster::Kill(const raft::NodeId& node) {
   killed.disk.Crash();
 }
 
-void Cluster::Join(const raft::NodeId& id) {
+void Cluster::Join(const NodeId& id) {
   TM_ASSERT(nodes_.count(id) == 0);
-  nodes_[id].disk = MemoryDisk(raft::Incarnation(random_.NextIdentity()));
+  nodes_[id].disk = MemoryDisk(Incarnation(random_.NextIdentity()));
   Start(id);
 }
 
-void Cluster::Resume(const raft::NodeId& node) {
+void Cluster::Resume(const NodeId& node) {
   std::vector<Input> news = nodes_.at(node).disk.Resume();
   if (!news.empty()) Step(node, std::move(news));
 }
 
-void Cluster::Restart(const raft::NodeId& id, bool wipe) {
+void Cluster::Restart(const NodeId& id, bool wipe) {
   Kill(id);
-  if (wipe) nodes_[id].disk = MemoryDisk(raft::Incarnation(random_.NextIdentity()));
+  if (wipe) nodes_[id].disk = MemoryDisk(Incarnation(random_.NextIdentity()));
   Start(id);
 }
 
@@ -171,31 +181,30 @@ bool Cluster::AwaitAnswer(int64_t msg_id, int64_t ms) {
   return AdvanceUntil([&] { return Answer(msg_id) != nullptr; }, ms);
 }
 
-ReplyBody Cluster::Ask(const raft::NodeId& node, RequestBody body, int64_t ms) {
+ReplyBody Cluster::Ask(const NodeId& node, RequestBody body, int64_t ms) {
   const int64_t msg_id = Send(node, std::move(body));
   if (AwaitAnswer(msg_id, ms)) return *Answer(msg_id);
   return Error{.code = ErrorCode::kUnavailable, .text = "the test gave up waiting"};
 }
 
-Reply Cluster::AskInSession(const raft::NodeId& node, RequestBody body,
-                            std::optional<kv::Session> token) {
+Reply Cluster::AskInSession(const NodeId& node, RequestBody body,
+                            std::optional<protocol::Session> token) {
   const int64_t msg_id = Send(node, std::move(body), token);
   TM_ASSERT(AwaitAnswer(msg_id, 30'000));
   return *WholeAnswer(msg_id);
 }
 
-ReplyBody Cluster::Write(const raft::NodeId& node, const std::string& key,
-                         const std::string& value) {
-  return Ask(node, WriteRequest{kv::Write{key, value}});
+ReplyBody Cluster::Write(const NodeId& node, const std::string& key, const std::string& value) {
+  return Ask(node, WriteRequest{protocol::Write{key, value}});
 }
 
-ReplyBody Cluster::Read(const raft::NodeId& node, const std::string& key) {
+ReplyBody Cluster::Read(const NodeId& node, const std::string& key) {
   return Ask(node, ReadRequest{key});
 }
 
-ReplyBody Cluster::RywRead(const raft::NodeId& node, const std::string& key,
-                           uint64_t last_write_index, bool prefer_follower) {
-  return Ask(node, RywReadRequest{key, raft::Index(last_write_index), prefer_follower, {}});
+ReplyBody Cluster::RywRead(const NodeId& node, const std::string& key, uint64_t last_write_index,
+                           bool prefer_follower) {
+  return Ask(node, RywReadRequest{key, Index(last_write_index), prefer_follower, {}});
 }
 
 const ReplyBody* Cluster::Answer(int64_t msg_id) const {
@@ -208,9 +217,9 @@ const Reply* Cluster::WholeAnswer(int64_t msg_id) const {
   return it == answers_.end() ? nullptr : &it->second;
 }
 
-raft::NodeId Cluster::leader() const {
-  raft::NodeId best;
-  raft::Term term;
+NodeId Cluster::leader() const {
+  NodeId best;
+  Term term;
   for (const auto& [id, node] : nodes_) {
     if (node.server == nullptr || !node.server->raft().leads()) continue;
     if (node.server->raft().term() > term) best = id;
@@ -219,14 +228,14 @@ raft::NodeId Cluster::leader() const {
   return best;
 }
 
-raft::NodeId Cluster::follower() const {
+NodeId Cluster::follower() const {
   for (const auto& [id, node] : nodes_) {
     if (node.server != nullptr && !node.server->raft().leads()) return id;
   }
   return "";
 }
 
-void Cluster::Give(const raft::NodeId& id, Input input) {
+void Cluster::Give(const NodeId& id, Input input) {
   const auto node = nodes_.find(id);
   if (node == nodes_.end() || node->second.server == nullptr) return;
   std::vector<Input> inputs;
@@ -234,7 +243,7 @@ void Cluster::Give(const raft::NodeId& id, Input input) {
   Step(id, std::move(inputs));
 }
 
-void Cluster::Step(const raft::NodeId& id, std::vector<Input> inputs) {
+void Cluster::Step(const NodeId& id, std::vector<Input> inputs) {
   nodes_[id].host->Step(now_, absl::MakeSpan(inputs));
 }
 
@@ -243,12 +252,12 @@ void Cluster::NoteReply(const Reply& reply) {
   if (on_reply) on_reply(reply.to.request, reply.body);
 }
 
-void Cluster::Post(const raft::NodeId& from, PeerMessage message) {
+void Cluster::Post(const NodeId& from, PeerMessage message) {
   TM_ASSERT(message.header.from.id == from);
   ++messages_sent_;
   if (on_send) on_send(message);
   if (lose && lose(message)) return;
-  const raft::NodeId to = message.header.to.id;
+  const NodeId to = message.header.to.id;
   const auto slow = slow_.find({from, to});
   const Duration delay{setup_.delay.us + (slow == slow_.end() ? 0 : slow->second.us)};
   if (route) {

@@ -34,7 +34,7 @@ const T* In(const PeerMessage& message) {
 class Cluster {
  public:
   struct Setup {
-    std::vector<raft::NodeId> node_ids = {"n1", "n2", "n3"};
+    std::vector<NodeId> node_ids = {"n1", "n2", "n3"};
     uint64_t seed = 1;
     Duration delay = Duration::Millis(1);
     Options options;
@@ -55,62 +55,63 @@ class Cluster {
   // Lets time pass until `done` is true, at most `ms`. Returns whether it is.
   bool AdvanceUntil(const std::function<bool()>& done, int64_t ms = 30'000);
   // Sends a request and returns its msg_id.
-  int64_t Send(const raft::NodeId& node, RequestBody body);
+  int64_t Send(const NodeId& node, protocol::RequestBody body);
   // Sends a request in a session that has seen `token`, or nothing yet.
-  int64_t Send(const raft::NodeId& node, RequestBody body, std::optional<kv::Session> token);
-  void Partition(std::vector<std::vector<raft::NodeId>> groups);
+  int64_t Send(const NodeId& node, protocol::RequestBody body,
+               std::optional<protocol::Session> token);
+  void Partition(std::vector<std::vector<NodeId>> groups);
   void Heal() { group_.clear(); }
   // Messages between the two take this much longer than others.
-  void Slow(const raft::NodeId& a, const raft::NodeId& b, Duration extra) {
+  void Slow(const NodeId& a, const NodeId& b, Duration extra) {
     slow_[{a, b}] = slow_[{b, a}] = extra;
   }
-  void Kill(const raft::NodeId& node);
+  void Kill(const NodeId& node);
   // Starts a node that is not among Setup::node_ids, with an empty disk. It waits until it is made
   // a member.
-  void Join(const raft::NodeId& id);
+  void Join(const NodeId& id);
   // The node's disk acknowledges nothing until Resume. A Kill loses everything that it has not
   // acknowledged.
-  void Hang(const raft::NodeId& node) { disk(node).hangs = true; }
-  void Resume(const raft::NodeId& node);
+  void Hang(const NodeId& node) { disk(node).hangs = true; }
+  void Resume(const NodeId& node);
   // Starts the node with what is on its disk or, with `wipe`, with an empty disk as a new
   // incarnation.
-  void Restart(const raft::NodeId& id, bool wipe = false);
+  void Restart(const NodeId& id, bool wipe = false);
   // RestoreDisks kills all nodes and starts them with the copied disks.
   Copy CopyDisks() const;
   void RestoreDisks(const Copy& copy);
-  void Deliver(const raft::NodeId& node, PeerMessage message) { Give(node, std::move(message)); }
+  void Deliver(const NodeId& node, PeerMessage message) { Give(node, std::move(message)); }
   // Delivers all inputs in one step.
-  void DeliverTogether(const raft::NodeId& node, std::vector<Input> inputs) {
+  void DeliverTogether(const NodeId& node, std::vector<Input> inputs) {
     Step(node, std::move(inputs));
   }
 
   // Each of these sends a request, lets time pass until the answer has come, and returns it.
-  ReplyBody Ask(const raft::NodeId& node, RequestBody body, int64_t ms = 30'000);
-  Reply AskInSession(const raft::NodeId& node, RequestBody body,
-                     std::optional<kv::Session> token = {});
-  ReplyBody Write(const raft::NodeId& node, const std::string& key, const std::string& value);
-  ReplyBody Read(const raft::NodeId& node, const std::string& key);
-  ReplyBody RywRead(const raft::NodeId& node, const std::string& key, uint64_t last_write_index,
-                    bool prefer_follower = true);
+  protocol::ReplyBody Ask(const NodeId& node, protocol::RequestBody body, int64_t ms = 30'000);
+  protocol::Reply AskInSession(const NodeId& node, protocol::RequestBody body,
+                               std::optional<protocol::Session> token = {});
+  protocol::ReplyBody Write(const NodeId& node, const std::string& key, const std::string& value);
+  protocol::ReplyBody Read(const NodeId& node, const std::string& key);
+  protocol::ReplyBody RywRead(const NodeId& node, const std::string& key, uint64_t last_write_index,
+                              bool prefer_follower = true);
 
   // --- What a test sees -------------------------------------------------------------------------
 
   int64_t now_ms() const { return now_.us / 1000; }
   // Returns the answer to a request, or null if it has not come yet.
-  const ReplyBody* Answer(int64_t msg_id) const;
-  const Reply* WholeAnswer(int64_t msg_id) const;
-  const Server& node(const raft::NodeId& id) const { return *nodes_.at(id).server; }
+  const protocol::ReplyBody* Answer(int64_t msg_id) const;
+  const protocol::Reply* WholeAnswer(int64_t msg_id) const;
+  const Server& node(const NodeId& id) const { return *nodes_.at(id).server; }
   // The node's disk. Change it only while the node is down, because the node would not notice.
-  MemoryDisk& disk(const raft::NodeId& id) { return nodes_.at(id).disk; }
-  bool alive(const raft::NodeId& id) const { return nodes_.at(id).server != nullptr; }
+  MemoryDisk& disk(const NodeId& id) { return nodes_.at(id).disk; }
+  bool alive(const NodeId& id) const { return nodes_.at(id).server != nullptr; }
   // Returns the leader of the highest term; empty if there is none.
-  raft::NodeId leader() const;
+  NodeId leader() const;
   // Returns a node that does not lead.
-  raft::NodeId follower() const;
+  NodeId follower() const;
   int64_t messages_sent() const { return messages_sent_; }
   Random& random() { return random_; }
   // Called for every reply and for every message before it is sent.
-  std::function<void(int64_t msg_id, const ReplyBody&)> on_reply;
+  std::function<void(int64_t msg_id, const protocol::ReplyBody&)> on_reply;
   std::function<void(const PeerMessage&)> on_send;
   // Called for the output of each step, before it is carried out.
   std::function<void(const Output&)> on_output;
@@ -126,40 +127,40 @@ class Cluster {
     std::unique_ptr<host::Ports> ports;
     std::unique_ptr<host::NodeHost> host;
     const Server* server = nullptr;  // host's
-    MemoryDisk disk{raft::Incarnation()};
+    MemoryDisk disk{Incarnation()};
     std::vector<Input> settled;  // results of its disk
   };
   struct Delivery {
-    raft::NodeId to;
+    NodeId to;
     PeerMessage message;
   };
 
-  void Start(const raft::NodeId& id);
-  void Give(const raft::NodeId& id, Input input);
-  void Step(const raft::NodeId& id, std::vector<Input> inputs);
-  void NoteReply(const Reply& reply);
-  void Post(const raft::NodeId& from, PeerMessage message);
-  bool Cut(const raft::NodeId& a, const raft::NodeId& b) const;
+  void Start(const NodeId& id);
+  void Give(const NodeId& id, Input input);
+  void Step(const NodeId& id, std::vector<Input> inputs);
+  void NoteReply(const protocol::Reply& reply);
+  void Post(const NodeId& from, PeerMessage message);
+  bool Cut(const NodeId& a, const NodeId& b) const;
   Time NextEvent() const;
   void RunEvent(Time at);
 
-  int64_t Hand(const raft::NodeId& node, ClientRequest request);
+  int64_t Hand(const NodeId& node, protocol::ClientRequest request);
   bool AwaitAnswer(int64_t msg_id, int64_t ms);
 
   const Setup setup_;
   Random random_;
   Time now_;
-  std::map<raft::NodeId, Node> nodes_;
+  std::map<NodeId, Node> nodes_;
   std::multimap<Time, Delivery> network_;
-  std::map<raft::NodeId, size_t> group_;  // empty: there is no partition
-  std::map<std::pair<raft::NodeId, raft::NodeId>, Duration> slow_;
-  std::map<int64_t, Reply> answers_;
+  std::map<NodeId, size_t> group_;  // empty: there is no partition
+  std::map<std::pair<NodeId, NodeId>, Duration> slow_;
+  std::map<int64_t, protocol::Reply> answers_;
   int64_t next_msg_id_ = 1;
   int64_t messages_sent_ = 0;
 };
 
 struct Cluster::Copy {
-  std::map<raft::NodeId, MemoryDisk> disks;
+  std::map<NodeId, MemoryDisk> disks;
 };
 
 }  // namespace tidemark::server::testing

@@ -13,7 +13,7 @@ namespace tidemark::server::testing {
 namespace {
 
 // Drops the entries below `first`, which a snapshot stands for.
-void DropBelow(raft::Index first, Recovered* state) {
+void DropBelow(Index first, Recovered* state) {
   while (!state->log.empty() && state->log.front()->at.index < first) {
     state->log_base = state->log.front()->at;
     state->log.erase(state->log.begin());
@@ -45,7 +45,7 @@ struct Replay {
 };
 
 // Zero: the log has nothing there.
-raft::Term TermAt(const Recovered& state, raft::Index index) {
+Term TermAt(const Recovered& state, Index index) {
   if (index == state.log_base.index) return state.log_base.term;
   for (const raft::EntryRef& entry : state.log) {
     if (entry->at.index == index) return entry->at.term;
@@ -65,8 +65,8 @@ std::shared_ptr<kv::StateMachine> StateFrom(const std::string& bytes,
 
 }  // namespace
 
-raft::Incarnation MemoryDisk::incarnation() const {
-  raft::Incarnation last = incarnation_;
+Incarnation MemoryDisk::incarnation() const {
+  Incarnation last = incarnation_;
   for (const Record& record : records_) {
     if (const auto* new_incarnation = std::get_if<raft::NewIncarnation>(&record))
       last = new_incarnation->incarnation;
@@ -118,8 +118,8 @@ void MemoryDisk::Forge(const std::string& value) {
     if (entry == nullptr) continue;
     const auto* body = std::get_if<raft::Payload>(&(*entry)->body);
     if (body == nullptr) continue;
-    kv::Command command = kv::CommandIn(*body);
-    auto* write = std::get_if<kv::Write>(&command.operation);
+    protocol::Command command = kv::CommandIn(*body);
+    auto* write = std::get_if<protocol::Write>(&command.operation);
     if (write == nullptr) continue;
     write->value = value;
     *it = std::make_shared<const raft::Entry>(raft::Entry{(*entry)->at, kv::Encode(command)});
@@ -138,7 +138,7 @@ void MemoryDisk::NoteEnd(const std::vector<Record>& records) {
 std::vector<Input> MemoryDisk::Perform(const Output& out) {
   // Or it would speak of what is not on disk. The log may end before the snapshot until the records
   // of this output are written.
-  const raft::Index covered = snapshot_ ? snapshot_->last_included.index : raft::Index();
+  const Index covered = snapshot_ ? snapshot_->last_included.index : Index();
   TM_ASSERT(out.committed <= std::max(last_, covered));
   committed_ = std::max(committed_, out.committed);
   std::vector<Input> news = std::exchange(late_, {});

@@ -20,10 +20,10 @@ namespace tidemark::server::testing {
 
 class MemoryDisk {
  public:
-  explicit MemoryDisk(raft::Incarnation incarnation) : incarnation_(incarnation) {}
+  explicit MemoryDisk(Incarnation incarnation) : incarnation_(incarnation) {}
 
   // The incarnation to which the data belongs.
-  raft::Incarnation incarnation() const;
+  Incarnation incarnation() const;
   // Returns what the node finds after a crash.
   Recovered Recover();
   const std::optional<raft::Snapshot>& snapshot() const { return snapshot_; }
@@ -67,19 +67,19 @@ class MemoryDisk {
   void Install(const raft::Snapshot& snapshot, std::string bytes);
   void KeepSent(const std::vector<raft::Snapshot>& snapshots);
 
-  raft::Incarnation incarnation_;
+  Incarnation incarnation_;
   void Write(const Output& out, std::vector<Input>* news);
 
   // `records` are on disk.
   void NoteEnd(const std::vector<Record>& records);
 
   std::vector<Record> records_;
-  raft::Index last_;       // of the log
-  raft::Index committed_;  // from the last output
+  Index last_;       // of the log
+  Index committed_;  // from the last output
   size_t compact_at_ = kFewRecords;
   std::vector<Record> unwritten_;
   uint64_t unwritten_sequence_ = 0;
-  raft::Index log_first_;
+  Index log_first_;
   std::optional<raft::Snapshot> snapshot_;
   std::string snapshot_bytes_;
   // The snapshots that are being sent, with their contents. A crash deletes them.

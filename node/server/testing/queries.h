@@ -15,35 +15,36 @@ namespace tidemark::server::testing {
 
 inline std::string Text(const std::string& text) { return Concat("\"", text, "\""); }
 
-inline ReadBounds Within(int64_t ms, std::optional<IfBehind> if_behind = {}) {
+inline protocol::ReadBounds Within(int64_t ms, std::optional<protocol::IfBehind> if_behind = {}) {
   return {Duration::Millis(ms), if_behind};
 }
-inline RywReadRequest GetWith(const ReadBounds& bounds, uint64_t index = 0) {
-  return {.key = "x",
-          .last_write_index = raft::Index(index),
-          .prefer_follower = true,
-          .bounds = bounds};
+inline protocol::RywReadRequest GetWith(const protocol::ReadBounds& bounds, uint64_t index = 0) {
+  return {.key = "x", .last_write_index = Index(index), .prefer_follower = true, .bounds = bounds};
 }
-inline ChangesRequest ChangesOf(const std::string& prefix, std::optional<kv::Session> since,
-                                int64_t wait_ms = 0, const ReadBounds& bounds = {}) {
+inline protocol::ChangesRequest ChangesOf(const std::string& prefix,
+                                          std::optional<protocol::Session> since,
+                                          int64_t wait_ms = 0,
+                                          const protocol::ReadBounds& bounds = {}) {
   return {.watch = {.prefix = Text(prefix), .since = since},
           .max_wait = Duration::Millis(wait_ms),
           .bounds = bounds};
 }
 
 // Returns the page in a reply, which must have one.
-inline kv::ChangePage ChangesIn(const ReplyBody& body) {
-  const auto* const ok = std::get_if<ChangesOk>(&body);
+inline protocol::ChangePage ChangesIn(const protocol::ReplyBody& body) {
+  const auto* const ok = std::get_if<protocol::ChangesOk>(&body);
   EXPECT_NE(ok, nullptr) << AsError(body).text;
-  return ok == nullptr ? kv::ChangePage() : ok->page;
+  return ok == nullptr ? protocol::ChangePage() : ok->page;
 }
 // Returns such a text as `"a"=1 "b"= `, or that of the error.
-inline std::string Listed(const ReplyBody& body) {
+inline std::string Listed(const protocol::ReplyBody& body) {
   std::string text;
-  if (const auto* const scan = std::get_if<ScanOk>(&body)) {
-    for (const kv::PageItem& item : scan->page.items) text += item.key + "=" + item.value + " ";
-  } else if (const auto* const ok = std::get_if<ChangesOk>(&body)) {
-    for (const kv::Change& change : ok->page.changes) text += change.key + "=" + change.value + " ";
+  if (const auto* const scan = std::get_if<protocol::ScanOk>(&body)) {
+    for (const protocol::PageItem& item : scan->page.items)
+      text += item.key + "=" + item.value + " ";
+  } else if (const auto* const ok = std::get_if<protocol::ChangesOk>(&body)) {
+    for (const protocol::Change& change : ok->page.changes)
+      text += change.key + "=" + change.value + " ";
   } else {
     text = ValueOf(body);
   }
@@ -66,10 +67,11 @@ class Queries : public Sessions {
   using Sessions::Sessions;
 
   // Writes the string `key` at n1.
-  kv::Session Set(const std::string& key, const std::string& value) {
-    return *cluster_.AskInSession("n1", WriteRequest{kv::Write{Text(key), value}}).session;
+  protocol::Session Set(const std::string& key, const std::string& value) {
+    return *cluster_.AskInSession("n1", protocol::WriteRequest{protocol::Write{Text(key), value}})
+                .session;
   }
-  kv::Session Position() { return *cluster_.AskInSession("n1", GetOwn()).session; }
+  protocol::Session Position() { return *cluster_.AskInSession("n1", GetOwn()).session; }
   // n2 hears from its leader, but gets no entries.
   void StarveN2() {
     cluster_.lose = [](const PeerMessage& message) {
@@ -85,21 +87,22 @@ class Queries : public Sessions {
       return std::vector{Duration::Millis(Tells<Result>(message) ? ms : 0)};
     };
   }
-  bool IsAnsweredAtOnce(const raft::NodeId& node, RequestBody body) {
+  bool IsAnsweredAtOnce(const NodeId& node, protocol::RequestBody body) {
     return cluster_.Answer(cluster_.Send(node, std::move(body))) != nullptr;
   }
-  ReplyBody Await(int64_t msg_id, int64_t ms = 30'000) {
+  protocol::ReplyBody Await(int64_t msg_id, int64_t ms = 30'000) {
     if (cluster_.AdvanceUntil([&] { return cluster_.Answer(msg_id) != nullptr; }, ms)) {
       return *cluster_.Answer(msg_id);
     }
-    return Error{.text = "no answer"};
+    return protocol::Error{.text = "no answer"};
   }
-  static void ExpectError(const ReplyBody& body, ErrorCode code, Reason reason) {
+  static void ExpectError(const protocol::ReplyBody& body, protocol::ErrorCode code,
+                          protocol::Reason reason) {
     EXPECT_EQ(AsError(body).code, code) << Listed(body);
     EXPECT_EQ(AsError(body).reason, reason) << Listed(body);
   }
-  static void ExpectUnavailable(const ReplyBody& body, Reason reason) {
-    ExpectError(body, ErrorCode::kUnavailable, reason);
+  static void ExpectUnavailable(const protocol::ReplyBody& body, protocol::Reason reason) {
+    ExpectError(body, protocol::ErrorCode::kUnavailable, reason);
   }
 };
 

@@ -17,52 +17,58 @@
 namespace tidemark::server::testing {
 
 // Requests, all for the key x.
-inline RequestBody Put(const char* value) { return WriteRequest{kv::Write{"x", value}, {}}; }
-inline RequestBody PutOnce(const char* value, kv::WriteId id) {
-  return WriteRequest{kv::Write{"x", value}, id};
+inline protocol::RequestBody Put(const char* value) {
+  return protocol::WriteRequest{protocol::Write{"x", value}, {}};
 }
-inline RequestBody Get() { return ReadRequest{"x"}; }
-inline RequestBody GetOwn(uint64_t index = 0, bool prefer_follower = true) {
-  return RywReadRequest{"x", raft::Index(index), prefer_follower, {}};
+inline protocol::RequestBody PutOnce(const char* value, protocol::WriteId id) {
+  return protocol::WriteRequest{protocol::Write{"x", value}, id};
 }
-inline RequestBody FateOf(const kv::ToldName& name) { return WriteRequest{kv::Fate{name}, {}}; }
+inline protocol::RequestBody Get() { return protocol::ReadRequest{"x"}; }
+inline protocol::RequestBody GetOwn(uint64_t index = 0, bool prefer_follower = true) {
+  return protocol::RywReadRequest{"x", Index(index), prefer_follower, {}};
+}
+inline protocol::RequestBody FateOf(const protocol::ToldName& name) {
+  return protocol::WriteRequest{protocol::Fate{name}, {}};
+}
 
 // The result of an `open`.
 struct Client {
-  kv::LogIndex index = 0;
+  protocol::LogIndex index = 0;
   uint64_t key = 0;
-  kv::WriteId Id(uint64_t seq, uint64_t first_unanswered = 0) const {
+  protocol::WriteId Id(uint64_t seq, uint64_t first_unanswered = 0) const {
     return {index, seq, first_unanswered, key};
   }
-  kv::ToldName Name(uint64_t seq) const { return Id(seq).Told(); }
+  protocol::ToldName Name(uint64_t seq) const { return Id(seq).Told(); }
 };
-inline Client OpenAt(Cluster* cluster, const raft::NodeId& node) {
-  const auto ok = std::get<OpenOk>(cluster->Ask(node, WriteRequest{kv::OpenClient{}, {}}));
+inline Client OpenAt(Cluster* cluster, const NodeId& node) {
+  const auto ok = std::get<protocol::OpenOk>(
+      cluster->Ask(node, protocol::WriteRequest{protocol::OpenClient{}, {}}));
   return {ok.client, ok.key};
 }
 
 // Take a reply apart. If it is of another kind, they return nothing, or the error's text.
-inline const Error& AsError(const ReplyBody& body) {
-  static const Error* const kNone = new Error{.code = ErrorCode{0}, .text = "no error"};
-  const auto* error = std::get_if<Error>(&body);
+inline const protocol::Error& AsError(const protocol::ReplyBody& body) {
+  static const protocol::Error* const kNone =
+      new protocol::Error{.code = protocol::ErrorCode{0}, .text = "no error"};
+  const auto* error = std::get_if<protocol::Error>(&body);
   return error == nullptr ? *kNone : *error;
 }
-inline std::string ValueOf(const ReplyBody& body) {
-  if (const auto* ok = std::get_if<ReadOk>(&body)) return ok->value;
-  if (const auto* ok = std::get_if<RywReadOk>(&body)) return ok->value;
+inline std::string ValueOf(const protocol::ReplyBody& body) {
+  if (const auto* ok = std::get_if<protocol::ReadOk>(&body)) return ok->value;
+  if (const auto* ok = std::get_if<protocol::RywReadOk>(&body)) return ok->value;
   return "error: " + AsError(body).text;
 }
-inline uint64_t IndexOf(const ReplyBody& body) {
-  const auto* ok = std::get_if<WriteOk>(&body);
+inline uint64_t IndexOf(const protocol::ReplyBody& body) {
+  const auto* ok = std::get_if<protocol::WriteOk>(&body);
   return ok == nullptr ? 0 : ok->commit_index.value();
 }
-inline const ServedByFollower* Follower(const ReplyBody& body) {
-  const auto* ok = std::get_if<RywReadOk>(&body);
-  return ok == nullptr ? nullptr : std::get_if<ServedByFollower>(&ok->served);
+inline const protocol::ServedByFollower* Follower(const protocol::ReplyBody& body) {
+  const auto* ok = std::get_if<protocol::RywReadOk>(&body);
+  return ok == nullptr ? nullptr : std::get_if<protocol::ServedByFollower>(&ok->served);
 }
-inline kv::Fated FateIn(const ReplyBody& body) {
-  const auto* ok = std::get_if<FateOk>(&body);
-  return ok == nullptr ? kv::Fated{} : ok->fate;
+inline protocol::Fated FateIn(const protocol::ReplyBody& body) {
+  const auto* ok = std::get_if<protocol::FateOk>(&body);
+  return ok == nullptr ? protocol::Fated{} : ok->fate;
 }
 
 // Three nodes with n1 as the leader, which all have x = "0".
@@ -75,13 +81,14 @@ class Sessions : public ::testing::Test {
   }
 
   Client Open(const char* node) { return OpenAt(&cluster_, node); }
-  void ExpectRefused(const Reply& reply, Reason reason) {
-    EXPECT_EQ(AsError(reply.body).code, ErrorCode::kPreconditionFailed) << ValueOf(reply.body);
+  void ExpectRefused(const protocol::Reply& reply, protocol::Reason reason) {
+    EXPECT_EQ(AsError(reply.body).code, protocol::ErrorCode::kPreconditionFailed)
+        << ValueOf(reply.body);
     EXPECT_EQ(AsError(reply.body).reason, reason);
     EXPECT_FALSE(reply.session) << "who is refused must not come to hold this history";
   }
   // Sends every kind of request to every node.
-  void ExpectRefusedEverywhere(const kv::Session& token, Reason reason) {
+  void ExpectRefusedEverywhere(const protocol::Session& token, protocol::Reason reason) {
     for (const char* node : {"n1", "n2", "n3"}) {
       SCOPED_TRACE(node);
       ExpectRefused(cluster_.AskInSession(node, GetOwn(), token), reason);
@@ -100,8 +107,8 @@ class Sessions : public ::testing::Test {
 
   // Returns a made-up token for an entry that only n1 has. After this all nodes are cut off from
   // each other, and there is no leader.
-  kv::Session MakeUpTokenOfN1sOwn() {
-    kv::Session token = *cluster_.AskInSession("n1", Get()).session;
+  protocol::Session MakeUpTokenOfN1sOwn() {
+    protocol::Session token = *cluster_.AskInSession("n1", Get()).session;
     cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
     cluster_.Send("n1", Put("666"));
     AwaitThatNobodyFollowsN1();
@@ -109,9 +116,9 @@ class Sessions : public ::testing::Test {
     return token;
   }
 
-  const raft::Log& Log(const raft::NodeId& node) const { return cluster_.node(node).raft().log(); }
+  const raft::Log& Log(const NodeId& node) const { return cluster_.node(node).raft().log(); }
   // Returns the session of a client that has seen the entry at `index` in that node's log.
-  kv::Session NameOf(const raft::NodeId& node, raft::Index index) const {
+  protocol::Session NameOf(const NodeId& node, Index index) const {
     const raft::Log& log = Log(node);
     const raft::Entry& first = *log.At(log.FirstOfTermAt(index));
     const auto* start = std::get_if<raft::NoOp>(&first.body);
@@ -120,16 +127,16 @@ class Sessions : public ::testing::Test {
             stamp.value()};
   }
   // Returns the id of the last write in n1's log.
-  kv::WriteId LastWriteOfN1() const {
+  protocol::WriteId LastWriteOfN1() const {
     const raft::Log& log = Log("n1");
-    raft::Index at = log.last_index();
+    Index at = log.last_index();
     while (!std::holds_alternative<raft::Payload>(log.At(at)->body)) at = at.Prev();
     return kv::IdOf(std::get<raft::Payload>(log.At(at)->body));
   }
 
   // Waits until n2 or n3 leads, and returns it.
-  raft::NodeId AwaitSuccessor() {
-    raft::NodeId successor;
+  NodeId AwaitSuccessor() {
+    NodeId successor;
     EXPECT_TRUE(cluster_.AdvanceUntil([&] {
       for (const char* node : {"n2", "n3"}) {
         if (cluster_.alive(node) && cluster_.node(node).raft().leads()) successor = node;

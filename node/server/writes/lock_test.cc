@@ -8,6 +8,13 @@
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ChangesRequest;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::RequestBody;
+using protocol::WriteRequest;
+
 namespace {
 
 class LockRecipe : public Queries {
@@ -15,32 +22,35 @@ class LockRecipe : public Queries {
   LockRecipe() { cluster_.Write("n2", "x", "0"); }  // opens n2's writer
 
   static RequestBody Acquire(const char* owner, uint64_t version = 0,
-                             std::optional<kv::WriteId> once = {}) {
-    return WriteRequest{kv::Write{Text("lock"), Text(owner), {.index = version}, 10'000}, once};
+                             std::optional<protocol::WriteId> once = {}) {
+    return WriteRequest{protocol::Write{Text("lock"), Text(owner), {.index = version}, 10'000},
+                        once};
   }
   uint64_t Hold() { return IndexOf(cluster_.Ask("n1", Acquire("holder"))); }
   uint64_t Release(uint64_t version) {
-    const RequestBody release = WriteRequest{kv::Delete{Text("lock"), {.index = version}}};
+    const RequestBody release = WriteRequest{protocol::Delete{Text("lock"), {.index = version}}};
     return cluster_.AskInSession("n1", release).session.value().index;
   }
-  kv::Session PositionAt(const raft::NodeId& node) {
+  protocol::Session PositionAt(const NodeId& node) {
     return ChangesIn(cluster_.Ask(node, ChangesRequest{{.key = Text("lock")}})).since;
   }
   // Follows the lock's changes until it is deleted or expires. Returns the index of that change, or
   // 0 if nothing changes for `wait_ms`.
-  uint64_t AwaitRelease(kv::Session since, int64_t wait_ms = 1'000) {
+  uint64_t AwaitRelease(protocol::Session since, int64_t wait_ms = 1'000) {
     while (true) {
       const ChangesRequest request{.watch = {.key = Text("lock"), .since = since},
                                    .max_wait = Duration::Millis(wait_ms)};
-      const kv::ChangePage page = ChangesIn(cluster_.Ask("n3", request));
+      const protocol::ChangePage page = ChangesIn(cluster_.Ask("n3", request));
       if (page.changes.empty()) return 0;
-      const auto frees = [](const kv::Change& one) { return one.kind != kv::Change::Kind::kWrite; };
+      const auto frees = [](const protocol::Change& one) {
+        return one.kind != protocol::Change::Kind::kWrite;
+      };
       const auto found = std::ranges::find_if(page.changes, frees);
       if (found != page.changes.end()) return found->index;
       since = page.since;
     }
   }
-  void ExpectSeenFromPositionOnly(const kv::Session& position, const Reply& refusal,
+  void ExpectSeenFromPositionOnly(const protocol::Session& position, const Reply& refusal,
                                   uint64_t released) {
     ASSERT_EQ(AsError(refusal.body).reason, Reason::kIndexMismatch);
     ASSERT_EQ(AwaitRelease(refusal.session.value()), 0u) << "the token is later than the release";
@@ -53,7 +63,7 @@ class LockRecipe : public Queries {
 TEST_F(LockRecipe, ShowsAReleaseBeforeTheNodeRepeatsTheRequest) {
   const uint64_t held = Hold();
   cluster_.Advance(100);
-  const kv::Session position = PositionAt("n2");
+  const protocol::Session position = PositionAt("n2");
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n2"; };
   const int64_t request = cluster_.Send("n2", Acquire("waiter"), std::nullopt);
   cluster_.Advance(10);
@@ -69,7 +79,7 @@ TEST_F(LockRecipe, ShowsAReleaseBeforeTheNodeRepeatsTheRequest) {
 TEST_F(LockRecipe, ShowsAReleaseBeforeTheClientRetries) {
   const RequestBody request = Acquire("waiter", 0, Open("n1").Id(1));
   const uint64_t held = Hold();
-  const kv::Session position = PositionAt("n1");
+  const protocol::Session position = PositionAt("n1");
   cluster_.AskInSession("n1", request);
   const uint64_t released = Release(held);
   ExpectSeenFromPositionOnly(position, cluster_.AskInSession("n1", request), released);
@@ -77,7 +87,7 @@ TEST_F(LockRecipe, ShowsAReleaseBeforeTheClientRetries) {
 
 TEST_F(LockRecipe, WaitsThroughRenewalsUntilTheLockExpires) {
   const uint64_t held = Hold();
-  const kv::Session position = PositionAt("n2");
+  const protocol::Session position = PositionAt("n2");
   cluster_.Advance(6'000);
   const int64_t renewed_at = cluster_.now_ms();
   ASSERT_NE(IndexOf(cluster_.Ask("n1", Acquire("holder", held))), 0u);
@@ -95,9 +105,10 @@ TEST_F(LockRecipe, TellsARetryThatItHoldsTheLock) {
 
 TEST_F(LockRecipe, FencesOffAHolderThatHasStalled) {
   const auto write_under = [this](uint64_t version, const char* value) {
-    return cluster_.Ask(
-        "n2", WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kWrite, "x", value},
-                                    {kv::TxnOp::Kind::kIfIndex, Text("lock"), Concat(version)}}}});
+    return cluster_.Ask("n2",
+                        WriteRequest{protocol::Txn{
+                            {{protocol::TxnOp::Kind::kWrite, "x", value},
+                             {protocol::TxnOp::Kind::kIfIndex, Text("lock"), Concat(version)}}}});
   };
   const uint64_t stalled = Hold();
   cluster_.Advance(10'100);

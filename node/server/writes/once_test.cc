@@ -16,6 +16,17 @@
 #include "protocol/requests.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::TxnOk;
+using protocol::WriteRequest;
+
 namespace {
 
 class Once : public Sessions {};
@@ -77,20 +88,20 @@ TEST_F(Once, AThousandCommandsUnderOneIdAreMostlyRefusedAtOnce) {
 // HashOperation has an inverse, with which a client can construct such a value.
 TEST_F(Once, TwoOperationsWithOneHashAreNotMixedUp) {
   const char* const value = "\"12212129y:NkAhy1234567\"";
-  ASSERT_EQ(kv::HashOperation(kv::Write{"x", value}), kv::HashOperation(kv::Txn()));
+  ASSERT_EQ(kv::HashOperation(protocol::Write{"x", value}), kv::HashOperation(protocol::Txn()));
   const Client client = Open("n1");
   EXPECT_NE(IndexOf(cluster_.Ask("n1", PutOnce(value, client.Id(1, 1)))), 0u);
   // n2 comes first, or it would find n1's entry.
   for (const char* node : {"n2", "n1"}) {
     cluster_.Advance(200);
-    const ReplyBody reply = cluster_.Ask(node, WriteRequest{kv::Txn(), client.Id(1, 1)});
+    const ReplyBody reply = cluster_.Ask(node, WriteRequest{protocol::Txn(), client.Id(1, 1)});
     EXPECT_EQ(AsError(reply).reason, Reason::kSeqReused);
   }
 }
 
 TEST_F(Once, ANodesWriterIsNobodyElses) {
   cluster_.Write("n1", "x", "1");
-  const kv::WriteId last = LastWriteOfN1();
+  const protocol::WriteId last = LastWriteOfN1();
   // The bits are never revealed, and would be useless.
   const ReplyBody reply = cluster_.Ask("n1", PutOnce("2", {last.writer, 77, 0, last.key}));
   EXPECT_EQ(AsError(reply).reason, Reason::kOutcomeForgotten);
@@ -125,18 +136,18 @@ TEST_F(Once, AGuessedNameCancelsNothing) {
   CutOffLeader();
   const int64_t asked = cluster_.Send("n1", Put("1"));
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
-  const kv::ToldName told = AsError(*cluster_.Answer(asked)).write_id.value();
-  kv::ToldName guess = told;
+  const protocol::ToldName told = AsError(*cluster_.Answer(asked)).write_id.value();
+  protocol::ToldName guess = told;
   for (int i = 0; i < 5; ++i) {
     ++guess.seq;
-    EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(guess))).kind, kv::Fated::Kind::kUnknown);
+    EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(guess))).kind, protocol::Fated::Kind::kUnknown);
   }
   cluster_.Heal();
   cluster_.Advance(2000);
   EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
   cluster_.Advance(200);
-  EXPECT_EQ(LastWriteOfN1().name(), (kv::WriteName{told.writer, told.seq + 1}));
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(told))).kind, kv::Fated::Kind::kCancelled)
+  EXPECT_EQ(LastWriteOfN1().name(), (protocol::WriteName{told.writer, told.seq + 1}));
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(told))).kind, protocol::Fated::Kind::kCancelled)
       << "who was told the name settles it";
 }
 
@@ -151,7 +162,8 @@ TEST_F(Once, WhatIsAnsweredIsForgottenAndNothingElse) {
   EXPECT_EQ(late.reason, Reason::kOutcomeForgotten);
   EXPECT_EQ(late.write_id, client.Name(1));
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(1)))).kind, kv::Fated::Kind::kUnknown);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(1)))).kind,
+            protocol::Fated::Kind::kUnknown);
 }
 
 TEST_F(Once, WhatWasHandedToNobodyDidNotHappen) {
@@ -165,7 +177,7 @@ TEST_F(Once, WhatWasHandedToNobodyDidNotHappen) {
 TEST_F(Once, ARetryIsAnsweredAsItHappenedBeforeItsSessionIsJudged) {
   const Client client = Open("n1");
   const Reply first = cluster_.AskInSession("n1", PutOnce("1", client.Id(1, 1)));
-  kv::Session lost = *first.session;
+  protocol::Session lost = *first.session;
   ++lost.stamp;
   const Reply again = cluster_.AskInSession("n2", PutOnce("1", client.Id(1, 1)), lost);
   EXPECT_EQ(IndexOf(again.body), IndexOf(first.body));
@@ -174,7 +186,7 @@ TEST_F(Once, ARetryIsAnsweredAsItHappenedBeforeItsSessionIsJudged) {
 
 TEST_F(Once, AVerdictOnAWriteIsItsOutcome) {
   const Client client = Open("n1");
-  kv::Session lost = *cluster_.AskInSession("n1", Get()).session;
+  protocol::Session lost = *cluster_.AskInSession("n1", Get()).session;
   ++lost.stamp;
   const RequestBody write = PutOnce("1", client.Id(1, 1));
   ExpectRefused(cluster_.AskInSession("n1", write, lost), Reason::kTokenLostHistory);
@@ -182,49 +194,52 @@ TEST_F(Once, AVerdictOnAWriteIsItsOutcome) {
   ExpectRefused(cluster_.AskInSession("n2", write, lost), Reason::kTokenLostHistory);
   const Token held = cluster_.AskInSession("n1", Get()).session;
   ExpectRefused(cluster_.AskInSession("n3", write, held), Reason::kTokenLostHistory);
-  const kv::Fated fate = FateIn(cluster_.Ask("n3", FateOf(client.Name(1))));
-  EXPECT_EQ(fate.kind, kv::Fated::Kind::kRefused);
-  EXPECT_EQ(fate.refusal, kv::Fated::Refusal::kLostHistory);
+  const protocol::Fated fate = FateIn(cluster_.Ask("n3", FateOf(client.Name(1))));
+  EXPECT_EQ(fate.kind, protocol::Fated::Kind::kRefused);
+  EXPECT_EQ(fate.refusal, protocol::Fated::Refusal::kLostHistory);
 }
 
 TEST_F(Once, FateOfWhatHappened) {
   const Client client = Open("n1");
   const uint64_t index = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(4, 1))));
-  const kv::Fated fate = FateIn(cluster_.Ask("n2", FateOf(client.Name(4))));
-  EXPECT_EQ(fate.kind, kv::Fated::Kind::kCommitted);
+  const protocol::Fated fate = FateIn(cluster_.Ask("n2", FateOf(client.Name(4))));
+  EXPECT_EQ(fate.kind, protocol::Fated::Kind::kCommitted);
   EXPECT_EQ(fate.commit_index, index);
 }
 
 TEST_F(Once, WhatHadNotArrivedWhenItsFateWasAskedForNeverWill) {
   const Client client = Open("n1");
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind, kv::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind,
+            protocol::Fated::Kind::kCancelled);
   const ReplyBody late = cluster_.Ask("n3", PutOnce("4", client.Id(4, 1)));
   EXPECT_EQ(AsError(late).code, ErrorCode::kAborted);
   EXPECT_EQ(AsError(late).reason, Reason::kCancelled);
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "0");
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind, kv::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind,
+            protocol::Fated::Kind::kCancelled);
 }
 
 TEST_F(Once, FateOfWhatNobodyKnows) {
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf({999, 4, 0}))).kind, kv::Fated::Kind::kUnknown);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf({999, 4, 0}))).kind, protocol::Fated::Kind::kUnknown);
 }
 
 // n1 restarts and opens another writer. What the earlier one has not done will never happen.
 TEST_F(Once, FateOfWhatItsWriterCannotDoAnyMore) {
-  kv::WriteId next = LastWriteOfN1();
+  protocol::WriteId next = LastWriteOfN1();
   ++next.seq;
   cluster_.Restart("n1");
   cluster_.Write("n1", "x", "1");
   ASSERT_NE(LastWriteOfN1().writer, next.writer);
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(next.Told()))).kind, kv::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(next.Told()))).kind,
+            protocol::Fated::Kind::kCancelled);
 }
 
 TEST_F(Once, AFateThatAsksForItselfLearnsNothing) {
-  kv::WriteId own = LastWriteOfN1();
+  protocol::WriteId own = LastWriteOfN1();
   ++own.seq;
-  const kv::Fated fate = FateIn(cluster_.Ask("n1", FateOf(own.Told())));
+  const protocol::Fated fate = FateIn(cluster_.Ask("n1", FateOf(own.Told())));
   ASSERT_EQ(LastWriteOfN1().name(), own.name());
-  EXPECT_EQ(fate.kind, kv::Fated::Kind::kUnknown);
+  EXPECT_EQ(fate.kind, protocol::Fated::Kind::kUnknown);
 }
 
 TEST_F(Once, ACutOffLeaderTellsNoFate) {
@@ -245,7 +260,8 @@ TEST_F(Once, TheFateOfAnUncommittedWriteIsNotGuessed) {
   const Error open = AsError(*cluster_.Answer(asked));
   EXPECT_EQ(open.code, ErrorCode::kIndefinite);
   ASSERT_TRUE(open.write_id);
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(*open.write_id))).kind, kv::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(*open.write_id))).kind,
+            protocol::Fated::Kind::kCancelled);
   cluster_.Heal();
   cluster_.Advance(2000);
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "0");
@@ -255,9 +271,10 @@ TEST_F(Once, AWriteSurvivesTheLeadersDeathAndHappensOnce) {
   for (int delay = 0; delay < 8; ++delay) {
     const int64_t asked = cluster_.Send(
         cluster_.follower(),
-        WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kAppend, "\"l\"", std::to_string(delay)}}}, {}});
+        WriteRequest{
+            protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "\"l\"", std::to_string(delay)}}}, {}});
     cluster_.Advance(delay);
-    const raft::NodeId leader = cluster_.leader();
+    const NodeId leader = cluster_.leader();
     cluster_.Kill(leader);
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
     EXPECT_TRUE(std::holds_alternative<TxnOk>(*cluster_.Answer(asked))) << delay;
@@ -419,7 +436,7 @@ class OpenOutcomes : public Sessions {
   OpenOutcomes() = default;
   explicit OpenOutcomes(Cluster::Setup setup) : Sessions(std::move(setup)) {}
   // Sends a write that only n1 gets, so its outcome stays open. Returns its name.
-  kv::ToldName WriteThatStaysOpen() {
+  protocol::ToldName WriteThatStaysOpen() {
     CutOffLeader();
     const int64_t asked = cluster_.Send("n1", Put("1"));
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
@@ -427,34 +444,34 @@ class OpenOutcomes : public Sessions {
     EXPECT_EQ(open.code, ErrorCode::kIndefinite);
     cluster_.Heal();
     cluster_.Advance(2'000);
-    return open.write_id.value_or(kv::ToldName());
+    return open.write_id.value_or(protocol::ToldName());
   }
   // Returns first_unanswered in n1's next write.
   uint64_t FirstUnanswered() {
     EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
     const raft::Log& log = Log("n1");
-    raft::Index at = log.last_index();
+    Index at = log.last_index();
     while (!std::holds_alternative<raft::Payload>(log.At(at)->body)) at = at.Prev();
     return kv::IdOf(std::get<raft::Payload>(log.At(at)->body)).first_unanswered;
   }
 };
 
 TEST_F(OpenOutcomes, AreKeptForAWhileAndThenLetGoOf) {
-  const kv::ToldName open = WriteThatStaysOpen();
+  const protocol::ToldName open = WriteThatStaysOpen();
   cluster_.Advance(500'000);
   EXPECT_EQ(FirstUnanswered(), open.seq);
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, kv::Fated::Kind::kCancelled);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, protocol::Fated::Kind::kCancelled);
   cluster_.Advance(100'000);
   EXPECT_GT(FirstUnanswered(), open.seq + 1);
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, kv::Fated::Kind::kUnknown);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, protocol::Fated::Kind::kUnknown);
 }
 
 // The outcome was released before the client asks. The answer must not be that it never happened.
 TEST_F(OpenOutcomes, AreNotGuessedOnceTheyAreLetGoOf) {
-  const kv::ToldName open = WriteThatStaysOpen();
+  const protocol::ToldName open = WriteThatStaysOpen();
   cluster_.Advance(600'000);
   FirstUnanswered();
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, kv::Fated::Kind::kUnknown);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, protocol::Fated::Kind::kUnknown);
 }
 
 // A write that was never forwarded keeps no outcomes.
@@ -462,7 +479,7 @@ TEST_F(OpenOutcomes, AreNoneOfWhatWasHandedToNobody) {
   cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().leader().empty(); }));
   EXPECT_EQ(AsError(cluster_.Ask("n1", Put("1"))).code, ErrorCode::kUnavailable);
-  const kv::WriteId before = LastWriteOfN1();
+  const protocol::WriteId before = LastWriteOfN1();
   cluster_.Heal();
   cluster_.Advance(2'000);
   EXPECT_EQ(FirstUnanswered(), before.seq + 2);
@@ -479,7 +496,7 @@ class OpenOutcomesOfReads : public OpenOutcomes {
   }
   size_t Writers() const { return cluster_.node("n2").machine().writers().nodes().size(); }
   static RequestBody ReadingY() {
-    return WriteRequest{kv::Txn{{{kv::TxnOp::Kind::kRead, "y", ""}}}, {}};
+    return WriteRequest{protocol::Txn{{{protocol::TxnOp::Kind::kRead, "y", ""}}}, {}};
   }
 };
 
@@ -546,7 +563,8 @@ TEST_F(ReadsBehindASnapshot, AreCalledForgottenAndNotTheTransaction) {
   cluster_.Write("n1", "z", std::string(25'000, '1'));
   cluster_.Advance(1'000);
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
-  const kv::Txn txn{{{kv::TxnOp::Kind::kRead, "z", ""}, {kv::TxnOp::Kind::kWrite, "x", "7"}}};
+  const protocol::Txn txn{
+      {{protocol::TxnOp::Kind::kRead, "z", ""}, {protocol::TxnOp::Kind::kWrite, "x", "7"}}};
   const int64_t asked = cluster_.Send("n3", WriteRequest{txn, {}});
   cluster_.Advance(100);
   Fill();
@@ -556,7 +574,8 @@ TEST_F(ReadsBehindASnapshot, AreCalledForgottenAndNotTheTransaction) {
   EXPECT_EQ(error.code, ErrorCode::kIndefinite);
   EXPECT_NE(error.text.find("was executed"), std::string::npos) << error.text;
   ASSERT_TRUE(error.write_id);
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(*error.write_id))).kind, kv::Fated::Kind::kCommitted);
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(*error.write_id))).kind,
+            protocol::Fated::Kind::kCommitted);
   EXPECT_EQ(ValueOf(cluster_.Read("n3", "x")), "7");
 }
 

@@ -14,6 +14,10 @@
 #include "node/server/server.h"
 
 namespace tidemark::server {
+
+using protocol::ClientRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 bool IsOpening(const Record& record) {
@@ -30,8 +34,7 @@ bool HasOpening(const Output& out) {
 // A node that is alone in its cluster. Its disk answers when the test says so.
 class Alone {
  public:
-  Alone()
-      : server_({}, {{{"n1", raft::Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1}, {}, Time{}) {
+  Alone() : server_({}, {{{"n1", Incarnation(1)}, {"n1"}, raft::BootId(1)}, 1, 1}, {}, Time{}) {
     Output out = Step(DeadlinePassed{});
     while (!out.records.empty()) out = Step(Persisted{out.sequence});
   }
@@ -44,7 +47,7 @@ class Alone {
 
 TEST(Opening, WaitsForItsNumberToBeOnDisk) {
   Alone node;
-  const Output asked = node.Step(ClientRequest{{"c1", 1}, WriteRequest{kv::Write{"1", "2"}}});
+  const Output asked = node.Step(ClientRequest{{"c1", 1}, WriteRequest{protocol::Write{"1", "2"}}});
   ASSERT_EQ(asked.records.size(), 1u);
   EXPECT_TRUE(std::holds_alternative<WriterNumber>(asked.records.front()));
   EXPECT_FALSE(HasOpening(asked));
@@ -53,8 +56,9 @@ TEST(Opening, WaitsForItsNumberToBeOnDisk) {
 
 TEST(Opening, IsNotBroughtForwardByWhatElseHappens) {
   Alone node;
-  const Output asked = node.Step(ClientRequest{{"c1", 1}, WriteRequest{kv::Write{"1", "2"}}});
-  EXPECT_FALSE(HasOpening(node.Step(ClientRequest{{"c1", 2}, WriteRequest{kv::Write{"1", "3"}}})));
+  const Output asked = node.Step(ClientRequest{{"c1", 1}, WriteRequest{protocol::Write{"1", "2"}}});
+  EXPECT_FALSE(
+      HasOpening(node.Step(ClientRequest{{"c1", 2}, WriteRequest{protocol::Write{"1", "3"}}})));
   EXPECT_FALSE(HasOpening(node.Step(DeadlinePassed{})));
   EXPECT_TRUE(HasOpening(node.Step(Persisted{asked.sequence})));
 }

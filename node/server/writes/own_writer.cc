@@ -39,7 +39,7 @@ void OwnWriter::Open() {
   question_ = peers_.NewNumber();
   number_durable_ = false;
   retry_at_ = Time::Never();
-  appended_in_ = raft::Term();
+  appended_in_ = Term();
   number_sequence_ = storage_.Persist(WriterNumber{number_, bits_});
 }
 
@@ -58,9 +58,9 @@ std::optional<Obstacle> OwnWriter::Propose() {
   FindOpeningInState();
   if (!opening_) return std::nullopt;
   retry_at_ = node_.NextRetry();
-  const raft::Member& self = node_.raft().self();
+  const Member& self = node_.raft().self();
   raft::Payload command =
-      kv::Encode({{}, kv::OpenWriter{self.id, self.incarnation.value(), number_, bits_}});
+      kv::Encode({{}, protocol::OpenWriter{self.id, self.incarnation.value(), number_, bits_}});
   if (node_.leads()) {
     if (appended_in_ == node_.raft().term()) return std::nullopt;
     if (!log_.CanAppend(command)) return log_.ObstacleTo(command);
@@ -68,17 +68,17 @@ std::optional<Obstacle> OwnWriter::Propose() {
     log_.Propose(std::move(command));
     return std::nullopt;
   }
-  const raft::NodeId leader = node_.leader();
+  const NodeId leader = node_.leader();
   if (!leader.empty()) peers_.Ask(leader, question_, ForwardWrite{std::move(command)});
   return std::nullopt;
 }
 
-void OwnWriter::Applied(const kv::OpenWriter& opening, const kv::Outcome& outcome) {
+void OwnWriter::Applied(const protocol::OpenWriter& opening, const protocol::Outcome& outcome) {
   if (!IsOwn(opening)) return;
   if (!Remembers(opening)) return RolledBack(opening);
   const bool awaited = opening_ && opening.number == number_;
   if (!awaited) return;
-  if (std::holds_alternative<kv::Opened>(outcome.result)) return Use(outcome.index);
+  if (std::holds_alternative<protocol::Opened>(outcome.result)) return Use(outcome.index);
   // The opening is void: a snapshot has brought the same opening, or a later one that the disk does
   // not know.
   FindOpeningInState();
@@ -87,8 +87,8 @@ void OwnWriter::Applied(const kv::OpenWriter& opening, const kv::Outcome& outcom
 // Looks for openings of this node in the state, because those from a snapshot were not applied
 // here. The disk may not know some of them.
 void OwnWriter::FindOpeningInState() {
-  std::vector<std::pair<kv::LogIndex, kv::OpenWriter>> own;
-  node_.state().writers().nodes().ForEach([&](kv::LogIndex at, const kv::Writer& writer) {
+  std::vector<std::pair<protocol::LogIndex, protocol::OpenWriter>> own;
+  node_.state().writers().nodes().ForEach([&](protocol::LogIndex at, const kv::Writer& writer) {
     if (IsOwn(writer.opened_as)) own.emplace_back(at, writer.opened_as);
   });
   for (const auto& [at, opened] : own) {
@@ -97,32 +97,32 @@ void OwnWriter::FindOpeningInState() {
   }
 }
 
-bool OwnWriter::IsOwn(const kv::OpenWriter& opening) const {
-  const raft::Member& self = node_.raft().self();
+bool OwnWriter::IsOwn(const protocol::OpenWriter& opening) const {
+  const Member& self = node_.raft().self();
   return opening.node == self.id && opening.incarnation == self.incarnation.value();
 }
 
 // An opening is sent only when its number is on disk. So the disk knows all openings of this
 // incarnation, unless it was replaced by an older copy.
-bool OwnWriter::Remembers(const kv::OpenWriter& opening) const {
+bool OwnWriter::Remembers(const protocol::OpenWriter& opening) const {
   if (opening.number != on_disk_.number) return opening.number < on_disk_.number;
   return opening.bits == on_disk_.bits;
 }
 
-void OwnWriter::RolledBack(const kv::OpenWriter& opening) {
+void OwnWriter::RolledBack(const protocol::OpenWriter& opening) {
   TM_ASSERT(IsOwn(opening));
   events_.Report(OpeningForgotten{opening.number, on_disk_.number});
-  const raft::Index at = node_.applied();
+  const Index at = node_.applied();
   storage_.MarkRolledBack({node_.log().TermAt(at), at});
 }
 
-void OwnWriter::Use(kv::LogIndex writer) {
+void OwnWriter::Use(protocol::LogIndex writer) {
   TM_ASSERT(opening_ && writer != 0);
   opening_ = false;
   writer_ = writer;
 }
 
-kv::WriteId OwnWriter::NewId() {
+protocol::WriteId OwnWriter::NewId() {
   TM_ASSERT(usable());
   ReleaseOld();
   const uint64_t seq = next_seq_++;
@@ -131,13 +131,13 @@ kv::WriteId OwnWriter::NewId() {
   return {writer_, seq, open_seqs_.front(), bits_};
 }
 
-bool OwnWriter::Gave(const kv::Command& command) const {
+bool OwnWriter::Gave(const protocol::Command& command) const {
   return !command.has_clients_id && command.id.writer == writer_;
 }
 
 // Releasing the id is safe, because writes below first_unanswered are never executed any more. A
 // later fate request gets the answer "unknown".
-void OwnWriter::ReleaseLater(const kv::WriteId& id) {
+void OwnWriter::ReleaseLater(const protocol::WriteId& id) {
   TM_ASSERT(id.writer == writer_);
   open_until_.emplace_back(node_.now() + node_.options().open_outcome_kept, id.seq);
 }

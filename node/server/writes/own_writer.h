@@ -40,7 +40,7 @@ class OwnWriter {
   std::optional<Obstacle> Propose();
   // An opening of this node or of another one was applied. May find that this node's disk was
   // rolled back.
-  void Applied(const kv::OpenWriter& opening, const kv::Outcome& outcome);
+  void Applied(const protocol::OpenWriter& opening, const protocol::Outcome& outcome);
   // Looks for this node's opening in a state that has just replaced the former one. May find that
   // this node's disk was rolled back.
   void FindOpeningInState();
@@ -52,22 +52,22 @@ class OwnWriter {
   // --- Ids --------------------------------------------------------------------------------------
 
   // REQUIRES: usable().
-  kv::WriteId NewId();
+  protocol::WriteId NewId();
   // Whether `command` has an id of this writer.
-  bool Gave(const kv::Command& command) const;
+  bool Gave(const protocol::Command& command) const;
   // The outcome of this write, whose id this writer gave, will never be asked for again.
-  void Release(const kv::WriteId& id) { Release(id.seq); }
+  void Release(const protocol::WriteId& id) { Release(id.seq); }
   // Releases the id after Options::open_outcome_kept.
-  void ReleaseLater(const kv::WriteId& id);
+  void ReleaseLater(const protocol::WriteId& id);
   // Stops using this writer, if there is one: the state machine has closed or forgotten it.
   void Abandon();
 
  private:
   void Release(uint64_t seq);
-  bool IsOwn(const kv::OpenWriter& opening) const;
-  bool Remembers(const kv::OpenWriter& opening) const;
-  void RolledBack(const kv::OpenWriter& opening);
-  void Use(kv::LogIndex writer);
+  bool IsOwn(const protocol::OpenWriter& opening) const;
+  bool Remembers(const protocol::OpenWriter& opening) const;
+  void RolledBack(const protocol::OpenWriter& opening);
+  void Use(protocol::LogIndex writer);
   // Releases the open outcomes that have been kept for long enough.
   void ReleaseOld();
 
@@ -87,11 +87,11 @@ class OwnWriter {
   bool number_durable_ = false;
   WriterNumber on_disk_;
   uint64_t number_sequence_ = 0;
-  uint64_t question_ = 0;   // the number of the question to the leader
-  raft::Term appended_in_;  // the term in which this node, as the leader, appended it
+  uint64_t question_ = 0;  // the number of the question to the leader
+  Term appended_in_;       // the term in which this node, as the leader, appended it
   Time retry_at_ = Time::Never();
 
-  kv::LogIndex writer_ = 0;  // zero if there is none
+  protocol::LogIndex writer_ = 0;  // zero if there is none
   uint64_t next_seq_ = 1;
   // The sequence numbers of writes that are not answered yet, and of those that were recently
   // answered with an open outcome, sorted. The state machine keeps outcomes from the lowest one on.

@@ -16,6 +16,14 @@
 #include "node/server/sizes.h"
 
 namespace tidemark::server {
+
+using protocol::ChangeMemberOk;
+using protocol::ClientRef;
+using protocol::Error;
+using protocol::ErrorCode;
+using protocol::ReplyBody;
+using protocol::WriteRequest;
+
 namespace {
 
 // How many ids of clients' writes with an open outcome are remembered.
@@ -26,46 +34,52 @@ constexpr size_t kMostWithOneId = 64;
 
 // Returns whether the answer quotes the command, or the command must be sent again. For all other
 // results the outline of the command is enough.
-bool NeedsWholeCommand(const kv::Result& result) {
-  return std::visit(
-      Overloaded{
-          [](const kv::Done&) { return false; }, [](const kv::TxnDone&) { return false; },
-          [](const kv::KeyMissing&) { return true; }, [](const kv::CasMismatch&) { return true; },
-          [](const kv::NotAList&) { return false; }, [](const kv::TooLarge&) { return false; },
-          [](const kv::MemberRefused&) { return true; }, [](const kv::Opened&) { return false; },
-          [](const kv::Fated&) { return false; }, [](const kv::OpeningVoid&) { return false; },
-          [](const kv::WriterClosed&) { return true; },
-          [](const kv::IndexMismatch&) { return true; }, [](const kv::DataFull&) { return false; },
-          [](const kv::OutcomeForgotten&) { return false; },
-          [](const kv::ReadsForgotten&) { return false; },
-          [](const kv::SeqReused&) { return false; }, [](const kv::Cancelled&) { return false; },
-          [](const kv::SessionRefused&) { return false; }},
-      result);
+bool NeedsWholeCommand(const protocol::Result& result) {
+  return std::visit(Overloaded{[](const protocol::Done&) { return false; },
+                               [](const protocol::TxnDone&) { return false; },
+                               [](const protocol::KeyMissing&) { return true; },
+                               [](const protocol::CasMismatch&) { return true; },
+                               [](const protocol::NotAList&) { return false; },
+                               [](const protocol::TooLarge&) { return false; },
+                               [](const protocol::MemberRefused&) { return true; },
+                               [](const protocol::Opened&) { return false; },
+                               [](const protocol::Fated&) { return false; },
+                               [](const protocol::OpeningVoid&) { return false; },
+                               [](const protocol::WriterClosed&) { return true; },
+                               [](const protocol::IndexMismatch&) { return true; },
+                               [](const protocol::DataFull&) { return false; },
+                               [](const protocol::OutcomeForgotten&) { return false; },
+                               [](const protocol::ReadsForgotten&) { return false; },
+                               [](const protocol::SeqReused&) { return false; },
+                               [](const protocol::Cancelled&) { return false; },
+                               [](const protocol::SessionRefused&) { return false; }},
+                    result);
 }
 
 // Before a configuration is applied here, the limits are not known, and the state machine decides.
-std::optional<kv::TooLarge> BeyondByItself(const NodeView& node, const kv::Operation& operation) {
+std::optional<protocol::TooLarge> BeyondByItself(const NodeView& node,
+                                                 const protocol::Operation& operation) {
   if (node.state().history().empty()) return std::nullopt;
   return kv::BeyondByItself(operation, node.state().limits());
 }
 
 // Whether this node knows that the cluster does not take `operation` yet.
-bool IsAboveLevel(const NodeView& node, const kv::Operation& operation) {
+bool IsAboveLevel(const NodeView& node, const protocol::Operation& operation) {
   return node.log().configuration() != nullptr &&
          !node.raft().Allows(raft::Level(kv::LevelOf(operation)));
 }
 
 // Whether the state no longer knows what became of the write with this id of a client. It knows
 // nothing yet of a client that was opened later.
-bool IsForgotten(const kv::StateMachine& state, const kv::WriteId& id) {
+bool IsForgotten(const kv::StateMachine& state, const protocol::WriteId& id) {
   if (id.writer > state.last_applied()) return false;
   const kv::Writer* const writer = state.writers().clients().Find(id.writer);
   return writer == nullptr || writer->opened_as.bits != id.key || writer->outcomes.Dropped(id.seq);
 }
 
 // Returns the nodes for which the client waits, if it does.
-std::vector<raft::NodeId> AwaitedBy(const WriteRequest& request) {
-  const auto* const change = std::get_if<kv::ChangeMember>(&request.operation);
+std::vector<NodeId> AwaitedBy(const WriteRequest& request) {
+  const auto* const change = std::get_if<protocol::ChangeMember>(&request.operation);
   if (!request.wait || change == nullptr) return {};
   if (change->by.empty()) return {change->node};
   return {change->node, change->by};
@@ -105,17 +119,18 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
     return clients_.Reply(std::move(from),
                           OfThisTry(NotAppended(node_, *obstacle), has_clients_id));
   }
-  if (auto* opening = std::get_if<kv::OpenClient>(&request.operation)) {
+  if (auto* opening = std::get_if<protocol::OpenClient>(&request.operation)) {
     opening->bits = random_bits_.Draw();
   }
-  std::vector<raft::NodeId> awaited = AwaitedBy(request);
+  std::vector<NodeId> awaited = AwaitedBy(request);
   Enter(std::move(from),
-        {request.once.value_or(kv::WriteId()), std::move(request.operation), has_clients_id, token},
+        {request.once.value_or(protocol::WriteId()), std::move(request.operation), has_clients_id,
+         token},
         std::move(awaited));
 }
 
-void PendingWrites::Enter(ClientRef&& from, kv::Command&& draft,
-                          std::vector<raft::NodeId> awaited) {
+void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft,
+                          std::vector<NodeId> awaited) {
   constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
   Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
   write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
@@ -123,7 +138,7 @@ void PendingWrites::Enter(ClientRef&& from, kv::Command&& draft,
   write->awaited = std::move(awaited);
   bytes_ += write->bytes;
   if (draft.has_clients_id || writer_.usable()) return GiveIdAndPropose(write, &draft);
-  write->draft = std::make_unique<kv::Command>(std::move(draft));
+  write->draft = std::make_unique<protocol::Command>(std::move(draft));
   without_id_.insert(write->number);
   if (!writer_.opening()) writer_.Open();
 }
@@ -138,7 +153,7 @@ std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
   return pending_.Remove(write);
 }
 
-bool PendingWrites::HasManyOpen(const kv::WriteId& id) const {
+bool PendingWrites::HasManyOpen(const protocol::WriteId& id) const {
   const auto same = by_id_.find(id.name());
   return same != by_id_.end() && same->second.size() >= kMostWithOneId;
 }
@@ -151,7 +166,7 @@ void PendingWrites::ForgetId(const Pending& write) {
   if (numbers.empty()) by_id_.erase(same);
 }
 
-void PendingWrites::GiveIdAndPropose(Pending* write, kv::Command* command) {
+void PendingWrites::GiveIdAndPropose(Pending* write, protocol::Command* command) {
   TM_ASSERT(!write->has_id());
   if (!command->has_clients_id) command->id = writer_.NewId();
   write->may_be_in_a_log = command->has_clients_id && MayBeInALog(command->id);
@@ -165,7 +180,7 @@ void PendingWrites::GiveIdsToWaiting() {
   if (!writer_.usable()) return;
   for (const uint64_t number : std::exchange(without_id_, {})) {
     Pending* const write = pending_.Find(number);
-    const std::unique_ptr<kv::Command> draft = std::move(write->draft);
+    const std::unique_ptr<protocol::Command> draft = std::move(write->draft);
     GiveIdAndPropose(write, draft.get());
   }
 }
@@ -190,7 +205,7 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   pending_.ScheduleRetry(write, Time::Never());
   if (!waiting_for_room_.empty()) waiting_for_room_.erase(write->number);
   if (node_.leads()) return ProposeOwn(write);
-  const raft::NodeId leader = node_.leader();
+  const NodeId leader = node_.leader();
   if (leader.empty()) return;
   // A leader of an older release could not read it, and would close the connection.
   if (!log_.MayForward(write->payload)) {
@@ -260,7 +275,7 @@ std::optional<Obstacle> PendingWrites::KnownObstacle() const {
   return node_.now() < no_room_until_ ? std::optional(told_obstacle_) : std::nullopt;
 }
 
-bool PendingWrites::MayBeInALog(const kv::WriteId& id) {
+bool PendingWrites::MayBeInALog(const protocol::WriteId& id) {
   return open_ids_.contains(id.name()) || tail_ids_.Has(node_, id.name(), /*of_client=*/true);
 }
 
@@ -316,7 +331,7 @@ void PendingWrites::Suspend() {
 }
 
 void PendingWrites::Applied(const AppliedCommand& done) {
-  if (const auto* opening = std::get_if<kv::OpenWriter>(&done.command.operation)) {
+  if (const auto* opening = std::get_if<protocol::OpenWriter>(&done.command.operation)) {
     writer_.Applied(*opening, done.applied.outcome);
     return GiveIdsToWaiting();
   }
@@ -347,7 +362,7 @@ void PendingWrites::Replaced() {
   pending_.ForEach([this](Pending* write) {
     const bool has_clients_id = write->has_id() && kv::HasClientsId(write->payload);
     if (!has_clients_id || !write->may_be_in_a_log) return;
-    const kv::Command command = kv::CommandIn(write->payload);
+    const protocol::Command command = kv::CommandIn(write->payload);
     if (IsForgotten(node_.state(), command.id)) {
       return GiveUp(write, OutcomeMissed(node_, command));
     }
@@ -357,39 +372,40 @@ void PendingWrites::Replaced() {
   });
 }
 
-void PendingWrites::Answered(uint64_t number, const kv::ApplyResult& applied) {
+void PendingWrites::Answered(uint64_t number, const protocol::ApplyResult& applied) {
   Pending* const write = pending_.Find(number);
   if (write == nullptr || !write->has_id()) return;
   // If an earlier answer was lost, the write may have been executed, and be forgotten since. The
   // log has its first copy, which this node will apply.
-  const bool forgotten = std::holds_alternative<kv::OutcomeForgotten>(applied.outcome.result);
+  const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(applied.outcome.result);
   if (forgotten && kv::HasClientsId(write->payload)) return;
   // The same holds for what a transaction has read.
-  if (std::holds_alternative<kv::ReadsForgotten>(applied.outcome.result)) return;
+  if (std::holds_alternative<protocol::ReadsForgotten>(applied.outcome.result)) return;
   const bool whole = NeedsWholeCommand(applied.outcome.result);
-  const kv::Command command = whole ? kv::CommandIn(write->payload) : kv::OutlineOf(write->payload);
+  const protocol::Command command =
+      whole ? kv::CommandIn(write->payload) : kv::OutlineOf(write->payload);
   if (!CanComeOf(command.operation, applied.outcome.result)) {
     return events_.Report(ImpossibleOutcome{});
   }
   Finish(write, command, applied);
 }
 
-void PendingWrites::Finish(Pending* pending, const kv::Command& command,
-                           const kv::ApplyResult& applied) {
+void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
+                           const protocol::ApplyResult& applied) {
   TM_ASSERT(pending->has_id());
   TM_ASSERT(!pending->is_in_a_snapshot || command.has_clients_id);
   // A client can construct two operations with the same hash. If it uses one id for both, the
   // second gets the outcome of the first.
   if (!CanComeOf(command.operation, applied.outcome.result)) {
-    return Finish(pending, command, {{applied.outcome.index, kv::SeqReused{}}, std::nullopt});
+    return Finish(pending, command, {{applied.outcome.index, protocol::SeqReused{}}, std::nullopt});
   }
-  const kv::Result& result = applied.outcome.result;
-  const bool forgotten = std::holds_alternative<kv::OutcomeForgotten>(result);
+  const protocol::Result& result = applied.outcome.result;
+  const bool forgotten = std::holds_alternative<protocol::OutcomeForgotten>(result);
   // This is a later copy. A client that was told "forgotten" would conclude that nothing was done.
   if (forgotten && pending->is_in_a_snapshot) return GiveUp(pending, OutcomeMissed(node_, command));
   const std::unique_ptr<Pending> write = Remove(pending);
   if (command.has_clients_id) open_ids_.erase(command.id.name());
-  const bool closed = std::holds_alternative<kv::WriterClosed>(result);
+  const bool closed = std::holds_alternative<protocol::WriterClosed>(result);
   const bool own = writer_.Gave(command);
   if (own) Release(command.id, result);
   if (own && (forgotten || closed)) writer_.Abandon();
@@ -410,8 +426,8 @@ void PendingWrites::Finish(Pending* pending, const kv::Command& command,
 
 // If the client is told that its write was executed, but not with which result, it may still ask
 // for the fate.
-void PendingWrites::Release(const kv::WriteId& id, const kv::Result& result) {
-  if (std::holds_alternative<kv::ReadsForgotten>(result)) return writer_.ReleaseLater(id);
+void PendingWrites::Release(const protocol::WriteId& id, const protocol::Result& result) {
+  if (std::holds_alternative<protocol::ReadsForgotten>(result)) return writer_.ReleaseLater(id);
   writer_.Release(id);
 }
 
@@ -425,7 +441,7 @@ void PendingWrites::LeaderChanged() {
 
 void PendingWrites::Expire(Time until) {
   while (Pending* const write = pending_.NextExpired(until)) {
-    GiveUp(write, NoLeader(node_, raft::Index()));
+    GiveUp(write, NoLeader(node_, Index()));
   }
   changes_.Expire(until);
 }
@@ -442,7 +458,8 @@ void PendingWrites::PassDeadlines() {
 void PendingWrites::GiveUp(Pending* pending, Error error) {
   TM_ASSERT(pending != nullptr);
   const std::unique_ptr<Pending> write = Remove(pending);
-  const kv::Command command = write->has_id() ? kv::OutlineOf(write->payload) : kv::Command();
+  const protocol::Command command =
+      write->has_id() ? kv::OutlineOf(write->payload) : protocol::Command();
   const bool own = write->has_id() && writer_.Gave(command);
   if (!write->may_be_in_a_log) {
     if (own) writer_.Release(command.id);

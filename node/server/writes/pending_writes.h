@@ -40,7 +40,7 @@ class PendingWrites {
 
   // Adds a write. `token` is what its client has seen. A write that comes with an id of its client
   // keeps that id.
-  void Add(ClientRef&& from, WriteRequest&& request, const Token& token);
+  void Add(protocol::ClientRef&& from, protocol::WriteRequest&& request, const Token& token);
 
   // Call this when a command was applied, also if it was a repetition. May find that this node's
   // disk was rolled back.
@@ -49,7 +49,7 @@ class PendingWrites {
   // this node's writer, or show that this node's disk was rolled back.
   void Replaced();
   // The leader answers question `number` with the outcome of the write.
-  void Answered(uint64_t number, const kv::ApplyResult& applied);
+  void Answered(uint64_t number, const protocol::ApplyResult& applied);
   // The leader answers question `number`: it cannot append the write.
   void CannotAppend(uint64_t number, Obstacle obstacle);
   // If this node leads, appends what it could not append before: there is more room, its term has
@@ -85,13 +85,13 @@ class PendingWrites {
 
  private:
   struct Pending : OutstandingRequest {
-    ClientRef from;
-    std::unique_ptr<kv::Command> draft;  // the command while it waits for an id
-    kv::WriteName name;                  // of the command, once it has an id
-    raft::Payload payload;               // the encoded command, once it has an id
-    size_t bytes = 0;                    // the memory that the request takes
+    protocol::ClientRef from;
+    std::unique_ptr<protocol::Command> draft;  // the command while it waits for an id
+    protocol::WriteName name;                  // of the command, once it has an id
+    raft::Payload payload;                     // the encoded command, once it has an id
+    size_t bytes = 0;                          // the memory that the request takes
     // Of a change of the members: its client waits until these have changed.
-    std::vector<raft::NodeId> awaited;
+    std::vector<NodeId> awaited;
     // This node has proposed or forwarded it, or another command with the same id, or has seen that
     // id in its own log. The outcome is open until the entry is applied. Copies that other nodes
     // hold are not known here.
@@ -105,14 +105,14 @@ class PendingWrites {
   };
 
   // Puts a write into the table. It is proposed as soon as it has an id.
-  void Enter(ClientRef&& from, kv::Command&& draft, std::vector<raft::NodeId> awaited);
+  void Enter(protocol::ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited);
   // Removes the write and returns it.
   std::unique_ptr<Pending> Remove(Pending* write);
   // Proposes the write as `command`, which gets an id unless it has one of its client.
-  void GiveIdAndPropose(Pending* write, kv::Command* command);
+  void GiveIdAndPropose(Pending* write, protocol::Command* command);
   void ForgetId(const Pending& write);
   // Whether no further request with this id of a client is accepted for now.
-  bool HasManyOpen(const kv::WriteId& id) const;
+  bool HasManyOpen(const protocol::WriteId& id) const;
   // Gives ids to the writes that waited for the writer, if it is usable now.
   void GiveIdsToWaiting();
   void ProposeOpening();
@@ -123,7 +123,7 @@ class PendingWrites {
   void SetMayBeInALog(Pending* write);
   std::optional<Obstacle> KnownObstacle() const;
   // `id` is that of a client.
-  bool MayBeInALog(const kv::WriteId& id);
+  bool MayBeInALog(const protocol::WriteId& id);
   static bool MayRefuse(const Pending& write, Obstacle obstacle);
   // Refuses a write that was never proposed.
   void Refuse(Pending* write, Obstacle obstacle);
@@ -133,13 +133,14 @@ class PendingWrites {
   void RefuseWithoutId(Obstacle obstacle);
 
   // Answers the client with the outcome of `command`, which is the decoded write.
-  void Finish(Pending* pending, const kv::Command& command, const kv::ApplyResult& applied);
+  void Finish(Pending* pending, const protocol::Command& command,
+              const protocol::ApplyResult& applied);
   // The write with this id, which this node's writer gave, has had this result.
-  void Release(const kv::WriteId& id, const kv::Result& result);
+  void Release(const protocol::WriteId& id, const protocol::Result& result);
   // Answers and removes a write about which this node will learn nothing more: with an open outcome
   // if it was proposed, otherwise with `error`. An `error` that says itself that the outcome is
   // open is always given.
-  void GiveUp(Pending* pending, Error error);
+  void GiveUp(Pending* pending, protocol::Error error);
 
   const NodeView& node_;
   ReplyPort& clients_;
@@ -159,13 +160,13 @@ class PendingWrites {
   std::set<uint64_t> waiting_for_room_;
   // The numbers of the writes with each id, in ascending order. A client may send the same id
   // several times, with the same command or with another one.
-  absl::flat_hash_map<kv::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
+  absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
   // The leader has just said that it has no room. Until this time it is not asked again.
   Time no_room_until_;
   Obstacle told_obstacle_ = Obstacle::kDisk;
   // Clients' ids that were proposed here and have no known outcome. Together with the ids in the
   // log they say which writes may still be executed, whatever becomes of a repeated request.
-  std::set<kv::WriteName> open_ids_;
+  std::set<protocol::WriteName> open_ids_;
   TailIds tail_ids_;
 };
 

@@ -8,7 +8,7 @@
 
 namespace tidemark::server {
 
-bool TailIds::Has(const NodeView& node, const kv::WriteName& name, bool of_client) {
+bool TailIds::Has(const NodeView& node, const protocol::WriteName& name, bool of_client) {
   Refresh(node);
   return sorted_.contains({of_client, name});
 }
@@ -25,7 +25,7 @@ void TailIds::Refresh(const NodeView& node) {
     sorted_.erase(sorted_.find(ids_.front().second));
     ids_.pop_front();
   }
-  raft::Index at = std::max(seen_.index, node.applied()).Next();
+  Index at = std::max(seen_.index, node.applied()).Next();
   for (; at <= log.last_index(); at = at.Next()) {
     const auto* command = std::get_if<raft::Payload>(&log.At(at)->body);
     if (command == nullptr || kv::IdOf(*command).writer == 0) continue;

@@ -16,17 +16,17 @@ class TailIds {
  public:
   // Returns whether an entry that is not applied yet has this id, which is that of a client or of a
   // node. Looks at each entry only once.
-  bool Has(const NodeView& node, const kv::WriteName& name, bool of_client);
+  bool Has(const NodeView& node, const protocol::WriteName& name, bool of_client);
 
  private:
-  using Id = std::pair<bool, kv::WriteName>;  // whether it is that of a client, and its name
+  using Id = std::pair<bool, protocol::WriteName>;  // whether it is that of a client, and its name
 
   void Refresh(const NodeView& node);
 
   raft::LogPosition seen_;
   raft::HistoryHash seen_hash_;
-  std::deque<std::pair<raft::Index, Id>> ids_;  // in the order of the log
-  std::multiset<Id> sorted_;                    // the same ids
+  std::deque<std::pair<Index, Id>> ids_;  // in the order of the log
+  std::multiset<Id> sorted_;              // the same ids
 };
 
 }  // namespace tidemark::server

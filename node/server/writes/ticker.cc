@@ -45,7 +45,7 @@ bool Ticker::Advance() {
 }
 
 Time Ticker::NextTick() const {
-  const kv::LogIndex unfixed = node_.state().first_without_deadline();
+  const protocol::LogIndex unfixed = node_.state().first_without_deadline();
   const std::optional<uint64_t> until_due = node_.state().ms_until_due();
   const bool work_is_left = until_due == 0 || (unfixed != 0 && unfixed < last_applied_.value());
   if (work_is_left && unapplied_.size() < kMostHurriedTicks) return appended_at_ + kHurriedTickGap;
@@ -68,7 +68,7 @@ bool Ticker::Append() {
   const bool is_first = term_ != node_.raft().term();
   const Time from = is_first ? node_.now() : counted_to_;
   const int64_t elapsed_ms = (node_.now() - from).ToMillis();
-  const kv::Tick tick{std::min(static_cast<uint64_t>(elapsed_ms), kv::kMostTtlMs)};
+  const protocol::Tick tick{std::min(static_cast<uint64_t>(elapsed_ms), protocol::kMostTtlMs)};
   raft::Payload command = kv::Encode({.operation = tick});
   if (!log_.CanAppend(command)) return false;
   if (is_first) BeginTerm();
@@ -81,7 +81,7 @@ bool Ticker::Append() {
 void Ticker::BeginTerm() {
   term_ = node_.raft().term();
   unapplied_.clear();  // another leader may have replaced them
-  const raft::Index term_start = node_.log().FirstOfTermAt(node_.log().last_index());
+  const Index term_start = node_.log().FirstOfTermAt(node_.log().last_index());
   const bool inherits = node_.state().ms_until_due().has_value() ||
                         node_.state().first_without_deadline() < term_start.value();
   inherited_at_.reset();

@@ -36,14 +36,14 @@ class Ticker {
   LogPort& log_;
 
   Time deadline_ = Time::Never();
-  raft::Term term_;  // in which this node has appended its last tick; the rest is of that term
+  Term term_;  // in which this node has appended its last tick; the rest is of that term
   // The time of its first tick, if keys of earlier terms could expire then.
   std::optional<Time> inherited_at_;
   Time appended_at_;
   // Its ticks have carried the time up to here: less than a millisecond before `appended_at_`.
   Time counted_to_;
-  std::vector<raft::Index> unapplied_;  // its ticks that are not applied yet
-  raft::Index last_applied_;            // and the last one that is
+  std::vector<Index> unapplied_;  // its ticks that are not applied yet
+  Index last_applied_;            // and the last one that is
 };
 
 }  // namespace tidemark::server

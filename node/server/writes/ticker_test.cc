@@ -11,31 +11,40 @@
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {
+
+using protocol::ClientRequest;
+using protocol::ErrorCode;
+using protocol::Reason;
+using protocol::Reply;
+using protocol::ReplyBody;
+using protocol::RequestBody;
+using protocol::RywReadRequest;
+using protocol::TransferRequest;
+using protocol::WriteRequest;
+
 namespace {
 
 RequestBody PutFor(uint64_t ttl_ms, const std::string& key = "x") {
-  return WriteRequest{kv::Write{key, "1", {}, ttl_ms}, {}};
+  return WriteRequest{protocol::Write{key, "1", {}, ttl_ms}, {}};
 }
 
 class Ticks : public Sessions {
  protected:
   using Sessions::Sessions;
 
-  bool Has(const raft::NodeId& node) const {
-    return cluster_.node(node).machine().Get("x").has_value();
-  }
+  bool Has(const NodeId& node) const { return cluster_.node(node).machine().Get("x").has_value(); }
   // Returns the time at which x has gone from the state of `node`.
-  int64_t AwaitExpiry(const raft::NodeId& node) {
+  int64_t AwaitExpiry(const NodeId& node) {
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return !Has(node); }));
     return cluster_.now_ms();
   }
   // What the ticks in the log of `node` carry, behind the entry at `after`.
-  std::vector<uint64_t> TicksOf(const raft::NodeId& node, raft::Index after = raft::Index()) const {
+  std::vector<uint64_t> TicksOf(const NodeId& node, Index after = Index()) const {
     std::vector<uint64_t> ticks;
-    for (raft::Index at = after.Next(); at <= Log(node).last_index(); at = at.Next()) {
+    for (Index at = after.Next(); at <= Log(node).last_index(); at = at.Next()) {
       const auto* command = std::get_if<raft::Payload>(&Log(node).At(at)->body);
       if (command == nullptr || !kv::IsTick(*command)) continue;
-      ticks.push_back(std::get<kv::Tick>(kv::CommandIn(*command).operation).elapsed_ms);
+      ticks.push_back(std::get<protocol::Tick>(kv::CommandIn(*command).operation).elapsed_ms);
     }
     return ticks;
   }
@@ -64,9 +73,9 @@ TEST_F(Ticks, OfANewTermBeginWithNothingAndKeepWhatHasPassed) {
   const int64_t sent = cluster_.now_ms();
   cluster_.Ask("n1", PutFor(5'000));
   cluster_.Advance(3'100);
-  const raft::Index before = Log("n1").last_index();
+  const Index before = Log("n1").last_index();
   cluster_.Kill("n1");
-  const raft::NodeId successor = AwaitSuccessor();
+  const NodeId successor = AwaitSuccessor();
   const int64_t elected = cluster_.now_ms();
   const int64_t expired = AwaitExpiry(successor);
   EXPECT_EQ(TicksOf(successor, before).at(0), 0u);
@@ -88,12 +97,12 @@ TEST_F(Ticks, OfALeaderThatReturnsBeginWithNothingAgain) {
 TEST_F(Ticks, OfALeaderThatIsCutOffRevokeNothing) {
   cluster_.Ask("n1", PutFor(100));
   cluster_.Advance(50);
-  const raft::Index before = Log("n1").last_index();
+  const Index before = Log("n1").last_index();
   CutOffLeader();
   cluster_.Advance(170);
   EXPECT_EQ(TicksOf("n1", before).size(), 1u) << "the next waits for this one";
   EXPECT_TRUE(Has("n1")) << "no read looks at a clock";
-  const raft::NodeId successor = AwaitSuccessor();
+  const NodeId successor = AwaitSuccessor();
   cluster_.Ask(successor, PutFor(60'000));
   cluster_.Heal();
   cluster_.Advance(2'000);
@@ -105,16 +114,16 @@ TEST_F(Ticks, OfADeposedLeaderGoOnWhenItLeadsAgain) {
   cluster_.Ask("n1", PutFor(8'000));
   cluster_.Advance(950);
   CutOffLeader();
-  const raft::Index before = Log("n1").last_index();
+  const Index before = Log("n1").last_index();
   // These writes come from an earlier start of n2, so nobody repeats them to the next leader.
   for (uint64_t i = 1; i <= 200; ++i) {
-    const ForwardWrite write{kv::Encode({{2, 1'000 + i, 1}, kv::Write{"y", "1"}})};
+    const ForwardWrite write{kv::Encode({{2, 1'000 + i, 1}, protocol::Write{"y", "1"}})};
     cluster_.Deliver(
         "n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"), Question{1, i, write}});
   }
   cluster_.Advance(100);
   ASSERT_EQ(TicksOf("n1", before.Plus(200)).size(), 1u);
-  const raft::NodeId successor = AwaitSuccessor();
+  const NodeId successor = AwaitSuccessor();
   cluster_.Heal();
   cluster_.Advance(500);
   cluster_.Ask(successor, TransferRequest{"n1"});
@@ -142,7 +151,7 @@ TEST_F(Ticks, CountTheTimeOfLeadersThatCrashWithinASecond) {
 TEST_F(Ticks, OfANewLeaderSlowDownToOneASecond) {
   cluster_.Ask("n1", PutFor(60'000));
   cluster_.Ask("n1", TransferRequest{"n2"});
-  const raft::Index elected = Log("n2").last_index();
+  const Index elected = Log("n2").last_index();
   cluster_.Advance(10'000);
   EXPECT_LE(TicksOf("n2", elected).size(), 50u);
   EXPECT_EQ(TicksOf("n2", elected).back(), 1'000u);
@@ -203,9 +212,9 @@ TEST_F(Ticks, DoNotReachAFollowerThatIsCutOffSoOnlyABoundHidesItsKey) {
 TEST_F(Ticks, ThatAreForwardedAreDropped) {
   cluster_.Ask("n1", PutFor(60'000));
   cluster_.Advance(50);
-  cluster_.Deliver("n1",
-                   PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
-                               Question{1, 1, ForwardWrite{kv::Encode({{}, kv::Tick{99'000}})}}});
+  cluster_.Deliver(
+      "n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
+                        Question{1, 1, ForwardWrite{kv::Encode({{}, protocol::Tick{99'000}})}}});
   cluster_.Advance(50);
   EXPECT_TRUE(Has("n1"));
 }
@@ -275,13 +284,13 @@ class AtLevel1 : public Sessions {
 };
 
 TEST_F(AtLevel1, NewWritesAreRefusedAndGoNowhere) {
-  const raft::Index last = Log("n1").last_index();
+  const Index last = Log("n1").last_index();
   cluster_.on_send = [](const PeerMessage& message) {
     EXPECT_FALSE(std::holds_alternative<Question>(message.body));
   };
-  const kv::Txn txn{{{kv::TxnOp::Kind::kIfIndex, "x", "0"}}};
+  const protocol::Txn txn{{{protocol::TxnOp::Kind::kIfIndex, "x", "0"}}};
   for (const RequestBody& request :
-       {PutFor(5), RequestBody(WriteRequest{kv::Delete{"x", {.index = 3}}, {}}),
+       {PutFor(5), RequestBody(WriteRequest{protocol::Delete{"x", {.index = 3}}, {}}),
         RequestBody(WriteRequest{txn, {}})}) {
     for (const char* node : {"n1", "n2"}) {
       const ReplyBody reply = cluster_.Ask(node, request);
@@ -300,7 +309,7 @@ TEST_F(AtLevel1, ANodeWithoutALogForwardsNoNewWrite) {
     EXPECT_FALSE(std::holds_alternative<Question>(message.body));
   };
   const ReplyBody reply =
-      cluster_.Ask("n3", WriteRequest{kv::Write{"x", "1", {}, 5}, client.Id(1)});
+      cluster_.Ask("n3", WriteRequest{protocol::Write{"x", "1", {}, 5}, client.Id(1)});
   EXPECT_EQ(AsError(reply).reason, Reason::kLevelTooLow);
 }
 

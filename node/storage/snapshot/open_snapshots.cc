@@ -23,9 +23,9 @@ absl::Status CheckFormer(const LoadedSnapshot& newest, raft::LogPosition former,
   if (!head.ok() || head->terms.empty()) return absl::OkStatus();
   const kv::History& history = newest.machine->history();
   const kv::TermRun& last = head->terms.back();
-  const kv::Session session{history.cluster(), former.index.value(), last.term, last.stamp};
+  const protocol::Session session{history.cluster(), former.index.value(), last.term, last.stamp};
   const raft::LogPosition included = newest.snapshot->last_included;
-  if (history.Judge(session, included.index.value()) == kv::Verdict::kHolds) {
+  if (history.Judge(session, included.index.value()) == protocol::Verdict::kHolds) {
     return absl::OkStatus();
   }
   return OfAnotherHistory(directory, included, SnapshotName(former));

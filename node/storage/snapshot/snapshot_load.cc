@@ -49,7 +49,7 @@ absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::
 
 absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path) {
   kv::StateBuilder builder;
-  kv::LogIndex last_applied = 0;
+  protocol::LogIndex last_applied = 0;
   absl::StatusOr<raft::Snapshot> snapshot =
       ReadSnapshotParts(file_system, path, [&](const kv::StatePart& part) {
         if (const auto* head = std::get_if<kv::StateHead>(&part)) last_applied = head->last_applied;

@@ -36,8 +36,8 @@ std::string SnapshotName(raft::LogPosition last_included) {
 
 std::optional<raft::LogPosition> ParseSnapshotName(std::string_view name) {
   if (name.size() != kPrefix.size() + 2 * kDigits + 1) return std::nullopt;
-  const raft::LogPosition position{raft::Term(ParseHex(name.substr(kPrefix.size() + kDigits + 1))),
-                                   raft::Index(ParseHex(name.substr(kPrefix.size(), kDigits)))};
+  const raft::LogPosition position{Term(ParseHex(name.substr(kPrefix.size() + kDigits + 1))),
+                                   Index(ParseHex(name.substr(kPrefix.size(), kDigits)))};
   if (SnapshotName(position) != name) return std::nullopt;
   return position;
 }

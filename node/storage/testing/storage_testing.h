@@ -32,27 +32,28 @@ inline constexpr uint32_t kStamp = 0xabcd;
 
 // A term, and the vote in it if there was one.
 inline server::Record Promise(uint64_t term, const std::string& voted_for = "") {
-  const raft::Incarnation incarnation(voted_for.empty() ? 0 : 0x1122334455667788u);
-  return raft::HardState{raft::Term(term), raft::Member{voted_for, incarnation}};
+  const Incarnation incarnation(voted_for.empty() ? 0 : 0x1122334455667788u);
+  return raft::HardState{Term(term), Member{voted_for, incarnation}};
 }
 
 inline server::Record Number(uint64_t number) { return server::WriterNumber{number}; }
 
-inline server::Record EntryOf(uint64_t index, uint64_t term, kv::Command command) {
+inline server::Record EntryOf(uint64_t index, uint64_t term, protocol::Command command) {
   auto entry = std::make_shared<raft::Entry>();
-  entry->at = {raft::Term(term), raft::Index(index)};
+  entry->at = {Term(term), Index(index)};
   entry->body = kv::Encode(command);
   return raft::EntryRef(std::move(entry));
 }
 
 inline server::Record EntryOf(uint64_t index, uint64_t term, const std::string& value = "1") {
-  return EntryOf(index, term, kv::Command{{1, index, index}, kv::Write{"\"k\"", value}});
+  return EntryOf(index, term,
+                 protocol::Command{{1, index, index}, protocol::Write{"\"k\"", value}});
 }
 
 // The no-op that begins a term.
 inline server::Record StartOf(uint64_t index, uint64_t term) {
   auto entry = std::make_shared<raft::Entry>();
-  entry->at = {raft::Term(term), raft::Index(index)};
+  entry->at = {Term(term), Index(index)};
   entry->body = raft::NoOp{raft::Stamp(kStamp)};
   return raft::EntryRef(std::move(entry));
 }
@@ -126,11 +127,11 @@ inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& 
     if (run.first == 1) machine.Configure(1, 0xc1, Limits());
   }
   if (machine.last_applied() < at.index.value()) {
-    machine.Apply(at.index.value(), {{0, 0, 0}, kv::OpenWriter{"n1", 11, 1}});
+    machine.Apply(at.index.value(), {{0, 0, 0}, protocol::OpenWriter{"n1", 11, 1}});
   }
   raft::Snapshot snapshot;
   snapshot.last_included = at;
-  snapshot.configuration = {raft::ClusterId(0xc1), {raft::Member{"n1", raft::Incarnation(11)}}};
+  snapshot.configuration = {ClusterId(0xc1), {Member{"n1", Incarnation(11)}}};
   std::vector<raft::ConfiguredMember>& members = snapshot.configuration.members;
   members.insert(members.end(), others.begin(), others.end());
   absl::Status status = store->Begin(snapshot);
@@ -147,7 +148,7 @@ inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& 
 
 // A node's directory on a simulated disk.
 struct SimulatedNode {
-  static constexpr raft::Incarnation kIncarnation{7};
+  static constexpr Incarnation kIncarnation{7};
 
   absl::StatusOr<NodeStorage> Open() {
     return OpenNodeStorage(&files, "data", {"n1", {"n1"}}, kIncarnation,

@@ -38,9 +38,9 @@ template <typename Segments>
 void NoteGreatest(const server::Record& record, Segments* segments) {
   TM_ASSERT(!segments->empty());
   if (std::holds_alternative<raft::LogBase>(record)) {
-    for (auto& segment : *segments) segment.greatest = raft::Index();
+    for (auto& segment : *segments) segment.greatest = Index();
   } else if (const raft::EntryRef* entry = EntryIn(record)) {
-    raft::Index& greatest = segments->back().greatest;
+    Index& greatest = segments->back().greatest;
     greatest = std::max(greatest, (*entry)->at.index);
   }
 }

@@ -55,8 +55,8 @@ absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
     return OtherFormat(version);
   }
   Identity identity;
-  identity.owner.incarnation = raft::Incarnation(GetInteger<uint64_t>(body, kIncarnationAt));
-  identity.cluster = raft::ClusterId(GetInteger<uint32_t>(body, kClusterAt));
+  identity.owner.incarnation = Incarnation(GetInteger<uint64_t>(body, kIncarnationAt));
+  identity.cluster = ClusterId(GetInteger<uint32_t>(body, kClusterAt));
   std::string_view names = body.substr(kNamesAt);
   bool whole = TakeName(&names, &identity.owner.id);
   const auto count = GetInteger<uint32_t>(body, kCountAt);
@@ -69,7 +69,7 @@ absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
 
 }  // namespace
 
-std::string DirectoryName(const raft::NodeId& node_id) {
+std::string DirectoryName(const NodeId& node_id) {
   static constexpr char kHex[] = "0123456789ABCDEF";
   std::string name;
   for (const char c : node_id) {
@@ -99,7 +99,7 @@ std::string EncodeIdentity(const Identity& identity) {
   AppendInteger(identity.owner.incarnation.value(), &bytes);
   AppendInteger(identity.cluster.value(), &bytes);
   AppendName(identity.owner.id, &bytes);
-  for (const raft::NodeId& id : identity.node_ids) AppendName(id, &bytes);
+  for (const NodeId& id : identity.node_ids) AppendName(id, &bytes);
   AppendInteger(Checksum(bytes), &bytes);
   return bytes;
 }

@@ -18,17 +18,17 @@ namespace tidemark::storage {
 inline constexpr size_t kMaxNodeIdBytes = 4096;
 
 struct Identity {
-  raft::Member owner;
-  std::vector<raft::NodeId> node_ids;  // sorted: the cluster's nodes at this node's first start
+  Member owner;
+  std::vector<NodeId> node_ids;  // sorted: the cluster's nodes at this node's first start
   // The cluster that the log belongs to. It may still be the one that a forced new cluster has
   // replaced. Zero: not known yet.
-  raft::ClusterId cluster;
+  ClusterId cluster;
   bool operator==(const Identity&) const = default;
 };
 
 // A directory name for a node: unique for each node id, and safe in a path. Bytes other than
 // [A-Za-z0-9_-] become %XX. The end of a long name is replaced by a hash.
-std::string DirectoryName(const raft::NodeId& node_id);
+std::string DirectoryName(const NodeId& node_id);
 
 // The name of an identity that is not complete yet.
 inline constexpr std::string_view kIdentityDraftName = "identity.new";

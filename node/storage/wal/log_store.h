@@ -32,7 +32,7 @@ class LogStore {
 
   // Notes that the log is committed up to `index`. Everything up to there must have been appended.
   // This is a hint for the next start. It is written behind the records of the next batch.
-  virtual void NoteCommitted(raft::Index index) = 0;
+  virtual void NoteCommitted(Index index) = 0;
   // Writes the latest hint, if it is new, without syncing it. It survives the end of the process;
   // it survives a power failure once something else has been synced. Errors are those of Sync.
   virtual absl::Status WriteHint() = 0;
@@ -52,7 +52,7 @@ class LogStore {
 
   // No entry below `first` is needed any more, because a snapshot that is on disk replaces them.
   // Segments without other entries are removed or reused; of very many, MakeRoom removes the rest.
-  virtual absl::Status DropBelow(raft::Index first) = 0;
+  virtual absl::Status DropBelow(Index first) = 0;
 };
 
 }  // namespace tidemark::storage

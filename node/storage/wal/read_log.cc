@@ -87,7 +87,7 @@ class SegmentFile {
   }
 
   // Checks that the segment has the number in its file name and belongs to this incarnation.
-  absl::Status Check(uint64_t number, raft::Incarnation incarnation) const {
+  absl::Status Check(uint64_t number, Incarnation incarnation) const {
     if (header_.incarnation != incarnation) {
       return Damaged(path_, 0, "it was written for another start of a node");
     }
@@ -179,7 +179,7 @@ class LogSum {
         return absl::DataLossError("it does not begin where the segment before it ends");
       }
     }
-    found_.segments.push_back({header, raft::Index(), {}});
+    found_.segments.push_back({header, Index(), {}});
     return recovery_.BeginSegment(header.before, header.cluster);
   }
 
@@ -307,7 +307,7 @@ void SalvageLog(FileSystem* file_system, const std::string& node_dir, const Reco
 }
 
 absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& node_dir,
-                                 raft::Incarnation incarnation,
+                                 Incarnation incarnation,
                                  const std::optional<raft::Snapshot>& snapshot,
                                  const std::function<void(RecordReplay*)>& after_segment) {
   absl::StatusOr<std::vector<uint64_t>> numbers = ListSegments(file_system, node_dir);

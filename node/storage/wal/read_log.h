@@ -20,7 +20,7 @@ namespace tidemark::storage {
 
 struct FoundSegment {
   SegmentHeader header;
-  raft::Index greatest;  // the highest entry in the segment that may still be needed
+  Index greatest;  // the highest entry in the segment that may still be needed
   // Offsets of bytes that were not in use and have changed, which does no harm (README.md).
   std::vector<uint64_t> flipped;
 };
@@ -36,14 +36,14 @@ struct FoundLog {
   // The end of the log and the last commit hint as recorded, before the snapshot is taken into
   // account.
   raft::LogPosition last;
-  raft::Index noted_commit;
+  Index noted_commit;
   RecordReplay::Result result;
 };
 
 // Errors: DataLoss (names file and offset), FailedPrecondition (another format), and those of the
 // file system. `after_segment` may release entries, so that a long log need not fit into memory.
 absl::StatusOr<FoundLog> ReadLog(FileSystem* file_system, const std::string& node_dir,
-                                 raft::Incarnation incarnation,
+                                 Incarnation incarnation,
                                  const std::optional<raft::Snapshot>& snapshot,
                                  const std::function<void(RecordReplay*)>& after_segment = nullptr);
 

@@ -16,7 +16,7 @@ namespace {
 
 absl::Status Loss(const std::string& what) { return absl::DataLossError(what); }
 
-std::string Name(raft::ClusterId cluster) {
+std::string Name(ClusterId cluster) {
   std::string text = "cluster ";
   AppendHex(cluster.value(), 8, &text);
   return text;
@@ -43,7 +43,7 @@ raft::LogPosition LastOf(const server::Recovered& recovered) {
 
 raft::LogPosition RecordReplay::last() const { return LastOf(recovered_); }
 
-std::optional<raft::Term> RecordReplay::TermAt(raft::Index index) const {
+std::optional<Term> RecordReplay::TermAt(Index index) const {
   const uint64_t base = recovered_.log_base.index.value();
   if (index < first_base_.index || index > last().index) return std::nullopt;
   if (index.value() > base) return recovered_.log[index.value() - base - 1]->at.term;
@@ -61,8 +61,8 @@ void RecordReplay::BeginLogAt(const raft::LogPosition& base) {
   marks_.clear();
 }
 
-RecordReplay::Stamped RecordReplay::StampedAt(raft::Index index) const {
-  const std::optional<raft::Term> term = TermAt(index);
+RecordReplay::Stamped RecordReplay::StampedAt(Index index) const {
+  const std::optional<Term> term = TermAt(index);
   if (!term) return {};
   Stamped stamped{{*term, index}, {}};
   for (const raft::EntryRef& entry : marks_) {
@@ -72,7 +72,7 @@ RecordReplay::Stamped RecordReplay::StampedAt(raft::Index index) const {
   return stamped;
 }
 
-raft::ClusterId RecordReplay::cluster() const {
+ClusterId RecordReplay::cluster() const {
   for (auto entry = marks_.rbegin(); entry != marks_.rend(); ++entry) {
     if (const auto* body = ConfigurationIn(**entry)) return body->configuration.cluster;
   }
@@ -81,8 +81,8 @@ raft::ClusterId RecordReplay::cluster() const {
 
 // If no entry up to `index` names a cluster, the first one behind it may, since it names its
 // predecessor.
-raft::ClusterId RecordReplay::ClusterAt(raft::Index index) const {
-  raft::ClusterId cluster = base_cluster_;
+ClusterId RecordReplay::ClusterAt(Index index) const {
+  ClusterId cluster = base_cluster_;
   for (const raft::EntryRef& entry : marks_) {
     const auto* body = ConfigurationIn(*entry);
     if (body == nullptr) continue;
@@ -94,14 +94,14 @@ raft::ClusterId RecordReplay::ClusterAt(raft::Index index) const {
   return cluster;
 }
 
-absl::Status RecordReplay::BeginSegment(const raft::LogPosition& before, raft::ClusterId cluster) {
+absl::Status RecordReplay::BeginSegment(const raft::LogPosition& before, ClusterId cluster) {
   if (!begun_) {
     begun_ = true;
     BeginLogAt(before);
     base_cluster_ = cluster;
     return absl::OkStatus();
   }
-  if (const raft::ClusterId known = this->cluster(); known && cluster && known != cluster) {
+  if (const ClusterId known = this->cluster(); known && cluster && known != cluster) {
     return Loss(
         Concat("it belongs to ", Name(cluster), ", and the log before it to ", Name(known)));
   }
@@ -117,7 +117,7 @@ absl::Status RecordReplay::Add(const server::Record& record) {
 }
 
 absl::Status RecordReplay::AddRecord(const raft::HardState& hard_state) {
-  const raft::Term before = recovered_.hard_state.term;
+  const Term before = recovered_.hard_state.term;
   if (hard_state.term < before) {
     return Loss(
         Concat("the term goes back from ", before.value(), " to ", hard_state.term.value()));
@@ -147,10 +147,10 @@ absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
     if (!follows.ok()) return follows;
   }
   if (index <= recovered_.log_base.index.value()) {
-    BeginLogAt({raft::Term(), raft::Index(index - 1)});
+    BeginLogAt({Term(), Index(index - 1)});
     base_term_known_ = index == 1;
   }
-  const std::optional<raft::Term> before = TermAt(raft::Index(index - 1));
+  const std::optional<Term> before = TermAt(Index(index - 1));
   if (before.has_value() && entry->at.term < *before) {
     return Loss(Concat("entry ", index, " has term ", entry->at.term.value(), ", below term ",
                        before->value(), " of the entry before it"));
@@ -174,8 +174,8 @@ absl::Status RecordReplay::AddRecord(const raft::EntryRef& entry) {
 // predecessor.
 absl::Status RecordReplay::CheckPredecessor(const raft::LogPosition& at,
                                             const raft::Predecessor& predecessor) const {
-  const raft::ClusterId before = ClusterAt(at.index.Prev());
-  const std::optional<raft::Term> term = TermAt(at.index.Prev());
+  const ClusterId before = ClusterAt(at.index.Prev());
+  const std::optional<Term> term = TermAt(at.index.Prev());
   const bool same_place = predecessor.last.index == at.index.Prev() &&
                           (!term.has_value() || *term == predecessor.last.term);
   if (same_place && (!before || before == predecessor.cluster)) return absl::OkStatus();
@@ -240,15 +240,15 @@ absl::Status RecordReplay::AddRecord(const server::CommitHint& hint) {
 }
 
 absl::Status RecordReplay::CheckCluster(const raft::Snapshot& snapshot) const {
-  const raft::ClusterId named = ClusterAt(snapshot.last_included.index);
-  const raft::ClusterId found = snapshot.configuration.cluster;
+  const ClusterId named = ClusterAt(snapshot.last_included.index);
+  const ClusterId found = snapshot.configuration.cluster;
   if (!named || !found || named == found) return absl::OkStatus();
   return Loss(Concat("the log belongs to ", Name(named), " at entry ",
                      snapshot.last_included.index.value(), ", and the snapshot up to there to ",
                      Name(found), ": one of the two was put here from elsewhere"));
 }
 
-std::vector<raft::EntryRef> RecordReplay::Release(raft::Index last, uint64_t kept_bytes) {
+std::vector<raft::EntryRef> RecordReplay::Release(Index last, uint64_t kept_bytes) {
   if (added_bytes_ < kept_bytes / 2) return {};
   added_bytes_ = 0;
   last = std::min(last, recovered_.committed);

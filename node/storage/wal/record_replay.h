@@ -36,14 +36,14 @@ class RecordReplay {
   // Begins a segment. `before` is the position of the last entry, or the log's base, when the
   // segment was created, and `cluster` is the cluster that the log belonged to (zero: none yet).
   // The first segment defines where the log begins.
-  absl::Status BeginSegment(const raft::LogPosition& before, raft::ClusterId cluster);
+  absl::Status BeginSegment(const raft::LogPosition& before, ClusterId cluster);
   // Adds the next record. Records must come in the order in which they were written.
   absl::Status Add(const server::Record& record);
 
   // Takes committed entries up to `last` out of the log, and returns them. More than `kept_bytes`
   // of entries stay. Does nothing until half as many bytes were added since the last time. The
   // caller must apply those behind the snapshot.
-  std::vector<raft::EntryRef> Release(raft::Index last, uint64_t kept_bytes);
+  std::vector<raft::EntryRef> Release(Index last, uint64_t kept_bytes);
   // Returns the last entry of `snapshot` as the log has it, if the log so far continues the
   // snapshot and is committed up to there.
   std::optional<Stamped> Continues(const std::optional<raft::Snapshot>& snapshot) const;
@@ -55,8 +55,8 @@ class RecordReplay {
     bool reset = false;
     // The cluster that everything belongs to; zero: none yet. And the clusters that it has
     // replaced, as far as the log still names them.
-    raft::ClusterId cluster;
-    std::vector<raft::ClusterId> predecessors;
+    ClusterId cluster;
+    std::vector<ClusterId> predecessors;
     // The last committed entry that the snapshot covers too, as the log has it. Zeros if the log
     // does not have it.
     Stamped shared;
@@ -70,9 +70,9 @@ class RecordReplay {
   const raft::HardState& hard_state() const { return recovered_.hard_state; }
   const server::WriterNumber& writer_number() const { return recovered_.writer_number; }
   // From the last commit hint.
-  raft::Index noted_commit() const { return recovered_.committed; }
+  Index noted_commit() const { return recovered_.committed; }
   // The cluster that the log belongs to at its end; zero: none yet.
-  raft::ClusterId cluster() const;
+  ClusterId cluster() const;
 
  private:
   absl::Status AddRecord(const raft::HardState& hard_state);
@@ -83,16 +83,16 @@ class RecordReplay {
   absl::Status AddRecord(const raft::NewIncarnation& new_incarnation);
   absl::Status AddRecord(const server::CommitHint& hint);
   // The cluster that the log belongs to at `index`, as far as the log says; zero: it does not say.
-  raft::ClusterId ClusterAt(raft::Index index) const;
+  ClusterId ClusterAt(Index index) const;
   absl::Status CheckPredecessor(const raft::LogPosition& at,
                                 const raft::Predecessor& predecessor) const;
   absl::Status CheckCluster(const raft::Snapshot& snapshot) const;
   absl::Status AddRecord(const server::RolledBack& rolled_back);
   absl::Status AddRecord(const server::Removal& removal);
   // The term of the entry at `index`, or nullopt if the log does not say.
-  std::optional<raft::Term> TermAt(raft::Index index) const;
+  std::optional<Term> TermAt(Index index) const;
   void BeginLogAt(const raft::LogPosition& base);
-  Stamped StampedAt(raft::Index index) const;
+  Stamped StampedAt(Index index) const;
 
   server::Recovered recovered_;
   // Where the log begins on disk: its base, unless entries were released.
@@ -104,7 +104,7 @@ class RecordReplay {
   // False after entries from before the base on have been replaced: the term at the base is unknown
   // then.
   bool base_term_known_ = true;
-  raft::ClusterId base_cluster_;  // the cluster that the log belongs to at its base
+  ClusterId base_cluster_;  // the cluster that the log belongs to at its base
 };
 
 }  // namespace tidemark::storage

@@ -85,10 +85,10 @@ SegmentHeader ReadDamagedHeader(std::string_view bytes) {
   header.size = GetInteger<uint64_t>(bytes, kSizeAt);
   header.previous_end = GetInteger<uint64_t>(bytes, kPreviousEndAt);
   header.named_end = GetInteger<uint64_t>(bytes, kNamedEndAt);
-  header.before.term = raft::Term(GetInteger<uint64_t>(bytes, kBeforeTermAt));
-  header.before.index = raft::Index(GetInteger<uint64_t>(bytes, kBeforeIndexAt));
-  header.incarnation = raft::Incarnation(GetInteger<uint64_t>(bytes, kIncarnationAt));
-  header.cluster = raft::ClusterId(GetInteger<uint32_t>(bytes, kClusterAt));
+  header.before.term = Term(GetInteger<uint64_t>(bytes, kBeforeTermAt));
+  header.before.index = Index(GetInteger<uint64_t>(bytes, kBeforeIndexAt));
+  header.incarnation = Incarnation(GetInteger<uint64_t>(bytes, kIncarnationAt));
+  header.cluster = ClusterId(GetInteger<uint32_t>(bytes, kClusterAt));
   return header;
 }
 

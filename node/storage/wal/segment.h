@@ -28,8 +28,8 @@ struct SegmentHeader {
   // Everything before this position was on disk before the file got its final name.
   uint64_t named_end = 0;
   raft::LogPosition before;  // the last entry, or the log's base, when this segment began
-  raft::Incarnation incarnation;
-  raft::ClusterId cluster;  // that the log belonged to when this segment began; zero: none yet
+  Incarnation incarnation;
+  ClusterId cluster;  // that the log belonged to when this segment began; zero: none yet
   // The offset of the trailer in the file. Records end before it.
   uint64_t TrailerAt() const { return size - kSegmentTrailerBytes; }
   bool operator==(const SegmentHeader&) const = default;

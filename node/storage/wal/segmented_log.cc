@@ -101,7 +101,7 @@ class Standing {
   }
   const raft::LogPosition& last() const { return last_; }
   // The cluster that the log belongs to; zero: none yet.
-  raft::ClusterId cluster() const { return cluster_; }
+  ClusterId cluster() const { return cluster_; }
   const server::CommitHint& hint() const { return hint_; }
 
  private:
@@ -138,7 +138,7 @@ class Standing {
   server::RolledBack rolled_back_;
   server::Removal removal_;
   raft::LogPosition last_;
-  raft::ClusterId cluster_;
+  ClusterId cluster_;
   server::CommitHint hint_;
   // RestatedBytes without the hint, which alone changes all the time.
   mutable std::optional<uint64_t> rare_bytes_;
@@ -194,7 +194,7 @@ class SegmentedLog final : public LogStore {
     pending_.insert(pending_.end(), records.begin(), records.end());
   }
 
-  void NoteCommitted(raft::Index index) override { committed_ = std::max(committed_, index); }
+  void NoteCommitted(Index index) override { committed_ = std::max(committed_, index); }
 
   absl::Status Sync() override {
     if (!status_.ok() || pending_.empty()) return status_;
@@ -246,7 +246,7 @@ class SegmentedLog final : public LogStore {
     return MayDrop() || !reserve_ || !reserve_->complete() || !spare_ || !spare_->complete();
   }
 
-  absl::Status DropBelow(raft::Index first) override {
+  absl::Status DropBelow(Index first) override {
     if (!status_.ok()) return status_;
     needed_ = std::max(needed_, first);
     uint64_t dropped = 0;
@@ -260,7 +260,7 @@ class SegmentedLog final : public LogStore {
       dropped += SegmentBytes(place_);
       segments_.pop_front();
     }
-    if (!MayDrop()) needed_ = raft::Index();
+    if (!MayDrop()) needed_ = Index();
     if (dropped > 0 && status_.ok()) status_ = file_system_->SyncDirectory(place_.node_dir);
     // The file's new name must be durable before its contents are overwritten.
     if (recycled && status_.ok()) {
@@ -272,7 +272,7 @@ class SegmentedLog final : public LogStore {
  private:
   struct Segment {
     uint64_t number = 0;
-    raft::Index greatest;  // the highest of its entries that may still be needed
+    Index greatest;  // the highest of its entries that may still be needed
   };
 
   bool MayDrop() const { return segments_.size() > 1 && segments_.front().greatest < needed_; }
@@ -420,7 +420,7 @@ class SegmentedLog final : public LogStore {
                .incarnation = place_.identity.owner.incarnation,
                .cluster = standing_.cluster()};
     active_ = std::move(*next).Take();
-    segments_.push_back({header_.number, raft::Index()});
+    segments_.push_back({header_.number, Index()});
     written_ = 0;
     named_ = false;
     out_.assign(kSegmentHeaderBytes, '\0');
@@ -457,12 +457,12 @@ class SegmentedLog final : public LogStore {
   SegmentHeader header_;          // of the active segment
   std::unique_ptr<File> former_;  // the previous segment, until the active one has its final name
   SegmentHeader former_header_;
-  bool named_ = false;     // the active segment has its final name
-  uint64_t written_ = 0;   // bytes in the active segment; out_ goes behind them
-  uint64_t synced_ = 0;    // the position of the log's end on disk
-  Standing standing_;      // includes the records in out_
-  raft::Index committed_;  // from NoteCommitted
-  raft::Index needed_;     // from DropBelow, until all segments before it are gone
+  bool named_ = false;    // the active segment has its final name
+  uint64_t written_ = 0;  // bytes in the active segment; out_ goes behind them
+  uint64_t synced_ = 0;   // the position of the log's end on disk
+  Standing standing_;     // includes the records in out_
+  Index committed_;       // from NoteCommitted
+  Index needed_;          // from DropBelow, until all segments before it are gone
   std::vector<server::Record> pending_;
   std::string out_;
   std::optional<PreparedFile> spare_;

@@ -19,7 +19,7 @@ namespace {
 class RecordByteWriter : public MessageByteWriter<std::string> {
  public:
   using MessageByteWriter::MessageByteWriter;
-  void MemberOrNull(std::string_view name, const raft::Member& member) {
+  void MemberOrNull(std::string_view name, const Member& member) {
     NameOrNull(name, member.id);
     Bits(name, member.incarnation);
   }
@@ -28,7 +28,7 @@ class RecordByteWriter : public MessageByteWriter<std::string> {
 class RecordByteReader : public MessageByteReader {
  public:
   using MessageByteReader::MessageByteReader;
-  void MemberOrNull(std::string_view name, raft::Member& member) {
+  void MemberOrNull(std::string_view name, Member& member) {
     NameOrNull(name, member.id);
     Bits(name, member.incarnation);
   }

@@ -16,6 +16,9 @@
 #include "node/wire/testing/message_maker.h"
 
 namespace tidemark::wire {
+
+using json::Escaped;
+
 namespace {
 
 using namespace std::string_literals;
@@ -23,7 +26,7 @@ using namespace std::string_literals;
 class RecordMaker : public MessageMaker {
  public:
   using MessageMaker::MessageMaker;
-  void MemberOrNull(std::string_view name, raft::Member& member) {
+  void MemberOrNull(std::string_view name, Member& member) {
     if (Coin()) Object(name, member);
   }
 };
@@ -67,18 +70,17 @@ void ExpectSoundBytes(const std::string& bytes) {
   }
 }
 
-raft::EntryRef EntryOf(const kv::Command& command) {
-  return std::make_shared<raft::Entry>(
-      raft::Entry{{raft::Term(2), raft::Index(7)}, kv::Encode(command)});
+raft::EntryRef EntryOf(const protocol::Command& command) {
+  return std::make_shared<raft::Entry>(raft::Entry{{Term(2), Index(7)}, kv::Encode(command)});
 }
 
 TEST(Record, LiesOnTheDiskLittleEndianAndUnpadded) {
   EXPECT_EQ(Encoded(server::WriterNumber{0x0102030405060708, 9}),
             "\3\x8\7\6\5\4\3\2\1\x9\0\0\0\0\0\0\0"s);
-  EXPECT_EQ(Encoded(raft::HardState{raft::Term(5), {"n1", raft::Incarnation(9)}}),
+  EXPECT_EQ(Encoded(raft::HardState{Term(5), {"n1", Incarnation(9)}}),
             "\1\5\0\0\0\0\0\0\0\2\0\0\0n1\x9\0\0\0\0\0\0\0"s);
   EXPECT_EQ(
-      Encoded(EntryOf({{4, 3, 1, 2}, kv::Write{"1", "\"x\""}})),
+      Encoded(EntryOf({{4, 3, 1, 2}, protocol::Write{"1", "\"x\""}})),
       "\2\2\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0\3\1\0\4\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"
       "\2\0\0\0\0\0\0\0\1\0\0\0001\3\0\0\0\"x\""s);
 }

@@ -14,12 +14,16 @@
 #include "node/wire/peer/peer_codec.h"
 
 namespace tidemark::wire {
+
+using json::JsonFieldWriter;
+using json::ObjectWriter;
+
 namespace {
 
 class RecordTextWriter : public JsonFieldWriter {
  public:
   using JsonFieldWriter::JsonFieldWriter;
-  void MemberOrNull(std::string_view name, const raft::Member& member) {
+  void MemberOrNull(std::string_view name, const Member& member) {
     member.id.empty() ? NameOrNull(name, "") : Object(name, member);
   }
 };

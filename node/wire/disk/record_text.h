@@ -9,9 +9,9 @@
 namespace tidemark::wire {
 
 // Adds the record to `object` as one member, whose name is the kind of the record.
-void AppendRecordText(const server::Record& record, ObjectWriter* object);
+void AppendRecordText(const server::Record& record, json::ObjectWriter* object);
 // Adds the cluster, the level, the members and the limits, as an entry has them.
-void AppendConfigurationText(const raft::Configuration& configuration, ObjectWriter* object);
+void AppendConfigurationText(const raft::Configuration& configuration, json::ObjectWriter* object);
 
 }  // namespace tidemark::wire
 

@@ -80,7 +80,7 @@ void Describe(Visitor& visit, Given<Visitor, OutcomePart> part) {
   visit.Count("seq", seq, 0, kAnyNumber);
   visit.OptionalNumber("operation_hash", operation_hash);
   visit.Count("index", index, 0, kAnyNumber);
-  DescribeAlternative(visit, "result", result, kResults);
+  DescribeAlternative(visit, "result", result, protocol::kResults);
 }
 
 template <typename Visitor>

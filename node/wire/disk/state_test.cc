@@ -55,39 +55,40 @@ std::string StateErrorOf(std::string_view bytes) {
   return std::string(again.status().message());
 }
 
-std::vector<kv::Result> AllResults() {
-  using Op = kv::TxnOp;
-  using Fate = kv::Fated::Kind;
-  std::vector<kv::Result> results = {
-      kv::Done{},
-      kv::TxnDone{},
-      kv::TxnDone{{{Op::Kind::kRead, "a", "null"}, {Op::Kind::kWrite, "b", "1"}}},
-      kv::TxnDone{{{Op::Kind::kAppend, "c", "2"}}},
-      kv::KeyMissing{},
-      kv::CasMismatch{"\"x\""},
-      kv::NotAList{"d"},
-      kv::Opened{},
-      kv::OpeningVoid{},
-      kv::WriterClosed{},
-      kv::OutcomeForgotten{},
-      kv::ReadsForgotten{},
-      kv::SeqReused{},
-      kv::IndexMismatch{kMaxCount, UINT32_MAX},
-      kv::DataFull{kMaxCount},
-      kv::Cancelled{},
-      kv::TooLarge{Limit::kLine, 1},
-      kv::TooLarge{Limit::kKey, 2},
-      kv::TooLarge{Limit::kValue, 3},
-      kv::TooLarge{Limit::kAnswer, kMostLimits.answer},
+std::vector<protocol::Result> AllResults() {
+  using Op = protocol::TxnOp;
+  using Fate = protocol::Fated::Kind;
+  std::vector<protocol::Result> results = {
+      protocol::Done{},
+      protocol::TxnDone{},
+      protocol::TxnDone{{{Op::Kind::kRead, "a", "null"}, {Op::Kind::kWrite, "b", "1"}}},
+      protocol::TxnDone{{{Op::Kind::kAppend, "c", "2"}}},
+      protocol::KeyMissing{},
+      protocol::CasMismatch{"\"x\""},
+      protocol::NotAList{"d"},
+      protocol::Opened{},
+      protocol::OpeningVoid{},
+      protocol::WriterClosed{},
+      protocol::OutcomeForgotten{},
+      protocol::ReadsForgotten{},
+      protocol::SeqReused{},
+      protocol::IndexMismatch{kMaxCount, UINT32_MAX},
+      protocol::DataFull{kMaxCount},
+      protocol::Cancelled{},
+      protocol::TooLarge{Limit::kLine, 1},
+      protocol::TooLarge{Limit::kKey, 2},
+      protocol::TooLarge{Limit::kValue, 3},
+      protocol::TooLarge{Limit::kAnswer, kMostLimits.answer},
   };
   for (int verdict = 1; verdict < 4; ++verdict) {
-    results.emplace_back(kv::SessionRefused{static_cast<kv::Verdict>(verdict)});
+    results.emplace_back(protocol::SessionRefused{static_cast<protocol::Verdict>(verdict)});
   }
-  results.emplace_back(kv::Fated{Fate::kCommitted, kMaxCount});
-  results.emplace_back(kv::Fated{Fate::kCancelled});
-  results.emplace_back(kv::Fated{Fate::kUnknown});
+  results.emplace_back(protocol::Fated{Fate::kCommitted, kMaxCount});
+  results.emplace_back(protocol::Fated{Fate::kCancelled});
+  results.emplace_back(protocol::Fated{Fate::kUnknown});
   for (int refusal = 1; refusal < 11; ++refusal) {
-    results.emplace_back(kv::Fated{Fate::kRefused, 0, static_cast<kv::Fated::Refusal>(refusal)});
+    results.emplace_back(
+        protocol::Fated{Fate::kRefused, 0, static_cast<protocol::Fated::Refusal>(refusal)});
   }
   return results;
 }
@@ -120,7 +121,7 @@ std::vector<kv::StatePart> AllParts() {
       kv::StateHead{.last_applied = 9, .versions = kv::Versions{3, 77, 500}, .parents = {{1, 2}}},
       kv::KeyPart{"\"k\"", "[1,2]"},
   };
-  for (const kv::Result& result : AllResults()) {
+  for (const protocol::Result& result : AllResults()) {
     parts.emplace_back(kv::OutcomePart{1, 2, {3, result}});
     parts.emplace_back(kv::OutcomePart{UINT64_MAX, std::nullopt, {UINT64_MAX, result}});
   }
@@ -132,7 +133,7 @@ TEST(State, LiesOnTheDiskLittleEndianWithItsLengthInFront) {
   EXPECT_EQ(Encoded(kv::WriterPart{true, 5, {.bits = 6}, false, 9}),
             Concat("\2\x2f\0\0\0\1\5\0\0\0\0\0\0\0"s, std::string(20, '\0'),
                    "\6\0\0\0\0\0\0\0\0\1\x9"s, std::string(7, '\0')));
-  EXPECT_EQ(Encoded(kv::OutcomePart{4, std::nullopt, {5, kv::NotAList{"1"}}}),
+  EXPECT_EQ(Encoded(kv::OutcomePart{4, std::nullopt, {5, protocol::NotAList{"1"}}}),
             "\3\x17\0\0\0\4\0\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0\5\1\0\0\0001"s);
   EXPECT_EQ(Encoded(kv::StateHead{1, 2, {256, 257, 258, 259}, {}, {{3, 4, 5}}, 6, 7, 8, 9}),
             "\1\x70\0\0\0\1\0\0\0\0\0\0\0\2\0\0\0"
@@ -231,24 +232,25 @@ TEST(State, OnceRefusedStaysRefused) {
 // Returns the bytes of a state machine with all kinds of parts.
 std::string StateBytes() {
   kv::StateMachine machine;
-  machine.Apply(1, kv::Command{{}, kv::OpenWriter{"n1", 7, 1, 0xab}});
+  machine.Apply(1, protocol::Command{{}, protocol::OpenWriter{"n1", 7, 1, 0xab}});
   machine.Configure(1, 9, Limits());
   machine.ConfigureMembers(1, SomeMembership().members, true);
   machine.BeginTerm(1, 1, 11);
-  const auto id = [](uint64_t seq) { return kv::WriteId{1, seq, 2, 0xab}; };
-  const std::vector<kv::Operation> operations = {kv::Write{"a", "1"},
-                                                 kv::Write{"b", "[]"},
-                                                 kv::OpenClient{0xad},
-                                                 kv::Delete{"nothing"},
-                                                 kv::Cas{"a", "2", "3"},
-                                                 kv::Fate{id(99).Told()},
-                                                 kv::Fate{id(2).Told()},
-                                                 kv::Txn{{{kv::TxnOp::Kind::kAppend, "b", "5"}}},
-                                                 kv::Txn{{{kv::TxnOp::Kind::kAppend, "a", "5"}}}};
+  const auto id = [](uint64_t seq) { return protocol::WriteId{1, seq, 2, 0xab}; };
+  const std::vector<protocol::Operation> operations = {
+      protocol::Write{"a", "1"},
+      protocol::Write{"b", "[]"},
+      protocol::OpenClient{0xad},
+      protocol::Delete{"nothing"},
+      protocol::Cas{"a", "2", "3"},
+      protocol::Fate{id(99).Told()},
+      protocol::Fate{id(2).Told()},
+      protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "b", "5"}}},
+      protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "a", "5"}}}};
   for (uint64_t i = 0; i < operations.size(); ++i) {
-    machine.Apply(i + 2, kv::Command{id(i + 1), operations[i]});
+    machine.Apply(i + 2, protocol::Command{id(i + 1), operations[i]});
   }
-  machine.Apply(20, kv::Command{{}, kv::OpenWriter{"n1", 7, 2, 0xac}});
+  machine.Apply(20, protocol::Command{{}, protocol::OpenWriter{"n1", 7, 2, 0xac}});
   std::string bytes;
   std::vector<kv::StatePart> parts;
   machine.BeginCopy();

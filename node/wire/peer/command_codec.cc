@@ -18,12 +18,23 @@
 #include "protocol/txn_codec.h"
 
 namespace tidemark::wire {
+
+using json::Checked;
+using json::JsonFieldReader;
+using json::JsonFieldWriter;
+using json::ObjectWriter;
+using protocol::AppendSession;
+using protocol::AppendTxnOps;
+using protocol::DecodeOptionalSession;
+using protocol::DecodeTxnOps;
+using protocol::TxnValues;
+
 namespace {
 
 class CommandWriter : public JsonFieldWriter {
  public:
   using JsonFieldWriter::JsonFieldWriter;
-  void Rows(std::string_view name, const std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, const std::vector<protocol::TxnOp>& ops) {
     AppendTxnOps(ops, object()->Begin(name));
   }
 };
@@ -31,17 +42,17 @@ class CommandWriter : public JsonFieldWriter {
 class CommandReader : public JsonFieldReader {
  public:
   using JsonFieldReader::JsonFieldReader;
-  void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, std::vector<protocol::TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
   }
-  void Object(std::string_view name, kv::ToldName& told) {
+  void Object(std::string_view name, protocol::ToldName& told) {
     object().Field(name).Object();
     JsonFieldReader::Object(name, told);
   }
 };
 
 // Only commands that clients can send have a session, and only their writes have ids from clients.
-void DecodeClaims(const Checked& command, kv::Command* decoded) {
+void DecodeClaims(const Checked& command, protocol::Command* decoded) {
   Checked once = command.Field("once");
   Checked session = command.Field("session");
   decoded->has_clients_id = once.BoolOr(false);
@@ -58,10 +69,10 @@ void DecodeClaims(const Checked& command, kv::Command* decoded) {
 
 raft::Payload DecodeCommand(const Checked& command) {
   command.Object();
-  kv::Command decoded;
+  protocol::Command decoded;
   CommandReader fields(command);
   Describe(fields, decoded.id);
-  DescribeAlternative(fields, "op", decoded.operation, kv::kOperations);
+  DescribeAlternative(fields, "op", decoded.operation, protocol::kOperations);
   const bool has_no_writer = kv::HasNoWriter(decoded.operation);
   if (has_no_writer != (decoded.id.writer == 0)) {
     command.Field("writer").Refuse(has_no_writer ? "0" : "the writer's index");
@@ -72,12 +83,12 @@ raft::Payload DecodeCommand(const Checked& command) {
 
 void AppendCommand(const raft::Payload& payload, std::string* out) {
   TM_ASSERT(!payload.empty());
-  const kv::Command command = kv::CommandIn(payload);
+  const protocol::Command command = kv::CommandIn(payload);
   ObjectWriter object(out);
   CommandWriter fields(&object);
   Describe(fields, command.id);
   if (command.has_clients_id) object.Bool("once", true);
-  DescribeAlternative(fields, "op", command.operation, kv::kOperations);
+  DescribeAlternative(fields, "op", command.operation, protocol::kOperations);
   if (command.session) AppendSession(*command.session, object.Begin("session"));
   object.Close();
 }

@@ -10,7 +10,7 @@
 
 namespace tidemark::wire {
 
-raft::Payload DecodeCommand(const Checked& command);
+raft::Payload DecodeCommand(const json::Checked& command);
 void AppendCommand(const raft::Payload& payload, std::string* out);
 
 }  // namespace tidemark::wire

@@ -105,13 +105,6 @@ void DescribeMicroseconds(Visitor& visit, std::string_view name, Given<Visitor, 
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Member> member) {
-  auto& [id, incarnation] = member;
-  visit.Name("node_id", id);
-  visit.Identity("incarnation", incarnation);
-}
-
-template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ConfiguredMember> member) {
   auto& [node, role, peer_address, client_address] = member;
   Describe(visit, node);

@@ -190,18 +190,18 @@ TEST(Frame, HasTheseNumbersForGood) {
   EXPECT_EQ(NumbersOf(kMemberRoles), "1 voter, 2 learner");
   EXPECT_EQ(NumbersOf(kLimits),
             "1 max_line_bytes, 2 max_key_bytes, 3 max_value_bytes, 4 max_answer_bytes");
-  EXPECT_EQ(NumbersOf(kv::kVerdicts),
+  EXPECT_EQ(NumbersOf(protocol::kVerdicts),
             "2 token_other_cluster, 3 token_lost_history, 4 token_from_future");
-  EXPECT_EQ(NumbersOf(kv::kTxnOpKinds), "1 r, 2 w, 3 append, 4 if_index");
-  EXPECT_EQ(NumbersOf(kv::kMemberChanges), "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
-  EXPECT_EQ(NumbersOf(kv::kFates), "1 committed, 2 refused, 3 cancelled, 4 unknown");
-  EXPECT_EQ(NumbersOf(kv::kRefusals),
+  EXPECT_EQ(NumbersOf(protocol::kTxnOpKinds), "1 r, 2 w, 3 append, 4 if_index");
+  EXPECT_EQ(NumbersOf(protocol::kMemberChanges), "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
+  EXPECT_EQ(NumbersOf(protocol::kFates), "1 committed, 2 refused, 3 cancelled, 4 unknown");
+  EXPECT_EQ(NumbersOf(protocol::kRefusals),
             "2 key_missing, 3 cas_mismatch, 4 not_a_list, 5 token_other_cluster, "
             "6 token_lost_history, 7 token_from_future, 8 too_large, 9 membership_refused, "
             "10 index_mismatch, 11 data_full");
-  EXPECT_EQ(NumbersOf(kv::kMemberRefusals),
+  EXPECT_EQ(NumbersOf(protocol::kMemberRefusals),
             "1 is_member, 2 no_member, 3 last_voter, 4 changed_since, 5 too_many");
-  EXPECT_EQ(NumbersOf(kv::kResults),
+  EXPECT_EQ(NumbersOf(protocol::kResults),
             "1 done, 2 txn_done, 3 key_missing, 4 cas_mismatch, 5 not_a_list, 6 opened, "
             "7 opening_void, 8 writer_closed, 9 outcome_forgotten, 10 seq_reused, 11 cancelled, "
             "12 session_refused, 13 fated, 14 too_large, 15 member_refused, 16 reads_forgotten, "
@@ -210,20 +210,17 @@ TEST(Frame, HasTheseNumbersForGood) {
 
 // --- Errors -------------------------------------------------------------------------------------
 
-const raft::Header kHeader{{"n1", raft::Incarnation(1)}, {"n2", raft::Incarnation(2)}, {}};
+const raft::Header kHeader{{"n1", Incarnation(1)}, {"n2", Incarnation(2)}, {}};
 
 std::string RefusalOf(const raft::Body& body) {
   return ErrorOf(DecodeFrame(FrameOf({kHeader, body})));
 }
 
 raft::EntryRef NoOpAt(uint64_t term, uint64_t index) {
-  return std::make_shared<const raft::Entry>(
-      raft::Entry{{raft::Term(term), raft::Index(index)}, raft::NoOp{}});
+  return std::make_shared<const raft::Entry>(raft::Entry{{Term(term), Index(index)}, raft::NoOp{}});
 }
 
 TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
-  using raft::Index;
-  using raft::Term;
   const raft::LogPosition seventh{Term(3), Index(7)};
   const auto vote = [](uint64_t term, raft::LogPosition last) {
     return RefusalOf(raft::RequestVote{raft::Ballot::kElection, Term(term), last});
@@ -250,7 +247,7 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
 }
 
 TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
-  std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{raft::Term(4)})});
+  std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{Term(4)})});
   frame[5] = 9;
   EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 3, got 9");
   frame[5] = 1;
@@ -263,7 +260,7 @@ TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
 
 TEST(Frame, OfVersion1HasNoHashes) {
   const auto notice = [](raft::HistoryHash hash) {
-    return server::PeerMessage{kHeader, raft::Body(raft::CommitNotice{raft::Term(4), {}, hash})};
+    return server::PeerMessage{kHeader, raft::Body(raft::CommitNotice{Term(4), {}, hash})};
   };
   for (const uint8_t version : {1, 2}) {
     std::string frame;

@@ -33,11 +33,11 @@ class MessageByteWriter : public ByteFieldWriter<Sink> {
       : ByteFieldWriter<Sink>(out), version_(version) {}
 
   uint8_t version() const { return version_; }
-  void Envelope(const raft::NodeId& from, const raft::NodeId& to) {
+  void Envelope(const NodeId& from, const NodeId& to) {
     this->Name("src", from);
     this->Name("dest", to);
   }
-  void OptionalSession(std::string_view name, const std::optional<kv::Session>& session) {
+  void OptionalSession(std::string_view name, const std::optional<protocol::Session>& session) {
     this->OptionalObject(name, session);
   }
   void Entries(std::string_view /*name*/, const raft::SentEntries& entries,
@@ -67,11 +67,11 @@ class MessageByteReader : public ByteFieldReader {
       : ByteFieldReader(in), version_(version) {}
 
   uint8_t version() const { return version_; }
-  void Envelope(raft::NodeId& from, raft::NodeId& to) {
+  void Envelope(NodeId& from, NodeId& to) {
     Name("src", from);
     Name("dest", to);
   }
-  void OptionalSession(std::string_view name, std::optional<kv::Session>& session) {
+  void OptionalSession(std::string_view name, std::optional<protocol::Session>& session) {
     OptionalObject(name, session);
   }
   void Entries(std::string_view name, raft::SentEntries& entries, raft::EntryPlace place);

@@ -24,6 +24,17 @@
 #include "protocol/txn_codec.h"
 
 namespace tidemark::wire {
+
+using json::Checked;
+using json::JsonFieldReader;
+using json::JsonFieldWriter;
+using json::ObjectWriter;
+using protocol::AppendSession;
+using protocol::AppendTxnOps;
+using protocol::DecodeOptionalSession;
+using protocol::DecodeTxnOps;
+using protocol::TxnValues;
+
 namespace {
 
 using EntryBodies = decltype(raft::Entry::body);
@@ -33,7 +44,7 @@ class Writer : public JsonFieldWriter {
  public:
   using JsonFieldWriter::JsonFieldWriter;
 
-  void Envelope(const raft::NodeId& /*from*/, const raft::NodeId& /*to*/) {}
+  void Envelope(const NodeId& /*from*/, const NodeId& /*to*/) {}
   void Entries(std::string_view name, const raft::SentEntries& entries,
                const raft::EntryPlace& /*first*/) {
     std::string* out = object()->Begin(name);
@@ -53,10 +64,10 @@ class Writer : public JsonFieldWriter {
   void Command(std::string_view name, const raft::Payload& command) {
     AppendCommand(command, object()->Begin(name));
   }
-  void Rows(std::string_view name, const std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, const std::vector<protocol::TxnOp>& ops) {
     AppendTxnOps(ops, object()->Begin(name));
   }
-  void OptionalSession(std::string_view name, const std::optional<kv::Session>& session) {
+  void OptionalSession(std::string_view name, const std::optional<protocol::Session>& session) {
     if (session) AppendSession(*session, object()->Begin(name));
   }
 };
@@ -65,7 +76,7 @@ class Reader : public JsonFieldReader {
  public:
   using JsonFieldReader::JsonFieldReader;
 
-  void Envelope(const raft::NodeId& /*from*/, const raft::NodeId& /*to*/) {}
+  void Envelope(const NodeId& /*from*/, const NodeId& /*to*/) {}
   void Entries(std::string_view name, raft::SentEntries& entries, raft::EntryPlace place) {
     TM_ASSERT(entries.empty());
     const Checked list = object().Field(name);
@@ -96,10 +107,10 @@ class Reader : public JsonFieldReader {
   void Command(std::string_view name, raft::Payload& command) {
     command = DecodeCommand(object().Field(name));
   }
-  void Rows(std::string_view name, std::vector<kv::TxnOp>& ops) {
+  void Rows(std::string_view name, std::vector<protocol::TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfAll);
   }
-  void OptionalSession(std::string_view name, std::optional<kv::Session>& session) {
+  void OptionalSession(std::string_view name, std::optional<protocol::Session>& session) {
     session = DecodeOptionalSession(object().Field(name), kMaxCount);
   }
 };

@@ -15,8 +15,8 @@ bool IsPeerMessage(std::string_view type);
 
 // Reads the body of a message of this type. If that reports an error in the body, the result is
 // invalid.
-server::PeerMessage DecodePeerMessage(std::string_view type, const Checked& body, std::string src,
-                                      std::string dest);
+server::PeerMessage DecodePeerMessage(std::string_view type, const json::Checked& body,
+                                      std::string src, std::string dest);
 // Appends the message as one line, without a newline.
 void AppendPeerMessage(const server::PeerMessage& message, std::string* out);
 

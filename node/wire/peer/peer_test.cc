@@ -24,10 +24,11 @@
 #include "protocol/limits.h"
 
 namespace tidemark::wire {
-namespace {
 
-using raft::Index;
-using raft::Term;
+using json::Json;
+using json::ParseJson;
+
+namespace {
 
 std::string Encoded(const server::PeerMessage& message) {
   std::string text;
@@ -48,9 +49,9 @@ std::string Enveloped(std::string_view body) {
   return Concat(R"({"src": "n1", "dest": "n2", "body": )", body, "}");
 }
 
-const raft::Header kStrangers{{"n1", raft::Incarnation(0xa1)}, {"n2", {}}, {}};
+const raft::Header kStrangers{{"n1", Incarnation(0xa1)}, {"n2", {}}, {}};
 const raft::Header kFriends{
-    {"n1", raft::Incarnation(0xa1)}, {"n2", raft::Incarnation(0xb2)}, raft::ClusterId(0x9f3a1c20)};
+    {"n1", Incarnation(0xa1)}, {"n2", Incarnation(0xb2)}, ClusterId(0x9f3a1c20)};
 
 void ExpectGolden(const raft::Header& header, server::PeerBody body, std::string_view text) {
   server::PeerMessage message{header, std::move(body)};
@@ -86,7 +87,7 @@ raft::EntryRef EntryAt(uint64_t term, uint64_t index, Body body) {
   entry->body = std::move(body);
   return entry;
 }
-raft::Payload CommandOf(kv::WriteId id, kv::Operation operation) {
+raft::Payload CommandOf(protocol::WriteId id, protocol::Operation operation) {
   return kv::Encode({id, std::move(operation)});
 }
 
@@ -137,11 +138,10 @@ TEST(PeerMessage, OfANewerTermSaysNothingElse) {
 }
 
 TEST(PeerMessage, CarriesASnapshotInPieces) {
-  const raft::Snapshot snapshot{
-      {Term(2), Index(900)},
-      {raft::ClusterId(0x9f3a1c20), {raft::Member{"n1", raft::Incarnation(1)}}},
-      1000,
-      0xfedcba9876543210u};
+  const raft::Snapshot snapshot{{Term(2), Index(900)},
+                                {ClusterId(0x9f3a1c20), {Member{"n1", Incarnation(1)}}},
+                                1000,
+                                0xfedcba9876543210u};
   const std::string kFile =
       R"("last_term": 2, "last_index": 900, "configuration": {"cluster": "9f3a1c20", )"
       R"("level": 1, "members": [{"node_id": "n1", "incarnation": "0000000000000001", "role": "voter"}], )"
@@ -171,25 +171,26 @@ TEST(PeerMessage, CarriesASnapshotInPieces) {
 }
 
 TEST(PeerMessage, CarriesEntriesOfEveryKind) {
-  raft::ConfiguredMember learner({"n2", raft::Incarnation(2)}, raft::MemberRole::kLearner);
+  raft::ConfiguredMember learner({"n2", Incarnation(2)}, MemberRole::kLearner);
   learner.peer_address = "n2.example:7412";
   learner.client_address = "[::1]:7411";
-  raft::ConfigurationEntry bootstrap{{raft::ClusterId(0x9f3a1c20),
-                                      {raft::Member{"n1", raft::Incarnation(1)}, learner},
+  raft::ConfigurationEntry bootstrap{{ClusterId(0x9f3a1c20),
+                                      {Member{"n1", Incarnation(1)}, learner},
                                       {500, 600, 700, 800},
                                       raft::Level(3)},
                                      raft::Stamp(0x5be1c09a)};
-  using Kind = kv::TxnOp::Kind;
-  kv::Txn txn{{{Kind::kRead, "1", ""}, {Kind::kWrite, "1", "[2,3]"}, {Kind::kAppend, "2", "\"\""}}};
+  using Kind = protocol::TxnOp::Kind;
+  protocol::Txn txn{
+      {{Kind::kRead, "1", ""}, {Kind::kWrite, "1", "[2,3]"}, {Kind::kAppend, "2", "\"\""}}};
   ExpectConsensus(
       raft::AppendEntries{
           Term(2),
           {},
           {EntryAt(1, 1, bootstrap), EntryAt(2, 2, raft::NoOp{raft::Stamp(7)}),
-           EntryAt(2, 3, CommandOf({}, kv::OpenWriter{"n1", 0xa1, 5, 0xb7})),
-           EntryAt(2, 4, CommandOf({3, 1, 1, 0xb7}, kv::Write{"5", R"({"a":1,"b":[]})"})),
-           EntryAt(2, 5, CommandOf({3, 2, 1, 0xb7}, kv::Cas{"5", "1", "2", true})),
-           EntryAt(2, 6, CommandOf({3, 3, 2, 0xb7}, kv::Delete{"5"})),
+           EntryAt(2, 3, CommandOf({}, protocol::OpenWriter{"n1", 0xa1, 5, 0xb7})),
+           EntryAt(2, 4, CommandOf({3, 1, 1, 0xb7}, protocol::Write{"5", R"({"a":1,"b":[]})"})),
+           EntryAt(2, 5, CommandOf({3, 2, 1, 0xb7}, protocol::Cas{"5", "1", "2", true})),
+           EntryAt(2, 6, CommandOf({3, 3, 2, 0xb7}, protocol::Delete{"5"})),
            EntryAt(2, 7, CommandOf({3, 4, 2, 0xb7}, txn))},
           Index(0),
           1,
@@ -218,11 +219,11 @@ TEST(PeerMessage, CarriesEntriesOfEveryKind) {
 }
 
 TEST(PeerMessage, CarriesAChangeOfTheMembers) {
-  const raft::ConfiguredMember n1({"n1", raft::Incarnation(1)});
-  const raft::ConfiguredMember n2({"n2", raft::Incarnation(2)});
-  raft::ConfigurationEntry change{{raft::ClusterId(0x9f3a1c20), {n1}, {500, 600, 700, 800}}, {}};
+  const raft::ConfiguredMember n1({"n1", Incarnation(1)});
+  const raft::ConfiguredMember n2({"n2", Incarnation(2)});
+  raft::ConfigurationEntry change{{ClusterId(0x9f3a1c20), {n1}, {500, 600, 700, 800}}, {}};
   change.configuration.former = raft::FormerMembers{{n1, n2}};
-  change.configuration.removed = raft::RemovedMembers{{{"n3", raft::Incarnation(3)}}};
+  change.configuration.removed = raft::RemovedMembers{{{"n3", Incarnation(3)}}};
   ExpectConsensus(
       raft::AppendEntries{
           Term(2), {Term(2), Index(8)}, {EntryAt(2, 9, change)}, Index(8), 1, raft::BootId(0xa1)},
@@ -239,55 +240,56 @@ TEST(PeerMessage, CarriesAChangeOfTheMembers) {
   ExpectConsensus(raft::Removed{Index(9)}, "removed", R"(, "index": 9)");
 }
 
-constexpr kv::Session kSeen{0x9f3a1c20, 12, 2, 0x5be1c09a};
+constexpr protocol::Session kSeen{0x9f3a1c20, 12, 2, 0x5be1c09a};
 constexpr std::string_view kSeenTold =
     R"(, "session": {"cluster": "9f3a1c20", "index": 12, "term": 2, "stamp": "5be1c09a"})";
 
 TEST(PeerMessage, CarriesWhatCommandsClaim) {
-  auto expect = [](kv::Command command, std::string_view fields) {
+  auto expect = [](protocol::Command command, std::string_view fields) {
     ExpectQuestion(server::ForwardWrite{kv::Encode(command)}, "forward_write",
                    Concat(R"(, "command": {)", fields, "}"));
   };
   const std::string kId =
       R"("writer": 37, "seq": 5, "first_unanswered": 4, "writer_bits": "00000000000000b7")";
-  const kv::WriteId id{37, 5, 4, 0xb7};
-  expect({id, kv::Delete{"1"}, true}, kId + R"(, "once": true, "op": "delete", "key": 1)");
-  expect({id, kv::Delete{"1"}, false, kSeen},
+  const protocol::WriteId id{37, 5, 4, 0xb7};
+  expect({id, protocol::Delete{"1"}, true}, kId + R"(, "once": true, "op": "delete", "key": 1)");
+  expect({id, protocol::Delete{"1"}, false, kSeen},
          Concat(kId, R"(, "op": "delete", "key": 1)", kSeenTold));
-  expect({id, kv::Txn{}, true, kSeen},
+  expect({id, protocol::Txn{}, true, kSeen},
          Concat(kId, R"(, "once": true, "op": "txn", "txn": [])", kSeenTold));
-  expect({id, kv::OpenClient{0xc8}}, kId + R"(, "op": "open_client", "bits": "00000000000000c8")");
+  expect({id, protocol::OpenClient{0xc8}},
+         kId + R"(, "op": "open_client", "bits": "00000000000000c8")");
   const std::string kFate =
       kId + R"(, "op": "fate", "write_id": {"writer": 9, "seq": 3, "tag": "00000000000000d9"})";
-  expect({id, kv::Fate{{9, 3, 0xd9}}}, kFate);
-  expect({id, kv::Fate{{9, 3, 0xd9}}, false, kSeen}, Concat(kFate, kSeenTold));
+  expect({id, protocol::Fate{{9, 3, 0xd9}}}, kFate);
+  expect({id, protocol::Fate{{9, 3, 0xd9}}, false, kSeen}, Concat(kFate, kSeenTold));
 }
 
 TEST(PeerMessage, CarriesWhatOperatorsAskFor) {
-  auto expect = [](const kv::ChangeMember& change, std::string_view fields) {
+  auto expect = [](const protocol::ChangeMember& change, std::string_view fields) {
     ExpectQuestion(
         server::ForwardWrite{CommandOf({3, 1, 1, 0xb7}, change)}, "forward_write",
         Concat(R"(, "command": {"writer": 3, "seq": 1, "first_unanswered": 1, )",
                R"("writer_bits": "00000000000000b7", "op": "change_member", )", fields, "}"));
   };
-  kv::ChangeMember change;
+  protocol::ChangeMember change;
   change.node = "n4";
   expect(change, R"("change": "add", "node": "n4", "role": "voter", "of": 0, "force": false)");
-  change.role = raft::MemberRole::kLearner;
+  change.role = MemberRole::kLearner;
   change.peer_address = "four:1";
   change.client_address = "four:2";
   expect(change, R"("change": "add", "node": "n4", "role": "learner", "peer_address": "four:1", )"
                  R"("client_address": "four:2", "of": 0, "force": false)");
-  change = {kv::ChangeMember::Kind::kReplace, "n3", "n4"};
+  change = {protocol::ChangeMember::Kind::kReplace, "n3", "n4"};
   expect(change, R"("change": "replace", "node": "n3", "by": "n4", "role": "voter", "of": 0, )"
                  R"("force": false)");
-  change = {kv::ChangeMember::Kind::kRemove, "n3"};
+  change = {protocol::ChangeMember::Kind::kRemove, "n3"};
   change.of = 12;
   change.force = true;
   expect(change, R"("change": "remove", "node": "n3", "role": "voter", "of": 12, "force": true)");
-  change = {kv::ChangeMember::Kind::kPromote, "n3"};
+  change = {protocol::ChangeMember::Kind::kPromote, "n3"};
   expect(change, R"("change": "promote", "node": "n3", "role": "voter", "of": 0, "force": false)");
-  change = {kv::ChangeMember::Kind::kDemote, "n3"};
+  change = {protocol::ChangeMember::Kind::kDemote, "n3"};
   expect(change, R"("change": "demote", "node": "n3", "role": "voter", "of": 0, "force": false)");
 }
 
@@ -299,7 +301,7 @@ TEST(PeerMessage, TellsAStrangerWhoOneIs) {
 }
 
 TEST(PeerMessage, AsksWithBootIdAndNumber) {
-  ExpectQuestion(server::ForwardWrite{CommandOf({3, 1, 1, 0xb7}, kv::Delete{"\"k\""})},
+  ExpectQuestion(server::ForwardWrite{CommandOf({3, 1, 1, 0xb7}, protocol::Delete{"\"k\""})},
                  "forward_write",
                  R"(, "command": {"writer": 3, "seq": 1, "first_unanswered": 1, )"
                  R"("writer_bits": "00000000000000b7", "op": "delete", "key": "k"})");
@@ -321,13 +323,13 @@ TEST(PeerMessage, AnswersWithBootIdAndNumber) {
   ExpectAnswer(server::ReadServed{std::nullopt, kSeen}, "read_served", kSeenTold);
   ExpectAnswer(server::ReadServed{std::nullopt, std::nullopt}, "read_served", "");
   ExpectAnswer(server::ReadIndexReply{Index(4)}, "read_index_reply", R"(, "read_index": 4)");
-  ExpectAnswer(server::ReadRefused{kv::Verdict::kOtherCluster, Index(4)}, "read_refused",
+  ExpectAnswer(server::ReadRefused{protocol::Verdict::kOtherCluster, Index(4)}, "read_refused",
                R"(, "verdict": "token_other_cluster", "committed": 4)");
-  ExpectAnswer(server::ReadRefused{kv::Verdict::kLostHistory, Index(4)}, "read_refused",
+  ExpectAnswer(server::ReadRefused{protocol::Verdict::kLostHistory, Index(4)}, "read_refused",
                R"(, "verdict": "token_lost_history", "committed": 4)");
-  ExpectAnswer(server::ReadRefused{kv::Verdict::kFromFuture, Index(0)}, "read_refused",
+  ExpectAnswer(server::ReadRefused{protocol::Verdict::kFromFuture, Index(0)}, "read_refused",
                R"(, "verdict": "token_from_future", "committed": 0)");
-  ExpectAnswer(server::CatchUpReply{Index(4), raft::ClusterId(0x9f3a1c20), true}, "catch_up_reply",
+  ExpectAnswer(server::CatchUpReply{Index(4), ClusterId(0x9f3a1c20), true}, "catch_up_reply",
                R"(, "committed": 4, "of_cluster": "9f3a1c20", "confirmed": true)");
   ExpectAnswer(server::CatchUpReply{Index(0), {}, false}, "catch_up_reply",
                R"(, "committed": 0, "of_cluster": null, "confirmed": false)");
@@ -343,51 +345,52 @@ TEST(PeerMessage, AnswersWithBootIdAndNumber) {
 }
 
 TEST(PeerMessage, AnswersWithEveryOutcome) {
-  using Kind = kv::TxnOp::Kind;
-  auto expect = [](const kv::Result& result, std::string_view fields) {
-    ExpectAnswer(kv::ApplyResult{{9, result}, std::nullopt}, "outcome",
+  using Kind = protocol::TxnOp::Kind;
+  auto expect = [](const protocol::Result& result, std::string_view fields) {
+    ExpectAnswer(protocol::ApplyResult{{9, result}, std::nullopt}, "outcome",
                  Concat(R"(, "index": 9)", fields));
-    ExpectAnswer(kv::ApplyResult{{9, result}, kSeen}, "outcome",
+    ExpectAnswer(protocol::ApplyResult{{9, result}, kSeen}, "outcome",
                  Concat(R"(, "index": 9)", fields, kSeenTold));
   };
-  expect(kv::Done{}, R"(, "result": "done")");
-  expect(kv::TxnDone{{{Kind::kRead, "1", "null"}, {Kind::kRead, "2", "[3]"}}},
+  expect(protocol::Done{}, R"(, "result": "done")");
+  expect(protocol::TxnDone{{{Kind::kRead, "1", "null"}, {Kind::kRead, "2", "[3]"}}},
          R"(, "result": "txn_done", "txn": [["r", 1, null], ["r", 2, [3]]])");
-  expect(kv::KeyMissing{}, R"(, "result": "key_missing")");
-  expect(kv::CasMismatch{"[1,2]"}, R"(, "result": "cas_mismatch", "current": "[1,2]")");
-  expect(kv::NotAList{"\"k\""}, R"(, "result": "not_a_list", "key": "\"k\"")");
-  expect(kv::TooLarge{Limit::kAnswer, 8},
+  expect(protocol::KeyMissing{}, R"(, "result": "key_missing")");
+  expect(protocol::CasMismatch{"[1,2]"}, R"(, "result": "cas_mismatch", "current": "[1,2]")");
+  expect(protocol::NotAList{"\"k\""}, R"(, "result": "not_a_list", "key": "\"k\"")");
+  expect(protocol::TooLarge{Limit::kAnswer, 8},
          R"(, "result": "too_large", "limit": "max_answer_bytes", "limit_bytes": 8)");
-  expect(kv::TooLarge{Limit::kKey, 9},
+  expect(protocol::TooLarge{Limit::kKey, 9},
          R"(, "result": "too_large", "limit": "max_key_bytes", "limit_bytes": 9)");
-  expect(kv::Opened{}, R"(, "result": "opened")");
-  expect(kv::OpeningVoid{}, R"(, "result": "opening_void")");
-  expect(kv::WriterClosed{}, R"(, "result": "writer_closed")");
-  expect(kv::OutcomeForgotten{}, R"(, "result": "outcome_forgotten")");
-  expect(kv::ReadsForgotten{}, R"(, "result": "reads_forgotten")");
-  expect(kv::SeqReused{}, R"(, "result": "seq_reused")");
-  expect(kv::Cancelled{}, R"(, "result": "cancelled")");
-  expect(kv::SessionRefused{kv::Verdict::kOtherCluster},
+  expect(protocol::Opened{}, R"(, "result": "opened")");
+  expect(protocol::OpeningVoid{}, R"(, "result": "opening_void")");
+  expect(protocol::WriterClosed{}, R"(, "result": "writer_closed")");
+  expect(protocol::OutcomeForgotten{}, R"(, "result": "outcome_forgotten")");
+  expect(protocol::ReadsForgotten{}, R"(, "result": "reads_forgotten")");
+  expect(protocol::SeqReused{}, R"(, "result": "seq_reused")");
+  expect(protocol::Cancelled{}, R"(, "result": "cancelled")");
+  expect(protocol::SessionRefused{protocol::Verdict::kOtherCluster},
          R"(, "result": "session_refused", "verdict": "token_other_cluster")");
-  expect(kv::SessionRefused{kv::Verdict::kLostHistory},
+  expect(protocol::SessionRefused{protocol::Verdict::kLostHistory},
          R"(, "result": "session_refused", "verdict": "token_lost_history")");
-  expect(kv::SessionRefused{kv::Verdict::kFromFuture},
+  expect(protocol::SessionRefused{protocol::Verdict::kFromFuture},
          R"(, "result": "session_refused", "verdict": "token_from_future")");
-  using Why = kv::MemberRefused::Why;
+  using Why = protocol::MemberRefused::Why;
   for (const auto& [why, name] :
        std::vector<std::pair<Why, std::string_view>>{{Why::kIsMember, "is_member"},
                                                      {Why::kNoMember, "no_member"},
                                                      {Why::kLastVoter, "last_voter"},
                                                      {Why::kChangedSince, "changed_since"},
                                                      {Why::kTooMany, "too_many"}}) {
-    expect(kv::MemberRefused{why}, Concat(R"(, "result": "member_refused", "why": ")", name, "\""));
+    expect(protocol::MemberRefused{why},
+           Concat(R"(, "result": "member_refused", "why": ")", name, "\""));
   }
-  using Fate = kv::Fated::Kind;
-  expect(kv::Fated{Fate::kCommitted, 12},
+  using Fate = protocol::Fated::Kind;
+  expect(protocol::Fated{Fate::kCommitted, 12},
          R"(, "result": "fated", "outcome": "committed", "commit_index": 12)");
-  expect(kv::Fated{Fate::kCancelled}, R"(, "result": "fated", "outcome": "cancelled")");
-  expect(kv::Fated{Fate::kUnknown}, R"(, "result": "fated", "outcome": "unknown")");
-  using Refusal = kv::Fated::Refusal;
+  expect(protocol::Fated{Fate::kCancelled}, R"(, "result": "fated", "outcome": "cancelled")");
+  expect(protocol::Fated{Fate::kUnknown}, R"(, "result": "fated", "outcome": "unknown")");
+  using Refusal = protocol::Fated::Refusal;
   for (const auto& [refusal, name] : std::vector<std::pair<Refusal, std::string_view>>{
            {Refusal::kKeyMissing, "key_missing"},
            {Refusal::kCasMismatch, "cas_mismatch"},
@@ -398,7 +401,7 @@ TEST(PeerMessage, AnswersWithEveryOutcome) {
            {Refusal::kTooLarge, "too_large"},
            {Refusal::kMembership, "membership_refused"},
        }) {
-    expect(kv::Fated{Fate::kRefused, 0, refusal},
+    expect(protocol::Fated{Fate::kRefused, 0, refusal},
            Concat(R"(, "result": "fated", "outcome": "refused", "refusal": ")", name, "\""));
   }
 }
@@ -523,7 +526,7 @@ TEST(PeerMessage, WithTheLargestValueFitsIntoALine) {
   raft::AppendEntries append;
   append.term = Term(1);
   append.entries = {std::make_shared<const raft::Entry>(
-      raft::Entry{{Term(1), Index(1)}, kv::Encode({{1, 1, 1}, kv::Write{"1", value}})})};
+      raft::Entry{{Term(1), Index(1)}, kv::Encode({{1, 1, 1}, protocol::Write{"1", value}})})};
   const std::string line = Encoded({kFriends, raft::Body(std::move(append))});
   EXPECT_GT(line.size(), kBytes + kBytes / 4) << "it has spaces";
   EXPECT_LE(line.size(), LongestPeerLine({kBytes, kBytes, kBytes, kBytes}));

@@ -113,7 +113,7 @@ void Describe(Visitor& visit, Given<Visitor, ReadServed> served) {
   visit.OptionalValue("value", value);
   visit.OptionalSession("session", session);
   if (!HasVersion(visit, 3)) return;
-  kv::DescribeMeta(visit, meta);
+  protocol::DescribeMeta(visit, meta);
   DescribeAdded(visit, "page", page, AsObject{});
   DescribeAdded(visit, "changes", changes, AsObject{});
   DescribeAdded(visit, "compacted", compacted, AsCount{});
@@ -122,7 +122,7 @@ void Describe(Visitor& visit, Given<Visitor, ReadServed> served) {
 template <typename Visitor>
 void Describe(Visitor& visit, Given<Visitor, ReadRefused> refused) {
   auto& [verdict, committed] = refused;
-  DescribeCase(visit, "verdict", verdict, kv::kVerdicts);
+  DescribeCase(visit, "verdict", verdict, protocol::kVerdicts);
   visit.Count("committed", committed);
 }
 

@@ -101,11 +101,11 @@ TEST(RecordedFramesOfVersion3, AreNeededForTheFieldsOfLevel2) {
   EXPECT_EQ(FirstVersionOf(server::Question{1, 1, ForwardRead{"1"}}), 1);
   for (const ForwardRead& read :
        {ForwardRead{.key = "1", .meta = true}, ForwardRead{.key = "1", .max_staleness = Duration()},
-        ForwardRead{.scan = kv::Scan()}, ForwardRead{.watch = kv::Watch()}}) {
+        ForwardRead{.scan = protocol::Scan()}, ForwardRead{.watch = protocol::Watch()}}) {
     EXPECT_EQ(FirstVersionOf(server::Question{1, 1, read}), 3);
   }
   EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{"1"}}), 1);
-  EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{.page = kv::Page()}}), 3);
+  EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{.page = protocol::Page()}}), 3);
 }
 
 INSTANTIATE_TEST_SUITE_P(Versions, RecordedFrames,

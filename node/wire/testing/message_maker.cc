@@ -54,7 +54,7 @@ void MessageMaker::Bytes(std::string_view /*name*/, std::string& bytes, uint64_t
 void MessageMaker::Entries(std::string_view /*name*/, raft::SentEntries& entries,
                            raft::EntryPlace place) {
   auto& [prev, latest] = place;
-  raft::Term term = std::max(prev.term, raft::Term(1));
+  Term term = std::max(prev.term, Term(1));
   if (term > latest) return;
   for (size_t i = Below(5); i > 0 && prev.index.value() < kMaxCount; --i) {
     term = std::min(latest, term.Plus(Below(3)));
@@ -75,20 +75,20 @@ void MessageMaker::EntryBody(decltype(raft::Entry::body)& body) {
 }
 
 void MessageMaker::Command(std::string_view /*name*/, raft::Payload& payload) {
-  kv::Command command;
+  protocol::Command command;
   Object("id", command.id);
-  Draw(command.operation, [this](kv::Operation& operation) {
-    DescribeAlternative(*this, "op", operation, kv::kOperations);
+  Draw(command.operation, [this](protocol::Operation& operation) {
+    DescribeAlternative(*this, "op", operation, protocol::kOperations);
   });
-  if (std::holds_alternative<kv::OpenWriter>(command.operation) ||
-      std::holds_alternative<kv::Tick>(command.operation)) {
+  if (std::holds_alternative<protocol::OpenWriter>(command.operation) ||
+      std::holds_alternative<protocol::Tick>(command.operation)) {
     command.id = {};
   } else if (command.id.writer == 0) {
     command.id.writer = 1;
   }
-  if (auto* txn = std::get_if<kv::Txn>(&command.operation)) {
-    for (kv::TxnOp& op : txn->ops) {
-      if (op.kind == kv::TxnOp::Kind::kRead) op.value.clear();
+  if (auto* txn = std::get_if<protocol::Txn>(&command.operation)) {
+    for (protocol::TxnOp& op : txn->ops) {
+      if (op.kind == protocol::TxnOp::Kind::kRead) op.value.clear();
     }
   }
   command.has_clients_id = kv::MayHaveClientsId(command.operation) && Coin();

@@ -46,7 +46,7 @@ class MessageMaker {
   void Count(std::string_view /*name*/, Number& number, uint64_t low = 0,
              uint64_t high = kMaxCount) {
     // Terms are close together, so that the terms in a message are often valid.
-    constexpr size_t kNear = std::is_same_v<Number, raft::Term> ? 30 : 1000;
+    constexpr size_t kNear = std::is_same_v<Number, Term> ? 30 : 1000;
     const uint64_t away = std::min<uint64_t>(high - low, Below(kNear));
     SetNumber(Below(8) == 0 ? high - away : low + away, &number);
   }
@@ -98,7 +98,7 @@ class MessageMaker {
   void OptionalObject(std::string_view name, std::optional<Part>& part) {
     if (Coin()) Object(name, part.emplace());
   }
-  void OptionalSession(std::string_view name, std::optional<kv::Session>& session) {
+  void OptionalSession(std::string_view name, std::optional<protocol::Session>& session) {
     OptionalObject(name, session);
   }
   template <typename Part>
@@ -108,9 +108,9 @@ class MessageMaker {
   template <typename Part>
   void Rows(std::string_view name, std::vector<Part>& parts) {
     List(name, parts, 0, 0);
-    if constexpr (std::is_same_v<Part, kv::TxnOp>) {
-      for (kv::TxnOp& op : parts) {
-        if (op.kind == kv::TxnOp::Kind::kIfIndex) op.value = std::to_string(Below(1000));
+    if constexpr (std::is_same_v<Part, protocol::TxnOp>) {
+      for (protocol::TxnOp& op : parts) {
+        if (op.kind == protocol::TxnOp::Kind::kIfIndex) op.value = std::to_string(Below(1000));
       }
     }
   }

@@ -19,6 +19,10 @@
 #include "protocol/requests.h"
 
 namespace tidemark::wire {
+
+using protocol::AppendReply;
+using protocol::Spelled;
+
 namespace {
 
 // Returns the type of a message. Its values may be empty, so the text need not be valid JSON.
@@ -33,7 +37,7 @@ std::string Field(std::string_view key, std::string_view word) {
 }
 
 // Returns the field `key` of a reply, whose value must be a word.
-std::string FieldIn(std::string_view key, server::Reply reply) {
+std::string FieldIn(std::string_view key, protocol::Reply reply) {
   reply.to = {"c1", 1};
   std::string line;
   AppendReply("n1", 1, reply, false, &line);
@@ -69,16 +73,16 @@ std::vector<std::string> Requests() {
 
 std::vector<std::string> Replies() {
   std::vector<std::string> types = {"init_ok"};
-  const auto add = [&](server::ReplyBody body) {
+  const auto add = [&](protocol::ReplyBody body) {
     std::string line;
     AppendReply("n1", 1, {{"c1", 1}, std::move(body), {}, {}}, false, &line);
     types.push_back(TypeIn(line));
   };
-  ForEachAlternative<server::ReplyBody>(add);
+  ForEachAlternative<protocol::ReplyBody>(add);
   // ChangeMemberOk has a type for each kind of change. The first is in the list already.
-  using Kind = kv::ChangeMember::Kind;
+  using Kind = protocol::ChangeMember::Kind;
   for (const Kind kind : {Kind::kRemove, Kind::kReplace, Kind::kPromote, Kind::kDemote}) {
-    add(server::ChangeMemberOk{kind, {}});
+    add(protocol::ChangeMemberOk{kind, {}});
   }
   return types;
 }
@@ -93,7 +97,7 @@ std::vector<std::string> PeerMessages() {
 std::vector<std::string> Reasons() {
   std::vector<std::string> reasons;
   for (int i = 0;; ++i) {
-    const std::string reason(Spelled(static_cast<server::Reason>(i)));
+    const std::string reason(Spelled(static_cast<protocol::Reason>(i)));
     if (reason.empty()) return reasons;
     reasons.push_back(reason);
   }
@@ -101,20 +105,20 @@ std::vector<std::string> Reasons() {
 
 std::vector<std::string> ReplyFields() {
   std::vector<std::string> fields;
-  for (const auto code : Enumerators<server::ErrorCode>()) {
+  for (const auto code : Enumerators<protocol::ErrorCode>()) {
     fields.push_back(Concat("\"code\": ", static_cast<int>(code)));
   }
   for (const auto limit : Enumerators<Limit>()) fields.push_back(Field("limit", NameOf(limit)));
-  for (const auto fate : Enumerators<kv::Fated::Kind>()) {
-    fields.push_back(Field("outcome", kv::WordOf(fate).name));
+  for (const auto fate : Enumerators<protocol::Fated::Kind>()) {
+    fields.push_back(Field("outcome", protocol::WordOf(fate).name));
   }
-  for (const auto role : Enumerators<server::Role>()) {
-    fields.push_back(FieldIn("role", {.to = {}, .body = server::StatusOk{.role = role}}));
+  for (const auto role : Enumerators<protocol::Role>()) {
+    fields.push_back(FieldIn("role", {.to = {}, .body = protocol::StatusOk{.role = role}}));
   }
-  for (const auto decision : Enumerators<server::Explanation::Decision>()) {
-    const server::Explanation explanation{.decision = decision, .entry_in_log = true};
+  for (const auto decision : Enumerators<protocol::Explanation::Decision>()) {
+    const protocol::Explanation explanation{.decision = decision, .entry_in_log = true};
     fields.push_back(
-        FieldIn("decision", {.to = {}, .body = server::RywReadOk{}, .explanation = explanation}));
+        FieldIn("decision", {.to = {}, .body = protocol::RywReadOk{}, .explanation = explanation}));
   }
   return fields;
 }

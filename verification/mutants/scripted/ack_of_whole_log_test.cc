@@ -4,7 +4,17 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::Appended;
+using raft::AppendEntries;
+using raft::AppendReply;
+using raft::At;
+using raft::Bootstrap;
+using raft::kN3;
+using raft::Noop;
+using raft::Played;
+
 namespace {
 
 TEST(Acknowledgement, SpeaksOfWhatWasSent) {
@@ -19,4 +29,4 @@ TEST(Acknowledgement, SpeaksOfWhatWasSent) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

@@ -6,11 +6,18 @@
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 
-namespace tidemark::server {
+namespace tidemark::mutants {
+
+using protocol::ReadRequest;
+using server::PeerMessage;
+using server::Question;
+using server::ReadIndexReply;
+using server::ReadIndexRequest;
+
 namespace {
 
 TEST(AnswerToAFormerBoot, ConfirmsNoRead) {
-  testing::Cluster cluster({});
+  server::testing::Cluster cluster({});
   cluster.Write("n1", "x", "1");
   ASSERT_EQ(cluster.leader(), "n1");
   cluster.Advance(1'000);
@@ -24,13 +31,13 @@ TEST(AnswerToAFormerBoot, ConfirmsNoRead) {
   cluster.Advance(5);
   ASSERT_TRUE(std::holds_alternative<ReadIndexRequest>(asked.ask));
   const raft::Header header = cluster.node("n1").raft().HeaderFor("n2");
-  const server::Answer late{asked.boot_id + 1, asked.number, ReadIndexReply{raft::Index(1)}};
+  const server::Answer late{asked.boot_id + 1, asked.number, ReadIndexReply{Index(1)}};
   cluster.Deliver("n2", {header, late});
   EXPECT_EQ(cluster.Answer(read), nullptr);
-  const server::Answer right{asked.boot_id, asked.number, ReadIndexReply{raft::Index(1)}};
+  const server::Answer right{asked.boot_id, asked.number, ReadIndexReply{Index(1)}};
   cluster.Deliver("n2", {header, right});
   EXPECT_NE(cluster.Answer(read), nullptr);
 }
 
 }  // namespace
-}  // namespace tidemark::server
+}  // namespace tidemark::mutants

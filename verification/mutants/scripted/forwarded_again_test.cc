@@ -7,11 +7,17 @@
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 
-namespace tidemark::server {
+namespace tidemark::mutants {
+
+using server::NotLeader;
+using server::PeerMessage;
+using server::Question;
+using server::ReadIndexRequest;
+
 namespace {
 
 TEST(Forwarding, EndsAtTheFirstNode) {
-  testing::Cluster cluster({});
+  server::testing::Cluster cluster({});
   cluster.Write("n1", "x", "1");
   ASSERT_EQ(cluster.leader(), "n1");
   cluster.Advance(1'000);
@@ -32,4 +38,4 @@ TEST(Forwarding, EndsAtTheFirstNode) {
 }
 
 }  // namespace
-}  // namespace tidemark::server
+}  // namespace tidemark::mutants

@@ -5,7 +5,19 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::AppendEntries;
+using raft::At;
+using raft::Bootstrap;
+using raft::HardState;
+using raft::kCluster;
+using raft::kN1;
+using raft::kN2;
+using raft::Played;
+using raft::RequestBootstrap;
+using raft::Vote;
+
 namespace {
 
 TEST(Bootstrap, GivesUpTheNameOfAClusterThatNeverWas) {
@@ -21,4 +33,4 @@ TEST(Bootstrap, GivesUpTheNameOfAClusterThatNeverWas) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

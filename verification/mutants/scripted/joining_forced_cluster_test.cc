@@ -6,7 +6,19 @@
 #include "node/raft/messages.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::AppendEntries;
+using raft::At;
+using raft::BootId;
+using raft::Bootstrap;
+using raft::HardState;
+using raft::kN2;
+using raft::LogPosition;
+using raft::Noop;
+using raft::Played;
+using raft::SentEntries;
+
 namespace {
 
 TEST(JoiningAForcedCluster, TakesTheOldLogFirst) {
@@ -24,4 +36,4 @@ TEST(JoiningAForcedCluster, TakesTheOldLogFirst) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

@@ -2,7 +2,14 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::Bootstrap;
+using raft::kN2;
+using raft::Played;
+using raft::RequestBootstrap;
+using raft::Vote;
+
 namespace {
 
 TEST(Bootstrap, IsRefusedByANodeWithALog) {
@@ -16,4 +23,4 @@ TEST(Bootstrap, IsRefusedByANodeWithALog) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

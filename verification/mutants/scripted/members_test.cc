@@ -9,7 +9,25 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::Appended;
+using raft::AppendEntries;
+using raft::Ballot;
+using raft::Configured;
+using raft::kN2;
+using raft::kN3;
+using raft::kN4;
+using raft::Options;
+using raft::Played;
+using raft::Raft;
+using raft::Replied;
+using raft::Restored;
+using raft::TextOf;
+using raft::TimeoutNow;
+using raft::Vote;
+using raft::WantedOf;
+
 namespace {
 
 // n1 leads n2 and n3 in term 2.
@@ -78,4 +96,4 @@ TEST(Learners, FoundAClusterWithAVoter) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

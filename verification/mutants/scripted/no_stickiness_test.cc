@@ -3,7 +3,18 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::AppendEntries;
+using raft::At;
+using raft::Ballot;
+using raft::Bootstrap;
+using raft::kN2;
+using raft::kN3;
+using raft::Played;
+using raft::RequestVote;
+using raft::Vote;
+
 namespace {
 
 class Stickiness : public testing::Test {
@@ -38,4 +49,4 @@ TEST_F(Stickiness, EndsWithTheLeadersSilence) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

@@ -9,7 +9,11 @@
 #include "gtest/gtest.h"
 #include "node/server/testing/cluster.h"
 
-namespace tidemark::server {
+namespace tidemark::mutants {
+
+using protocol::ReadRequest;
+using server::PeerMessage;
+
 namespace {
 
 class NoopTest : public ::testing::Test {
@@ -35,7 +39,7 @@ class NoopTest : public ::testing::Test {
 
   bool is_news_ = false;
   bool answered_ = false;
-  testing::Cluster cluster_;
+  server::testing::Cluster cluster_;
 };
 
 TEST_F(NoopTest, WakesTheReadThatWaitsForIt) {
@@ -45,4 +49,4 @@ TEST_F(NoopTest, WakesTheReadThatWaitsForIt) {
 }
 
 }  // namespace
-}  // namespace tidemark::server
+}  // namespace tidemark::mutants

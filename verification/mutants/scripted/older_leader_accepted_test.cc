@@ -3,7 +3,17 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::AppendEntries;
+using raft::At;
+using raft::Bootstrap;
+using raft::kN2;
+using raft::kN3;
+using raft::NewerTerm;
+using raft::Noop;
+using raft::Played;
+
 namespace {
 
 TEST(AppendEntries, OfAnOlderTermIsRefused) {
@@ -20,4 +30,4 @@ TEST(AppendEntries, OfAnOlderTermIsRefused) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

@@ -4,7 +4,19 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::Appended;
+using raft::AppendEntries;
+using raft::AppendReply;
+using raft::At;
+using raft::Bootstrap;
+using raft::kN2;
+using raft::kN3;
+using raft::Noop;
+using raft::Played;
+using raft::Replied;
+
 namespace {
 
 TEST(AppendReply, OfAnOlderTermCountsForNothing) {
@@ -31,4 +43,4 @@ TEST(AppendReply, OfAnOlderTermCountsForNothing) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

@@ -3,7 +3,17 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::At;
+using raft::Ballot;
+using raft::Bootstrap;
+using raft::kN3;
+using raft::Noop;
+using raft::Played;
+using raft::RequestVote;
+using raft::Vote;
+
 namespace {
 
 TEST(PreVote, ChangesNothing) {
@@ -17,4 +27,4 @@ TEST(PreVote, ChangesNothing) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

@@ -4,7 +4,15 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::Appended;
+using raft::AppendEntries;
+using raft::Bootstrap;
+using raft::kN2;
+using raft::Played;
+using raft::Replied;
+
 namespace {
 
 TEST(ReadIndex, IsNotConfirmedByARoundThatWasUnderWay) {
@@ -30,4 +38,4 @@ TEST(ReadIndex, IsNotConfirmedByARoundThatWasUnderWay) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

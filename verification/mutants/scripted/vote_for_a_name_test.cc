@@ -4,7 +4,15 @@
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"
 
-namespace tidemark::raft {
+namespace tidemark::mutants {
+
+using raft::HardState;
+using raft::kN1;
+using raft::kN2;
+using raft::Played;
+using raft::RequestBootstrap;
+using raft::Vote;
+
 namespace {
 
 TEST(Vote, IsForANameTogetherWithItsMemory) {
@@ -21,4 +29,4 @@ TEST(Vote, IsForANameTogetherWithItsMemory) {
 }
 
 }  // namespace
-}  // namespace tidemark::raft
+}  // namespace tidemark::mutants

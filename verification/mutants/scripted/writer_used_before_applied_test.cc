@@ -8,14 +8,22 @@
 #include "node/kv/command_bytes.h"
 #include "node/server/testing/cluster.h"
 
-namespace tidemark::server {
+namespace tidemark::mutants {
+
+using protocol::ReadOk;
+using protocol::ReplyBody;
+using protocol::WriteOk;
+using protocol::WriteRequest;
+using server::ForwardWrite;
+using server::Question;
+
 namespace {
 
-using testing::Cluster;
+using server::testing::Cluster;
 
 // Fills index 2 of n1's log, so that both openings are at index 3: n2's log has a no-op at index 2.
 void FillIndex2(Cluster* cluster) {
-  const kv::Command command{{1, 1, 1}, kv::Write{"y", "0"}};
+  const protocol::Command command{{1, 1, 1}, protocol::Write{"y", "0"}};
   const ForwardWrite ask{kv::Encode(command)};
   cluster->Deliver("n1", {cluster->node("n3").raft().HeaderFor("n1"), Question{7, 8, ask}});
 }
@@ -27,7 +35,7 @@ TEST(Writer, IsUsedOnlyOnceItsOpeningIsApplied) {
   cluster.Advance(100);
   cluster.Partition({{"n1"}, {"n2", "n3"}});
   FillIndex2(&cluster);
-  const int64_t write = cluster.Send("n1", WriteRequest{kv::Write{"x", "1"}});
+  const int64_t write = cluster.Send("n1", WriteRequest{protocol::Write{"x", "1"}});
   ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.leader() != "n1"; }, 5'000));
   cluster.Write("n2", "z", "2");
   cluster.Heal();
@@ -38,4 +46,4 @@ TEST(Writer, IsUsedOnlyOnceItsOpeningIsApplied) {
 }
 
 }  // namespace
-}  // namespace tidemark::server
+}  // namespace tidemark::mutants

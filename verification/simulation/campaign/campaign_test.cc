@@ -119,8 +119,8 @@ TEST(Reseeds, AreReadAsTheyAreWritten) {
 TEST(Reached, PlacesOfStepsHaveNumbers) {
   for (size_t i = 0; i < kStepPlaces; ++i) ASSERT_EQ(NumberOf(StepPlaceAt(i)), i);
   EXPECT_EQ(ToldAt(NumberOf(server::RywDecision::kRefuse)), "row 1 of the read's decision table");
-  EXPECT_EQ(ToldAt(NumberOf(server::ErrorCode::kIndefinite)), "error 13");
-  EXPECT_EQ(ToldAt(NumberOf(server::Reason::kNoRoom)), "reason no_room");
+  EXPECT_EQ(ToldAt(NumberOf(protocol::ErrorCode::kIndefinite)), "error 13");
+  EXPECT_EQ(ToldAt(NumberOf(protocol::Reason::kNoRoom)), "reason no_room");
 }
 
 TEST(Landmarks, HaveNamesOfTheirOwn) {

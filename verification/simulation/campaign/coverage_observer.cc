@@ -16,7 +16,7 @@ using Role = raft::Raft::Role;
 
 size_t Number(When when) { return static_cast<size_t>(when); }
 
-Relation RelationOf(std::optional<raft::Term> of_message, raft::Term of_node) {
+Relation RelationOf(std::optional<Term> of_message, Term of_node) {
   if (!of_message) return Relation::kNone;
   if (*of_message == of_node) return Relation::kSame;
   return *of_message < of_node ? Relation::kOlder : Relation::kNewer;
@@ -24,12 +24,12 @@ Relation RelationOf(std::optional<raft::Term> of_message, raft::Term of_node) {
 
 // Returns the first index at which `out` overwrites an entry of `seen`; nullopt if it overwrites
 // none.
-std::optional<raft::Index> CutBy(const server::Output& out, const Machine::Seen& seen) {
+std::optional<Index> CutBy(const server::Output& out, const Machine::Seen& seen) {
   for (const server::Record& record : out.records) {
     if (std::holds_alternative<raft::LogBase>(record)) return std::nullopt;
     const auto* entry = std::get_if<raft::EntryRef>(&record);
     if (entry == nullptr) continue;
-    const raft::Index index = (*entry)->at.index;
+    const Index index = (*entry)->at.index;
     if (index <= seen.last() && index > seen.base) return index;
     return std::nullopt;
   }
@@ -56,8 +56,8 @@ StepOutcome OutcomeOf(const Machine& machine, Role role_before, const server::Ou
   return answers || !out.snapshot_reads.empty() ? StepOutcome::kAnswered : StepOutcome::kNothing;
 }
 
-server::RywDecision RowOf(const server::Explanation& explanation) {
-  using Decision = server::Explanation::Decision;
+server::RywDecision RowOf(const protocol::Explanation& explanation) {
+  using Decision = protocol::Explanation::Decision;
   using Row = server::RywDecision;
   switch (explanation.decision) {
     case Decision::kServe:
@@ -79,28 +79,28 @@ server::RywDecision RowOf(const server::Explanation& explanation) {
   return Row::kRefuse;
 }
 
-const server::Served* ServedIn(const server::ReplyBody& body) {
-  using Served = const server::Served*;
-  return std::visit(Overloaded{[](const server::RywReadOk& ok) -> Served { return &ok.served; },
-                               [](const server::Error& error) -> Served {
+const protocol::Served* ServedIn(const protocol::ReplyBody& body) {
+  using Served = const protocol::Served*;
+  return std::visit(Overloaded{[](const protocol::RywReadOk& ok) -> Served { return &ok.served; },
+                               [](const protocol::Error& error) -> Served {
                                  return error.served ? &*error.served : nullptr;
                                },
-                               [](const server::ScanOk& ok) -> Served { return &ok.served; },
-                               [](const server::ChangesOk& ok) -> Served { return &ok.served; },
-                               [](const server::BackupOk&) -> Served { return nullptr; },
-                               [](const server::SetLimitOk&) -> Served { return nullptr; },
-                               [](const server::ReadOk&) -> Served { return nullptr; },
-                               [](const server::WriteOk&) -> Served { return nullptr; },
-                               [](const server::CasOk&) -> Served { return nullptr; },
-                               [](const server::DeleteOk&) -> Served { return nullptr; },
-                               [](const server::TxnOk&) -> Served { return nullptr; },
-                               [](const server::OpenOk&) -> Served { return nullptr; },
-                               [](const server::FateOk&) -> Served { return nullptr; },
-                               [](const server::ChangeMemberOk&) -> Served { return nullptr; },
-                               [](const server::TransferOk&) -> Served { return nullptr; },
-                               [](const server::MembersOk&) -> Served { return nullptr; },
-                               [](const server::EchoOk&) -> Served { return nullptr; },
-                               [](const server::StatusOk&) -> Served { return nullptr; }},
+                               [](const protocol::ScanOk& ok) -> Served { return &ok.served; },
+                               [](const protocol::ChangesOk& ok) -> Served { return &ok.served; },
+                               [](const protocol::BackupOk&) -> Served { return nullptr; },
+                               [](const protocol::SetLimitOk&) -> Served { return nullptr; },
+                               [](const protocol::ReadOk&) -> Served { return nullptr; },
+                               [](const protocol::WriteOk&) -> Served { return nullptr; },
+                               [](const protocol::CasOk&) -> Served { return nullptr; },
+                               [](const protocol::DeleteOk&) -> Served { return nullptr; },
+                               [](const protocol::TxnOk&) -> Served { return nullptr; },
+                               [](const protocol::OpenOk&) -> Served { return nullptr; },
+                               [](const protocol::FateOk&) -> Served { return nullptr; },
+                               [](const protocol::ChangeMemberOk&) -> Served { return nullptr; },
+                               [](const protocol::TransferOk&) -> Served { return nullptr; },
+                               [](const protocol::MembersOk&) -> Served { return nullptr; },
+                               [](const protocol::EchoOk&) -> Served { return nullptr; },
+                               [](const protocol::StatusOk&) -> Served { return nullptr; }},
                     body);
 }
 
@@ -200,7 +200,7 @@ void Onlooker::AfterStep(const Machine& machine, const server::Output& out) {
   NoteSnapshots(machine, out, scene);
   NoteRole(machine, scene);
   if (!out.replies.empty()) NoteReplies(out, scene);
-  if (const std::optional<raft::Index> cut = CutBy(out, machine.seen)) {
+  if (const std::optional<Index> cut = CutBy(out, machine.seen)) {
     scene.cut_from = *cut;
     Look(Number(When::kCut), scene);
   }
@@ -239,26 +239,26 @@ void Onlooker::NoteSnapshots(const Machine& machine, const server::Output& out,
 
 void Onlooker::NoteReplies(const server::Output& out, Scene scene) {
   Notes& notes = NotesOf(scene.machine);
-  for (const server::Reply& reply : out.replies) {
+  for (const protocol::Reply& reply : out.replies) {
     if (IsProgram(reply.to) || IsGreedyReader(reply.to)) continue;  // landmarks need the call
     NoteTold(reply);
     scene.reply = &reply;
     Look(Number(When::kReplies), scene);
-    const auto* error = std::get_if<server::Error>(&reply.body);
-    if (error != nullptr && error->reason == server::Reason::kStateDiverged) {
+    const auto* error = std::get_if<protocol::Error>(&reply.body);
+    if (error != nullptr && error->reason == protocol::Reason::kStateDiverged) {
       notes.was_in_doubt = !scene.raft().quarantined();
     }
-    const server::Served* served = ServedIn(reply.body);
+    const protocol::Served* served = ServedIn(reply.body);
     const auto* follower =
-        served == nullptr ? nullptr : std::get_if<server::ServedByFollower>(served);
+        served == nullptr ? nullptr : std::get_if<protocol::ServedByFollower>(served);
     if (follower == nullptr || !follower->proved_index) continue;
     notes.proved = std::max(notes.proved, *follower->proved_index);
   }
 }
 
-void Onlooker::NoteTold(const server::Reply& reply) {
+void Onlooker::NoteTold(const protocol::Reply& reply) {
   using Row = server::RywDecision;
-  if (const auto* error = std::get_if<server::Error>(&reply.body)) {
+  if (const auto* error = std::get_if<protocol::Error>(&reply.body)) {
     reached_.told.set(NumberOf(error->code));
     if (error->reason) reached_.told.set(NumberOf(*error->reason));
     const Call& call = *around_.clients.attempt(static_cast<uint32_t>(reply.to.request)).call;
@@ -267,18 +267,18 @@ void Onlooker::NoteTold(const server::Reply& reply) {
     }
   }
   if (reply.explanation) reached_.told.set(NumberOf(RowOf(*reply.explanation)));
-  const server::Served* served = ServedIn(reply.body);
+  const protocol::Served* served = ServedIn(reply.body);
   if (served == nullptr) return;
   const auto reach = [this](auto what) { reached_.told.set(NumberOf(what)); };
-  std::visit(Overloaded{[&](const server::ServedByLeader& leader) {
+  std::visit(Overloaded{[&](const protocol::ServedByLeader& leader) {
                           reach(leader.reason);
-                          if (leader.reason == server::Reason::kFollowerBehind)
+                          if (leader.reason == protocol::Reason::kFollowerBehind)
                             reach(Row::kForwardBehind);
-                          if (leader.reason == server::Reason::kLeaderPreferred)
+                          if (leader.reason == protocol::Reason::kLeaderPreferred)
                             reach(Row::kForwardPreferred);
                         },
-                        [&](const server::ServedByFollower& follower) {
-                          if (follower.proved_index) reach(server::Reason::kProvedByToken);
+                        [&](const protocol::ServedByFollower& follower) {
+                          if (follower.proved_index) reach(protocol::Reason::kProvedByToken);
                         }},
              *served);
 }

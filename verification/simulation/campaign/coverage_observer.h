@@ -41,21 +41,21 @@ struct Surroundings {
 
 // What the observer remembers about one machine.
 struct Notes {
-  uint64_t boot_id = 0;         // the id that its node uses for this boot
-  std::vector<raft::Term> led;  // terms in which it has led in this boot, including the current one
-  std::vector<raft::Term> led_before;  // the same for earlier boots on the same disk
-  bool came_back_empty = false;        // in this boot or an earlier one
+  uint64_t boot_id = 0;   // the id that its node uses for this boot
+  std::vector<Term> led;  // terms in which it has led in this boot, including the current one
+  std::vector<Term> led_before;  // the same for earlier boots on the same disk
+  bool came_back_empty = false;  // in this boot or an earlier one
   int64_t elected_us = 0;
-  raft::Index last_when_stopped;
-  std::optional<raft::Index> takes_snapshot_at;  // the snapshot is being read out slice by slice
+  Index last_when_stopped;
+  std::optional<Index> takes_snapshot_at;  // the snapshot is being read out slice by slice
   // The snapshot that the node is being sent.
-  std::optional<raft::Index> is_sent;
-  raft::NodeId is_sent_by;
-  raft::Term is_sent_in;
-  raft::Term sends_snapshot_in;  // the last term in which it read pieces of one to send them
-  bool transfers = false;        // it handed its leadership over when the step began
-  bool was_in_doubt = false;     // it told a client so in this boot
-  raft::Index proved;            // the highest index that it has served by a proof in this boot
+  std::optional<Index> is_sent;
+  NodeId is_sent_by;
+  Term is_sent_in;
+  Term sends_snapshot_in;     // the last term in which it read pieces of one to send them
+  bool transfers = false;     // it handed its leadership over when the step began
+  bool was_in_doubt = false;  // it told a client so in this boot
+  Index proved;               // the highest index that it has served by a proof in this boot
 };
 
 // A moment at a machine. `machine.seen` is the state before the step, `machine.server` the state
@@ -68,8 +68,8 @@ struct Scene {
   size_t inputs = 0;                             // of this step
   const server::PeerMessage* message = nullptr;  // for When::kArrives
   const server::Output* out = nullptr;
-  const server::Reply* reply = nullptr;  // for When::kReplies
-  raft::Index cut_from;                  // for When::kCut
+  const protocol::Reply* reply = nullptr;  // for When::kReplies
+  Index cut_from;                          // for When::kCut
 
   const raft::Raft& raft() const { return machine.server->raft(); }
 };
@@ -107,7 +107,7 @@ class Onlooker {
   void NoteSnapshots(const Machine& machine, const server::Output& out, const Scene& scene);
   void NoteStep(const Machine& machine, const server::Output& out);
   void NoteReplies(const server::Output& out, Scene scene);
-  void NoteTold(const server::Reply& reply);
+  void NoteTold(const protocol::Reply& reply);
 
   const Surroundings around_;
   std::array<Notes, kMaxNodes> notes_;

@@ -10,8 +10,6 @@
 namespace tidemark::simulation {
 namespace {
 
-using raft::Index;
-using raft::Term;
 using Role = raft::Raft::Role;
 
 constexpr int64_t kLongestRequestUs = 10 * kSecondUs;
@@ -84,7 +82,7 @@ bool WaitsFor(const Scene& s, const Holds& holds) {
 bool IsRead(const Call& call) { return !call.opens && !Writes(call.function); }
 bool IsWrite(const Call& call) { return Writes(call.function); }
 
-bool CutOffFrom(const Scene& s, const raft::NodeId& other) {
+bool CutOffFrom(const Scene& s, const NodeId& other) {
   return !other.empty() && s.around.network.IsCut(other[1] - '1', s.machine.number);
 }
 
@@ -102,7 +100,7 @@ Index HighestCommit(const Scene& s) {
   return highest;
 }
 
-const raft::Progress* Peer(const Scene& s, const raft::Member& member) {
+const raft::Progress* Peer(const Scene& s, const Member& member) {
   for (const raft::Progress& peer : s.raft().peers()) {
     if (peer.peer() == member) return &peer;
   }
@@ -111,14 +109,14 @@ const raft::Progress* Peer(const Scene& s, const raft::Member& member) {
 
 // --- What clients get -----------------------------------------------------------------------
 
-bool Told(const Scene& s, server::Reason reason) {
-  const auto* error = std::get_if<server::Error>(&s.reply->body);
+bool Told(const Scene& s, protocol::Reason reason) {
+  const auto* error = std::get_if<protocol::Error>(&s.reply->body);
   return error != nullptr && error->reason == reason;
 }
 
-const server::ServedByFollower* FollowerServed(const Scene& s) {
-  const auto* ok = std::get_if<server::RywReadOk>(&s.reply->body);
-  return ok == nullptr ? nullptr : std::get_if<server::ServedByFollower>(&ok->served);
+const protocol::ServedByFollower* FollowerServed(const Scene& s) {
+  const auto* ok = std::get_if<protocol::RywReadOk>(&s.reply->body);
+  return ok == nullptr ? nullptr : std::get_if<protocol::ServedByFollower>(&ok->served);
 }
 
 const Call& Asked(const Scene& s) {
@@ -126,12 +124,12 @@ const Call& Asked(const Scene& s) {
 }
 
 bool Proved(const Scene& s) {
-  const server::ServedByFollower* served = FollowerServed(s);
+  const protocol::ServedByFollower* served = FollowerServed(s);
   return served != nullptr && served->proved_index;
 }
 
-bool TellsFate(const Scene& s, kv::Fated::Kind kind) {
-  const auto* ok = std::get_if<server::FateOk>(&s.reply->body);
+bool TellsFate(const Scene& s, protocol::Fated::Kind kind) {
+  const auto* ok = std::get_if<protocol::FateOk>(&s.reply->body);
   return ok != nullptr && ok->fate.kind == kind;
 }
 
@@ -336,7 +334,7 @@ constexpr Landmark kOfReads[] = {
      [](const Scene& s) { return s.cut_from <= s.notes.proved; }},
     {"a read was served by a follower after it had waited", When::kReplies,
      [](const Scene& s) {
-       const server::ServedByFollower* served = FollowerServed(s);
+       const protocol::ServedByFollower* served = FollowerServed(s);
        return served != nullptr && served->waited_ms > 0;
      }},
     {"a leader answered a client while another node led in a newer term", When::kSteps,
@@ -353,11 +351,11 @@ constexpr Landmark kOfReads[] = {
           return answer.boot_id != s.notes.boot_id;
         }),
     {"a client got the error token_from_future", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kTokenFromFuture); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kTokenFromFuture); }},
     {"a client got the error token_lost_history", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kTokenLostHistory); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kTokenLostHistory); }},
     {"a client got the error token_other_cluster", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kTokenOtherCluster); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kTokenOtherCluster); }},
 };
 
 // --- States and histories ------------------------------------------------------------------------
@@ -371,24 +369,24 @@ constexpr Landmark kOfStates[] = {
      [](const Scene& s) { return s.raft().quarantined(); }},
     {"a node whose state was in doubt served again", When::kReplies,
      [](const Scene& s) {
-       return s.notes.was_in_doubt && !Told(s, server::Reason::kStateDiverged) &&
-              !std::holds_alternative<server::StatusOk>(s.reply->body) &&
-              !std::holds_alternative<server::Error>(s.reply->body);
+       return s.notes.was_in_doubt && !Told(s, protocol::Reason::kStateDiverged) &&
+              !std::holds_alternative<protocol::StatusOk>(s.reply->body) &&
+              !std::holds_alternative<protocol::Error>(s.reply->body);
      }},
     {"a client got the error state_diverged", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kStateDiverged); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kStateDiverged); }},
     {"a session of a lost history was refused after a restore", When::kReplies,
      [](const Scene& s) {
-       return Asked(s).of_lost_history && Told(s, server::Reason::kTokenLostHistory);
+       return Asked(s).of_lost_history && Told(s, protocol::Reason::kTokenLostHistory);
      }},
     {"a session was refused because a new cluster had been forced", When::kReplies,
      [](const Scene& s) {
-       return Asked(s).of_lost_history && Told(s, server::Reason::kTokenOtherCluster);
+       return Asked(s).of_lost_history && Told(s, protocol::Reason::kTokenOtherCluster);
      }},
     {"a writer of a lost history was refused as unknown", When::kReplies,
      [](const Scene& s) {
        return Asked(s).once && !s.around.clients.IsNameHere(Asked(s)) &&
-              Told(s, server::Reason::kOutcomeForgotten);
+              Told(s, protocol::Reason::kOutcomeForgotten);
      }},
 };
 
@@ -398,25 +396,28 @@ constexpr Landmark kOfWrites[] = {
     {"a write that was sent more than once was acknowledged", When::kReplies,
      [](const Scene& s) { return CommitIndexIn(s.reply->body) && Asked(s).maybe_handed_in > 1; }},
     {"a fate request cancelled a write", When::kReplies,
-     [](const Scene& s) { return TellsFate(s, kv::Fated::Kind::kCancelled); }},
+     [](const Scene& s) { return TellsFate(s, protocol::Fated::Kind::kCancelled); }},
     {"a cancelled write was sent again and refused", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kCancelled); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kCancelled); }},
     {"a fate request was answered with a committed write", When::kReplies,
-     [](const Scene& s) { return TellsFate(s, kv::Fated::Kind::kCommitted); }},
+     [](const Scene& s) { return TellsFate(s, protocol::Fated::Kind::kCommitted); }},
     {"a fate request was answered with unknown", When::kReplies,
-     [](const Scene& s) { return TellsFate(s, kv::Fated::Kind::kUnknown); }},
+     [](const Scene& s) { return TellsFate(s, protocol::Fated::Kind::kUnknown); }},
     {"an outcome was forgotten", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kOutcomeForgotten); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kOutcomeForgotten); }},
     {"a client was refused by an overloaded node", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kOverloaded); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kOverloaded); }},
     {"a client was refused by a leader with too many uncommitted entries", When::kReplies,
      [](const Scene& s) {
-       return Told(s, server::Reason::kOverloaded) && LeadsHere(s) && !s.raft().TailHasRoomFor(64);
+       return Told(s, protocol::Reason::kOverloaded) && LeadsHere(s) &&
+              !s.raft().TailHasRoomFor(64);
      }},
     {"a client was refused by a leader whose disk was full", When::kReplies,
-     [](const Scene& s) { return Told(s, server::Reason::kNoRoom) && LeadsHere(s); }},
+     [](const Scene& s) { return Told(s, protocol::Reason::kNoRoom) && LeadsHere(s); }},
     {"a fate request with a made-up name was answered with unknown", When::kReplies,
-     [](const Scene& s) { return Asked(s).guess && TellsFate(s, kv::Fated::Kind::kUnknown); }},
+     [](const Scene& s) {
+       return Asked(s).guess && TellsFate(s, protocol::Fated::Kind::kUnknown);
+     }},
     {"a write was acknowledged by a node that was cut off from its leader", When::kReplies,
      [](const Scene& s) {
        return CommitIndexIn(s.reply->body) && CutOffFrom(s, s.raft().leader());
@@ -542,7 +543,7 @@ constexpr Landmark kOfMembers[] = {
     {"a member that had lost its data took its own place again", When::kSteps,
      [](const Scene& s) {
        return Changes(s, [](const raft::ChangesMembers& change) {
-         return std::any_of(change.joins.begin(), change.joins.end(), [&](const raft::NodeId& id) {
+         return std::any_of(change.joins.begin(), change.joins.end(), [&](const NodeId& id) {
            return std::find(change.leaves.begin(), change.leaves.end(), id) != change.leaves.end();
          });
        });

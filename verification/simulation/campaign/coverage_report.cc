@@ -31,7 +31,7 @@ std::vector<std::string> MissingTold(const Reached& reached) {
   std::vector<std::string> missing;
   for (size_t i = 0; i < kTold; ++i) {
     // No simulated operator sets a limit for the data. The twin of node/kv/testing checks it.
-    if (i == NumberOf(server::Reason::kDataFull)) continue;
+    if (i == NumberOf(protocol::Reason::kDataFull)) continue;
     if (!reached.told[i] && !IsToldByFrontEnd(i)) missing.push_back(ToldAt(i));
   }
   return missing;

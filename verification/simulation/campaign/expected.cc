@@ -134,11 +134,11 @@ bool IsExpected(const StepPlace& place) {
 }
 
 bool IsToldByFrontEnd(size_t told) {
-  return told == NumberOf(server::ErrorCode::kNotSupported) ||
-         told == NumberOf(server::ErrorCode::kMalformed) ||
-         told == NumberOf(server::Reason::kAccessDenied) ||
-         told == NumberOf(server::Reason::kNotInitialized) ||
-         told == NumberOf(server::Reason::kAlreadyInitialized);
+  return told == NumberOf(protocol::ErrorCode::kNotSupported) ||
+         told == NumberOf(protocol::ErrorCode::kMalformed) ||
+         told == NumberOf(protocol::Reason::kAccessDenied) ||
+         told == NumberOf(protocol::Reason::kNotInitialized) ||
+         told == NumberOf(protocol::Reason::kAlreadyInitialized);
 }
 
 }  // namespace tidemark::simulation

@@ -9,8 +9,8 @@
 namespace tidemark::simulation {
 namespace {
 
-using server::ErrorCode;
-using server::Reason;
+using protocol::ErrorCode;
+using protocol::Reason;
 
 constexpr ErrorCode kCodes[] = {ErrorCode::kNotSupported,      ErrorCode::kUnavailable,
                                 ErrorCode::kMalformed,         ErrorCode::kIndefinite,
@@ -76,7 +76,7 @@ std::string ToldAt(size_t number) {
   if (number < kRows) return Concat("row ", number + 1, " of the read's decision table");
   number -= kRows;
   if (number < std::size(kCodes)) return Concat("error ", static_cast<int>(kCodes[number]));
-  return Concat("reason ", wire::Spelled(static_cast<Reason>(number - std::size(kCodes))));
+  return Concat("reason ", protocol::Spelled(static_cast<Reason>(number - std::size(kCodes))));
 }
 
 std::string FormatReached(const Reached& reached) {

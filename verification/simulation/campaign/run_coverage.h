@@ -57,8 +57,8 @@ const char* NameOf(StepOutcome outcome);
 // The numbers run through the rows of the read's decision table, then the error codes, then the
 // reasons.
 size_t NumberOf(server::RywDecision row);
-size_t NumberOf(server::ErrorCode code);
-size_t NumberOf(server::Reason reason);
+size_t NumberOf(protocol::ErrorCode code);
+size_t NumberOf(protocol::Reason reason);
 constexpr size_t kTold = 9 + 7 + 30;
 std::string ToldAt(size_t number);
 

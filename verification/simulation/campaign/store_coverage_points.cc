@@ -19,13 +19,13 @@ constexpr Landmark Told(const char* name, Holds /*holds*/) {
           }};
 }
 
-bool WasRedirected(const Scene& s, const server::Served& served) {
-  const auto* leader = std::get_if<server::ServedByLeader>(&served);
+bool WasRedirected(const Scene& s, const protocol::Served& served) {
+  const auto* leader = std::get_if<protocol::ServedByLeader>(&served);
   return leader != nullptr && leader->served_by != s.machine.id;
 }
 
-bool WasProved(const server::Served& served) {
-  const auto* follower = std::get_if<server::ServedByFollower>(&served);
+bool WasProved(const protocol::Served& served) {
+  const auto* follower = std::get_if<protocol::ServedByFollower>(&served);
   return follower != nullptr && follower->proved_index;
 }
 
@@ -35,78 +35,81 @@ constexpr Landmark
     kOfTheStore
         [] =
             {
-                Told<server::ScanOk>("a page of a scan ended at the largest answer",
-                                     [](const Scene& s, const server::ScanOk& ok) {
-                                       return !ok.page.next.empty() &&
-                                              ok.page.count < ExtrasOf(AnsweredCall(s)).scan.limit;
-                                     }),
-                Told<server::ScanOk>("a scan was redirected",
-                                     [](const Scene& s, const server::ScanOk& ok) {
-                                       return WasRedirected(s, ok.served);
-                                     }),
-                Told<server::ChangesOk>(
+                Told<protocol::ScanOk>("a page of a scan ended at the largest answer",
+                                       [](const Scene& s, const protocol::ScanOk& ok) {
+                                         return !ok.page.next.empty() &&
+                                                ok.page.count <
+                                                    ExtrasOf(AnsweredCall(s)).scan.limit;
+                                       }),
+                Told<protocol::ScanOk>("a scan was redirected",
+                                       [](const Scene& s, const protocol::ScanOk& ok) {
+                                         return WasRedirected(s, ok.served);
+                                       }),
+                Told<protocol::ChangesOk>(
                     "a watcher that had waited was told of an expiry",
-                    [](const Scene& s, const server::ChangesOk& ok) {
+                    [](const Scene& s, const protocol::ChangesOk& ok) {
                       return !ok.page.changes.empty() &&
-                             ok.page.changes[0].kind == kv::Change::Kind::kExpire &&
+                             ok.page.changes[0].kind == protocol::Change::Kind::kExpire &&
                              s.around.now_us - AnsweredCall(s).invoked_us > 50'000;
                     }),
-                Told<server::ChangesOk>("an entry had more changes than a watcher's limit",
-                                        [](const Scene& s, const server::ChangesOk& ok) {
-                                          return ok.page.changes.size() >
-                                                 ExtrasOf(AnsweredCall(s)).watch.limit;
-                                        }),
-                Told<server::ChangesOk>(
+                Told<protocol::ChangesOk>("an entry had more changes than a watcher's limit",
+                                          [](const Scene& s, const protocol::ChangesOk& ok) {
+                                            return ok.page.changes.size() >
+                                                   ExtrasOf(AnsweredCall(s)).watch.limit;
+                                          }),
+                Told<protocol::ChangesOk>(
                     "an entry was too large for a watcher, and came without values",
-                    [](const Scene& s, const server::ChangesOk& ok) {
+                    [](const Scene& s, const protocol::ChangesOk& ok) {
                       return !ExtrasOf(AnsweredCall(s)).watch.keys_only &&
                              !ok.page.changes.empty() && ok.page.changes[0].value.empty() &&
-                             ok.page.changes[0].kind == kv::Change::Kind::kWrite;
+                             ok.page.changes[0].kind == protocol::Change::Kind::kWrite;
                     }),
-                Told<server::ChangesOk>("a watcher at a follower got its changes from the leader",
-                                        [](const Scene& s, const server::ChangesOk& ok) {
-                                          return !ok.page.changes.empty() &&
-                                                 WasRedirected(s, ok.served);
-                                        }),
-                Told<server::Error>("a watcher's position was beyond a node's history",
-                                    [](const Scene&, const server::Error& error) {
-                                      return error.reason == server::Reason::kCompacted;
-                                    }),
-                Told<server::Error>("a watcher's position was refused",
-                                    [](const Scene& s, const server::Error& error) {
-                                      return RefusesSession(error) &&
-                                             ExtrasOf(AnsweredCall(s)).since_may_be_refused;
-                                    }),
-                Told<server::Error>("too many watchers waited at a node",
-                                    [](const Scene& s, const server::Error& error) {
-                                      return error.reason == server::Reason::kOverloaded &&
-                                             AnsweredCall(s).function == check::Function::kChanges;
-                                    }),
-                Told<server::Error>("a leader could not show that it was fresh enough for a read",
-                                    [](const Scene& s, const server::Error& error) {
-                                      return error.reason == server::Reason::kStale &&
-                                             s.raft().leads();
-                                    }),
-                Told<server::Error>("a write was refused for the stamp in its condition",
-                                    [](const Scene& s, const server::Error& error) {
-                                      return error.reason == server::Reason::kIndexMismatch &&
-                                             error.mod_index ==
-                                                 ExtrasOf(AnsweredCall(s)).condition.index;
-                                    }),
-                Told<server::RywReadOk>(
+                Told<protocol::ChangesOk>("a watcher at a follower got its changes from the leader",
+                                          [](const Scene& s, const protocol::ChangesOk& ok) {
+                                            return !ok.page.changes.empty() &&
+                                                   WasRedirected(s, ok.served);
+                                          }),
+                Told<protocol::Error>("a watcher's position was beyond a node's history",
+                                      [](const Scene&, const protocol::Error& error) {
+                                        return error.reason == protocol::Reason::kCompacted;
+                                      }),
+                Told<protocol::Error>("a watcher's position was refused",
+                                      [](const Scene& s, const protocol::Error& error) {
+                                        return RefusesSession(error) &&
+                                               ExtrasOf(AnsweredCall(s)).since_may_be_refused;
+                                      }),
+                Told<protocol::Error>("too many watchers waited at a node",
+                                      [](const Scene& s, const protocol::Error& error) {
+                                        return error.reason == protocol::Reason::kOverloaded &&
+                                               AnsweredCall(s).function ==
+                                                   check::Function::kChanges;
+                                      }),
+                Told<protocol::Error>("a leader could not show that it was fresh enough for a read",
+                                      [](const Scene& s, const protocol::Error& error) {
+                                        return error.reason == protocol::Reason::kStale &&
+                                               s.raft().leads();
+                                      }),
+                Told<protocol::Error>("a write was refused for the stamp in its condition",
+                                      [](const Scene& s, const protocol::Error& error) {
+                                        return error.reason == protocol::Reason::kIndexMismatch &&
+                                               error.mod_index ==
+                                                   ExtrasOf(AnsweredCall(s)).condition.index;
+                                      }),
+                Told<protocol::RywReadOk>(
                     "a follower without a leader served a read within its bound",
-                    [](const Scene& s, const server::RywReadOk& ok) {
+                    [](const Scene& s, const protocol::RywReadOk& ok) {
                       return ok.bounds.max_staleness && s.raft().leader().empty();
                     }),
-                Told<server::RywReadOk>("a read with a bound was redirected",
-                                        [](const Scene& s, const server::RywReadOk& ok) {
-                                          return ok.bounds.max_staleness &&
-                                                 WasRedirected(s, ok.served);
-                                        }),
-                Told<server::RywReadOk>("a token proved the version of a key that expires",
-                                        [](const Scene&, const server::RywReadOk& ok) {
-                                          return ok.meta && ok.meta->ttl_ms && WasProved(ok.served);
-                                        }),
+                Told<protocol::RywReadOk>("a read with a bound was redirected",
+                                          [](const Scene& s, const protocol::RywReadOk& ok) {
+                                            return ok.bounds.max_staleness &&
+                                                   WasRedirected(s, ok.served);
+                                          }),
+                Told<protocol::RywReadOk>("a token proved the version of a key that expires",
+                                          [](const Scene&, const protocol::RywReadOk& ok) {
+                                            return ok.meta && ok.meta->ttl_ms &&
+                                                   WasProved(ok.served);
+                                          }),
                 {"a node was elected while keys were to expire", When::kElected, HasExpiringKeys},
                 {"a snapshot with keys that expire was installed", When::kInstalled,
                  HasExpiringKeys},

@@ -12,31 +12,31 @@ namespace {
 
 using check::Function;
 using check::Outcome;
-using server::ErrorCode;
+using protocol::ErrorCode;
 
 }  // namespace
 
-std::optional<uint64_t> CommitIndexIn(const server::ReplyBody& body) {
+std::optional<uint64_t> CommitIndexIn(const protocol::ReplyBody& body) {
   using Index = std::optional<uint64_t>;
   return std::visit(
-      Overloaded{[](const server::WriteOk& ok) { return Index(ok.commit_index.value()); },
-                 [](const server::CasOk& ok) { return Index(ok.commit_index.value()); },
-                 [](const server::DeleteOk& ok) { return Index(ok.commit_index.value()); },
-                 [](const server::TxnOk& ok) { return Index(ok.commit_index.value()); },
-                 [](const server::ChangeMemberOk& ok) { return Index(ok.commit_index.value()); },
-                 [](const server::TransferOk&) { return Index(); },
-                 [](const server::MembersOk&) { return Index(); },
-                 [](const server::ReadOk&) { return Index(); },
-                 [](const server::RywReadOk&) { return Index(); },
-                 [](const server::ScanOk&) { return Index(); },
-                 [](const server::ChangesOk&) { return Index(); },
-                 [](const server::BackupOk&) { return Index(); },
-                 [](const server::SetLimitOk& ok) { return Index(ok.commit_index.value()); },
-                 [](const server::OpenOk&) { return Index(); },
-                 [](const server::FateOk&) { return Index(); },
-                 [](const server::EchoOk&) { return Index(); },
-                 [](const server::StatusOk&) { return Index(); },
-                 [](const server::Error&) { return Index(); }},
+      Overloaded{[](const protocol::WriteOk& ok) { return Index(ok.commit_index.value()); },
+                 [](const protocol::CasOk& ok) { return Index(ok.commit_index.value()); },
+                 [](const protocol::DeleteOk& ok) { return Index(ok.commit_index.value()); },
+                 [](const protocol::TxnOk& ok) { return Index(ok.commit_index.value()); },
+                 [](const protocol::ChangeMemberOk& ok) { return Index(ok.commit_index.value()); },
+                 [](const protocol::TransferOk&) { return Index(); },
+                 [](const protocol::MembersOk&) { return Index(); },
+                 [](const protocol::ReadOk&) { return Index(); },
+                 [](const protocol::RywReadOk&) { return Index(); },
+                 [](const protocol::ScanOk&) { return Index(); },
+                 [](const protocol::ChangesOk&) { return Index(); },
+                 [](const protocol::BackupOk&) { return Index(); },
+                 [](const protocol::SetLimitOk& ok) { return Index(ok.commit_index.value()); },
+                 [](const protocol::OpenOk&) { return Index(); },
+                 [](const protocol::FateOk&) { return Index(); },
+                 [](const protocol::EchoOk&) { return Index(); },
+                 [](const protocol::StatusOk&) { return Index(); },
+                 [](const protocol::Error&) { return Index(); }},
       body);
 }
 
@@ -45,7 +45,7 @@ uint64_t Clients::Least(const Call& call) {
   return call.token ? call.token->index : 1;
 }
 
-void Clients::Answered(const Attempt& attempt, const server::Reply& reply, int64_t sent_us) {
+void Clients::Answered(const Attempt& attempt, const protocol::Reply& reply, int64_t sent_us) {
   Call* const call = attempt.call;
   if (call->opens) return Opened(call, reply.body);
   if (call->guess) return Guessed(call, reply.body);
@@ -53,55 +53,57 @@ void Clients::Answered(const Attempt& attempt, const server::Reply& reply, int64
   CheckSession(attempt, reply);
   if (call->finished) return CheckLate(*call, reply.body);
   Raise(*call, reply);
-  const auto* error = std::get_if<server::Error>(&reply.body);
+  const auto* error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr) CheckCalm(*call, *error);
   if (call->forged) return ForgedAnswered(call, reply);
   if (attempt.asks_fate && error == nullptr) return FateTold(attempt, reply.body);
   // A request that waits has the position of its node, which may still have been in the old
   // cluster.
   const bool was_overtaken = error != nullptr &&
-                             error->reason == server::Reason::kTokenOtherCluster &&
+                             error->reason == protocol::Reason::kTokenOtherCluster &&
                              ExtrasOf(*call).waits > Duration() && ledger_->past().was_forced();
   if (error != nullptr && RefusesSession(*error) &&
       (ExtrasOf(*call).since_may_be_refused || was_overtaken)) {
     return Finish(call, Outcome::kFailed, 0);
   }
   const auto misfits = [&] { Fail(*call, "answers fit", "got a reply of the wrong type"); };
-  std::visit(Overloaded{[&](const server::Error& refusal) { Failed(attempt, reply, refusal); },
-                        [&](const server::TxnOk& ok) { TxnDone(call, ok); },
-                        [&](const server::WriteOk& ok) { Written(call, ok.commit_index.value()); },
-                        [&](const server::CasOk& ok) { Written(call, ok.commit_index.value()); },
-                        [&](const server::DeleteOk& ok) { Written(call, ok.commit_index.value()); },
-                        [&](const server::ReadOk& ok) { ReadSaw(call, &ok.value, reply.session); },
-                        [&](const server::RywReadOk& ok) {
-                          SessionReadSaw(call, &ok.value, ok.served, reply.session);
-                        },
-                        [&](const server::ChangeMemberOk& ok) { MembersChanged(call, ok); },
-                        [&](const server::ScanOk& ok) { PageSeen(call, ok, reply); },
-                        [&](const server::ChangesOk& ok) { ChangesSeen(call, ok, reply, sent_us); },
-                        [&](const server::BackupOk&) { misfits(); },
-                        [&](const server::SetLimitOk&) { misfits(); },
-                        [&](const server::TransferOk&) { misfits(); },
-                        [&](const server::MembersOk&) { misfits(); },
-                        [&](const server::OpenOk&) { misfits(); },
-                        [&](const server::FateOk&) { misfits(); },
-                        [&](const server::EchoOk&) { misfits(); },
-                        [&](const server::StatusOk&) { misfits(); }},
-             reply.body);
+  std::visit(
+      Overloaded{[&](const protocol::Error& refusal) { Failed(attempt, reply, refusal); },
+                 [&](const protocol::TxnOk& ok) { TxnDone(call, ok); },
+                 [&](const protocol::WriteOk& ok) { Written(call, ok.commit_index.value()); },
+                 [&](const protocol::CasOk& ok) { Written(call, ok.commit_index.value()); },
+                 [&](const protocol::DeleteOk& ok) { Written(call, ok.commit_index.value()); },
+                 [&](const protocol::ReadOk& ok) { ReadSaw(call, &ok.value, reply.session); },
+                 [&](const protocol::RywReadOk& ok) {
+                   SessionReadSaw(call, &ok.value, ok.served, reply.session);
+                 },
+                 [&](const protocol::ChangeMemberOk& ok) { MembersChanged(call, ok); },
+                 [&](const protocol::ScanOk& ok) { PageSeen(call, ok, reply); },
+                 [&](const protocol::ChangesOk& ok) { ChangesSeen(call, ok, reply, sent_us); },
+                 [&](const protocol::BackupOk&) { misfits(); },
+                 [&](const protocol::SetLimitOk&) { misfits(); },
+                 [&](const protocol::TransferOk&) { misfits(); },
+                 [&](const protocol::MembersOk&) { misfits(); },
+                 [&](const protocol::OpenOk&) { misfits(); },
+                 [&](const protocol::FateOk&) { misfits(); },
+                 [&](const protocol::EchoOk&) { misfits(); },
+                 [&](const protocol::StatusOk&) { misfits(); }},
+      reply.body);
   const bool reads = call->function == Function::kRead || call->function == Function::kRywRead;
   if (reads && call->extras != nullptr && !laws_->violation()) CheckStoreRead(*call, reply);
 }
 
 // If the client has stopped waiting, nobody uses the writer that was opened.
-void Clients::Opened(Call* call, const server::ReplyBody& body) {
+void Clients::Opened(Call* call, const protocol::ReplyBody& body) {
   if (call->finished) return;
-  const auto* ok = std::get_if<server::OpenOk>(&body);
+  const auto* ok = std::get_if<protocol::OpenOk>(&body);
   Finish(call, Outcome::kFailed, 0);
   if (ok == nullptr) return;
   const bool stands =
       ok->client >= 1 && ok->client <= ledger_->last_index() && ledger_->at(ok->client).took_effect;
   const auto* opening =
-      stands ? std::get_if<kv::OpenClient>(&ledger_->at(ok->client).command->operation) : nullptr;
+      stands ? std::get_if<protocol::OpenClient>(&ledger_->at(ok->client).command->operation)
+             : nullptr;
   if (opening == nullptr) {
     Fail(*call, "once", absl::StrCat("was given writer ", ok->client, ", which nobody opened"));
   } else if (opening->bits != ok->key) {
@@ -114,10 +116,10 @@ void Clients::Opened(Call* call, const server::ReplyBody& body) {
 }
 
 // The answer to a guessed name must reveal nothing and cancel nothing.
-void Clients::Guessed(Call* call, const server::ReplyBody& body) {
-  const auto* ok = std::get_if<server::FateOk>(&body);
+void Clients::Guessed(Call* call, const protocol::ReplyBody& body) {
+  const auto* ok = std::get_if<protocol::FateOk>(&body);
   if (ok != nullptr) ++counters_.guesses;
-  if (ok != nullptr && ok->fate.kind != kv::Fated::Kind::kUnknown) {
+  if (ok != nullptr && ok->fate.kind != protocol::Fated::Kind::kUnknown) {
     Fail(*call, "fates are true", "was told the outcome of a write whose name it had only guessed");
   }
   if (!call->finished) Finish(call, Outcome::kFailed, 0);
@@ -129,9 +131,9 @@ void Clients::Written(Call* call, uint64_t index) {
                 absl::StrCat("was acknowledged at index ", index, ", which is not committed"));
   }
   if (call->function == Function::kDelete && !call->once && call->executed_at == 0) {
-    const check::Ledger::Entry& entry = ledger_->at(index);
+    const safety::Ledger::Entry& entry = ledger_->at(index);
     const bool fits =
-        entry.took_effect && std::holds_alternative<kv::Delete>(entry.command->operation);
+        entry.took_effect && std::holds_alternative<protocol::Delete>(entry.command->operation);
     if (!fits) {
       Fail(*call, "acknowledged is committed",
            absl::StrCat("was acknowledged at index ", index,
@@ -162,10 +164,10 @@ void Clients::Written(Call* call, uint64_t index) {
   Finish(call, Outcome::kOk, index);
 }
 
-void Clients::TxnDone(Call* call, const server::TxnOk& reply) {
+void Clients::TxnDone(Call* call, const protocol::TxnOk& reply) {
   Written(call, reply.commit_index.value());
   if (laws_->violation()) return;
-  const check::Ledger::Entry& entry = ledger_->at(reply.commit_index.value());
+  const safety::Ledger::Entry& entry = ledger_->at(reply.commit_index.value());
   if (entry.read != reply.ops) {
     Fail(*call, "strict serializability", "read something else than the state at its index");
   }
@@ -182,7 +184,7 @@ void Clients::TxnDone(Call* call, const server::TxnOk& reply) {
 // earliest index at which the read can have taken place.
 void Clients::CheckNewEnough(const Call& call, const std::string* value, uint64_t floor,
                              const char* check, uint64_t* position) {
-  const std::vector<check::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
+  const std::vector<safety::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
   uint64_t until = UINT64_MAX;
   bool found = false;
   for (auto version = versions.rbegin(); version != versions.rend() && until > floor; ++version) {
@@ -198,7 +200,7 @@ void Clients::CheckNewEnough(const Call& call, const std::string* value, uint64_
 }
 
 void Clients::ReadSaw(Call* call, const std::string* value,
-                      const std::optional<kv::Session>& session) {
+                      const std::optional<protocol::Session>& session) {
   ++counters_.linearizable_reads;
   check::Operation& recorded = Recorded(*call);
   recorded.value = value == nullptr ? check::kMissing : history_.Intern(*value);
@@ -213,19 +215,20 @@ void Clients::ReadSaw(Call* call, const std::string* value,
   Finish(call, Outcome::kOk, 0);
 }
 
-void Clients::SessionReadSaw(Call* call, const std::string* value, const server::Served& served,
-                             const std::optional<kv::Session>& session) {
+void Clients::SessionReadSaw(Call* call, const std::string* value, const protocol::Served& served,
+                             const std::optional<protocol::Session>& session) {
   ++counters_.session_reads;
   Recorded(*call).value = value == nullptr ? check::kMissing : history_.Intern(*value);
-  std::visit(Overloaded{[&](const server::ServedByFollower& follower) {
-                          FollowerServed(call, value, follower);
-                        },
-                        [&](const server::ServedByLeader&) { LeaderServed(call, value, session); }},
-             served);
+  std::visit(
+      Overloaded{[&](const protocol::ServedByFollower& follower) {
+                   FollowerServed(call, value, follower);
+                 },
+                 [&](const protocol::ServedByLeader&) { LeaderServed(call, value, session); }},
+      served);
 }
 
 void Clients::LeaderServed(Call* call, const std::string* value,
-                           const std::optional<kv::Session>& session) {
+                           const std::optional<protocol::Session>& session) {
   if (session) {
     CheckStateAt(*call, value, session->index, call->token ? call->token->index : 1,
                  "read-your-writes");
@@ -238,7 +241,7 @@ void Clients::LeaderServed(Call* call, const std::string* value,
 }
 
 void Clients::FollowerServed(Call* call, const std::string* value,
-                             const server::ServedByFollower& served) {
+                             const protocol::ServedByFollower& served) {
   ++counters_.follower_reads;
   uint64_t index = served.follower_applied_index.value();
   if (served.proved_index) {
@@ -274,7 +277,7 @@ void Clients::CheckStateAt(const Call& call, const std::string* value, uint64_t 
 // been current at the call's floor or later.
 void Clients::CheckRefusal(const Call& call, bool missing) {
   uint64_t until = UINT64_MAX;
-  const std::vector<check::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
+  const std::vector<safety::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
   for (auto version = versions.rbegin(); version != versions.rend() && until > call.floor;
        ++version) {
     if (missing ? !version->value : version->value && *version->value != call.from) return;
@@ -288,19 +291,19 @@ void Clients::CheckRefusal(const Call& call, bool missing) {
 
 // If there are no faults, not even at the end of the run, then no outcome may stay open and no
 // request may time out.
-void Clients::CheckCalm(const Call& call, const server::Error& error) {
-  using server::Reason;
+void Clients::CheckCalm(const Call& call, const protocol::Error& error) {
+  using protocol::Reason;
   if (!IsCalm()) return;
   const bool without_cause =
-      error.code == server::ErrorCode::kIndefinite || error.reason == Reason::kNoLeader ||
+      error.code == protocol::ErrorCode::kIndefinite || error.reason == Reason::kNoLeader ||
       error.reason == Reason::kNotBootstrapped || error.reason == Reason::kTimedOut;
   if (without_cause) {
     Fail(call, "calm", absl::StrCat("got an error although there are no faults: ", error.text));
   }
 }
 
-void Clients::Failed(const Attempt& attempt, const server::Reply& reply,
-                     const server::Error& error) {
+void Clients::Failed(const Attempt& attempt, const protocol::Reply& reply,
+                     const protocol::Error& error) {
   Call* const call = attempt.call;
   CheckCode(attempt, error);
   const bool missing = error.code == ErrorCode::kKeyMissing;
@@ -312,19 +315,19 @@ void Clients::Failed(const Attempt& attempt, const server::Reply& reply,
   }
   if (error.code == ErrorCode::kIndefinite) return LeftOpen(attempt, error);
   const bool of_this_try =
-      error.code == ErrorCode::kUnavailable || error.reason == server::Reason::kNoQuorum;
+      error.code == ErrorCode::kUnavailable || error.reason == protocol::Reason::kNoQuorum;
   if (of_this_try) return NothingDone(attempt);
   RefusedForGood(attempt, error);
 }
 
 // All nodes of a run have the same flags.
-bool Clients::NamesItsLimit(const server::Error& error) const {
-  if (error.reason != server::Reason::kTooLarge) return !error.limit;
+bool Clients::NamesItsLimit(const protocol::Error& error) const {
+  if (error.reason != protocol::Reason::kTooLarge) return !error.limit;
   return error.limit && error.limit->bytes == plan_.options.raft.limits.Of(error.limit->limit);
 }
 
 // A client whose requests are valid must not get any other error.
-void Clients::CheckCode(const Attempt& attempt, const server::Error& error) {
+void Clients::CheckCode(const Attempt& attempt, const protocol::Error& error) {
   const Call& call = *attempt.call;
   if (RefusesSession(error)) {
     return Fail(call, "true tokens are taken",
@@ -336,16 +339,16 @@ void Clients::CheckCode(const Attempt& attempt, const server::Error& error) {
   const bool lists = call.function == Function::kScan || call.function == Function::kChanges;
   const bool cas = error.code == ErrorCode::kPreconditionFailed;
   const bool too_large =
-      error.code == ErrorCode::kMalformed && error.reason == server::Reason::kTooLarge;
+      error.code == ErrorCode::kMalformed && error.reason == protocol::Reason::kTooLarge;
   const bool fits = error.code == ErrorCode::kUnavailable ||
                     (writes && error.code == ErrorCode::kIndefinite) ||
                     (!attempt.asks_fate && !lists && error.code == ErrorCode::kKeyMissing) ||
-                    (cas && error.reason == server::Reason::kCompacted) ||
+                    (cas && error.reason == protocol::Reason::kCompacted) ||
                     (writes && !attempt.asks_fate && (cas || too_large)) ||
                     (call.fate_asked && error.code == ErrorCode::kAborted);
-  const bool passes = error.reason == server::Reason::kOverloaded ||
-                      error.reason == server::Reason::kNoRoom ||
-                      error.reason == server::Reason::kLevelTooLow;
+  const bool passes = error.reason == protocol::Reason::kOverloaded ||
+                      error.reason == protocol::Reason::kNoRoom ||
+                      error.reason == protocol::Reason::kLevelTooLow;
   if (!fits || passes != error.retry_after_ms.has_value() || !NamesItsLimit(error) ||
       !FitsExtras(call, error)) {
     Fail(call, "error codes",
@@ -370,13 +373,13 @@ void Clients::NothingDone(const Attempt& attempt) {
   Finish(call, Outcome::kFailed, 0);
 }
 
-void Clients::LeftOpen(const Attempt& attempt, const server::Error& error) {
+void Clients::LeftOpen(const Attempt& attempt, const protocol::Error& error) {
   Call* const call = attempt.call;
   if (!attempt.asks_fate) {
     if (!error.write_id || (call->once && *error.write_id != call->once->Told())) {
       return Fail(*call, "error codes", "was left open under a name that is not its own");
     }
-    const bool forgotten = error.reason == server::Reason::kOutcomeForgotten;
+    const bool forgotten = error.reason == protocol::Reason::kOutcomeForgotten;
     if (forgotten && call->once && WriterOf(*call).writer == call->once->writer) {
       WriterOf(*call).writer = 0;  // the next write opens a new one
     }
@@ -398,12 +401,12 @@ void Clients::LeftOpen(const Attempt& attempt, const server::Error& error) {
   if (!call->due) Finish(call, Outcome::kIndeterminate, 0);
 }
 
-void Clients::RefusedForGood(const Attempt& attempt, const server::Error& error) {
+void Clients::RefusedForGood(const Attempt& attempt, const protocol::Error& error) {
   Call* const call = attempt.call;
   const bool missing = error.code == ErrorCode::kKeyMissing;
   const bool refused = error.code == ErrorCode::kPreconditionFailed && !error.reason;
   if (Writes(call->function) && (missing || refused)) CheckRefusal(*call, missing);
-  if (error.reason == server::Reason::kIndexMismatch && call->extras != nullptr) {
+  if (error.reason == protocol::Reason::kIndexMismatch && call->extras != nullptr) {
     CheckMismatch(*call, error);
   }
   call->failed = true;

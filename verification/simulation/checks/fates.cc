@@ -9,13 +9,13 @@ namespace tidemark::simulation {
 namespace {
 
 using check::Outcome;
-using FateKind = kv::Fated::Kind;
+using FateKind = protocol::Fated::Kind;
 
 }  // namespace
 
-void Clients::FateTold(const Attempt& attempt, const server::ReplyBody& body) {
+void Clients::FateTold(const Attempt& attempt, const protocol::ReplyBody& body) {
   Call* const call = attempt.call;
-  const auto* ok = std::get_if<server::FateOk>(&body);
+  const auto* ok = std::get_if<protocol::FateOk>(&body);
   if (ok == nullptr) {
     return Fail(*call, "answers fit", "asked for a fate and got a reply of the wrong type");
   }
@@ -50,8 +50,8 @@ void Clients::ToldCommitted(Call* call, uint64_t index) {
   Finish(call, reads ? Outcome::kIndeterminate : Outcome::kOk, index);
 }
 
-void Clients::ToldRefused(Call* call, kv::Fated::Refusal refusal) {
-  const check::Ledger::Settled* settled = ledger_->Find(*call->name);
+void Clients::ToldRefused(Call* call, protocol::Fated::Refusal refusal) {
+  const safety::Ledger::Settled* settled = ledger_->Find(*call->name);
   const bool right = settled != nullptr && !settled->cancelled &&
                      !ledger_->at(settled->index).took_effect &&
                      ledger_->at(settled->index).refusal == refusal;
@@ -78,9 +78,9 @@ void Clients::ToldCancelled(Call* call) {
 }
 
 // Even if no client waits any more, the answer must give the first outcome.
-void Clients::CheckLate(const Call& call, const server::ReplyBody& body) {
+void Clients::CheckLate(const Call& call, const protocol::ReplyBody& body) {
   std::optional<uint64_t> index = CommitIndexIn(body);
-  const auto* told = std::get_if<server::FateOk>(&body);
+  const auto* told = std::get_if<protocol::FateOk>(&body);
   if (told != nullptr && told->fate.kind == FateKind::kCommitted) index = told->fate.commit_index;
   const bool known = call.function != check::Function::kDelete || call.once;
   if (!index || !known || call.executed_at == *index) return;

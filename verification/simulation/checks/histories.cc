@@ -22,7 +22,7 @@ void Simulation::TraceStep(Machine* machine, const server::Output& out) {
 }
 
 // The log goes on after `base`, and `state` is that of a snapshot which reaches at least so far.
-void Simulation::TraceBase(Machine* machine, raft::Index base, const kv::StateMachine& state) {
+void Simulation::TraceBase(Machine* machine, Index base, const kv::StateMachine& state) {
   machine->history = {};
   if (!base) return;
   if (const auto place = histories_.Find(state.history().At(base.value()))) {

@@ -12,7 +12,7 @@ namespace {
 // More than a page counts for a key besides its texts.
 constexpr uint64_t kMostAroundItem = 128;
 
-check::KeyRange RangeOf(const kv::Scan& scan) {
+check::KeyRange RangeOf(const protocol::Scan& scan) {
   check::KeyRange range;
   if (!scan.prefix.empty()) range.KeepPrefix(scan.prefix);
   if (!scan.start.empty()) range.KeepFrom(scan.start);
@@ -22,18 +22,19 @@ check::KeyRange RangeOf(const kv::Scan& scan) {
 }
 
 // Returns what is wrong with the page, or an empty text.
-std::string FaultOfPage(const check::Ledger& ledger, const kv::Scan& scan, uint64_t index,
-                        const kv::Page& page, uint64_t most_bytes) {
+std::string FaultOfPage(const safety::Ledger& ledger, const protocol::Scan& scan, uint64_t index,
+                        const protocol::Page& page, uint64_t most_bytes) {
   std::vector<std::string> keys = ledger.KeysAt(RangeOf(scan), index);
   if (scan.reverse) std::reverse(keys.begin(), keys.end());
   const std::string of_all = Concat(page.count, " of ", keys.size(), " keys");
-  if (scan.count_only) return page == kv::Page{.count = keys.size()} ? "" : "counts " + of_all;
+  if (scan.count_only)
+    return page == protocol::Page{.count = keys.size()} ? "" : "counts " + of_all;
   const size_t count = page.items.size();
   if (page.count != count || count > std::min(keys.size(), scan.limit)) return "has " + of_all;
   if (count == 0 && !keys.empty()) return "has " + of_all;
   const auto item_of = [&](const std::string& key) {
-    const check::Ledger::Version& version = ledger.VersionAt(key, index);
-    kv::PageItem item{key, scan.keys_only ? "" : *version.value};
+    const safety::Ledger::Version& version = ledger.VersionAt(key, index);
+    protocol::PageItem item{key, scan.keys_only ? "" : *version.value};
     if (scan.meta) item.meta = ledger.MetaAt(version, index);
     return item;
   };
@@ -51,11 +52,11 @@ std::string FaultOfPage(const check::Ledger& ledger, const kv::Scan& scan, uint6
 }
 
 // Returns the changes that `watch` selects after index `after` and up to `last`.
-std::vector<kv::Change> ChangesIn(const check::Ledger& ledger, const kv::Watch& watch,
-                                  uint64_t after, uint64_t last, uint64_t most_bytes) {
+std::vector<protocol::Change> ChangesIn(const safety::Ledger& ledger, const protocol::Watch& watch,
+                                        uint64_t after, uint64_t last, uint64_t most_bytes) {
   check::KeyRange range;
   if (!watch.prefix.empty()) range.KeepPrefix(watch.prefix);
-  std::vector<kv::Change> changes;
+  std::vector<protocol::Change> changes;
   for (uint64_t index = after + 1; index <= last; ++index) {
     const size_t first = changes.size();
     uint64_t bytes = 0;
@@ -71,21 +72,25 @@ std::vector<kv::Change> ChangesIn(const check::Ledger& ledger, const kv::Watch& 
   return changes;
 }
 
-std::string ChangeText(const kv::Change& change) {
+std::string ChangeText(const protocol::Change& change) {
   constexpr const char* kWords[] = {"a write of ", "a delete of ", "the expiry of "};
   return Concat(kWords[static_cast<size_t>(change.kind)], change.key, " at index ", change.index,
                 " with ", change.value.size(), " bytes");
 }
 
 // The changes of one entry may come in any order.
-std::string FaultOfChanges(std::vector<kv::Change> told, std::vector<kv::Change> right) {
-  const auto by_index = [](const kv::Change& a, const kv::Change& b) { return a.index < b.index; };
+std::string FaultOfChanges(std::vector<protocol::Change> told,
+                           std::vector<protocol::Change> right) {
+  const auto by_index = [](const protocol::Change& a, const protocol::Change& b) {
+    return a.index < b.index;
+  };
   if (!std::is_sorted(told.begin(), told.end(), by_index)) return "are not in the log's order";
-  for (std::vector<kv::Change>* changes : {&told, &right}) {
-    for (kv::Change& change : *changes) change.since.reset();
-    std::sort(changes->begin(), changes->end(), [](const kv::Change& a, const kv::Change& b) {
-      return std::tie(a.index, a.key) < std::tie(b.index, b.key);
-    });
+  for (std::vector<protocol::Change>* changes : {&told, &right}) {
+    for (protocol::Change& change : *changes) change.since.reset();
+    std::sort(changes->begin(), changes->end(),
+              [](const protocol::Change& a, const protocol::Change& b) {
+                return std::tie(a.index, a.key) < std::tie(b.index, b.key);
+              });
   }
   const auto [wrong, due] = std::mismatch(told.begin(), told.end(), right.begin(), right.end());
   if (wrong == told.end()) return due == right.end() ? "" : "lack " + ChangeText(*due);
@@ -96,7 +101,7 @@ std::string FaultOfChanges(std::vector<kv::Change> told, std::vector<kv::Change>
 }  // namespace
 
 bool Clients::CheckListed(const Call& call, check::Function function,
-                          const server::ReadBounds& bounds, const kv::Session& position) {
+                          const protocol::ReadBounds& bounds, const protocol::Session& position) {
   if (call.function != function || bounds != call.extras->bounds) {
     Fail(call, "answers fit", "got a reply of the wrong type, or with other bounds");
   } else if (!ledger_->past().Held(position)) {
@@ -107,8 +112,8 @@ bool Clients::CheckListed(const Call& call, check::Function function,
 }
 
 // The answer claims to be the state of the node that gave it.
-void Clients::CheckPresent(Call* call, const kv::Session& position, const server::Reply& reply,
-                           int64_t as_of_us) {
+void Clients::CheckPresent(Call* call, const protocol::Session& position,
+                           const protocol::Reply& reply, int64_t as_of_us) {
   if (position.index < Least(*call) || reply.session.value_or(position) != position) {
     return Fail(*call, "read-your-writes",
                 Concat("was served at index ", position.index, " but needed ", Least(*call),
@@ -119,10 +124,10 @@ void Clients::CheckPresent(Call* call, const kv::Session& position, const server
   session.tidemark = std::max(session.tidemark, position.index);
 }
 
-void Clients::PageSeen(Call* call, const server::ScanOk& ok, const server::Reply& reply) {
+void Clients::PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply) {
   if (!CheckListed(*call, check::Function::kScan, ok.bounds, ok.since)) return;
   ++counters_.pages;
-  const kv::Scan& scan = call->extras->scan;
+  const protocol::Scan& scan = call->extras->scan;
   const std::string fault =
       FaultOfPage(*ledger_, scan, ok.since.index, ok.page, plan_.options.raft.limits.answer);
   if (!fault.empty()) {
@@ -132,19 +137,19 @@ void Clients::PageSeen(Call* call, const server::ScanOk& ok, const server::Reply
   check::Details& details = *history_.MutableDetails(&Recorded(*call));
   if (scan.count_only) details.count = ok.page.count;
   if (!ok.page.next.empty()) details.next = history_.Intern(ok.page.next);
-  for (const kv::PageItem& item : ok.page.items) {
-    RecordItem(kv::Change::Kind::kWrite, item.key, item.value,
+  for (const protocol::PageItem& item : ok.page.items) {
+    RecordItem(protocol::Change::Kind::kWrite, item.key, item.value,
                item.meta && !plan_.store->upgrade_us ? item.meta->mod_index : 0, &details);
   }
   NotePosition(ok.since);
   Finish(call, check::Outcome::kOk, ok.since.index);
 }
 
-void Clients::ChangesSeen(Call* call, const server::ChangesOk& ok, const server::Reply& reply,
+void Clients::ChangesSeen(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,
                           int64_t sent_us) {
-  const kv::ChangePage& page = ok.page;
+  const protocol::ChangePage& page = ok.page;
   if (!CheckListed(*call, check::Function::kChanges, ok.bounds, page.since)) return;
-  const std::optional<kv::Session>& since = call->extras->watch.since;
+  const std::optional<protocol::Session>& since = call->extras->watch.since;
   if (since && !ledger_->past().Held(*since)) {
     return Fail(*call, "made-up tokens are refused", "was answered for a position of no history");
   }
@@ -158,15 +163,15 @@ void Clients::ChangesSeen(Call* call, const server::ChangesOk& ok, const server:
   }
   check::Details& details = *history_.MutableDetails(&Recorded(*call));
   details.complete = page.complete;
-  for (const kv::Change& change : page.changes) {
+  for (const protocol::Change& change : page.changes) {
     RecordItem(change.kind, change.key, change.value, change.index, &details);
   }
   NotePosition(page.since);
   Finish(call, check::Outcome::kOk, page.since.index);
 }
 
-void Clients::CheckChanges(const Call& call, const kv::ChangePage& page) {
-  const kv::Watch& watch = call.extras->watch;
+void Clients::CheckChanges(const Call& call, const protocol::ChangePage& page) {
+  const protocol::Watch& watch = call.extras->watch;
   const uint64_t last = page.since.index;
   uint64_t after = watch.since ? watch.since->index : 0;
   if (!watch.since && !watch.from_start) {
@@ -183,7 +188,7 @@ void Clients::CheckChanges(const Call& call, const kv::ChangePage& page) {
   if (page.changes.size() > watch.limit && page.changes[0].index != page.changes.back().index) {
     return fail("exceed its limit");
   }
-  for (const kv::Change& change : page.changes) {
+  for (const protocol::Change& change : page.changes) {
     const bool right =
         change.since && change.since->index == change.index && ledger_->past().Held(*change.since);
     if (watch.meta ? !right : change.since.has_value()) return fail("have a wrong position");
@@ -191,7 +196,7 @@ void Clients::CheckChanges(const Call& call, const kv::ChangePage& page) {
 }
 
 // A watcher waits until there is a change, and no longer.
-void Clients::CheckWait(const Call& call, const kv::ChangePage& page, int64_t sent_us) {
+void Clients::CheckWait(const Call& call, const protocol::ChangePage& page, int64_t sent_us) {
   if (laws_->violation()) return;
   const int64_t waited_us = sent_us - call.invoked_us;
   if (page.changes.empty()) {
@@ -205,8 +210,8 @@ void Clients::CheckWait(const Call& call, const kv::ChangePage& page, int64_t se
   }
 }
 
-void Clients::RecordItem(kv::Change::Kind kind, const std::string& key, const std::string& value,
-                         uint64_t index, check::Details* details) {
+void Clients::RecordItem(protocol::Change::Kind kind, const std::string& key,
+                         const std::string& value, uint64_t index, check::Details* details) {
   details->items.push_back({static_cast<check::Item::Kind>(kind), history_.Intern(key),
                             value.empty() ? check::kMissing : history_.Intern(value), index});
 }

@@ -19,7 +19,7 @@ void Simulation::Observe(Machine* machine, const server::Output& out) {
   // Leaders are checked first: if a node leads that must not, then that is the cause, and what it
   // writes is only a symptom.
   ObserveLeader(*machine);
-  const raft::Index last_before = machine->seen.last();
+  const Index last_before = machine->seen.last();
   for (const server::Record& record : out.records) {
     std::visit(Overloaded{[&](const raft::NewIncarnation& begun) {
                             machine->seen.new_incarnation = begun;
@@ -71,7 +71,7 @@ void Simulation::ObserveVote(const Machine& machine, const raft::HardState& stat
 
 void Simulation::ObserveAppend(Machine* machine, const raft::EntryRef& entry) {
   Machine::Seen& seen = machine->seen;
-  const raft::Index index = entry->at.index;
+  const Index index = entry->at.index;
   const raft::Raft& raft = machine->server->raft();
   const bool own = machine->seen.leads && raft.leads() && raft.term() == machine->seen.term;
   if (own) laws_.AppendAsLeader(machine->id, index, seen.last());
@@ -99,27 +99,27 @@ void Simulation::ObserveLeader(const Machine& machine) {
   if (configuration == nullptr) {
     return laws_.Fail("Durable Votes", absl::StrCat(machine.id, " leads without a configuration"));
   }
-  const bool bootstraps = raft.log().last_index() == raft::Index(1);
+  const bool bootstraps = raft.log().last_index() == Index(1);
   if (bootstraps && std::ssize(configuration->members) != plan_.founders) {
     return laws_.Fail("Bootstrap",
                       absl::StrCat(machine.id, " bootstraps a cluster of ",
                                    configuration->members.size(), " nodes and not of all"));
   }
-  const auto voted = [&](const raft::Member& member) {
+  const auto voted = [&](const Member& member) {
     return VoteOnDisk(member, machine.member(), raft.term());
   };
-  if (check::IsMajority(*configuration, voted)) return;
+  if (safety::IsMajority(*configuration, voted)) return;
   laws_.Fail("Durable Votes",
              absl::StrCat(machine.id, " leads in term ", raft.term().value(),
-                          " with the durable votes of ", check::TallyText(*configuration, voted)));
+                          " with the durable votes of ", safety::TallyText(*configuration, voted)));
 }
 
-void Simulation::ObserveCommits(Machine* machine, raft::Index last_before) {
+void Simulation::ObserveCommits(Machine* machine, Index last_before) {
   const raft::Raft& raft = machine->server->raft();
   Machine::Seen& seen = machine->seen;
   bool is_new = false;
   // The entries in a snapshot were already seen as committed where the snapshot was taken.
-  const raft::Index in_log = raft.log().first_index().Prev();
+  const Index in_log = raft.log().first_index().Prev();
   if (seen.commit_index < in_log && seen.commit_index < raft.commit_index()) {
     laws_.CommitBySnapshot(machine->id, in_log);
     seen.commit_index = in_log;
@@ -134,7 +134,7 @@ void Simulation::ObserveCommits(Machine* machine, raft::Index last_before) {
     CheckDurableCommit(*machine, laws_.committed().back()->at, last_before);
     CheckCommitOfOwnTerm(*machine, laws_.committed().back()->at);
   }
-  const raft::Index applied = machine->server->applied();
+  const Index applied = machine->server->applied();
   if (applied == seen.applied) return;
   seen.applied = applied;
   // After an installation the state is compared too, whatever its index is.
@@ -147,21 +147,21 @@ void Simulation::ObserveCommits(Machine* machine, raft::Index last_before) {
 // A leader counts by the latest configuration in its log, committed or not. It may have appended
 // one in this step, after it had counted.
 void Simulation::CheckDurableCommit(const Machine& machine, raft::LogPosition at,
-                                    raft::Index last_before) {
+                                    Index last_before) {
   const raft::Log& log = machine.server->raft().log();
   const raft::Configuration* const now = log.configuration();
   if (now == nullptr) {
     return laws_.Fail("Durable Commit", "an entry is committed before any configuration is");
   }
-  const raft::Index then = std::clamp(last_before, log.base().index, log.last_index());
+  const Index then = std::clamp(last_before, log.base().index, log.last_index());
   const raft::Configuration* const before = log.ConfigurationAt(then);
-  const auto has = [&](const raft::Member& member) { return OnDisk(member, at); };
-  if (check::IsMajority(*now, has)) return;
-  if (before != nullptr && check::IsMajority(*before, has)) return;
+  const auto has = [&](const Member& member) { return OnDisk(member, at); };
+  if (safety::IsMajority(*now, has)) return;
+  if (before != nullptr && safety::IsMajority(*before, has)) return;
   laws_.Fail(
       "Durable Commit",
       absl::StrCat(machine.id, " takes index ", at.index.value(), " of term ", at.term.value(),
-                   " for committed; it is on the disks of ", check::TallyText(*now, has)));
+                   " for committed; it is on the disks of ", safety::TallyText(*now, has)));
 }
 
 // A leader may only commit entries of its own term by counting (§5.4.2, figure 8).
@@ -173,7 +173,7 @@ void Simulation::CheckCommitOfOwnTerm(const Machine& machine, raft::LogPosition 
                           at.index.value(), " of term ", at.term.value(), " by counting copies"));
 }
 
-bool Simulation::OnDisk(const raft::Member& member, raft::LogPosition at) const {
+bool Simulation::OnDisk(const Member& member, raft::LogPosition at) const {
   for (const Machine& machine : machines_) {
     if (machine.member() == member) return machine.disk.Holds(at);
   }
@@ -182,8 +182,7 @@ bool Simulation::OnDisk(const raft::Member& member, raft::LogPosition at) const 
   });
 }
 
-bool Simulation::VoteOnDisk(const raft::Member& voter, const raft::Member& leader,
-                            raft::Term term) const {
+bool Simulation::VoteOnDisk(const Member& voter, const Member& leader, Term term) const {
   const auto voted = [&](const SimulatedDisk& disk) {
     const raft::HardState& state = disk.durable().hard_state;
     return state.term > term || (state.term == term && state.voted_for == leader);

@@ -14,7 +14,7 @@ Machine::Figures Simulation::FiguresOf(const Machine& machine) {
 
 // The request may have been any of the step's inputs.
 void Simulation::CheckStatus(const Machine& machine, const server::Output& out,
-                             const server::StatusOk& status) {
+                             const protocol::StatusOk& status) {
   const Machine::Figures& before = machine.before_step;
   const Machine::Figures after = FiguresOf(machine);
   const auto check = [&](const char* name, auto said, auto low, auto high) {
@@ -23,8 +23,8 @@ void Simulation::CheckStatus(const Machine& machine, const server::Output& out,
                absl::StrCat(machine.id, " says that its ", name, " is ", said.value(),
                             ", but it was from ", low.value(), " to ", high.value()));
   };
-  raft::Index shortest = before.last;
-  raft::Index longest = std::max(before.last, after.last);
+  Index shortest = before.last;
+  Index longest = std::max(before.last, after.last);
   bool is_reborn = false;
   for (const server::Record& record : out.records) {
     if (const auto* entry = std::get_if<raft::EntryRef>(&record)) {
@@ -40,9 +40,9 @@ void Simulation::CheckStatus(const Machine& machine, const server::Output& out,
   check("last_index", status.last_index, shortest, longest);
   check("commit_index", status.commit_index, before.committed, after.committed);
   check("applied_index", status.applied_index, before.applied, after.applied);
-  check("snapshot_index", status.snapshot_index, raft::Index(), after.applied);
-  for (const server::PeerProgress& peer : status.peers) {
-    check("match_index of a peer", peer.match_index, raft::Index(), status.last_index);
+  check("snapshot_index", status.snapshot_index, Index(), after.applied);
+  for (const protocol::PeerProgress& peer : status.peers) {
+    check("match_index of a peer", peer.match_index, Index(), status.last_index);
   }
 }
 

@@ -10,17 +10,17 @@ namespace {
 
 using check::Function;
 using check::Outcome;
-using server::ErrorCode;
-using server::Reason;
+using protocol::ErrorCode;
+using protocol::Reason;
 
-std::string Text(const kv::Session& session) {
+std::string Text(const protocol::Session& session) {
   return absl::StrCat(absl::Hex(session.cluster, absl::kZeroPad8), ":", session.index, ":",
                       session.term, ":", absl::Hex(session.stamp, absl::kZeroPad8));
 }
 
 // Returns whether this answer was based on the state.
-bool SawTheState(const server::ReplyBody& body) {
-  const auto* error = std::get_if<server::Error>(&body);
+bool SawTheState(const protocol::ReplyBody& body) {
+  const auto* error = std::get_if<protocol::Error>(&body);
   if (error == nullptr || error->code == ErrorCode::kKeyMissing) return true;
   if (error->code != ErrorCode::kPreconditionFailed) return false;
   return !error->reason || error->reason == Reason::kNotAList ||
@@ -30,14 +30,14 @@ bool SawTheState(const server::ReplyBody& body) {
 
 }  // namespace
 
-bool RefusesSession(const server::Error& error) {
+bool RefusesSession(const protocol::Error& error) {
   return error.reason == Reason::kTokenOtherCluster || error.reason == Reason::kTokenLostHistory ||
          error.reason == Reason::kTokenFromFuture;
 }
 
-void Clients::CheckSession(const Attempt& attempt, const server::Reply& reply) {
+void Clients::CheckSession(const Attempt& attempt, const protocol::Reply& reply) {
   const Call& call = *attempt.call;
-  const std::optional<kv::Session>& told = reply.session;
+  const std::optional<protocol::Session>& told = reply.session;
   const bool due = call.in_session && SawTheState(reply.body);
   if (told.has_value() != due) {
     return Fail(call, due ? "answers carry sessions" : "refusals carry no session",
@@ -60,7 +60,7 @@ void Clients::CheckSession(const Attempt& attempt, const server::Reply& reply) {
   }
 }
 
-void Clients::Raise(const Call& call, const server::Reply& reply) {
+void Clients::Raise(const Call& call, const protocol::Reply& reply) {
   if (!reply.session || call.forged) return;
   Session& session = MemoryOf(call);
   acknowledged_ = std::max(acknowledged_, reply.session->index);
@@ -73,10 +73,10 @@ void Clients::Raise(const Call& call, const server::Reply& reply) {
 }
 
 // A session whose history is gone is refused, and begins anew.
-void Clients::LetGoOfLostToken(const Call& call, const server::Reply& reply) {
+void Clients::LetGoOfLostToken(const Call& call, const protocol::Reply& reply) {
   Session& session = MemoryOf(call);
   if (!session.token_lost) return;
-  const auto* error = std::get_if<server::Error>(&reply.body);
+  const auto* error = std::get_if<protocol::Error>(&reply.body);
   const bool refused = error != nullptr && RefusesSession(*error);
   if (!refused && !ledger_->past().Holds(*session.token)) return;
   session.token_lost = false;
@@ -85,10 +85,10 @@ void Clients::LetGoOfLostToken(const Call& call, const server::Reply& reply) {
 
 // An invented token must be refused, unless it happens to be valid or names an entry that some log
 // has but that is not committed. A read with such a token may be answered.
-void Clients::ForgedAnswered(Call* call, const server::Reply& reply) {
+void Clients::ForgedAnswered(Call* call, const protocol::Reply& reply) {
   ++counters_.forged;
   LetGoOfLostToken(*call, reply);
-  const auto* error = std::get_if<server::Error>(&reply.body);
+  const auto* error = std::get_if<protocol::Error>(&reply.body);
   const bool open = error != nullptr && error->code == ErrorCode::kIndefinite;
   if (SawTheState(reply.body)) {
     CheckForgedServed(*call, reply);
@@ -117,7 +117,7 @@ void Clients::ForgedAnswered(Call* call, const server::Reply& reply) {
   Finish(call, open ? Outcome::kIndeterminate : Outcome::kFailed, 0);
 }
 
-void Clients::CheckForgedServed(const Call& call, const server::Reply& reply) {
+void Clients::CheckForgedServed(const Call& call, const protocol::Reply& reply) {
   if (!call.token) {
     return Fail(call, "made-up tokens are refused",
                 absl::StrCat("was answered although it needed the made-up index ", call.need));
@@ -132,15 +132,16 @@ void Clients::CheckForgedServed(const Call& call, const server::Reply& reply) {
 }
 
 // A verdict is final, so it must be right from the moment at which it is given.
-void Clients::CheckVerdict(const Call& call, const server::Error& error) {
+void Clients::CheckVerdict(const Call& call, const protocol::Error& error) {
   const uint64_t index = call.token ? call.token->index : call.need;
   bool right = false;
   if (error.reason == Reason::kTokenFromFuture) {
     right = index > call.floor;
   } else if (call.token) {
-    const kv::Verdict verdict = ledger_->past().Judge(*call.token, ledger_->last_index());
-    right = verdict == (error.reason == Reason::kTokenOtherCluster ? kv::Verdict::kOtherCluster
-                                                                   : kv::Verdict::kLostHistory);
+    const protocol::Verdict verdict = ledger_->past().Judge(*call.token, ledger_->last_index());
+    right =
+        verdict == (error.reason == Reason::kTokenOtherCluster ? protocol::Verdict::kOtherCluster
+                                                               : protocol::Verdict::kLostHistory);
     if (error.reason == Reason::kTokenLostHistory) {
       right = right || ledger_->past().WasLost(*call.token);
     }

@@ -10,7 +10,7 @@
 namespace tidemark::simulation {
 namespace {
 
-using Version = check::Ledger::Version;
+using Version = safety::Ledger::Version;
 
 // Returns whether `holds` for a version that was current at `floor` or later.
 template <typename Holds>
@@ -64,23 +64,23 @@ void Clients::CheckFresh(const Call& call, uint64_t index, int64_t as_of_us) {
               call.extras->bounds.max_staleness->ToMillis(), " ms"));
 }
 
-void Clients::CheckStoreRead(const Call& call, const server::Reply& reply) {
+void Clients::CheckStoreRead(const Call& call, const protocol::Reply& reply) {
   std::optional<std::string> value;
-  std::optional<kv::KeyMeta> meta;
-  const server::Served* served = nullptr;
-  server::ReadBounds bounds;
-  if (const auto* ok = std::get_if<server::ReadOk>(&reply.body)) {
+  std::optional<protocol::KeyMeta> meta;
+  const protocol::Served* served = nullptr;
+  protocol::ReadBounds bounds;
+  if (const auto* ok = std::get_if<protocol::ReadOk>(&reply.body)) {
     value = ok->value;
     meta = ok->meta;
-  } else if (const auto* own = std::get_if<server::RywReadOk>(&reply.body)) {
+  } else if (const auto* own = std::get_if<protocol::RywReadOk>(&reply.body)) {
     value = own->value;
     meta = own->meta;
     served = &own->served;
     bounds = own->bounds;
   } else {
-    const auto* error = std::get_if<server::Error>(&reply.body);
-    if (error == nullptr || error->code != server::ErrorCode::kKeyMissing) return;
-    if (error->mod_index) meta = kv::KeyMeta{*error->mod_index};
+    const auto* error = std::get_if<protocol::Error>(&reply.body);
+    if (error == nullptr || error->code != protocol::ErrorCode::kKeyMissing) return;
+    if (error->mod_index) meta = protocol::KeyMeta{*error->mod_index};
     served = error->served ? &*error->served : nullptr;
     bounds = error->bounds;
   }
@@ -88,7 +88,7 @@ void Clients::CheckStoreRead(const Call& call, const server::Reply& reply) {
     return Fail(call, "answers fit", "got other bounds than it sent, or a version unasked or not");
   }
   uint64_t index = reply.session ? reply.session->index : 0;
-  if (const auto* follower = std::get_if<server::ServedByFollower>(served)) {
+  if (const auto* follower = std::get_if<protocol::ServedByFollower>(served)) {
     index = follower->proved_index.value_or(follower->follower_applied_index).value();
   }
   if (index != 0) {
@@ -103,11 +103,11 @@ void Clients::CheckStoreRead(const Call& call, const server::Reply& reply) {
 
 // Without an `index`, the value tells which version was read.
 void Clients::CheckMeta(const Call& call, const std::optional<std::string>& value,
-                        const kv::KeyMeta& meta, uint64_t index) {
+                        const protocol::KeyMeta& meta, uint64_t index) {
   const auto fits = [&](const Version& version) {
     if (version.value != value) return false;
-    if (!value) return meta == kv::KeyMeta();
-    kv::KeyMeta right = ledger_->MetaAt(version, index);
+    if (!value) return meta == protocol::KeyMeta();
+    protocol::KeyMeta right = ledger_->MetaAt(version, index);
     if (index == 0 && meta.ttl_ms && meta.ttl_ms < right.ttl_ms) right.ttl_ms = meta.ttl_ms;
     return meta == right;
   };
@@ -125,9 +125,9 @@ void Clients::RecordFound(const Call& call, uint64_t mod_index) {
   history_.MutableDetails(&Recorded(call))->found = {history_.Intern(call.key), mod_index};
 }
 
-void Clients::CheckMismatch(const Call& call, const server::Error& error) {
+void Clients::CheckMismatch(const Call& call, const protocol::Error& error) {
   ++counters_.mismatches;
-  const kv::Condition& condition = call.extras->condition;
+  const protocol::Condition& condition = call.extras->condition;
   const bool right =
       error.key == call.key &&
       AnyFrom(ledger_->VersionsOf(call.key), call.floor, [&](const Version& version) {
@@ -143,8 +143,8 @@ void Clients::CheckMismatch(const Call& call, const server::Error& error) {
 }
 
 // Returns whether a reason that came with level 2 can be given to this call.
-bool Clients::FitsExtras(const Call& call, const server::Error& error) const {
-  using server::Reason;
+bool Clients::FitsExtras(const Call& call, const protocol::Error& error) const {
+  using protocol::Reason;
   const Extras& extras = ExtrasOf(call);
   if (error.reason == Reason::kIndexMismatch) return !extras.condition.empty();
   if (error.reason == Reason::kStale) return extras.bounds.max_staleness.has_value();

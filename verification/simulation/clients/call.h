@@ -22,30 +22,30 @@ inline constexpr int64_t kListKeys = 1'000'000;
 
 // What a call of Workload::kStore asks for.
 struct Extras {
-  kv::Condition condition;
+  protocol::Condition condition;
   std::optional<uint64_t> ttl_ms;
   int64_t jumped_us = 0;  // TrueTime's, when it was invoked
   std::string other_key;  // of a txn
   bool meta = false;
-  server::ReadBounds bounds;
-  kv::Scan scan;
-  kv::Watch watch;
+  protocol::ReadBounds bounds;
+  protocol::Scan scan;
+  protocol::Watch watch;
   Duration waits;                     // for a change
   bool since_may_be_refused = false;  // it is made up, or of a history that was replaced
 };
 
 struct Call {
   check::Function function = check::Function::kRead;
-  std::optional<kv::ToldName> guess;  // asks for its fate; is not in the history
-  bool opens = false;                 // asks for a client id; is not in the history
+  std::optional<protocol::ToldName> guess;  // asks for its fate; is not in the history
+  bool opens = false;                       // asks for a client id; is not in the history
   // An operator's request about the members. It is not in the history.
-  std::optional<server::RequestBody> order;
+  std::optional<protocol::RequestBody> order;
   uint32_t ordinal = 0;  // identifies the call; also the value that it writes
   int session = 0;
   uint64_t need = 0;  // the index that the request carries
   // What the session has seen, if it carries tokens; nullopt if nothing yet.
   bool in_session = false;
-  std::optional<kv::Session> token;
+  std::optional<protocol::Session> token;
   // The index or the token is made up, so the answer does not become part of the session.
   bool forged = false;
   bool of_lost_history = false;  // the token is of a history that was replaced
@@ -57,9 +57,9 @@ struct Call {
   size_t in_history = 0;
   std::unique_ptr<Extras> extras;  // null if it has none
 
-  std::optional<kv::WriteId> once;
+  std::optional<protocol::WriteId> once;
   // The name of a write, as soon as its client knows it.
-  std::optional<kv::ToldName> name;
+  std::optional<protocol::ToldName> name;
   int attempts = 0;
   int64_t asked_us = 0;     // the last attempt
   int maybe_handed_in = 0;  // attempts of which no answer said that nothing was done
@@ -83,13 +83,13 @@ inline const Extras& ExtrasOf(const Call& call) {
 inline bool MayWaitInVain(const Call& call, bool request_catch_up) {
   const Extras& extras = ExtrasOf(call);
   return (call.forged || extras.since_may_be_refused) && !request_catch_up &&
-         extras.bounds.if_behind == server::IfBehind::kWait;
+         extras.bounds.if_behind == protocol::IfBehind::kWait;
 }
 
 // The client of the scans of greedy readers, which are no calls.
 inline constexpr std::string_view kGreedyReader = "greedy";
 
-inline bool IsGreedyReader(const server::ClientRef& client) {
+inline bool IsGreedyReader(const protocol::ClientRef& client) {
   return client.client == kGreedyReader;
 }
 

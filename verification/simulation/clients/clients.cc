@@ -33,7 +33,7 @@ uint32_t NumberIn(std::string_view value) {
 }
 
 // Returns the number that a command writes, which identifies its call; 0 if it writes none.
-uint32_t OrdinalIn(const kv::Operation& operation) {
+uint32_t OrdinalIn(const protocol::Operation& operation) {
   const std::string* const value = ValueWrittenBy(operation);
   return value == nullptr ? 0 : NumberIn(*value);
 }
@@ -44,19 +44,20 @@ bool Writes(Function function) {
   return function >= Function::kWrite && function <= Function::kTxn;
 }
 
-const std::string* ValueWrittenBy(const kv::Operation& operation) {
+const std::string* ValueWrittenBy(const protocol::Operation& operation) {
   using Value = const std::string*;
   return std::visit(
-      Overloaded{[](const kv::Write& write) -> Value { return &write.value; },
-                 [](const kv::Cas& cas) -> Value { return &cas.to; },
-                 [](const kv::Txn& txn) -> Value { return &txn.ops.back().value; },
-                 [](const kv::Delete&) -> Value { return nullptr; },
-                 [](const kv::ChangeMember& change) -> Value { return &change.client_address; },
-                 [](const kv::OpenWriter&) -> Value { return nullptr; },
-                 [](const kv::OpenClient&) -> Value { return nullptr; },
-                 [](const kv::Tick&) -> Value { return nullptr; },
-                 [](const kv::SetLimit&) -> Value { return nullptr; },
-                 [](const kv::Fate&) -> Value { return nullptr; }},
+      Overloaded{
+          [](const protocol::Write& write) -> Value { return &write.value; },
+          [](const protocol::Cas& cas) -> Value { return &cas.to; },
+          [](const protocol::Txn& txn) -> Value { return &txn.ops.back().value; },
+          [](const protocol::Delete&) -> Value { return nullptr; },
+          [](const protocol::ChangeMember& change) -> Value { return &change.client_address; },
+          [](const protocol::OpenWriter&) -> Value { return nullptr; },
+          [](const protocol::OpenClient&) -> Value { return nullptr; },
+          [](const protocol::Tick&) -> Value { return nullptr; },
+          [](const protocol::SetLimit&) -> Value { return nullptr; },
+          [](const protocol::Fate&) -> Value { return nullptr; }},
       operation);
 }
 
@@ -73,8 +74,8 @@ std::string Describe(const Call& call) {
                 lists ? "" : " of key " + call.key, " by session c", call.session + 1);
 }
 
-Clients::Clients(const Settings& settings, const Plan& plan, const check::Ledger* ledger,
-                 check::RaftLaws* laws, const TrueTime* time)
+Clients::Clients(const Settings& settings, const Plan& plan, const safety::Ledger* ledger,
+                 safety::RaftLaws* laws, const TrueTime* time)
     : settings_(settings), plan_(plan), ledger_(ledger), laws_(laws), time_(*time) {
   // The sessions for probes, one for each node, those for directed operations and those of
   // operators come after the drawn ones.
@@ -223,17 +224,17 @@ Attempt* Clients::Probe(uint32_t ordinal, int node, int64_t now_us) {
 }
 
 // Returns the call whose write `entry` is, found by its name or by the number that it writes.
-Call* Clients::WrittenBy(const check::Ledger::Entry& entry) {
+Call* Clients::WrittenBy(const safety::Ledger::Entry& entry) {
   auto named = by_name_.find(entry.command->id.Told());
   if (named != by_name_.end()) return named->second;
   auto known = at_.find(OrdinalIn(entry.command->operation));
   return known == at_.end() ? nullptr : attempts_[known->second].call;
 }
 
-void Clients::Committed(uint64_t index, const check::Ledger::Entry& entry) {
+void Clients::Committed(uint64_t index, const safety::Ledger::Entry& entry) {
   committed_us_.resize(std::max(committed_us_.size(), index), time_.now_us);
   for (const auto& [key, kind] : entry.changes) {
-    if (kind == kv::Change::Kind::kExpire) CheckExpiry(index, key);
+    if (kind == protocol::Change::Kind::kExpire) CheckExpiry(index, key);
   }
   if (!entry.took_effect) return;
   Call* const call = WrittenBy(entry);
@@ -260,9 +261,9 @@ void Clients::Committed(uint64_t index, const check::Ledger::Entry& entry) {
 // To be called when a client has learned the name of its write, which the log may have already.
 void Clients::NoteId(Call* call) {
   by_name_[*call->name] = call;
-  const check::Ledger::Settled* settled = ledger_->Find(*call->name);
+  const safety::Ledger::Settled* settled = ledger_->Find(*call->name);
   if (settled == nullptr || settled->cancelled || call->executed_at != 0) return;
-  const check::Ledger::Entry& entry = ledger_->at(settled->index);
+  const safety::Ledger::Entry& entry = ledger_->at(settled->index);
   if (entry.took_effect) Committed(settled->index, entry);
 }
 
@@ -341,9 +342,9 @@ void Clients::Close() {
     if (unknown && !call.once) open[call.key].push_back(&call);
   }
   for (uint64_t index = 1; index <= ledger_->last_index(); ++index) {
-    const check::Ledger::Entry& entry = ledger_->at(index);
+    const safety::Ledger::Entry& entry = ledger_->at(index);
     if (!entry.took_effect || known_deletes_.contains(index)) continue;
-    const auto* deletion = std::get_if<kv::Delete>(&entry.command->operation);
+    const auto* deletion = std::get_if<protocol::Delete>(&entry.command->operation);
     if (deletion == nullptr) continue;
     std::deque<Call*>& candidates = open[deletion->key];
     if (candidates.empty()) {

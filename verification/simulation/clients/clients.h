@@ -54,8 +54,8 @@ class Clients {
   };
 
   // `laws` collects the violations.
-  Clients(const Settings& settings, const Plan& plan, const check::Ledger* ledger,
-          check::RaftLaws* laws, const TrueTime* time);
+  Clients(const Settings& settings, const Plan& plan, const safety::Ledger* ledger,
+          safety::RaftLaws* laws, const TrueTime* time);
 
   // Draws operation `ordinal`: a new one, or another attempt at one that has no answer. Returns
   // null if every session is waiting.
@@ -67,7 +67,7 @@ class Clients {
   // Sends an operator's request to `node`: a change of the members, a TransferRequest or a
   // MembersRequest. If an earlier change has no answer, repeats that one instead. Returns null if
   // every operator is waiting.
-  Attempt* Operate(uint32_t ordinal, int node, server::RequestBody order, int64_t now_us);
+  Attempt* Operate(uint32_t ordinal, int node, protocol::RequestBody order, int64_t now_us);
   // Returns whether a change of the members that an operator has asked for may still take effect.
   bool MayChangeMembers() const;
   // Sends a write to `node` in addition to the drawn ones.
@@ -79,19 +79,19 @@ class Clients {
   bool MayBeDoubled(const Attempt& attempt) const;
   void Doubled(Attempt* attempt);
   // Returns the request that `attempt` sends to its node.
-  server::ClientRequest Request(const Attempt& attempt) const;
+  protocol::ClientRequest Request(const Attempt& attempt) const;
 
   // To be called when `entry` was committed at `index`.
-  void Committed(uint64_t index, const check::Ledger::Entry& entry);
+  void Committed(uint64_t index, const safety::Ledger::Entry& entry);
   // To be called when the answer to `attempt` has reached the client.
-  void Answered(const Attempt& attempt, const server::Reply& reply, int64_t sent_us);
+  void Answered(const Attempt& attempt, const protocol::Reply& reply, int64_t sent_us);
   // To be called when the log was replaced by the one that the ledger has now. Both have the same
   // entries up to `common`. Sessions keep what they were told and repeat the calls that have no
   // answer. REQUIRES: no answer is under way.
   void HistoryReplaced(uint64_t common);
   // This session belongs to another cluster. Clients present it by mistake from now on, until
   // ForgetStranger.
-  void MeetStranger(const kv::Session& session) { stranger_ = session; }
+  void MeetStranger(const protocol::Session& session) { stranger_ = session; }
   void ForgetStranger() { stranger_.reset(); }
   // The client stops waiting for answers; the outcome stays open.
   void GiveUp(Call* call);
@@ -119,14 +119,14 @@ class Clients {
     int writes_as = 0;
 
     uint64_t tidemark = 0;
-    std::optional<kv::Session> token;
+    std::optional<protocol::Session> token;
     bool token_lost = false;  // it belongs to another history than the log's
     uint64_t writer = 0;      // its client id; 0 if it has none
     uint64_t key = 0;         // the secret that goes with the client id
     uint64_t next_seq = 1;
-    std::optional<kv::ToldName> told;  // the last name of a write that it was told
-    std::set<uint64_t> given_up;       // seqs
-    std::set<uint64_t> under_way;      // seqs
+    std::optional<protocol::ToldName> told;  // the last name of a write that it was told
+    std::set<uint64_t> given_up;             // seqs
+    std::set<uint64_t> under_way;            // seqs
     Call* open = nullptr;
     int busy = 0;  // how many sessions that use its writer have a call under way
   };
@@ -155,7 +155,7 @@ class Clients {
   Attempt* TryAgain(Call* call, uint32_t ordinal, Random* random, int64_t now_us);
   void Finish(Call* call, check::Outcome outcome, uint64_t index);
   void NoteId(Call* call);
-  Call* WrittenBy(const check::Ledger::Entry& entry);
+  Call* WrittenBy(const safety::Ledger::Entry& entry);
   check::Operation& Recorded(const Call& call) { return history_.operations()[call.in_history]; }
   void Fail(const Call& call, const char* check, const std::string& text);
   int64_t NextMoment();
@@ -173,8 +173,8 @@ class Clients {
   void DrawForgery(Random* random, Call* call);
   void Record(Call* call);
   void RecordTxn(const Call& call, check::Operation* operation);
-  server::RequestBody TxnOf(const Call& call) const;
-  server::RequestBody BodyOf(const Call& call) const;
+  protocol::RequestBody TxnOf(const Call& call) const;
+  protocol::RequestBody BodyOf(const Call& call) const;
 
   // store_requests.cc
   // Returns whether it has drawn the call's function and key. `reads` may say of which kind.
@@ -183,101 +183,103 @@ class Clients {
   void DrawStoreRead(Random* random, Call* call);
   void DrawScan(Random* random, Extras* extras) const;
   void DrawWatch(Random* random, Call* call) const;
-  void NotePosition(const kv::Session& position);
+  void NotePosition(const protocol::Session& position);
   void DrawStoreWrite(Random* random, Call* call);
-  kv::Condition DrawCondition(Random* random, const Call& call) const;
-  static kv::Txn StoreTxnOf(const Call& call);
+  protocol::Condition DrawCondition(Random* random, const Call& call) const;
+  static protocol::Txn StoreTxnOf(const Call& call);
   void RecordExtras(const Call& call, check::Operation* operation);
 
   // operators.cc
-  static server::RequestBody OrderOf(const Call& call);
-  void MembersChanged(Call* call, const server::ChangeMemberOk& ok);
-  void Advised(Call* call, const server::ReplyBody& body);
+  static protocol::RequestBody OrderOf(const Call& call);
+  void MembersChanged(Call* call, const protocol::ChangeMemberOk& ok);
+  void Advised(Call* call, const protocol::ReplyBody& body);
 
   // answers.cc
   // Returns the lowest index at which the call may be served.
   static uint64_t Least(const Call& call);
-  void Opened(Call* call, const server::ReplyBody& body);
-  void Guessed(Call* call, const server::ReplyBody& body);
+  void Opened(Call* call, const protocol::ReplyBody& body);
+  void Guessed(Call* call, const protocol::ReplyBody& body);
   void Written(Call* call, uint64_t index);
-  void TxnDone(Call* call, const server::TxnOk& reply);
-  void ReadSaw(Call* call, const std::string* value, const std::optional<kv::Session>& session);
-  void SessionReadSaw(Call* call, const std::string* value, const server::Served& served,
-                      const std::optional<kv::Session>& session);
+  void TxnDone(Call* call, const protocol::TxnOk& reply);
+  void ReadSaw(Call* call, const std::string* value,
+               const std::optional<protocol::Session>& session);
+  void SessionReadSaw(Call* call, const std::string* value, const protocol::Served& served,
+                      const std::optional<protocol::Session>& session);
   void LeaderServed(Call* call, const std::string* value,
-                    const std::optional<kv::Session>& session);
-  void FollowerServed(Call* call, const std::string* value, const server::ServedByFollower& served);
+                    const std::optional<protocol::Session>& session);
+  void FollowerServed(Call* call, const std::string* value,
+                      const protocol::ServedByFollower& served);
   void CheckStateAt(const Call& call, const std::string* value, uint64_t index, uint64_t least,
                     const char* check);
   void CheckNewEnough(const Call& call, const std::string* value, uint64_t floor, const char* check,
                       uint64_t* position);
-  void Failed(const Attempt& attempt, const server::Reply& reply, const server::Error& error);
+  void Failed(const Attempt& attempt, const protocol::Reply& reply, const protocol::Error& error);
   void NothingDone(const Attempt& attempt);
-  void LeftOpen(const Attempt& attempt, const server::Error& error);
-  void RefusedForGood(const Attempt& attempt, const server::Error& error);
-  void CheckCode(const Attempt& attempt, const server::Error& error);
-  bool NamesItsLimit(const server::Error& error) const;
+  void LeftOpen(const Attempt& attempt, const protocol::Error& error);
+  void RefusedForGood(const Attempt& attempt, const protocol::Error& error);
+  void CheckCode(const Attempt& attempt, const protocol::Error& error);
+  bool NamesItsLimit(const protocol::Error& error) const;
   void CheckRefusal(const Call& call, bool missing);
-  void CheckCalm(const Call& call, const server::Error& error);
+  void CheckCalm(const Call& call, const protocol::Error& error);
 
   // versions.cc
   void CheckExpiry(uint64_t index, const std::string& key);
   // Returns the index that an answer must reach to be within the call's bound at that time.
   uint64_t FreshIndex(const Call& call, int64_t as_of_us) const;
   void CheckFresh(const Call& call, uint64_t index, int64_t as_of_us);
-  void CheckStoreRead(const Call& call, const server::Reply& reply);
-  void CheckMeta(const Call& call, const std::optional<std::string>& value, const kv::KeyMeta& meta,
-                 uint64_t index);
+  void CheckStoreRead(const Call& call, const protocol::Reply& reply);
+  void CheckMeta(const Call& call, const std::optional<std::string>& value,
+                 const protocol::KeyMeta& meta, uint64_t index);
   void RecordFound(const Call& call, uint64_t mod_index);
-  void CheckMismatch(const Call& call, const server::Error& error);
-  bool FitsExtras(const Call& call, const server::Error& error) const;
+  void CheckMismatch(const Call& call, const protocol::Error& error);
+  bool FitsExtras(const Call& call, const protocol::Error& error) const;
 
   // listings.cc
   // Returns whether the answer can be looked at further.
-  bool CheckListed(const Call& call, check::Function function, const server::ReadBounds& bounds,
-                   const kv::Session& position);
-  void CheckPresent(Call* call, const kv::Session& position, const server::Reply& reply,
+  bool CheckListed(const Call& call, check::Function function, const protocol::ReadBounds& bounds,
+                   const protocol::Session& position);
+  void CheckPresent(Call* call, const protocol::Session& position, const protocol::Reply& reply,
                     int64_t as_of_us);
-  void PageSeen(Call* call, const server::ScanOk& ok, const server::Reply& reply);
-  void ChangesSeen(Call* call, const server::ChangesOk& ok, const server::Reply& reply,
+  void PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply);
+  void ChangesSeen(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,
                    int64_t sent_us);
-  void CheckChanges(const Call& call, const kv::ChangePage& page);
-  void CheckWait(const Call& call, const kv::ChangePage& page, int64_t sent_us);
-  void RecordItem(kv::Change::Kind kind, const std::string& key, const std::string& value,
+  void CheckChanges(const Call& call, const protocol::ChangePage& page);
+  void CheckWait(const Call& call, const protocol::ChangePage& page, int64_t sent_us);
+  void RecordItem(protocol::Change::Kind kind, const std::string& key, const std::string& value,
                   uint64_t index, check::Details* details);
 
   // tokens.cc
-  void CheckSession(const Attempt& attempt, const server::Reply& reply);
-  void Raise(const Call& call, const server::Reply& reply);
-  void ForgedAnswered(Call* call, const server::Reply& reply);
-  void LetGoOfLostToken(const Call& call, const server::Reply& reply);
-  void CheckVerdict(const Call& call, const server::Error& error);
-  void CheckForgedServed(const Call& call, const server::Reply& reply);
+  void CheckSession(const Attempt& attempt, const protocol::Reply& reply);
+  void Raise(const Call& call, const protocol::Reply& reply);
+  void ForgedAnswered(Call* call, const protocol::Reply& reply);
+  void LetGoOfLostToken(const Call& call, const protocol::Reply& reply);
+  void CheckVerdict(const Call& call, const protocol::Error& error);
+  void CheckForgedServed(const Call& call, const protocol::Reply& reply);
 
   // fates.cc
-  void FateTold(const Attempt& attempt, const server::ReplyBody& body);
+  void FateTold(const Attempt& attempt, const protocol::ReplyBody& body);
   void ToldCommitted(Call* call, uint64_t index);
-  void ToldRefused(Call* call, kv::Fated::Refusal refusal);
+  void ToldRefused(Call* call, protocol::Fated::Refusal refusal);
   void ToldCancelled(Call* call);
-  void CheckLate(const Call& call, const server::ReplyBody& body);
+  void CheckLate(const Call& call, const protocol::ReplyBody& body);
 
   const Settings& settings_;
   const Plan& plan_;
-  const check::Ledger* const ledger_;
-  check::RaftLaws* const laws_;
+  const safety::Ledger* const ledger_;
+  safety::RaftLaws* const laws_;
   const TrueTime& time_;
   std::vector<Session> sessions_;
   std::deque<Call> calls_;
   std::deque<Attempt> attempts_;
   absl::flat_hash_map<uint32_t, size_t> at_;              // indexes of attempts, by ordinal
-  std::map<kv::ToldName, Call*> by_name_;                 // calls whose names are known
+  std::map<protocol::ToldName, Call*> by_name_;           // calls whose names are known
   absl::flat_hash_map<std::string, std::string> newest_;  // the last value written or tried, by key
   absl::flat_hash_set<uint64_t> known_deletes_;  // indexes of deletes whose calls are known
-  std::optional<kv::Session> stranger_;          // see MeetStranger
+  std::optional<protocol::Session> stranger_;    // see MeetStranger
   uint64_t acknowledged_ = 0;                    // the highest index that any client was told of
   int64_t moment_ = 0;                 // of the clients' last action; no two have the same time
   std::vector<int64_t> committed_us_;  // when each entry was committed; the first has index 1
-  std::deque<kv::Session> positions_;  // the latest that scans and changes have returned
+  std::deque<protocol::Session> positions_;  // the latest that scans and changes have returned
   check::History history_;
   Counters counters_;
 };
@@ -287,11 +289,11 @@ std::string Describe(const Call& call);
 
 bool Writes(check::Function function);
 // Returns the value that `operation` writes, which identifies it; nullptr if it writes none.
-const std::string* ValueWrittenBy(const kv::Operation& operation);
+const std::string* ValueWrittenBy(const protocol::Operation& operation);
 // Returns the index in an acknowledgement; nullopt if `body` is none.
-std::optional<uint64_t> CommitIndexIn(const server::ReplyBody& body);
+std::optional<uint64_t> CommitIndexIn(const protocol::ReplyBody& body);
 // Returns whether `error` says that the request's session belongs to no history.
-bool RefusesSession(const server::Error& error);
+bool RefusesSession(const protocol::Error& error);
 
 }  // namespace tidemark::simulation
 

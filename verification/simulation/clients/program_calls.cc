@@ -115,19 +115,20 @@ void Programs::Finish(Program* program, const client::CallResult& result) {
     if (writes) pending.session->unsettled = Unsettled{*result.write, pending.value};
     return;
   }
-  const server::Reply& reply = attempts.reply->typed;
+  const protocol::Reply& reply = attempts.reply->typed;
   if (client::IsVerdict(reply)) return Refused(program, pending, reply);
   if (pending.function == Function::kStatus) {
     if (!client::IsError(reply)) ++counters_.statuses;
     return;
   }
   // The leader refuses such a change by who answers it, before the state is looked at.
-  if (client::IsError(reply) && client::ErrorIn(reply)->reason == server::Reason::kNoQuorum) return;
+  if (client::IsError(reply) && client::ErrorIn(reply)->reason == protocol::Reason::kNoQuorum)
+    return;
   if (client::HasSeenTheState(reply)) Served(pending, reply);
 }
 
 // Most sessions go on, since another node may still serve them.
-void Programs::Refused(Program* program, const Pending& pending, const server::Reply& reply) {
+void Programs::Refused(Program* program, const Pending& pending, const protocol::Reply& reply) {
   ++counters_.refused;
   if (!may_be_refused_) {
     return Fail(pending, "true tokens are taken",
@@ -138,7 +139,7 @@ void Programs::Refused(Program* program, const Pending& pending, const server::R
                std::make_shared<Session>());
 }
 
-void Programs::Served(const Pending& pending, const server::Reply& reply) {
+void Programs::Served(const Pending& pending, const protocol::Reply& reply) {
   ++counters_.served;
   const std::optional<client::Token>& token = reply.session;
   // A forced cluster tells the outcome of a write of its predecessor, whose session it refuses.
@@ -165,10 +166,10 @@ void Programs::Served(const Pending& pending, const server::Reply& reply) {
   See(*place, &pending.session->seen);
 }
 
-void Programs::CheckRead(const Pending& pending, const server::Reply& reply, Place place) {
+void Programs::CheckRead(const Pending& pending, const protocol::Reply& reply, Place place) {
   std::string read = "missing";
-  if (const auto* ok = std::get_if<server::ReadOk>(&reply.body)) read = ok->value;
-  if (const auto* ok = std::get_if<server::RywReadOk>(&reply.body)) read = ok->value;
+  if (const auto* ok = std::get_if<protocol::ReadOk>(&reply.body)) read = ok->value;
+  if (const auto* ok = std::get_if<protocol::RywReadOk>(&reply.body)) read = ok->value;
   const std::string then =
       world_.histories->Execute(place).ValueAt(pending.key, place.index).value_or("missing");
   if (read == then) return;
@@ -179,7 +180,7 @@ void Programs::CheckRead(const Pending& pending, const server::Reply& reply, Pla
 
 void Programs::CheckWrite(const Pending& pending, uint64_t index, Place place) {
   if (index >= 1 && index <= place.index) {
-    const check::Ledger::Entry& entry = world_.histories->Execute(place).at(index);
+    const safety::Ledger::Entry& entry = world_.histories->Execute(place).at(index);
     const std::string* const value =
         entry.took_effect ? ValueWrittenBy(entry.command->operation) : nullptr;
     if (value != nullptr && *value == pending.value) return;
@@ -191,7 +192,7 @@ void Programs::CheckWrite(const Pending& pending, uint64_t index, Place place) {
 }
 
 void Programs::See(Place place, std::vector<Place>* seen) const {
-  const check::HistoryTree& histories = *world_.histories;
+  const safety::HistoryTree& histories = *world_.histories;
   std::erase_if(*seen, [&](Place before) { return histories.Continues(place, before); });
   const bool known = std::any_of(seen->begin(), seen->end(),
                                  [&](Place later) { return histories.Continues(later, place); });

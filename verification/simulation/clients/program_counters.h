@@ -20,7 +20,7 @@ struct ProgramCounters {
 // The names of programs are this and a number.
 inline constexpr std::string_view kProgramPrefix = "cp";
 
-inline bool IsProgram(const server::ClientRef& client) {
+inline bool IsProgram(const protocol::ClientRef& client) {
   return client.client.starts_with(kProgramPrefix);
 }
 

@@ -31,11 +31,11 @@ Programs::Programs(const World& world) : world_(world) {
 
 Programs::~Programs() = default;
 
-std::optional<server::ClientRequest> Programs::Pass(const Event& event) {
+std::optional<protocol::ClientRequest> Programs::Pass(const Event& event) {
   const Note note = std::move(notes_.Take(event.what));
   Program* const program = &programs_[note.program];
   const Time now{world_.now_us};
-  std::optional<server::ClientRequest> request;
+  std::optional<protocol::ClientRequest> request;
   std::visit(Overloaded{[&](const Wakes&) {
                           if (program->wakes == now) program->wakes = Time::Never();
                           program->core.OnTime(now);
@@ -107,26 +107,26 @@ void Programs::Stopped(const Machine& machine) {
   for (Program& program : programs_) Break(&program, static_cast<size_t>(machine.number));
 }
 
-std::optional<server::ClientRequest> Programs::Decode(const Program& program,
-                                                      const std::string& body) {
+std::optional<protocol::ClientRequest> Programs::Decode(const Program& program,
+                                                        const std::string& body) {
   const std::string line =
       Concat(R"({"src": ")", kProgramPrefix, program.number + 1, R"(", "body": )", body, "}");
   wire::ClientLine decoded =
       wire::DecodeClientLine(line, /*truncated=*/false, {.of_one_client = true});
-  if (auto* request = std::get_if<server::ClientRequest>(&decoded.message)) {
+  if (auto* request = std::get_if<protocol::ClientRequest>(&decoded.message)) {
     return std::move(*request);
   }
   world_.laws->Fail("what is sent can be read", Concat("the gateway refuses ", line));
   return std::nullopt;
 }
 
-void Programs::Replied(const Machine& machine, const server::Reply& reply) {
+void Programs::Replied(const Machine& machine, const protocol::Reply& reply) {
   Program* const program = &programs_[static_cast<size_t>(reply.to.client.back() - '1')];
   const auto node = static_cast<size_t>(machine.number);
   if (world_.network.LosesClients(world_.chance)) Break(program, node);
   if (!program->connections[node].open) return;
   client::LineReceived received{node, ""};
-  wire::AppendReply(machine.id, /*msg_id=*/0, reply, /*stock=*/false, &received.line);
+  protocol::AppendReply(machine.id, /*msg_id=*/0, reply, /*stock=*/false, &received.line);
   const bool late = Roll(world_.chance, world_.plan.programs.late_permille);
   ToProgram(program, node, std::move(received), late ? Draw(world_.chance, 0, kLatestReplyUs) : 0);
 }

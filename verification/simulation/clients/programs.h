@@ -43,8 +43,8 @@ class Programs {
     const int64_t& now_us;
     Random* chance;
     EventQueue* events;
-    check::HistoryTree* histories;
-    check::RaftLaws* laws;  // collects the violations
+    safety::HistoryTree* histories;
+    safety::RaftLaws* laws;  // collects the violations
   };
 
   explicit Programs(const World& world);
@@ -53,9 +53,9 @@ class Programs {
   // Begins operation `ordinal` in some session, unless that one is busy or rests.
   void Invoke(uint32_t ordinal, Random* random);
   // Handles an EventKind::kProgram. Returns the request that arrives at `event.node`, if one does.
-  std::optional<server::ClientRequest> Pass(const Event& event);
+  std::optional<protocol::ClientRequest> Pass(const Event& event);
   // REQUIRES: IsProgram(reply.to).
-  void Replied(const Machine& machine, const server::Reply& reply);
+  void Replied(const Machine& machine, const protocol::Reply& reply);
   // To be called when the node's process has ended, and with it its connections.
   void Stopped(const Machine& machine);
   // From now on nodes may refuse sessions.
@@ -64,7 +64,7 @@ class Programs {
   const ProgramCounters& counters() const { return counters_; }
 
  private:
-  using Place = check::HistoryTree::Place;
+  using Place = safety::HistoryTree::Place;
 
   struct Unsettled {
     client::WriteId id;
@@ -124,7 +124,7 @@ class Programs {
   void ToProgram(Program* program, size_t node, client::Event event, int64_t late_us = 0);
   void Accept(Program* program, size_t node);
   void Break(Program* program, size_t node);
-  std::optional<server::ClientRequest> Decode(const Program& program, const std::string& body);
+  std::optional<protocol::ClientRequest> Decode(const Program& program, const std::string& body);
   void PlanWake(Program* program);
 
   // program_calls.cc: what is asked, and whether the answer is right
@@ -132,9 +132,9 @@ class Programs {
   client::Call DrawCall(Pending* pending, Random* random) const;
   client::AttemptsPlan DrawAttempts(Random* random) const;
   void Finish(Program* program, const client::CallResult& result);
-  void Refused(Program* program, const Pending& pending, const server::Reply& reply);
-  void Served(const Pending& pending, const server::Reply& reply);
-  void CheckRead(const Pending& pending, const server::Reply& reply, Place place);
+  void Refused(Program* program, const Pending& pending, const protocol::Reply& reply);
+  void Served(const Pending& pending, const protocol::Reply& reply);
+  void CheckRead(const Pending& pending, const protocol::Reply& reply, Place place);
   void CheckWrite(const Pending& pending, uint64_t index, Place place);
   void See(Place place, std::vector<Place>* seen) const;
   void Fail(const Pending& pending, const char* check, const std::string& text) const;

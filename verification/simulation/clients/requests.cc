@@ -96,7 +96,7 @@ void Clients::DrawId(Call* call) {
     first = std::min(first, *owner.given_up.begin());
   }
   owner.under_way.insert(seq);
-  call->once = kv::WriteId{owner.writer, seq, first, owner.key};
+  call->once = protocol::WriteId{owner.writer, seq, first, owner.key};
   call->name = call->once->Told();
   by_name_[*call->name] = call;
   MemoryOf(*call).told = call->name;
@@ -105,7 +105,7 @@ void Clients::DrawId(Call* call) {
 // Guesses a name close to one that the session was told, with the tag of that name or a random one.
 // No write has that name and tag.
 void Clients::DrawGuess(Call* call) {
-  const std::optional<kv::ToldName>& told = MemoryOf(*call).told;
+  const std::optional<protocol::ToldName>& told = MemoryOf(*call).told;
   if (plan_.guessing_permille == 0 || !told) return;
   Random random = Chance(settings_.seed, 15, call->ordinal);
   if (random.Between(0, 999) >= plan_.guessing_permille) return;
@@ -139,7 +139,7 @@ void Clients::DrawForgery(Random* random, Call* call) {
     call->token = stranger_;
     return;
   }
-  kv::Session& token = *call->token;
+  protocol::Session& token = *call->token;
   switch (random->Between(0, 5)) {
     case 0:
       token.stamp ^= 1u << random->Between(0, 31);
@@ -161,7 +161,7 @@ void Clients::DrawForgery(Random* random, Call* call) {
   }
   const uint64_t ahead = ledger_->last_index() + static_cast<uint64_t>(random->Between(1, 3));
   token = laws_->NotCommitted(ahead).value_or(
-      kv::Session{token.cluster, ahead, token.term, token.stamp});
+      protocol::Session{token.cluster, ahead, token.term, token.stamp});
 }
 
 void Clients::Record(Call* call) {
@@ -192,81 +192,82 @@ void Clients::Record(Call* call) {
 }
 
 void Clients::RecordTxn(const Call& call, check::Operation* operation) {
-  const auto txn = std::get<kv::Txn>(std::get<server::WriteRequest>(TxnOf(call)).operation);
+  const auto txn = std::get<protocol::Txn>(std::get<protocol::WriteRequest>(TxnOf(call)).operation);
   check::Transaction steps;
-  for (const kv::TxnOp& op : txn.ops) {
-    if (op.kind == kv::TxnOp::Kind::kIfIndex) continue;
+  for (const protocol::TxnOp& op : txn.ops) {
+    if (op.kind == protocol::TxnOp::Kind::kIfIndex) continue;
     check::TxnStep step;
     step.kind = static_cast<check::TxnStep::Kind>(op.kind);
     step.key = history_.Intern(op.key);
-    if (op.kind != kv::TxnOp::Kind::kRead) step.value = history_.Intern(op.value);
+    if (op.kind != protocol::TxnOp::Kind::kRead) step.value = history_.Intern(op.value);
     steps.push_back(step);
   }
   operation->txn = history_.AddTxn(std::move(steps));
 }
 
 // The transaction reads a register, then reads the list and appends to it.
-server::RequestBody Clients::TxnOf(const Call& call) const {
-  if (call.extras != nullptr) return server::WriteRequest{StoreTxnOf(call), call.once};
-  using Op = kv::TxnOp::Kind;
+protocol::RequestBody Clients::TxnOf(const Call& call) const {
+  if (call.extras != nullptr) return protocol::WriteRequest{StoreTxnOf(call), call.once};
+  using Op = protocol::TxnOp::Kind;
   int64_t number = 0;
   TM_ASSERT(absl::SimpleAtoi(call.key, &number));
-  return server::WriteRequest{kv::Txn{{{Op::kRead, absl::StrCat(number - kListKeys), ""},
-                                       {Op::kRead, call.key, ""},
-                                       {Op::kAppend, call.key, absl::StrCat(call.ordinal)}}},
-                              call.once};
+  return protocol::WriteRequest{
+      protocol::Txn{{{Op::kRead, absl::StrCat(number - kListKeys), ""},
+                     {Op::kRead, call.key, ""},
+                     {Op::kAppend, call.key, absl::StrCat(call.ordinal)}}},
+      call.once};
 }
 
-server::RequestBody Clients::BodyOf(const Call& call) const {
+protocol::RequestBody Clients::BodyOf(const Call& call) const {
   if (call.order) return OrderOf(call);
   const std::string value = ValueOf(call);
   const Extras& extras = ExtrasOf(call);
   // With a token, a bare index adds nothing, but some requests have both.
-  const raft::Index need(!call.in_session || call.ordinal % 8 == 0 ? call.need : 0);
+  const Index need(!call.in_session || call.ordinal % 8 == 0 ? call.need : 0);
   const bool prefer_follower = call.ordinal % 4 != 0;
   const bool explain = call.ordinal % 31 == 1;
   switch (call.function) {
     case Function::kRead:
-      return server::ReadRequest{call.key, extras.meta};
+      return protocol::ReadRequest{call.key, extras.meta};
     case Function::kRywRead:
-      return server::RywReadRequest{call.key, need,        prefer_follower, MaxWaitOf(call),
-                                    explain,  extras.meta, extras.bounds};
+      return protocol::RywReadRequest{call.key, need,        prefer_follower, MaxWaitOf(call),
+                                      explain,  extras.meta, extras.bounds};
     case Function::kScan:
-      return server::ScanRequest{extras.scan,     need,    prefer_follower,
-                                 MaxWaitOf(call), explain, extras.bounds};
+      return protocol::ScanRequest{extras.scan,     need,    prefer_follower,
+                                   MaxWaitOf(call), explain, extras.bounds};
     case Function::kChanges:
-      return server::ChangesRequest{extras.watch, need, extras.waits, extras.bounds};
+      return protocol::ChangesRequest{extras.watch, need, extras.waits, extras.bounds};
     case Function::kWrite:
-      return server::WriteRequest{kv::Write{call.key, value, extras.condition, extras.ttl_ms},
-                                  call.once};
+      return protocol::WriteRequest{
+          protocol::Write{call.key, value, extras.condition, extras.ttl_ms}, call.once};
     case Function::kCas:
-      return server::WriteRequest{kv::Cas{call.key, call.from, value, call.ordinal % 2 == 0},
-                                  call.once};
+      return protocol::WriteRequest{
+          protocol::Cas{call.key, call.from, value, call.ordinal % 2 == 0}, call.once};
     case Function::kDelete:
-      return server::WriteRequest{kv::Delete{call.key, extras.condition}, call.once};
+      return protocol::WriteRequest{protocol::Delete{call.key, extras.condition}, call.once};
     case Function::kTxn:
       return TxnOf(call);
   }
   TM_ASSERT(false && "every function is one of these");
-  return server::ReadRequest{};
+  return protocol::ReadRequest{};
 }
 
-server::ClientRequest Clients::Request(const Attempt& attempt) const {
+protocol::ClientRequest Clients::Request(const Attempt& attempt) const {
   const Call& call = *attempt.call;
-  server::ClientRequest request;
+  protocol::ClientRequest request;
   request.from = {absl::StrCat("c", At(call.session).memory + 1), attempt.ordinal, call.in_session};
   if (call.opens) {
     request.from.in_session = false;
-    request.body = server::WriteRequest{kv::OpenClient{}, {}};
+    request.body = protocol::WriteRequest{protocol::OpenClient{}, {}};
     return request;
   }
   if (call.guess) {
-    request.body = server::WriteRequest{kv::Fate{*call.guess}, {}};
+    request.body = protocol::WriteRequest{protocol::Fate{*call.guess}, {}};
     return request;
   }
   request.session = call.token;
   request.body = attempt.asks_fate
-                     ? server::RequestBody(server::WriteRequest{kv::Fate{*call.name}, {}})
+                     ? protocol::RequestBody(protocol::WriteRequest{protocol::Fate{*call.name}, {}})
                      : BodyOf(call);
   return request;
 }

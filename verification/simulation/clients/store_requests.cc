@@ -40,12 +40,12 @@ bool HasOtherKeys(const Plan& plan) {
   return plan.programs.percent > 0 || plan.Has(ActKind::kOddState);
 }
 
-server::ReadBounds DrawBounds(Random* random) {
-  server::ReadBounds bounds;
+protocol::ReadBounds DrawBounds(Random* random) {
+  protocol::ReadBounds bounds;
   if (Toss(random, 60)) {
     bounds.max_staleness = Duration::Millis(OneOf({0, 1, 10, 50, 100, 300, 1'000}, random));
   }
-  if (Toss(random, 40)) bounds.if_behind = static_cast<server::IfBehind>(random->Between(0, 2));
+  if (Toss(random, 40)) bounds.if_behind = static_cast<protocol::IfBehind>(random->Between(0, 2));
   return bounds;
 }
 
@@ -83,7 +83,7 @@ void Clients::DrawStoreRead(Random* random, Call* call) {
 }
 
 void Clients::DrawScan(Random* random, Extras* extras) const {
-  kv::Scan& scan = extras->scan;
+  protocol::Scan& scan = extras->scan;
   if (Toss(random, 50)) {
     scan.prefix = DrawPrefix(time_.now_us, random);
   } else if (Toss(random, 80) || HasOtherKeys(plan_)) {
@@ -102,7 +102,7 @@ void Clients::DrawScan(Random* random, Extras* extras) const {
 // Most watchers go on from a position that some client was told lately.
 void Clients::DrawWatch(Random* random, Call* call) const {
   Extras& extras = *call->extras;
-  kv::Watch& watch = extras.watch;
+  protocol::Watch& watch = extras.watch;
   if (Toss(random, 30)) {
     watch.key = call->key;
   } else if (Toss(random, 80) || HasOtherKeys(plan_)) {
@@ -123,7 +123,7 @@ void Clients::DrawWatch(Random* random, Call* call) const {
   extras.since_may_be_refused = !ledger_->past().Holds(*watch.since);
 }
 
-void Clients::NotePosition(const kv::Session& position) {
+void Clients::NotePosition(const protocol::Session& position) {
   positions_.push_back(position);
   if (positions_.size() > kKeptPositions) positions_.pop_front();
 }
@@ -145,10 +145,10 @@ void Clients::DrawStoreWrite(Random* random, Call* call) {
 }
 
 // The clients look at the ledger, because otherwise few conditions would hold.
-kv::Condition Clients::DrawCondition(Random* random, const Call& call) const {
-  const std::vector<check::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
+protocol::Condition Clients::DrawCondition(Random* random, const Call& call) const {
+  const std::vector<safety::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
   const bool outdated = versions.size() > 1 && Toss(random, 20);
-  kv::Condition condition;
+  protocol::Condition condition;
   condition.index = Toss(random, 25) ? 0 : ledger_->ModIndexOf(versions.rbegin()[outdated ? 1 : 0]);
   if (call.function == Function::kTxn) return condition;
   if (Toss(random, 10)) return {.exists = true};
@@ -159,13 +159,13 @@ kv::Condition Clients::DrawCondition(Random* random, const Call& call) const {
 }
 
 // It changes its key twice, and perhaps another one.
-kv::Txn Clients::StoreTxnOf(const Call& call) {
-  using Op = kv::TxnOp::Kind;
+protocol::Txn Clients::StoreTxnOf(const Call& call) {
+  using Op = protocol::TxnOp::Kind;
   const Extras& extras = *call.extras;
-  kv::Txn txn{{{Op::kRead, call.key, ""},
-               {Op::kWrite, call.key, Concat("-", call.ordinal)},
-               {Op::kWrite, extras.other_key, Concat(call.ordinal)},
-               {Op::kWrite, call.key, Concat(call.ordinal)}}};
+  protocol::Txn txn{{{Op::kRead, call.key, ""},
+                     {Op::kWrite, call.key, Concat("-", call.ordinal)},
+                     {Op::kWrite, extras.other_key, Concat(call.ordinal)},
+                     {Op::kWrite, call.key, Concat(call.ordinal)}}};
   // It is judged by the state before the transaction, wherever it stands.
   if (extras.condition.index) {
     txn.ops.insert(txn.ops.begin() + 2, {Op::kIfIndex, call.key, Concat(*extras.condition.index)});

@@ -95,7 +95,7 @@ void Simulation::BeginAct() {
 
 int Simulation::Leader() const {
   int leader = -1;
-  raft::Term term;
+  Term term;
   for (const Machine& machine : machines_) {
     if (!Leads(machine.number)) continue;
     if (machine.server->raft().term() <= term) continue;
@@ -266,7 +266,7 @@ void Simulation::DoTransfer(Machine* successor, int leader, Random* random) {
   Machine* const machine = &machines_[static_cast<size_t>(leader)];
   Tell(absl::StrCat(machine->id, " is to hand its leadership over",
                     named ? absl::StrCat(" to ", successor->id) : ""));
-  Feed(machine, server::TransferLeadership{named ? successor->id : raft::NodeId()});
+  Feed(machine, server::TransferLeadership{named ? successor->id : NodeId()});
 }
 
 void Simulation::Undo(uint32_t ordinal) {

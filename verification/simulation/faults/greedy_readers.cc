@@ -28,8 +28,8 @@ void Simulation::SendGreedyScans(uint32_t count) {
     Tell(Concat("a client begins to keep ", count, " scans open at ", machine->id));
   }
   for (uint32_t i = 0; i < count; ++i) {
-    const server::ScanRequest scan{.prefer_follower = plan_.greedy->prefer_follower};
-    Feed(machine, server::ClientRequest{{std::string(kGreedyReader)}, scan});
+    const protocol::ScanRequest scan{.prefer_follower = plan_.greedy->prefer_follower};
+    Feed(machine, protocol::ClientRequest{{std::string(kGreedyReader)}, scan});
   }
 }
 

@@ -110,21 +110,21 @@ bool Simulation::ToBeFoundOut(const Machine& machine) const {
 bool Simulation::QuorumIsAble() const {
   const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
   return std::all_of(all.begin(), all.end(), [this](const raft::Configuration* configuration) {
-    return check::IsMajority(*configuration,
-                             [this](const raft::Member& member) { return IsAble(member); });
+    return safety::IsMajority(*configuration,
+                              [this](const Member& member) { return IsAble(member); });
   });
 }
 
 // Returns whether these machines are a majority in every configuration that may be in force.
 bool Simulation::IsQuorum(const std::vector<int>& nodes) const {
-  const auto is_one = [&](const raft::Member& member) {
+  const auto is_one = [&](const Member& member) {
     return std::any_of(nodes.begin(), nodes.end(), [&](int node) {
       return machines_[static_cast<size_t>(node)].member() == member;
     });
   };
   const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
   return std::all_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
-    return check::IsMajority(*configuration, is_one);
+    return safety::IsMajority(*configuration, is_one);
   });
 }
 

@@ -30,12 +30,12 @@ void Simulation::DoInterruption(uint32_t ordinal, Random* random) {
   interruption_->only_joint = Toss(random, 80);
   const auto outside = std::find_if(machines_.begin(), machines_.end(),
                                     [this](const Machine& one) { return !IsWanted(one); });
-  server::RequestBody order = DrawOrder(random);
+  protocol::RequestBody order = DrawOrder(random);
   if (outside != machines_.end() && Toss(random, 60)) {
-    kv::ChangeMember add;
-    add.kind = kv::ChangeMember::Kind::kAdd;
+    protocol::ChangeMember add;
+    add.kind = protocol::ChangeMember::Kind::kAdd;
     add.node = outside->id;
-    order = server::WriteRequest{std::move(add), {}};
+    order = protocol::WriteRequest{std::move(add), {}};
   }
   Order(std::move(order), leader, ordinal, /*starts_us=*/0, random);
   AwaitInInterruption(kInterruptionWaitsUs);

@@ -17,36 +17,36 @@
 namespace tidemark::simulation {
 namespace {
 
-using ChangeKind = kv::ChangeMember::Kind;
+using ChangeKind = protocol::ChangeMember::Kind;
 
 // Operators' requests have their own numbers, as directed ones do.
 constexpr uint32_t kFirstOrder = 5u << 28;
 
-std::string TextOf(const server::RequestBody& order) {
-  if (const auto* transfer = std::get_if<server::TransferRequest>(&order)) {
+std::string TextOf(const protocol::RequestBody& order) {
+  if (const auto* transfer = std::get_if<protocol::TransferRequest>(&order)) {
     return absl::StrCat("to hand over", transfer->to.empty() ? "" : " to ", transfer->to);
   }
-  const auto* request = std::get_if<server::WriteRequest>(&order);
+  const auto* request = std::get_if<protocol::WriteRequest>(&order);
   if (request == nullptr) return "for the members";
   constexpr const char* kKinds[] = {"to add ", "to remove ", "to replace ", "to promote ",
                                     "to demote "};
-  const auto& change = std::get<kv::ChangeMember>(request->operation);
+  const auto& change = std::get<protocol::ChangeMember>(request->operation);
   return absl::StrCat(kKinds[static_cast<int>(change.kind)], change.node,
                       change.by.empty() ? "" : " by ", change.by);
 }
 
 // Returns the node that `order` adds; null if it adds none.
-const raft::NodeId* AddedBy(const server::RequestBody& order) {
-  const auto* request = std::get_if<server::WriteRequest>(&order);
+const NodeId* AddedBy(const protocol::RequestBody& order) {
+  const auto* request = std::get_if<protocol::WriteRequest>(&order);
   if (request == nullptr) return nullptr;
-  const auto& change = std::get<kv::ChangeMember>(request->operation);
+  const auto& change = std::get<protocol::ChangeMember>(request->operation);
   if (change.kind == ChangeKind::kReplace) return &change.by;
   return change.kind == ChangeKind::kAdd ? &change.node : nullptr;
 }
 
 }  // namespace
 
-bool Simulation::IsAble(const raft::Member& member) const {
+bool Simulation::IsAble(const Member& member) const {
   return std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
     return machine.member() == member && !machine.was_odd && !machine.rolled_back &&
            !machine.is_spare;
@@ -84,11 +84,11 @@ bool Simulation::CanLose(const Machine& machine) const {
   } else if (IsWanted(machine) && laws_.configuration()->Find(machine.id) == nullptr) {
     return false;  // it joins, and its vote may be needed at any moment
   }
-  const auto stays = [&](const raft::Member& member) {
+  const auto stays = [&](const Member& member) {
     return member != machine.member() && IsAble(member);
   };
   for (const raft::Configuration* configuration : laws_.PerhapsInForce()) {
-    if (!check::IsMajority(*configuration, stays)) return false;
+    if (!safety::IsMajority(*configuration, stays)) return false;
   }
   size_t voters = 0;
   size_t staying = 0;
@@ -129,26 +129,26 @@ bool Simulation::StartEmpty(Machine* machine) {
 
 // No node knows yet that a voter's disk was rolled back, or that its machine has been given up, so
 // leaders count on it. Then operators must not remove those that are well.
-bool Simulation::MayTakeVoteOf(const raft::NodeId& id) const {
+bool Simulation::MayTakeVoteOf(const NodeId& id) const {
   const bool misled = std::any_of(machines_.begin(), machines_.end(), [&](const Machine& machine) {
     return (machine.rolled_back || machine.is_spare) && IsMember(machine);
   });
   return !misled || CanLose(machines_[static_cast<size_t>(MachineNumber(id))]);
 }
 
-server::RequestBody Simulation::DrawOrder(Random* random) const {
-  std::vector<raft::NodeId> members;
-  std::vector<raft::NodeId> others;
+protocol::RequestBody Simulation::DrawOrder(Random* random) const {
+  std::vector<NodeId> members;
+  std::vector<NodeId> others;
   for (const Machine& machine : machines_) {
     if (!machine.is_spare) (IsWanted(machine) ? members : others).push_back(machine.id);
   }
-  const auto any = [&](const std::vector<raft::NodeId>& ids) {
+  const auto any = [&](const std::vector<NodeId>& ids) {
     return ids[static_cast<size_t>(random->Between(0, std::ssize(ids) - 1))];
   };
   const int64_t roll = random->Between(0, 19);
-  if (roll == 0) return server::MembersRequest{};
-  if (roll < 4) return server::TransferRequest{roll == 1 ? raft::NodeId() : any(members)};
-  kv::ChangeMember change;
+  if (roll == 0) return protocol::MembersRequest{};
+  if (roll < 4) return protocol::TransferRequest{roll == 1 ? NodeId() : any(members)};
+  protocol::ChangeMember change;
   const bool few = std::ssize(members) < plan_.founders;
   change.kind = roll < (few ? 14 : 8) ? ChangeKind::kAdd
                 : roll < 14           ? ChangeKind::kRemove
@@ -166,20 +166,20 @@ server::RequestBody Simulation::DrawOrder(Random* random) const {
   if (random->Between(0, 3) == 0) change.of = changed_at;
   if (random->Between(0, 19) == 0) change.of = 1;
   change.force = random->Between(0, 9) == 0;
-  return server::WriteRequest{std::move(change), {}};
+  return protocol::WriteRequest{std::move(change), {}};
 }
 
 // The new machine is started before it is added, or some time later.
 void Simulation::DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random) {
   if (laws_.configuration() == nullptr) return;
-  server::RequestBody order = DrawOrder(random);
+  protocol::RequestBody order = DrawOrder(random);
   const bool later = AddedBy(order) != nullptr && random->Between(0, 2) == 0;
   Order(std::move(order), node, ordinal, later ? span_us : 0, random);
 }
 
-void Simulation::Order(server::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
+void Simulation::Order(protocol::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
                        Random* random) {
-  if (const raft::NodeId* added = AddedBy(order)) {
+  if (const NodeId* added = AddedBy(order)) {
     acts_[ordinal].node = MachineNumber(*added);
     if (starts_us > 0) UndoAfter(starts_us, ordinal);
     if (starts_us == 0) StartEmpty(&machines_[static_cast<size_t>(MachineNumber(*added))]);

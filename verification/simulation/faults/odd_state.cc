@@ -26,10 +26,10 @@ struct Opened {
 };
 template struct Opened<&kv::StateMachine::data_>;
 
-bool ServesTheState(const server::ReplyBody& body) {
-  const auto* error = std::get_if<server::Error>(&body);
-  if (error == nullptr) return !std::holds_alternative<server::StatusOk>(body);
-  return error->served.has_value() || error->code == server::ErrorCode::kKeyMissing;
+bool ServesTheState(const protocol::ReplyBody& body) {
+  const auto* error = std::get_if<protocol::Error>(&body);
+  if (error == nullptr) return !std::holds_alternative<protocol::StatusOk>(body);
+  return error->served.has_value() || error->code == protocol::ErrorCode::kKeyMissing;
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ bool Simulation::IsOdd(const Machine& machine) const {
 // Affects only machines that the cluster could also lose, and none whose state is in doubt.
 void Simulation::DoOddState(Machine* machine, uint32_t ordinal, Random* random) {
   if (!machine->up() || machine->was_odd || !CanLose(*machine)) return;
-  if (machine->server->applied() == raft::Index()) return;
+  if (machine->server->applied() == Index()) return;
   odd_states_ = machine->was_odd = true;
   DataOf(const_cast<kv::StateMachine&>(machine->server->machine())).Put(kOddKey, "1");
   CountPlayed(kOddState);
@@ -72,7 +72,7 @@ void Simulation::ObserveQuarantine(Machine* machine) {
                           " takes its state for wrong, but it is the one that the log produces"));
 }
 
-void Simulation::CheckQuarantine(const Machine& machine, const server::Reply& reply) {
+void Simulation::CheckQuarantine(const Machine& machine, const protocol::Reply& reply) {
   if (!ServesTheState(reply.body)) return;
   laws_.Fail("Quarantine",
              absl::StrCat(machine.id, " knows that its state is wrong, but answers from it"));

@@ -15,7 +15,7 @@ using check::Outcome;
 
 }  // namespace
 
-Attempt* Clients::Operate(uint32_t ordinal, int node, server::RequestBody order, int64_t now_us) {
+Attempt* Clients::Operate(uint32_t ordinal, int node, protocol::RequestBody order, int64_t now_us) {
   Random random = Chance(settings_.seed, 4, ordinal);
   for (int i = 0; i < kOperators; ++i) {
     const int at = FirstOperator() + (static_cast<int>(ordinal % kOperators) + i) % kOperators;
@@ -26,11 +26,11 @@ Attempt* Clients::Operate(uint32_t ordinal, int node, server::RequestBody order,
     if (open != nullptr && MayTryAgain(*open)) return TryAgain(open, ordinal, &random, now_us);
     if (open != nullptr) GiveUp(open);
     Call* const call = Begin(ordinal, at, now_us);
-    auto* const change = std::get_if<server::WriteRequest>(&order);
+    auto* const change = std::get_if<protocol::WriteRequest>(&order);
     call->function = change != nullptr ? Function::kWrite : Function::kRead;
     if (change != nullptr) {
       // The number identifies the change in the log. No node looks at this address.
-      std::get<kv::ChangeMember>(change->operation).client_address = absl::StrCat(ordinal);
+      std::get<protocol::ChangeMember>(change->operation).client_address = absl::StrCat(ordinal);
       DrawId(call);
     } else {
       call->in_session = false;
@@ -50,30 +50,30 @@ bool Clients::MayChangeMembers() const {
   });
 }
 
-server::RequestBody Clients::OrderOf(const Call& call) {
+protocol::RequestBody Clients::OrderOf(const Call& call) {
   TM_ASSERT(call.order);
-  server::RequestBody body = *call.order;
-  if (auto* const change = std::get_if<server::WriteRequest>(&body)) change->once = call.once;
+  protocol::RequestBody body = *call.order;
+  if (auto* const change = std::get_if<protocol::WriteRequest>(&body)) change->once = call.once;
   return body;
 }
 
-void Clients::MembersChanged(Call* call, const server::ChangeMemberOk& ok) {
+void Clients::MembersChanged(Call* call, const protocol::ChangeMemberOk& ok) {
   const auto* const order =
-      call->order ? std::get_if<server::WriteRequest>(&*call->order) : nullptr;
-  if (order == nullptr || std::get<kv::ChangeMember>(order->operation).kind != ok.change) {
+      call->order ? std::get_if<protocol::WriteRequest>(&*call->order) : nullptr;
+  if (order == nullptr || std::get<protocol::ChangeMember>(order->operation).kind != ok.change) {
     return Fail(*call, "answers fit", "got the reply to another change of the members");
   }
   Written(call, ok.commit_index.value());
 }
 
 // A node may also refuse to hand over, or not know who leads.
-void Clients::Advised(Call* call, const server::ReplyBody& body) {
+void Clients::Advised(Call* call, const protocol::ReplyBody& body) {
   if (call->finished) return;
-  const auto* const handed_over = std::get_if<server::TransferOk>(&body);
-  const auto* const asked = std::get_if<server::TransferRequest>(&*call->order);
+  const auto* const handed_over = std::get_if<protocol::TransferOk>(&body);
+  const auto* const asked = std::get_if<protocol::TransferRequest>(&*call->order);
   const bool fits =
-      std::holds_alternative<server::Error>(body) ||
-      (asked == nullptr ? std::holds_alternative<server::MembersOk>(body)
+      std::holds_alternative<protocol::Error>(body) ||
+      (asked == nullptr ? std::holds_alternative<protocol::MembersOk>(body)
                         : handed_over != nullptr && !handed_over->leader.empty() &&
                               (asked->to.empty() || asked->to == handed_over->leader));
   if (!fits) Fail(*call, "answers fit", "got a reply of the wrong type");

@@ -63,9 +63,9 @@ void Simulation::DoForce(Machine* survivor) {
   if (found) {
     CountPlayed(kForced);
     const std::vector<raft::EntryRef>& committed = laws_.committed();
-    check::RaftLaws laws;
-    check::Ledger ledger(plan_.writers);
-    raft::Term prev_term;
+    safety::RaftLaws laws;
+    safety::Ledger ledger(plan_.writers);
+    Term prev_term;
     uint64_t common = 0;
     const auto add = [&](const raft::EntryRef& entry) {
       laws.Append(survivor->id, entry, prev_term);
@@ -110,7 +110,7 @@ void Simulation::StopAll() {
   });
 }
 
-void Simulation::ReplaceHistory(check::RaftLaws&& laws, check::Ledger&& ledger, uint64_t common) {
+void Simulation::ReplaceHistory(safety::RaftLaws&& laws, safety::Ledger&& ledger, uint64_t common) {
   TM_ASSERT(!former_);
   TM_ASSERT(common <= ledger.last_index());
   clients_.Close();

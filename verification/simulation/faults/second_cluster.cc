@@ -53,11 +53,11 @@ void Simulation::EndSecond(Machine* machine) {
 // Until it has applied the entry that began its cluster, the node may still say what is true in
 // both.
 void Simulation::JudgeSecond(const Machine& machine, const Attempt& attempt,
-                             const server::Reply& reply) {
+                             const protocol::Reply& reply) {
   const uint32_t cluster = machine.server->raft().cluster().value();
   if (!reply.session || reply.session->cluster != cluster) return;
   clients_.MeetStranger(*reply.session);
-  const std::optional<kv::Session>& token = attempt.call->token;
+  const std::optional<protocol::Session>& token = attempt.call->token;
   if (!token || token->cluster == cluster) return;
   laws_.Fail("clusters trust no other's sessions",
              absl::StrCat(machine.id,

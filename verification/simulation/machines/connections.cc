@@ -24,7 +24,7 @@ net::Address ParsedAddressOf(int host) {
 Connections::Connections(const World& world) : world_(world) {}
 Connections::~Connections() = default;
 
-void Connections::Started(const Machine& machine, const std::vector<raft::NodeId>& founders,
+void Connections::Started(const Machine& machine, const std::vector<NodeId>& founders,
                           bool bootstraps) {
   net::LinkOptions options;
   options.hello.versions = {wire::kOldestPeerVersion, wire::kNewestPeerVersion};

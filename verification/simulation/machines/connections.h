@@ -36,7 +36,7 @@ class Connections {
 
   // To be called when `machine` has a new node, before its first step. If that may bootstrap a
   // cluster, then one of `founders`.
-  void Started(const Machine& machine, const std::vector<raft::NodeId>& founders, bool bootstraps);
+  void Started(const Machine& machine, const std::vector<NodeId>& founders, bool bootstraps);
   void Stopped(const Machine& machine);
   // To be called after each step of its node.
   void Stepped(const Machine& machine);
@@ -60,7 +60,7 @@ class Connections {
   struct Socket {
     std::optional<End> other;  // nullopt until a call is answered
     bool calls = false;        // this end has made the connection
-    raft::Member caller;
+    Member caller;
     int64_t whole_at_us = 0;  // when it was last seen not to be cut
   };
   struct Process {

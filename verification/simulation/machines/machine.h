@@ -21,10 +21,10 @@ struct Machine {
   explicit Machine(uint64_t segment_bytes) : disk(segment_bytes) {}
 
   bool up() const { return server != nullptr; }
-  raft::Member member() const { return {id, disk.incarnation()}; }
+  Member member() const { return {id, disk.incarnation()}; }
 
   int number = 0;
-  raft::NodeId id;
+  NodeId id;
   Clock clock;
   SimulatedDisk disk;
   std::unique_ptr<host::Ports> ports;  // what the node runs on while it is up
@@ -61,37 +61,37 @@ struct Machine {
   std::vector<SimulatedDisk> past_disks;  // to which it may go back (rewinds.cc)
 
   // Only in runs where nodes have addresses (moves.cc).
-  bool is_spare = false;                   // it is not in use while `gave_up`
-  int host_number = -1;                    // see AddressOf; -1 if it has none yet
-  std::map<raft::NodeId, int> told_hosts;  // its --cluster
-  bool knows_all = true;                   // that names all nodes that had an address then
+  bool is_spare = false;             // it is not in use while `gave_up`
+  int host_number = -1;              // see AddressOf; -1 if it has none yet
+  std::map<NodeId, int> told_hosts;  // its --cluster
+  bool knows_all = true;             // that names all nodes that had an address then
 
   // Only in runs that have programs.
-  check::HistoryTree::Place history;  // where its log ends
+  safety::HistoryTree::Place history;  // where its log ends
   struct Figures {
-    raft::Term term;
-    raft::Index last, committed, applied;
+    Term term;
+    Index last, committed, applied;
   };
   Figures before_step;
 
   // The node's state at the last look, so that each step can be judged by what it changed.
   struct Seen {
-    raft::Term term;
+    Term term;
     bool leads = false;
-    raft::Index commit_index;
-    raft::Index applied;
-    raft::Index base;  // the log begins after this index
-    raft::Term base_term;
-    std::vector<raft::Term> log;     // the terms of the entries after `base`
-    raft::Index last_configuration;  // in `log`; zero if there is none
+    Index commit_index;
+    Index applied;
+    Index base;  // the log begins after this index
+    Term base_term;
+    std::vector<Term> log;     // the terms of the entries after `base`
+    Index last_configuration;  // in `log`; zero if there is none
     raft::NewIncarnation new_incarnation;
 
     // Returns the term of the entry at `index`, which must be in the log or be the base.
-    raft::Term TermAt(raft::Index index) const {
+    Term TermAt(Index index) const {
       if (index == base) return base_term;
       return log[index.value() - base.value() - 1];
     }
-    raft::Index last() const { return base.Plus(log.size()); }
+    Index last() const { return base.Plus(log.size()); }
   };
   Seen seen;
 };
@@ -101,7 +101,7 @@ inline std::string AddressOf(int host_number) {
 }
 
 // Returns the number of the machine whose node has this name; "n1" is number 0.
-inline int MachineNumber(const raft::NodeId& id) { return id[1] - '1'; }
+inline int MachineNumber(const NodeId& id) { return id[1] - '1'; }
 
 }  // namespace tidemark::simulation
 

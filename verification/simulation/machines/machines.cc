@@ -46,7 +46,9 @@ class Simulation::MachinePorts final : public host::Ports {
   void Send(server::PeerMessage message) override {
     simulation_->Send(machine_, std::move(message));
   }
-  void SendReply(server::Reply&& reply) override { simulation_->Reply(machine_, std::move(reply)); }
+  void SendReply(protocol::Reply&& reply) override {
+    simulation_->Reply(machine_, std::move(reply));
+  }
 
  private:
   Simulation* const simulation_;
@@ -173,7 +175,7 @@ void Simulation::TellOfConnections(Machine* machine) {
 void Simulation::Watch(Machine* machine, const server::Output& out) {
   if (machine->is_second_cluster) return;
   if (machine->was_judged) {
-    for (const server::Reply& reply : out.replies) CheckQuarantine(*machine, reply);
+    for (const protocol::Reply& reply : out.replies) CheckQuarantine(*machine, reply);
   }
   if (!rewound_) {
     onlooker_.AfterStep(*machine, out);
@@ -183,8 +185,8 @@ void Simulation::Watch(Machine* machine, const server::Output& out) {
   if (interruption_ != nullptr) WatchInterruption(*machine, out);
   if (programs_ == nullptr) return;
   TraceStep(machine, out);
-  for (const server::Reply& reply : out.replies) {
-    const auto* status = std::get_if<server::StatusOk>(&reply.body);
+  for (const protocol::Reply& reply : out.replies) {
+    const auto* status = std::get_if<protocol::StatusOk>(&reply.body);
     if (status != nullptr) CheckStatus(*machine, out, *status);
   }
 }
@@ -281,7 +283,7 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
   return true;
 }
 
-void Simulation::Reply(Machine* machine, server::Reply&& reply) {
+void Simulation::Reply(Machine* machine, protocol::Reply&& reply) {
   if (IsGreedyReader(reply.to)) return TakeGreedyAnswer(machine);
   if (recorder_ != nullptr) recorder_->Replied(now_us_, machine->number, reply);
   if (IsProgram(reply.to)) {

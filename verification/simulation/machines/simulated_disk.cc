@@ -90,7 +90,7 @@ bool SimulatedDisk::Holds(raft::LogPosition at) const {
 }
 
 host::NodeStart SimulatedDisk::StartOf(const storage::Owner& owner, uint64_t seed,
-                                       std::optional<raft::ClusterId> replaced) const {
+                                       std::optional<ClusterId> replaced) const {
   host::StartOptions options;
   options.directory = "disk";
   options.storage.segment_bytes = segment_bytes_;
@@ -111,7 +111,7 @@ absl::Status SimulatedDisk::OpenStorage(host::NodeStart* start) {
 
 Started SimulatedDisk::Open(const storage::Owner& owner, uint64_t seed, std::string* problem) {
   synced_ = 0;
-  committed_ = hinted_ = raft::Index();
+  committed_ = hinted_ = Index();
   host::NodeStart start = StartOf(owner, seed, /*replaced=*/std::nullopt);
   absl::Status opened = OpenStorage(&start);
   if (filled_ && absl::IsResourceExhausted(opened)) {
@@ -151,7 +151,7 @@ SimulatedDisk SimulatedDisk::Copy(Random* random) const {
 
 std::optional<server::Recovered> SimulatedDisk::Force(const storage::Owner& owner, uint64_t seed,
                                                       std::string* problem) {
-  const raft::ClusterId replaced = storage::ClusterOf(Open(owner, seed, problem).recovered);
+  const ClusterId replaced = storage::ClusterOf(Open(owner, seed, problem).recovered);
   Close();
   if (!problem->empty() || !replaced) return std::nullopt;
   host::NodeStart start = StartOf(owner, seed, replaced);
@@ -199,8 +199,7 @@ std::string SimulatedDisk::Judge(const server::Recovered& recovered) const {
                       ", but found after the restart: ", Text(found));
 }
 
-void SimulatedDisk::Write(uint64_t sequence, std::vector<server::Record> records,
-                          raft::Index log_first) {
+void SimulatedDisk::Write(uint64_t sequence, std::vector<server::Record> records, Index log_first) {
   log_first_ = std::max(log_first_, log_first);
   for (const server::Record& record : records) {
     const auto* new_incarnation = std::get_if<raft::NewIncarnation>(&record);
@@ -209,7 +208,7 @@ void SimulatedDisk::Write(uint64_t sequence, std::vector<server::Record> records
   if (!records.empty()) unsynced_.push_back({sequence, std::move(records)});
 }
 
-bool SimulatedDisk::NoteCommitted(raft::Index committed) {
+bool SimulatedDisk::NoteCommitted(Index committed) {
   const bool first = committed_ == hinted_;
   committed_ = std::max(committed_, committed);
   return first && committed_ > hinted_;
@@ -297,7 +296,7 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                         [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
                         [](const server::PieceWritten&) {}, [](const server::Persisted&) {},
                         [](const server::Room&) {}, [](const server::DeadlinePassed&) {},
-                        [](const server::ClientRequest&) {}, [](const server::PeerMessage&) {},
+                        [](const protocol::ClientRequest&) {}, [](const server::PeerMessage&) {},
                         [](const server::PeerConnected&) {}, [](const server::PeerDisconnected&) {},
                         [](const server::TransferLeadership&) {}, [](const server::Stopping&) {},
                         [](const server::Draining&) {}},

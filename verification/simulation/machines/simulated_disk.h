@@ -30,7 +30,7 @@ struct Memory {
   raft::HardState hard_state;
   server::WriterNumber writer_number;
   raft::LogPosition base;
-  std::vector<raft::Term> terms;  // of the entries after `base`
+  std::vector<Term> terms;  // of the entries after `base`
   raft::NewIncarnation new_incarnation;
 
   void Keep(const server::Record& record);
@@ -56,7 +56,7 @@ class SimulatedDisk {
 
   // The incarnation to which the data belongs, including what is written but not synced yet. Zero
   // until a node has been started on the disk.
-  raft::Incarnation incarnation() const { return incarnation_; }
+  Incarnation incarnation() const { return incarnation_; }
   // What was synced, so that the node may have promised it.
   const Memory& durable() const { return durable_; }
   // Entries that are part of a snapshot count too.
@@ -69,10 +69,10 @@ class SimulatedDisk {
   bool open() const { return storage_.log != nullptr; }
 
   // Writes the records of the step `sequence`. The log may drop everything before `log_first`.
-  void Write(uint64_t sequence, std::vector<server::Record> records, raft::Index log_first);
+  void Write(uint64_t sequence, std::vector<server::Record> records, Index log_first);
   // Notes how far the log is known to be committed. Returns true if no hint was waiting to be
   // written before.
-  bool NoteCommitted(raft::Index committed);
+  bool NoteCommitted(Index committed);
   // Writes that hint on its own, without a sync. REQUIRES: the disk is open and idle.
   void WriteHint();
   bool syncing() const { return syncing_ > 0; }
@@ -121,7 +121,7 @@ class SimulatedDisk {
   void Remember(const server::Recovered& recovered);
   // `replaced`: the cluster that the start replaces by a new one.
   host::NodeStart StartOf(const storage::Owner& owner, uint64_t seed,
-                          std::optional<raft::ClusterId> replaced) const;
+                          std::optional<ClusterId> replaced) const;
   absl::Status OpenStorage(host::NodeStart* start);
   void Close();
   void MakeRoom();
@@ -130,7 +130,7 @@ class SimulatedDisk {
   // Returns what is wrong with the recovered data; empty if nothing is.
   std::string Judge(const server::Recovered& recovered) const;
 
-  raft::Incarnation incarnation_;
+  Incarnation incarnation_;
   uint64_t segment_bytes_;
   uint64_t resident_log_bytes_ = 0;
   bool filled_ = false;
@@ -144,9 +144,9 @@ class SimulatedDisk {
   std::deque<Unsynced> unsynced_;
   size_t syncing_ = 0;  // how many of them the current sync covers
   uint64_t syncs_ = 0;  // how many syncs of the file system the current sync takes
-  raft::Index log_first_;
-  raft::Index committed_;
-  raft::Index hinted_;  // written in this boot, on its own or with records
+  Index log_first_;
+  Index committed_;
+  Index hinted_;  // written in this boot, on its own or with records
   std::deque<Work> work_;
 };
 

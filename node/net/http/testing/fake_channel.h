@@ -22,7 +22,7 @@ class PlayedChannel final : public Channel {
     conversation.Receive(bytes);
     conversation.Advance();
   }
-  void Answer(server::ReplyBody body, std::optional<kv::Session> session = std::nullopt) {
+  void Answer(protocol::ReplyBody body, std::optional<protocol::Session> session = std::nullopt) {
     conversation.Answer({.body = std::move(body), .session = session});
     conversation.Advance();
   }
@@ -30,7 +30,7 @@ class PlayedChannel final : public Channel {
 
   Conversation conversation;
   std::string output;
-  std::vector<server::ClientRequest> asked;
+  std::vector<protocol::ClientRequest> asked;
   size_t most_unsent = SIZE_MAX;
   uint64_t max_body_bytes = uint64_t{1} << 20;
 
@@ -43,7 +43,7 @@ class PlayedChannel final : public Channel {
   std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) override {
     return net::AccessNamed(authorization.value_or("admin"));
   }
-  void Submit(server::ClientRequest request, size_t /*bytes*/) override {
+  void Submit(protocol::ClientRequest request, size_t /*bytes*/) override {
     asked.push_back(std::move(request));
   }
   Resume NewResume() override {

@@ -23,19 +23,17 @@ struct Target {
 };
 
 struct LinkContext {
-  bool IsMember(const raft::Member& node) const {
-    return configuration && configuration->Names(node);
-  }
-  bool IsRemoved(const raft::Member& node) const {
+  bool IsMember(const Member& node) const { return configuration && configuration->Names(node); }
+  bool IsRemoved(const Member& node) const {
     return configuration && configuration->HasRemoved(node);
   }
 
-  ConnectionId NewConnection(const raft::NodeId& peer) {
+  ConnectionId NewConnection(const NodeId& peer) {
     last_id = last_id.Next();
     owners.emplace(last_id, peer);
     return last_id;
   }
-  ConnectionId Dial(const raft::NodeId& peer, const Target& target, Purpose purpose) {
+  ConnectionId Dial(const NodeId& peer, const Target& target, Purpose purpose) {
     Call call{NewConnection(peer), target.address, target.endpoint, hello};
     call.hello.to = peer;
     call.hello.purpose = purpose;
@@ -45,11 +43,11 @@ struct LinkContext {
   void End(ConnectionId id) {
     if (owners.erase(id) > 0) output.ends.push_back(id);
   }
-  void Log(log::Level level, std::string text, std::string kind) {
+  void Log(logging::Level level, std::string text, std::string kind) {
     output.notices.push_back({{level, std::move(text)}, std::move(kind)});
   }
   // Logs the state of the connection to `peer`.
-  void LogConnection(const std::string& peer, log::Notice notice) {
+  void LogConnection(const std::string& peer, logging::Notice notice) {
     const std::string kind = notice.subject = "connection to " + peer;
     output.notices.push_back({std::move(notice), kind});
   }
@@ -60,7 +58,7 @@ struct LinkContext {
   MissingPeers missing;
   std::optional<raft::Configuration> configuration;
   ConnectionId last_id;
-  std::map<ConnectionId, raft::NodeId> owners;  // the peer of each open connection
+  std::map<ConnectionId, NodeId> owners;  // the peer of each open connection
   LinkOutput output;
 };
 

@@ -14,7 +14,7 @@ namespace tidemark::net {
 
 // One start of a node. Two that run at the same time may even be the same incarnation.
 struct Process {
-  raft::Member node;
+  Member node;
   raft::BootId boot_id;
   bool operator==(const Process&) const = default;
 };

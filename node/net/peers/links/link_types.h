@@ -29,9 +29,9 @@ struct LinkOptions {
   // What the flags and the program say: versions, node_ids, the two addresses, bootstraps,
   // newest_level and learners. The rest is filled in.
   Hello hello;
-  std::map<raft::NodeId, Address> cluster;  // --cluster
+  std::map<NodeId, Address> cluster;  // --cluster
   // The cluster that this node is to join, and the only one whose messages it takes.
-  std::optional<raft::ClusterId> join;
+  std::optional<ClusterId> join;
   Duration handshake_timeout = kHandshakeTimeout;
 };
 
@@ -54,9 +54,9 @@ struct Route {
   uint8_t version = 0;  // of the frames
 };
 
-// For `kind` see log::Repetitions::Take.
+// For `kind` see logging::Repetitions::Take.
 struct LinkNotice {
-  log::Notice notice;
+  logging::Notice notice;
   std::string kind;
 };
 

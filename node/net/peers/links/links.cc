@@ -12,8 +12,8 @@
 namespace tidemark::net {
 namespace {
 
-std::vector<raft::NodeId> OthersIn(const LinkOptions& options, const raft::NodeId& self) {
-  std::vector<raft::NodeId> others;
+std::vector<NodeId> OthersIn(const LinkOptions& options, const NodeId& self) {
+  std::vector<NodeId> others;
   for (const auto& [name, address] : options.cluster) others.push_back(name);
   std::erase(others, self);
   return others;
@@ -32,7 +32,7 @@ void AddAddress(const std::string& text, std::vector<Address>* addresses) {
 }
 
 // Returns why the answer to a call of `peer` is refused, or an empty string.
-std::string ProblemWithAnswer(const Hello& own, const raft::NodeId& peer, const Hello& theirs,
+std::string ProblemWithAnswer(const Hello& own, const NodeId& peer, const Hello& theirs,
                               const std::string& objection) {
   if (!theirs.refusal.empty()) return theirs.refusal;
   if (theirs.node.id != peer) {
@@ -79,8 +79,8 @@ bool Links::UpdateHello(const View& view) {
   Hello& hello = context_->hello;
   // A node without data already says which cluster it is to join, so that no other one takes it in.
   // Otherwise its directory would belong to that one, and be moved aside at each start.
-  const raft::ClusterId cluster =
-      view.cluster ? view.cluster : context_->options.join.value_or(raft::ClusterId());
+  const ClusterId cluster =
+      view.cluster ? view.cluster : context_->options.join.value_or(ClusterId());
   const bool holds = hello.node == view.node && hello.boot_id == view.boot_id &&
                      (!hello.cluster || hello.cluster == cluster);
   hello.node = view.node;
@@ -103,7 +103,7 @@ Links::Addresses Links::KnownPeers() const {
   for (const auto& [name, address] : context_->options.cluster) known[name].push_back(address);
   const size_t most = known.size() + kMostMembers;
   // A node with data needs hearsay only for members whose addresses are missing or wildcards.
-  const auto is_wanted = [&](const raft::NodeId& name) {
+  const auto is_wanted = [&](const NodeId& name) {
     const auto told = known.find(name);
     if (!configuration) return told != known.end() || known.size() < most;
     return told != known.end() &&
@@ -152,7 +152,7 @@ void Links::ChoosePeers(Time now) {
 }
 
 bool Links::NameMembers() {
-  std::map<raft::NodeId, std::string> members;
+  std::map<NodeId, std::string> members;
   const std::optional<raft::Configuration>& configuration = context_->configuration;
   for (const auto& [name, peer] : peers_) {
     if (view_->removed || !configuration || configuration->Find(name) == nullptr) continue;
@@ -164,7 +164,7 @@ bool Links::NameMembers() {
   return true;
 }
 
-Peer& Links::Meet(const raft::NodeId& name) {
+Peer& Links::Meet(const NodeId& name) {
   std::unique_ptr<Peer>& peer = peers_[name];
   if (peer == nullptr) peer = std::make_unique<Peer>(context_.get(), name, ++met_);
   return *peer;
@@ -221,8 +221,8 @@ std::optional<Route> Links::RouteOf(const server::PeerMessage& message) const {
 }
 
 // A peer may have said hello before it had a cluster.
-std::string ReasonToClose(const raft::Member& caller, const raft::Header& header,
-                          std::optional<raft::ClusterId> join) {
+std::string ReasonToClose(const Member& caller, const raft::Header& header,
+                          std::optional<ClusterId> join) {
   if (header.from != caller) {
     return Concat("it sends messages of another node than ", caller.id, ", which has said hello");
   }

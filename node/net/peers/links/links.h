@@ -69,7 +69,7 @@ class Links {
   std::string DescribeMissing(Time now) const;
 
  private:
-  using Addresses = std::map<raft::NodeId, std::vector<Address>>;
+  using Addresses = std::map<NodeId, std::vector<Address>>;
 
   // Returns whether the connections that were made with the former hello may stay.
   bool UpdateHello(const View& view);
@@ -80,21 +80,21 @@ class Links {
   void ChoosePeers(Time now);
   // Brings the members in the hello up to date. Returns whether they have changed.
   bool NameMembers();
-  Peer& Meet(const raft::NodeId& name);
+  Peer& Meet(const NodeId& name);
   void UpdateDeadline();
 
   const std::unique_ptr<LinkContext> context_;
   std::optional<View> view_;  // the last one, without its pointers
   Membership wanted_;
-  std::map<raft::NodeId, std::unique_ptr<Peer>> peers_;
+  std::map<NodeId, std::unique_ptr<Peer>> peers_;
   uint64_t met_ = 0;  // counts the names
   Time deadline_ = Time::Never();
 };
 
 // Returns why a connection must be closed if a message with `header` arrives on it, or an empty
 // string. `caller` has said hello there, and `join` is that of LinkOptions.
-std::string ReasonToClose(const raft::Member& caller, const raft::Header& header,
-                          std::optional<raft::ClusterId> join);
+std::string ReasonToClose(const Member& caller, const raft::Header& header,
+                          std::optional<ClusterId> join);
 
 }  // namespace tidemark::net
 

@@ -27,14 +27,14 @@ using ::testing::Pair;
 using ::testing::UnorderedElementsAre;
 
 constexpr Duration kSecond = Duration::Millis(1'000);
-const raft::Member kN1{"n1", raft::Incarnation(10)};
-const raft::Member kN2{"n2", raft::Incarnation(20)};
-const raft::Member kOld3{"n3", raft::Incarnation(30)};
-const raft::Member kNew3{"n3", raft::Incarnation(31)};
-const raft::Body kHeartbeat = raft::AppendEntries{.term = raft::Term(1)};
-const raft::Body kAcknowledgement = raft::AppendReply{.term = raft::Term(1)};
+const Member kN1{"n1", Incarnation(10)};
+const Member kN2{"n2", Incarnation(20)};
+const Member kOld3{"n3", Incarnation(30)};
+const Member kNew3{"n3", Incarnation(31)};
+const raft::Body kHeartbeat = raft::AppendEntries{.term = Term(1)};
+const raft::Body kAcknowledgement = raft::AppendReply{.term = Term(1)};
 
-raft::ConfiguredMember MemberAt(const raft::Member& node, const std::string& address) {
+raft::ConfiguredMember MemberAt(const Member& node, const std::string& address) {
   raft::ConfiguredMember member(node);
   member.peer_address = address;
   return member;
@@ -59,9 +59,9 @@ class LinksTest : public ::testing::Test {
     links_->Update(now_, view_);
     Settle();
   }
-  void Configure(std::vector<raft::ConfiguredMember> others, std::vector<raft::Member> removed) {
+  void Configure(std::vector<raft::ConfiguredMember> others, std::vector<Member> removed) {
     others.insert(others.begin(), kN1);
-    configuration_ = {raft::ClusterId(1), std::move(others)};
+    configuration_ = {ClusterId(1), std::move(others)};
     configuration_.removed = {std::move(removed)};
     view_.configuration = &configuration_;
     view_.cluster = configuration_.cluster;
@@ -69,7 +69,7 @@ class LinksTest : public ::testing::Test {
   }
 
   // From now on a new process listens at `host`.
-  Hello& Launch(const raft::Member& node, const std::string& host) {
+  Hello& Launch(const Member& node, const std::string& host) {
     Hello& hello = running_[host] = {};
     hello.node = node;
     hello.boot_id = raft::BootId(++boots_);
@@ -116,7 +116,7 @@ class LinksTest : public ::testing::Test {
       const LinkOutput out = std::exchange(*links_->output(), {});
       for (const server::Input& input : out.inputs) Tell(input);
       for (const LinkNotice& one : out.notices) {
-        if (one.notice.level != log::Level::kDebug) log_ += one.notice.text + "\n";
+        if (one.notice.level != logging::Level::kDebug) log_ += one.notice.text + "\n";
       }
       for (const Call& call : out.calls) Answer(call);
       for (const ConnectionId id : out.ends) {
@@ -145,11 +145,11 @@ class LinksTest : public ::testing::Test {
   }
 
   // The connection that carries such a message; one to nowhere if it is dropped.
-  Open CarrierOf(const raft::Member& to, raft::Body body) {
+  Open CarrierOf(const Member& to, raft::Body body) {
     const std::optional<Route> route = links_->RouteOf({{kN1, to, {}}, std::move(body)});
     return route ? outgoing_.at(route->id) : Open{"nowhere", Purpose::kMessages};
   }
-  std::string Receiver(const raft::Member& to, const raft::Body& body) {
+  std::string Receiver(const Member& to, const raft::Body& body) {
     return CarrierOf(to, body).host;
   }
 
@@ -167,8 +167,8 @@ class LinksTest : public ::testing::Test {
   std::map<ConnectionId, std::string> incoming_;
   std::vector<std::string> called_;
   Call last_call_;
-  std::map<raft::NodeId, raft::Member> core_;  // whom the core takes to be connected
-  raft::PeerInfo info_;                        // what the core was told last
+  std::map<NodeId, Member> core_;  // whom the core takes to be connected
+  raft::PeerInfo info_;            // what the core was told last
   std::string log_;
 };
 
@@ -259,14 +259,14 @@ TEST_F(LinksTest, ARemovedProcessIsToldSoAndGetsNothingOfTheMember) {
   CallFrom("new");
   Launch(kOld3, "old");
   CallFrom("old");
-  EXPECT_EQ(Receiver(kOld3, raft::Removed{raft::Index(7)}), "old");
+  EXPECT_EQ(Receiver(kOld3, raft::Removed{Index(7)}), "old");
   EXPECT_EQ(Receiver(kNew3, kHeartbeat), "new");
 
   Kill("new");
   Pass(kSecond * 5);
   Launch(kNew3, "new");
   Pass(kSecond);
-  for (const raft::Member& to : {kNew3, kOld3, raft::Member{"n3", {}}}) {
+  for (const Member& to : {kNew3, kOld3, Member{"n3", {}}}) {
     EXPECT_EQ(Receiver(to, kHeartbeat), "new");
     EXPECT_EQ(Receiver(to, raft::RequestVote{}), "new");
   }
@@ -345,7 +345,7 @@ TEST_F(LinksTest, ManyProcessesOfOneNameLeaveRoomForTheMember) {
   Configure({MemberAt(kOld3, "old")}, {});
   Start();
   for (uint64_t i = 0; i < 20; ++i) {
-    Launch({"n3", raft::Incarnation(100 + i)}, Concat("x", i));
+    Launch({"n3", Incarnation(100 + i)}, Concat("x", i));
     CallFrom(Concat("x", i));
   }
   Launch(kOld3, "old");
@@ -359,7 +359,7 @@ TEST_F(LinksTest, ManyProcessesThatCannotBeReachedCostFewCalls) {
   Start();
   for (uint64_t i = 0; i < 100; ++i) {
     silent_.insert(Concat("x", i));
-    Launch({"n3", raft::Incarnation(100 + i)}, Concat("x", i));
+    Launch({"n3", Incarnation(100 + i)}, Concat("x", i));
     CallFrom(Concat("x", i));
   }
   EXPECT_LE(outgoing_.size(), 4u);
@@ -377,10 +377,10 @@ TEST_F(LinksTest, AllConnectionsAreReplacedWhenTheHelloBecomesWrong) {
     EXPECT_EQ(Receiver(kOld3, kHeartbeat), "old");
     return !incoming_.contains(in);
   };
-  EXPECT_FALSE(replaces([this] { view_.cluster = raft::ClusterId(1); })) << "its first cluster";
-  EXPECT_TRUE(replaces([this] { view_.cluster = raft::ClusterId(2); }));
+  EXPECT_FALSE(replaces([this] { view_.cluster = ClusterId(1); })) << "its first cluster";
+  EXPECT_TRUE(replaces([this] { view_.cluster = ClusterId(2); }));
   EXPECT_TRUE(replaces([this] { view_.boot_id = raft::BootId(99); }));
-  EXPECT_TRUE(replaces([this] { view_.node.incarnation = raft::Incarnation(11); }));
+  EXPECT_TRUE(replaces([this] { view_.node.incarnation = Incarnation(11); }));
   EXPECT_EQ(last_call_.hello.node, view_.node);
 }
 
@@ -421,7 +421,7 @@ TEST_F(LinksTest, ARemovedNodeCallsNobody) {
 TEST_F(LinksTest, OnlyTheFirstStrangersAreCalledAndOnlyWhileTheyCall) {
   Start();
   for (int i = 99; i >= 0; --i) {
-    Launch({Concat("x", i), raft::Incarnation(1)}, Concat("host", i));
+    Launch({Concat("x", i), Incarnation(1)}, Concat("host", i));
     CallFrom(Concat("host", i));
   }
   EXPECT_EQ(core_.size(), Links::kMostStrangers);
@@ -453,7 +453,7 @@ TEST_F(LinksTest, NobodyNamesMoreMembersThanAClusterHas) {
 TEST_F(LinksTest, ANodeWithoutDataHasToAskAgainWhenTheMembersChange) {
   Configure({MemberAt(kOld3, "old")}, {});
   Launch(kOld3, "old");
-  Launch({"n4", raft::Incarnation(40)}, "d").level = {};
+  Launch({"n4", Incarnation(40)}, "d").level = {};
   Start();
   const ConnectionId of_member = CallFrom("old").id;
   EXPECT_THAT(CallFrom("d").answer.members, ElementsAre(Pair("n3", "old:7412")));

@@ -6,16 +6,16 @@
 
 namespace tidemark::net {
 
-MissingPeers::MissingPeers(Time now, const std::vector<raft::NodeId>& peers) {
-  for (const raft::NodeId& peer : peers) peers_[peer].disconnected_at = now;
+MissingPeers::MissingPeers(Time now, const std::vector<NodeId>& peers) {
+  for (const NodeId& peer : peers) peers_[peer].disconnected_at = now;
 }
 
-void MissingPeers::Connected(const raft::NodeId& peer, bool bootstraps) {
+void MissingPeers::Connected(const NodeId& peer, bool bootstraps) {
   const auto found = peers_.find(peer);
   if (found != peers_.end()) found->second = {.connected = true, .bootstraps = bootstraps};
 }
 
-void MissingPeers::Disconnected(Time now, const raft::NodeId& peer, std::string reason) {
+void MissingPeers::Disconnected(Time now, const NodeId& peer, std::string reason) {
   const auto found = peers_.find(peer);
   if (found == peers_.end()) return;
   if (std::exchange(found->second.connected, false)) found->second.disconnected_at = now;

@@ -14,14 +14,14 @@ namespace tidemark::net {
 class MissingPeers {
  public:
   // Nothing is connected to any of `peers` yet.
-  MissingPeers(Time now, const std::vector<raft::NodeId>& peers);
+  MissingPeers(Time now, const std::vector<NodeId>& peers);
 
   // The next two say nothing of other nodes than `peers`.
 
   // There is a connection to `peer`. `bootstraps`: it would bootstrap a cluster.
-  void Connected(const raft::NodeId& peer, bool bootstraps);
+  void Connected(const NodeId& peer, bool bootstraps);
   // There is no connection to `peer`, for this reason.
-  void Disconnected(Time now, const raft::NodeId& peer, std::string reason);
+  void Disconnected(Time now, const NodeId& peer, std::string reason);
 
   // Returns, for example, "n2 (no connection for 12 s: Connection refused), n3 (it does not
   // bootstrap a cluster)". Returns an empty string if no peer is missing.
@@ -35,7 +35,7 @@ class MissingPeers {
     std::string reason;
   };
 
-  std::map<raft::NodeId, Peer> peers_;
+  std::map<NodeId, Peer> peers_;
 };
 
 }  // namespace tidemark::net

@@ -32,7 +32,7 @@ bool SeeksMember(const server::PeerBody& body) {
 
 }  // namespace
 
-Peer::Peer(LinkContext* context, raft::NodeId name, uint64_t met)
+Peer::Peer(LinkContext* context, NodeId name, uint64_t met)
     : context_(context), name_(std::move(name)), met_(met) {}
 
 Peer::~Peer() = default;
@@ -89,7 +89,7 @@ ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const ConnectionId id = context_->NewConnection(name_);
   if (!heard_.Add(theirs, id)) return id;
   context_->Log(
-      log::Level::kDebug,
+      logging::Level::kDebug,
       Concat(name_, " has connected, and says that others reach it at ", theirs.peer_address),
       Concat("met ", name_));
   std::optional<Address> address = heard_.all().front().address;
@@ -164,10 +164,10 @@ void Peer::Fail(Time now, const Target& target, const std::string& reason) {
   std::string text =
       Concat("no connection to ", name_, " at ", ToString(target.address), ": ", reason);
   if (!links_.empty() && !context_->IsRemoved(links_.front().process().node)) {
-    return context_->Log(log::Level::kDebug, std::move(text), Concat("search for ", name_));
+    return context_->Log(logging::Level::kDebug, std::move(text), Concat("search for ", name_));
   }
-  context_->LogConnection(name_,
-                          {.level = log::Level::kWarning, .text = std::move(text), .recurs = true});
+  context_->LogConnection(
+      name_, {.level = logging::Level::kWarning, .text = std::move(text), .recurs = true});
   context_->missing.Disconnected(now, name_, reason);
 }
 
@@ -203,7 +203,7 @@ bool Peer::LacksMember() const {
   const raft::ConfiguredMember* member =
       context_->configuration ? context_->configuration->Find(name_) : nullptr;
   return std::none_of(links_.begin(), links_.end(), [&](const Link& link) {
-    const raft::Member& node = link.process().node;
+    const Member& node = link.process().node;
     return member != nullptr ? node == member->node : !context_->IsRemoved(node);
   });
 }
@@ -280,10 +280,10 @@ void Peer::TellCore() {
   inputs.emplace_back(server::PeerConnected{link.info()});
   context_->missing.Connected(name_, link.bootstraps());
   const bool removed = context_->IsRemoved(link.process().node);
-  context_->LogConnection(
-      name_,
-      {log::Level::kInfo, Concat("connected to ", name_, " at ", ToString(link.target().address),
-                                 removed ? ", which was removed from the cluster" : "")});
+  context_->LogConnection(name_,
+                          {logging::Level::kInfo,
+                           Concat("connected to ", name_, " at ", ToString(link.target().address),
+                                  removed ? ", which was removed from the cluster" : "")});
 }
 
 // Both are heard, because nobody knows which one has the newer data.
@@ -303,7 +303,7 @@ void Peer::WatchTwins(Time now) {
              heard.address ? ToString(*heard.address) : "an unknown address");
   }
   context_->Log(
-      log::Level::kError,
+      logging::Level::kError,
       Concat("two processes run as ", name_, ", ", places,
              ". If one has a copy of the other's directory, both vote under one name, and "
              "acknowledged writes can be lost. Stop the one that was started by mistake"),
@@ -314,7 +314,7 @@ void Peer::WatchTwins(Time now) {
 std::optional<Route> Peer::RouteOf(const server::PeerMessage& message) const {
   if (links_.empty()) return std::nullopt;
   const Link& best = links_.front();
-  const raft::Member& to = message.header.to;
+  const Member& to = message.header.to;
   const auto addressed = std::find_if(links_.begin(), links_.end(), [&to](const Link& link) {
     return link.process().node.incarnation == to.incarnation;
   });

@@ -21,13 +21,13 @@ namespace tidemark::net {
 class Peer {
  public:
   // Peers with a lower `met` were met earlier.
-  Peer(LinkContext* context, raft::NodeId name, uint64_t met);
+  Peer(LinkContext* context, NodeId name, uint64_t met);
   ~Peer();
 
   uint64_t met() const { return met_; }
   bool calls() const { return heard_.callers() > 0; }
   // The other members, as its last answer has named them.
-  const std::map<raft::NodeId, std::string>& named() const { return named_; }
+  const std::map<NodeId, std::string>& named() const { return named_; }
   // All that are known, the most trusted first.
   std::vector<Address> Addresses() const;
 
@@ -76,10 +76,10 @@ class Peer {
   void WatchTwins(Time now);
 
   LinkContext* const context_;
-  const raft::NodeId name_;
+  const NodeId name_;
   const uint64_t met_;
   Heard heard_;
-  std::map<raft::NodeId, std::string> named_;
+  std::map<NodeId, std::string> named_;
   std::vector<Link> links_;  // the best one first
   ConnectionId reported_;    // the link of which the core knows; zero if there is none
 

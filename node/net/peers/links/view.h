@@ -15,9 +15,9 @@ namespace tidemark::net {
 
 // The pointers are valid until the core's next step.
 struct View {
-  raft::Member node;
+  Member node;
   raft::BootId boot_id;
-  raft::ClusterId cluster;
+  ClusterId cluster;
   bool removed = false;   // this node knows that it is no member any more
   bool had_data = false;  // it has put a directory aside, so its --bootstrap is void
 
