@@ -114,4 +114,12 @@ sh_test(
     ],
 )
 
+# Checks what design.md says about namespaces. It reads the source tree too.
+sh_test(
+    name = "namespaces_test",
+    size = "small",
+    srcs = ["namespaces_test.py"],
+    tags = ["external"],
+)
+
 no_other_tests()
