@@ -42,14 +42,14 @@ class AlarmTest : public ::testing::Test {
 
 TEST_F(AlarmTest, ShortCallsBesideALongOneLeaveNoTimers) {
   alarm_.Set(next_);
-  size_t most = 0;
+  size_t max = 0;
   for (int i = 1; i <= 1'000; ++i) {
     PassUntil(AfterMs(i * 10));
     next_ = std::min(next_, now_ + Duration::Millis(100));
     alarm_.Set(next_);
-    most = std::max(most, timers_.size());
+    max = std::max(max, timers_.size());
   }
-  EXPECT_LE(most, 2u);
+  EXPECT_LE(max, 2u);
   EXPECT_LE(rings_, 110);
 }
 

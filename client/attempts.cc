@@ -12,13 +12,13 @@ namespace {
 
 // The pause before an endpoint is asked again doubles with each failure.
 constexpr Duration kFirstPause = Duration::Millis(20);
-constexpr Duration kLongestPause = Duration::Millis(1'000);
+constexpr Duration kMaxPause = Duration::Millis(1'000);
 // The next endpoint does not wait longer for a look-up or a connection.
-constexpr Duration kPatienceToConnect = Duration::Millis(1'000);
+constexpr Duration kConnectTimeout = Duration::Millis(1'000);
 
 Duration PauseAfter(int failures) {
   constexpr int kDoublings = 6;
-  return std::min(kLongestPause, kFirstPause * (int64_t{1} << std::min(failures, kDoublings)));
+  return std::min(kMaxPause, kFirstPause * (int64_t{1} << std::min(failures, kDoublings)));
 }
 
 }  // namespace
@@ -45,12 +45,12 @@ void Attempts::Add(size_t endpoint, Time now) {
 Time Attempts::EndOfShare(size_t sharers, Time now) const {
   const Time from = std::max(now, plan_.quiet_until);
   const Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
-  return from + std::min(plan_.patience, share);
+  return from + std::min(plan_.attempt_timeout, share);
 }
 
 Time Attempts::NextTurn() const {
   const Asked& last = asked_.back();
-  return last.sent ? next_turn_ : std::min(next_turn_, last.at + kPatienceToConnect);
+  return last.sent ? next_turn_ : std::min(next_turn_, last.at + kConnectTimeout);
 }
 
 std::optional<size_t> Attempts::Next(Time now) {

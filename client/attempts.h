@@ -19,7 +19,7 @@ struct AttemptsPlan {
   Time deadline;                  // for all endpoints together
   // How long the endpoint that was asked last may be silent before the next one is asked as well.
   // It is less if the remaining time would not be enough for all.
-  Duration patience;
+  Duration attempt_timeout;
   // Whether to ask an endpoint again, after a pause, if it failed or could not do it.
   bool repeat = false;
   // Whether an attempt without an answer may still have an effect. If there is one, a refusal by

@@ -14,9 +14,9 @@ namespace tidemark::client {
 namespace {
 
 // How long an endpoint may be silent before the next one is asked as well.
-constexpr Duration kPatience = Duration::Millis(2'000);
+constexpr Duration kTimeout = Duration::Millis(2'000);
 // Is as good as for ever. With more, times in microseconds would overflow.
-constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::hours{24 * 365};
+constexpr std::chrono::milliseconds kMaxTimeout = std::chrono::hours{24 * 365};
 // The least that the core adds to a request of a session.
 constexpr std::string_view kEmptySession = R"(, "session": {})";
 
@@ -90,7 +90,7 @@ void ClientImpl::Start(Call call, std::chrono::milliseconds timeout,
     return thread_.loop()->Post([this, refuse = std::move(callbacks.refuse),
                                  refusal = std::move(refusal)] { Refuse(refuse, refusal); });
   }
-  const auto limit = std::min(timeout.count() > 0 ? timeout : options_.timeout, kLongestTimeout);
+  const auto limit = std::min(timeout.count() > 0 ? timeout : options_.timeout, kMaxTimeout);
   thread_.loop()->Post(
       [this, call = std::move(call), limit,
        pending = Pending{bytes, std::move(session), std::move(callbacks)}]() mutable {
@@ -121,7 +121,7 @@ void ClientImpl::StartNow(Call call, Duration timeout, Pending pending) {
         {Failure::Kind::kUnavailable, "nothing was done, because this client is being destroyed"});
   }
   const Time now = net::Now();
-  call.plan = {EndpointsInOrder(), now + timeout, kPatience, /*repeat=*/true};
+  call.plan = {EndpointsInOrder(), now + timeout, kTimeout, /*repeat=*/true};
   call.plan.then_all = true;
   pending_.emplace(core_.Start(std::move(call), now), std::move(pending));
   CarryOut();

@@ -85,7 +85,7 @@ uint64_t ClientCore::Start(Call call, Time now) {
   running.begun_at = now;
   if (seen) running.token = seen->tokens.back();
   if (seen && seen->tokens.size() > 1) {
-    running.judging.emplace(std::move(seen->tokens));
+    running.validation.emplace(std::move(seen->tokens));
     Judge(&running, now);
   } else {
     Begin(&running, now);
@@ -105,16 +105,16 @@ void ClientCore::Judge(Running* call, Time now) {
 // The session does not take in these replies: its user has not seen them, and they may come from a
 // history that refuses the next token.
 void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
-  TM_ASSERT(call->judging);
+  TM_ASSERT(call->validation);
   if (!result.decided || !HasSeenTheState(result.reply->typed)) {
     result.uncertain = false;  // about the call's own request
     return Finish(call, std::move(result), now);
   }
   ForgetRequests(call);
   BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
-  call->judging->Accepted(result.reply->typed.session.value());
-  if (!call->judging->is_done()) return Judge(call, now);
-  call->call.session->Unite(call->judging->tokens(), accepts_restored_);
+  call->validation->Accepted(result.reply->typed.session.value());
+  if (!call->validation->is_done()) return Judge(call, now);
+  call->call.session->MergeValidated(call->validation->tokens(), accepts_restored_);
   call->attempts.reset();
   Begin(call, now);
 }
@@ -242,8 +242,8 @@ ClientCore::Running* ClientCore::TakeCallOf(uint64_t request) {
 void ClientCore::AppendMembers(const Running& call, Time now, std::string* body) const {
   switch (call.stage) {
     case Stage::kJudges:
-      body->append(call.judging->NextBody(), 1);
-      return AddSession(call.judging->NextToken(), accepts_restored_, body);
+      body->append(call.validation->NextBody(), 1);
+      return AddSession(call.validation->NextToken(), accepts_restored_, body);
     case Stage::kAwaitsClientId:
     case Stage::kGetsClientId:
       body->append(protocol::RequestText(protocol::WriteRequest{protocol::OpenClient{}}), 1);

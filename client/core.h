@@ -78,7 +78,7 @@ struct CallResult {
   std::optional<WriteId> write;
   // The request was not sent, because no node has accepted the session's tokens; `attempts` are
   // those to have them judged.
-  bool judging = false;
+  bool validation = false;
   std::string problem = {};  // that of the call
   std::string once = {};     // the value of this member in the request of `write`
 };
@@ -143,7 +143,7 @@ class ClientCore {
     Time begun_at;
     Stage stage = Stage::kSends;
     std::optional<Attempts> attempts = {};
-    std::optional<Judging> judging = {};
+    std::optional<TokenValidation> validation = {};
     std::optional<Token> token = {};  // goes with the request
     std::optional<WriteId> write = {};
     std::string once = {};  // of `write`; the same in each attempt, whatever the client id is then

@@ -34,47 +34,47 @@ class CoreTest : public ::testing::Test {
  protected:
   // A call that may ask all three endpoints in their order, within 900 ms.
   Call CallFor(std::string body, bool is_write = false) const {
-    return {std::move(body), {{0, 1, 2}, played_.After(900), Duration::Millis(900)}, is_write};
+    return {std::move(body), {{0, 1, 2}, endpoints_.After(900), Duration::Millis(900)}, is_write};
   }
-  CallResult Read() { return played_.Run(CallFor(kRead)); }
-  CallResult Write() { return played_.Run(CallFor(R"({"type": "write"})", true)); }
+  CallResult Read() { return endpoints_.Run(CallFor(kRead)); }
+  CallResult Write() { return endpoints_.Run(CallFor(R"({"type": "write"})", true)); }
   // Gets a client id for later writes.
   void OpenClientId() {
-    played_.Play("n1", {Replies{0, kOpenOk}, Replies{0, kWriteOk}});
+    endpoints_.Play("n1", {Replies{0, kOpenOk}, Replies{0, kWriteOk}});
     EXPECT_TRUE(Write().attempts.decided);
-    played_.TakeSent();
+    endpoints_.TakeSent();
   }
 
-  PlayedEndpoints played_{3};
+  FakeEndpoints endpoints_{3};
 };
 
 // --- Which endpoints are asked, and when ---
 
 TEST_F(CoreTest, OneReplyIsEnough) {
-  played_.Play("n1", {Replies{5, kReadOk}});
+  endpoints_.Play("n1", {Replies{5, kReadOk}});
   const CallResult result = Read();
   EXPECT_TRUE(result.attempts.decided);
   EXPECT_EQ(result.attempts.reply->endpoint, 0u);
   EXPECT_EQ(result.attempts.took, Duration::Millis(5));
-  EXPECT_THAT(played_.TakeSent(), ElementsAre(Concat("0 n1 <- ", kRead)));
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(Concat("0 n1 <- ", kRead)));
   EXPECT_EQ(SummarizeProblems(result.attempts, kWords), "");
 }
 
 TEST_F(CoreTest, TheNextEndpointIsAskedAtOnceWhenOneDisconnects) {
-  played_.Play("n1", {Disconnects{7}});
-  played_.Play("n2", {Replies{5, kReadOk}});
+  endpoints_.Play("n1", {Disconnects{7}});
+  endpoints_.Play("n2", {Replies{5, kReadOk}});
   const CallResult result = Read();
   EXPECT_EQ(result.attempts.reply->endpoint, 1u);
-  EXPECT_EQ(played_.now_ms(), 12);
+  EXPECT_EQ(endpoints_.now_ms(), 12);
   EXPECT_EQ(SummarizeProblems(result.attempts, kWords), "n1 disconnected");
 }
 
 TEST_F(CoreTest, UnreachableEndpointsTakeNoTime) {
-  played_.SetReachable("n1", false);
-  played_.SetReachable("n2", false);
-  played_.Play("n3", {Replies{5, kReadOk}});
+  endpoints_.SetReachable("n1", false);
+  endpoints_.SetReachable("n2", false);
+  endpoints_.Play("n3", {Replies{5, kReadOk}});
   const CallResult result = Read();
-  EXPECT_EQ(played_.now_ms(), 5);
+  EXPECT_EQ(endpoints_.now_ms(), 5);
   EXPECT_EQ(result.attempts.sent, 1);
   EXPECT_EQ(SummarizeProblems(result.attempts, kWords),
             "n1 cannot be reached, n2 cannot be reached");
@@ -83,71 +83,71 @@ TEST_F(CoreTest, UnreachableEndpointsTakeNoTime) {
 TEST_F(CoreTest, SilentEndpointsShareTheTime) {
   const CallResult result = Read();
   EXPECT_FALSE(result.attempts.decided);
-  EXPECT_EQ(played_.now_ms(), 900);
-  EXPECT_THAT(played_.TakeSent(),
+  EXPECT_EQ(endpoints_.now_ms(), 900);
+  EXPECT_THAT(endpoints_.TakeSent(),
               ElementsAre(HasSubstr("0 n1 <- "), HasSubstr("300 n2 <- "), HasSubstr("600 n3 <- ")));
   EXPECT_EQ(DescribeProblems(result.attempts, kWords),
             "n1, n2 and n3 have not answered within 900 ms");
 }
 
 TEST_F(CoreTest, AnEndpointThatFailsLeavesItsShareToOthers) {
-  played_.SetReachable("n2", false);
-  played_.Play("n3", {Replies{5, kReadOk}});
+  endpoints_.SetReachable("n2", false);
+  endpoints_.Play("n3", {Replies{5, kReadOk}});
   EXPECT_EQ(Read().attempts.reply->endpoint, 2u);
-  EXPECT_EQ(played_.now_ms(), 305) << "n1 was silent for its own share";
+  EXPECT_EQ(endpoints_.now_ms(), 305) << "n1 was silent for its own share";
 }
 
 TEST_F(CoreTest, PatienceLimitsTheShare) {
   Call call = CallFor(kRead);
-  call.plan.patience = Duration::Millis(50);
-  played_.Play("n2", {Replies{1, kReadOk}});
-  EXPECT_EQ(played_.Run(std::move(call)).attempts.reply->endpoint, 1u);
-  EXPECT_EQ(played_.now_ms(), 51);
+  call.plan.attempt_timeout = Duration::Millis(50);
+  endpoints_.Play("n2", {Replies{1, kReadOk}});
+  EXPECT_EQ(endpoints_.Run(std::move(call)).attempts.reply->endpoint, 1u);
+  EXPECT_EQ(endpoints_.now_ms(), 51);
 }
 
 // On slow links a reply still counts after the others were asked.
 TEST_F(CoreTest, ALateReplyCountsWhileOthersAreAsked) {
-  played_.Play("n1", {Replies{700, kReadOk}});
+  endpoints_.Play("n1", {Replies{700, kReadOk}});
   const CallResult result = Read();
   EXPECT_EQ(result.attempts.reply->endpoint, 0u);
-  EXPECT_EQ(played_.now_ms(), 700);
+  EXPECT_EQ(endpoints_.now_ms(), 700);
   EXPECT_EQ(SummarizeProblems(result.attempts, kWords), "n2 and n3 did not answer");
 }
 
 TEST_F(CoreTest, AnEndpointThatCannotDoItSendsTheCallOn) {
-  for (const char* name : {"n1", "n2", "n3"}) played_.Play(name, {Replies{1, kNoLeader}});
+  for (const char* name : {"n1", "n2", "n3"}) endpoints_.Play(name, {Replies{1, kNoLeader}});
   const CallResult result = Read();
   EXPECT_FALSE(result.attempts.decided);
   EXPECT_EQ(result.attempts.reply->endpoint, 2u);
-  EXPECT_EQ(played_.now_ms(), 3);
+  EXPECT_EQ(endpoints_.now_ms(), 3);
   EXPECT_TRUE(result.attempts.problems.empty());
 }
 
 TEST_F(CoreTest, RepeatsUntilTheDeadline) {
   Call call = CallFor(kRead);
   call.plan.repeat = true;
-  played_.SetReachable("n2", false);
-  played_.SetReachable("n3", false);
-  played_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "retry_after_ms": 100})"},
-                      Replies{0, kNoLeader}, Replies{0, kReadOk}});
-  EXPECT_TRUE(played_.Run(std::move(call)).attempts.decided);
-  EXPECT_THAT(played_.TakeSent(),
+  endpoints_.SetReachable("n2", false);
+  endpoints_.SetReachable("n3", false);
+  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "retry_after_ms": 100})"},
+                         Replies{0, kNoLeader}, Replies{0, kReadOk}});
+  EXPECT_TRUE(endpoints_.Run(std::move(call)).attempts.decided);
+  EXPECT_THAT(endpoints_.TakeSent(),
               ElementsAre(HasSubstr("0 n1 <- "), HasSubstr("100 n1 <- "), HasSubstr("140 n1 <- ")));
 }
 
 TEST_F(CoreTest, ACancelledCallEndsAtOnce) {
-  played_.CancelAt(400);
+  endpoints_.CancelAt(400);
   const CallResult result = Read();
   EXPECT_TRUE(result.attempts.cancelled);
-  EXPECT_EQ(played_.now_ms(), 400);
+  EXPECT_EQ(endpoints_.now_ms(), 400);
   EXPECT_EQ(result.attempts.sent, 2);
   EXPECT_EQ(DescribeProblems(result.attempts, kWords),
             "stopped waiting for n1 and n2 after 400 ms");
 }
 
 TEST_F(CoreTest, ProblemsOfSeveralKinds) {
-  played_.Play("n1", {Disconnects{1}});
-  played_.SetReachable("n3", false);
+  endpoints_.Play("n1", {Disconnects{1}});
+  endpoints_.SetReachable("n3", false);
   const CallResult result = Read();
   EXPECT_EQ(DescribeProblems(result.attempts, kWords),
             "n2 has not answered within 900 ms, n1 disconnected before it answered, n3 cannot be "
@@ -157,14 +157,14 @@ TEST_F(CoreTest, ProblemsOfSeveralKinds) {
 }
 
 TEST_F(CoreTest, ManyCallsAreInProgressAtOnce) {
-  played_.Play("n1", {Replies{20, kReadOk}, Replies{10, kNoLeader}, Replies{5, kReadOk}});
-  played_.Play("n2", {Replies{1, kReadOk}});
-  const uint64_t first = played_.Start(CallFor(kRead));
-  const uint64_t second = played_.Start(CallFor(kRead));
-  const uint64_t third = played_.Start(CallFor(kRead));
-  EXPECT_EQ(played_.Await(third).attempts.took, Duration::Millis(5));
-  EXPECT_EQ(played_.Await(second).attempts.took, Duration::Millis(11));
-  EXPECT_EQ(played_.Await(first).attempts.took, Duration::Millis(20));
+  endpoints_.Play("n1", {Replies{20, kReadOk}, Replies{10, kNoLeader}, Replies{5, kReadOk}});
+  endpoints_.Play("n2", {Replies{1, kReadOk}});
+  const uint64_t first = endpoints_.Start(CallFor(kRead));
+  const uint64_t second = endpoints_.Start(CallFor(kRead));
+  const uint64_t third = endpoints_.Start(CallFor(kRead));
+  EXPECT_EQ(endpoints_.Await(third).attempts.took, Duration::Millis(5));
+  EXPECT_EQ(endpoints_.Await(second).attempts.took, Duration::Millis(11));
+  EXPECT_EQ(endpoints_.Await(first).attempts.took, Duration::Millis(20));
 }
 
 TEST_F(CoreTest, AnEndpointThatIsFoundGetsItsShareOfTheCallsThatMayAskAll) {
@@ -214,8 +214,8 @@ TEST_F(CoreTest, AnEndpointThatSpeaksAnotherProtocolIsDisconnected) {
 // A request nests 128 levels at most. The reply to a txn has two more around the same value.
 TEST_F(CoreTest, RepliesMayNestDeeperThanRequests) {
   const std::string value = Concat(std::string(126, '['), std::string(126, ']'));
-  played_.Play("n1",
-               {Replies{1, Concat(R"({"type": "txn_ok", "txn": [["r", "x", )", value, "]]}")}});
+  endpoints_.Play("n1",
+                  {Replies{1, Concat(R"({"type": "txn_ok", "txn": [["r", "x", )", value, "]]}")}});
   EXPECT_TRUE(Read().attempts.decided);
 }
 
@@ -246,12 +246,12 @@ TEST_F(CoreTest, RepliesThatNobodyAwaitsAreIgnored) {
 // --- Writes ---
 
 TEST_F(CoreTest, OneClientIdServesAllWrites) {
-  played_.Play("n1", {Replies{5, kOpenOk}, Replies{5, kWriteOk}, Replies{5, kWriteOk}});
-  const uint64_t first = played_.Start(CallFor(R"({"type": "write"})", true));
-  const uint64_t second = played_.Start(CallFor(R"({"type": "delete"})", true));
-  EXPECT_TRUE(played_.Await(first).attempts.decided);
-  EXPECT_EQ(played_.Await(second).write->seq, 2u);
-  EXPECT_THAT(played_.TakeSent(),
+  endpoints_.Play("n1", {Replies{5, kOpenOk}, Replies{5, kWriteOk}, Replies{5, kWriteOk}});
+  const uint64_t first = endpoints_.Start(CallFor(R"({"type": "write"})", true));
+  const uint64_t second = endpoints_.Start(CallFor(R"({"type": "delete"})", true));
+  EXPECT_TRUE(endpoints_.Await(first).attempts.decided);
+  EXPECT_EQ(endpoints_.Await(second).write->seq, 2u);
+  EXPECT_THAT(endpoints_.TakeSent(),
               ElementsAre(R"(0 n1 <- {"type": "open"})",
                           R"(5 n1 <- {"once": {"client": 37, "seq": 1, "key": "00000000000000ab", )"
                           R"("first_unanswered": 1}, "type": "write"})",
@@ -261,75 +261,75 @@ TEST_F(CoreTest, OneClientIdServesAllWrites) {
 
 TEST_F(CoreTest, TheSameWriteGoesToTheNextEndpoint) {
   OpenClientId();
-  played_.Play("n1", {Disconnects{10}});
-  played_.Play("n2", {Replies{20, kWriteOk}});
+  endpoints_.Play("n1", {Disconnects{10}});
+  endpoints_.Play("n2", {Replies{20, kWriteOk}});
   EXPECT_TRUE(Write().attempts.decided);
-  const Lines sent = played_.TakeSent();
+  const Lines sent = endpoints_.TakeSent();
   ASSERT_EQ(sent.size(), 2u);
   EXPECT_EQ(sent[0].substr(sent[0].find('{')), sent[1].substr(sent[1].find('{')));
 }
 
 TEST_F(CoreTest, TheEndpointThatGaveTheClientIdGetsTheWrite) {
-  played_.Play("n2", {Replies{0, kOpenOk}, Replies{0, kWriteOk}});
+  endpoints_.Play("n2", {Replies{0, kOpenOk}, Replies{0, kWriteOk}});
   EXPECT_TRUE(Write().attempts.decided);
-  EXPECT_EQ(played_.now_ms(), 300) << "n1 is silent, and is not waited for again";
+  EXPECT_EQ(endpoints_.now_ms(), 300) << "n1 is silent, and is not waited for again";
 }
 
 TEST_F(CoreTest, WithoutAClientIdNothingIsWritten) {
-  for (const char* name : {"n1", "n2", "n3"}) played_.Play(name, {Replies{1, kNoLeader}});
+  for (const char* name : {"n1", "n2", "n3"}) endpoints_.Play(name, {Replies{1, kNoLeader}});
   const CallResult result = Write();
   EXPECT_EQ(result.write, std::nullopt);
   EXPECT_EQ(ErrorTextIn(result.attempts.reply->typed), "no leader");
-  EXPECT_EQ(played_.TakeSent().size(), 3u);
+  EXPECT_EQ(endpoints_.TakeSent().size(), 3u);
 }
 
 TEST_F(CoreTest, WhenOneWriteGetsNoClientIdTheNextOneTries) {
-  played_.Play("n1", {IsSilent{}, Replies{1, kOpenOk}, Replies{1, kWriteOk}});
+  endpoints_.Play("n1", {IsSilent{}, Replies{1, kOpenOk}, Replies{1, kWriteOk}});
   Call impatient = CallFor(R"({"type": "write"})", true);
-  impatient.plan.deadline = played_.After(100);
+  impatient.plan.deadline = endpoints_.After(100);
   impatient.plan.endpoints = {0};
-  const uint64_t first = played_.Start(std::move(impatient));
-  const uint64_t second = played_.Start(CallFor(R"({"type": "write"})", true));
+  const uint64_t first = endpoints_.Start(std::move(impatient));
+  const uint64_t second = endpoints_.Start(CallFor(R"({"type": "write"})", true));
   Call hasty = CallFor(R"({"type": "write"})", true);
-  hasty.plan.deadline = played_.After(50);
-  const CallResult third = played_.Run(std::move(hasty));
+  hasty.plan.deadline = endpoints_.After(50);
+  const CallResult third = endpoints_.Run(std::move(hasty));
   EXPECT_EQ(DescribeProblems(third.attempts, kWords), "n1 has not answered within 50 ms");
-  EXPECT_EQ(played_.Await(first).write, std::nullopt);
-  EXPECT_TRUE(played_.Await(second).attempts.decided);
-  EXPECT_EQ(played_.now_ms(), 102);
+  EXPECT_EQ(endpoints_.Await(first).write, std::nullopt);
+  EXPECT_TRUE(endpoints_.Await(second).attempts.decided);
+  EXPECT_EQ(endpoints_.now_ms(), 102);
 }
 
 TEST_F(CoreTest, AForgottenClientIdIsReplacedOnce) {
-  played_.Play("n1", {Replies{1, kOpenOk}, Replies{1, kForgotten}, Replies{1, kOpenOk},
-                      Replies{1, kWriteOk}});
+  endpoints_.Play("n1", {Replies{1, kOpenOk}, Replies{1, kForgotten}, Replies{1, kOpenOk},
+                         Replies{1, kWriteOk}});
   EXPECT_FALSE(IsError(Write().attempts.reply->typed));
-  EXPECT_EQ(played_.TakeSent().size(), 4u);
-  played_.Play("n1", {Replies{1, kForgotten}, Replies{1, kOpenOk}, Replies{1, kForgotten}});
+  EXPECT_EQ(endpoints_.TakeSent().size(), 4u);
+  endpoints_.Play("n1", {Replies{1, kForgotten}, Replies{1, kOpenOk}, Replies{1, kForgotten}});
   EXPECT_TRUE(IsForgotten(Write().attempts.reply->typed));
-  EXPECT_EQ(played_.TakeSent().size(), 3u);
+  EXPECT_EQ(endpoints_.TakeSent().size(), 3u);
 }
 
 // It may be the outcome of the first attempt that was forgotten.
 TEST_F(CoreTest, ButNotForAWriteThatWasSentTwice) {
   OpenClientId();
-  played_.Play("n1", {Disconnects{1}});
-  played_.Play("n2", {Replies{1, kForgotten}});
+  endpoints_.Play("n1", {Disconnects{1}});
+  endpoints_.Play("n2", {Replies{1, kForgotten}});
   EXPECT_TRUE(IsForgotten(Write().attempts.reply->typed));
-  EXPECT_EQ(played_.TakeSent().size(), 2u);
+  EXPECT_EQ(endpoints_.TakeSent().size(), 2u);
 }
 
 // The first write shows that the client id is forgotten. The second one may have taken effect under
 // it before that.
 TEST_F(CoreTest, OtherWritesGoOnUnderAForgottenClientId) {
   OpenClientId();
-  played_.Play("n1", {Replies{1, kForgotten}, Replies{2, kNoLeader}, Replies{1, kOpenOk}});
-  played_.Play("n2", {Replies{9, kForgotten}});
-  const uint64_t first = played_.Start(CallFor(R"({"type": "write"})", true));
-  const uint64_t second = played_.Start(CallFor(R"({"type": "delete"})", true));
-  EXPECT_EQ(played_.Await(second).write->seq, 3u);
-  const Lines sent = played_.TakeSent();
+  endpoints_.Play("n1", {Replies{1, kForgotten}, Replies{2, kNoLeader}, Replies{1, kOpenOk}});
+  endpoints_.Play("n2", {Replies{9, kForgotten}});
+  const uint64_t first = endpoints_.Start(CallFor(R"({"type": "write"})", true));
+  const uint64_t second = endpoints_.Start(CallFor(R"({"type": "delete"})", true));
+  EXPECT_EQ(endpoints_.Await(second).write->seq, 3u);
+  const Lines sent = endpoints_.TakeSent();
   EXPECT_THAT(sent[3], HasSubstr(R"(n2 <- {"once": {"client": 37, "seq": 3, )"));
-  played_.core().Cancel(first, played_.Now());
+  endpoints_.core().Cancel(first, endpoints_.Now());
 }
 
 // A write that endpoint 1 has got, and that waits for a connection to endpoint 0, too.
@@ -373,7 +373,7 @@ TEST_F(SlowConnectionTest, AWriteWhoseTimeIsOverIsNotSentAnyMore) {
 
 TEST_F(CoreTest, AWriteThatNoEndpointTookHadNoEffect) {
   OpenClientId();
-  for (const char* name : {"n1", "n2", "n3"}) played_.Play(name, {Replies{1, kNoLeader}});
+  for (const char* name : {"n1", "n2", "n3"}) endpoints_.Play(name, {Replies{1, kNoLeader}});
   EXPECT_FALSE(Write().attempts.uncertain);
 }
 
@@ -381,8 +381,8 @@ TEST_F(CoreTest, AWriteThatNoEndpointTookHadNoEffect) {
 // about that.
 TEST_F(CoreTest, ThatOthersDidNothingDecidesNothing) {
   OpenClientId();
-  played_.Play("n1", {Disconnects{1}});
-  for (const char* name : {"n2", "n3"}) played_.Play(name, {Replies{1, kNoLeader}});
+  endpoints_.Play("n1", {Disconnects{1}});
+  for (const char* name : {"n2", "n3"}) endpoints_.Play(name, {Replies{1, kNoLeader}});
   const CallResult result = Write();
   EXPECT_TRUE(result.attempts.uncertain);
   EXPECT_EQ(result.attempts.reply, std::nullopt);
@@ -393,8 +393,8 @@ TEST_F(CoreTest, ThatOthersDidNothingDecidesNothing) {
 TEST_F(CoreTest, ARefusalByOneNodeSaysNothingAboutOtherCopies) {
   OpenClientId();
   for (const char* refusal : {kNoQuorum, R"({"type": "error", "code": 10})"}) {
-    played_.Play("n1", {IsSilent{}});
-    for (const char* name : {"n2", "n3"}) played_.Play(name, {Replies{1, refusal}});
+    endpoints_.Play("n1", {IsSilent{}});
+    for (const char* name : {"n2", "n3"}) endpoints_.Play(name, {Replies{1, refusal}});
     const CallResult result = Write();
     EXPECT_TRUE(result.attempts.uncertain);
     EXPECT_FALSE(result.attempts.decided);
@@ -405,8 +405,8 @@ TEST_F(CoreTest, ARefusalByOneNodeSaysNothingAboutOtherCopies) {
 // n1 may have handed it over before it disconnected.
 TEST_F(CoreTest, NorAboutTheCopyOfANodeThatHasDisconnected) {
   OpenClientId();
-  played_.Play("n1", {Disconnects{1}});
-  for (const char* name : {"n2", "n3"}) played_.Play(name, {Replies{1, kNoQuorum}});
+  endpoints_.Play("n1", {Disconnects{1}});
+  for (const char* name : {"n2", "n3"}) endpoints_.Play(name, {Replies{1, kNoQuorum}});
   const CallResult result = Write();
   EXPECT_TRUE(result.attempts.uncertain);
   EXPECT_FALSE(result.attempts.decided);
@@ -415,30 +415,30 @@ TEST_F(CoreTest, NorAboutTheCopyOfANodeThatHasDisconnected) {
 
 TEST_F(CoreTest, ARefusalDecidesIfThereIsNoOtherCopy) {
   OpenClientId();
-  played_.Play("n1", {Replies{1, kNoLeader}});
-  played_.Play("n2", {Replies{1, kNoQuorum}});
+  endpoints_.Play("n1", {Replies{1, kNoLeader}});
+  endpoints_.Play("n2", {Replies{1, kNoQuorum}});
   EXPECT_TRUE(Write().attempts.decided);
-  EXPECT_EQ(played_.TakeSent().size(), 2u);
+  EXPECT_EQ(endpoints_.TakeSent().size(), 2u);
 }
 
 TEST_F(CoreTest, ARefusalEndsARead) {
-  played_.Play("n1", {IsSilent{}});
-  played_.Play("n2", {Replies{1, R"({"type": "error", "code": 12})"}});
+  endpoints_.Play("n1", {IsSilent{}});
+  endpoints_.Play("n2", {Replies{1, R"({"type": "error", "code": 12})"}});
   EXPECT_TRUE(Read().attempts.decided);
-  EXPECT_EQ(played_.now_ms(), 301);
+  EXPECT_EQ(endpoints_.now_ms(), 301);
 }
 
 TEST_F(CoreTest, AnUnknownOutcomeIsSettledByTheNextEndpoint) {
   OpenClientId();
-  played_.Play("n1", {Replies{100, kTimedOut}});
-  played_.Play("n2", {Replies{1, kWriteOk}});
+  endpoints_.Play("n1", {Replies{100, kTimedOut}});
+  endpoints_.Play("n2", {Replies{1, kWriteOk}});
   EXPECT_TRUE(Write().attempts.decided);
 }
 
 TEST_F(CoreTest, OfAllRepliesTheUnknownOutcomeIsKept) {
   OpenClientId();
-  played_.Play("n1", {Replies{1, kTimedOut}});
-  for (const char* name : {"n2", "n3"}) played_.Play(name, {Replies{1, kNoLeader}});
+  endpoints_.Play("n1", {Replies{1, kTimedOut}});
+  for (const char* name : {"n2", "n3"}) endpoints_.Play(name, {Replies{1, kNoLeader}});
   const CallResult result = Write();
   EXPECT_TRUE(result.attempts.uncertain);
   EXPECT_EQ(result.attempts.reply->endpoint, 0u);
@@ -449,28 +449,28 @@ class UnsettledTest : public CoreTest {
  protected:
   void SetUp() override {
     OpenClientId();
-    played_.Play("n1", {Replies{100, kWriteOk}});
-    played_.CancelAt(50);
+    endpoints_.Play("n1", {Replies{100, kWriteOk}});
+    endpoints_.CancelAt(50);
     const CallResult result = Write();
     EXPECT_TRUE(result.attempts.uncertain);
     write_ = *result.write;
     call_ = result.call;
-    played_.TakeSent();
+    endpoints_.TakeSent();
   }
   // Asks n2 for the write's fate.
   void AskFate(const std::string& answer) {
-    played_.Play("n2", {Replies{0, answer}});
+    endpoints_.Play("n2", {Replies{0, answer}});
     Call fate = CallFor(R"({"type": "fate"})");
     fate.plan.endpoints = {1};
     fate.settles = write_;
-    EXPECT_TRUE(played_.Run(std::move(fate)).attempts.decided);
-    played_.TakeSent();
+    EXPECT_TRUE(endpoints_.Run(std::move(fate)).attempts.decided);
+    endpoints_.TakeSent();
   }
   // Returns the `first_unanswered` of the next write.
   std::string FirstUnanswered() {
-    played_.Play("n1", {Replies{0, kWriteOk}});
+    endpoints_.Play("n1", {Replies{0, kWriteOk}});
     Write();
-    const std::string sent = played_.TakeSent().at(0);
+    const std::string sent = endpoints_.TakeSent().at(0);
     const size_t at = sent.find("first_unanswered");
     return sent.substr(at + 19, 1);
   }
@@ -483,8 +483,8 @@ TEST_F(UnsettledTest, ItCountsAsUnanswered) { EXPECT_EQ(FirstUnanswered(), "2");
 
 // The cluster keeps the outcome for its fate.
 TEST_F(UnsettledTest, ALateReplyDoesNotSettleIt) {
-  played_.Pass();
-  const std::vector<LateReply> replies = played_.TakeLateReplies();
+  endpoints_.Pass();
+  const std::vector<LateReply> replies = endpoints_.TakeLateReplies();
   ASSERT_EQ(replies.size(), 1u);
   EXPECT_EQ(replies[0].call, call_);
   EXPECT_EQ(replies[0].write, write_);
@@ -495,8 +495,8 @@ TEST_F(UnsettledTest, ALateReplyDoesNotSettleIt) {
 TEST_F(UnsettledTest, ItsFateSettlesIt) {
   AskFate(R"({"type": "fate_ok", "outcome": "cancelled"})");
   EXPECT_EQ(FirstUnanswered(), "3");
-  played_.Pass();
-  EXPECT_TRUE(played_.TakeLateReplies().empty()) << "its outcome is known already";
+  endpoints_.Pass();
+  EXPECT_TRUE(endpoints_.TakeLateReplies().empty()) << "its outcome is known already";
 }
 
 TEST_F(UnsettledTest, ARefusalToTellItsFateDoesNotSettleIt) {
@@ -507,10 +507,10 @@ TEST_F(UnsettledTest, ARefusalToTellItsFateDoesNotSettleIt) {
 TEST_F(UnsettledTest, OnlyTheNewestAreRemembered) {
   Call silent = CallFor(R"({"type": "write"})", true);
   silent.plan.endpoints = {1};
-  silent.plan.deadline = played_.After(1);
-  for (int i = 0; i < 1'000; ++i) played_.Start(Call(silent));
-  played_.Pass();
-  played_.TakeSent();
+  silent.plan.deadline = endpoints_.After(1);
+  for (int i = 0; i < 1'000; ++i) endpoints_.Start(Call(silent));
+  endpoints_.Pass();
+  endpoints_.TakeSent();
   EXPECT_EQ(FirstUnanswered(), "3");
 }
 

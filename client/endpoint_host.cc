@@ -10,25 +10,25 @@ namespace tidemark::client {
 namespace {
 
 // After this time, an endpoint uses its last address instead of waiting for the name server.
-constexpr Duration kPatienceWithNames = Duration::Millis(500);
+constexpr Duration kLookupTimeout = Duration::Millis(500);
 // If no endpoint has served a request for so long, the name may lead to other nodes by now.
 constexpr Duration kDoubtAfter = Duration::Millis(1'000);
 
 // Returns the addresses of each node: one of the family that has most, and perhaps one of the
 // other.
 std::vector<std::vector<net::Endpoint>> ByNode(const std::vector<net::Endpoint>& found) {
-  std::vector<net::Endpoint> most;
+  std::vector<net::Endpoint> max;
   std::vector<net::Endpoint> others;
   for (const net::Endpoint& one : found) {
-    (one.family() == found.front().family() ? most : others).push_back(one);
+    (one.family() == found.front().family() ? max : others).push_back(one);
   }
-  if (most.size() < others.size()) most.swap(others);
+  if (max.size() < others.size()) max.swap(others);
   std::sort(others.begin(), others.end());
   std::vector<std::vector<net::Endpoint>> nodes;
-  for (const net::Endpoint& one : most) {
+  for (const net::Endpoint& one : max) {
     nodes.push_back({one});
     const auto rank = static_cast<size_t>(
-        std::ranges::count_if(most, [&one](const net::Endpoint& other) { return other < one; }));
+        std::ranges::count_if(max, [&one](const net::Endpoint& other) { return other < one; }));
     if (rank < others.size()) nodes.back().push_back(others[rank]);
   }
   return nodes;
@@ -69,7 +69,7 @@ size_t Host::AddEndpoint() {
 
 void Host::Connect(size_t endpoint) {
   const uint64_t connect = ways_.at(endpoint).waits = ++connects_;
-  context_->io.loop->RunAfter(kPatienceWithNames, [this, endpoint, connect] {
+  context_->io.loop->RunAfter(kLookupTimeout, [this, endpoint, connect] {
     const Way& way = ways_.at(endpoint);
     if (way.waits == connect && !way.addresses.empty()) Dial(endpoint, "");
   });

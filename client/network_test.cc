@@ -42,11 +42,11 @@ class HostNameTest : public ::testing::Test {
   // Returns why the client does not connect to the node as `host`.
   std::string WhyNot(const std::string& host) const {
     std::promise<Event> first;
-    bool told = false;
+    bool reported = false;
     net::IoThread thread;
     const std::unique_ptr<Network> network =
         *Network::Create(thread.io(), OptionsFor(host), [&](Event event) {
-          if (!std::exchange(told, true)) first.set_value(std::move(event));
+          if (!std::exchange(reported, true)) first.set_value(std::move(event));
         });
     thread.loop()->Post([&network] { network->Connect(0); });
     const Event event = first.get_future().get();

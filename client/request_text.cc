@@ -20,9 +20,9 @@ namespace {
 constexpr uint32_t kStoreLevel = 2;
 
 std::optional<Duration> DurationOf(std::optional<std::chrono::milliseconds> time) {
-  constexpr int64_t kMostMs = INT64_MAX / 1000;  // the node refuses far less
+  constexpr int64_t kMaxMs = INT64_MAX / 1000;  // the node refuses far less
   if (!time) return std::nullopt;
-  return Duration::Millis(std::clamp<int64_t>(time->count(), -kMostMs, kMostMs));
+  return Duration::Millis(std::clamp<int64_t>(time->count(), -kMaxMs, kMaxMs));
 }
 
 std::optional<protocol::IfBehind> ChoiceOf(std::optional<IfBehind> choice) {
@@ -210,9 +210,9 @@ Call CountingCallOf(const Scan& request, SessionState* session) {
 }
 
 Call CallOf(const Changes& request, SessionState* session) {
-  constexpr Duration kLongestWait = Duration::Millis(60'000);  // after which a node answers anyway
+  constexpr Duration kMaxWait = Duration::Millis(60'000);  // after which a node answers anyway
   Call call{.session = session, .level = kStoreLevel};
-  call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kLongestWait);
+  call.wait = std::clamp(DurationOf(request.max_wait).value_or(Duration{}), {}, kMaxWait);
   call.body = protocol::RequestText(
       protocol::ChangesRequest{.watch = {.key = TextOrNone(request.key),
                                          .prefix = TextOrNone(request.prefix),

@@ -60,7 +60,7 @@ Failure ToFailure(const AttemptsResult& result, const EndpointWords& words,
   if (result.reply) {
     Failure failure{KindOf(result.reply->typed), TextOf(result, words)};
     if (const protocol::Error* const error = ErrorIn(result.reply->typed)) {
-      if (error->reason) failure.reason = protocol::Spelled(*error->reason);
+      if (error->reason) failure.reason = protocol::EnumName(*error->reason);
       failure.key = JsonOrNone(error->key);
       failure.mod_index = error->mod_index;
     }
@@ -96,10 +96,10 @@ std::string ServerOf(const protocol::Served& served) {
   return std::visit([](const auto& by) { return by.served_by; }, served);
 }
 
-std::optional<Meta> MetaOf(const std::optional<protocol::KeyMeta>& told) {
-  if (!told) return std::nullopt;
-  Meta meta{told->mod_index, std::nullopt};
-  if (told->ttl_ms) meta.ttl = std::chrono::milliseconds(*told->ttl_ms);
+std::optional<Meta> MetaOf(const std::optional<protocol::KeyMeta>& reported) {
+  if (!reported) return std::nullopt;
+  Meta meta{reported->mod_index, std::nullopt};
+  if (reported->ttl_ms) meta.ttl = std::chrono::milliseconds(*reported->ttl_ms);
   return meta;
 }
 
@@ -128,7 +128,7 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) 
   const AttemptsResult& attempts = result.attempts;
   TM_ASSERT(!attempts.decided || attempts.reply);
   if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
-  if (result.judging) return ToFailure(attempts, words, "; nothing was written");
+  if (result.validation) return ToFailure(attempts, words, "; nothing was written");
   if (!result.write) {
     Failure failure = ToFailure(attempts, words, "");
     failure.text += "; nothing was written, because the client has no id to write with yet";
@@ -148,7 +148,7 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) 
   if (const auto* txn = Answer<protocol::TxnOk>(attempts)) {
     for (const protocol::TxnOp& op : txn->ops) {
       ok.operations.push_back(
-          {std::string(WordOf(op.kind).name), Json::FromText(op.key), Json::FromText(op.value)});
+          {std::string(LabelOf(op.kind).name), Json::FromText(op.key), Json::FromText(op.value)});
     }
   }
   return ok;
@@ -178,33 +178,34 @@ ReadResult ToReadResult(const CallResult& result, const EndpointWords& words) {
 }
 
 ScanResult ToScanResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const told = Answer<protocol::ScanOk>(result.attempts);
-  if (told == nullptr) return ToFailure(result.attempts, words, "");
+  const auto* const reported = Answer<protocol::ScanOk>(result.attempts);
+  if (reported == nullptr) return ToFailure(result.attempts, words, "");
   ScanOk ok{{},
-            JsonOrNone(told->page.next),
-            told->since.index,
-            ToText(told->since),
-            ServerOf(told->served)};
-  ok.items.reserve(told->page.items.size());
-  for (const protocol::PageItem& item : told->page.items) {
+            JsonOrNone(reported->page.next),
+            reported->since.index,
+            ToText(reported->since),
+            ServerOf(reported->served)};
+  ok.items.reserve(reported->page.items.size());
+  for (const protocol::PageItem& item : reported->page.items) {
     ok.items.push_back({Json::FromText(item.key), JsonOrNone(item.value), MetaOf(item.meta)});
   }
   return ok;
 }
 
 CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const told = Answer<protocol::ScanOk>(result.attempts);
-  if (told == nullptr) return ToFailure(result.attempts, words, "");
-  return Counted{told->page.count, JsonOrNone(told->page.next), told->since.index};
+  const auto* const reported = Answer<protocol::ScanOk>(result.attempts);
+  if (reported == nullptr) return ToFailure(result.attempts, words, "");
+  return Counted{reported->page.count, JsonOrNone(reported->page.next), reported->since.index};
 }
 
 ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words) {
   if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
-  const auto* const told = Answer<protocol::ChangesOk>(result.attempts);
-  if (told == nullptr) return ToFailure(result.attempts, words, "");
-  ChangesOk ok{{}, ToText(told->page.since), told->page.complete, ServerOf(told->served)};
-  ok.changes.reserve(told->page.changes.size());
-  for (const protocol::Change& change : told->page.changes) {
+  const auto* const reported = Answer<protocol::ChangesOk>(result.attempts);
+  if (reported == nullptr) return ToFailure(result.attempts, words, "");
+  ChangesOk ok{
+      {}, ToText(reported->page.since), reported->page.complete, ServerOf(reported->served)};
+  ok.changes.reserve(reported->page.changes.size());
+  for (const protocol::Change& change : reported->page.changes) {
     ok.changes.push_back({change.index, HappeningOf(change.kind), Json::FromText(change.key),
                           JsonOrNone(change.value)});
   }
@@ -222,10 +223,10 @@ FateResult ToFateResult(const CallResult& result, const EndpointWords& words) {
 }
 
 MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words) {
-  const auto* const told = Answer<protocol::MembersOk>(result.attempts);
-  if (told == nullptr) return ToFailure(result.attempts, words, "");
-  MembersOk ok{{}, told->leader, told->changed_at.value(), told->changing};
-  for (const protocol::MemberState& one : told->members) {
+  const auto* const reported = Answer<protocol::MembersOk>(result.attempts);
+  if (reported == nullptr) return ToFailure(result.attempts, words, "");
+  MembersOk ok{{}, reported->leader, reported->changed_at.value(), reported->changing};
+  for (const protocol::MemberState& one : reported->members) {
     ok.members.push_back(
         {one.node, RoleOf(one.role), RoleOf(one.wanted), one.peer_address, one.client_address});
   }

@@ -16,23 +16,24 @@ constexpr char kOpened[] = R"({"type": "open_ok", "client": 37, "key": "00000000
 class ResultsTest : public ::testing::Test {
  protected:
   CallResult Run(bool is_write) {
-    const Duration patience = Duration::Millis(900);
-    return played_.Run({R"({"type": "it"})", {{0, 1, 2}, played_.After(900), patience}, is_write});
+    const Duration timeout = Duration::Millis(900);
+    return endpoints_.Run(
+        {R"({"type": "it"})", {{0, 1, 2}, endpoints_.After(900), timeout}, is_write});
   }
   WriteResult Write() { return ToWriteResult(Run(true), kEndpoints); }
   ReadResult Read() { return ToReadResult(Run(false), kEndpoints); }
   FateResult AskFate() { return ToFateResult(Run(false), kEndpoints); }
   void OpenClientId() {
-    played_.Play("n1", {Replies{0, kOpened}, Replies{0, R"({"type": "write_ok"})"}});
+    endpoints_.Play("n1", {Replies{0, kOpened}, Replies{0, R"({"type": "write_ok"})"}});
     EXPECT_TRUE(std::holds_alternative<WriteOk>(Write()));
   }
   // What becomes of a write that n1 refuses.
   Failure Refused(const std::string& error) {
-    played_.Play("n1", {Replies{0, error}});
+    endpoints_.Play("n1", {Replies{0, error}});
     return std::get<Failure>(Write());
   }
 
-  PlayedEndpoints played_{3};
+  FakeEndpoints endpoints_{3};
 };
 
 TEST_F(ResultsTest, RefusalsByKind) {
@@ -61,7 +62,7 @@ TEST_F(ResultsTest, AWriteThatWasNotSent) {
 TEST_F(ResultsTest, AWriteThatNobodyCanDo) {
   OpenClientId();
   for (const char* name : {"n1", "n2", "n3"}) {
-    played_.Play(name, {Replies{0, R"({"type": "error", "code": 11, "text": "no leader"})"}});
+    endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11, "text": "no leader"})"}});
   }
   const WriteResult result = Write();
   EXPECT_EQ(std::get<Failure>(result).kind, Failure::Kind::kUnavailable);
@@ -79,17 +80,17 @@ TEST_F(ResultsTest, AWriteWhoseOutcomeIsUnknown) {
 
 TEST_F(ResultsTest, AWriteWhoseOutcomeIsForgotten) {
   OpenClientId();
-  played_.Play("n1", {Disconnects{0}});
-  played_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "reason": "outcome_forgotten",
+  endpoints_.Play("n1", {Disconnects{0}});
+  endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "reason": "outcome_forgotten",
                                      "text": "read the key to see"})"}});
   EXPECT_EQ(ErrorText(Write()),
             "it is unknown whether the write took effect: read the key to see (n1 disconnected)");
 }
 
 TEST_F(ResultsTest, Reads) {
-  played_.Play("n1", {Replies{0, R"({"type": "ryw_read_ok", "value": null, "served_by": "n2",
+  endpoints_.Play("n1", {Replies{0, R"({"type": "ryw_read_ok", "value": null, "served_by": "n2",
                                      "explain": {"need": 3}})"},
-                      Replies{0, R"({"type": "error", "code": 20, "served_by": "n3"})"}});
+                         Replies{0, R"({"type": "error", "code": 20, "served_by": "n3"})"}});
   const ReadOk found = std::get<ReadOk>(Read());
   EXPECT_EQ(found.value, Json());
   EXPECT_EQ(found.served_by, "n2");
@@ -101,7 +102,7 @@ TEST_F(ResultsTest, Reads) {
 }
 
 TEST_F(ResultsTest, Members) {
-  played_.Play("n1", {Replies{0, R"({"type": "members_ok", "changed_at": 9, "changing": true,
+  endpoints_.Play("n1", {Replies{0, R"({"type": "members_ok", "changed_at": 9, "changing": true,
       "leader": "n2", "members": [
           {"node": "n1", "role": "voter", "wanted": "none", "peer": "a:1", "client": "a:2"},
           {"node": "n2", "role": "learner"}, {"node": "n3", "role": "none", "wanted": "voter"}]})"}});
@@ -122,7 +123,7 @@ TEST_F(ResultsTest, Members) {
 }
 
 TEST_F(ResultsTest, ATransferNamesTheNewLeader) {
-  played_.Play("n1", {Replies{0, R"({"type": "transfer_leader_ok", "leader": "n3"})"}});
+  endpoints_.Play("n1", {Replies{0, R"({"type": "transfer_leader_ok", "leader": "n3"})"}});
   EXPECT_EQ(std::get<TransferOk>(ToTransferResult(Run(false), kEndpoints)).leader, "n3");
 }
 
@@ -131,8 +132,8 @@ TEST_F(ResultsTest, ATransferWithAnOpenOutcomeMayStillHappen) {
     return std::get<Failure>(ToTransferResult(Run(false), kEndpoints));
   };
   const Replies refuses{0, R"({"type": "error", "code": 22, "text": "n3 has no vote"})"};
-  played_.Play("n1", {refuses, Replies{0, R"({"type": "error", "code": 13})"}, IsSilent{}});
-  played_.Play("n2", {refuses, refuses});
+  endpoints_.Play("n1", {refuses, Replies{0, R"({"type": "error", "code": 13})"}, IsSilent{}});
+  endpoints_.Play("n2", {refuses, refuses});
   EXPECT_FALSE(failure().may_still_happen);
   EXPECT_TRUE(failure().may_still_happen) << "that n2 refuses says nothing about n1";
   EXPECT_TRUE(failure().may_still_happen) << "n1 is silent";
@@ -149,7 +150,7 @@ TEST_F(ResultsTest, AFateWithoutAnAnswerMayStillCancelItsWrite) {
 TEST_F(ResultsTest, Fates) {
   using Outcome = FateOk::Outcome;
   const auto fate = [this](const char* reply) {
-    played_.Play("n1", {Replies{0, reply}});
+    endpoints_.Play("n1", {Replies{0, reply}});
     return std::get<FateOk>(AskFate());
   };
   EXPECT_EQ(fate(R"({"type": "fate_ok", "outcome": "committed", "commit_index": 9})").commit_index,

@@ -69,7 +69,7 @@ void SessionState::Observe(const protocol::Reply& reply, const std::optional<Tok
   known_.Add(std::vector{*token});
 }
 
-void SessionState::Unite(const std::vector<Token>& tokens, bool accepts_restored) {
+void SessionState::MergeValidated(const std::vector<Token>& tokens, bool accepts_restored) {
   const std::lock_guard lock(mutex_);
   known_.Add(tokens);
   for (const Token& token : tokens) known_.GiveUp(token, tokens.back(), accepts_restored);

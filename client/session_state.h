@@ -34,7 +34,7 @@ class SessionState {
   void Observe(const protocol::Reply& reply, const std::optional<Token>& sent,
                bool accepts_restored = false);
   // Nodes have judged that these tokens, ordered by index, belong to one history.
-  void Unite(const std::vector<Token>& tokens, bool accepts_restored = false);
+  void MergeValidated(const std::vector<Token>& tokens, bool accepts_restored = false);
 
   // Continues the session with what another one has seen, too. What this one has seen of other
   // clusters is put aside until a token of theirs is taken over. Returns false if that adds

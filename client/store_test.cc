@@ -56,37 +56,37 @@ class StoreTest : public ::testing::Test {
   template <typename Request>
   uint64_t Start(const Request& request) {
     Call call = CallOf(request, &session_);
-    call.plan = {{0, 1}, played_.After(12'000), Duration::Millis(2'000), /*repeat=*/true};
-    return played_.Start(std::move(call));
+    call.plan = {{0, 1}, endpoints_.After(12'000), Duration::Millis(2'000), /*repeat=*/true};
+    return endpoints_.Start(std::move(call));
   }
   template <typename Request>
   CallResult Run(const Request& request) {
-    return played_.Await(Start(request));
+    return endpoints_.Await(Start(request));
   }
 
   const EndpointWords words_ = {{"n1", "n2"}};
-  PlayedEndpoints played_{2, /*accepts_restored=*/true};
+  FakeEndpoints endpoints_{2, /*accepts_restored=*/true};
   SessionState session_;
 };
 
 // --- Nodes of earlier releases ---
 
 TEST_F(StoreTest, AConditionGoesOnlyToANodeThatKnowsIt) {
-  played_.Play("n1", {Opens(), IsReleased()});
-  played_.Play("n2", {Knows(2), Replies{1, R"({"type": "write_ok", "commit_index": 4})"}});
+  endpoints_.Play("n1", {Opens(), IsReleased()});
+  endpoints_.Play("n2", {Knows(2), Replies{1, R"({"type": "write_ok", "commit_index": 4})"}});
   EXPECT_EQ(ErrorText(ToWriteResult(Run(Write{"x", 1, 0}), words_)), "");
-  EXPECT_THAT(played_.TakeSent(),
+  EXPECT_THAT(endpoints_.TakeSent(),
               ElementsAre(HasSubstr("open"), Status("n1"), Status("n2"),
                           AllOf(HasSubstr("n2 <- "), HasSubstr(R"("if_index": 0)"))));
 }
 
 TEST_F(StoreTest, WithOldNodesAloneEachNewRequestFailsAtOnce) {
-  played_.Play("n1", {Opens(), IsReleased()});
-  played_.Play("n2", {Knows(1)});
+  endpoints_.Play("n1", {Opens(), IsReleased()});
+  endpoints_.Play("n2", {Knows(1)});
   EXPECT_EQ(std::get<Failure>(ToWriteResult(Run(Write{"x", 1, 0}), words_)).text,
             "n1 and n2 run a release that does not know this request, and must be upgraded; "
             "nothing was written");
-  played_.TakeSent();
+  endpoints_.TakeSent();
   Run(Write{.key = "x", .value = 1, .ttl = milliseconds(5)});
   Run(Delete{"x", 3});
   Run(Txn{{{"if_index", "x", 3}}});
@@ -96,42 +96,42 @@ TEST_F(StoreTest, WithOldNodesAloneEachNewRequestFailsAtOnce) {
   Run(RywRead{.key = "x", .if_behind = IfBehind::kWait});
   Run(Scan{});
   Run(Changes{});
-  EXPECT_THAT(played_.TakeSent(), ElementsAre());
-  EXPECT_EQ(played_.now_ms(), 3);
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre());
+  EXPECT_EQ(endpoints_.now_ms(), 3);
 }
 
 TEST_F(StoreTest, CallsShareOneQuestionAndOthersDoNotWaitForIt) {
-  played_.Play("n1", {Knows(2), Finds(), Finds(), Finds()});
+  endpoints_.Play("n1", {Knows(2), Finds(), Finds(), Finds()});
   Start(Read{"a", true});
   Start(Read{"b", true});
   Start(Read{"c"});
-  played_.Pass();
-  EXPECT_THAT(played_.TakeSent(),
+  endpoints_.Pass();
+  EXPECT_THAT(endpoints_.TakeSent(),
               ElementsAre(Status("n1"), HasSubstr(R"("key": "c")"), HasSubstr(R"("key": "a")"),
                           HasSubstr(R"("key": "b")")));
 }
 
 // The node may have been rolled back to the release before.
 TEST_F(StoreTest, ANewConnectionIsAskedAgain) {
-  played_.Play("n1", {Knows(2), Finds(), IsReleased()});
-  played_.Play("n2", {Knows(2), Finds()});
+  endpoints_.Play("n1", {Knows(2), Finds(), IsReleased()});
+  endpoints_.Play("n2", {Knows(2), Finds()});
   Run(Read{"x", true});
-  played_.TakeSent();
-  played_.core().Handle(Disconnected{0, ""}, played_.Now());
+  endpoints_.TakeSent();
+  endpoints_.core().Handle(Disconnected{0, ""}, endpoints_.Now());
   Run(Read{"x", true});
-  EXPECT_THAT(played_.TakeSent(), ElementsAre(Status("n1"), Status("n2"), HasSubstr("n2 <- ")));
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(Status("n1"), Status("n2"), HasSubstr("n2 <- ")));
 }
 
 TEST_F(StoreTest, AWriteWhoseNodesNeverTellTheirLevelHadNoEffect) {
-  played_.Play("n1", {Opens()});
+  endpoints_.Play("n1", {Opens()});
   EXPECT_TRUE(std::holds_alternative<Failure>(ToWriteResult(Run(Write{"x", 1, 0}), words_)));
-  played_.TakeSent();
-  played_.Play("n1", {Knows(2), Finds()});
+  endpoints_.TakeSent();
+  endpoints_.Play("n1", {Knows(2), Finds()});
   EXPECT_TRUE(Run(Read{"x", true}).attempts.decided) << "a lost question is asked again";
 }
 
 TEST_F(StoreTest, ARefusedQuestionIsTheCallsFailure) {
-  played_.Play("n1", {Refuses(10, "access_denied")});
+  endpoints_.Play("n1", {Refuses(10, "access_denied")});
   EXPECT_EQ(std::get<Failure>(ToScanResult(Run(Scan{}), words_)).kind,
             Failure::Kind::kAccessDenied);
 }
@@ -139,59 +139,61 @@ TEST_F(StoreTest, ARefusedQuestionIsTheCallsFailure) {
 // --- Waiting for changes ---
 
 TEST_F(StoreTest, ALongPollIsNoSilence) {
-  played_.Play("n1", {Knows(2), HasNoChanges(29'999)});
+  endpoints_.Play("n1", {Knows(2), HasNoChanges(29'999)});
   EXPECT_EQ(ErrorText(ToChangesResult(Run(Changes{.max_wait = milliseconds(30'000)}), words_)), "");
-  EXPECT_THAT(played_.TakeSent(), ElementsAre(Status("n1"), HasSubstr(R"("max_wait_ms": 29999)")));
+  EXPECT_THAT(endpoints_.TakeSent(),
+              ElementsAre(Status("n1"), HasSubstr(R"("max_wait_ms": 29999)")));
 }
 
 TEST_F(StoreTest, TheNextNodeGetsTheRestOfTheWait) {
-  played_.Play("n1", {Knows(2), Disconnects{24'998}});
-  played_.Play("n2", {Knows(2), HasNoChanges(5'000)});
+  endpoints_.Play("n1", {Knows(2), Disconnects{24'998}});
+  endpoints_.Play("n2", {Knows(2), HasNoChanges(5'000)});
   EXPECT_TRUE(Run(Changes{.max_wait = milliseconds(30'000)}).attempts.decided);
-  EXPECT_THAT(played_.TakeSent().back(), HasSubstr(R"(25000 n2 <- {"max_wait_ms": 5000, )"));
+  EXPECT_THAT(endpoints_.TakeSent().back(), HasSubstr(R"(25000 n2 <- {"max_wait_ms": 5000, )"));
 }
 
 TEST_F(StoreTest, ANodeThatHangsIsLeftAfterTheWait) {
-  played_.Play("n1", {Knows(2), IsSilent{}});
-  played_.Play("n2", {Knows(2), HasNoChanges(1)});
+  endpoints_.Play("n1", {Knows(2), IsSilent{}});
+  endpoints_.Play("n2", {Knows(2), HasNoChanges(1)});
   EXPECT_TRUE(Run(Changes{.max_wait = kWatchPoll}).attempts.decided);
-  EXPECT_THAT(played_.TakeSent().back(), AllOf(HasSubstr("4001 n2"), Not(HasSubstr("max_wait"))));
+  EXPECT_THAT(endpoints_.TakeSent().back(),
+              AllOf(HasSubstr("4001 n2"), Not(HasSubstr("max_wait"))));
 }
 
 // A node that has restarted remembers less than the others.
 TEST_F(StoreTest, WhatOneNodeHasCompactedAnotherMayKnow) {
-  played_.Play("n1", {Knows(2), Refuses(22, "compacted"), Refuses(22, "compacted")});
-  played_.Play("n2", {Knows(2), HasNoChanges(1), Refuses(11, "stale")});
+  endpoints_.Play("n1", {Knows(2), Refuses(22, "compacted"), Refuses(22, "compacted")});
+  endpoints_.Play("n2", {Knows(2), HasNoChanges(1), Refuses(11, "stale")});
   const Changes request{.since = ToText(kParent)};
   EXPECT_EQ(ErrorText(ToChangesResult(Run(request), words_)), "");
   const auto failure = std::get<Failure>(ToChangesResult(Run(request), words_));
   EXPECT_EQ(failure.reason, "compacted");
   EXPECT_EQ(failure.kind, Failure::Kind::kConditionFailed);
-  EXPECT_EQ(played_.now_ms(), 6);
+  EXPECT_EQ(endpoints_.now_ms(), 6);
 }
 
 TEST_F(StoreTest, AReadThatIsToFailIfBehindIsNotRepeated) {
-  played_.Play("n1", {Knows(2), Refuses(11, "behind")});
-  played_.SetReachable("n2", false);
+  endpoints_.Play("n1", {Knows(2), Refuses(11, "behind")});
+  endpoints_.SetReachable("n2", false);
   const ReadResult read =
       ToReadResult(Run(RywRead{.key = "x", .if_behind = IfBehind::kFail}), words_);
   EXPECT_EQ(std::get<Failure>(read).reason, "behind");
-  EXPECT_EQ(played_.now_ms(), 2);
+  EXPECT_EQ(endpoints_.now_ms(), 2);
 }
 
 TEST_F(StoreTest, AMalformedPositionIsNotTakenForNow) {
   EXPECT_EQ(std::get<Failure>(ToChangesResult(Run(Changes{.since = "12"}), words_)).kind,
             Failure::Kind::kInvalid);
-  EXPECT_THAT(played_.TakeSent(), ElementsAre());
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre());
 }
 
 // --- Restored clusters ---
 
 TEST_F(StoreTest, TheTokenOfARestoredClusterReplacesTheOneThatItHasHonoured) {
   session_.TakeOver(kParent);
-  played_.Play("n1", {Finds(kRestored)});
+  endpoints_.Play("n1", {Finds(kRestored)});
   Run(Read{"x"});
-  EXPECT_THAT(played_.TakeSent(), ElementsAre(HasSubstr(R"("accept_restored": true)")));
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(HasSubstr(R"("accept_restored": true)")));
   EXPECT_EQ(session_.seen(), Seen(kRestored));
 }
 
@@ -199,10 +201,10 @@ TEST_F(StoreTest, TheTokenOfARestoredClusterReplacesTheOneThatItHasHonoured) {
 TEST_F(StoreTest, ATokenThatTheRestoredClusterHasNotSeenStays) {
   constexpr Token kLater{kParent.cluster, 30, 2, kParent.stamp};
   session_.TakeOver(kParent);
-  played_.Play("n1", {Finds(kRestored), Refuses(22, "token_lost_history")});
+  endpoints_.Play("n1", {Finds(kRestored), Refuses(22, "token_lost_history")});
   const uint64_t call = Start(Read{"x"});
   session_.TakeOver(kLater);
-  played_.Await(call);
+  endpoints_.Await(call);
   EXPECT_EQ(session_.seen(), Seen({kLater, kRestored}));
   EXPECT_EQ(std::get<Failure>(ToReadResult(Run(Read{"x"}), words_)).kind,
             Failure::Kind::kHistoryLost);
@@ -210,9 +212,9 @@ TEST_F(StoreTest, ATokenThatTheRestoredClusterHasNotSeenStays) {
 
 TEST_F(StoreTest, AParentsTokenIsJudgedWithoutTheIndexOfTheRestoredCluster) {
   session_.TakeOver(Seen({kParent, kRestored}));
-  played_.Play("n1", {Finds(kRestored), Finds(kRestored)});
+  endpoints_.Play("n1", {Finds(kRestored), Finds(kRestored)});
   EXPECT_TRUE(Run(Read{"x"}).attempts.decided);
-  EXPECT_THAT(played_.TakeSent().front(), HasSubstr(R"("last_write_index": 12,)"));
+  EXPECT_THAT(endpoints_.TakeSent().front(), HasSubstr(R"("last_write_index": 12,)"));
   EXPECT_EQ(session_.seen(), Seen(kRestored));
 }
 

@@ -11,10 +11,10 @@
 
 namespace tidemark::client {
 
-class Judging {
+class TokenValidation {
  public:
   // REQUIRES: there are several tokens, ordered as those of Seen.
-  explicit Judging(std::vector<Token> tokens);
+  explicit TokenValidation(std::vector<Token> tokens);
 
   const std::vector<Token>& tokens() const { return tokens_; }
   bool is_done() const { return unjudged_.empty(); }

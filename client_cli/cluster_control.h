@@ -71,11 +71,11 @@ class ClusterControl {
   virtual std::string WhatIsWrong() const { return ""; }
   // Returns the advice that would bring back a leader, for example "`heal` ends the partition";
   // empty if the client knows none.
-  virtual std::string Remedy() const { return ""; }
+  virtual std::string RecoveryHint() const { return ""; }
   // Returns true if nothing can bring back a leader. Remedy then explains why.
   virtual bool IsLost() const { return false; }
   // Returns the nodes that have ended since the last call, one line each.
-  virtual std::vector<std::string> TakeNews() { return {}; }
+  virtual std::vector<std::string> TakeNodeEvents() { return {}; }
 
  protected:
   void AddNode(const std::string& node) { words_.names.push_back(node); }

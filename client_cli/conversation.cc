@@ -56,7 +56,7 @@ Conversation::Conversation(const Flags& flags, NodeLinks* nodes, size_t count, S
       pump_(&calls_, signals, /*interrupt_ends=*/!interactive_),
       caller_(&calls_, &pump_) {}
 
-int Conversation::Run(ClusterControl* cluster, Duration patience,
+int Conversation::Run(ClusterControl* cluster, Duration timeout,
                       std::optional<Duration> request_timeout, bool resumed) {
   if (const absl::Status begun = BeginSession(); !begun.ok()) {
     return CannotStart(MessageOf(begun), kUsage);
@@ -72,7 +72,7 @@ int Conversation::Run(ClusterControl* cluster, Duration patience,
   options.has_prompt = interactive_;
   options.one_command = !flags_.command.empty();
   options.watched = IsTerminal(STDERR_FILENO);
-  options.patience = patience;
+  options.timeout = timeout;
   if (flags_.timeout_ms) options.change_timeout = Duration::Millis(*flags_.timeout_ms);
   options.request_timeout = request_timeout;
   options.on_late_answer = [this] { KeepSession(); };

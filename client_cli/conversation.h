@@ -29,7 +29,7 @@ class Conversation {
 
   // Carries out the commands and returns the client's exit status. A cluster on this machine is
   // made to elect a leader first. `resumed`: it has data of an earlier start.
-  int Run(ClusterControl* cluster, Duration patience, std::optional<Duration> request_timeout,
+  int Run(ClusterControl* cluster, Duration timeout, std::optional<Duration> request_timeout,
           bool resumed);
 
  private:

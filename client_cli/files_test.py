@@ -11,7 +11,7 @@ import urllib.request
 from pathlib import Path
 
 CLIENT = "client_cli/client_cli"
-PATIENCE_S = 90
+TIMEOUT_S = 90
 ROWS = [{"key": "a", "value": {"}": ["]", 1]}}, {"key": "b", "value": None}]
 
 
@@ -40,7 +40,7 @@ class Node:
 
     def send(self, method, path, body):
         request = urllib.request.Request(f"http://{self.http}{path}", body.encode(), {"Content-Type": "application/json"}, method=method)
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=PATIENCE_S).close()
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=TIMEOUT_S).close()
 
     def rows(self):
         return [json.loads(line) for line in self.client("export").splitlines()]
@@ -64,7 +64,7 @@ class Formats(unittest.TestCase):
     def test_a_lifetime_is_a_whole_number_however_it_is_spelled(self):
         for ttl in "3600000.0", "3.6e6", "36E+5":
             self.node.client("import", given=f'{{"key": "a", "value": 1, "ttl_ms": {ttl}}}')
-            self.assertAlmostEqual(self.node.rows()[0]["ttl_ms"], 3_600_000, delta=PATIENCE_S * 1000)
+            self.assertAlmostEqual(self.node.rows()[0]["ttl_ms"], 3_600_000, delta=TIMEOUT_S * 1000)
         for ttl in "1.5", "0.0", "-1.0", "1e300", '"5"':
             self.node.client("import", given=f'{{"key": "a", "value": 1, "ttl_ms": {ttl}}}', status=1)
             self.assertIn("ttl_ms must be a whole number", self.node.errors)

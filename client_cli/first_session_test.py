@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 PROMPT = r"n\d @\d+> "
-PATIENCE_S = 30
+TIMEOUT_S = 30
 
 
 def without_times(text):
@@ -37,7 +37,7 @@ class FirstSessionTest(unittest.TestCase):
     def until_prompt(self):
         shown = ""
         while not re.search(rf"\n{PROMPT}\Z", shown):
-            self.assertTrue(select.select([self.terminal], [], [], PATIENCE_S)[0], shown)
+            self.assertTrue(select.select([self.terminal], [], [], TIMEOUT_S)[0], shown)
             shown += os.read(self.terminal, 4096).decode(errors="replace").replace("\r", "")
         return shown
 

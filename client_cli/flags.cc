@@ -70,7 +70,7 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       "Without --connect: a cluster on this machine, which stops with the client";
   app->add_option("--nodes", flags->nodes,
                   "How many nodes to start: n1, n2, … [3, or those in --data-dir]")
-      ->check(CLI::Range(1, kMostFounders))
+      ->check(CLI::Range(1, kMaxFounders))
       ->group(group);
   app->add_option(
          "--data-dir", flags->data_dir,
@@ -179,7 +179,7 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   words.reserve(command.size());
   for (const std::string& word : command) words.push_back({word});
   const std::vector<std::string> behind =
-      TakeOptionsBehind(&words, [&app](const std::string& name) -> std::optional<size_t> {
+      TakeTrailingOptions(&words, [&app](const std::string& name) -> std::optional<size_t> {
         const CLI::Option* const option = app.get_option_no_throw(name);
         // These would end the client with status 0, and the command would not be carried out.
         const bool ends = option == app.get_help_ptr() || option == app.get_version_ptr();

@@ -11,7 +11,7 @@ namespace tidemark::cli {
 
 // Of a new cluster on this machine.
 inline constexpr int kDefaultNodes = 3;
-inline constexpr int kMostFounders = 7;
+inline constexpr int kMaxFounders = 7;
 
 struct Flags {
   // A cluster that runs already.

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 LOCAL = ["client_cli/client_cli", "--node=client_cli/testing/patient_node.sh", "--nodes=1", "--timeout-ms=60000"]
-PATIENCE_S = 90
+TIMEOUT_S = 90
 PROMPT = r"(n1|127\.0\.0\.1:\d+) @\d+> \Z"
 
 WORD_LEFT = ["\x1b[1;5D", "\x1b[1;3D", "\x1b[1;9D", "\x1b[5D", "\x1bO5D", "\x1bOd", "\x1b\x1b[D", "\x1b\x1bOD", "\x1bb"]
@@ -42,7 +42,7 @@ class Prompt(unittest.TestCase):
     def until(self, pattern: str) -> str:
         shown = ""
         while not re.search(pattern, shown):
-            self.assertTrue(select.select([self.terminal], [], [], PATIENCE_S)[0], shown)
+            self.assertTrue(select.select([self.terminal], [], [], TIMEOUT_S)[0], shown)
             shown += os.read(self.terminal, 4096).decode(errors="replace")
         return shown
 

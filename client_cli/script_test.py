@@ -11,7 +11,7 @@ from pathlib import Path
 
 CLIENT = "client_cli/client_cli"
 LOCAL = [CLIENT, "--node=client_cli/testing/patient_node.sh", "--timeout-ms=60000"]
-PATIENCE_S = 90
+TIMEOUT_S = 90
 
 
 class Case(unittest.TestCase):
@@ -195,12 +195,12 @@ class PlayedNode:
     def __init__(self, case: Case) -> None:
         self.case = case
         self.server = case.enterContext(socket.create_server(("127.0.0.1", 0)))
-        self.server.settimeout(PATIENCE_S)
+        self.server.settimeout(TIMEOUT_S)
         self.endpoint = f"127.0.0.1:{self.server.getsockname()[1]}"
 
     def accept(self, name: str) -> None:
         self.connection = self.case.enterContext(self.server.accept()[0])
-        self.connection.settimeout(PATIENCE_S)
+        self.connection.settimeout(TIMEOUT_S)
         self.lines = self.case.enterContext(self.connection.makefile())
         self.reply(self.receive(), {"type": "status_ok", "node_id": name})
 
@@ -227,8 +227,8 @@ class ReadAhead(Case):
         """Sends a read of each key, and answers the first one, which goes alone, at index 10."""
         self.node, self.other = PlayedNode(self), PlayedNode(self)
         command = [CLIENT, "--connect", f"{self.node.endpoint},{self.other.endpoint}", "--raw", *flags]
-        patience = [] if "--timeout-ms" in flags else ["--timeout-ms", "600000"]
-        client = subprocess.Popen([*command, *patience], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        timeout_flags = [] if "--timeout-ms" in flags else ["--timeout-ms", "600000"]
+        client = subprocess.Popen([*command, *timeout_flags], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.client = self.enterContext(client)
         self.addCleanup(self.client.kill)
         self.send(keys)

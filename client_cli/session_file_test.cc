@@ -40,7 +40,7 @@ class Sharer {
         Concat(R"({"type": "read_ok", "value": 1, "session": {"cluster": "9f3a1c20", "index": )",
                index, R"(, "term": 2, "stamp": ")", stamp, R"("}})"));
     const std::optional<client::Seen> seen = session_.seen();
-    if (seen) session_.Unite(seen->tokens);
+    if (seen) session_.MergeValidated(seen->tokens);
     session_.Observe(reply, seen ? std::optional(seen->tokens.back()) : std::nullopt);
   }
   // Takes in a reply of a cluster that was restored from the session's.

@@ -12,15 +12,15 @@ import unittest
 from pathlib import Path
 
 CLIENT = "client_cli/client_cli"
-PATIENT = ["--timeout-ms", "60000"]
-LOCAL = [CLIENT, "--node=client_cli/testing/patient_node.sh", *PATIENT]
-PATIENCE_S = 90
+LONG_TIMEOUT = ["--timeout-ms", "60000"]
+LOCAL = [CLIENT, "--node=client_cli/testing/patient_node.sh", *LONG_TIMEOUT]
+TIMEOUT_S = 90
 
 
 def read_until(descriptor: int, end: str) -> str:
     shown = b""
     while end.encode() not in shown:
-        more = os.read(descriptor, 4096) if select.select([descriptor], [], [], PATIENCE_S)[0] else b""
+        more = os.read(descriptor, 4096) if select.select([descriptor], [], [], TIMEOUT_S)[0] else b""
         if not more:
             raise AssertionError(f"no {end!r} in {shown!r}")
         shown += more
@@ -105,7 +105,7 @@ class Served(Case):
 
     def command(self, *words: str) -> list[str]:
         connect = [] if "--connect" in words else ["--connect", ",".join(self.endpoints)]
-        return [CLIENT, *connect, *([] if "--timeout-ms" in words else PATIENT), *words]
+        return [CLIENT, *connect, *([] if "--timeout-ms" in words else LONG_TIMEOUT), *words]
 
     def client(self, *words: str, status: int = 0, given: str = "") -> subprocess.CompletedProcess:
         done = subprocess.run(self.command(*words), input=given, capture_output=True, text=True, check=False)

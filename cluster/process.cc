@@ -20,7 +20,7 @@ namespace {
 
 constexpr size_t kReadBytes = size_t{1} << 16;
 // Of a line without an end, no more than this is read: it would fill the memory.
-constexpr size_t kLongestLine = size_t{64} << 20;
+constexpr size_t kMaxLine = size_t{64} << 20;
 // How long a process that has ended may leave its last lines with another one: `tee`, for example,
 // or whatever else a script has put between us and the program.
 constexpr Duration kLastLines = Duration::Millis(500);
@@ -42,9 +42,9 @@ class Countdown {
 };
 
 // Waits until there is something to read, or its end. Returns false if there is neither after
-// `patience`.
-bool AwaitReadable(int fd, Duration patience) {
-  Countdown countdown(patience);
+// `timeout`.
+bool AwaitReadable(int fd, Duration timeout) {
+  Countdown countdown(timeout);
   pollfd readable = {fd, POLLIN, 0};
   int got;
   do {
@@ -140,7 +140,7 @@ bool Process::TryToRead() {
 }
 
 int Process::ReadableFd() const {
-  return UnfinishedLine().size() > kLongestLine ? -1 : child_.stdout_fd;
+  return UnfinishedLine().size() > kMaxLine ? -1 : child_.stdout_fd;
 }
 
 std::optional<std::string_view> Process::NextLine() {
@@ -150,9 +150,9 @@ std::optional<std::string_view> Process::NextLine() {
   return line;
 }
 
-bool Process::Await(Duration patience) {
+bool Process::Await(Duration timeout) {
   if (ended_) return true;
-  Countdown countdown(patience);
+  Countdown countdown(timeout);
   while (true) {
     pollfd fds[3] = {{ReadableFd(), POLLIN, 0},
                      {end_fd_, POLLIN, 0},
@@ -177,10 +177,10 @@ void Process::DoIo() {
   ReadSome();
 }
 
-ExitStatus Process::Reap(Duration patience) {
+ExitStatus Process::Reap(Duration timeout) {
   if (exit_) return *exit_;
   // If the kernel is too old to tell when it ends, waits without a limit.
-  if (end_fd_ >= 0 && !AwaitReadable(end_fd_, patience)) return Kill();
+  if (end_fd_ >= 0 && !AwaitReadable(end_fd_, timeout)) return Kill();
   return WaitForEnd();
 }
 

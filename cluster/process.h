@@ -57,17 +57,17 @@ class Process {
   // stdout or has ended.
   bool output_ended() const { return ended_ && taken_ == read_.size(); }
 
-  // Waits until there is something new to read (returns true) or `patience` of real time has passed
+  // Waits until there is something new to read (returns true) or `timeout` of real time has passed
   // (returns false). Writes pending bytes meanwhile.
-  bool Await(Duration patience);
+  bool Await(Duration timeout);
 
   // For callers with a poll() of their own: AddTo adds this process's descriptors, and DoIo, called
   // after poll(), reads and writes what is possible without blocking.
   void AddTo(std::vector<pollfd>* fds) const;
   void DoIo();
 
-  // Waits until the process has ended, and kills it after `patience` of real time.
-  ExitStatus Reap(Duration patience);
+  // Waits until the process has ended, and kills it after `timeout` of real time.
+  ExitStatus Reap(Duration timeout);
   ExitStatus Kill();
 
   // Send SIGSTOP and SIGCONT.

@@ -22,7 +22,7 @@
 namespace tidemark::cluster {
 namespace {
 
-constexpr Duration kPatience = Duration::Millis(20'000);
+constexpr Duration kTimeout = Duration::Millis(20'000);
 
 std::unique_ptr<Process> Shell(const std::string& script, const std::string& stderr_file = "") {
   auto process = Process::Spawn({{"sh", "-c", script}, stderr_file});
@@ -35,7 +35,7 @@ std::string NextLine(Process* process) {
   while (true) {
     if (auto line = process->NextLine()) return std::string(*line);
     if (process->output_ended()) return "(end)";
-    if (!process->Await(kPatience)) return "(nothing)";
+    if (!process->Await(kTimeout)) return "(nothing)";
   }
 }
 
@@ -71,14 +71,14 @@ TEST(Process, SpeaksInLines) {
   EXPECT_EQ(NextLine(cat->get()), "two");
   (*cat)->CloseStdin();
   EXPECT_EQ(NextLine(cat->get()), "(end)");
-  EXPECT_EQ((*cat)->Reap(kPatience), (ExitStatus{0, 0}));
+  EXPECT_EQ((*cat)->Reap(kTimeout), (ExitStatus{0, 0}));
 }
 
 TEST(Process, JoinsPiecesAndTheRestIsALineOnlyAtTheEnd) {
   const std::unique_ptr<Process> cat = Shell("cat");
   const auto send = [&cat](const std::string& bytes, const std::string& unfinished) {
     cat->Write(bytes);
-    while (cat->UnfinishedLine() != unfinished) ASSERT_TRUE(cat->Await(kPatience));
+    while (cat->UnfinishedLine() != unfinished) ASSERT_TRUE(cat->Await(kTimeout));
   };
   send("one\n\ntw", "one\n\ntw");
   EXPECT_EQ(cat->NextLine(), "one");
@@ -112,8 +112,8 @@ TEST(Process, SaysWhyAFileCannotRun) {
 }
 
 TEST(Process, TellsHowItEnded) {
-  EXPECT_EQ(Shell("exit 3")->Reap(kPatience), (ExitStatus{3, 0}));
-  EXPECT_EQ(Shell("kill -ABRT $$")->Reap(kPatience), (ExitStatus{0, SIGABRT}));
+  EXPECT_EQ(Shell("exit 3")->Reap(kTimeout), (ExitStatus{3, 0}));
+  EXPECT_EQ(Shell("kill -ABRT $$")->Reap(kTimeout), (ExitStatus{0, SIGABRT}));
   EXPECT_EQ((ExitStatus{3, 0}).ToString(), "exited with status 3");
   EXPECT_EQ((ExitStatus{0, SIGABRT}).ToString(), "was killed by signal 6 (Aborted)");
 }
@@ -148,7 +148,7 @@ TEST(Process, ItsOutputEndsWithItAlthoughAChildKeepsItsStdout) {
   const pid_t grandchild = static_cast<pid_t>(std::atoi(NextLine(shell.get()).c_str()));
   EXPECT_EQ(NextLine(shell.get()), "last");
   EXPECT_EQ(NextLine(shell.get()), "(end)");
-  EXPECT_EQ(shell->Reap(kPatience), (ExitStatus{3, 0}));
+  EXPECT_EQ(shell->Reap(kTimeout), (ExitStatus{3, 0}));
   EXPECT_TRUE(Ends(grandchild));
 }
 
@@ -185,16 +185,16 @@ TEST(Process, TenMebibytesBothWaysDoNotDeadlock) {
   const std::string line(1023, 'x');
   for (size_t i = 0; i < kLines; ++i) (*cat)->Write(line + "\n");
   (*cat)->CloseStdin();
-  size_t came = 0;
-  while (NextLine(cat->get()) == line) ++came;
-  EXPECT_EQ(came, kLines);
-  EXPECT_EQ((*cat)->Reap(kPatience), (ExitStatus{0, 0}));
+  size_t received = 0;
+  while (NextLine(cat->get()) == line) ++received;
+  EXPECT_EQ(received, kLines);
+  EXPECT_EQ((*cat)->Reap(kTimeout), (ExitStatus{0, 0}));
 }
 
 TEST(Process, WritingToTheDeadIsHarmless) {
   auto shell = Shell("exit 0");
   EXPECT_EQ(NextLine(shell.get()), "(end)");
-  shell->Reap(kPatience);
+  shell->Reap(kTimeout);
   shell->Write("anybody?\n");
   shell->Write("no?\n");
 }
@@ -208,7 +208,7 @@ TEST(Process, ItsStderrGoesToAFile) {
   ASSERT_TRUE(dir.ok());
   const std::string file = dir->path() + "/err";
   for (const char* word : {"one", "two"})
-    Shell(Concat("echo ", word, " >&2"), file)->Reap(kPatience);
+    Shell(Concat("echo ", word, " >&2"), file)->Reap(kTimeout);
   EXPECT_EQ(*ReadWholeFile(file), "one\ntwo\n");
 }
 
@@ -230,7 +230,7 @@ TEST(TempDir, IsGoneAtTheEndWithEverythingInIt) {
     auto dir = TempDir::Create();
     ASSERT_TRUE(dir.ok());
     path = dir->path();
-    Shell(Concat("mkdir ", path, "/a && touch ", path, "/a/b"))->Reap(kPatience);
+    Shell(Concat("mkdir ", path, "/a && touch ", path, "/a/b"))->Reap(kTimeout);
     EXPECT_EQ(access((path + "/a/b").c_str(), F_OK), 0);
   }
   EXPECT_NE(access(path.c_str(), F_OK), 0);

@@ -25,8 +25,7 @@ int PollMs(Duration span) {
 
 }  // namespace
 
-RealWorld::RealWorld(WorldOptions options)
-    : World(options, options.patience), epoch_(SteadyNow()) {}
+RealWorld::RealWorld(WorldOptions options) : World(options, options.timeout), epoch_(SteadyNow()) {}
 
 Time RealWorld::Now() const { return Time{(SteadyNow() - epoch_).us}; }
 

@@ -39,7 +39,7 @@ std::string MarkerText(const fs::path& name, const struct stat& dir) {
 }
 
 // Prepares `dir`, which is going to be called `name`.
-bool Furnish(const fs::path& dir, const fs::path& name) {
+bool Populate(const fs::path& dir, const fs::path& name) {
   struct stat found = {};
   return lstat(dir.c_str(), &found) == 0 && mkdir((dir / kFiles).c_str(), 0700) == 0 &&
          symlink(MarkerText(name, found).c_str(), (dir / kMarker).c_str()) == 0;
@@ -112,7 +112,7 @@ absl::StatusOr<TempDir> TempDir::Create() {
     const int lock = Lock(unlocked);
     const std::string path = Concat(base, "/", kLocked, getpid(), ".",
                                     std::string_view(unlocked).substr(unlocked.size() - 6));
-    if (lock < 0 || !Furnish(unlocked, fs::path(path).filename()) ||
+    if (lock < 0 || !Populate(unlocked, fs::path(path).filename()) ||
         std::rename(unlocked.c_str(), path.c_str()) != 0) {
       const int error = errno;
       if (lock >= 0) close(lock);

@@ -20,21 +20,21 @@ namespace fs = std::filesystem;
 
 // Returns the path of a directory whose owner was killed before it could remove it.
 std::string LeftByTheKilled() {
-  int told[2];
-  EXPECT_EQ(pipe(told), 0);
+  int reported[2];
+  EXPECT_EQ(pipe(reported), 0);
   const pid_t pid = fork();
   if (pid == 0) {
     TempDir dir = *TempDir::Create();
     std::ofstream(dir.path() + "/file") << "x";
-    [[maybe_unused]] const ssize_t wrote = write(told[1], dir.path().data(), dir.path().size());
+    [[maybe_unused]] const ssize_t wrote = write(reported[1], dir.path().data(), dir.path().size());
     raise(SIGKILL);
   }
   waitpid(pid, nullptr, 0);
   std::string path(4096, '\0');
-  const ssize_t got = read(told[0], path.data(), path.size());
+  const ssize_t got = read(reported[0], path.data(), path.size());
   path.resize(got > 0 ? static_cast<size_t>(got) : 0);
-  close(told[0]);
-  close(told[1]);
+  close(reported[0]);
+  close(reported[1]);
   return path;
 }
 

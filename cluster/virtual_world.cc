@@ -13,7 +13,7 @@ namespace tidemark::cluster {
 namespace {
 
 constexpr std::string_view kHarness = "harness";
-constexpr Duration kInitPatience = Duration::Millis(10'000);
+constexpr Duration kInitTimeout = Duration::Millis(10'000);
 
 // Each start of each node gets a seed of its own, so that two incarnations never draw the same
 // random numbers.
@@ -40,7 +40,7 @@ absl::Status BrokenClock(const std::string& name, std::string_view what, std::st
 }  // namespace
 
 // Time passes during Init only if a node holds its answer back, as ours does with --maelstrom.
-VirtualWorld::VirtualWorld(WorldOptions options) : World(std::move(options), kInitPatience) {}
+VirtualWorld::VirtualWorld(WorldOptions options) : World(std::move(options), kInitTimeout) {}
 
 std::vector<std::string> VirtualWorld::ClockArguments(const Node& node) const {
   return {"--clock=virtual", Concat("--seed=", SeedOf(options_.seed, node.name, node.starts))};
@@ -123,9 +123,9 @@ absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
       NoteExit(node);
       return absl::OkStatus();
     }
-    if (!node.process->Await(options_.patience)) {
+    if (!node.process->Await(options_.timeout)) {
       return GiveUp(node, absl::UnavailableError(Concat(
-                              node.name, " has said nothing for ", options_.patience.ToMillis(),
+                              node.name, " has said nothing for ", options_.timeout.ToMillis(),
                               " ms of real time; it was asked to advance")));
     }
   }

@@ -65,8 +65,8 @@ absl::Status CheckNodeName(const std::string& name) {
              " is not a valid name for a node: its folder has the same name"));
 }
 
-World::World(WorldOptions options, Duration init_patience)
-    : options_(std::move(options)), network_(options_.delay), init_patience_(init_patience) {}
+World::World(WorldOptions options, Duration init_timeout)
+    : options_(std::move(options)), network_(options_.delay), init_timeout_(init_timeout) {}
 
 absl::Status World::Start(const std::string& name, const std::vector<std::string>& args) {
   if (absl::Status valid = CheckNodeName(name); !valid.ok()) return valid;
@@ -115,7 +115,7 @@ absl::Status World::Init(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (absl::Status sent = Send(name, InitLine(name, NamesFor(name))); !sent.ok()) return sent;
   }
-  const Time limit = Now() + init_patience_;
+  const Time limit = Now() + init_timeout_;
   for (const std::string& name : names) {
     if (absl::Status status = AwaitInitOk(name, seen_before, limit); !status.ok()) return status;
   }
@@ -253,7 +253,7 @@ void World::Route(const Node& node, std::string_view to, std::string_view line) 
 }
 
 void World::NoteExit(Node& node) {
-  seen_.push_back(Exit{Now(), node.name, node.process->Reap(options_.patience)});
+  seen_.push_back(Exit{Now(), node.name, node.process->Reap(options_.timeout)});
   node.process.reset();
 }
 

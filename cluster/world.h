@@ -48,7 +48,7 @@ struct WorldOptions {
   // Each node's stderr is appended to stderr_dir/<name>.stderr; discarded if empty.
   std::string stderr_dir;
   // How long, in real time, a node may take to answer the harness itself.
-  Duration patience = Duration::Millis(10'000);
+  Duration timeout = Duration::Millis(10'000);
   // As Maelstrom does: if a node sends a message to a node that was not started yet, that message
   // and all its later ones are lost.
   bool mutes_early_words = false;
@@ -153,7 +153,7 @@ class World {
     int64_t last_msg_id = 0;
   };
 
-  World(WorldOptions options, Duration init_patience);
+  World(WorldOptions options, Duration init_timeout);
 
   // Carries out the next event and returns true. If that is due after `limit`, lets time pass until
   // `limit` and returns false.
@@ -181,7 +181,7 @@ class World {
   absl::Status AwaitInitOk(const std::string& name, size_t from, Time limit);
   bool TakeInitOk(const std::string& name, size_t from, absl::Status* status);
 
-  const Duration init_patience_;
+  const Duration init_timeout_;
   bool show_peers_ = false;
   std::set<std::string> muted_;
   std::map<std::string, Service> services_;  // by their names

@@ -205,7 +205,7 @@ TEST(VirtualWorld, DataSurvivesARestartUnlessItIsWiped) {
   EXPECT_EQ(starts(), R"(starts": 1, "args": []}})");
 }
 
-TEST(VirtualWorld, AnExitIsSeenBehindTheLastWords) {
+TEST(VirtualWorld, AnExitIsSeenBehindTheFatalMessage) {
   Cluster cluster = Cluster::Virtual();
   const std::string say = R"({"type": "say", "msg_id": 1, "line": "farewell"})";
   cluster.Send("n1", Concat(Request("n1", say), "\n",
@@ -223,7 +223,7 @@ TEST(VirtualWorld, AtTheEndOfItsInputANodeExits) {
 
 TEST(VirtualWorld, ANodeThatHangsIsAnError) {
   WorldOptions options = ThreeNodes();
-  options.patience = Duration::Millis(50);
+  options.timeout = Duration::Millis(50);
   Cluster cluster = Cluster::Virtual(options);
   absl::Status status = cluster->Send("n1", Request("n1", R"({"type": "hang"})"));
   EXPECT_TRUE(absl::IsUnavailable(status)) << status;
@@ -285,7 +285,7 @@ TEST(World, RefusesAStrangersName) {
 TEST(World, SaysWhatCameInsteadOfInitOk) {
   WorldOptions options = ThreeNodes();
   options.command = {"sh", "-c", "echo hello; cat"};
-  options.patience = Duration::Millis(5000);
+  options.timeout = Duration::Millis(5000);
   RealWorld world(options);
   absl::Status status = world.StartAndInit({"n1"});
   EXPECT_NE(std::string(status.message()).find("hello"), std::string::npos) << status;
@@ -331,12 +331,12 @@ TEST(RealWorld, SeesAnExit) {
   EXPECT_EQ(cluster->Init("n2"), absl::OkStatus());
 }
 
-// Returns what is reported if the shell runs `script` as the node, and has `patience_ms` for it.
-std::string ReportOfInit(const std::string& script, int64_t patience_ms) {
+// Returns what is reported if the shell runs `script` as the node, and has `timeout_ms` for it.
+std::string ReportOfInit(const std::string& script, int64_t timeout_ms) {
   WorldOptions options;
   options.names = {"n1"};
   options.command = {"/bin/sh", "-c", script};
-  options.patience = Duration::Millis(patience_ms);
+  options.timeout = Duration::Millis(timeout_ms);
   return std::string(RealWorld(options).StartAndInit({"n1"}).message());
 }
 

@@ -34,7 +34,7 @@ enum class CheckVerdict : int { kKept = 0, kBroken = 1, kUnreadable = 2 };
 constexpr std::string_view kChecks[] = {"indexes", "values", "lists",
                                         "witness", "search", "versions"};
 
-constexpr size_t kMostDrawn = 12;  // operations of a violation
+constexpr size_t kMaxDrawn = 12;  // operations of a violation
 
 struct CheckArguments {
   std::vector<std::string> paths;
@@ -95,7 +95,7 @@ std::string CheckedText(const std::vector<std::string_view>& ran) {
 // Prints the violations, each with its operations and what happened at the same time.
 void PrintViolations(const report::Run& run) {
   for (const report::Problem& problem : run.problems) {
-    const std::string drawn = report::TimeLines(run, report::Involved(run, problem, kMostDrawn));
+    const std::string drawn = report::TimeLines(run, report::Involved(run, problem, kMaxDrawn));
     std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(problem.text).c_str(),
                 drawn.c_str());
   }
@@ -106,7 +106,7 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   bool has_times = false;
   const absl::StatusOr<check::History> history = check::ReadHistory(path, &has_times);
   if (!history.ok()) {
-    transcript::Complain("check", MessageOf(history.status()));
+    transcript::ReportError("check", MessageOf(history.status()));
     return CheckVerdict::kUnreadable;
   }
   std::vector<std::string_view> ran;
@@ -123,7 +123,7 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
     run.source = path;
     PrintViolations(run);
     const absl::Status written = report.empty() ? absl::OkStatus() : WritePage(run, report);
-    if (!written.ok()) transcript::Complain("check", MessageOf(written));
+    if (!written.ok()) transcript::ReportError("check", MessageOf(written));
   }
   std::fflush(stdout);
   return violations.empty() ? CheckVerdict::kKept : CheckVerdict::kBroken;

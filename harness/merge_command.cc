@@ -37,7 +37,7 @@ struct MergeArguments {
 };
 
 int FailMerge(int status, std::string_view what) {
-  transcript::Complain("merge", what);
+  transcript::ReportError("merge", what);
   return status;
 }
 
@@ -72,8 +72,8 @@ int PrintGolden(const recording::Schedule& schedule, const MergeArguments& argum
                                answers, " answers of a recorded run.");
   for (const std::string& remark : golden->remarks) ConcatTo(&summary, " ", remark);
   transcript::PrintJsonLines(Concat(recording::NoteLine(summary), "\n", golden->text));
-  transcript::Complain("merge", summary);
-  transcript::Complain(
+  transcript::ReportError("merge", summary);
+  transcript::ReportError(
       "merge", Concat("to replay it: ", HarnessCommand(), " replay", Repeated(player), " FILE"));
   return 0;
 }
@@ -86,9 +86,10 @@ std::set<std::string> Unrecorded(const recording::Timeline& test) {
 
 std::string RequestsOf(const recording::Timeline& test, const recording::Schedule& schedule) {
   if (!Unrecorded(test).empty()) {
-    transcript::Complain("merge",
-                         "only the recorded nodes are started, without flags and faults. What the "
-                         "others have sent them is among the requests");
+    transcript::ReportError(
+        "merge",
+        "only the recorded nodes are started, without flags and faults. What the "
+        "others have sent them is among the requests");
     return recording::InputsOnly(test);
   }
   const bool faults = std::ranges::any_of(schedule.actions, [](const recording::Action& action) {
@@ -105,30 +106,30 @@ int PrintTranscript(const recording::Timeline& test, const MergeArguments& argum
     return one.args != schedule.launch.args;
   };
   if (std::ranges::any_of(test.launches, differs)) {
-    transcript::Complain("merge", "the nodes had different flags. All get those of the first");
+    transcript::ReportError("merge", "the nodes had different flags. All get those of the first");
   }
   if (!test.had_data.empty()) {
-    transcript::Complain("merge", Concat(recording::ListOf(test.had_data),
-                                         " had data before the recording. The transcript begins "
-                                         "without, so answers may differ"));
+    transcript::ReportError("merge", Concat(recording::ListOf(test.had_data),
+                                            " had data before the recording. The transcript begins "
+                                            "without, so answers may differ"));
   }
   if (arguments.golden) return PrintGolden(schedule, arguments);
   transcript::PrintJsonLines(RequestsOf(test, schedule));
-  transcript::Complain("merge",
-                       "this has no answers yet. With --golden instead of --requests, you get a "
-                       "finished test that keeps closer to the run");
+  transcript::ReportError("merge",
+                          "this has no answers yet. With --golden instead of --requests, you get a "
+                          "finished test that keeps closer to the run");
   return 0;
 }
 
 int Merge(const MergeArguments& arguments) {
   std::vector<std::string> paths;
   for (const std::string& path : arguments.paths) paths.push_back(WorkspacePath(path));
-  absl::StatusOr<recording::Lives> read = recording::ReadLives(paths);
+  absl::StatusOr<recording::Boots> read = recording::ReadBoots(paths);
   if (!read.ok()) return FailMerge(kNoConversation, MessageOf(read.status()));
   for (const std::string& what : read->left_out) {
-    transcript::Complain("merge", what + ". It is left out");
+    transcript::ReportError("merge", what + ". It is left out");
   }
-  std::vector<recording::Timeline> tests = recording::TimelinesOf(std::move(read->lives));
+  std::vector<recording::Timeline> tests = recording::TimelinesOf(std::move(read->boots));
   if (arguments.test > tests.size()) {
     return FailMerge(kNoConversation, Concat("--test ", arguments.test,
                                              ": the last recorded test is number ", tests.size()));
@@ -139,16 +140,17 @@ int Merge(const MergeArguments& arguments) {
   for (size_t i = all ? 0 : tests.size() - 1; i < tests.size(); ++i)
     missing.merge(Unrecorded(tests[i]));
   if (!missing.empty()) {
-    transcript::Complain("merge", Concat("there is no recording of ", recording::ListOf(missing),
-                                         ", so requests to them and their faults are missing"));
+    transcript::ReportError("merge", Concat("there is no recording of ", recording::ListOf(missing),
+                                            ", so requests to them and their faults are missing"));
   }
   if (all) {
     transcript::PrintJsonLines(recording::Merge(tests));
     return 0;
   }
   if (tests.size() > 1) {
-    transcript::Complain("merge", Concat(tests.size(), " tests were recorded. This is the last; ",
-                                         "--test chooses another"));
+    transcript::ReportError(
+        "merge",
+        Concat(tests.size(), " tests were recorded. This is the last; ", "--test chooses another"));
   }
   return PrintTranscript(tests.back(), arguments);
 }

@@ -41,7 +41,7 @@ std::string KnownTemplates() {
 }
 
 int FailNew(const std::string& what) {
-  transcript::Complain("new", what);
+  transcript::ReportError("new", what);
   return kRefused;
 }
 

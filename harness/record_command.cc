@@ -28,7 +28,7 @@ int Record(const RecordArguments& arguments) {
   std::error_code ignored;
   if (!out.ends_with('/') && std::filesystem::is_directory(out, ignored)) out += '/';
   const absl::Status status = recording::BecomeRecorded(arguments.command, out);
-  transcript::Complain("record", MessageOf(status));
+  transcript::ReportError("record", MessageOf(status));
   return kCannotRecord;
 }
 

@@ -43,7 +43,7 @@ struct ReplayArguments {
 };
 
 int FailReplay(Verdict verdict, std::string_view what) {
-  transcript::Complain("replay", what);
+  transcript::ReportError("replay", what);
   return static_cast<int>(verdict);
 }
 
@@ -100,7 +100,7 @@ int Replay(const ReplayArguments& arguments) {
   const int jobs = arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
   absl::Status status =
       transcript::ReplayAll(runs, *options, jobs, [&](const transcript::Finished& finished) {
-        Progress::Tell(Concat(finished.file + 1, " of ", runs.size(), " replays done"));
+        Progress::Emit(Concat(finished.file + 1, " of ", runs.size(), " replays done"));
         summary.Add(runs[finished.file], finished.replayed, finished.ms);
       });
   if (absl::IsCancelled(status)) return kInterrupted;

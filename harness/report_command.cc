@@ -35,7 +35,7 @@ struct Arguments {
 };
 
 int Fail(int status, const absl::Status& why) {
-  transcript::Complain("report", MessageOf(why));
+  transcript::ReportError("report", MessageOf(why));
   return status;
 }
 

@@ -28,12 +28,12 @@ struct RerunArguments {
 };
 
 int RerunOne(const std::string& path) {
-  Progress::Tell(path);
+  Progress::Emit(path);
   const absl::StatusOr<recording::RerunResult> result =
       recording::Rerun(storage::PosixFileSystem(), WorkspacePath(path), transcript::ShowsColours());
   Progress::Hide();
   if (!result.ok()) {
-    transcript::Complain("rerun", MessageOf(result.status()));
+    transcript::ReportError("rerun", MessageOf(result.status()));
     return kUnreadable;
   }
   std::fputs(ManyLines(result->notes).c_str(), stdout);
@@ -54,7 +54,7 @@ int Rerun(const RerunArguments& arguments) {
     std::vector<std::string> others;
     const std::vector<std::string> recordings = recording::RecordingsIn(folder, &others);
     for (const std::string& name : others) {
-      transcript::Complain("rerun", name + ".* is empty, or no recording. It is left out");
+      transcript::ReportError("rerun", name + ".* is empty, or no recording. It is left out");
     }
     for (const std::string& found : recordings) {
       const std::string path = found == folder ? given : found;

@@ -32,11 +32,11 @@ struct RunArguments {
 };
 
 // CLI11's own ranges let "nan" pass.
-CLI::Validator NumberFrom(const std::string& least) {
-  const auto problem = [least](const std::string& text) {
+CLI::Validator NumberFrom(const std::string& min) {
+  const auto problem = [min](const std::string& text) {
     const double number = std::strtod(text.c_str(), nullptr);
-    const bool fits = number >= std::strtod(least.c_str(), nullptr) && number <= 1e6;
-    return fits ? "" : Concat(text, " is not a number from ", least, " to 1000000");
+    const bool fits = number >= std::strtod(min.c_str(), nullptr) && number <= 1e6;
+    return fits ? "" : Concat(text, " is not a number from ", min, " to 1000000");
   };
   return CLI::Validator(problem, "");
 }
@@ -69,7 +69,7 @@ int RunNodes(const RunArguments& arguments) {
   if (options.command.empty() || options.command[0].starts_with('-')) {
     const std::optional<std::string> own = FindOwnProgram("node");
     if (!own) {
-      transcript::Complain("run", "name the node's program with --bin");
+      transcript::ReportError("run", "name the node's program with --bin");
       return static_cast<int>(run::Status::kWrongUsage);
     }
     options.command.insert(options.command.begin(), *own);

@@ -26,7 +26,7 @@ std::string QuoteSessionLine(const std::string& line) {
   if (!message) return line;
   if (message->src == "c1") return transcript::KeepFromFilling(line);
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
-  return json.ok() ? transcript::Literally(*json).Spaced() : line;
+  return json.ok() ? transcript::EscapeLiteral(*json).Spaced() : line;
 }
 
 void QuoteSession() {

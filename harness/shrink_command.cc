@@ -27,7 +27,7 @@ struct ShrinkArguments {
 };
 
 int FailShrink(ShrinkExit exit, const absl::Status& status) {
-  transcript::Complain("shrink", MessageOf(status));
+  transcript::ReportError("shrink", MessageOf(status));
   return exit;
 }
 

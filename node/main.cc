@@ -151,12 +151,12 @@ bool ResolveDataDir(Flags* flags, logging::Log* log) {
   if (flags->node.data_dir != "auto") return true;
   const absl::StatusOr<stdio::AutoDirectory> made = MakeAutoDirectory();
   if (!made.ok()) {
-    log->Tell(Time(), {logging::Level::kError, std::string(made.status().message())});
+    log->Emit(Time(), {logging::Level::kError, std::string(made.status().message())});
     log->Finish(Time());
     return false;
   }
   for (const std::string& notice : made->notices) {
-    log->Tell(Time(), {logging::Level::kInfo, notice});
+    log->Emit(Time(), {logging::Level::kInfo, notice});
   }
   flags->node.data_dir = made->path;
   return true;
@@ -180,7 +180,7 @@ stdio::StdioOptions ToOptions(const Flags& flags, bool seed_given) {
 }
 
 int FailUsage(const std::string& wrong) {
-  SayLast(Concat(NodePrefix(), " error: ", wrong, "\n"));
+  PrintFatalMessage(Concat(NodePrefix(), " error: ", wrong, "\n"));
   return host::kExitUsage;
 }
 
@@ -231,7 +231,7 @@ int Main(int argc, char** argv) {
   flags.node.log.virtual_time = flags.clock == "virtual";
   if (!flags.node.log.virtual_time) ReturnMemoryInBackground();
   logging::Log log(STDERR_FILENO, flags.node.log);
-  for (const std::string& warning : warnings) log.Tell(Time(), {logging::Level::kWarning, warning});
+  for (const std::string& warning : warnings) log.Emit(Time(), {logging::Level::kWarning, warning});
   const bool auto_data_dir = flags.node.data_dir == "auto";
   if (!ResolveDataDir(&flags, &log)) return host::kExitStorage;
   stdio::StdioOptions options = ToOptions(flags, app.count("--seed") > 0);

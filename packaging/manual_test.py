@@ -18,7 +18,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, "node/monitoring/testing")
-from watched import PATIENCE, ask, own_address, wait_for
+from watched import TIMEOUT, ask, own_address, wait_for
 
 TOP = pathlib.Path.cwd()
 PATH = "/usr/sbin:/usr/bin:/bin"
@@ -78,7 +78,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(unit["Type"], "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind("")
-            systemd.settimeout(PATIENCE)
+            systemd.settimeout(TIMEOUT)
             self.start(*shlex.split(unit["ExecStart"]), **variables, NOTIFY_SOCKET="@" + systemd.getsockname()[1:].decode())
             self.assertEqual(systemd.recv(100), b"READY=1")
 

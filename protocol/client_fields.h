@@ -27,7 +27,7 @@ bool HasVersion(const Visitor& visit, uint8_t version) {
 // Returns whether to describe a field that the JSON of clients may lack. Who writes that JSON
 // leaves it out unless `needed`.
 template <typename Visitor>
-bool Says(Visitor& visit, std::string_view name, bool needed) {
+bool IncludesField(Visitor& visit, std::string_view name, bool needed) {
   if constexpr (OfClients<Visitor>) return visit.Has(name, needed);
   return true;
 }
@@ -35,7 +35,7 @@ bool Says(Visitor& visit, std::string_view name, bool needed) {
 // Calls `describe`. Returns false if that has met a word of a later release in a reply, which does
 // not spoil the rest of the reply then.
 template <typename Visitor, typename Describing>
-bool Understands(Visitor& visit, const Describing& describe) {
+bool TryDescribe(Visitor& visit, const Describing& describe) {
   if constexpr (requires { visit.Try(describe); }) return visit.Try(describe);
   describe();
   return true;
@@ -56,7 +56,7 @@ struct AsSigned {
   int64_t low = INT64_MIN;
   int64_t high = INT64_MAX;
   template <typename Visitor>
-  void operator()(Visitor& visit, std::string_view name, Given<Visitor, int64_t> number) const {
+  void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, int64_t> number) const {
     if constexpr (OfClients<Visitor>) {
       visit.Signed(name, number, low, high);
     } else {
@@ -78,7 +78,8 @@ struct AsMillis {
   int64_t low = 0;
   int64_t high = int64_t{24} * 60 * 60 * 1000;
   template <typename Visitor>
-  void operator()(Visitor& visit, std::string_view name, Given<Visitor, Duration> duration) const {
+  void operator()(Visitor& visit, std::string_view name,
+                  FieldRef<Visitor, Duration> duration) const {
     if constexpr (!OfClients<Visitor>) return AsMicros{}(visit, name, duration);
     int64_t ms = duration.ToMillis();
     AsSigned{low, high}(visit, name, ms);
@@ -103,7 +104,7 @@ struct AsObject {
 template <typename Visitor>
 void DescribePresent(Visitor& visit, std::string_view name, auto& optional, const auto& as) {
   if constexpr (Visitor::kFills) {
-    if (!Understands(visit, [&] { as(visit, name, optional.emplace()); })) optional.reset();
+    if (!TryDescribe(visit, [&] { as(visit, name, optional.emplace()); })) optional.reset();
   } else {
     as(visit, name, *optional);
   }
@@ -140,7 +141,7 @@ void DescribeOptional(Visitor& visit, std::string_view name, auto& optional, con
 
 // Describes a bool that clients leave out if it is false.
 void DescribeFlag(auto& visit, std::string_view name, auto& flag) {
-  if (Says(visit, name, flag)) visit.Bool(name, flag);
+  if (IncludesField(visit, name, flag)) visit.Bool(name, flag);
 }
 
 }  // namespace tidemark

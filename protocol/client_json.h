@@ -40,8 +40,8 @@ class ClientJsonWriter : public json::JsonFieldWriter {
   }
   // A case of an enumeration, which `spell` gives a word. The values behind the last one have none.
   template <typename Enum>
-  void Spelled(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {
-    object()->Word(name, spell(value));
+  void EnumName(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {
+    object()->CaseLabel(name, spell(value));
   }
   template <typename Part>
   void Object(std::string_view name, const Part& part) {

@@ -30,7 +30,7 @@ struct Condition {
   bool operator==(const Condition&) const = default;
 };
 
-inline constexpr uint64_t kMostTtlMs = uint64_t{10} * 366 * 24 * 60 * 60 * 1000;
+inline constexpr uint64_t kMaxTtlMs = uint64_t{10} * 366 * 24 * 60 * 60 * 1000;
 
 struct Write {
   std::string key;
@@ -104,19 +104,19 @@ struct WriteName {
 
 // The name of a write as a client receives it when the outcome is open. The tag (TagOf) proves that
 // the client did not guess the name.
-struct ToldName {
+struct TaggedWriteName {
   LogIndex writer = 0;
   uint64_t seq = 0;
   uint64_t tag = 0;
   WriteName name() const { return {writer, seq}; }
-  auto operator<=>(const ToldName&) const = default;
+  auto operator<=>(const TaggedWriteName&) const = default;
 };
 
 // Asks for the outcome of the write `of`. If that write has not arrived by this place in the log,
 // it is cancelled here and will never be executed. The id of the command itself belongs to a node's
 // writer, as with an ordinary write.
 struct Fate {
-  ToldName of;
+  TaggedWriteName of;
   bool operator==(const Fate&) const = default;
 };
 
@@ -160,7 +160,7 @@ struct WriteId {
   // another writer may have the same index; its bits differ.
   uint64_t key = 0;
   WriteName name() const { return {writer, seq}; }
-  ToldName Told() const { return {writer, seq, TagOf(key, writer, seq)}; }
+  TaggedWriteName Tagged() const { return {writer, seq, TagOf(key, writer, seq)}; }
   bool operator==(const WriteId&) const = default;
 };
 
@@ -226,7 +226,7 @@ struct MemberRefused {
     kNoMember,      // the cluster has no member with this name
     kLastVoter,     // no voter would be left
     kChangedSince,  // the membership is not the one that the change was for
-    kTooMany,       // the cluster has kMostMembers
+    kTooMany,       // the cluster has kMaxMembers
   };
   Why why = Why::kIsMember;
   bool operator==(const MemberRefused&) const = default;

@@ -17,7 +17,7 @@ namespace tidemark::protocol {
 // --- Sessions -----------------------------------------------------------------------------------
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Session> session) {
+void Describe(Visitor& visit, FieldRef<Visitor, Session> session) {
   auto& [cluster, index, term, stamp] = session;
   visit.Identity("cluster", cluster);
   visit.Count("index", index, 1);
@@ -26,7 +26,7 @@ void Describe(Visitor& visit, Given<Visitor, Session> session) {
 }
 
 // Why a session is refused. No message contains kHolds.
-constexpr Word WordOf(Verdict verdict) {
+constexpr CaseLabel LabelOf(Verdict verdict) {
   switch (verdict) {
     case Verdict::kHolds:
       return {};
@@ -39,11 +39,11 @@ constexpr Word WordOf(Verdict verdict) {
   }
   return {};
 }
-inline constexpr Cases<Verdict> kVerdicts(WordOf);
+inline constexpr Cases<Verdict> kVerdicts(LabelOf);
 
 // --- Operations ---------------------------------------------------------------------------------
 
-constexpr Word WordOf(TxnOp::Kind kind) {
+constexpr CaseLabel LabelOf(TxnOp::Kind kind) {
   switch (kind) {
     case TxnOp::Kind::kRead:
       return {1, "r"};
@@ -56,20 +56,20 @@ constexpr Word WordOf(TxnOp::Kind kind) {
   }
   return {};
 }
-inline constexpr Cases<TxnOp::Kind> kTxnOpKinds(WordOf);
+inline constexpr Cases<TxnOp::Kind> kTxnOpKinds(LabelOf);
 
-constexpr Word WordOf(const Write*) { return {1, "write"}; }
-constexpr Word WordOf(const Cas*) { return {2, "cas"}; }
-constexpr Word WordOf(const Delete*) { return {3, "delete"}; }
-constexpr Word WordOf(const Txn*) { return {4, "txn"}; }
-constexpr Word WordOf(const OpenWriter*) { return {5, "open_writer"}; }
-constexpr Word WordOf(const OpenClient*) { return {6, "open_client"}; }
-constexpr Word WordOf(const Fate*) { return {7, "fate"}; }
-constexpr Word WordOf(const ChangeMember*) { return {8, "change_member"}; }
-constexpr Word WordOf(const Tick*) { return {9, "tick"}; }
-constexpr Word WordOf(const SetLimit*) { return {10, "set_limit"}; }
+constexpr CaseLabel LabelOf(const Write*) { return {1, "write"}; }
+constexpr CaseLabel LabelOf(const Cas*) { return {2, "cas"}; }
+constexpr CaseLabel LabelOf(const Delete*) { return {3, "delete"}; }
+constexpr CaseLabel LabelOf(const Txn*) { return {4, "txn"}; }
+constexpr CaseLabel LabelOf(const OpenWriter*) { return {5, "open_writer"}; }
+constexpr CaseLabel LabelOf(const OpenClient*) { return {6, "open_client"}; }
+constexpr CaseLabel LabelOf(const Fate*) { return {7, "fate"}; }
+constexpr CaseLabel LabelOf(const ChangeMember*) { return {8, "change_member"}; }
+constexpr CaseLabel LabelOf(const Tick*) { return {9, "tick"}; }
+constexpr CaseLabel LabelOf(const SetLimit*) { return {10, "set_limit"}; }
 inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
-  return WordOf(operation);
+  return LabelOf(operation);
 });
 
 // The level that a cluster must have reached before the operation may be in its log
@@ -94,7 +94,7 @@ constexpr uint32_t LevelOf(const SetLimit*) { return 2; }
 
 // Its fields are among those of the operation, and of its reply.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Condition> condition) {
+void Describe(Visitor& visit, FieldRef<Visitor, Condition> condition) {
   auto& [index, stamp, exists] = condition;
   DescribeAdded(visit, "if_index", index, AsCount{});
   DescribeAdded(visit, "if_stamp", stamp, AsBits{});
@@ -104,11 +104,11 @@ void Describe(Visitor& visit, Given<Visitor, Condition> condition) {
 }
 
 void DescribeTtl(auto& visit, auto& ttl_ms) {
-  DescribeAdded(visit, "ttl_ms", ttl_ms, AsCount{1, kMostTtlMs});
+  DescribeAdded(visit, "ttl_ms", ttl_ms, AsCount{1, kMaxTtlMs});
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Write> write) {
+void Describe(Visitor& visit, FieldRef<Visitor, Write> write) {
   auto& [key, value, condition, ttl_ms] = write;
   visit.Value("key", key);
   visit.Value("value", value);
@@ -117,7 +117,7 @@ void Describe(Visitor& visit, Given<Visitor, Write> write) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Cas> cas) {
+void Describe(Visitor& visit, FieldRef<Visitor, Cas> cas) {
   auto& [key, from, to, create_if_not_exists] = cas;
   visit.Value("key", key);
   visit.Value("from", from);
@@ -126,14 +126,14 @@ void Describe(Visitor& visit, Given<Visitor, Cas> cas) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Delete> deletion) {
+void Describe(Visitor& visit, FieldRef<Visitor, Delete> deletion) {
   auto& [key, condition] = deletion;
   visit.Value("key", key);
   Describe(visit, condition);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TxnOp> op) {
+void Describe(Visitor& visit, FieldRef<Visitor, TxnOp> op) {
   auto& [kind, key, value] = op;
   DescribeCase(visit, "kind", kind, kTxnOpKinds);
   visit.Value("key", key);
@@ -141,13 +141,13 @@ void Describe(Visitor& visit, Given<Visitor, TxnOp> op) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Txn> txn) {
+void Describe(Visitor& visit, FieldRef<Visitor, Txn> txn) {
   auto& [ops] = txn;
   visit.Rows("txn", ops);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, OpenWriter> opening) {
+void Describe(Visitor& visit, FieldRef<Visitor, OpenWriter> opening) {
   auto& [node, incarnation, number, bits] = opening;
   visit.Name("node", node);
   visit.Identity("incarnation", incarnation);
@@ -156,13 +156,13 @@ void Describe(Visitor& visit, Given<Visitor, OpenWriter> opening) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, OpenClient> opening) {
+void Describe(Visitor& visit, FieldRef<Visitor, OpenClient> opening) {
   auto& [bits] = opening;
   if (!OfClients<Visitor>) visit.Bits("bits", bits);  // the node draws them
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ToldName> told) {
+void Describe(Visitor& visit, FieldRef<Visitor, TaggedWriteName> told) {
   auto& [writer, seq, tag] = told;
   visit.Count("writer", writer, 1);
   visit.Count("seq", seq, 0, kAnyNumber);
@@ -170,24 +170,24 @@ void Describe(Visitor& visit, Given<Visitor, ToldName> told) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Fate> fate) {
+void Describe(Visitor& visit, FieldRef<Visitor, Fate> fate) {
   auto& [of] = fate;
   visit.Object("write_id", of);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Tick> tick) {
+void Describe(Visitor& visit, FieldRef<Visitor, Tick> tick) {
   auto& [elapsed_ms] = tick;
-  visit.Count("elapsed_ms", elapsed_ms, 0, kMostTtlMs);
+  visit.Count("elapsed_ms", elapsed_ms, 0, kMaxTtlMs);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SetLimit> limit) {
+void Describe(Visitor& visit, FieldRef<Visitor, SetLimit> limit) {
   auto& [max_data_bytes] = limit;
   visit.Count("max_data_bytes", max_data_bytes);
 }
 
-constexpr Word WordOf(ChangeMember::Kind kind) {
+constexpr CaseLabel LabelOf(ChangeMember::Kind kind) {
   switch (kind) {
     case ChangeMember::Kind::kAdd:
       return {1, "add"};
@@ -202,10 +202,10 @@ constexpr Word WordOf(ChangeMember::Kind kind) {
   }
   return {};
 }
-inline constexpr Cases<ChangeMember::Kind> kMemberChanges(WordOf);
+inline constexpr Cases<ChangeMember::Kind> kMemberChanges(LabelOf);
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ChangeMember> change) {
+void Describe(Visitor& visit, FieldRef<Visitor, ChangeMember> change) {
   auto& [kind, node, by, role, peer_address, client_address, of, force] = change;
   constexpr bool kOfClient = OfClients<Visitor>;  // whose `type` has said the kind
   if (!kOfClient) DescribeCase(visit, "change", kind, kMemberChanges);
@@ -221,21 +221,21 @@ void Describe(Visitor& visit, Given<Visitor, ChangeMember> change) {
     if (by == node) visit.Refuse("by", "another node than the one that it replaces");
   }
   const bool has_role = !kOfClient || kind == ChangeMember::Kind::kAdd;
-  if (has_role && Says(visit, "role", role != MemberRole::kVoter)) {
+  if (has_role && IncludesField(visit, "role", role != MemberRole::kVoter)) {
     DescribeCase(visit, "role", role, kMemberRoles);
   }
   visit.OptionalText(kOfClient ? "peer" : "peer_address", peer_address);
   visit.OptionalText(kOfClient ? "client" : "client_address", client_address);
   if (!kOfClient) {
     visit.Count("of", of);
-  } else if (Says(visit, "changed_at", of != 0)) {
+  } else if (IncludesField(visit, "changed_at", of != 0)) {
     visit.Count("changed_at", of, 1);
   }
   DescribeFlag(visit, "force", force);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, WriteId> id) {
+void Describe(Visitor& visit, FieldRef<Visitor, WriteId> id) {
   auto& [writer, seq, first_unanswered, key] = id;
   if constexpr (OfClients<Visitor>) {  // a `once`
     visit.Count("client", writer, 1);
@@ -254,7 +254,7 @@ void Describe(Visitor& visit, Given<Visitor, WriteId> id) {
 // --- Results ------------------------------------------------------------------------------------
 
 // The outcome of a write.
-constexpr Word WordOf(Fated::Kind fate) {
+constexpr CaseLabel LabelOf(Fated::Kind fate) {
   switch (fate) {
     case Fated::Kind::kCommitted:
       return {1, "committed"};
@@ -267,10 +267,10 @@ constexpr Word WordOf(Fated::Kind fate) {
   }
   return {};
 }
-inline constexpr Cases<Fated::Kind> kFates(WordOf);
+inline constexpr Cases<Fated::Kind> kFates(LabelOf);
 
 // Why a write was refused. No message contains kNone.
-constexpr Word WordOf(Fated::Refusal refusal) {
+constexpr CaseLabel LabelOf(Fated::Refusal refusal) {
   using Refusal = Fated::Refusal;
   switch (refusal) {
     case Refusal::kNone:
@@ -282,11 +282,11 @@ constexpr Word WordOf(Fated::Refusal refusal) {
     case Refusal::kNotAList:
       return {4, "not_a_list"};
     case Refusal::kOtherCluster:
-      return {5, WordOf(Verdict::kOtherCluster).name};
+      return {5, LabelOf(Verdict::kOtherCluster).name};
     case Refusal::kLostHistory:
-      return {6, WordOf(Verdict::kLostHistory).name};
+      return {6, LabelOf(Verdict::kLostHistory).name};
     case Refusal::kFromFuture:
-      return {7, WordOf(Verdict::kFromFuture).name};
+      return {7, LabelOf(Verdict::kFromFuture).name};
     case Refusal::kTooLarge:
       return {8, "too_large"};
     case Refusal::kMembership:
@@ -298,81 +298,81 @@ constexpr Word WordOf(Fated::Refusal refusal) {
   }
   return {};
 }
-inline constexpr Cases<Fated::Refusal> kRefusals(WordOf);
+inline constexpr Cases<Fated::Refusal> kRefusals(LabelOf);
 
-constexpr Word WordOf(const Done*) { return {1, "done"}; }
-constexpr Word WordOf(const TxnDone*) { return {2, "txn_done"}; }
-constexpr Word WordOf(const KeyMissing*) { return {3, "key_missing"}; }
-constexpr Word WordOf(const CasMismatch*) { return {4, "cas_mismatch"}; }
-constexpr Word WordOf(const NotAList*) { return {5, "not_a_list"}; }
-constexpr Word WordOf(const Opened*) { return {6, "opened"}; }
-constexpr Word WordOf(const OpeningVoid*) { return {7, "opening_void"}; }
-constexpr Word WordOf(const WriterClosed*) { return {8, "writer_closed"}; }
-constexpr Word WordOf(const OutcomeForgotten*) { return {9, "outcome_forgotten"}; }
-constexpr Word WordOf(const SeqReused*) { return {10, "seq_reused"}; }
-constexpr Word WordOf(const Cancelled*) { return {11, "cancelled"}; }
-constexpr Word WordOf(const SessionRefused*) { return {12, "session_refused"}; }
-constexpr Word WordOf(const Fated*) { return {13, "fated"}; }
-constexpr Word WordOf(const TooLarge*) { return {14, "too_large"}; }
-constexpr Word WordOf(const MemberRefused*) { return {15, "member_refused"}; }
-constexpr Word WordOf(const ReadsForgotten*) { return {16, "reads_forgotten"}; }
-constexpr Word WordOf(const IndexMismatch*) { return {17, "index_mismatch"}; }
-constexpr Word WordOf(const DataFull*) { return {18, "data_full"}; }
+constexpr CaseLabel LabelOf(const Done*) { return {1, "done"}; }
+constexpr CaseLabel LabelOf(const TxnDone*) { return {2, "txn_done"}; }
+constexpr CaseLabel LabelOf(const KeyMissing*) { return {3, "key_missing"}; }
+constexpr CaseLabel LabelOf(const CasMismatch*) { return {4, "cas_mismatch"}; }
+constexpr CaseLabel LabelOf(const NotAList*) { return {5, "not_a_list"}; }
+constexpr CaseLabel LabelOf(const Opened*) { return {6, "opened"}; }
+constexpr CaseLabel LabelOf(const OpeningVoid*) { return {7, "opening_void"}; }
+constexpr CaseLabel LabelOf(const WriterClosed*) { return {8, "writer_closed"}; }
+constexpr CaseLabel LabelOf(const OutcomeForgotten*) { return {9, "outcome_forgotten"}; }
+constexpr CaseLabel LabelOf(const SeqReused*) { return {10, "seq_reused"}; }
+constexpr CaseLabel LabelOf(const Cancelled*) { return {11, "cancelled"}; }
+constexpr CaseLabel LabelOf(const SessionRefused*) { return {12, "session_refused"}; }
+constexpr CaseLabel LabelOf(const Fated*) { return {13, "fated"}; }
+constexpr CaseLabel LabelOf(const TooLarge*) { return {14, "too_large"}; }
+constexpr CaseLabel LabelOf(const MemberRefused*) { return {15, "member_refused"}; }
+constexpr CaseLabel LabelOf(const ReadsForgotten*) { return {16, "reads_forgotten"}; }
+constexpr CaseLabel LabelOf(const IndexMismatch*) { return {17, "index_mismatch"}; }
+constexpr CaseLabel LabelOf(const DataFull*) { return {18, "data_full"}; }
 
-inline constexpr Alternatives<Result> kResults([](const auto* result) { return WordOf(result); });
-
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, Done> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, KeyMissing> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, Opened> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, OpeningVoid> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, WriterClosed> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, OutcomeForgotten> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, SeqReused> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, Cancelled> /*no fields*/) {}
-template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, ReadsForgotten> /*no fields*/) {}
+inline constexpr Alternatives<Result> kResults([](const auto* result) { return LabelOf(result); });
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TxnDone> done) {
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, Done> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, KeyMissing> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, Opened> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, OpeningVoid> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, WriterClosed> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, OutcomeForgotten> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, SeqReused> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, Cancelled> /*no fields*/) {}
+template <typename Visitor>
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, ReadsForgotten> /*no fields*/) {}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, TxnDone> done) {
   auto& [ops] = done;
   visit.Rows("txn", ops);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CasMismatch> mismatch) {
+void Describe(Visitor& visit, FieldRef<Visitor, CasMismatch> mismatch) {
   auto& [current] = mismatch;
   visit.OptionalText("current", current);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, IndexMismatch> mismatch) {
+void Describe(Visitor& visit, FieldRef<Visitor, IndexMismatch> mismatch) {
   auto& [mod_index, op] = mismatch;
   visit.Count("mod_index", mod_index);
   visit.Count("op", op, 0, UINT32_MAX);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, NotAList> not_a_list) {
+void Describe(Visitor& visit, FieldRef<Visitor, NotAList> not_a_list) {
   auto& [key] = not_a_list;
   visit.OptionalText("key", key);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SessionRefused> refused) {
+void Describe(Visitor& visit, FieldRef<Visitor, SessionRefused> refused) {
   auto& [verdict] = refused;
   DescribeCase(visit, "verdict", verdict, kVerdicts);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Fated> fated) {
+void Describe(Visitor& visit, FieldRef<Visitor, Fated> fated) {
   auto& [kind, commit_index, refusal] = fated;
   DescribeCase(visit, "outcome", kind, kFates);
   if (kind == Fated::Kind::kCommitted) visit.Count("commit_index", commit_index, 1);
@@ -380,19 +380,19 @@ void Describe(Visitor& visit, Given<Visitor, Fated> fated) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TooLarge> too_large) {
+void Describe(Visitor& visit, FieldRef<Visitor, TooLarge> too_large) {
   auto& [limit, bytes] = too_large;
   DescribeCase(visit, "limit", limit, kLimits);
-  visit.Count("limit_bytes", bytes, 0, kMostLimits.Of(limit));
+  visit.Count("limit_bytes", bytes, 0, kMaxLimits.Of(limit));
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, DataFull> full) {
+void Describe(Visitor& visit, FieldRef<Visitor, DataFull> full) {
   auto& [max_data_bytes] = full;
   visit.Count("max_data_bytes", max_data_bytes);
 }
 
-constexpr Word WordOf(MemberRefused::Why why) {
+constexpr CaseLabel LabelOf(MemberRefused::Why why) {
   switch (why) {
     case MemberRefused::Why::kIsMember:
       return {1, "is_member"};
@@ -407,19 +407,19 @@ constexpr Word WordOf(MemberRefused::Why why) {
   }
   return {};
 }
-inline constexpr Cases<MemberRefused::Why> kMemberRefusals(WordOf);
+inline constexpr Cases<MemberRefused::Why> kMemberRefusals(LabelOf);
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, MemberRefused> refused) {
+void Describe(Visitor& visit, FieldRef<Visitor, MemberRefused> refused) {
   auto& [why] = refused;
   DescribeCase(visit, "why", why, kMemberRefusals);
 }
 
 // The answer to a forwarded write. node/wire/peer/question_fields.h has the other answers.
-constexpr Word WordOf(const ApplyResult*) { return {64, "outcome"}; }
+constexpr CaseLabel LabelOf(const ApplyResult*) { return {64, "outcome"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ApplyResult> applied) {
+void Describe(Visitor& visit, FieldRef<Visitor, ApplyResult> applied) {
   auto& [outcome, session] = applied;
   auto& [index, result] = outcome;
   visit.Count("index", index);

@@ -144,7 +144,7 @@ struct Widened {
 };
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Widened> widened) {
+void Describe(Visitor& visit, FieldRef<Visitor, Widened> widened) {
   visit.Count("count", widened.count);
   DescribeAdded(visit, "first", widened.first, AsCount{});
   DescribeAdded(visit, "second", widened.second, AsMillis{});

@@ -8,14 +8,14 @@
 namespace tidemark::protocol {
 namespace {
 
-constexpr size_t kLongestEscape = 6;  // \u001f
+constexpr size_t kMaxEscape = 6;  // \u001f
 
 // Removes one byte, or one escape, from the inside of a string, and returns the byte that it stands
 // for; -1 at the end. Canonical texts escape only ASCII.
 int TakeByte(std::string_view* text) {
   if (text->empty()) return -1;
   const std::string_view taken = text->substr(0, text->front() != '\\'      ? 1
-                                                 : text->starts_with("\\u") ? kLongestEscape
+                                                 : text->starts_with("\\u") ? kMaxEscape
                                                                             : 2);
   text->remove_prefix(taken.size());
   int byte = static_cast<unsigned char>(taken.back());
@@ -33,7 +33,7 @@ int CompareInsides(std::string_view a, std::string_view b) {
   auto same =
       static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
   // The texts may begin to differ within an escape.
-  const size_t near = std::min(same, kLongestEscape - 1);
+  const size_t near = std::min(same, kMaxEscape - 1);
   if (a.substr(same - near, near).find('\\') != std::string_view::npos) same = a.find('\\');
   a.remove_prefix(same);
   b.remove_prefix(same);

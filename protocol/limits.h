@@ -51,21 +51,19 @@ struct Limits {
 
 // The smallest and the largest limits that a cluster may have. A value's length is stored in 32
 // bits.
-inline constexpr Limits kLeastLimits{256, 16, 16, 64};
-inline constexpr Limits kMostLimits{uint64_t{16} << 20, uint64_t{16} << 20, uint64_t{64} << 20,
-                                    uint64_t{64} << 20};
+inline constexpr Limits kMinLimits{256, 16, 16, 64};
+inline constexpr Limits kMaxLimits{uint64_t{16} << 20, uint64_t{16} << 20, uint64_t{64} << 20,
+                                   uint64_t{64} << 20};
 
-// Whether all limits are between those of `least` and of `most`.
-constexpr bool Within(const Limits& limits, const Limits& least, const Limits& most) {
+// Whether all limits are between those of `min` and of `max`.
+constexpr bool Within(const Limits& limits, const Limits& min, const Limits& max) {
   for (const Limit one : {Limit::kLine, Limit::kKey, Limit::kValue, Limit::kAnswer}) {
-    if (limits.Of(one) < least.Of(one) || limits.Of(one) > most.Of(one)) return false;
+    if (limits.Of(one) < min.Of(one) || limits.Of(one) > max.Of(one)) return false;
   }
   return true;
 }
 // Whether a cluster may have these limits.
-constexpr bool IsPossible(const Limits& limits) {
-  return Within(limits, kLeastLimits, kMostLimits);
-}
+constexpr bool IsPossible(const Limits& limits) { return Within(limits, kMinLimits, kMaxLimits); }
 
 // What one operation of a txn adds to the txn's answer: its key, its value and the JSON around
 // them.
@@ -83,7 +81,7 @@ inline constexpr uint64_t kDataBytesPerKey = 100;
 // written with spaces there, which makes them at most half as long again. The additional MiB is for
 // everything else in a message: the entries of a batch before its last one, a piece of a snapshot,
 // names.
-constexpr uint64_t LongestPeerLine(const Limits& limits) {
+constexpr uint64_t MaxPeerLineBytes(const Limits& limits) {
   const uint64_t longest = std::max({limits.line, limits.key, limits.value, limits.answer});
   return longest + longest / 2 + (uint64_t{1} << 20);
 }

@@ -7,7 +7,7 @@
 
 namespace tidemark {
 
-constexpr Word WordOf(Limit limit) {
+constexpr CaseLabel LabelOf(Limit limit) {
   switch (limit) {
     case Limit::kLine:
       return {1, NameOf(limit)};
@@ -20,15 +20,15 @@ constexpr Word WordOf(Limit limit) {
   }
   return {};
 }
-inline constexpr Cases<Limit> kLimits(WordOf);
+inline constexpr Cases<Limit> kLimits(LabelOf);
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Limits> limits) {
+void Describe(Visitor& visit, FieldRef<Visitor, Limits> limits) {
   auto& [line, key, value, answer] = limits;
-  visit.Count(NameOf(Limit::kLine), line, kLeastLimits.line, kMostLimits.line);
-  visit.Count(NameOf(Limit::kKey), key, kLeastLimits.key, kMostLimits.key);
-  visit.Count(NameOf(Limit::kValue), value, kLeastLimits.value, kMostLimits.value);
-  visit.Count(NameOf(Limit::kAnswer), answer, kLeastLimits.answer, kMostLimits.answer);
+  visit.Count(NameOf(Limit::kLine), line, kMinLimits.line, kMaxLimits.line);
+  visit.Count(NameOf(Limit::kKey), key, kMinLimits.key, kMaxLimits.key);
+  visit.Count(NameOf(Limit::kValue), value, kMinLimits.value, kMaxLimits.value);
+  visit.Count(NameOf(Limit::kAnswer), answer, kMinLimits.answer, kMaxLimits.answer);
 }
 
 }  // namespace tidemark

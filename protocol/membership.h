@@ -30,7 +30,7 @@ struct WantedMember {
 };
 
 // The most members that a cluster may have, learners included.
-inline constexpr size_t kMostMembers = 100;
+inline constexpr size_t kMaxMembers = 100;
 
 struct Membership {
   uint64_t changed_at = 0;            // the log index of the last change that was asked for

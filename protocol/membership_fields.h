@@ -10,7 +10,7 @@
 
 namespace tidemark {
 
-constexpr Word WordOf(MemberRole role) {
+constexpr CaseLabel LabelOf(MemberRole role) {
   switch (role) {
     case MemberRole::kVoter:
       return {1, "voter"};
@@ -19,10 +19,10 @@ constexpr Word WordOf(MemberRole role) {
   }
   return {};
 }
-inline constexpr Cases<MemberRole> kMemberRoles(WordOf);
+inline constexpr Cases<MemberRole> kMemberRoles(LabelOf);
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, WantedMember> member) {
+void Describe(Visitor& visit, FieldRef<Visitor, WantedMember> member) {
   auto& [node, role, peer_address, client_address, replaced_by] = member;
   visit.Name("node", node);
   DescribeCase(visit, "role", role, kMemberRoles);
@@ -32,10 +32,10 @@ void Describe(Visitor& visit, Given<Visitor, WantedMember> member) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Membership> membership) {
+void Describe(Visitor& visit, FieldRef<Visitor, Membership> membership) {
   auto& [changed_at, members] = membership;
   visit.Count("changed_at", changed_at);
-  visit.List("members", members, 0, kMostMembers);
+  visit.List("members", members, 0, kMaxMembers);
   constexpr auto kNotBefore = [](const WantedMember& a, const WantedMember& b) {
     return a.node >= b.node;
   };
@@ -45,7 +45,7 @@ void Describe(Visitor& visit, Given<Visitor, Membership> membership) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Member> member) {
+void Describe(Visitor& visit, FieldRef<Visitor, Member> member) {
   auto& [id, incarnation] = member;
   visit.Name("node_id", id);
   visit.Identity("incarnation", incarnation);

@@ -15,7 +15,7 @@ namespace tidemark::protocol {
 
 // The `limit` of a scan or of a request for changes.
 inline constexpr uint64_t kDefaultPageLimit = 1'000;
-inline constexpr uint64_t kMostPageLimit = 100'000;
+inline constexpr uint64_t kMaxPageLimit = 100'000;
 
 struct KeyMeta {
   LogIndex mod_index = 0;          // the entry that changed the key last

@@ -30,13 +30,13 @@ void DescribePrefix(auto& visit, auto& prefix) {
 }
 
 void DescribePageLimit(auto& visit, auto& limit) {
-  if (Says(visit, "limit", limit != kDefaultPageLimit)) {
-    visit.Count("limit", limit, 1, kMostPageLimit);
+  if (IncludesField(visit, "limit", limit != kDefaultPageLimit)) {
+    visit.Count("limit", limit, 1, kMaxPageLimit);
   }
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Scan> scan) {
+void Describe(Visitor& visit, FieldRef<Visitor, Scan> scan) {
   auto& [prefix, start, end, after, limit, reverse, keys_only, count_only, meta] = scan;
   DescribePrefix(visit, prefix);
   DescribeAddedValue(visit, "start", start);
@@ -60,7 +60,7 @@ void Describe(Visitor& visit, Given<Visitor, Scan> scan) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PageItem> item) {
+void Describe(Visitor& visit, FieldRef<Visitor, PageItem> item) {
   auto& [key, value, meta] = item;
   visit.Value("key", key);
   DescribeAddedValue(visit, "value", value);
@@ -68,16 +68,16 @@ void Describe(Visitor& visit, Given<Visitor, PageItem> item) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Page> page) {
+void Describe(Visitor& visit, FieldRef<Visitor, Page> page) {
   auto& [items, count, next] = page;
-  visit.List("items", items, 0, kMostPageLimit);
+  visit.List("items", items, 0, kMaxPageLimit);
   visit.Count("count", count);
   if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Bool("more", !next.empty());
   DescribeAddedValue(visit, "next", next);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Watch> watch) {
+void Describe(Visitor& visit, FieldRef<Visitor, Watch> watch) {
   auto& [key, prefix, since, from_start, limit, keys_only, meta] = watch;
   DescribeAddedValue(visit, "key", key);
   DescribePrefix(visit, prefix);
@@ -96,7 +96,7 @@ void Describe(Visitor& visit, Given<Visitor, Watch> watch) {
   DescribeFlag(visit, "meta", meta);
 }
 
-constexpr Word WordOf(Change::Kind kind) {
+constexpr CaseLabel LabelOf(Change::Kind kind) {
   switch (kind) {
     case Change::Kind::kWrite:
       return {1, "write"};
@@ -107,10 +107,10 @@ constexpr Word WordOf(Change::Kind kind) {
   }
   return {};
 }
-inline constexpr Cases<Change::Kind> kChangeKinds(WordOf);
+inline constexpr Cases<Change::Kind> kChangeKinds(LabelOf);
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Change> change) {
+void Describe(Visitor& visit, FieldRef<Visitor, Change> change) {
   auto& [index, kind, key, value, since] = change;
   visit.Count("index", index, 1);
   DescribeCase(visit, "kind", kind, kChangeKinds);
@@ -120,10 +120,10 @@ void Describe(Visitor& visit, Given<Visitor, Change> change) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ChangePage> page) {
+void Describe(Visitor& visit, FieldRef<Visitor, ChangePage> page) {
   auto& [changes, since, complete] = page;
   // The last entry is whole, and may exceed the limit.
-  visit.List("changes", changes, 0, 2 * kMostPageLimit);
+  visit.List("changes", changes, 0, 2 * kMaxPageLimit);
   visit.Object("since", since);
   visit.Bool("complete", complete);
 }

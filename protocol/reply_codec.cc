@@ -56,7 +56,7 @@ void BeginReply(std::string_view src, const ClientRef* to, std::string_view type
     }
     message->Open("body");
   }
-  message->Word("type", type);
+  message->CaseLabel("type", type);
   if (to != nullptr) message->Integer("in_reply_to", to->request);
 }
 
@@ -113,7 +113,7 @@ void AppendAuthOk(const NodeId& src, ReplyNumber msg_id, const ClientRef& to,
 void AppendRefusal(ReplyNumber msg_id, const Error& error, std::string* out) {
   TM_ASSERT(!error.text.empty());
   ObjectWriter body(out);
-  BeginReply("", nullptr, WordOf(&error).name, msg_id, &body);
+  BeginReply("", nullptr, LabelOf(&error).name, msg_id, &body);
   ClientJsonWriter fields(&body);
   WriteFields(error, &fields);
   EndReply(msg_id, &body);

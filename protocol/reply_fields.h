@@ -25,12 +25,12 @@ namespace tidemark::protocol {
 // --- Kinds of fields ----------------------------------------------------------------------------
 
 // An enumeration of reply_names.h: its word in JSON, its value in bytes.
-struct AsSpelled {
+struct AsEnumName {
   template <typename Visitor, typename Enum>
   void operator()(Visitor& visit, std::string_view name, Enum& value) const {
-    std::string_view (*const spell)(std::remove_const_t<Enum>) = Spelled;
+    std::string_view (*const spell)(std::remove_const_t<Enum>) = EnumName;
     if constexpr (OfClients<Visitor>) {
-      visit.Spelled(name, value, spell);
+      visit.EnumName(name, value, spell);
     } else {
       auto number = static_cast<uint64_t>(value);
       visit.Count(name, number, 0, INT32_MAX);
@@ -44,7 +44,7 @@ struct AsSpelled {
 
 // Such an enumeration, which keeps its default if a later release has sent another word.
 void DescribeIfKnown(auto& visit, std::string_view name, auto& value) {
-  Understands(visit, [&] { AsSpelled{}(visit, name, value); });
+  TryDescribe(visit, [&] { AsEnumName{}(visit, name, value); });
 }
 
 // As DescribeOptional, but clients get a null instead of nothing.
@@ -59,20 +59,20 @@ void DescribeOrNull(Visitor& visit, std::string_view name, auto& optional, const
 // Names of nodes, which clients are told only if there are any.
 template <typename Visitor>
 void DescribeTexts(Visitor& visit, std::string_view name,
-                   Given<Visitor, std::vector<NodeId>> texts) {
+                   FieldRef<Visitor, std::vector<NodeId>> texts) {
   if constexpr (OfClients<Visitor>) {
     if (visit.Has(name, !texts.empty())) visit.Names(name, texts);
   } else {
-    constexpr uint64_t kMost = 1'000;  // a cluster has fewer nodes
+    constexpr uint64_t kMax = 1'000;  // a cluster has fewer nodes
     size_t size = texts.size();
-    visit.Count(name, size, 0, kMost);
+    visit.Count(name, size, 0, kMax);
     if constexpr (Visitor::kFills) texts.resize(size);
     for (auto& text : texts) visit.OptionalText(name, text);
   }
 }
 
 template <typename Visitor>
-void DescribeCode(Visitor& visit, Given<Visitor, ErrorCode> code) {
+void DescribeCode(Visitor& visit, FieldRef<Visitor, ErrorCode> code) {
   auto number = Visitor::kFills ? uint64_t{0} : static_cast<uint64_t>(code);
   visit.Count("code", number, 0, INT32_MAX);
   if constexpr (Visitor::kFills) code = static_cast<ErrorCode>(number);
@@ -87,12 +87,12 @@ void DescribeCommitIndex(auto& visit, auto& index) {
 
 // --- How a ryw_read was served ------------------------------------------------------------------
 
-constexpr Word WordOf(const ServedByFollower*) { return {1, "follower"}; }
-constexpr Word WordOf(const ServedByLeader*) { return {2, "leader"}; }
-inline constexpr Alternatives<Served> kServed([](const auto* by) { return WordOf(by); });
+constexpr CaseLabel LabelOf(const ServedByFollower*) { return {1, "follower"}; }
+constexpr CaseLabel LabelOf(const ServedByLeader*) { return {2, "leader"}; }
+inline constexpr Alternatives<Served> kServed([](const auto* by) { return LabelOf(by); });
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ServedByFollower> served) {
+void Describe(Visitor& visit, FieldRef<Visitor, ServedByFollower> served) {
   auto& [served_by, applied_index, waited_ms, proved_index] = served;
   visit.Name("served_by", served_by);
   visit.Count("follower_applied_index", applied_index);
@@ -102,13 +102,13 @@ void Describe(Visitor& visit, Given<Visitor, ServedByFollower> served) {
     AsSigned{}(visit, "waited_ms", waited_ms);
     if constexpr (!Visitor::kFills) {
       const Reason proved = Reason::kProvedByToken;
-      if (proved_index) AsSpelled{}(visit, "reason", proved);
+      if (proved_index) AsEnumName{}(visit, "reason", proved);
     }
   }
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ServedByLeader> served) {
+void Describe(Visitor& visit, FieldRef<Visitor, ServedByLeader> served) {
   auto& [served_by, reason] = served;
   visit.Name("served_by", served_by);
   DescribeIfKnown(visit, "reason", reason);
@@ -117,17 +117,17 @@ void Describe(Visitor& visit, Given<Visitor, ServedByLeader> served) {
 // In JSON its fields are among those of the reply.
 struct AsServed {
   template <typename Visitor>
-  void operator()(Visitor& visit, std::string_view name, Given<Visitor, Served> served) const {
+  void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, Served> served) const {
     if constexpr (!OfClients<Visitor>) return DescribeAlternative(visit, name, served, kServed);
     if constexpr (Visitor::kFills) {
-      if (!Says(visit, "follower_applied_index", true)) served = ServedByLeader();
+      if (!IncludesField(visit, "follower_applied_index", true)) served = ServedByLeader();
     }
     std::visit([&visit](auto& by) { Describe(visit, by); }, served);
   }
 };
 
 // Returns whether the JSON of `served` has a reason.
-inline bool SaysWhy(const Served& served) {
+inline bool HasReason(const Served& served) {
   const auto* follower = std::get_if<ServedByFollower>(&served);
   return follower == nullptr || follower->proved_index.has_value();
 }
@@ -135,41 +135,41 @@ inline bool SaysWhy(const Served& served) {
 // --- Replies ------------------------------------------------------------------------------------
 
 // The name is the `type`, except that a ChangeMemberOk has that of its request and "_ok".
-constexpr Word WordOf(const EchoOk*) { return {1, "echo_ok"}; }
-constexpr Word WordOf(const ReadOk*) { return {2, "read_ok"}; }
-constexpr Word WordOf(const WriteOk*) { return {3, "write_ok"}; }
-constexpr Word WordOf(const CasOk*) { return {4, "cas_ok"}; }
-constexpr Word WordOf(const DeleteOk*) { return {5, "delete_ok"}; }
-constexpr Word WordOf(const TxnOk*) { return {6, "txn_ok"}; }
-constexpr Word WordOf(const OpenOk*) { return {7, "open_ok"}; }
-constexpr Word WordOf(const FateOk*) { return {8, "fate_ok"}; }
-constexpr Word WordOf(const RywReadOk*) { return {9, "ryw_read_ok"}; }
-constexpr Word WordOf(const StatusOk*) { return {10, "status_ok"}; }
-constexpr Word WordOf(const ChangeMemberOk*) { return {11, "change_member_ok"}; }
-constexpr Word WordOf(const TransferOk*) { return {12, "transfer_leader_ok"}; }
-constexpr Word WordOf(const MembersOk*) { return {13, "members_ok"}; }
-constexpr Word WordOf(const Error*) { return {14, "error"}; }
-constexpr Word WordOf(const ScanOk*) { return {15, "scan_ok"}; }
-constexpr Word WordOf(const ChangesOk*) { return {16, "changes_ok"}; }
-constexpr Word WordOf(const BackupOk*) { return {17, "backup_ok"}; }
-constexpr Word WordOf(const SetLimitOk*) { return {18, "set_limit_ok"}; }
-inline constexpr Alternatives<ReplyBody> kReplies([](const auto* reply) { return WordOf(reply); });
+constexpr CaseLabel LabelOf(const EchoOk*) { return {1, "echo_ok"}; }
+constexpr CaseLabel LabelOf(const ReadOk*) { return {2, "read_ok"}; }
+constexpr CaseLabel LabelOf(const WriteOk*) { return {3, "write_ok"}; }
+constexpr CaseLabel LabelOf(const CasOk*) { return {4, "cas_ok"}; }
+constexpr CaseLabel LabelOf(const DeleteOk*) { return {5, "delete_ok"}; }
+constexpr CaseLabel LabelOf(const TxnOk*) { return {6, "txn_ok"}; }
+constexpr CaseLabel LabelOf(const OpenOk*) { return {7, "open_ok"}; }
+constexpr CaseLabel LabelOf(const FateOk*) { return {8, "fate_ok"}; }
+constexpr CaseLabel LabelOf(const RywReadOk*) { return {9, "ryw_read_ok"}; }
+constexpr CaseLabel LabelOf(const StatusOk*) { return {10, "status_ok"}; }
+constexpr CaseLabel LabelOf(const ChangeMemberOk*) { return {11, "change_member_ok"}; }
+constexpr CaseLabel LabelOf(const TransferOk*) { return {12, "transfer_leader_ok"}; }
+constexpr CaseLabel LabelOf(const MembersOk*) { return {13, "members_ok"}; }
+constexpr CaseLabel LabelOf(const Error*) { return {14, "error"}; }
+constexpr CaseLabel LabelOf(const ScanOk*) { return {15, "scan_ok"}; }
+constexpr CaseLabel LabelOf(const ChangesOk*) { return {16, "changes_ok"}; }
+constexpr CaseLabel LabelOf(const BackupOk*) { return {17, "backup_ok"}; }
+constexpr CaseLabel LabelOf(const SetLimitOk*) { return {18, "set_limit_ok"}; }
+inline constexpr Alternatives<ReplyBody> kReplies([](const auto* reply) { return LabelOf(reply); });
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, EchoOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, EchoOk> ok) {
   auto& [echo] = ok;
   visit.Value("echo", echo);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ReadOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, ReadOk> ok) {
   auto& [value, meta] = ok;
   visit.Value("value", value);
   DescribeMeta(visit, meta);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RywReadOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, RywReadOk> ok) {
   auto& [value, served, meta, bounds] = ok;
   visit.Value("value", value);
   DescribeMeta(visit, meta);
@@ -178,7 +178,7 @@ void Describe(Visitor& visit, Given<Visitor, RywReadOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ScanOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, ScanOk> ok) {
   auto& [page, since, served, bounds] = ok;
   Describe(visit, page);
   if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Count("index", since.index);
@@ -188,7 +188,7 @@ void Describe(Visitor& visit, Given<Visitor, ScanOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ChangesOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, ChangesOk> ok) {
   auto& [page, served, bounds] = ok;
   Describe(visit, page);
   AsServed{}(visit, "served", served);
@@ -196,7 +196,7 @@ void Describe(Visitor& visit, Given<Visitor, ChangesOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, BackupOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, BackupOk> ok) {
   auto& [covers, bytes, checksum, offset, data] = ok;
   visit.Object("covers", covers);
   visit.Count("bytes", bytes);
@@ -206,7 +206,7 @@ void Describe(Visitor& visit, Given<Visitor, BackupOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, WriteOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, WriteOk> ok) {
   auto& [commit_index, condition, ttl_ms] = ok;
   DescribeCommitIndex(visit, commit_index);
   Describe(visit, condition);
@@ -214,27 +214,27 @@ void Describe(Visitor& visit, Given<Visitor, WriteOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CasOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, CasOk> ok) {
   auto& [commit_index] = ok;
   DescribeCommitIndex(visit, commit_index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, DeleteOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, DeleteOk> ok) {
   auto& [commit_index, condition] = ok;
   DescribeCommitIndex(visit, commit_index);
   Describe(visit, condition);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TxnOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, TxnOk> ok) {
   auto& [ops, commit_index] = ok;
   visit.Rows("txn", ops);
   DescribeCommitIndex(visit, commit_index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ChangeMemberOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, ChangeMemberOk> ok) {
   auto& [change, commit_index, changing] = ok;
   if (!OfClients<Visitor>) DescribeCase(visit, "change", change, kMemberChanges);
   DescribeCommitIndex(visit, commit_index);
@@ -242,19 +242,19 @@ void Describe(Visitor& visit, Given<Visitor, ChangeMemberOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SetLimitOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, SetLimitOk> ok) {
   auto& [commit_index] = ok;
   DescribeCommitIndex(visit, commit_index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TransferOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, TransferOk> ok) {
   auto& [leader] = ok;
   visit.Name("leader", leader);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, OpenOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, OpenOk> ok) {
   auto& [client, key] = ok;
   visit.Count("client", client);
   visit.Bits("key", key);
@@ -262,10 +262,10 @@ void Describe(Visitor& visit, Given<Visitor, OpenOk> ok) {
 
 // Clients are told a refusal as the code and the reason of the error that the write got.
 template <typename Visitor>
-void DescribeAsError(Visitor& visit, Given<Visitor, Fated::Refusal> refusal) {
+void DescribeAsError(Visitor& visit, FieldRef<Visitor, Fated::Refusal> refusal) {
   Error told = Visitor::kFills ? Error() : ErrorOf(refusal);
   DescribeCode(visit, told.code);
-  DescribeOptional(visit, "reason", told.reason, AsSpelled{});
+  DescribeOptional(visit, "reason", told.reason, AsEnumName{});
   if constexpr (Visitor::kFills) {
     if (!told.reason && visit.Has("reason", false)) return;  // one of a later release
     for (size_t i = 0; i < kRefusals.words().names.size(); ++i) {
@@ -275,7 +275,7 @@ void DescribeAsError(Visitor& visit, Given<Visitor, Fated::Refusal> refusal) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, FateOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, FateOk> ok) {
   auto& [fate] = ok;
   if constexpr (OfClients<Visitor>) {
     auto& [kind, commit_index, refusal] = fate;
@@ -288,7 +288,7 @@ void Describe(Visitor& visit, Given<Visitor, FateOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PeerProgress> progress) {
+void Describe(Visitor& visit, FieldRef<Visitor, PeerProgress> progress) {
   auto& [peer, match_index, counts, rolled_back] = progress;
   visit.Name("node_id", peer.id);
   visit.IdentityOrNull("incarnation", peer.incarnation);
@@ -298,7 +298,7 @@ void Describe(Visitor& visit, Given<Visitor, PeerProgress> progress) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
+void Describe(Visitor& visit, FieldRef<Visitor, StatusOk> status) {
   auto& [node, cluster, role, unlisted, term, leader, last_index, commit_index, applied_index,
          peers, uptime_ms, rejected_messages, snapshot_index, diverged, awaits, learner, version,
          level, knows_level, data_bytes, max_data_bytes] = status;
@@ -324,7 +324,7 @@ void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
   if (OfClients<Visitor>) visit.Name("version", version);
   AsSigned{}(visit, "uptime_ms", uptime_ms);
   visit.Count("rejected_messages", rejected_messages);
-  if (Says(visit, "snapshot_index", snapshot_index.value() != 0)) {
+  if (IncludesField(visit, "snapshot_index", snapshot_index.value() != 0)) {
     visit.Count("snapshot_index", snapshot_index);
   }
   DescribeFlag(visit, "diverged", diverged);
@@ -342,7 +342,7 @@ void Describe(Visitor& visit, Given<Visitor, StatusOk> status) {
 
 template <typename Visitor>
 void DescribeRole(Visitor& visit, std::string_view name,
-                  Given<Visitor, std::optional<MemberRole>> role) {
+                  FieldRef<Visitor, std::optional<MemberRole>> role) {
   const auto as_role = [](auto& fields, std::string_view key, auto& one) {
     DescribeCase(fields, key, one, kMemberRoles);
   };
@@ -353,11 +353,11 @@ void DescribeRole(Visitor& visit, std::string_view name,
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, MemberState> member) {
+void Describe(Visitor& visit, FieldRef<Visitor, MemberState> member) {
   auto& [node, role, wanted, peer_address, client_address] = member;
   visit.Name("node", node);
   DescribeRole(visit, "role", role);
-  if (Says(visit, "wanted", wanted != role)) {
+  if (IncludesField(visit, "wanted", wanted != role)) {
     DescribeRole(visit, "wanted", wanted);
   } else if constexpr (Visitor::kFills) {
     wanted = role;
@@ -367,7 +367,7 @@ void Describe(Visitor& visit, Given<Visitor, MemberState> member) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, MembersOk> ok) {
+void Describe(Visitor& visit, FieldRef<Visitor, MembersOk> ok) {
   auto& [changed_at, changing, leader, members] = ok;
   visit.Count("changed_at", changed_at);
   visit.Bool("changing", changing);
@@ -376,14 +376,14 @@ void Describe(Visitor& visit, Given<Visitor, MembersOk> ok) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Error> error) {
+void Describe(Visitor& visit, FieldRef<Visitor, Error> error) {
   auto& [code, text, served, reason, limit, leader, applied_index, need, write_id, retry_after_ms,
          awaits, mod_index, key, bounds] = error;
   DescribeCode(visit, code);
   OfClients<Visitor> ? visit.Name("text", text) : visit.OptionalText("text", text);
   DescribeOptional(visit, "served_by", served, AsServed{});
-  if (!OfClients<Visitor> || !served || !SaysWhy(*served)) {
-    DescribeOptional(visit, "reason", reason, AsSpelled{});
+  if (!OfClients<Visitor> || !served || !HasReason(*served)) {
+    DescribeOptional(visit, "reason", reason, AsEnumName{});
   }
   DescribeOptional(visit, "limit", limit,
                    [](auto& fields, std::string_view, auto& one) { Describe(fields, one); });
@@ -399,10 +399,10 @@ void Describe(Visitor& visit, Given<Visitor, Error> error) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Explanation> explanation) {
+void Describe(Visitor& visit, FieldRef<Visitor, Explanation> explanation) {
   auto& [decision, applied_index, need, last_index, entry_in_log, round_trip, entries_per_second,
          expected_wait, expected_redirect] = explanation;
-  AsSpelled{}(visit, "decision", decision);
+  AsEnumName{}(visit, "decision", decision);
   visit.Count("applied_index", applied_index);
   visit.Count("need", need);
   visit.Count("last_index", last_index);
@@ -415,7 +415,7 @@ void Describe(Visitor& visit, Given<Visitor, Explanation> explanation) {
 
 // For recordings.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Reply> reply) {
+void Describe(Visitor& visit, FieldRef<Visitor, Reply> reply) {
   auto& [to, body, session, explanation] = reply;
   visit.Object("to", to);
   DescribeAlternative(visit, "type", body, kReplies);

@@ -6,7 +6,7 @@
 
 namespace tidemark::protocol {
 
-std::string_view Spelled(Reason reason) {
+std::string_view EnumName(Reason reason) {
   switch (reason) {
     case Reason::kFollowerBehind:
       return "follower_behind_redirected_to_leader";
@@ -17,11 +17,11 @@ std::string_view Spelled(Reason reason) {
     case Reason::kProvedByToken:
       return "proved_by_token";
     case Reason::kTokenOtherCluster:
-      return WordOf(Verdict::kOtherCluster).name;
+      return LabelOf(Verdict::kOtherCluster).name;
     case Reason::kTokenLostHistory:
-      return WordOf(Verdict::kLostHistory).name;
+      return LabelOf(Verdict::kLostHistory).name;
     case Reason::kTokenFromFuture:
-      return WordOf(Verdict::kFromFuture).name;
+      return LabelOf(Verdict::kFromFuture).name;
     case Reason::kNoLeader:
       return "no_leader";
     case Reason::kNotBootstrapped:
@@ -67,12 +67,12 @@ std::string_view Spelled(Reason reason) {
     case Reason::kLevelTooLow:
       return "level_too_low";
     case Reason::kDataFull:
-      return WordOf(Fated::Refusal::kDataFull).name;
+      return LabelOf(Fated::Refusal::kDataFull).name;
   }
   return "";
 }
 
-std::string_view Spelled(Role role) {
+std::string_view EnumName(Role role) {
   switch (role) {
     case Role::kFollower:
       return "follower";
@@ -84,7 +84,7 @@ std::string_view Spelled(Role role) {
   return "";
 }
 
-std::string_view Spelled(Explanation::Decision decision) {
+std::string_view EnumName(Explanation::Decision decision) {
   using Decision = Explanation::Decision;
   switch (decision) {
     case Decision::kServe:

@@ -10,9 +10,9 @@
 namespace tidemark::protocol {
 
 // Return, for example, "token_from_future"; nothing for a value that is no case.
-std::string_view Spelled(Reason reason);
-std::string_view Spelled(Role role);
-std::string_view Spelled(Explanation::Decision decision);
+std::string_view EnumName(Reason reason);
+std::string_view EnumName(Role role);
+std::string_view EnumName(Explanation::Decision decision);
 
 // Returns the code and the reason of the error that a write got for this refusal.
 Error ErrorOf(Fated::Refusal refusal);

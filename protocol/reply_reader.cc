@@ -63,12 +63,12 @@ class ReplyReader : public JsonFieldReader {
     if (field != nullptr) SetNumber(Checked(*field, &problem).Hex(2 * sizeof bits), &bits);
     if (field == nullptr || problem.found()) *understood_ = false;
   }
-  void Choice(std::string_view name, size_t& chosen, const Words& words) {
+  void Choice(std::string_view name, size_t& chosen, const CaseLabels& words) {
     JsonFieldReader::Choice(name, chosen, words);
     if (object().Field(name).Text() != words.names[chosen]) *understood_ = false;
   }
   template <typename Enum>
-  void Spelled(std::string_view name, Enum& value, std::string_view (*spell)(Enum)) {
+  void EnumName(std::string_view name, Enum& value, std::string_view (*spell)(Enum)) {
     const std::string_view word = object().Field(name).Text();
     int at = 0;
     while (!spell(Enum{at}).empty() && spell(Enum{at}) != word) ++at;

@@ -137,7 +137,7 @@ TEST(Reply, TellsTheFateOfAWrite) {
             Expected("fate_ok", R"(, "outcome": "committed", "commit_index": 12)"));
   EXPECT_EQ(fate({Kind::kCancelled}), Expected("fate_ok", R"(, "outcome": "cancelled")"));
   EXPECT_EQ(fate({Kind::kUnknown}), Expected("fate_ok", R"(, "outcome": "unknown")"));
-  for (const auto& [refusal, told] : std::vector<std::pair<Refusal, std::string_view>>{
+  for (const auto& [refusal, reported] : std::vector<std::pair<Refusal, std::string_view>>{
            {Refusal::kKeyMissing, R"(20)"},
            {Refusal::kCasMismatch, R"(22)"},
            {Refusal::kNotAList, R"(22, "reason": "not_a_list")"},
@@ -148,7 +148,7 @@ TEST(Reply, TellsTheFateOfAWrite) {
            {Refusal::kMembership, R"(22, "reason": "membership_refused")"},
        }) {
     EXPECT_EQ(fate({Kind::kRefused, 0, refusal}),
-              Expected("fate_ok", Concat(R"(, "outcome": "refused", "code": )", told)));
+              Expected("fate_ok", Concat(R"(, "outcome": "refused", "code": )", reported)));
   }
   EXPECT_EQ(ToldInSession(FateOk{{Kind::kCancelled}}),
             Expected("fate_ok", Concat(R"(, "outcome": "cancelled")", kSessionTold)));
@@ -312,7 +312,7 @@ TEST(ErrorReply, OfAProvedReadHasOneReason) {
 TEST(ErrorReply, NamesTheWriteWhoseOutcomeIsOpen) {
   Error error = ErrorOf(ErrorCode::kIndefinite);
   error.reason = Reason::kTimedOut;
-  error.write_id = ToldName{9, 0, 0xcd};
+  error.write_id = TaggedWriteName{9, 0, 0xcd};
   EXPECT_EQ(Text(error), Expected("error", R"(, "code": 13, "text": "why", "reason": "timed_out", )"
                                            R"("write_id": {"writer": 9, "seq": 0, )"
                                            R"("tag": "00000000000000cd"})"));
@@ -335,7 +335,7 @@ TEST(ErrorReply, HasItsKeysInOneOrder) {
   error.leader = "n3";
   error.applied_index = Index(4);
   error.need = Index(9);
-  error.write_id = ToldName{9, 3, 0xcd};
+  error.write_id = TaggedWriteName{9, 3, 0xcd};
   error.retry_after_ms = 7;
   std::string text = Explained(SomeExplanation(), error, Session{1, 2, 3, 4});
   size_t behind = 0;
@@ -377,7 +377,7 @@ TEST(Reason, IsSpelledForEveryOne) {
       "access_denied",
   };
   for (size_t i = 0; i < kSpelled.size(); ++i) {
-    EXPECT_EQ(Spelled(static_cast<Reason>(i)), kSpelled[i]);
+    EXPECT_EQ(EnumName(static_cast<Reason>(i)), kSpelled[i]);
   }
 }
 

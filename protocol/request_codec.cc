@@ -41,7 +41,7 @@ using json::Shortened;
 namespace {
 
 // Names and addresses stay in the configuration, which each node keeps in memory and sends around.
-constexpr size_t kLongestName = 255;
+constexpr size_t kMaxName = 255;
 
 // Refuses the first field that is wrong. A missing field that is optional keeps its default.
 class RequestReader : public JsonFieldReader {
@@ -58,7 +58,7 @@ class RequestReader : public JsonFieldReader {
   }
   void Name(std::string_view name, std::string& node) {
     JsonFieldReader::Name(name, node);
-    if (node.size() > kLongestName) Refuse(name, "a string of at most 255 bytes");
+    if (node.size() > kMaxName) Refuse(name, "a string of at most 255 bytes");
   }
   void OptionalText(std::string_view name, std::string& text) {
     if (Has(name, false)) Name(name, text);
@@ -74,7 +74,7 @@ class RequestReader : public JsonFieldReader {
       return;
     }
     const absl::StatusOr<Session> parsed = ParseSessionText(Trimmed(field.json()->string_value()));
-    if (!parsed.ok()) return field.Complain(std::string(parsed.status().message()));
+    if (!parsed.ok()) return field.ReportError(std::string(parsed.status().message()));
     token = *parsed;
   }
   void Object(std::string_view name, auto& part) {
@@ -87,7 +87,7 @@ class RequestReader : public JsonFieldReader {
  private:
   void Read(auto& part) { Describe(*this, part); }
   // A client may give its key instead of the tag, which can be computed from it.
-  void Read(ToldName& told) {
+  void Read(TaggedWriteName& reported) {
     WriteId id;
     Count("writer", id.writer, 1);
     Count("seq", id.seq);
@@ -95,9 +95,9 @@ class RequestReader : public JsonFieldReader {
       object().Refuse(
           "either the tag that it was told with or, of a client's own, the client's key");
     }
-    if (!Has("key", false)) return Describe(*this, told);
+    if (!Has("key", false)) return Describe(*this, reported);
     Bits("key", id.key);
-    told = id.Told();
+    reported = id.Tagged();
   }
 };
 
@@ -121,7 +121,7 @@ void DecodePart(const Checked& body, RequestBody* request) {
 
 void CheckAddress(const Checked& field, const std::string& address) {
   const std::string problem = net::ProblemWithMemberAddress(address);
-  if (!problem.empty()) field.Complain(problem);
+  if (!problem.empty()) field.ReportError(problem);
 }
 
 template <ChangeMember::Kind kKind>
@@ -141,7 +141,7 @@ InitRequest DecodeInit(const Checked& body, ClientRef from) {
         .Refuse(Concat("\"", Shortened(init.node_id), "\" (node_id) to be among them"));
   }
   for (const std::string& name : init.node_ids) {
-    if (name.size() > kLongestName) body.Field("node_ids").Refuse("names of at most 255 bytes");
+    if (name.size() > kMaxName) body.Field("node_ids").Refuse("names of at most 255 bytes");
   }
   return init;
 }
@@ -225,13 +225,13 @@ void TakeSessionText(const Checked& session, ClientRequest* request) {
   const std::string_view text = Trimmed(session.json()->string_value());
   // To take only the newest would hide that a restore has lost what another one has seen.
   if (HasSeveralTokens(text)) {
-    return session.Complain(
+    return session.ReportError(
         "a request takes one session token, and this text has several: let the client that wrote "
         "it make one more request, or send each of them in a read, oldest first");
   }
   uint64_t up_to = 0;
   const absl::StatusOr<Session> token = ParseSessionText(text, &up_to);
-  if (!token.ok()) return session.Complain(std::string(token.status().message()));
+  if (!token.ok()) return session.ReportError(std::string(token.status().message()));
   request->session = *token;
   AddSeenIndex(up_to, request);
 }
@@ -253,7 +253,7 @@ void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
 [[gnu::flatten]] void RefuseWhatHasNoEffect(const RequestType& type, const Checked& body) {
   const auto refuse = [&](std::string_view name, std::string_view who) {
     const Checked field = body.Field(name);
-    if (field.present()) field.Complain(Concat(who, " one, ", type.name, " does not"));
+    if (field.present()) field.ReportError(Concat(who, " one, ", type.name, " does not"));
   };
   if ((type.traits & kRefusesOnce) != 0)
     refuse("once", "only writes and changes of the members take");
@@ -273,7 +273,7 @@ void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
 void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
   ClientJsonWriter fields(body);
   const auto write = [&](const auto& part) {
-    body->Word("type", TypeOf(&part));
+    body->CaseLabel("type", TypeOf(&part));
     Describe(fields, part);
   };
   std::visit(write, request);

@@ -15,22 +15,22 @@
 
 namespace tidemark::protocol {
 
-constexpr Word WordOf(const ReadRequest*) { return {1, "read"}; }
-constexpr Word WordOf(const WriteRequest*) { return {2, "write"}; }
-constexpr Word WordOf(const RywReadRequest*) { return {3, "ryw_read"}; }
-constexpr Word WordOf(const StatusRequest*) { return {4, "status"}; }
-constexpr Word WordOf(const EchoRequest*) { return {5, "echo"}; }
-constexpr Word WordOf(const TransferRequest*) { return {6, "transfer_leader"}; }
-constexpr Word WordOf(const MembersRequest*) { return {7, "members"}; }
-constexpr Word WordOf(const ScanRequest*) { return {8, "scan"}; }
-constexpr Word WordOf(const ChangesRequest*) { return {9, "changes"}; }
-constexpr Word WordOf(const BackupRequest*) { return {10, "backup"}; }
+constexpr CaseLabel LabelOf(const ReadRequest*) { return {1, "read"}; }
+constexpr CaseLabel LabelOf(const WriteRequest*) { return {2, "write"}; }
+constexpr CaseLabel LabelOf(const RywReadRequest*) { return {3, "ryw_read"}; }
+constexpr CaseLabel LabelOf(const StatusRequest*) { return {4, "status"}; }
+constexpr CaseLabel LabelOf(const EchoRequest*) { return {5, "echo"}; }
+constexpr CaseLabel LabelOf(const TransferRequest*) { return {6, "transfer_leader"}; }
+constexpr CaseLabel LabelOf(const MembersRequest*) { return {7, "members"}; }
+constexpr CaseLabel LabelOf(const ScanRequest*) { return {8, "scan"}; }
+constexpr CaseLabel LabelOf(const ChangesRequest*) { return {9, "changes"}; }
+constexpr CaseLabel LabelOf(const BackupRequest*) { return {10, "backup"}; }
 inline constexpr Alternatives<RequestBody> kRequests([](const auto* request) {
-  return WordOf(request);
+  return LabelOf(request);
 });
 
 // The `type` of a request or an operation. Each kind of change of the members has its own.
-constexpr std::string_view TypeOf(const auto* part) { return WordOf(part).name; }
+constexpr std::string_view TypeOf(const auto* part) { return LabelOf(part).name; }
 constexpr std::string_view TypeOf(const OpenClient*) { return "open"; }
 constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
   switch (kind) {
@@ -53,14 +53,14 @@ inline std::string_view TypeOf(const WriteRequest* write) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ReadRequest> read) {
+void Describe(Visitor& visit, FieldRef<Visitor, ReadRequest> read) {
   auto& [key, meta] = read;
   visit.Value("key", key);
   DescribeAddedFlag(visit, "meta", meta);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, WriteRequest> write) {
+void Describe(Visitor& visit, FieldRef<Visitor, WriteRequest> write) {
   auto& [operation, once, wait] = write;
   if constexpr (OfClients<Visitor>) {  // the type has said which operation it is
     std::visit([&visit](auto& part) { Describe(visit, part); }, operation);
@@ -78,7 +78,7 @@ void Describe(Visitor& visit, Given<Visitor, WriteRequest> write) {
   }
 }
 
-constexpr Word WordOf(IfBehind choice) {
+constexpr CaseLabel LabelOf(IfBehind choice) {
   switch (choice) {
     case IfBehind::kWait:
       return {1, "wait"};
@@ -89,11 +89,11 @@ constexpr Word WordOf(IfBehind choice) {
   }
   return {};
 }
-inline constexpr Cases<IfBehind> kIfBehind(WordOf);
+inline constexpr Cases<IfBehind> kIfBehind(LabelOf);
 
 // Its fields are among those of the read, and of its reply.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ReadBounds> bounds) {
+void Describe(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
   auto& [max_staleness, if_behind] = bounds;
   DescribeAdded(visit, "max_staleness_ms", max_staleness, AsMillis{});
   DescribeAdded(visit, "if_behind", if_behind, [](auto& fields, std::string_view name, auto& one) {
@@ -103,25 +103,26 @@ void Describe(Visitor& visit, Given<Visitor, ReadBounds> bounds) {
 
 // `linearizable` is a client's word for a bound of zero, and is in no other form.
 template <typename Visitor>
-bool SaysLinearizable([[maybe_unused]] Visitor& visit, bool by_default) {
+bool IncludesLinearizable([[maybe_unused]] Visitor& visit, bool by_default) {
   if constexpr (OfClients<Visitor> && Visitor::kFills)
     DescribeFlag(visit, "linearizable", by_default);
   return by_default;
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
+void Describe(Visitor& visit, FieldRef<Visitor, RywReadRequest> read) {
   auto& [key, last_write_index, prefer_follower, max_wait, explain, meta, bounds] = read;
   visit.Value("key", key);
-  const bool linearizable = SaysLinearizable(visit, /*by_default=*/false);
+  const bool linearizable = IncludesLinearizable(visit, /*by_default=*/false);
   // A session or a bound says what the answer must include, too.
-  if (Says(visit, "last_write_index", true) ||
-      !(Says(visit, "session", false) || Says(visit, "max_staleness_ms", false) || linearizable)) {
+  if (IncludesField(visit, "last_write_index", true) ||
+      !(IncludesField(visit, "session", false) || IncludesField(visit, "max_staleness_ms", false) ||
+        linearizable)) {
     visit.Count("last_write_index", last_write_index);
   }
   // A client that sends a ryw_read wants followers to serve it, unless it says otherwise.
   if constexpr (Visitor::kFills) prefer_follower = true;
-  if (Says(visit, "prefer_follower", true)) visit.Bool("prefer_follower", prefer_follower);
+  if (IncludesField(visit, "prefer_follower", true)) visit.Bool("prefer_follower", prefer_follower);
   DescribeOptional(visit, "max_wait_ms", max_wait, AsMillis{});
   DescribeFlag(visit, "explain", explain);
   DescribeAddedFlag(visit, "meta", meta);
@@ -134,24 +135,25 @@ void Describe(Visitor& visit, Given<Visitor, RywReadRequest> read) {
 // Describes what the answer to a scan or to `changes` must include. If the client says nothing
 // about that, the read is linearizable: to forget a field costs time, and never truth.
 template <typename Visitor>
-void DescribeNeed(Visitor& visit, Given<Visitor, Index> last_write_index,
-                  Given<Visitor, ReadBounds> bounds, [[maybe_unused]] bool has_position = false) {
-  const bool has_index = Says(visit, "last_write_index", true);
+void DescribeNeed(Visitor& visit, FieldRef<Visitor, Index> last_write_index,
+                  FieldRef<Visitor, ReadBounds> bounds,
+                  [[maybe_unused]] bool has_position = false) {
+  const bool has_index = IncludesField(visit, "last_write_index", true);
   if (has_index) visit.Count("last_write_index", last_write_index);
   Describe(visit, bounds);
   if constexpr (OfClients<Visitor> && Visitor::kFills) {
     const bool says =
         has_index || has_position || bounds.max_staleness || visit.Has("session", false);
-    if (SaysLinearizable(visit, /*by_default=*/!says)) bounds.max_staleness = Duration();
+    if (IncludesLinearizable(visit, /*by_default=*/!says)) bounds.max_staleness = Duration();
   }
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ScanRequest> request) {
+void Describe(Visitor& visit, FieldRef<Visitor, ScanRequest> request) {
   auto& [scan, last_write_index, prefer_follower, max_wait, explain, bounds] = request;
   Describe(visit, scan);
   DescribeNeed(visit, last_write_index, bounds);
-  if (Says(visit, "prefer_follower", !prefer_follower)) {
+  if (IncludesField(visit, "prefer_follower", !prefer_follower)) {
     visit.Bool("prefer_follower", prefer_follower);
   }
   DescribeOptional(visit, "max_wait_ms", max_wait, AsMillis{});
@@ -159,45 +161,46 @@ void Describe(Visitor& visit, Given<Visitor, ScanRequest> request) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ChangesRequest> request) {
+void Describe(Visitor& visit, FieldRef<Visitor, ChangesRequest> request) {
   auto& [watch, last_write_index, max_wait, bounds] = request;
   Describe(visit, watch);
   DescribeNeed(visit, last_write_index, bounds, watch.since.has_value());
-  if (Says(visit, "max_wait_ms", max_wait.us != 0)) AsMillis{}(visit, "max_wait_ms", max_wait);
+  if (IncludesField(visit, "max_wait_ms", max_wait.us != 0))
+    AsMillis{}(visit, "max_wait_ms", max_wait);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, StatusRequest> status) {
+void Describe(Visitor& visit, FieldRef<Visitor, StatusRequest> status) {
   auto& [meta] = status;
   DescribeAddedFlag(visit, "meta", meta);
 }
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, MembersRequest> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, MembersRequest> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, BackupRequest> backup) {
+void Describe(Visitor& visit, FieldRef<Visitor, BackupRequest> backup) {
   auto& [checksum, offset] = backup;
   DescribeOptional(visit, "checksum", checksum, AsBits{});
-  if (Says(visit, "offset", offset != 0)) visit.Count("offset", offset);
+  if (IncludesField(visit, "offset", offset != 0)) visit.Count("offset", offset);
   if (offset != 0 && !checksum) visit.Refuse("offset", "0 without a checksum");
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, EchoRequest> echo) {
+void Describe(Visitor& visit, FieldRef<Visitor, EchoRequest> echo) {
   auto& [text] = echo;
   visit.Value("echo", text);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TransferRequest> transfer) {
+void Describe(Visitor& visit, FieldRef<Visitor, TransferRequest> transfer) {
   auto& [to] = transfer;
   visit.OptionalText("to", to);
 }
 
 // For recordings.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
+void Describe(Visitor& visit, FieldRef<Visitor, ClientRef> ref) {
   auto& [client, request, in_session] = ref;
   visit.OptionalText("client", client);
   AsSigned{}(visit, "request", request);
@@ -205,7 +208,7 @@ void Describe(Visitor& visit, Given<Visitor, ClientRef> ref) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ClientRequest> request) {
+void Describe(Visitor& visit, FieldRef<Visitor, ClientRequest> request) {
   auto& [from, body, session, accept_restored, seen_index] = request;
   visit.Object("from", from);
   DescribeAlternative(visit, "type", body, kRequests);

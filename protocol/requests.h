@@ -353,7 +353,8 @@ struct Error {
   NodeId leader;                  // left out if empty
   std::optional<Index> applied_index;
   std::optional<Index> need;
-  std::optional<ToldName> write_id;  // of a write with an open outcome: its fate can be asked for
+  std::optional<TaggedWriteName>
+      write_id;  // of a write with an open outcome: its fate can be asked for
   std::optional<int64_t> retry_after_ms;  // of kOverloaded
   std::vector<NodeId> awaits;             // of kNotBootstrapped: the nodes that have not agreed
   std::optional<LogIndex> mod_index;      // of kIndexMismatch, or 0 for a missing key with `meta`

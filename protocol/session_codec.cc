@@ -31,7 +31,7 @@ void RefuseIncomplete(const Checked& session) {
     if (!session.Field(key).present()) ConcatTo(&missing, missing.empty() ? "" : ", ", key);
   }
   if (missing.empty()) return;
-  session.Complain(Concat("expected cluster, index, term and stamp; missing: ", missing));
+  session.ReportError(Concat("expected cluster, index, term and stamp; missing: ", missing));
 }
 
 }  // namespace

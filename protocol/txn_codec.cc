@@ -51,7 +51,7 @@ void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out) {
     TM_ASSERT(!op.key.empty());
     out->append(separator);
     separator = ", ";
-    ConcatTo(out, "[\"", WordOf(op.kind).name, "\", ");
+    ConcatTo(out, "[\"", LabelOf(op.kind).name, "\", ");
     AppendSpacedText(op.key, out);
     out->append(", ");
     AppendSpacedText(op.value.empty() ? "null" : op.value, out);

@@ -30,28 +30,28 @@ bool IsToNode(const transcript::Script& script, const transcript::Expected& expe
   return dest != nullptr && dest->is_string() && script.run.contains(dest->string_value());
 }
 
-void Add(const transcript::Script& script, Said* said) {
+void Add(const transcript::Script& script, Said* output) {
   for (const transcript::ScriptLine& line : script.lines) {
     if (const auto* input = std::get_if<transcript::Input>(&line.step)) {
-      ConcatTo(&said->to_nodes, input->bytes, "\n");
+      ConcatTo(&output->to_nodes, input->bytes, "\n");
     } else if (const auto* expected = std::get_if<transcript::Expected>(&line.step)) {
-      ConcatTo(&said->by_nodes, line.text, "\n");
-      if (IsToNode(script, *expected)) ConcatTo(&said->to_nodes, line.text, "\n");
+      ConcatTo(&output->by_nodes, line.text, "\n");
+      if (IsToNode(script, *expected)) ConcatTo(&output->to_nodes, line.text, "\n");
     }
   }
 }
 
 const Said& AllSaid() {
   static const Said* const kSaid = [] {
-    auto* said = new Said;
+    auto* output = new Said;
     const auto files = transcript::FindTranscripts({"testdata"});
     for (const std::string& file : files.value()) {
       const auto text = ReadWholeFile(file);
       const auto script = transcript::ParseScript(text.value());
       EXPECT_TRUE(script.ok()) << file << ": " << script.status();
-      if (script.ok()) Add(*script, said);
+      if (script.ok()) Add(*script, output);
     }
-    return said;
+    return output;
   }();
   return *kSaid;
 }

@@ -36,7 +36,7 @@ namespace {
 
 constexpr size_t kValueBytes = 500'000;
 constexpr Duration kBetweenLooks = Duration::Millis(1'000);
-constexpr Duration kLongestTransfer = Duration::Millis(3'600'000);
+constexpr Duration kMaxTransfer = Duration::Millis(3'600'000);
 
 struct Flags {
   uint64_t bytes = 1'000'000'000;
@@ -106,7 +106,7 @@ absl::StatusOr<std::string> AwaitSent(ServedCluster* cluster, const std::string&
         Concat(leader, " no longer leads, so nothing was measured. Run it again"));
     return true;
   };
-  net::Await(is_over, kLongestTransfer);
+  net::Await(is_over, kMaxTransfer);
   return sent;
 }
 

@@ -10,7 +10,7 @@ from report import Report, table
 from settings import Failed, Json, Settings, say
 from stores import HOST, Tidemark
 
-PATIENCE_S = 900
+TIMEOUT_S = 900
 
 
 def overwrite(store: Tidemark, keys: int, seconds: float) -> Json:
@@ -69,7 +69,7 @@ def restart(store: Tidemark, keys: int) -> float:
     for node in store.order:
         store.start(node)
     for node in store.order:
-        store.until(functools.partial(serves, store, node, keys - 1), "a read after the restart", PATIENCE_S)
+        store.until(functools.partial(serves, store, node, keys - 1), "a read after the restart", TIMEOUT_S)
     store.settle()
     return time.monotonic() - began
 
@@ -85,7 +85,7 @@ def catch_up(store: Tidemark, keys: int) -> float:
                       peer=f"{HOST}:{store.peer_ports[new]}")
     if reply["type"] != "replace_member_ok":
         raise Failed(f"the new member was refused: {reply}")
-    store.until(lambda: store.status(new).applied >= applied, "the new member", PATIENCE_S)
+    store.until(lambda: store.status(new).applied >= applied, "the new member", TIMEOUT_S)
     seconds = time.monotonic() - began
     store.settle()
     expect_keys(store, new, keys)

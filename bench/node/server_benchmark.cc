@@ -180,9 +180,9 @@ class Nodes {
     deadlines_[at] = out.deadline;
     Send(&out.send_now);
     for (const Reply& reply : out.replies) MeasuredReply(reply, &answer_, cost_);
-    std::vector<PeerMessage> promises = std::move(out.send_durable);
+    std::vector<PeerMessage> durable_messages = std::move(out.send_durable);
     if (!out.records.empty()) Step(at, Persisted{out.sequence});
-    Send(&promises);
+    Send(&durable_messages);
   }
 
   void Send(std::vector<PeerMessage>* messages) {

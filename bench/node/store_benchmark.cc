@@ -14,7 +14,7 @@
 namespace tidemark::bench {
 
 using kv::Store;
-using protocol::kMostPageLimit;
+using protocol::kMaxPageLimit;
 using protocol::Page;
 using protocol::Scan;
 using protocol::Write;
@@ -62,7 +62,7 @@ void CountAMillion(benchmark::State& state) { AllPages(state, {.count_only = tru
 BENCHMARK(CountAMillion)->Iterations(10)->Unit(benchmark::kMillisecond);
 
 void ScanATenth(benchmark::State& state) {
-  AllPages(state, {.prefix = "\"sessions/4/\"", .limit = kMostPageLimit}, kKeys / 10);
+  AllPages(state, {.prefix = "\"sessions/4/\"", .limit = kMaxPageLimit}, kKeys / 10);
 }
 BENCHMARK(ScanATenth)->Iterations(10)->Unit(benchmark::kMillisecond);
 

@@ -9,24 +9,24 @@
 
 namespace tidemark::client {
 
-size_t PlayedEndpoints::IndexOf(const std::string& name) { return std::stoul(name.substr(1)) - 1; }
+size_t FakeEndpoints::IndexOf(const std::string& name) { return std::stoul(name.substr(1)) - 1; }
 
-void PlayedEndpoints::Play(const std::string& name, const std::vector<Reaction>& reactions) {
+void FakeEndpoints::Play(const std::string& name, const std::vector<Reaction>& reactions) {
   std::deque<Reaction>& script = script_.at(IndexOf(name));
   script.insert(script.end(), reactions.begin(), reactions.end());
 }
 
-void PlayedEndpoints::SetReachable(const std::string& name, bool reachable) {
+void FakeEndpoints::SetReachable(const std::string& name, bool reachable) {
   reachable ? unreachable_.erase(IndexOf(name)) : unreachable_.insert(IndexOf(name)).second;
 }
 
-uint64_t PlayedEndpoints::Start(Call call) {
+uint64_t FakeEndpoints::Start(Call call) {
   const uint64_t number = core_.Start(std::move(call), now_);
   CarryOut();
   return number;
 }
 
-CallResult PlayedEndpoints::Await(uint64_t call) {
+CallResult FakeEndpoints::Await(uint64_t call) {
   while (!results_.contains(call)) {
     const bool cancel = cancel_at_ && now_ >= *cancel_at_;
     if (!cancel) {
@@ -40,18 +40,18 @@ CallResult PlayedEndpoints::Await(uint64_t call) {
   return results_.extract(call).mapped();
 }
 
-void PlayedEndpoints::Pass() {
+void FakeEndpoints::Pass() {
   while (!events_.empty() || core_.NextTime() != Time::Never()) Step(Time::Never());
 }
 
-bool PlayedEndpoints::PassUntil(Time time) {
+bool FakeEndpoints::PassUntil(Time time) {
   const Time until = std::min(time, cancel_at_.value_or(Time::Never()));
   while (now_ < until) Step(until);
   return until == time;
 }
 
 // Lets time pass until the next event, but not beyond `limit`.
-void PlayedEndpoints::Step(Time limit) {
+void FakeEndpoints::Step(Time limit) {
   const Time event_at = events_.empty() ? Time::Never() : events_.begin()->first;
   const Time next = std::min({event_at, core_.NextTime(), limit});
   TM_ASSERT(next != Time::Never());
@@ -68,7 +68,7 @@ void PlayedEndpoints::Step(Time limit) {
   CarryOut();
 }
 
-void PlayedEndpoints::CarryOut() {
+void FakeEndpoints::CarryOut() {
   for (ClientCore::Output output = core_.TakeOutput(); !output.empty();
        output = core_.TakeOutput()) {
     for (const size_t endpoint : output.to_connect) {
@@ -84,7 +84,7 @@ void PlayedEndpoints::CarryOut() {
   }
 }
 
-void PlayedEndpoints::React(const ClientCore::Message& message) {
+void FakeEndpoints::React(const ClientCore::Message& message) {
   const std::string prefix = "{\"msg_id\": ";
   TM_ASSERT(message.body.starts_with(prefix));
   const size_t after_id = message.body.find(',');

@@ -29,9 +29,9 @@ struct IsSilent {};
 using Reaction = std::variant<Replies, Disconnects, IsSilent>;
 
 // The endpoints are called n1, n2, …
-class PlayedEndpoints {
+class FakeEndpoints {
  public:
-  explicit PlayedEndpoints(size_t count, bool accepts_restored = false)
+  explicit FakeEndpoints(size_t count, bool accepts_restored = false)
       : core_(count, accepts_restored), script_(count) {}
 
   // Appends reactions to the requests that the endpoint `name` is going to get, in this order.

@@ -15,9 +15,9 @@ namespace tidemark::client {
 namespace {
 
 void AwaitReadable(int fd) {
-  constexpr int kPatienceMs = 30'000;
+  constexpr int kTimeoutMs = 30'000;
   pollfd readable{fd, POLLIN, 0};
-  TM_ASSERT(poll(&readable, 1, kPatienceMs) == 1);
+  TM_ASSERT(poll(&readable, 1, kTimeoutMs) == 1);
 }
 
 }  // namespace

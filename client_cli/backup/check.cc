@@ -44,13 +44,13 @@ absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string
   const auto started = cluster::Process::Spawn({ArgumentsOf(command, *program), ""});
   if (!started.ok()) return started.status();
   cluster::Process& process = **started;
-  constexpr Duration kPatience = Duration::Millis(60'000);
+  constexpr Duration kTimeout = Duration::Millis(60'000);
   while (!process.output_ended()) {
     if (const std::optional<std::string_view> line = process.NextLine())
       return json::ParseJson(*line);
-    process.Await(kPatience);
+    process.Await(kTimeout);
   }
-  return absl::UnavailableError(Concat(*program, " ", process.Reap(kPatience).ToString()));
+  return absl::UnavailableError(Concat(*program, " ", process.Reap(kTimeout).ToString()));
 }
 
 }  // namespace
@@ -66,14 +66,14 @@ void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer
   if (text == nullptr || !text->is_string()) {
     return out->Fail("cannot_check", "the node's program has said nothing about the file");
   }
-  const std::string said = input.WithName(text->string_value());
-  if (result->Find("covers") == nullptr) return out->Fail("bad_backup", said);
+  const std::string output = input.WithName(text->string_value());
+  if (result->Find("covers") == nullptr) return out->Fail("bad_backup", output);
   Printer::Members members = {TypeMember("backup_check_ok")};
   for (const char* const name : {"covers", "keys", "bytes", "honoured", "reason"}) {
     if (const json::Json* value = result->Find(name)) members.emplace_back(name, *value);
   }
-  if (result->Find("reason") != nullptr) out->Worsen(kFailed);
-  out->Print(said, std::move(members));
+  if (result->Find("reason") != nullptr) out->RaiseExitStatus(kFailed);
+  out->Print(output, std::move(members));
 }
 
 int RunBackupCheck(const Flags& flags) {

@@ -19,7 +19,7 @@ namespace tidemark::cli {
 namespace {
 
 // For the first piece, which comes when the node has written its snapshot.
-constexpr Duration kSnapshotPatience = Duration::Millis(600'000);
+constexpr Duration kSnapshotTimeout = Duration::Millis(600'000);
 
 constexpr char kNoBackup[] = "no backup was made";
 
@@ -36,7 +36,7 @@ void Shell::Do(const TakeBackup& command) {
   };
   if (session_->index() > 0 &&
       !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, note_cluster)) {
-    return out_.Remark(kNoBackup);
+    return out_.PrintNote(kNoBackup);
   }
   AtomicFile file(command.file, 0600);  // values may be secrets
   if (file.status().ok() && isatty(file.fd()) != 0) {
@@ -52,11 +52,10 @@ void Shell::Do(const TakeBackup& command) {
     client::Call call{.body = protocol::RequestText(pieces.request())};
     if (source) {
       // Only that node has the file. A piece can be asked for again if the connection breaks.
-      call.plan = {
-          {*source}, caller_->Now() + options_.patience, options_.patience, /*repeat=*/true};
+      call.plan = {{*source}, caller_->Now() + options_.timeout, options_.timeout, /*repeat=*/true};
     } else {
-      call = PlannedRead(std::move(call), options_.change_timeout.value_or(kSnapshotPatience));
-      call.plan.patience = options_.patience;
+      call = PlannedRead(std::move(call), options_.change_timeout.value_or(kSnapshotTimeout));
+      call.plan.attempt_timeout = options_.timeout;
       call.level = 2;  // passes over nodes of earlier releases
     }
     const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
@@ -65,7 +64,7 @@ void Shell::Do(const TakeBackup& command) {
       bar.reset();
       if (!attempts.reply) return ReportNoReply(attempts, kNoBackup);
       Report(attempts, 0);
-      return out_.Remark(kNoBackup);
+      return out_.PrintNote(kNoBackup);
     }
     if (cluster && piece->covers.cluster != *cluster) {
       bar.reset();
@@ -95,7 +94,7 @@ void Shell::Do(const TakeBackup& command) {
                             last.bytes, " bytes, with all writes of cluster ");
   AppendHex(last.covers.cluster, 8, &text);
   ConcatTo(&text, " up to index ", last.covers.index);
-  if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
+  if (out_.format() == OutputFormat::kBare) return out_.PrintNote(text);
   out_.Print(text, {TypeMember("backup_ok"),
                     TextMember("covers", covers),
                     {"bytes", json::Json::Number(last.bytes)}});

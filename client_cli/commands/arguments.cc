@@ -57,7 +57,7 @@ std::optional<Word> Arguments::TakeOption(std::string_view name, std::string_vie
   auto option = std::find(words_.begin(), words_.end(), Word{std::string(name)});
   if (option == words_.end()) return TakeJoinedOption(name);
   if (option + 1 == words_.end()) {
-    Complain(Concat("there must be ", what, " after ", name));
+    ReportError(Concat("there must be ", what, " after ", name));
     return std::nullopt;
   }
   Word value = std::move(*(option + 1));
@@ -88,8 +88,8 @@ std::optional<std::chrono::milliseconds> Arguments::TakeTimeOption(std::string_v
   if (!word) return std::nullopt;
   const std::optional<std::chrono::milliseconds> time = ParseTime(word->text);
   if (!time) {
-    Complain(Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ",
-                    word->text));
+    ReportError(Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ",
+                       word->text));
   }
   return time;
 }
@@ -109,19 +109,19 @@ std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std:
 void Arguments::RefuseOtherOptions() {
   for (const Word& word : words_) {
     if (!word.single && word.text.substr(0, 2) == "--") {
-      Complain(Concat("unknown option ", word.text, " (flags of ", NameOf(Program::kClient),
-                      " come before the command)"));
+      ReportError(Concat("unknown option ", word.text, " (flags of ", NameOf(Program::kClient),
+                         " come before the command)"));
     }
   }
 }
 
 std::string Arguments::Text(std::string_view what) {
   if (words_.empty()) {
-    Complain(Concat(what, " is missing"));
+    ReportError(Concat(what, " is missing"));
     return "";
   }
   std::string text = ToText(TakeWord());
-  if (text.empty()) Complain(Concat(what, " must not be empty"));
+  if (text.empty()) ReportError(Concat(what, " must not be empty"));
   return text;
 }
 
@@ -129,7 +129,7 @@ std::string Arguments::Prefix() { return ToText(TakeWord()); }
 
 client::Json Arguments::Value(std::string_view what) {
   if (!words_.empty()) return client::Json::FromText(ToValue(TakeWord()).Canonical());
-  Complain(Concat(what, " is missing"));
+  ReportError(Concat(what, " is missing"));
   return "";
 }
 
@@ -137,13 +137,13 @@ uint64_t Arguments::Number(std::string_view what, std::string_view kind, uint64_
   return ToNumber(Text(what), kind, max);
 }
 
-void Arguments::Complain(std::string what) {
+void Arguments::ReportError(std::string what) {
   if (wrong_.empty()) wrong_ = std::move(what);
 }
 
 absl::StatusOr<Command> Arguments::Finish(Command command) {
   if (!words_.empty()) {
-    Complain(
+    ReportError(
         Concat("unexpected argument ", words_.front().text, " (a value with blanks needs quotes)"));
   }
   if (wrong_.empty()) return command;
@@ -165,7 +165,7 @@ std::string Arguments::ToText(Word word) {
 json::Json Arguments::ToValue(const Word& word) {
   absl::StatusOr<json::Json> json = ToJson(word);
   if (json.ok()) return *std::move(json);
-  Complain(MessageOf(json.status()));
+  ReportError(MessageOf(json.status()));
   return json::Json::String("");
 }
 
@@ -174,8 +174,8 @@ uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uin
   std::string digits = text;
   if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &number) ||
       number > max) {
-    const std::string most = max == client::kMaxIndex ? "2^53-1" : Concat(max);
-    Complain(Concat(what, " must be a whole number from 0 to ", most, ", not ", text));
+    const std::string max_text = max == client::kMaxIndex ? "2^53-1" : Concat(max);
+    ReportError(Concat(what, " must be a whole number from 0 to ", max_text, ", not ", text));
   }
   return number;
 }

@@ -54,7 +54,7 @@ class Arguments {
   client::Json Value(std::string_view what);
   uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex);
 
-  void Complain(std::string what);
+  void ReportError(std::string what);
   absl::StatusOr<Command> Finish(Command command);
 
  private:

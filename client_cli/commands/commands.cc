@@ -36,10 +36,10 @@ absl::StatusOr<Command> ParseWrite(Arguments& arguments) {
   std::optional<std::string> file = arguments.TakeTextOption("--json-file", "a file");
   const bool is_json = file.has_value();
   if (!is_json) file = arguments.TakeTextOption("--file", "a file");
-  if (file == "") arguments.Complain("the name of the file must not be empty");
+  if (file == "") arguments.ReportError("the name of the file must not be empty");
   write.if_index = TakeIfIndex(&arguments);
   write.ttl = arguments.TakeTimeOption("--ttl");
-  if (write.ttl && write.ttl->count() == 0) arguments.Complain("--ttl must be at least 1ms");
+  if (write.ttl && write.ttl->count() == 0) arguments.ReportError("--ttl must be at least 1ms");
   write.key = arguments.Value("the key");
   if (file) {
     return arguments.Finish(WriteFromFile{std::move(write), file == "-" ? "" : *file, is_json});
@@ -93,7 +93,7 @@ client::Operation TakeOperation(Arguments* arguments) {
     return operation;
   }
   if (operation.f != "r" && operation.f != "w" && operation.f != "append") {
-    arguments->Complain(Concat("an operation must be r, w or append, not ", operation.f));
+    arguments->ReportError(Concat("an operation must be r, w or append, not ", operation.f));
   }
   operation.key = arguments->Value("the key");
   if (operation.f != "r") operation.value = arguments->Value("the value");
@@ -106,7 +106,7 @@ std::vector<client::Operation> TakeOperations(Arguments* arguments) {
   const absl::StatusOr<json::Json> list = json::ParseJson(arguments->Value("the list").text());
   for (const json::Json& one : list->is_array() ? list->items() : std::vector<json::Json>()) {
     if (!one.is_array() || one.items().size() != 3 || !one.items()[0].is_string()) {
-      arguments->Complain(
+      arguments->ReportError(
           Concat("an operation must be [\"r\", KEY, null], [\"w\", KEY, VALUE] or [\"append\", "
                  "KEY, VALUE], not ",
                  one.Spaced()));
@@ -149,7 +149,7 @@ std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
   if (arguments->empty()) return "";
   const absl::StatusOr<net::Address> address =
       net::ParseAddress(arguments->Text("the address"), default_port);
-  if (!address.ok()) arguments->Complain(MessageOf(address.status()));
+  if (!address.ok()) arguments->ReportError(MessageOf(address.status()));
   return address.ok() ? net::ToString(*address) : "";
 }
 
@@ -169,7 +169,7 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   const std::string what = arguments.Text("add, remove, replace, promote or demote");
   const auto kind = kinds.find(absl::AsciiStrToLower(what));
   if (kind == kinds.end()) {
-    arguments.Complain(
+    arguments.ReportError(
         Concat("members can be added, removed, replaced, promoted and demoted, not ", what));
     return arguments.Finish(Nothing{});
   }
@@ -181,8 +181,8 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
     change.client_address = TakeAddress(&arguments, net::kClientPort);
   }
   if (change.role == client::Role::kLearner && change.kind != Kind::kAdd) {
-    arguments.Complain(Concat("--learner is for new members; to make ", change.node,
-                              " a learner, use members demote"));
+    arguments.ReportError(Concat("--learner is for new members; to make ", change.node,
+                                 " a learner, use members demote"));
   }
   if (wait) return arguments.Finish(CompleteChange{std::move(change)});
   return arguments.Finish(client::WriteRequest(std::move(change)));
@@ -198,7 +198,7 @@ absl::StatusOr<Command> ParseLimit(Arguments& arguments) {
   if (arguments.empty()) return arguments.Finish(DataLimit{});
   if (arguments.TakeFlag("none")) return arguments.Finish(DataLimit{0});
   const uint64_t bytes = arguments.Number("the limit", "a number of bytes");
-  if (bytes == 0) arguments.Complain("the limit must be at least 1; `limit none` removes it");
+  if (bytes == 0) arguments.ReportError("the limit must be at least 1; `limit none` removes it");
   return arguments.Finish(DataLimit{bytes});
 }
 
@@ -209,7 +209,8 @@ absl::StatusOr<Command> ParseFate(Arguments& arguments) {
   if (!arguments.empty()) {
     const std::string tag = arguments.Text("the tag");
     fate.tag = client::ParseHex16(tag);
-    if (!fate.tag) arguments.Complain(Concat("a tag must have 16 hexadecimal digits, not ", tag));
+    if (!fate.tag)
+      arguments.ReportError(Concat("a tag must have 16 hexadecimal digits, not ", tag));
   }
   return arguments.Finish(fate);
 }
@@ -224,7 +225,7 @@ absl::StatusOr<Command> ParseSession(Arguments& arguments) {
     return arguments.Finish(SetSession{arguments.Number("the index", "an index")});
   }
   const absl::StatusOr<client::Seen> seen = client::ParseToken(arguments.Text("the token"));
-  if (!seen.ok()) arguments.Complain(MessageOf(seen.status()));
+  if (!seen.ok()) arguments.ReportError(MessageOf(seen.status()));
   return arguments.Finish(SetSession{seen.ok() ? *seen : client::Token()});
 }
 
@@ -259,9 +260,9 @@ absl::StatusOr<Command> ParsePartition(Arguments& arguments) {
   } while (!arguments.empty());
   std::set<std::string> named;
   for (const auto& group : partition.groups) {
-    if (group.empty()) arguments.Complain("a group has no node");
+    if (group.empty()) arguments.ReportError("a group has no node");
     for (const std::string& node : group) {
-      if (!named.insert(node).second) arguments.Complain(Concat(node, " is named twice"));
+      if (!named.insert(node).second) arguments.ReportError(Concat(node, " is named twice"));
     }
   }
   return arguments.Finish(std::move(partition));
@@ -302,7 +303,7 @@ absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
   CheckBackup check;
   if (const std::optional<std::string> text = arguments.TakeTextOption("--session", "a token")) {
     const absl::StatusOr<client::Seen> seen = client::ParseToken(*text);
-    if (!seen.ok()) arguments.Complain(MessageOf(seen.status()));
+    if (!seen.ok()) arguments.ReportError(MessageOf(seen.status()));
     if (seen.ok()) check.session = *seen;
   }
   arguments.RefuseOtherOptions();
@@ -314,7 +315,7 @@ absl::StatusOr<Command> ParseHelp(Arguments& arguments) {
   Help help;
   if (!arguments.empty()) help.topic = arguments.Text("the command");
   if (!help.topic.empty() && FindCommand(help.topic) == nullptr) {
-    arguments.Complain(Concat("there is no command ", help.topic));
+    arguments.ReportError(Concat("there is no command ", help.topic));
   }
   return arguments.Finish(std::move(help));
 }

@@ -36,7 +36,7 @@ std::string Asks(std::string_view line, SessionState& session) {
   const auto* write = std::get_if<WriteRequest>(&command);
   const auto* read = std::get_if<ReadRequest>(&command);
   if (write == nullptr && read == nullptr) return "nothing";
-  client::PlayedEndpoints played(1);
+  client::FakeEndpoints played(1);
   client::Call call = write ? client::CallOf(*write, &session) : client::CallOf(*read, &session);
   call.is_write = false;  // without an id
   call.plan = {{0}, played.After(1), Duration::Millis(1)};

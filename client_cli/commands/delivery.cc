@@ -54,19 +54,15 @@ std::string_view ReasonOf(const client::AttemptsResult& attempts) {
 }
 
 Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
-                   const client::EndpointWords* words, Duration patience)
-    : caller_(caller),
-      session_(session),
-      reporter_(reporter),
-      words_(*words),
-      patience_(patience) {}
+                   const client::EndpointWords* words, Duration timeout)
+    : caller_(caller), session_(session), reporter_(reporter), words_(*words), timeout_(timeout) {}
 
 ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
                              std::vector<size_t> endpoints) {
   since_ = caller_->Now();
   reads_ = Reads(write);
   client::Call call = client::CallOf(write, session_);
-  call.plan = {endpoints, since_ + patience_, patience_};
+  call.plan = {endpoints, since_ + timeout_, timeout_};
   call.plan.then_all = true;
   const client::CallResult result = caller_->Run(std::move(call));
   once_ = result.once;
@@ -105,7 +101,7 @@ ExitStatus Delivery::ReportNotSent(const client::CallResult& result) {
     return kFailed;
   }
   if (attempts.reply) {
-    ReportAnswer(attempts, result.judging ? Request::kWrite : Request::kOpen);
+    ReportAnswer(attempts, result.validation ? Request::kWrite : Request::kOpen);
     return kFailed;
   }
   const std::string problems = client::DescribeProblems(attempts, words_);
@@ -127,7 +123,7 @@ void Delivery::ReportUnsettled(const client::WriteId& write,
 
 ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> endpoints) {
   client::Call call = client::CallOf(client::Fate{write}, session_);
-  call.plan = {std::move(endpoints), caller_->Now() + patience_, patience_};
+  call.plan = {std::move(endpoints), caller_->Now() + timeout_, timeout_};
   call.plan.then_all = true;
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   if (!attempts.decided) {

@@ -36,10 +36,10 @@ class Reporter {
 
 class Delivery {
  public:
-  // `patience`: how long to wait for a write's outcome, and after that again for its fate. All
+  // `timeout`: how long to wait for a write's outcome, and after that again for its fate. All
   // pointers must outlive this object. `words` may grow.
   Delivery(Caller* caller, client::SessionState* session, Reporter* reporter,
-           const client::EndpointWords* words, Duration patience);
+           const client::EndpointWords* words, Duration timeout);
 
   // Sends `write` to `endpoints`, in this order, and reports its outcome to the reporter. `line` is
   // what the user typed. Returns kOk if the write took effect, and what it has read is known.
@@ -69,7 +69,7 @@ class Delivery {
   client::SessionState* const session_;
   Reporter* const reporter_;
   const client::EndpointWords& words_;
-  const Duration patience_;
+  const Duration timeout_;
   Time since_;                             // when the current write was typed
   std::string once_;                       // its id
   bool reads_ = false;                     // it is a transaction that reads

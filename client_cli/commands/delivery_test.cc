@@ -49,8 +49,8 @@ class DeliveryTest : public ::testing::Test, private Reporter {
     nodes_.TakeSent();
   }
 
-  PlayedCaller caller_;
-  client::PlayedEndpoints& nodes_ = caller_.played;
+  FakeCaller caller_;
+  client::FakeEndpoints& nodes_ = caller_.played;
   client::SessionState session_;
   const client::EndpointWords words_ = {{"n1", "n2", "n3"}, "is not running", "ended"};
   Delivery delivery_{&caller_, &session_, this, &words_, Duration::Millis(900)};

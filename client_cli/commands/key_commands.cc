@@ -12,7 +12,7 @@ namespace {
 
 std::optional<uint64_t> TakeLimit(Arguments* arguments) {
   const auto limit = arguments->TakeNumberOption("--limit", "a limit", client::kMaxIndex);
-  if (limit == 0U) arguments->Complain("a limit must be at least 1");
+  if (limit == 0U) arguments->ReportError("a limit must be at least 1");
   return limit;
 }
 
@@ -28,7 +28,7 @@ client::Scan TakeSelection(Arguments* arguments) {
   arguments->RefuseOtherOptions();
   if (!arguments->empty()) scan.prefix = arguments->Prefix();
   if (scan.prefix && (scan.start || scan.end)) {
-    arguments->Complain("keys are selected by a prefix, or by --start and --end, not by both");
+    arguments->ReportError("keys are selected by a prefix, or by --start and --end, not by both");
   }
   return scan;
 }
@@ -48,8 +48,8 @@ std::string TakeSince(Arguments* arguments) {
   const std::optional<std::string> text = arguments->TakeTextOption("--since", "a token");
   if (!text) return "";
   const absl::StatusOr<client::Seen> seen = client::ParseToken(*text);
-  if (!seen.ok()) arguments->Complain(Concat("--since: ", MessageOf(seen.status())));
-  if (seen.ok() && seen->tokens.size() > 1) arguments->Complain("--since takes a single token");
+  if (!seen.ok()) arguments->ReportError(Concat("--since: ", MessageOf(seen.status())));
+  if (seen.ok() && seen->tokens.size() > 1) arguments->ReportError("--since takes a single token");
   return *text;
 }
 
@@ -68,7 +68,7 @@ std::optional<client::IfBehind> TakeIfBehind(Arguments* arguments) {
   if (choice == "wait") return client::IfBehind::kWait;
   if (choice == "redirect") return client::IfBehind::kRedirect;
   if (choice == "fail") return client::IfBehind::kFail;
-  if (choice) arguments->Complain(Concat("--if-behind needs ", kChoices, ", not ", *choice));
+  if (choice) arguments->ReportError(Concat("--if-behind needs ", kChoices, ", not ", *choice));
   return std::nullopt;
 }
 
@@ -96,7 +96,7 @@ absl::StatusOr<Command> ParseWatch(Arguments& arguments) {
   watch.time = arguments.TakeTimeOption("--for");
   arguments.RefuseOtherOptions();
   if (!arguments.empty()) changes.prefix = arguments.Prefix();
-  if (changes.key && changes.prefix) arguments.Complain("watch a prefix or a --key, not both");
+  if (changes.key && changes.prefix) arguments.ReportError("watch a prefix or a --key, not both");
   return arguments.Finish(std::move(watch));
 }
 

@@ -69,8 +69,8 @@ std::string WarningAboutLine(const std::vector<Word>& words) {
 
 }  // namespace
 
-std::vector<std::string> TakeOptionsBehind(std::vector<Word>* words,
-                                           const ValuesOfOption& values_of) {
+std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
+                                             const ValuesOfOption& values_of) {
   std::vector<std::string> taken;
   for (size_t at = words->size(); at-- > 1;) {
     if (!LooksLikeOption((*words)[at])) continue;
@@ -100,7 +100,7 @@ Line ParseLine(std::string_view text, Mode mode) {
 }
 
 Line ParseLine(std::vector<Word> words, Mode mode) {
-  const std::vector<std::string> options = TakeOptionsBehind(&words, ValuesInALine);
+  const std::vector<std::string> options = TakeTrailingOptions(&words, ValuesInALine);
   const auto has = [&options](std::string_view name) {
     return std::find(options.begin(), options.end(), name) != options.end();
   };

@@ -36,8 +36,8 @@ using ValuesOfOption = std::function<std::optional<size_t>(const std::string& na
 
 // Takes the options that stand behind the last argument out of a command, and returns them with
 // their values. It takes none that the command needs: `write x --json` writes that text.
-std::vector<std::string> TakeOptionsBehind(std::vector<Word>* words,
-                                           const ValuesOfOption& values_of);
+std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
+                                             const ValuesOfOption& values_of);
 
 }  // namespace tidemark::cli
 

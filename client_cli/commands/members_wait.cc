@@ -34,10 +34,10 @@ MembersWait::Result MembersWait::Await(const AwaitedMembers& awaited,
   repetition_ = awaited.repetition;
   answered_ = accepted_at_.has_value();
   changing_ = false;
-  begun_at_ = told_at_ = caller_->Now();
+  begun_at_ = reported_at_ = caller_->Now();
   while (true) {
     if (std::optional<Result> result = Ask(awaited)) return *std::move(result);
-    TellNews();
+    ReportNodeEvents();
     if (!Pause(awaited.deadline)) return Unfinished(End::kInterrupted);
     if (caller_->Now() >= awaited.deadline) return Unfinished(End::kTooLate);
   }
@@ -85,10 +85,10 @@ std::optional<MembersWait::Result> MembersWait::FindLastChange(const AwaitedMemb
 
 client::AttemptsResult MembersWait::Run(std::string body, std::optional<size_t> only,
                                         Duration longest) {
-  constexpr Duration kPatience = Duration::Millis(500);
+  constexpr Duration kTimeout = Duration::Millis(500);
   client::Call call;
   call.body = std::move(body);
-  call.plan = {only ? std::vector{*only} : endpoints_, caller_->Now() + longest, kPatience};
+  call.plan = {only ? std::vector{*only} : endpoints_, caller_->Now() + longest, kTimeout};
   call.plan.then_all = !only;
   client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   answered_ |= attempts.reply.has_value();
@@ -146,12 +146,12 @@ void MembersWait::ChooseNext(size_t answered, bool same) {
 }
 
 // The same is told again when the wait has doubled, so that a user sees that it goes on.
-void MembersWait::TellNews() {
+void MembersWait::ReportNodeEvents() {
   const Time now = caller_->Now();
-  if (to_do_.empty() || now < told_at_ + kBetweenWords) return;
-  if (to_do_ == told_ && now - begun_at_ < (told_at_ - begun_at_) * 2) return;
+  if (to_do_.empty() || now < reported_at_ + kBetweenWords) return;
+  if (to_do_ == told_ && now - begun_at_ < (reported_at_ - begun_at_) * 2) return;
   told_ = to_do_;
-  told_at_ = now;
+  reported_at_ = now;
   tell_(now - begun_at_, to_do_);
 }
 

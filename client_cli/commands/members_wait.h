@@ -53,20 +53,19 @@ class MembersWait {
   Result Await(const AwaitedMembers& awaited, std::vector<size_t> endpoints);
 
  private:
-  static constexpr Duration kLongest = Duration::Millis(3'000);
+  static constexpr Duration kMax = Duration::Millis(3'000);
 
   // These return a result if the wait is over.
   std::optional<Result> Ask(const AwaitedMembers& awaited);
   std::optional<Result> FindLastChange(const AwaitedMembers& awaited);
   std::optional<Result> Fail(const AwaitedMembers& awaited, const client::AttemptsResult& attempts);
   std::optional<Result> Judge(const AwaitedMembers& awaited, const client::Reply& reply);
-  client::AttemptsResult Run(std::string body, std::optional<size_t> only,
-                             Duration longest = kLongest);
+  client::AttemptsResult Run(std::string body, std::optional<size_t> only, Duration longest = kMax);
   // Waits until it is worth asking again. Returns false if the user interrupts.
   bool Pause(Time deadline);
   // The next question goes to the endpoint that has answered, or to the one after it.
   void ChooseNext(size_t answered, bool same);
-  void TellNews();
+  void ReportNodeEvents();
   Result Unfinished(End end) const { return {end, to_do_, {}, changing_}; }
 
   Caller* const caller_;
@@ -80,7 +79,7 @@ class MembersWait {
   std::string to_do_;
   std::string told_;
   Time begun_at_;
-  Time told_at_;
+  Time reported_at_;
 };
 
 }  // namespace tidemark::cli

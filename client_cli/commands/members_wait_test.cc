@@ -47,8 +47,8 @@ class MembersWaitTest : public ::testing::Test {
                        {0, 1, 2});
   }
 
-  PlayedCaller caller_;
-  client::PlayedEndpoints& nodes_ = caller_.played;
+  FakeCaller caller_;
+  client::FakeEndpoints& nodes_ = caller_.played;
   const client::EndpointWords words_ = {{"n1", "n2", "n3"}};
   Texts told_;
   MembersWait wait_{&caller_, &words_, [this](Duration waited, const std::string& to_do) {

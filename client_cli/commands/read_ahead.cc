@@ -10,8 +10,8 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr size_t kMostReadsAhead = 255;
-constexpr size_t kMostBytesAhead = size_t{1} << 20;  // of values, if they are like the last ones
+constexpr size_t kMaxReadsAhead = 255;
+constexpr size_t kMaxBytesAhead = size_t{1} << 20;  // of values, if they are like the last ones
 
 bool HasRead(const client::AttemptsResult& attempts) {
   return attempts.decided && client::HasSeenTheState(attempts.reply->typed);
@@ -23,7 +23,7 @@ size_t ReadAhead::room() const {
   // Without a token, no answer can be compared with it. Several must be judged first.
   const std::optional<client::Seen> seen = session_->seen();
   if (!seen || seen->tokens.size() > 1) return 0;
-  return std::min(room_, kMostBytesAhead / std::max<size_t>(longest_value_, 1));
+  return std::min(room_, kMaxBytesAhead / std::max<size_t>(longest_value_, 1));
 }
 
 client::AttemptsResult ReadAhead::Run(std::vector<client::Call> reads) {
@@ -36,7 +36,7 @@ client::AttemptsResult ReadAhead::Run(std::vector<client::Call> reads) {
   client::AttemptsResult attempts = caller_->Await(calls.front()).attempts;
   longest_value_ = 0;
   Measure(attempts);
-  room_ = std::min(kMostReadsAhead, 2 * room_ + 1);
+  room_ = std::min(kMaxReadsAhead, 2 * room_ + 1);
   if (!HasRead(attempts)) Forget();
   return attempts;
 }

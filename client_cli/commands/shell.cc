@@ -43,7 +43,7 @@ Shell::Shell(ShellOptions options, client::SessionState* session, ClusterControl
       session_(session),
       cluster_(cluster),
       caller_(caller),
-      delivery_(caller, session, this, &cluster->words(), options_.patience),
+      delivery_(caller, session, this, &cluster->words(), options_.timeout),
       ahead_(caller, session) {
   in_use_ = cluster->first();
   caller_->set_on_slow([this](const std::vector<size_t>& endpoints) { ReportSlow(endpoints); });
@@ -51,7 +51,7 @@ Shell::Shell(ShellOptions options, client::SessionState* session, ClusterControl
 
 bool Shell::Execute(std::string_view line, const LineSource* input) {
   input_ = input;
-  PrintNews();
+  PrintNodeEvents();
   line_ = line;
   out_.NextLine();
   cluster_->Type(line_);
@@ -78,7 +78,7 @@ bool Shell::Execute(const Line& line) {
     out_.Fail("not_caught_up", ready);
   } else {
     std::visit([this](const auto& one) { Do(one); }, *line.command);
-    PrintNews();
+    PrintNodeEvents();
   }
   // A program can then count on a line for each read.
   const bool reads_one = line.name == "get" || line.name == "read" || line.name == "count";
@@ -97,8 +97,8 @@ void Shell::Refuse(const Line& line) {
   const bool is_read_by_user = options_.terminal || out_.format() == OutputFormat::kBare;
   if (is_read_by_user && !line.suggestion.empty()) ConcatTo(&text, "; ", line.suggestion);
   out_.Fail("syntax", text);
-  if (!is_read_by_user && !line.suggestion.empty()) out_.Remark(out_.Where() + line.suggestion);
-  if (options_.one_command) out_.Worsen(kUsage);
+  if (!is_read_by_user && !line.suggestion.empty()) out_.PrintNote(out_.Where() + line.suggestion);
+  if (options_.one_command) out_.RaiseExitStatus(kUsage);
 }
 
 void Shell::HintAtSemicolon() const {
@@ -224,7 +224,7 @@ std::vector<size_t> Shell::EndpointsFrom(size_t endpoint) const {
 // Otherwise each command of a script would wait for the same silent endpoint.
 void Shell::NoteWhoAnswered(size_t endpoint, int64_t took_ms) {
   if (options_.mode != Mode::kRemote || options_.has_prompt || chosen_) return;
-  const int64_t share_ms = options_.patience.ToMillis() / static_cast<int64_t>(nodes().size());
+  const int64_t share_ms = options_.timeout.ToMillis() / static_cast<int64_t>(nodes().size());
   constexpr int64_t kToConnectMs = 1'000;
   if (took_ms >= std::min(share_ms - 1, kToConnectMs)) deputy_ = endpoint;
 }
@@ -257,19 +257,19 @@ std::string Shell::MoveOn() {
 
 // --- News ---
 
-std::vector<std::string> Shell::TakeNews() {
+std::vector<std::string> Shell::TakeNodeEvents() {
   std::vector<std::string> news;
   for (const client::LateReply& late : caller_->TakeLateReplies()) {
     session_->Observe(late.reply.typed, std::nullopt);
     options_.on_late_answer();
     news.push_back(delivery_.Describe(late));
   }
-  for (const std::string& text : cluster_->TakeNews()) news.push_back(text + MoveOn());
+  for (const std::string& text : cluster_->TakeNodeEvents()) news.push_back(text + MoveOn());
   return news;
 }
 
-void Shell::PrintNews() {
-  for (const std::string& line : TakeNews()) out_.Remark(line);
+void Shell::PrintNodeEvents() {
+  for (const std::string& line : TakeNodeEvents()) out_.PrintNote(line);
 }
 
 }  // namespace tidemark::cli

@@ -45,7 +45,7 @@ struct ShellOptions {
   bool has_prompt = false;   // which shows the node in use
   bool one_command = false;  // no further command follows that would use the session
   bool watched = false;      // a user sees stderr
-  Duration patience;         // how long to wait for an answer, and after a write for its fate
+  Duration timeout;          // how long to wait for an answer, and after a write for its fate
   std::optional<Duration> change_timeout;   // for the end of a change of the members; for health
   std::optional<Duration> request_timeout;  // within which nodes answer every request, if known
   // Called when the session has taken in an answer that came after its command had ended.
@@ -75,7 +75,7 @@ class Shell final : public Host, private Reporter {
   bool has_changed() const { return has_changed_; }
 
   std::string Prompt() const override;
-  std::vector<std::string> TakeNews() override;
+  std::vector<std::string> TakeNodeEvents() override;
   const std::vector<std::string>& nodes() const override { return cluster_->nodes(); }
   Mode mode() const override { return options_.mode; }
   std::optional<KeyPage> KeysWith(const std::string& prefix) override;
@@ -213,7 +213,7 @@ class Shell final : public Host, private Reporter {
   // about that; may be empty.
   std::string MoveOn();
 
-  void PrintNews();
+  void PrintNodeEvents();
 
   const ShellOptions options_;
   Printer out_;

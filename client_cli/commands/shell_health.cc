@@ -44,7 +44,7 @@ void Shell::Do(const ShowHealth& /*health*/) {
   if (round.interrupted) return out_.Fail("interrupted", "interrupted");
   const Health health = JudgeHealth(round.probes);
   out_.Print(RenderHealth(health), HealthAsJson(health));
-  if (!health.healthy) out_.Worsen(round.reached ? kFailed : kUnreachable);
+  if (!health.healthy) out_.RaiseExitStatus(round.reached ? kFailed : kUnreachable);
 }
 
 Shell::Round Shell::AskAll(Time deadline, bool reads) {
@@ -86,7 +86,7 @@ Shell::Round Shell::AskAll(Time deadline, bool reads) {
 }
 
 void Shell::ReachMembers(const std::vector<Probe>& probes, Time deadline) {
-  const Probe* const informed = BestInformed(probes);
+  const Probe* const informed = NewestMembersView(probes);
   if (informed == nullptr || !caller_->is_remote()) return;
   size_t expected = nodes().size();
   for (const protocol::MemberState& member : informed->members->members) {
@@ -102,7 +102,7 @@ void Shell::ReachMembers(const std::vector<Probe>& probes, Time deadline) {
 
 // They are not asked: a script that looks at one node must not wait for others, or fail with them.
 std::vector<NodeStatus> Shell::OtherMembers(const std::vector<NodeStatus>& rows) {
-  constexpr Duration kLongest = Duration::Millis(900);
+  constexpr Duration kMax = Duration::Millis(900);
   std::vector<Probe> probes;
   std::optional<size_t> newest;
   for (const NodeStatus& row : rows) {
@@ -116,13 +116,13 @@ std::vector<NodeStatus> Shell::OtherMembers(const std::vector<NodeStatus>& rows)
   }
   if (!newest || !caller_->is_remote()) return {};
   const client::AttemptsResult attempts =
-      caller_->Run(CallFor(client::TextOf(client::ListMembers{}), {*newest}, kLongest)).attempts;
-  const auto* const told = ReplyAs<protocol::MembersOk>(attempts);
-  if (told == nullptr) return {};
+      caller_->Run(CallFor(client::TextOf(client::ListMembers{}), {*newest}, kMax)).attempts;
+  const auto* const reported = ReplyAs<protocol::MembersOk>(attempts);
+  if (reported == nullptr) return {};
   const bool all_named = std::all_of(probes.begin(), probes.end(),
                                      [](const Probe& one) { return one.status.has_value(); });
   std::vector<NodeStatus> others;
-  for (const protocol::MemberState& member : told->members) {
+  for (const protocol::MemberState& member : reported->members) {
     if (ProbeOf(member, probes) != nullptr) continue;
     others.push_back({member.node, std::nullopt,
                       Concat("not among the endpoints", all_named ? "" : " that answer",

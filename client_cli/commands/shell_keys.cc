@@ -50,7 +50,7 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
     const uint64_t need = session_->index();
     client::Call call = PlannedRead(
         counts ? client::CountingCallOf(scan, session_) : client::CallOf(scan, session_),
-        options_.patience);
+        options_.timeout);
     if (answered && call.plan.endpoints.size() > 1) call.plan.endpoints = EndpointsFrom(*answered);
     call.plan.repeat = answered.has_value();  // an election does not end a list that has begun
     expects_silence_ = bar != nullptr;
@@ -130,11 +130,11 @@ void Shell::Do(const CountKeys& command) {
 }
 
 std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
-  constexpr Duration kLongest = Duration::Millis(900);  // before anything is said about a long wait
+  constexpr Duration kMax = Duration::Millis(900);  // before anything is said about a long wait
   if (!caught_up_) return std::nullopt;
   const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
   const client::AttemptsResult attempts =
-      caller_->Run(PlannedRead(client::CallOf(scan, session_), kLongest)).attempts;
+      caller_->Run(PlannedRead(client::CallOf(scan, session_), kMax)).attempts;
   const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
   if (ok == nullptr) return std::nullopt;
   options_.on_answer();
@@ -152,12 +152,12 @@ void Shell::Do(const WatchKeys& watch) {
   client::Changes request = watch.changes;
   if (!request.max_staleness) {  // far nodes need more, and the user has more patience with them
     request.max_staleness =
-        std::max(client::kWatchStaleness, milliseconds(options_.patience.ToMillis() / 2));
+        std::max(client::kWatchStaleness, milliseconds(options_.timeout.ToMillis() / 2));
   }
   expects_silence_ = true;
   const bool resumable = Follow(watch, &request);
   expects_silence_ = false;
-  if (resumable) out_.Remark(Concat("to go on from here: --since ", request.since));
+  if (resumable) out_.PrintNote(Concat("to go on from here: --since ", request.since));
 }
 
 // The first request does not wait. It fixes the position, which "from now on" would not do across a
@@ -187,7 +187,7 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
           Concat(out_.Where(),
                  "--since is no position in the history of this cluster; "
                  "`scan` shows the present state, and `watch` without --since begins now");
-      out_.Worsen(kFailed);
+      out_.RaiseExitStatus(kFailed);
       if (out_.format() == OutputFormat::kJson) out_.PrintLine(attempts.reply->body.Spaced());
       if (out_.format() == OutputFormat::kText) {
         out_.PrintLine(text, Tone::kError);
@@ -210,17 +210,17 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
     const std::string node = nodes()[attempts.reply->endpoint];
     if (!answered) {
       const std::string& from = watch.changes.since.empty() ? request->since : watch.changes.since;
-      out_.Remark(
+      out_.PrintNote(
           Concat("watching at ", node, " since ", from, options_.terminal ? " (Ctrl-C ends)" : ""));
     } else if (std::exchange(troubled, false) || answered != attempts.reply->endpoint) {
-      out_.Remark(Concat("watching at ", node, " now"));
+      out_.PrintNote(Concat("watching at ", node, " now"));
     }
     answered = attempts.reply->endpoint;
     count += ok->page.changes.size();
     PrintChanges(ok->page.changes, attempts.reply->body);
-    PrintNews();
+    PrintNodeEvents();
   }
-  if (troubled) out_.Worsen(kFailed);  // the last changes may be missing
+  if (troubled) out_.RaiseExitStatus(kFailed);  // the last changes may be missing
   return answered && HasReader();
 }
 
@@ -228,17 +228,17 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
 client::AttemptsResult Shell::Poll(const client::Changes& request, std::optional<size_t> answered) {
   constexpr Duration kSilence = Duration::Millis(2'000);
   client::Call call = Planned(client::CallOf(request, session_),
-                              EndpointsFrom(answered.value_or(in_use_)), options_.patience);
-  call.plan.patience = kSilence;
+                              EndpointsFrom(answered.value_or(in_use_)), options_.timeout);
+  call.plan.attempt_timeout = kSilence;
   call.plan.repeat = answered.has_value();
   return caller_->Run(std::move(call)).attempts;
 }
 
 void Shell::ReportTrouble(const client::AttemptsResult& attempts) {
-  out_.Remark(Concat("no node can tell the next changes: ",
-                     attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
-                                    : client::DescribeProblems(attempts, cluster_->words()),
-                     "; still trying"));
+  out_.PrintNote(Concat("no node can tell the next changes: ",
+                        attempts.reply ? client::ErrorTextIn(attempts.reply->typed)
+                                       : client::DescribeProblems(attempts, cluster_->words()),
+                        "; still trying"));
 }
 
 void Shell::PrintChanges(const std::vector<protocol::Change>& changes, const json::Json& body) {

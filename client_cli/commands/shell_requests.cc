@@ -25,7 +25,7 @@ Json ToJson(const client::WriteId& id) {
 }
 
 // Returns how long the node may wait before it even starts to ask the leader.
-Duration LongestWait(const client::ReadRequest& request) {
+Duration MaxWait(const client::ReadRequest& request) {
   return std::visit(Overloaded{[](const Read&) { return Duration{0}; },
                                [](const RywRead& read) {
                                  const std::chrono::milliseconds none(0);
@@ -45,7 +45,7 @@ std::string WhyItFailed(const client::AttemptsResult& attempts,
 
 absl::Status Shell::CatchUp() {
   if (caught_up_) return absl::OkStatus();
-  client::Call call = CallFor(kReadOfNoKey, Endpoints(), options_.patience);
+  client::Call call = CallFor(kReadOfNoKey, Endpoints(), options_.timeout);
   call.session = session_;
   call.plan.repeat = true;
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
@@ -61,10 +61,10 @@ absl::Status Shell::CatchUp() {
 
 void Shell::AwaitLeader() {
   if (options_.resumed) {
-    if (const absl::Status done = CatchUp(); !done.ok()) out_.Remark(MessageOf(done));
+    if (const absl::Status done = CatchUp(); !done.ok()) out_.PrintNote(MessageOf(done));
     return;
   }
-  client::Call call = CallFor(kReadOfNoKey, {in_use_}, options_.patience);
+  client::Call call = CallFor(kReadOfNoKey, {in_use_}, options_.timeout);
   if (options_.mode == Mode::kReplayable) {
     // In a transcript, the missing key would look like a failure.
     call.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
@@ -75,10 +75,11 @@ void Shell::AwaitLeader() {
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
   if (error != nullptr &&
       error->code == protocol::ErrorCode::kNotSupported) {  // an earlier release
-    attempts = caller_->Run(CallFor(kReadOfNoKey, {in_use_}, options_.patience)).attempts;
+    attempts = caller_->Run(CallFor(kReadOfNoKey, {in_use_}, options_.timeout)).attempts;
   }
   if (attempts.decided) return;
-  out_.Remark(Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words())));
+  out_.PrintNote(
+      Concat("the cluster has no leader yet: ", WhyItFailed(attempts, cluster_->words())));
 }
 
 client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
@@ -100,7 +101,7 @@ void Shell::Do(const client::WriteRequest& request) { Deliver(request); }
 bool Shell::Deliver(const client::WriteRequest& request) {
   if (!StartNewNode(request)) return false;
   const ExitStatus status = delivery_.Deliver(line_, request, Endpoints());
-  out_.Worsen(status);
+  out_.RaiseExitStatus(status);
   has_changed_ |= status == kOk;
   if (status == kOk) HintAtSemicolon();
   const auto* change = std::get_if<client::ChangeMember>(&request);
@@ -124,7 +125,7 @@ bool Shell::StartNewNode(const client::WriteRequest& request) {
 
 void Shell::Do(const ShowMembers& members) {
   if (members.wait) return AwaitMembers({});
-  Ask(CallFor(client::TextOf(client::ListMembers{}), Endpoints(), options_.patience), 0);
+  Ask(CallFor(client::TextOf(client::ListMembers{}), Endpoints(), options_.timeout), 0);
 }
 
 void Shell::Do(const CompleteChange& command) {
@@ -140,25 +141,25 @@ void Shell::Do(const CompleteChange& command) {
 }
 
 void Shell::AwaitMembers(AwaitedMembers awaited) {
-  awaited.longest_read = std::max(awaited.longest_read, options_.patience);
+  awaited.longest_read = std::max(awaited.longest_read, options_.timeout);
   if (options_.change_timeout) awaited.deadline = caller_->Now() + *options_.change_timeout;
   MembersWait wait(caller_, &cluster_->words(), [this](Duration waited, const std::string& to_do) {
     if (!options_.terminal && !options_.watched) return;
-    out_.Remark(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", to_do));
+    out_.PrintNote(Concat("waiting for ", waited.ToMillis() / 1000, " s: ", to_do));
   });
   const MembersWait::Result result = wait.Await(awaited, Endpoints());
   // After a write, other programs get its token alone.
-  const bool told = awaited.change && out_.format() == OutputFormat::kBare;
+  const bool reported = awaited.change && out_.format() == OutputFormat::kBare;
   switch (result.end) {
     case MembersWait::End::kComplete:
-      if (!result.members || told) return;
+      if (!result.members || reported) return;
       return ReportReply({nodes()[result.members->endpoint]}, *result.members);
     case MembersWait::End::kFailed:
       // A change that was accepted goes on, although nobody tells this client how far it is.
       if (awaited.change && !result.undone) return ReportUnfinished("change_failed", result);
       return out_.Fail("change_failed", result.text);
     case MembersWait::End::kUnreachable:
-      out_.Worsen(kUnreachable);
+      out_.RaiseExitStatus(kUnreachable);
       return ReportFailure("unreachable", result.text, std::nullopt);
     case MembersWait::End::kTooLate:
       return ReportUnfinished("still_changing", result);
@@ -168,7 +169,7 @@ void Shell::AwaitMembers(AwaitedMembers awaited) {
 }
 
 void Shell::ReportUnfinished(std::string_view reason, const MembersWait::Result& result) {
-  out_.Worsen(kUnknown);
+  out_.RaiseExitStatus(kUnknown);
   ReportFailure(reason,
                 Concat(result.text, result.text.empty() ? "" : "; ",
                        result.changing ? "the members still change"
@@ -179,13 +180,13 @@ void Shell::ReportUnfinished(std::string_view reason, const MembersWait::Result&
 
 void Shell::Do(const Transfer& transfer) {
   AskForChange(
-      CallFor(client::TextOf(client::TransferLeader{transfer.to}), Endpoints(), options_.patience),
+      CallFor(client::TextOf(client::TransferLeader{transfer.to}), Endpoints(), options_.timeout),
       "the leadership may still be handed over");
 }
 
 void Shell::Do(const DataLimit& limit) {
   const auto call = [this](std::string body) {
-    return CallFor(std::move(body), EndpointsFrom(in_use_), options_.patience);
+    return CallFor(std::move(body), EndpointsFrom(in_use_), options_.timeout);
   };
   if (!limit.bytes) return Ask(call(R"({"type": "status", "meta": true})"), 0);
   AskForChange(call(Concat(R"({"type": "set_limit", "max_data_bytes": )", *limit.bytes, "}")),
@@ -198,7 +199,7 @@ void Shell::Do(const client::ReadRequest& request) {
                      Concat("these nodes answer within ", options_.request_timeout->ToMillis(),
                             " ms (--request-timeout-ms), so --max-wait can be at most that, "
                             "not ",
-                            LongestWait(request).ToMillis()));
+                            MaxWait(request).ToMillis()));
   }
   const uint64_t need = client::NeedOf(request, *session_);
   std::optional<client::AttemptsResult> attempts = ahead_.TakeNext();
@@ -211,14 +212,14 @@ void Shell::Do(const client::ReadRequest& request) {
 }
 
 bool Shell::WaitsTooLong(const client::ReadRequest& request) const {
-  return options_.request_timeout && LongestWait(request) > *options_.request_timeout;
+  return options_.request_timeout && MaxWait(request) > *options_.request_timeout;
 }
 
 std::vector<client::Call> Shell::CallsFrom(const client::ReadRequest& request) const {
   std::vector<client::Call> calls;
   const auto add = [&](const client::ReadRequest& read) {
     calls.push_back(
-        PlannedRead(client::CallOf(read, session_), {options_.patience.us + LongestWait(read).us}));
+        PlannedRead(client::CallOf(read, session_), {options_.timeout.us + MaxWait(read).us}));
   };
   add(request);
   // A transcript and a fault are there to show how each single request fares.
@@ -237,8 +238,7 @@ std::vector<client::Call> Shell::CallsFrom(const client::ReadRequest& request) c
 
 void Shell::Do(const Ping&) {
   const client::AttemptsResult attempts =
-      caller_->Run(PlannedRead({R"({"type": "echo", "echo": "ping"})"}, options_.patience))
-          .attempts;
+      caller_->Run(PlannedRead({R"({"type": "echo", "echo": "ping"})"}, options_.timeout)).attempts;
   if (ReplyAs<protocol::EchoOk>(attempts) == nullptr) return Report(attempts, 0);
   const std::string& node = nodes()[attempts.reply->endpoint];
   const int64_t ms = attempts.took.ToMillis();
@@ -260,7 +260,7 @@ void Shell::Do(const Fate& fate) {
             "writer ", fate.writer,
             " is not this session's: use `fate WRITER SEQ TAG`, with the tag from the write_id"));
   }
-  AskForChange(PlannedRead(client::CallOf(client::Fate{*write}, session_), options_.patience),
+  AskForChange(PlannedRead(client::CallOf(client::Fate{*write}, session_), options_.timeout),
                "the question may still cancel the write: ask again");
 }
 
@@ -275,14 +275,14 @@ void Shell::AskForChange(client::Call call, const std::string& doubt) {
 void Shell::ReportChange(const client::AttemptsResult& attempts, const std::string& doubt) {
   const bool succeeded = attempts.reply && !client::IsError(attempts.reply->typed);
   has_changed_ |= succeeded;
-  if (!succeeded) out_.Worsen(kFailed);
+  if (!succeeded) out_.RaiseExitStatus(kFailed);
   if (succeeded || !attempts.uncertain) return Report(attempts, 0);
-  out_.Worsen(kUnknown);
+  out_.RaiseExitStatus(kUnknown);
   if (!attempts.reply) return ReportNoReply(attempts, doubt);
   Report(attempts, 0);
   // The refusal of one node says nothing about an earlier attempt at another one.
   if (client::CertaintyOf(attempts.reply->typed) != client::Certainty::kUnknown) {
-    out_.Complain("outcome_not_known", doubt, {});
+    out_.ReportError("outcome_not_known", doubt, {});
   }
 }
 
@@ -291,7 +291,7 @@ void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
   const protocol::Error* error = client::ErrorIn(attempts.reply->typed);
   // A read that finds no key has succeeded, unless the user says otherwise.
   const bool missing = error != nullptr && error->code == protocol::ErrorCode::kKeyMissing;
-  if (error != nullptr && (!missing || fails_on_missing_)) out_.Worsen(kFailed);
+  if (error != nullptr && (!missing || fails_on_missing_)) out_.RaiseExitStatus(kFailed);
   ReportReply({nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis(),
                client::SummarizeProblems(attempts, cluster_->words())},
               *attempts.reply);
@@ -309,11 +309,12 @@ void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_vi
   std::string text = client::DescribeProblems(attempts, cluster_->words());
   if (!doubt.empty()) ConcatTo(&text, "; ", doubt);
   const std::string_view reason = ReasonOf(attempts);
-  out_.Worsen(reason == "unreachable" ? kUnreachable : kFailed);
+  out_.RaiseExitStatus(reason == "unreachable" ? kUnreachable : kFailed);
   if (reason == "no_answer" && !cluster_->IsLost()) {
-    const std::string remedy = cluster_->Remedy();
+    const std::string recovery_hint = cluster_->RecoveryHint();
     ConcatTo(&text, "; ",
-             remedy.empty() ? "`status` shows which nodes run and which one leads" : remedy);
+             recovery_hint.empty() ? "`status` shows which nodes run and which one leads"
+                                   : recovery_hint);
   }
   if (reason == "disconnected") text += WhatToDo();
   ReportFailure(reason, text, std::nullopt);
@@ -330,10 +331,10 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
     const std::optional<client::Seen> seen = session_->seen();
     return out_.PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : ""));
   }
-  Asked told = asked;
-  told.completes = completes_change_;
-  told.remedy = cluster_->Remedy();
-  const std::string text = Concat(error ? out_.Where() : "", RenderReply(told, reply.typed));
+  Asked reported = asked;
+  reported.completes = completes_change_;
+  reported.recovery_hint = cluster_->RecoveryHint();
+  const std::string text = Concat(error ? out_.Where() : "", RenderReply(reported, reply.typed));
   if (out_.format() == OutputFormat::kText) {
     const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);
     out_.PrintLine(text, error ? Tone::kError : is_table ? Tone::kPlain : Tone::kAnswer);
@@ -354,9 +355,9 @@ void Shell::ReportFailure(std::string_view reason, const std::string& text,
   }
   Printer::Members more;
   if (unsettled) more.emplace_back("write_id", ToJson(*unsettled));
-  if (reason == "unreachable") return out_.Complain(reason, text + WhatToDo(), std::move(more));
-  out_.Complain(reason, cluster_->IsLost() ? Concat(text, "; ", cluster_->Remedy()) : text,
-                std::move(more));
+  if (reason == "unreachable") return out_.ReportError(reason, text + WhatToDo(), std::move(more));
+  out_.ReportError(reason, cluster_->IsLost() ? Concat(text, "; ", cluster_->RecoveryHint()) : text,
+                   std::move(more));
 }
 
 }  // namespace tidemark::cli

@@ -27,7 +27,7 @@ void Shell::Do(const ShowStatus& status) {
   for (size_t i = 0; i < endpoints.size(); ++i) {
     while (calls.size() < endpoints.size()) {
       calls.push_back(
-          caller_->Start(StatusCall(endpoints[calls.size()], caller_->Now(), options_.patience)));
+          caller_->Start(StatusCall(endpoints[calls.size()], caller_->Now(), options_.timeout)));
     }
     const client::AttemptsResult attempts = caller_->Await(calls[i]).attempts;
     const NodeStatus& row = rows.emplace_back(ToNodeStatus(endpoints[i], attempts));
@@ -41,7 +41,8 @@ void Shell::Do(const ShowStatus& status) {
   const std::vector<NodeStatus> others =
       status.node.empty() ? OtherMembers(rows) : std::vector<NodeStatus>();
   if (out_.format() == OutputFormat::kJson) {  // programs count on one line for each endpoint
-    for (const NodeStatus& other : others) out_.Remark(Concat(other.node, " is ", other.instead));
+    for (const NodeStatus& other : others)
+      out_.PrintNote(Concat(other.node, " is ", other.instead));
     return;
   }
   rows.insert(rows.end(), others.begin(), others.end());
@@ -56,22 +57,23 @@ NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& at
   const std::string node = nodes()[endpoint];
   if (attempts.reply) {
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
-    if (status == nullptr) out_.Worsen(kFailed);  // for example, this program has no access
+    if (status == nullptr)
+      out_.RaiseExitStatus(kFailed);  // for example, this program has no access
     if (status == nullptr || status->node.id.empty()) return {node, attempts.reply->typed, ""};
     cluster_->SetName(endpoint, status->node.id);
     return {status->node.id, attempts.reply->typed, ""};
   }
   if (!cluster_->Runs(node)) return {node, std::nullopt, "not running"};
-  out_.Worsen(kFailed);
+  out_.RaiseExitStatus(kFailed);
   return {node, std::nullopt, client::DescribeProblems(attempts, cluster_->words())};
 }
 
 void Shell::UpdateWiped() {
-  constexpr Duration kLongest = Duration::Millis(500);
+  constexpr Duration kMax = Duration::Millis(500);
   for (const std::string& node : cluster_->wiped()) {
     if (!cluster_->Runs(node)) continue;
     const client::AttemptsResult attempts =
-        caller_->Run(StatusCall(*Find(node), caller_->Now(), kLongest)).attempts;
+        caller_->Run(StatusCall(*Find(node), caller_->Now(), kMax)).attempts;
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     // Before it has any entry it does not know.
     if (status != nullptr && !status->unlisted && status->last_index) cluster_->CountsAgain(node);
@@ -87,14 +89,14 @@ void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
     const std::string text =
         Concat(out_.Where(), nodes()[endpoint], " has not answered for a second: ", why,
                options_.terminal ? "; still waiting (Ctrl-C gives up)" : "; still waiting");
-    out_.Remark(text);
+    out_.PrintNote(text);
   }
 }
 
 std::string Shell::WhatItWaitsFor(size_t endpoint) {
-  constexpr Duration kPatience = Duration::Millis(200);
+  constexpr Duration kTimeout = Duration::Millis(200);
   const client::AttemptsResult attempts =
-      caller_->Run(StatusCall(endpoint, caller_->Now(), kPatience)).attempts;
+      caller_->Run(StatusCall(endpoint, caller_->Now(), kTimeout)).attempts;
   if (!attempts.reply) {
     return ReasonOf(attempts) == "no_answer"
                ? "it answers no other request either, so it hangs or is very busy"

@@ -30,7 +30,7 @@ absl::StatusOr<std::string> ReadValue(const std::string& path, WaitingCaller* ca
   };
   std::string text;
   std::vector<char> bytes(size_t{1} << 16);
-  while (text.size() <= kMostLimits.line) {
+  while (text.size() <= kMaxLimits.line) {
     if (!caller->AwaitReadable(fd)) return absl::CancelledError("interrupted");
     const ssize_t got = fd == STDIN_FILENO ? ReadStdinNow(bytes.data(), bytes.size())
                                            : read(fd, bytes.data(), bytes.size());
@@ -85,7 +85,7 @@ void Shell::Do(const Pasted& request) {
   const std::optional<size_t> node =
       request.node.empty() ? Endpoints().front() : Find(request.node);
   if (!node) return;
-  client::Call call = PlannedRead(CallOfPasted(request, session_), options_.patience);
+  client::Call call = PlannedRead(CallOfPasted(request, session_), options_.timeout);
   // A write has no id here, so it must not go to a second node.
   if (!OnlyReads(request) || !request.node.empty()) {
     call.plan.endpoints = {*node};

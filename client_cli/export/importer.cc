@@ -18,8 +18,8 @@ namespace tidemark::cli {
 namespace {
 
 // Enough to share the syncs of the disks, and far below what a node lets a client have open.
-constexpr size_t kMostPending = 512;
-constexpr size_t kMostPendingBytes = size_t{2} << 20;
+constexpr size_t kMaxPending = 512;
+constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 
 }  // namespace
 
@@ -30,13 +30,13 @@ void Importer::Take(const KeyText& object) {
   absl::StatusOr<client::Write> write = ParseKeyLine(object.text);
   if (!write.ok()) return Fail({last_, "bad_line", MessageOf(write.status())});
   // Writes that are under way together have no order, and the last object of a key must win.
-  while (pending_.size() >= kMostPending || pending_bytes_ >= kMostPendingBytes ||
+  while (pending_.size() >= kMaxPending || pending_bytes_ >= kMaxPendingBytes ||
          pending_keys_.contains(write->key.text())) {
     AwaitOldest();
   }
   if (failed()) return;
   const size_t bytes = write->key.text().size() + write->value.text().size();
-  if (bytes > kMostLimits.line) return WriteAlone(*write, last_);
+  if (bytes > kMaxLimits.line) return WriteAlone(*write, last_);
   client::Call call = client::CallOf(*write, session_);
   call.plan = Plan();
   pending_keys_.insert(write->key.text());
@@ -58,7 +58,7 @@ void Importer::Finish() {
 }
 
 client::AttemptsPlan Importer::Plan() const {
-  client::AttemptsPlan plan = {endpoints_, caller_->Now() + patience_, patience_};
+  client::AttemptsPlan plan = {endpoints_, caller_->Now() + timeout_, timeout_};
   plan.then_all = true;
   plan.repeat = imported() > 0;  // an election does not end an import that has begun
   return plan;

@@ -20,14 +20,14 @@ namespace tidemark::cli {
 
 class Importer {
  public:
-  // `patience`: how long one write may take. All pointers must outlive this object.
+  // `timeout`: how long one write may take. All pointers must outlive this object.
   Importer(Caller* caller, client::SessionState* session, const client::EndpointWords* words,
-           std::vector<size_t> endpoints, Duration patience)
+           std::vector<size_t> endpoints, Duration timeout)
       : caller_(caller),
         session_(session),
         words_(*words),
         endpoints_(std::move(endpoints)),
-        patience_(patience) {}
+        timeout_(timeout) {}
 
   // Starts the write of this object, unless the import has failed.
   void Take(const KeyText& object);
@@ -75,7 +75,7 @@ class Importer {
   client::SessionState* const session_;
   const client::EndpointWords& words_;
   std::vector<size_t> endpoints_;
-  const Duration patience_;
+  const Duration timeout_;
   std::deque<Pending> pending_;
   std::set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;

@@ -26,7 +26,7 @@ absl::Status NoKeyLine(std::string_view why) {
 uint64_t LifetimeIn(const json::Json& ttl) {
   double ms = 0;
   if (!ttl.is_number() || !absl::SimpleAtod(ttl.number_text(), &ms)) return 0;
-  const bool possible = ms >= 1 && ms <= double{protocol::kMostTtlMs} && ms == std::floor(ms);
+  const bool possible = ms >= 1 && ms <= double{protocol::kMaxTtlMs} && ms == std::floor(ms);
   return possible ? static_cast<uint64_t>(ms) : 0;
 }
 
@@ -70,7 +70,7 @@ absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
   const uint64_t ms = LifetimeIn(*ttl);
   if (ms == 0) {
     return absl::InvalidArgumentError(Concat("ttl_ms must be a whole number from 1 to ",
-                                             protocol::kMostTtlMs, ", not ",
+                                             protocol::kMaxTtlMs, ", not ",
                                              json::Shortened(ttl->Canonical())));
   }
   write.ttl = std::chrono::milliseconds(ms);

@@ -40,7 +40,7 @@ class LargeWrite {
     endpoint_ = attempts_.reply->endpoint;
     attempts_ = {};
     std::string whole = WriteOf(write_.value.text());
-    const bool may_fit = whole.size() <= kMostLimits.line;
+    const bool may_fit = whole.size() <= kMaxLimits.line;
     bool written = may_fit && Send(std::move(whole));
     if (!may_fit || Exceeds(attempts_, Limit::kLine)) written = SplitList() && WriteInParts();
     if (!has_sent_) return {.too_large = true};
@@ -55,7 +55,7 @@ class LargeWrite {
   bool ReadInSession() {
     client::Call call = client::CallOf(client::ReadRequest(client::Read{""}), session_);
     call.plan = plan_;
-    call.plan.deadline = caller_->Now() + plan_.patience;
+    call.plan.deadline = caller_->Now() + plan_.attempt_timeout;
     attempts_ = caller_->Run(std::move(call)).attempts;
     return attempts_.decided && client::HasSeenTheState(attempts_.reply->typed);
   }
@@ -64,7 +64,7 @@ class LargeWrite {
     const size_t bytes = body.size();
     has_sent_ = true;
     client::Call call{.body = std::move(body), .compact = true};
-    call.plan = {{endpoint_}, caller_->Now() + plan_.patience, plan_.patience};
+    call.plan = {{endpoint_}, caller_->Now() + plan_.attempt_timeout, plan_.attempt_timeout};
     call.plan.is_write = true;
     attempts_ = caller_->Run(std::move(call)).attempts;
     if (Exceeds(attempts_, Limit::kLine)) {
@@ -167,8 +167,8 @@ class LargeWrite {
   size_t endpoint_ = 0;
   bool has_sent_ = false;
   client::AttemptsResult attempts_;
-  size_t max_bytes_ = kMostLimits.line;  // of a body, as far as refusals have shown
-  size_t margin_ = 1;                    // by which the next refusal lowers that
+  size_t max_bytes_ = kMaxLimits.line;  // of a body, as far as refusals have shown
+  size_t margin_ = 1;                   // by which the next refusal lowers that
   std::vector<std::string> items_;
   size_t done_ = 0;     // of these are written
   uint64_t index_ = 0;  // of the last part

@@ -27,7 +27,7 @@ struct LargeWriteResult {
 // Whether the node has refused a request for its length or depth, without an effect.
 bool NeedsLargeWrite(const client::AttemptsResult& attempts);
 
-// Each request may take `plan.patience`.
+// Each request may take `plan.attempt_timeout`.
 LargeWriteResult WriteLarge(const client::Write& write, const client::AttemptsPlan& plan,
                             Caller* caller, client::SessionState* session);
 

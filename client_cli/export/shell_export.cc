@@ -25,7 +25,7 @@ namespace tidemark::cli {
 namespace {
 
 // An export may write a byte as \u007f.
-constexpr size_t kMaxObjectBytes = 6 * (kMostLimits.key + kMostLimits.value);
+constexpr size_t kMaxObjectBytes = 6 * (kMaxLimits.key + kMaxLimits.value);
 
 // Returns 0 if that is not known.
 uint64_t BytesOfFile(int fd) {
@@ -72,7 +72,7 @@ void Shell::Do(const Export& command) {
   if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
   if (command.file.empty() || SharesStderr(path)) return;
   const std::string text = Concat("exported ", SoManyKeys(count), " to ", command.file);
-  if (out_.format() == OutputFormat::kBare) return out_.Remark(text);
+  if (out_.format() == OutputFormat::kBare) return out_.PrintNote(text);
   out_.Print(text, {TypeMember("export_ok"), {"count", json::Json::Number(count)}});
 }
 
@@ -89,16 +89,16 @@ void Shell::Do(const Import& command) {
   const absl::Cleanup closes = [fd, from_stdin] {
     if (!from_stdin) close(fd);
   };
-  Importer importer(caller_, session_, &cluster_->words(), Endpoints(), options_.patience);
+  Importer importer(caller_, session_, &cluster_->words(), Endpoints(), options_.timeout);
   ImportFrom(fd, &importer);
   has_changed_ |= importer.imported() > 0;
   options_.on_answer();
-  out_.Worsen(importer.status());
+  out_.RaiseExitStatus(importer.status());
   const json::Json::Member count = {"count", json::Json::Number(importer.imported())};
   if (importer.failed()) {
     const uint64_t line = importer.failed_line();
-    return out_.Complain(importer.reason(), Concat(name, ", ", importer.Describe()),
-                         {{"file_line", json::Json::Number(line)}, count});
+    return out_.ReportError(importer.reason(), Concat(name, ", ", importer.Describe()),
+                            {{"file_line", json::Json::Number(line)}, count});
   }
   const std::string text = Concat("imported ", SoManyKeys(importer.imported()));
   const std::optional<client::Seen> seen = session_->seen();
@@ -106,7 +106,7 @@ void Shell::Do(const Import& command) {
   if (out_.format() != OutputFormat::kBare) {
     return out_.Print(text, {TypeMember("import_ok"), count, TextMember("token", token)});
   }
-  out_.Remark(text);
+  out_.PrintNote(text);
   out_.PrintLine(token);
 }
 

@@ -14,7 +14,7 @@
 namespace tidemark::cli {
 namespace {
 
-constexpr Duration kHarnessPatience = Duration::Millis(60'000);
+constexpr Duration kHarnessTimeout = Duration::Millis(60'000);
 
 absl::StatusOr<std::unique_ptr<cluster::Process>> StartHarness(cluster::SpawnOptions options) {
   const absl::StatusOr<std::string> program = FindHarness();
@@ -44,7 +44,7 @@ absl::StatusOr<std::string> SessionQuoter::Quote(std::string_view lines) {
     if (const std::optional<std::string_view> line = harness_->NextLine()) {
       ConcatTo(&quoted, *line, "\n");
       --left;
-    } else if (harness_->output_ended() || !harness_->Await(kHarnessPatience)) {
+    } else if (harness_->output_ended() || !harness_->Await(kHarnessTimeout)) {
       const cluster::ExitStatus exit =
           std::exchange(harness_, nullptr)->Reap(Duration::Millis(500));
       return absl::UnavailableError(Concat("the harness ", exit.ToString()));
@@ -66,11 +66,11 @@ absl::Status DrawSession(std::string_view session, const std::string& node,
   harness.Write(session);
   harness.CloseStdin();
   while (!harness.output_ended()) {
-    if (!harness.NextLine()) harness.Await(kHarnessPatience);
+    if (!harness.NextLine()) harness.Await(kHarnessTimeout);
   }
-  if (const cluster::ExitStatus exit = harness.Reap(kHarnessPatience);
+  if (const cluster::ExitStatus exit = harness.Reap(kHarnessTimeout);
       exit != cluster::ExitStatus()) {
-    const std::string words = LastWords(dir->path(), "harness");
+    const std::string words = FatalMessage(dir->path(), "harness");
     return absl::UnavailableError(
         Concat("the harness ", exit.ToString(), words.empty() ? "" : ": ", words));
   }

@@ -77,7 +77,7 @@ absl::Status KeptCluster::Load() {
   if (!json.ok()) return wrong;
   const uint64_t founders = client::UintOf(*json, "founders").value_or(0);
   const json::Json* const joined = json->Find("joined");
-  if (founders < 1 || founders > kMostFounders || joined == nullptr || !joined->is_array()) {
+  if (founders < 1 || founders > kMaxFounders || joined == nullptr || !joined->is_array()) {
     return wrong;
   }
   founders_ = static_cast<int>(founders);

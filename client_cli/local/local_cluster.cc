@@ -89,7 +89,7 @@ void LocalCluster::MembersChange(const client::ChangeMember& change) {
 }
 
 absl::Status LocalCluster::WhyItFailed(const std::string& node, const absl::Status& status) const {
-  const std::string words = LastWords(log_dir_, node);
+  const std::string words = FatalMessage(log_dir_, node);
   return absl::UnavailableError(
       Concat(MessageOf(status), words.empty() ? "" : "; its last log line: ", words));
 }
@@ -142,7 +142,7 @@ std::string LocalCluster::WhatIsWrong() const {
   return text;
 }
 
-std::string LocalCluster::Remedy() const {
+std::string LocalCluster::RecoveryHint() const {
   if (IsLost()) {
     return "a majority of the nodes was wiped, so this cluster cannot recover: `exit` and start "
            "another one";
@@ -190,14 +190,14 @@ std::string LocalCluster::WithoutMajority() const {
   return Concat("; no majority is running, so writes must wait for `restart ", dead, "`");
 }
 
-std::vector<std::string> LocalCluster::TakeNews() {
+std::vector<std::string> LocalCluster::TakeNodeEvents() {
   std::vector<std::string> news;
   if (std::string failure = transcript_->TakeFailure(); !failure.empty()) {
     news.push_back(std::move(failure));
   }
   for (const cluster::Exit& exit : local_nodes_->TakeExits()) {
     std::string text = Concat(exit.node, " ", exit.status.ToString());
-    const std::string words = LastWords(log_dir_, exit.node);
+    const std::string words = FatalMessage(log_dir_, exit.node);
     if (exit.status.signal == 0 && !words.empty()) ConcatTo(&text, "; its last log line: ", words);
     if (!Runs(exit.node)) ConcatTo(&text, "; `restart ", exit.node, "` brings it back");
     news.push_back(std::move(text));

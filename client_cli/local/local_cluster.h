@@ -42,9 +42,9 @@ class LocalCluster final : public ClusterControl {
   std::string partition() const override { return partition_; }
   std::string HoldsAndLags() const override;
   std::string WhatIsWrong() const override;
-  std::string Remedy() const override;
+  std::string RecoveryHint() const override;
   bool IsLost() const override;
-  std::vector<std::string> TakeNews() override;
+  std::vector<std::string> TakeNodeEvents() override;
 
  private:
   absl::Status WhyItFailed(const std::string& node, const absl::Status& status) const;

@@ -36,7 +36,7 @@ namespace {
 std::string DescribeFailure(const absl::Status& status, const cluster::WorldOptions& options) {
   std::string text = Concat("the cluster could not start: ", MessageOf(status));
   for (const std::string& node : options.names) {
-    const std::string words = LastWords(options.stderr_dir, node);
+    const std::string words = FatalMessage(options.stderr_dir, node);
     if (!words.empty()) ConcatTo(&text, "\n  ", node, ": ", words);
   }
   return text;
@@ -63,9 +63,8 @@ int Converse(const Flags& flags, const Timing& timing, bool resumed, LocalNodes*
              LocalCluster* cluster, Signals* signals) {
   Conversation conversation(flags, nodes, cluster->nodes().size(), signals);
   if (conversation.is_interactive() && !flags.json) Greet(flags, cluster->nodes(), resumed);
-  const Duration patience =
-      flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : timing.patience;
-  return conversation.Run(cluster, patience, timing.request_timeout, resumed);
+  const Duration timeout = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : timing.timeout;
+  return conversation.Run(cluster, timeout, timing.request_timeout, resumed);
 }
 
 // `kept` may be null.

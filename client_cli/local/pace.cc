@@ -7,7 +7,7 @@ namespace tidemark::cli {
 namespace {
 
 // If the client could not work for longer, the nodes do not make up for it.
-constexpr Duration kMostBehind = Duration::Millis(1000);
+constexpr Duration kMaxBehind = Duration::Millis(1000);
 
 Time RealTime() {
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -38,7 +38,7 @@ VirtualPace::VirtualPace(cluster::VirtualWorld* world, SessionTranscript* transc
   world_->KillStrayNodes();
 }
 
-Time VirtualPace::Now() const { return std::min(RealTime() - ahead_, world_->Now() + kMostBehind); }
+Time VirtualPace::Now() const { return std::min(RealTime() - ahead_, world_->Now() + kMaxBehind); }
 
 void VirtualPace::GoOn() {
   const Time now = Now();

@@ -167,8 +167,8 @@ void SessionTranscript::Add(std::string_view line) {
   Write(text);
   if (!forgotten_.empty()) return;
   text_.append(text);
-  if (text_.size() <= most_bytes_) return;
-  Forget(Concat("this session is longer than the ", most_bytes_ >> 20,
+  if (text_.size() <= max_bytes_) return;
+  Forget(Concat("this session is longer than the ", max_bytes_ >> 20,
                 " MiB that the client remembers; start another one"));
 }
 

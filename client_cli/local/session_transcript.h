@@ -27,11 +27,10 @@ class SessionTranscript {
   // See SessionQuoter::Quote.
   using Quote = std::function<absl::StatusOr<std::string>(std::string_view lines)>;
 
-  // `args` are those of each node. If a session is longer than `most_bytes`, only what RecordTo has
+  // `args` are those of each node. If a session is longer than `max_bytes`, only what RecordTo has
   // begun goes on.
-  SessionTranscript(std::vector<std::string> args, Quote quote,
-                    size_t most_bytes = size_t{64} << 20)
-      : args_(std::move(args)), quote_(std::move(quote)), most_bytes_(most_bytes) {}
+  SessionTranscript(std::vector<std::string> args, Quote quote, size_t max_bytes = size_t{64} << 20)
+      : args_(std::move(args)), quote_(std::move(quote)), max_bytes_(max_bytes) {}
 
   // To be called first. `seed` is that of the world, and `delay` what its network has from now on.
   void Begin(const std::vector<std::string>& nodes, uint64_t seed, Duration delay);
@@ -82,7 +81,7 @@ class SessionTranscript {
 
   const std::vector<std::string> args_;
   const Quote quote_;
-  const size_t most_bytes_;
+  const size_t max_bytes_;
   std::string text_;
   std::string forgotten_;  // why there is no text
   std::string typed_;

@@ -127,7 +127,7 @@ TEST_F(SessionTranscriptTest, SaysOnceThatTheDiskIsFull) {
 }
 
 TEST(SessionTranscript, ALongSessionIsNotRemembered) {
-  SessionTranscript transcript({}, nullptr, /*most_bytes=*/200);
+  SessionTranscript transcript({}, nullptr, /*max_bytes=*/200);
   transcript.Begin({"n1"}, 5, Duration::Millis(1));
   EXPECT_TRUE(transcript.Text().ok());
   for (int i = 0; i < 3; ++i) transcript.Send(Ms(0), "n1", kAsked);

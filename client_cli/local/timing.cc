@@ -16,7 +16,7 @@ Timing TimingFor(Duration delay) {
   const int64_t request_ms = std::max(kDefaultRequestMs, 60 * delay_ms);
   Timing timing;
   timing.request_timeout = Duration::Millis(request_ms);
-  timing.patience = Duration::Millis(request_ms + std::max(int64_t{2'000}, 4 * delay_ms));
+  timing.timeout = Duration::Millis(request_ms + std::max(int64_t{2'000}, 4 * delay_ms));
   if (election_ms > kDefaultElectionMs) {
     timing.flags = {"--heartbeat-ms",        Concat(std::max(kDefaultHeartbeatMs, delay_ms)),
                     "--election-timeout-ms", Concat(election_ms),

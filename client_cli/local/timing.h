@@ -12,7 +12,7 @@ namespace tidemark::cli {
 
 struct Timing {
   Duration request_timeout;        // of the nodes
-  Duration patience;               // how long the client waits for an answer: a little longer
+  Duration timeout;                // how long the client waits for an answer: a little longer
   std::vector<std::string> flags;  // for the nodes; empty if their defaults are enough
 };
 

@@ -15,7 +15,7 @@ TEST(Timing, DefaultsWillDoWhereMessagesAreFast) {
     const Timing timing = TimingFor(Duration::Millis(ms));
     EXPECT_EQ(timing.flags, Flags()) << ms;
     EXPECT_EQ(timing.request_timeout, Duration::Millis(10'000)) << ms;
-    EXPECT_EQ(timing.patience, Duration::Millis(12'000)) << ms;
+    EXPECT_EQ(timing.timeout, Duration::Millis(12'000)) << ms;
   }
 }
 
@@ -23,7 +23,7 @@ TEST(Timing, GrowsWithTheDelay) {
   EXPECT_EQ(TimingFor(Duration::Millis(300)).flags,
             (Flags{"--heartbeat-ms", "300", "--election-timeout-ms", "3000", "6000",
                    "--request-timeout-ms", "18000"}));
-  EXPECT_EQ(TimingFor(Duration::Millis(300)).patience, Duration::Millis(20'000));
+  EXPECT_EQ(TimingFor(Duration::Millis(300)).timeout, Duration::Millis(20'000));
   EXPECT_EQ(TimingFor(Duration::Millis(60'000)).flags.back(), "3600000");
 }
 

@@ -36,17 +36,18 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
 
 }  // namespace
 
-std::string Advice(const protocol::Error& error, const std::string& remedy) {
+std::string Advice(const protocol::Error& error, const std::string& recovery_hint) {
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }
   if (error.code == protocol::ErrorCode::kIndefinite && error.write_id) {
-    const protocol::ToldName& write = *error.write_id;
+    const protocol::TaggedWriteName& write = *error.write_id;
     return FateCommand(write.writer, write.seq, write.tag) + " shows its outcome";
   }
   if (error.code != protocol::ErrorCode::kUnavailable) return "";
   if (error.retry_after_ms) return Concat("try again in ", *error.retry_after_ms, " ms");
-  return remedy.empty() ? "`status` shows which nodes run and which one leads" : remedy;
+  return recovery_hint.empty() ? "`status` shows which nodes run and which one leads"
+                               : recovery_hint;
 }
 
 std::string FateCommand(uint64_t writer, uint64_t seq, uint64_t tag) {

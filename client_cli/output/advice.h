@@ -9,9 +9,10 @@
 
 namespace tidemark::cli {
 
-// Returns what the user can do about `error`; empty if the node's own text is enough. `remedy` is
-// the advice that would bring back a leader (ClusterControl::Remedy); may be empty.
-std::string Advice(const protocol::Error& error, const std::string& remedy);
+// Returns what the user can do about `error`; empty if the node's own text is enough.
+// `recovery_hint` is the advice that would bring back a leader (ClusterControl::RecoveryHint); may
+// be empty.
+std::string Advice(const protocol::Error& error, const std::string& recovery_hint);
 
 // Returns the command that asks for the outcome of a write. It has the tag, because this client may
 // end now, and another one does not know it.

@@ -16,7 +16,7 @@ struct Asked {
   bool of_write = false;      // the request was `fate`, which the client sends itself after a write
   bool lacks_result = false;  // the reply does not say what the command was to print
   bool completes = false;     // the client waits until the change of the members is made
-  std::string remedy = "";    // what would bring back a leader, if the client knows
+  std::string recovery_hint = "";  // what would bring back a leader, if the client knows
 };
 
 }  // namespace tidemark::cli

@@ -45,7 +45,7 @@ std::string Ms(const std::optional<Duration>& span) {
 
 std::string RenderExplanation(const protocol::Explanation& explain) {
   const std::optional<int64_t>& speed = explain.entries_per_second;
-  std::string text = Concat("  decision: ", protocol::Spelled(explain.decision), ", because ",
+  std::string text = Concat("  decision: ", protocol::EnumName(explain.decision), ", because ",
                             WhyDecided(explain));
   ConcatTo(&text, "\n  needed: index ", explain.need.value(),
            explain.entry_in_log ? ", which is in its log" : ", not in its log",

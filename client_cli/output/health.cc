@@ -56,7 +56,7 @@ std::string Verdict(const Health& health) {
 
 }  // namespace
 
-const Probe* BestInformed(const std::vector<Probe>& probes) {
+const Probe* NewestMembersView(const std::vector<Probe>& probes) {
   const auto rank = [](const Probe& one) {
     return std::pair(one.members->changed_at, one.status->applied_index);
   };
@@ -71,7 +71,7 @@ const Probe* BestInformed(const std::vector<Probe>& probes) {
 }
 
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes) {
-  const Probe* const informed = BestInformed(probes);
+  const Probe* const informed = NewestMembersView(probes);
   const Probe* silent = nullptr;
   for (const Probe& probe : probes) {
     if (probe.status) {
@@ -85,8 +85,8 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
 
 Health JudgeHealth(const std::vector<Probe>& probes) {
   Health health;
-  const Probe* const informed = BestInformed(probes);
-  std::set<std::string> told;
+  const Probe* const informed = NewestMembersView(probes);
+  std::set<std::string> reported;
   if (informed != nullptr) {
     health.healthy = true;
     health.changing = informed->members->changing;
@@ -95,7 +95,7 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
       const std::string problem =
           probe == nullptr ? "no endpoint leads to it" : ProblemOf(*probe, informed);
       health.nodes.push_back({member.node, member.role, problem});
-      if (probe != nullptr) told.insert(probe->name);
+      if (probe != nullptr) reported.insert(probe->name);
       const bool ready = problem.empty();
       if (ready && probe->status->role == protocol::Role::kLeader) health.leader = member.node;
       health.serves |= ready;
@@ -108,7 +108,7 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
   for (const Probe& probe : probes) {
     const bool foreign = IsOfAnotherCluster(probe, informed);
     if (foreign) health.healthy = false;
-    if (!foreign && !told.insert(probe.name).second) continue;
+    if (!foreign && !reported.insert(probe.name).second) continue;
     const std::string problem = ProblemOf(probe, informed);
     health.nodes.push_back(
         {probe.name, std::nullopt, problem.empty() ? "it is no member" : problem});

@@ -21,7 +21,7 @@ struct Probe {
 };
 
 // Returns the newest list of members in the cluster of the first node that has one; may be null.
-const Probe* BestInformed(const std::vector<Probe>& probes);
+const Probe* NewestMembersView(const std::vector<Probe>& probes);
 // Returns the endpoint that leads to this member, or is meant to; null if there is none.
 const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Probe>& probes);
 

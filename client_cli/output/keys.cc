@@ -51,7 +51,7 @@ std::string RenderItem(const protocol::PageItem& item, bool bare) {
 
 std::string RenderChange(const protocol::Change& change, bool bare) {
   std::string line =
-      Concat(change.index, Gap(bare), WordOf(change.kind).name, Gap(bare), Shown(change.key));
+      Concat(change.index, Gap(bare), LabelOf(change.kind).name, Gap(bare), Shown(change.key));
   if (!change.value.empty()) ConcatTo(&line, Gap(bare), Shown(change.value));
   return line;
 }

@@ -95,7 +95,7 @@ void Printer::PrintLine(std::string_view line, Tone tone) const {
   if (!buffers_) std::fflush(stdout);
 }
 
-void Printer::Remark(std::string_view line) const {
+void Printer::PrintNote(std::string_view line) const {
   PutLine(OneLine(line), Tone::kRemark, terminal_ ? stdout : stderr);
   std::fflush(stdout);
 }
@@ -103,11 +103,11 @@ void Printer::Remark(std::string_view line) const {
 void Printer::Hint(std::string_view line) const { PutLine(OneLine(line), Tone::kRemark, stderr); }
 
 void Printer::Fail(std::string_view reason, const std::string& text) {
-  Worsen(kFailed);
-  Complain(reason, text, {});
+  RaiseExitStatus(kFailed);
+  ReportError(reason, text, {});
 }
 
-void Printer::Complain(std::string_view reason, const std::string& text, Members more) const {
+void Printer::ReportError(std::string_view reason, const std::string& text, Members more) const {
   Members own = {TypeMember("client_error"), TextMember("reason", std::string(reason))};
   if (!Where().empty()) own.emplace_back("line", Json::Number(int64_t{line_number_}));
   own.insert(own.end(), more.begin(), more.end());

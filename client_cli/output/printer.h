@@ -59,16 +59,16 @@ class Printer {
   // How often that was called.
   size_t printed() const { return printed_; }
   // Prints what is no result, so that a program which reads stdout does not get it.
-  void Remark(std::string_view line) const;
+  void PrintNote(std::string_view line) const;
   // Tells a user on stderr that the command may not have done what was meant.
   void Hint(std::string_view line) const;
   // The command has failed.
   void Fail(std::string_view reason, const std::string& text);
   void Fail(std::string_view reason, const absl::Status& status);
   // Prints a failure, which need not be that of the command.
-  void Complain(std::string_view reason, const std::string& text, Members more) const;
+  void ReportError(std::string_view reason, const std::string& text, Members more) const;
 
-  void Worsen(ExitStatus status) { status_ = std::max(status_, status); }
+  void RaiseExitStatus(ExitStatus status) { status_ = std::max(status_, status); }
   ExitStatus status() const { return status_; }
 
  private:

@@ -157,7 +157,7 @@ std::string Refusal(protocol::Fated::Refusal refusal) {
   const protocol::Error error = protocol::ErrorOf(refusal);
   const bool no_key = error.code == protocol::ErrorCode::kKeyMissing;
   return Concat(": error ", static_cast<int>(error.code), ", ",
-                error.reason ? protocol::Spelled(*error.reason)
+                error.reason ? protocol::EnumName(*error.reason)
                 : no_key     ? "the key did not exist"
                              : "the value was different");
 }
@@ -234,7 +234,7 @@ std::string Render(const Asked& asked, const protocol::MembersOk& ok) {
 
 std::string Render(const Asked& asked, const protocol::Error& error) {
   std::string text = Concat("error ", static_cast<int>(error.code), ": ", OneLine(error.text));
-  const std::string advice = Advice(error, asked.remedy);
+  const std::string advice = Advice(error, asked.recovery_hint);
   if (asked.opening) {
     text += "; nothing was written: the client had only asked for a client id so far";
   } else if (!advice.empty()) {
@@ -291,7 +291,7 @@ Row ToRow(const NodeStatus& node, bool with_version) {
   const auto* status = std::get_if<protocol::StatusOk>(&node.reply->body);
   if (status == nullptr) return {node.node, RenderReply({node.node}, *node.reply)};
   Row row = {node.node,
-             std::string(status->unlisted ? "unlisted" : protocol::Spelled(status->role)),
+             std::string(status->unlisted ? "unlisted" : protocol::EnumName(status->role)),
              Concat("term ", status->term.value()),
              Concat("last ", status->last_index.value()),
              Concat("commit ", status->commit_index.value()),

@@ -30,7 +30,7 @@ namespace tidemark::cli {
 namespace {
 
 // A node answers within 10 s by default.
-constexpr Duration kPatience = Duration::Millis(12'000);
+constexpr Duration kTimeout = Duration::Millis(12'000);
 
 absl::StatusOr<std::string> ReadToken(const std::string& path) {
   if (path.empty()) return "";
@@ -54,7 +54,7 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
 // Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called
 // by its address, and so is one that is a second way to the same node.
 void FindNames(ClusterControl* cluster, Caller* caller) {
-  constexpr Duration kLongest = Duration::Millis(1'000);
+  constexpr Duration kMax = Duration::Millis(1'000);
   const size_t given = cluster->nodes().size();
   std::vector<uint64_t> calls;
   bool answered = false;
@@ -62,7 +62,7 @@ void FindNames(ClusterControl* cluster, Caller* caller) {
     while (calls.size() < cluster->nodes().size()) {
       client::Call call;
       call.body = R"({"type": "status"})";
-      call.plan = {{calls.size()}, caller->Now() + kLongest, kLongest};
+      call.plan = {{calls.size()}, caller->Now() + kMax, kMax};
       calls.push_back(caller->Start(std::move(call)));
     }
     const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
@@ -103,7 +103,7 @@ int RunRemoteSession(const Flags& flags) {
   absl::StatusOr<std::string> token = ReadToken(flags.token_file);
   if (!token.ok()) return CannotStart(MessageOf(token.status()), kUsage);
   options.token = *std::move(token);
-  options.max_reply_bytes = LongestPeerLine(kMostLimits);  // whatever a cluster can have
+  options.max_reply_bytes = MaxPeerLineBytes(kMaxLimits);  // whatever a cluster can have
   Signals signals;
   ClusterControl cluster({options.endpoints});
   const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes = RemoteNodes::Create(options, &cluster);
@@ -111,8 +111,8 @@ int RunRemoteSession(const Flags& flags) {
   Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
   if (NeedsNames(flags.command)) FindNames(&cluster, conversation.caller());
   if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
-  const Duration patience = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : kPatience;
-  return conversation.Run(&cluster, patience, /*request_timeout=*/std::nullopt,
+  const Duration timeout = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : kTimeout;
+  return conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,
                           /*resumed=*/false);
 }
 

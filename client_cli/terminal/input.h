@@ -28,7 +28,7 @@ class Host {
   virtual ~Host() = default;
   virtual std::string Prompt() const = 0;
   // Returns the events since the last call that the user should see, one line each.
-  virtual std::vector<std::string> TakeNews() = 0;
+  virtual std::vector<std::string> TakeNodeEvents() = 0;
   virtual const std::vector<std::string>& nodes() const = 0;
   virtual Mode mode() const { return Mode::kAny; }
   // Asks the cluster. Returns nullopt if that does not answer soon.

@@ -41,7 +41,7 @@ class LateCtrlC final : public Background, public Host {
   }
 
   std::string Prompt() const override { return "> "; }
-  std::vector<std::string> TakeNews() override { return {}; }
+  std::vector<std::string> TakeNodeEvents() override { return {}; }
   const std::vector<std::string>& nodes() const override { return nodes_; }
 
  private:

@@ -13,8 +13,8 @@ namespace {
 // ppoll has a resolution of a microsecond or better. With poll, a message that is due in a
 // millisecond could take two.
 void PollUntil(std::vector<pollfd>* fds, Duration span) {
-  constexpr int64_t kLongestUs = 60'000'000;
-  const int64_t us = std::clamp<int64_t>(span.us, 0, kLongestUs);
+  constexpr int64_t kMaxUs = 60'000'000;
+  const int64_t us = std::clamp<int64_t>(span.us, 0, kMaxUs);
   const timespec timeout = {us / 1'000'000, us % 1'000'000 * 1000};
   if (ppoll(fds->data(), fds->size(), &timeout, nullptr) > 0) return;
   for (pollfd& fd : *fds) fd.revents = 0;

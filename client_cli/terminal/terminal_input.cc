@@ -69,9 +69,9 @@ bool IsSearching(EditLine* edit) {
 }
 
 unsigned char ShowChoices(const std::vector<std::string>& choices) {
-  constexpr size_t kLongest = 200;
+  constexpr size_t kMax = 200;
   std::string line = "\n";
-  for (const std::string& one : choices) ConcatTo(&line, OneLine(one, kLongest), "  ");
+  for (const std::string& one : choices) ConcatTo(&line, OneLine(one, kMax), "  ");
   std::printf("%s\n", line.c_str());
   return CC_REDISPLAY;
 }
@@ -176,7 +176,7 @@ int TerminalInput::NextKey(wchar_t* key) {
         pump_->HangUp();
         break;
       case Pump::Woken::kBackground:
-        ShowNews();
+        ShowNodeEvents();
         break;
       case Pump::Woken::kResumed:  // the shell has used the terminal in the meantime
         el_set(edit_.get(), EL_PREP_TERM, 1);
@@ -251,8 +251,8 @@ bool TerminalInput::ReadKeys() {
   return got > 0 || (got < 0 && (errno == EINTR || errno == EAGAIN));
 }
 
-void TerminalInput::ShowNews() {
-  const std::vector<std::string> news = host_->TakeNews();
+void TerminalInput::ShowNodeEvents() {
+  const std::vector<std::string> news = host_->TakeNodeEvents();
   if (news.empty()) return;
   for (const std::string& line : news) std::printf("\r\033[K%s\n", OneLine(line).c_str());
   std::fflush(stdout);

@@ -36,7 +36,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
   bool TakeKey(wchar_t* key);
   bool TakeEscape();
   bool ReadKeys();
-  void ShowNews();
+  void ShowNodeEvents();
   unsigned char Complete();
   unsigned char CompleteKey(const std::string& typed);
   Input TakeLine(const char* text, int length);

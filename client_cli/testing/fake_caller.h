@@ -12,7 +12,7 @@
 
 namespace tidemark::cli {
 
-class PlayedCaller final : public Caller {
+class FakeCaller final : public Caller {
  public:
   Time Now() const override { return played.Now(); }
   uint64_t Start(client::Call call) override { return played.Start(std::move(call)); }
@@ -21,7 +21,7 @@ class PlayedCaller final : public Caller {
   std::vector<client::LateReply> TakeLateReplies() override { return played.TakeLateReplies(); }
   std::optional<client::WriteId> FindWrite(uint64_t, uint64_t) const override { return {}; }
 
-  client::PlayedEndpoints played{3};
+  client::FakeEndpoints played{3};
 };
 
 }  // namespace tidemark::cli

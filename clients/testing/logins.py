@@ -16,7 +16,7 @@ import sys
 import threading
 import time
 
-from stack import PATIENCE, Cluster, Stack
+from stack import TIMEOUT, Cluster, Stack
 from tidemark import Session
 from tidemark._cookie import Cookie
 
@@ -34,7 +34,7 @@ class Browser:
 
     def ask(self, port, method, path):
         cookies = self.cookies | ({"tidemark": NEW} if self.forgets else {})
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)
         try:
             connection.request(method, path, headers={"Cookie": "; ".join(map("=".join, cookies.items()))})
             response = connection.getresponse()

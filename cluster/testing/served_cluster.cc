@@ -137,7 +137,7 @@ std::string ServedCluster::LogOf(const std::string& name) const {
 
 absl::StatusOr<std::string> ServedCluster::AwaitInLog(const std::string& name,
                                                       const std::string& text,
-                                                      Duration patience) const {
+                                                      Duration timeout) const {
   std::string log;
   size_t begin = 0;
   size_t end = 0;
@@ -148,7 +148,7 @@ absl::StatusOr<std::string> ServedCluster::AwaitInLog(const std::string& name,
         end = begin == log.npos ? log.npos : log.find('\n', begin);
         return end != log.npos;
       },
-      patience);
+      timeout);
   if (is_there) return log.substr(begin, end - begin);
   return absl::UnavailableError(Concat("no \"", text, "\" in the log of ", name, ":\n", log));
 }
@@ -174,7 +174,7 @@ absl::Status ServedCluster::AwaitReply(const std::string& name, const std::strin
     reply = Ask(name, body);
     return reply.ok() && condition(*reply);
   };
-  if (net::Await(holds, kPatience)) return absl::OkStatus();
+  if (net::Await(holds, kTimeout)) return absl::OkStatus();
   return absl::UnavailableError(Concat(name, " still answers ",
                                        reply.ok() ? reply->Canonical() : reply.status().ToString(),
                                        " to ", body, ". Its log:\n", LogOf(name)));
@@ -204,7 +204,7 @@ absl::Status ServedCluster::AwaitReadmission(const std::string& name) {
 }
 
 absl::StatusOr<std::string> ServedCluster::AwaitLeader(const std::vector<std::string>& names) {
-  const Time deadline = net::Now() + kPatience;
+  const Time deadline = net::Now() + kTimeout;
   while (net::Now() < deadline) {
     for (const std::string& name : names) {
       const absl::StatusOr<json::Json> status = Ask(name, R"("type": "status")");

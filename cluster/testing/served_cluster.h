@@ -40,7 +40,7 @@ class ReservedPort {
 class ServedCluster {
  public:
   // How long the functions below wait for a condition.
-  static constexpr Duration kPatience = Duration::Millis(60'000);
+  static constexpr Duration kTimeout = Duration::Millis(60'000);
 
   // `names` are those of all nodes in --cluster. Their data are in a temporary directory, which is
   // created in `disk`. If that is empty, they are in memory if possible.
@@ -69,7 +69,7 @@ class ServedCluster {
   std::string LogOf(const std::string& name) const;
   // Waits until the node has written a line with `text` there. Returns the line from `text` on.
   absl::StatusOr<std::string> AwaitInLog(const std::string& name, const std::string& text,
-                                         Duration patience = kPatience) const;
+                                         Duration timeout = kTimeout) const;
 
   // Sends a request on a new connection and returns the reply's body. `body` is that of the request
   // without a msg_id and without its braces. Waits until the node listens. Returns Unavailable if

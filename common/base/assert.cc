@@ -14,7 +14,7 @@ void AssertionFailed(const char* condition, const char* file, int line) {
                 "The node stops here rather than go on from a state that should not exist. Please "
                 "report this line together with the node's log.\n",
                 file, line, condition);
-  SayLast(text);
+  PrintFatalMessage(text);
   std::abort();
 }
 

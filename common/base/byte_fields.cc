@@ -13,9 +13,9 @@
 namespace tidemark {
 namespace {
 
-constexpr size_t kMostNames = 100;
+constexpr size_t kMaxNames = 100;
 
-std::string AnyOf(const Words& words) {
+std::string AnyOf(const CaseLabels& words) {
   std::string text;
   for (size_t i = 0; i < words.names.size(); ++i) {
     ConcatTo(&text, i == 0 ? "" : " or ", words.numbers[i], " (", words.names[i], ")");
@@ -33,7 +33,7 @@ bool ByteFieldReader::Has(std::string_view name, bool /*present*/) {
   return true;
 }
 
-void ByteFieldReader::Choice(std::string_view name, size_t& chosen, const Words& words) {
+void ByteFieldReader::Choice(std::string_view name, size_t& chosen, const CaseLabels& words) {
   const uint8_t number = in_->U8(name);
   const auto found = std::find(words.numbers.begin(), words.numbers.end(), number);
   const bool known = found != words.numbers.end();
@@ -47,16 +47,16 @@ void ByteFieldReader::Name(std::string_view name, std::string& node) {
 }
 
 void ByteFieldReader::Names(std::string_view name, std::vector<std::string>& nodes) {
-  const size_t size = Size(name, 1, kMostNames);
+  const size_t size = Size(name, 1, kMaxNames);
   for (size_t i = 0; i < size && in_->ok(); ++i) Name(name, nodes.emplace_back());
   const auto out_of_order =
       std::adjacent_find(nodes.begin(), nodes.end(), std::greater_equal<std::string>());
   if (out_of_order != nodes.end()) Refuse(name, "names in order, each once");
 }
 
-void ByteFieldReader::Bytes(std::string_view name, std::string& bytes, uint64_t most) {
+void ByteFieldReader::Bytes(std::string_view name, std::string& bytes, uint64_t max) {
   bytes = in_->String(name);
-  if (bytes.size() > most) Refuse(name, Concat(most, " bytes at most"), bytes.size());
+  if (bytes.size() > max) Refuse(name, Concat(max, " bytes at most"), bytes.size());
 }
 
 void ByteFieldReader::Refuse(std::string_view name, std::string_view expected) {

@@ -63,7 +63,7 @@ class ByteFieldWriter {
     Put(identity);
   }
   void Bool(std::string_view /*name*/, bool value) { out_->Bool(value); }
-  void Choice(std::string_view /*name*/, size_t chosen, const Words& words) {
+  void Choice(std::string_view /*name*/, size_t chosen, const CaseLabels& words) {
     out_->Tag(words.numbers[chosen]);
   }
   void Name(std::string_view /*name*/, std::string_view node) { out_->String(node); }
@@ -78,7 +78,7 @@ class ByteFieldWriter {
     out_->Bool(canonical.has_value());
     if (canonical) out_->String(*canonical);
   }
-  void Bytes(std::string_view /*name*/, std::string_view bytes, uint64_t /*most*/) {
+  void Bytes(std::string_view /*name*/, std::string_view bytes, uint64_t /*max*/) {
     out_->String(bytes);
   }
   template <typename Part>
@@ -161,7 +161,7 @@ class ByteFieldReader {
     Take(name, &identity);
   }
   void Bool(std::string_view name, bool& value) { value = in_->Bool(name); }
-  void Choice(std::string_view name, size_t& chosen, const Words& words);
+  void Choice(std::string_view name, size_t& chosen, const CaseLabels& words);
   void Name(std::string_view name, std::string& node);
   void NameOrNull(std::string_view name, std::string& node) { node = in_->String(name); }
   void OptionalText(std::string_view name, std::string& text) { text = in_->String(name); }
@@ -173,7 +173,7 @@ class ByteFieldReader {
   void OptionalValue(std::string_view name, std::optional<std::string>& canonical) {
     if (in_->Bool(name)) Value(name, canonical.emplace());
   }
-  void Bytes(std::string_view name, std::string& bytes, uint64_t most);
+  void Bytes(std::string_view name, std::string& bytes, uint64_t max);
   template <typename Part>
   void Object(std::string_view name, Part& part) {
     Within(name, [&] { Describe(*this, part); });

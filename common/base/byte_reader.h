@@ -20,9 +20,9 @@ class ByteReader {
   // Errors count bytes from `first` on: where `bytes` stand in what they are a part of.
   explicit ByteReader(std::string_view bytes, uint64_t first = 0) : bytes_(bytes), first_(first) {}
 
-  uint8_t U8(std::string_view field) { return Little<uint8_t>(field); }
-  uint32_t U32(std::string_view field) { return Little<uint32_t>(field); }
-  uint64_t U64(std::string_view field) { return Little<uint64_t>(field); }
+  uint8_t U8(std::string_view field) { return LittleEndian<uint8_t>(field); }
+  uint32_t U32(std::string_view field) { return LittleEndian<uint32_t>(field); }
+  uint64_t U64(std::string_view field) { return LittleEndian<uint64_t>(field); }
   // One byte, zero or one.
   bool Bool(std::string_view field);
   // A length of four bytes and as many bytes.
@@ -57,7 +57,7 @@ class ByteReader {
  private:
   // Most of what a node decodes are numbers, so this is inline.
   template <typename Number>
-  Number Little(std::string_view field) {
+  Number LittleEndian(std::string_view field) {
     static_assert(std::endian::native == std::endian::little);
     Number value = 0;
     const std::string_view taken = Take(field, sizeof value);

@@ -26,8 +26,8 @@ class BasicByteWriter {
     out_->push_back(static_cast<char>(kind));
   }
   void Bool(bool value) { out_->push_back(value ? '\1' : '\0'); }
-  void U32(uint32_t value) { Little(value); }
-  void U64(uint64_t value) { Little(value); }
+  void U32(uint32_t value) { LittleEndian(value); }
+  void U64(uint64_t value) { LittleEndian(value); }
   void Size(size_t size) {
     TM_ASSERT(size <= std::numeric_limits<uint32_t>::max());
     U32(static_cast<uint32_t>(size));
@@ -41,7 +41,7 @@ class BasicByteWriter {
 
  private:
   template <typename Number>
-  void Little(Number value) {
+  void LittleEndian(Number value) {
     static_assert(std::endian::native == std::endian::little);
     char bytes[sizeof value];
     std::memcpy(bytes, &value, sizeof value);

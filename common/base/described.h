@@ -6,7 +6,7 @@
 // a description does not compile in any:
 //
 //   template <typename Visitor>
-//   void Describe(Visitor& visit, Given<Visitor, Vote> vote) {
+//   void Describe(Visitor& visit, FieldRef<Visitor, Vote> vote) {
 //     auto& [term, granted] = vote;  // does not compile if a field is missing
 //     visit.Count("term", term);
 //     visit.Bool("granted", granted);
@@ -36,7 +36,7 @@ namespace tidemark {
 
 // A reference to a struct or field. Visitors that read (kFills) may change it.
 template <typename Visitor, typename Part>
-using Given = std::conditional_t<Visitor::kFills, Part, const Part>&;
+using FieldRef = std::conditional_t<Visitor::kFills, Part, const Part>&;
 
 // The highest term, index or round that is accepted from outside. Adding to it does not overflow.
 inline constexpr uint64_t kMaxCount = (uint64_t{1} << 63) - 1;
@@ -58,13 +58,13 @@ void SetNumber(uint64_t value, Strong<Tag, Rep>* number) {
 
 // The name of a case in JSON, and its number in bytes. Numbers are permanent: the number of a case
 // that is removed must not be reused.
-struct Word {
+struct CaseLabel {
   uint8_t number = 0;
   std::string_view name;  // empty: the case is never sent
 };
 
 // The cases that a field may have.
-struct Words {
+struct CaseLabels {
   std::span<const std::string_view> names;
   std::span<const uint8_t> numbers;
 };
@@ -73,11 +73,11 @@ struct Words {
 template <typename Enum>
 class Cases {
  public:
-  // `word_of` must be a switch over all cases without default.
-  explicit constexpr Cases(Word (*word_of)(Enum), std::optional<Enum> left_out = {}) {
-    for (size_t i = 0; i < kMost; ++i) {
+  // `label_of` must be a switch over all cases without default.
+  explicit constexpr Cases(CaseLabel (*label_of)(Enum), std::optional<Enum> left_out = {}) {
+    for (size_t i = 0; i < kMax; ++i) {
       const auto value = static_cast<Enum>(i);
-      const Word word = word_of(value);
+      const CaseLabel word = label_of(value);
       if (word.name.empty() || value == left_out) continue;
       values_[size_] = value;
       names_[size_] = word.name;
@@ -85,7 +85,7 @@ class Cases {
     }
   }
 
-  constexpr Words words() const { return {{names_.data(), size_}, {numbers_.data(), size_}}; }
+  constexpr CaseLabels words() const { return {{names_.data(), size_}, {numbers_.data(), size_}}; }
   constexpr Enum operator[](size_t at) const { return values_[at]; }
   // REQUIRES: `value` is one of these cases.
   constexpr size_t Find(Enum value) const {
@@ -96,11 +96,11 @@ class Cases {
   }
 
  private:
-  static constexpr size_t kMost = 16;
+  static constexpr size_t kMax = 16;
 
-  std::array<Enum, kMost> values_{};
-  std::array<std::string_view, kMost> names_{};
-  std::array<uint8_t, kMost> numbers_{};
+  std::array<Enum, kMax> values_{};
+  std::array<std::string_view, kMax> names_{};
+  std::array<uint8_t, kMax> numbers_{};
   size_t size_ = 0;
 };
 
@@ -110,13 +110,13 @@ class Alternatives;
 template <typename... Parts>
 class Alternatives<std::variant<Parts...>> {
  public:
-  // `word_of` takes a pointer to each alternative.
-  template <typename WordOf>
-  explicit constexpr Alternatives(const WordOf& word_of)
-      : names_{word_of(static_cast<const Parts*>(nullptr)).name...},
-        numbers_{word_of(static_cast<const Parts*>(nullptr)).number...} {}
+  // `label_of` takes a pointer to each alternative.
+  template <typename LabelOf>
+  explicit constexpr Alternatives(const LabelOf& label_of)
+      : names_{label_of(static_cast<const Parts*>(nullptr)).name...},
+        numbers_{label_of(static_cast<const Parts*>(nullptr)).number...} {}
 
-  constexpr Words words() const { return {names_, numbers_}; }
+  constexpr CaseLabels words() const { return {names_, numbers_}; }
   // Sets `variant` to a default value of alternative `at`.
   static void Emplace(size_t at, std::variant<Parts...>* variant) {
     TM_ASSERT(at < sizeof...(Parts));

@@ -8,11 +8,12 @@ namespace tidemark {
 
 // Writes `text` to stderr. Waits up to a second for the reader to accept more; drops whatever it
 // has not accepted by then. Allocates no memory, so it can report that memory has run out.
-void SayLast(std::string_view text);
+void PrintFatalMessage(std::string_view text);
 
-// The first SayLast calls `hook` before it writes, so that log lines that are still buffered come
-// out first. `hook` must return within about a second. Pass nullptr if nothing is buffered.
-void SetBeforeLastWords(void (*hook)());
+// The first PrintFatalMessage calls `hook` before it writes, so that log lines that are still
+// buffered come out first. `hook` must return within about a second. Pass nullptr if nothing is
+// buffered.
+void SetFatalMessageHook(void (*hook)());
 
 }  // namespace tidemark
 

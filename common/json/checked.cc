@@ -58,7 +58,7 @@ size_t Checked::Items(size_t min, size_t max) const {
   if (!present() || !json_->is_array()) {
     Refuse("an array");
   } else if (size_t size = json_->items().size(); size < min || size > max) {
-    Complain(Concat("expected ", min, " to ", max, " items, got ", size));
+    ReportError(Concat("expected ", min, " to ", max, " items, got ", size));
   }
   return ok() ? json_->items().size() : 0;
 }
@@ -123,11 +123,11 @@ std::vector<std::string> Checked::SortedNames() const {
 
 void Checked::Refuse(std::string_view expected) const {
   if (!ok()) return;
-  Complain(Concat("expected ", expected, ", got ",
-                  present() ? Shortened(json_->Canonical()) : "nothing"));
+  ReportError(Concat("expected ", expected, ", got ",
+                     present() ? Shortened(json_->Canonical()) : "nothing"));
 }
 
-void Checked::Complain(std::string_view what) const {
+void Checked::ReportError(std::string_view what) const {
   if (!ok()) return;
   std::string path;
   AppendPath(&path);

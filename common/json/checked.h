@@ -80,7 +80,7 @@ class Checked {
   // Reports that something else was expected here.
   [[gnu::cold]] void Refuse(std::string_view expected) const;
   // Reports an error about this value in the caller's words.
-  [[gnu::cold]] void Complain(std::string_view what) const;
+  [[gnu::cold]] void ReportError(std::string_view what) const;
 
  private:
   Checked(const JsonView* json, const Checked* parent, std::string_view name, size_t index)

@@ -62,9 +62,9 @@ class JsonFieldWriter {
   }
   void Bool(std::string_view name, bool value) { object_->Bool(name, value); }
   // One of several cases: `chosen` is its index in `words`.
-  void Choice(std::string_view name, size_t chosen, const Words& words) {
+  void Choice(std::string_view name, size_t chosen, const CaseLabels& words) {
     TM_ASSERT(chosen < words.names.size());
-    object_->Word(name, words.names[chosen]);
+    object_->CaseLabel(name, words.names[chosen]);
   }
   // A node's name. The empty name is refused, or null.
   void Name(std::string_view name, std::string_view node) { object_->String(name, node); }
@@ -84,8 +84,8 @@ class JsonFieldWriter {
   void OptionalValue(std::string_view name, const std::optional<std::string>& canonical) {
     if (canonical) Value(name, *canonical);
   }
-  // At most `most` bytes; base64 in JSON.
-  void Bytes(std::string_view name, std::string_view bytes, uint64_t /*most*/) {
+  // At most `max` bytes; base64 in JSON.
+  void Bytes(std::string_view name, std::string_view bytes, uint64_t /*max*/) {
     object_->String(name, absl::Base64Escape({bytes.data(), bytes.size()}));
   }
   // A described struct.
@@ -146,16 +146,16 @@ class JsonFieldReader {
  public:
   static constexpr bool kFills = true;
 
-  // `object` must outlive this. `most` is the default upper bound of Count.
-  explicit JsonFieldReader(const Checked& object, uint64_t most = kMaxCount)
-      : object_(object), most_(most) {}
+  // `object` must outlive this. `max` is the default upper bound of Count.
+  explicit JsonFieldReader(const Checked& object, uint64_t max = kMaxCount)
+      : object_(object), max_(max) {}
 
   [[gnu::always_inline]] bool Has(std::string_view name, bool /*present*/) const {
     return object_.Field(name).present();
   }
   template <typename Number>
   void Count(std::string_view name, Number& number, uint64_t low = 0, uint64_t high = kMaxCount) {
-    SetNumber(object_.Field(name).Uint(low, high == kMaxCount ? most_ : high), &number);
+    SetNumber(object_.Field(name).Uint(low, high == kMaxCount ? max_ : high), &number);
   }
   template <typename Number>
   void Bits(std::string_view name, Number& bits) {
@@ -178,7 +178,7 @@ class JsonFieldReader {
     if (!IsNull(name)) Identity(name, identity);
   }
   void Bool(std::string_view name, bool& value) { value = object_.Field(name).Bool(); }
-  void Choice(std::string_view name, size_t& chosen, const Words& words) {
+  void Choice(std::string_view name, size_t& chosen, const CaseLabels& words) {
     chosen = object_.Field(name).OneOf(words.names);
   }
   void Name(std::string_view name, std::string& node) { node = object_.Field(name).Name(); }
@@ -197,7 +197,7 @@ class JsonFieldReader {
   void OptionalValue(std::string_view name, std::optional<std::string>& canonical) {
     if (object_.Field(name).present()) Value(name, canonical.emplace());
   }
-  void Bytes(std::string_view name, std::string& bytes, uint64_t most);
+  void Bytes(std::string_view name, std::string& bytes, uint64_t max);
   template <typename Part>
   void Object(std::string_view name, Part& part) {
     const Checked object = object_.Field(name);
@@ -240,12 +240,12 @@ class JsonFieldReader {
 
   template <typename Part>
   void ReadObject(const Checked& object, Part& part) const {
-    JsonFieldReader fields(object, most_);
+    JsonFieldReader fields(object, max_);
     Describe(fields, part);
   }
 
   const Checked& object_;
-  uint64_t most_;
+  uint64_t max_;
 };
 
 }  // namespace tidemark::json

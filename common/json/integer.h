@@ -35,16 +35,16 @@ std::optional<Integer> ParseInteger(std::string_view text) {
   return value;
 }
 
-inline constexpr size_t kMostDigits = 20;  // of an integer of 64 bits, with its sign
+inline constexpr size_t kMaxDigits = 20;  // of an integer of 64 bits, with its sign
 
 // Writes a number below 10⁸, and may change eight bytes. Returns the place behind its digits.
 char* WriteSmallInteger(uint32_t number, char* at);
 
-// Does the same for any integer, and may change kMostDigits bytes.
+// Does the same for any integer, and may change kMaxDigits bytes.
 template <typename Integer>
 char* WriteInteger(Integer number, char* at) {
   if (static_cast<uint64_t>(number) >= 100'000'000) [[unlikely]] {  // or negative
-    return std::to_chars(at, at + kMostDigits, number).ptr;
+    return std::to_chars(at, at + kMaxDigits, number).ptr;
   }
   return WriteSmallInteger(static_cast<uint32_t>(number), at);
 }

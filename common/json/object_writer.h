@@ -29,7 +29,7 @@ class ObjectWriter {
     end_.PutQuoted(text);
   }
   // Writes a string that certainly needs no escapes, for example a name of ours.
-  [[gnu::always_inline]] void Word(std::string_view name, std::string_view word) {
+  [[gnu::always_inline]] void CaseLabel(std::string_view name, std::string_view word) {
     end_.Extend(Copy("\"", Key(name, 1)));
     end_.Put(word);
     end_.Put("\"");
@@ -39,7 +39,7 @@ class ObjectWriter {
   }
   template <std::integral T>
   [[gnu::always_inline]] void Integer(std::string_view name, T number) {
-    end_.Extend(WriteInteger(number, Key(name, kMostDigits)));
+    end_.Extend(WriteInteger(number, Key(name, kMaxDigits)));
   }
   template <std::integral T>
   void IntegerOrNull(std::string_view name, const std::optional<T>& number) {

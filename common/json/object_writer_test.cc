@@ -44,7 +44,7 @@ TEST(ObjectWriter, EscapesEachByteWhereverItStands) {
 
 template <typename Integer>
 void ExpectWrittenInDecimal(Integer number) {
-  char text[kMostDigits];
+  char text[kMaxDigits];
   ASSERT_EQ(std::string(text, WriteInteger(number, text)), std::to_string(number));
 }
 
@@ -70,7 +70,7 @@ TEST(ObjectWriter, WritesTextsOfAllSizes) {
   for (size_t size = 0; size < 1000; size += 7) {
     const std::string text = std::string(size, 'y') + (size % 3 == 0 ? "\n" : "");
     object.String("quoted", text);
-    object.Word("word", std::string(size, 'z'));
+    object.CaseLabel("word", std::string(size, 'z'));
     ConcatTo(&expected, size == 0 ? "" : ", ", "\"quoted\": ", Quoted(text), ", \"word\": \"",
              std::string(size, 'z'), "\"");
   }

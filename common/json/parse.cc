@@ -48,7 +48,7 @@ using Grammar =
 // are found here (depth, duplicates) are searched afterwards.
 class Builder {
  public:
-  enum class Complaint { kNone, kSyntax, kDepth, kDuplicate };
+  enum class ErrorKind { kNone, kSyntax, kDepth, kDuplicate };
 
   explicit Builder(int max_depth) : max_depth_(static_cast<size_t>(std::max(max_depth, 0))) {}
 
@@ -75,12 +75,12 @@ class Builder {
   bool key(std::string& name);
   bool parse_error(size_t chars_read, const std::string& token,
                    const nlohmann::detail::exception& e) {
-    complaint_ = Complaint::kSyntax;
+    complaint_ = ErrorKind::kSyntax;
     syntax_ = ExplainSyntaxError(e.what(), chars_read, token.size());
     return false;
   }
 
-  Complaint complaint() const { return complaint_; }
+  ErrorKind complaint() const { return complaint_; }
   const SyntaxError& syntax() const { return syntax_; }
   const std::string& duplicate() const { return duplicate_; }
   size_t strings() const { return strings_; }
@@ -120,7 +120,7 @@ class Builder {
   bool key_waits_ = false;  // the innermost object's last member has no value yet
   size_t strings_ = 0;
   size_t openings_ = 0;
-  Complaint complaint_ = Complaint::kNone;
+  ErrorKind complaint_ = ErrorKind::kNone;
   SyntaxError syntax_;
   std::string duplicate_;
 };
@@ -144,7 +144,7 @@ Json* Builder::Place(Json&& value) {
 bool Builder::Open(Json&& container) {
   ++openings_;
   if (levels_.size() >= max_depth_) {
-    complaint_ = Complaint::kDepth;
+    complaint_ = ErrorKind::kDepth;
     return false;
   }
   Json* place = Place(std::move(container));
@@ -167,7 +167,7 @@ bool Builder::key(std::string& name) {
   TM_ASSERT(!levels_.empty() && levels_.back().container->is_object());
   Level& level = levels_.back();
   if (!IsNew(&level, name)) {
-    complaint_ = Complaint::kDuplicate;
+    complaint_ = ErrorKind::kDuplicate;
     duplicate_ = std::move(name);
     return false;
   }
@@ -215,12 +215,12 @@ size_t FindNth(std::string_view text, bool opening, size_t n) {
 
 void Describe(const Builder& builder, std::string_view text, int max_depth, ParseError* error) {
   switch (builder.complaint()) {
-    case Builder::Complaint::kDepth:
+    case Builder::ErrorKind::kDepth:
       error->what = Concat("arrays and objects are nested deeper than ", max_depth);
       error->path = builder.Path(/*in_value=*/true);
       error->offset = FindNth(text, /*opening=*/true, builder.openings());
       return;
-    case Builder::Complaint::kDuplicate:
+    case Builder::ErrorKind::kDuplicate:
       error->what = Concat("duplicate key ", QuotedShort(builder.duplicate()));
       error->path = builder.Path(/*in_value=*/false);
       AppendPathKey(builder.duplicate(), &error->path);
@@ -271,8 +271,8 @@ std::optional<Json> ParseStrictly(std::string_view text, const ParseLimits& limi
 
 }  // namespace
 
-absl::StatusOr<Json> ParseInWords(std::string_view text, const ParseLimits& limits,
-                                  ParseError* error) {
+absl::StatusOr<Json> ParseWithErrorMessage(std::string_view text, const ParseLimits& limits,
+                                           ParseError* error) {
   ParseError unwanted;
   if (error == nullptr) error = &unwanted;
   *error = {};
@@ -287,7 +287,7 @@ absl::StatusOr<Json> ParseInWords(std::string_view text, const ParseLimits& limi
 absl::StatusOr<Json> ParseJson(std::string_view text, const ParseLimits& limits,
                                ParseError* error) {
   const std::optional<JsonScan> scan = ScanJson(text, limits.max_depth);
-  if (!scan) return ParseInWords(text, limits, error);
+  if (!scan) return ParseWithErrorMessage(text, limits, error);
   if (error != nullptr) *error = {};
   return scan->root().Tree();
 }

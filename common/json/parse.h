@@ -14,8 +14,8 @@ inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
 // Does the same as ParseJson, which calls this for each text that the fast parser (scan.h) does not
 // accept. For valid texts both have the same result, but this one takes ten times as long.
-absl::StatusOr<Json> ParseInWords(std::string_view text, const ParseLimits& limits,
-                                  ParseError* error);
+absl::StatusOr<Json> ParseWithErrorMessage(std::string_view text, const ParseLimits& limits,
+                                           ParseError* error);
 
 }  // namespace tidemark::json
 

@@ -18,7 +18,7 @@ namespace tidemark::json {
 namespace {
 
 // Longer texts are left to the parser, because views store sizes and orders in this many bits.
-constexpr size_t kMostBytes = size_t{1} << 30;
+constexpr size_t kMaxBytes = size_t{1} << 30;
 
 bool IsBlank(char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; }
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
@@ -449,7 +449,7 @@ const char* Scanner::TakeEscape(const char* at, char** out) const {
 
 std::optional<JsonScan> ScanJson(std::string_view text, int max_depth, BrokenScan* broken) {
   // Nothing is read of a text that is longer.
-  const std::string_view read = text.size() > kMostBytes ? "" : text;
+  const std::string_view read = text.size() > kMaxBytes ? "" : text;
   std::optional<JsonScan> scan(std::in_place, read.size());
   Scanner scanner(read, max_depth, &*scan);
   const bool valid = scanner.TakeAll();

@@ -1,5 +1,6 @@
 // A fast parser for valid JSON (as defined in json.h), which reads the text once and reports no
-// errors. If it does not accept a text, ParseInWords (parse.h) decides and says what is wrong.
+// errors. If it does not accept a text, ParseWithErrorMessage (parse.h) decides and says what is
+// wrong.
 #ifndef TIDEMARK_COMMON_JSON_SCAN_H_
 #define TIDEMARK_COMMON_JSON_SCAN_H_
 

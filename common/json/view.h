@@ -148,11 +148,11 @@ class JsonView {
 // contiguous. The back grows towards the front.
 class JsonViews {
  public:
-  // `most` is the highest possible number of values, including keys.
-  explicit JsonViews(size_t most)
-      : values_(std::make_unique_for_overwrite<JsonView[]>(most)),
+  // `max` is the highest possible number of values, including keys.
+  explicit JsonViews(size_t max)
+      : values_(std::make_unique_for_overwrite<JsonView[]>(max)),
         end_(values_.get()),
-        closed_(end_ + most) {}
+        closed_(end_ + max) {}
 
   void Add(JsonView value) {
     TM_ASSERT(end_ != closed_);

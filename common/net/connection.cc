@@ -27,15 +27,15 @@ Connection::~Connection() {
 }
 
 void Connection::Start() {
-  patience_ = UnacknowledgedLimit(fd());
+  timeout_ = UnacknowledgedLimit(fd());
   ContinueHandshake();
 }
 
 void Connection::ContinueHandshake() {
   TM_ASSERT(!handshake_done_);
   const IoResult::State state = transport_->Handshake().state;
-  if (state == IoResult::State::kAwaitsReadable && patience_.us > 0) {
-    AllowForRoundTrips(fd(), patience_);
+  if (state == IoResult::State::kAwaitsReadable && timeout_.us > 0) {
+    AllowForRoundTrips(fd(), timeout_);
   }
   switch (state) {
     case IoResult::State::kDone:
@@ -64,14 +64,14 @@ void Connection::Fail(IoResult::State state) {
 // The system's limit would also end a connection whose receiver pauses, as ours do under load. So
 // it is in force only while there is nothing to deliver.
 void Connection::WatchDelivery() {
-  if (patience_.us == 0 || std::exchange(watches_delivery_, true)) return;
+  if (timeout_.us == 0 || std::exchange(watches_delivery_, true)) return;
   LimitUnacknowledged(fd(), Duration{0});
   CheckDeliveryLater();
 }
 
 void Connection::CheckDeliveryLater() {
-  constexpr int64_t kChecksInPatience = 8;
-  io_.loop->RunAfter(Duration{patience_.us / kChecksInPatience}, [weak = weak_from_this()] {
+  constexpr int64_t kChecksPerTimeout = 8;
+  io_.loop->RunAfter(Duration{timeout_.us / kChecksPerTimeout}, [weak = weak_from_this()] {
     if (const auto self = weak.lock(); self != nullptr && self->open()) self->CheckDelivery();
   });
 }
@@ -80,7 +80,7 @@ void Connection::CheckDelivery() {
   if (out_.empty() && UndeliveredBytes(fd()) == 0) {
     watches_delivery_ = false;
     unanswered_since_ = Time::Never();
-    return AllowForRoundTrips(fd(), patience_);
+    return AllowForRoundTrips(fd(), timeout_);
   }
   const Time now = Now();
   const Delivery delivery = DeliveryOf(fd());
@@ -89,7 +89,7 @@ void Connection::CheckDelivery() {
   } else if (unanswered_since_ == Time::Never() ||
              delivery.since_answer < now - unanswered_since_) {
     unanswered_since_ = now;
-  } else if (!delivery.asked_once && now >= unanswered_since_ + patience_ + delivery.allowance) {
+  } else if (!delivery.asked_once && now >= unanswered_since_ + timeout_ + delivery.allowance) {
     Abort(fd());
     was_lost_ = true;
     return Close(std::strerror(ETIMEDOUT));
@@ -187,7 +187,7 @@ void Connection::CloseIfSent() {
 void Connection::Close(const std::string& reason) {
   if (!open()) return;
   if (reason.empty()) transport_->CloseOutput();
-  if (watches_delivery_) AllowForRoundTrips(fd(), patience_);
+  if (watches_delivery_) AllowForRoundTrips(fd(), timeout_);
   CloseSocket(socket_.Release());
   OnClosed(reason);
 }

@@ -105,7 +105,7 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   Descriptor socket_;
   std::unique_ptr<Transport> transport_;  // null after Release
   Outgoing out_;
-  Duration patience_;              // Liveness::unacknowledged; zero if there is no limit
+  Duration timeout_;               // Liveness::unacknowledged; zero if there is no limit
   bool watches_delivery_ = false;  // in place of the system
   Time unanswered_since_ = Time::Never();
   bool has_read_ = false;

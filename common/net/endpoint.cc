@@ -183,8 +183,8 @@ void LimitUnacknowledged(int fd, Duration limit) {
   Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(limit.ToMillis()));
 }
 
-void AllowForRoundTrips(int fd, Duration least) {
-  LimitUnacknowledged(fd, Duration{least.us + DeliveryOf(fd).allowance.us});
+void AllowForRoundTrips(int fd, Duration min) {
+  LimitUnacknowledged(fd, Duration{min.us + DeliveryOf(fd).allowance.us});
 }
 
 // A receiver without room may also answer data without taking it.

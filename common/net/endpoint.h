@@ -75,8 +75,8 @@ void ConfigureSocket(int fd, const Liveness& liveness);
 Duration UnacknowledgedLimit(int fd);
 // Sets it. The system also applies it to a receiver that answers, but has no room.
 void LimitUnacknowledged(int fd, Duration limit);
-// Sets it to `least` and Delivery::allowance.
-void AllowForRoundTrips(int fd, Duration least);
+// Sets it to `min` and Delivery::allowance.
+void AllowForRoundTrips(int fd, Duration min);
 
 // What the system knows about the bytes that it is to deliver.
 struct Delivery {

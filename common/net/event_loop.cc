@@ -29,13 +29,13 @@ using Task = std::function<void()>;
 using Endpoints = absl::StatusOr<std::vector<Endpoint>>;
 
 // Each costs a thread.
-constexpr size_t kMostLookups = 128;
+constexpr size_t kMaxLookups = 128;
 // Tasks and timers run again after so many descriptors.
-constexpr size_t kMostEvents = 128;
-constexpr Duration kLongestSleep = Duration::Millis(60'000);
+constexpr size_t kMaxEvents = 128;
+constexpr Duration kMaxSleep = Duration::Millis(60'000);
 
 // A lookup cannot be interrupted, so its thread may outlive the loop that waits for it.
-struct WayBack {
+struct LoopHandle {
   std::mutex mutex;
   EventLoop* loop = nullptr;  // null once it is gone
 };
@@ -87,12 +87,12 @@ struct EventLoop::State {
   std::multimap<Time, Task> timers;
   std::vector<Watch> watches;  // by descriptor
   std::vector<Watch> ready;
-  const std::shared_ptr<WayBack> way_back = std::make_shared<WayBack>();
+  const std::shared_ptr<LoopHandle> loop_handle = std::make_shared<LoopHandle>();
   std::map<std::string, std::vector<ResolveCallback>> lookups;  // who waits for each address
 };
 
 void EventLoop::State::Turn(Duration longest) {
-  epoll_event events[kMostEvents];
+  epoll_event events[kMaxEvents];
   const int count = epoll_wait(epoll, events, std::size(events), SleepMs(longest));
   TM_ASSERT(count >= 0 || errno == EINTR);
   // A timeout must not strike before the descriptors have been asked once more.
@@ -163,13 +163,13 @@ void EventLoop::State::Arm(int fd, uint32_t events) {
   Checked(epoll_ctl(epoll, change, fd, &event));
 }
 
-EventLoop::EventLoop() : state_(std::make_shared<State>()) { state_->way_back->loop = this; }
+EventLoop::EventLoop() : state_(std::make_shared<State>()) { state_->loop_handle->loop = this; }
 
 // Handlers and tasks own descriptors, which need the loop when they are destroyed.
 EventLoop::~EventLoop() {
   {
-    const std::lock_guard lock(state_->way_back->mutex);
-    state_->way_back->loop = nullptr;
+    const std::lock_guard lock(state_->loop_handle->mutex);
+    state_->loop_handle->loop = nullptr;
   }
   state_->stopped = true;
   for (Watch& watch : state_->watches) state_->ready.push_back(std::move(watch));
@@ -180,10 +180,10 @@ EventLoop::~EventLoop() {
 }
 
 void EventLoop::Run() {
-  while (!state_->stopped) state_->Turn(kLongestSleep);
+  while (!state_->stopped) state_->Turn(kMaxSleep);
 }
 
-void EventLoop::RunOne(Duration time) { state_->Turn(std::min(time, kLongestSleep)); }
+void EventLoop::RunOne(Duration time) { state_->Turn(std::min(time, kMaxSleep)); }
 
 void EventLoop::Stop() {
   state_->stopped = true;
@@ -229,12 +229,12 @@ void EventLoop::Resolve(const Address& address, ResolveCallback done) {
     const std::string text = Concat("\"", address.host, "\" cannot be looked up now: ", why);
     Post([finish, text] { finish(absl::UnavailableError(text)); });
   };
-  if (state_->lookups.size() > kMostLookups) return refuse("too many other names have no answer");
+  if (state_->lookups.size() > kMaxLookups) return refuse("too many other names have no answer");
   try {
-    std::thread([way_back = state_->way_back, address, finish] {
+    std::thread([loop_handle = state_->loop_handle, address, finish] {
       const Endpoints found = LookUp(address);
-      const std::lock_guard lock(way_back->mutex);
-      if (way_back->loop != nullptr) way_back->loop->Post([finish, found] { finish(found); });
+      const std::lock_guard lock(loop_handle->mutex);
+      if (loop_handle->loop != nullptr) loop_handle->loop->Post([finish, found] { finish(found); });
     }).detach();
   } catch (const std::system_error& error) {
     refuse(error.what());

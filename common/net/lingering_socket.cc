@@ -12,8 +12,8 @@
 namespace tidemark::net {
 namespace {
 
-constexpr Duration kLongestLinger = Duration::Millis(30'000);
-constexpr Duration kLongestPause = Duration::Millis(2'000);
+constexpr Duration kMaxLinger = Duration::Millis(30'000);
+constexpr Duration kMaxPause = Duration::Millis(2'000);
 // The system does not say when everything is acknowledged, so it is asked.
 constexpr Duration kFirstLook = Duration::Millis(2);
 constexpr Duration kRarestLook = Duration::Millis(50);
@@ -30,7 +30,7 @@ class LingeringSocket final : public ReadyHandler,
 
   void Look(Duration next) {
     constexpr size_t kFin = 1;  // the end of the output counts as a byte
-    const bool writes = still_writes_ && Now() < heard_at_ + kLongestPause;
+    const bool writes = still_writes_ && Now() < heard_at_ + kMaxPause;
     if ((writes || UndeliveredBytes(socket_.fd()) > kFin) && Now() < ends_at_) {
       return loop_->RunAfter(
           next, [self = shared_from_this(), next] { self->Look(std::min(next * 2, kRarestLook)); });
@@ -53,7 +53,7 @@ class LingeringSocket final : public ReadyHandler,
   EventLoop* const loop_;
   Descriptor socket_;
   const std::function<void()> closed_;
-  const Time ends_at_ = Now() + kLongestLinger;
+  const Time ends_at_ = Now() + kMaxLinger;
   bool still_writes_;
   Time heard_at_ = Now();
 };

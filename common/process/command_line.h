@@ -15,7 +15,7 @@
 
 namespace tidemark {
 
-using Warner = std::function<void(const std::string&)>;
+using WarningHandler = std::function<void(const std::string&)>;
 
 // CLI11 reads 010 as 8, and -1 as the largest size.
 inline void ReadNumbersAsDecimal(CLI::App* app) {
@@ -38,14 +38,14 @@ inline void ReadNumbersAsDecimal(CLI::App* app) {
 
 // Throws CLI::ValidationError. This is no validator, because CLI11 2.4 ignores a variable whose
 // value a validator refuses.
-inline void CheckPaths(const CLI::App& app, const Warner& warn) {
+inline void CheckPaths(const CLI::App& app, const WarningHandler& warn) {
   for (const CLI::Option* option : app.get_options()) {
     const std::string type = option->get_type_name();
     const bool is_path = type.starts_with("FILE") || type.starts_with("DIR") || type == "PATH";
     // The other arguments name what must exist anyway.
     if (!is_path || !option->nonpositional()) continue;
     for (const std::string& path : option->results()) {
-      const PathDoubt doubt = DoubtAbout(path);
+      const PathWarning doubt = WarningAbout(path);
       if (doubt.refused) throw CLI::ValidationError(option->get_name(), doubt.text);
       if (!doubt.text.empty()) warn(Concat(option->get_name(), ": ", doubt.text));
     }
@@ -54,9 +54,9 @@ inline void CheckPaths(const CLI::App& app, const Warner& warn) {
 }
 
 // To be called when `app` has all its options and commands. Its parse then reads integers with
-// MakeDecimal, checks the flags whose type is FILE, DIR or PATH with DoubtAbout, and has errors
+// MakeDecimal, checks the flags whose type is FILE, DIR or PATH with WarningAbout, and has errors
 // that are safe to print.
-inline void GuardValues(CLI::App* app, const Warner& warn = WarnOnStderr) {
+inline void GuardValues(CLI::App* app, const WarningHandler& warn = WarnOnStderr) {
   ReadNumbersAsDecimal(app);
   app->parse_complete_callback([app, warn] { CheckPaths(*app, warn); });
   app->failure_message([](const CLI::App* failed, const CLI::Error& error) {

@@ -8,9 +8,9 @@
 
 namespace tidemark {
 
-inline CLI::Range AtLeast(int64_t least) {
-  constexpr int64_t kMost = 1'000'000'000;
-  return CLI::Range(least, kMost);
+inline CLI::Range AtLeast(int64_t min) {
+  constexpr int64_t kMax = 1'000'000'000;
+  return CLI::Range(min, kMax);
 }
 
 }  // namespace tidemark

@@ -30,7 +30,7 @@ void Say(const char* what, const char* detail, const char* advice) {
   const int length =
       std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", name, what, detail, advice);
   TM_ASSERT(length > 0);
-  SayLast({text, std::min(static_cast<size_t>(length), sizeof text - 1)});
+  PrintFatalMessage({text, std::min(static_cast<size_t>(length), sizeof text - 1)});
 }
 
 [[noreturn]] void NoMemory() {

@@ -168,12 +168,12 @@ Progress::Progress(std::string name) : ticker_(std::make_unique<Ticker>(std::mov
 
 Progress::~Progress() { current_ = nullptr; }
 
-void Progress::Tell(std::string_view whole) {
+void Progress::Emit(std::string_view whole) {
   if (current_ != nullptr) current_->told()->whole.Set(whole);
-  TellPart("");
+  ReportPart("");
 }
 
-void Progress::TellPart(std::string_view part) {
+void Progress::ReportPart(std::string_view part) {
   if (current_ != nullptr) current_->told()->part.Set(part);
 }
 

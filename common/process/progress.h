@@ -20,8 +20,8 @@ class Progress {
 
   // Say how far the whole is ("3 of 100 replays"), and the part that is at work ("line 7 of 20").
   // They are cheap, and forked processes may call them too.
-  static void Tell(std::string_view whole);
-  static void TellPart(std::string_view part);
+  static void Emit(std::string_view whole);
+  static void ReportPart(std::string_view part);
   // To be called before anything is printed: takes the line off the terminal for a moment. Not for
   // forked processes.
   static void Hide();

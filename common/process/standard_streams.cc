@@ -41,8 +41,8 @@ int FinishStdout(std::string_view program, int status) {
   const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0 && std::cout.good();
   if (written) return status;
   const char* why = errno != 0 ? std::strerror(errno) : "a write failed";
-  SayLast(Concat(program, ": stdout could not be written (", why,
-                 "): what it shows is not complete\n"));
+  PrintFatalMessage(Concat(program, ": stdout could not be written (", why,
+                           "): what it shows is not complete\n"));
   return status != 0 ? status : kFailure;
 }
 

@@ -84,7 +84,7 @@ std::string_view PastedCharacterIn(std::string_view text) {
   return "";
 }
 
-PathDoubt DoubtAbout(std::string_view path) {
+PathWarning WarningAbout(std::string_view path) {
   std::string_view oddity;
   std::string odd_part;  // the path up to the end of its last doubtful name
   for (size_t begin = 0, end = 0; begin < path.size(); begin = end + 1) {

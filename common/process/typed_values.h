@@ -15,7 +15,7 @@ std::string MakeDecimal(std::string* number, bool is_signed);
 // or hide in a text: "a no-break space". Returns an empty string if there is none.
 std::string_view PastedCharacterIn(std::string_view text);
 
-struct PathDoubt {
+struct PathWarning {
   std::string text;      // empty: the path means what it seems to mean
   bool refused = false;  // otherwise the text is a warning
 };
@@ -23,7 +23,7 @@ struct PathDoubt {
 // Looks for what makes a path name another place than was meant, such as ~ or curly quotes. Nothing
 // is expanded, because the data would then move with the environment. A doubtful name that exists
 // may hold data, so it is not refused.
-PathDoubt DoubtAbout(std::string_view path);
+PathWarning WarningAbout(std::string_view path);
 
 }  // namespace tidemark
 

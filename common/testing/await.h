@@ -11,11 +11,11 @@
 namespace tidemark::net {
 
 // Evaluates `condition` again and again until it is true. Returns false if it is not within
-// `patience`.
+// `timeout`.
 inline bool Await(absl::FunctionRef<bool()> condition,
-                  Duration patience = Duration::Millis(30'000)) {
+                  Duration timeout = Duration::Millis(30'000)) {
   constexpr int kRetryMs = 5;
-  const Time deadline = Now() + patience;
+  const Time deadline = Now() + timeout;
   while (!condition()) {
     if (Now() >= deadline) return false;
     poll(nullptr, 0, kRetryMs);

@@ -13,7 +13,7 @@
 namespace tidemark::net {
 namespace {
 
-constexpr int kPatienceMs = 30'000;
+constexpr int kTimeoutMs = 30'000;
 
 // Returns -1 if nobody listens there.
 int Connect(uint16_t port) {
@@ -68,7 +68,7 @@ size_t Client::Repeat(const std::function<IoResult()>& io) {
     }
     pollfd fd{fd_, event, 0};
     // Silence must not pass for the end of the connection.
-    TM_ASSERT(poll(&fd, 1, kPatienceMs) != 0);
+    TM_ASSERT(poll(&fd, 1, kTimeoutMs) != 0);
   }
 }
 

@@ -14,8 +14,8 @@ bool IsPlain(uint32_t code) {
 }
 
 struct Form {
-  size_t bytes = 0;    // 0: no character begins with this byte
-  uint32_t least = 0;  // the lowest code point that needs this many bytes
+  size_t bytes = 0;  // 0: no character begins with this byte
+  uint32_t min = 0;  // the lowest code point that needs this many bytes
 };
 
 Form FormOf(unsigned char first) {
@@ -29,7 +29,7 @@ Form FormOf(unsigned char first) {
 Character First(std::string_view text) {
   const Character invalid = {text.substr(0, 1)};
   const auto first = static_cast<unsigned char>(text[0]);
-  const auto [bytes, least] = FormOf(first);
+  const auto [bytes, min] = FormOf(first);
   if (bytes == 0 || bytes > text.size()) return invalid;
   uint32_t code = bytes == 1 ? first : first & (0xFFU >> (bytes + 1));
   for (const char c : text.substr(1, bytes - 1)) {
@@ -38,7 +38,7 @@ Character First(std::string_view text) {
     code = code << 6 | (byte & 0x3FU);
   }
   const bool surrogate = code >= 0xD800 && code <= 0xDFFF;
-  if (code < least || surrogate || code > 0x10FFFF) return invalid;
+  if (code < min || surrogate || code > 0x10FFFF) return invalid;
   return {text.substr(0, bytes), code, IsPlain(code)};
 }
 

@@ -43,7 +43,7 @@ void LineSplitter::Keep(std::string_view part) {
     const size_t room = limit_ - rest_.size();
     rest_.append(part.substr(0, room));
     part.remove_prefix(room);
-    if (!too_long_ && exemption_) limit_ = std::max(limit_, exemption_(rest_));
+    if (!too_long_ && limit_override_) limit_ = std::max(limit_, limit_override_(rest_));
   }
   TM_ASSERT(rest_.size() <= limit_);
   const size_t room = limit_ - rest_.size();

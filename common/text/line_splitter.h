@@ -19,10 +19,10 @@ class LineSplitter {
   };
   // Returns how many bytes the line with this beginning may have if it has outgrown `max_bytes`. A
   // lower value than `max_bytes` has no effect.
-  using Exemption = std::function<size_t(std::string_view beginning)>;
+  using LimitOverride = std::function<size_t(std::string_view beginning)>;
 
-  explicit LineSplitter(size_t max_bytes, Exemption exemption = nullptr)
-      : max_bytes_(max_bytes), exemption_(std::move(exemption)), limit_(max_bytes) {}
+  explicit LineSplitter(size_t max_bytes, LimitOverride limit_override = nullptr)
+      : max_bytes_(max_bytes), limit_override_(std::move(limit_override)), limit_(max_bytes) {}
 
   // Applies to the next line, and to the current one if it is not longer yet.
   void set_max_bytes(size_t bytes);
@@ -43,11 +43,11 @@ class LineSplitter {
   void Forget();
 
   size_t max_bytes_;
-  Exemption exemption_;    // may be null
-  size_t limit_;           // for the current line
-  std::string rest_;       // the beginning of the current line, if it has come in parts
-  bool too_long_ = false;  // the current line has exceeded `limit_`
-  bool finished_ = false;  // `rest_` is a line that was returned
+  LimitOverride limit_override_;  // may be null
+  size_t limit_;                  // for the current line
+  std::string rest_;              // the beginning of the current line, if it has come in parts
+  bool too_long_ = false;         // the current line has exceeded `limit_`
+  bool finished_ = false;         // `rest_` is a line that was returned
 };
 
 }  // namespace tidemark

@@ -60,9 +60,9 @@ void Hand(const LineSplitter::Line& raw, bool whole, size_t* number,
 
 }  // namespace
 
-TextStream::TextStream(size_t max_line_bytes, const LineSplitter::Exemption& exemption)
-    : lines_(max_line_bytes, [exemption](std::string_view beginning) {
-        return exemption ? exemption(WithoutMarks(beginning)) : 0;
+TextStream::TextStream(size_t max_line_bytes, const LineSplitter::LimitOverride& limit_override)
+    : lines_(max_line_bytes, [limit_override](std::string_view beginning) {
+        return limit_override ? limit_override(WithoutMarks(beginning)) : 0;
       }) {}
 
 void TextStream::Take(std::string_view bytes, const Handler& handler) {

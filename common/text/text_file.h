@@ -31,7 +31,7 @@ class TextStream {
 
   // The limits are those of LineSplitter.
   explicit TextStream(size_t max_line_bytes = std::string_view::npos,
-                      const LineSplitter::Exemption& exemption = nullptr);
+                      const LineSplitter::LimitOverride& limit_override = nullptr);
   void set_max_bytes(size_t bytes) { lines_.set_max_bytes(bytes); }
 
   void Take(std::string_view bytes, const Handler& handler);

@@ -7,7 +7,7 @@ import signal
 import sys
 import urllib.request
 
-from stack import PATIENCE, Cluster, Stack
+from stack import TIMEOUT, Cluster, Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
 
@@ -25,7 +25,7 @@ def start(stack: Stack, node: str, port: int = 0) -> tuple[Cluster, str]:
                     SECRET=secret, PYTHONPATH=str(HERE.parents[1] / "clients/python"))
     # Otherwise n3 would catch up for the first read, to learn how stale it is.
     first = urllib.request.Request(f"http://{n3}/v1/keys?max_wait_ms=10000", headers={"Tidemark-Session": "new"})
-    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(first, timeout=PATIENCE).close()
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(first, timeout=TIMEOUT).close()
     return cluster, f"http://127.0.0.1:{stack.haproxy(workers, port, posts_to_first=True)}/"
 
 

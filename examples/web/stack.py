@@ -14,11 +14,11 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Self
 
-PATIENCE = 120  # seconds
+TIMEOUT = 120  # seconds
 
 
 def wait_for(condition: Callable[[], Any], what: str = "a condition") -> Any:
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not (result := condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"waited in vain for {what}")
@@ -158,7 +158,7 @@ class Cluster:
 
     def ask(self, node: int, **request: Any) -> dict[str, Any]:
         """Sends a request of the line protocol. Nodes count from 0."""
-        with socket.create_connection(("127.0.0.1", self._lines[node]), timeout=PATIENCE) as connection:
+        with socket.create_connection(("127.0.0.1", self._lines[node]), timeout=TIMEOUT) as connection:
             connection.sendall(json.dumps({"msg_id": 1, **request}).encode() + b"\n")
             with connection.makefile() as replies:
                 return json.loads(replies.readline())

@@ -118,13 +118,13 @@ std::string_view OutcomeName(Outcome outcome) {
 }
 
 std::string ValueText(const History& history, TextId value) {
-  constexpr size_t kLongest = 80;
+  constexpr size_t kMax = 80;
   if (value == kMissing) return "nothing";
   const std::string& text = history.Text(value);
-  if (text.size() <= kLongest) return text;
-  size_t tail = text.size() - kLongest / 2;
+  if (text.size() <= kMax) return text;
+  size_t tail = text.size() - kMax / 2;
   while ((static_cast<unsigned char>(text[tail]) & 0xC0) == 0x80) ++tail;  // within a character
-  return Concat(OneLine(text, kLongest / 2), text.substr(tail), " (", text.size(), " bytes)");
+  return Concat(OneLine(text, kMax / 2), text.substr(tail), " (", text.size(), " bytes)");
 }
 
 std::string KeyText(const History& history, TextId key) {

@@ -69,8 +69,8 @@ class Seen {
   }
 
   void Add(const Operation& op) {
-    if (const std::optional<TextId> told = ToldValue(op)) {
-      Told(op.key, *told);
+    if (const std::optional<TextId> reported = ReportedValue(op)) {
+      Told(op.key, *reported);
     } else if (ObservedFailure(op)) {
       keys_.insert(op.key);  // only shows that there was "another value"
     } else if (op.function == Function::kDelete && Ok(op)) {

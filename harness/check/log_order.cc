@@ -25,7 +25,7 @@ std::vector<Placed> InOrderOfLog(const std::vector<Operation>& operations) {
     const Operation& op = operations[i];
     if (HasOwnIndex(op)) {
       placed.push_back({op.index, i, false});
-    } else if (op.index != 0 && IsRead(op) && ToldValue(op)) {
+    } else if (op.index != 0 && IsRead(op) && ReportedValue(op)) {
       placed.push_back({op.index, i, true});
     }
   }
@@ -47,7 +47,8 @@ LogOrder::LogOrder(const History& history, const Model& model) : history_(histor
   for (const Placed& here : placed) {
     if (!here.read) {
       if (update_before != nullptr && update_before->index == here.index) {
-        misfits_.push_back({Misfit::Why::kSameIndex, here.operation, update_before->operation});
+        inconsistencies_.push_back(
+            {Inconsistency::Why::kSameIndex, here.operation, update_before->operation});
       }
       update_before = &here;
     }
@@ -55,9 +56,9 @@ LogOrder::LogOrder(const History& history, const Model& model) : history_(histor
   }
 }
 
-uint32_t LogOrder::VersionAt(TextId key, uint64_t least, uint64_t index) {
+uint32_t LogOrder::VersionAt(TextId key, uint64_t min, uint64_t index) {
   uint32_t& now = Of(key).now;
-  now = Follow(now, least);
+  now = Follow(now, min);
   return Follow(now, index);
 }
 
@@ -75,7 +76,7 @@ void LogOrder::Replay(uint32_t operation) {
   const Version& held = versions_[Of(op.key).last];
   const std::optional<State> left = model_.Apply(op, held.state);
   if (!left) {
-    misfits_.push_back({Misfit::Why::kState, operation, held.operation});
+    inconsistencies_.push_back({Inconsistency::Why::kState, operation, held.operation});
     // Its answer said that it happened, so later operations are checked as if it had.
     if (Ok(op) && WritesValue(op)) Set(op.key, model_.Of(op.key, op.value), operation);
   } else if (*left != held.state) {
@@ -90,7 +91,7 @@ void LogOrder::ReplayTxn(uint32_t operation, const Operation& op) {
   const auto held = [this](TextId key) { return versions_[Of(key).last].state; };
   const std::optional<Model::Changes> changes = model_.ApplyTxn(op, held);
   if (!changes) {
-    misfits_.push_back({Misfit::Why::kState, operation, kNone});
+    inconsistencies_.push_back({Inconsistency::Why::kState, operation, kNone});
     return;
   }
   for (const auto& [key, state] : *changes) Set(key, state, operation);

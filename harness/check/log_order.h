@@ -25,7 +25,7 @@ struct Version {
 class LogOrder {
  public:
   // An operation whose answer is impossible at the position that it names.
-  struct Misfit {
+  struct Inconsistency {
     enum class Why { kSameIndex, kState };
     Why why;
     uint32_t operation;
@@ -35,11 +35,11 @@ class LogOrder {
   // Replays the history's operations that name an index.
   LogOrder(const History& history, const Model& model);
 
-  const std::vector<Misfit>& misfits() const { return misfits_; }
+  const std::vector<Inconsistency>& inconsistencies() const { return inconsistencies_; }
   const Version& version(uint32_t number) const { return versions_[number]; }
-  // Returns the version of `key` at `index`. `least` must not be greater, and for each key it must
+  // Returns the version of `key` at `index`. `min` must not be greater, and for each key it must
   // not decrease from call to call.
-  uint32_t VersionAt(TextId key, uint64_t least, uint64_t index);
+  uint32_t VersionAt(TextId key, uint64_t min, uint64_t index);
 
  private:
   struct Key {
@@ -58,7 +58,7 @@ class LogOrder {
   const Model& model_;
   std::vector<Version> versions_;
   absl::flat_hash_map<TextId, Key> keys_;
-  std::vector<Misfit> misfits_;
+  std::vector<Inconsistency> inconsistencies_;
 };
 
 // Returns whether `op` has a position of its own in the log, and names it.

@@ -40,7 +40,7 @@ inline bool WritesValue(const Operation& op) {
 // Returns the value of op.key that the answer of `op` (which must not be a txn) shows; nullopt if
 // it shows none. A cas that failed without naming the value that it found may have found none, so
 // it shows nothing unless it says that there was none.
-inline std::optional<TextId> ToldValue(const Operation& op) {
+inline std::optional<TextId> ReportedValue(const Operation& op) {
   if (IsRead(op) && Ok(op)) return op.value;
   if (!ObservedFailure(op)) return std::nullopt;
   if (op.function != Function::kCas) return kMissing;

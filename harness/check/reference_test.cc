@@ -16,7 +16,7 @@
 namespace tidemark::check {
 namespace {
 
-constexpr uint64_t kTwinSteps = 1'000'000;
+constexpr uint64_t kReferenceSteps = 1'000'000;
 
 enum class Verdict { kOk, kBroken, kUnknown };
 
@@ -25,7 +25,7 @@ Verdict Witness(const History& history) {
   if (violations.empty()) return Verdict::kOk;
   return violations[0].check == "unknown" ? Verdict::kUnknown : Verdict::kBroken;
 }
-bool SearchFindsOrder(const History& history) { return !SearchOrder(history, kTwinSteps); }
+bool SearchFindsOrder(const History& history) { return !SearchOrder(history, kReferenceSteps); }
 
 // Returns the earliest time at which the operation can have been invoked, as its session has one at
 // a time.
@@ -104,7 +104,7 @@ std::string Dump(uint64_t seed, const History& history) {
   return text;
 }
 
-TEST(Twin, SearchAndEveryPermutation) {
+TEST(Reference, SearchAndEveryPermutation) {
   int broken = 0;
   for (uint64_t seed = 1; seed <= 20'000; ++seed) {
     const History history = SmallAndSpoilt(seed);
@@ -115,7 +115,7 @@ TEST(Twin, SearchAndEveryPermutation) {
   EXPECT_GT(broken, 500);
 }
 
-TEST(Twin, WitnessAndEveryPermutationInTheOrderOfTheLog) {
+TEST(Reference, WitnessAndEveryPermutationInTheOrderOfTheLog) {
   int broken = 0;
   int unknown = 0;
   for (uint64_t seed = 1; seed <= 20'000; ++seed) {
@@ -132,7 +132,7 @@ TEST(Twin, WitnessAndEveryPermutationInTheOrderOfTheLog) {
   EXPECT_LT(unknown, 2000);
 }
 
-TEST(Twin, WhatHasAWitnessIsFoundBySearch) {
+TEST(Reference, WhatHasAWitnessIsFoundBySearch) {
   int broken = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     RandomHistoryOptions options;
@@ -143,7 +143,7 @@ TEST(Twin, WhatHasAWitnessIsFoundBySearch) {
     Spoil(&random, &history);
     std::stable_sort(history.operations().begin(), history.operations().end(),
                      [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; });
-    const std::optional<Violation> violation = SearchOrder(history, kTwinSteps);
+    const std::optional<Violation> violation = SearchOrder(history, kReferenceSteps);
     if (!violation || violation->check == "unknown") continue;
     ++broken;
     ASSERT_NE(Witness(history), Verdict::kOk) << seed << ": " << violation->text;

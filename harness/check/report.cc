@@ -23,7 +23,7 @@ bool Any(const History& history, Predicate predicate) {
   return std::any_of(history.operations().begin(), history.operations().end(), predicate);
 }
 
-bool IsPromiseToSessions(std::string_view check) {
+bool IsSessionGuarantee(std::string_view check) {
   return check == "read-your-writes" || check == "monotonic reads" || check == "monotonic writes" ||
          check == "writes-follow-reads";
 }
@@ -101,7 +101,7 @@ class Report {
 
   void Keep(std::vector<Violation> found) {
     for (Violation& violation : found) {
-      if (sessions_ || !IsPromiseToSessions(violation.check)) {
+      if (sessions_ || !IsSessionGuarantee(violation.check)) {
         violations_.push_back(std::move(violation));
       } else if (!stale_) {
         stale_ = std::move(violation.text);

@@ -85,9 +85,9 @@ class ListChecker {
     for (uint32_t i = 0; i < operations.size(); ++i) {
       const Operation& op = operations[i];
       if (op.function != Function::kTxn) {
-        const std::optional<TextId> told = ToldValue(op);
-        if (told && keys_.contains(op.key)) {
-          visit(i, op, op.key, TxnStep{TxnStep::Kind::kRead, op.key, *told});
+        const std::optional<TextId> reported = ReportedValue(op);
+        if (reported && keys_.contains(op.key)) {
+          visit(i, op, op.key, TxnStep{TxnStep::Kind::kRead, op.key, *reported});
         }
       } else if (op.txn != 0) {
         for (const TxnStep& step : history_.txn(op.txn - 1)) {

@@ -84,7 +84,7 @@ class ValueChecker {
       return;
     }
     if (!list_keys_.empty() && list_keys_.contains(op.key)) return;
-    if (const std::optional<TextId> told = ToldValue(op)) Read(i, op, op.key, *told);
+    if (const std::optional<TextId> reported = ReportedValue(op)) Read(i, op, op.key, *reported);
     if (IsUpdate(op) && Ok(op)) KnowledgeOf(op.session, op.key).Write(op.invoked, i);
   }
 
@@ -148,7 +148,7 @@ class ValueChecker {
   // `write` (null: it found nothing).
   void JudgeAge(uint32_t i, const Operation& op, TextId key, const Written::Write* write) {
     const Known known = KnowledgeOf(op.session, key).now();
-    bool told = false;
+    bool reported = false;
     const auto is_old = [&](uint32_t newer) {
       return write != nullptr
                  ? Before(history_, write->operation, newer)
@@ -156,7 +156,7 @@ class ValueChecker {
     };
     const auto judge = [&](std::string_view check, const Latest& newer, const Heard* heard) {
       if (newer.invoked == INT64_MIN || !is_old(newer.operation)) return;
-      told = true;
+      reported = true;
       write != nullptr ? Stale(check, i, key, *write, newer.operation, heard)
                        : Lost(check, i, key, newer.operation, heard);
     };
@@ -165,7 +165,7 @@ class ValueChecker {
     auto found = heard_.find(op.session);
     if (found == heard_.end()) return;
     for (const Heard& heard : found->second) {
-      if (told) return;  // one finding for each read is enough
+      if (reported) return;  // one finding for each read is enough
       auto of_writer = known_.find({heard.session, key});
       if (of_writer == known_.end()) continue;
       const Known then = of_writer->second.Before(heard.operation);

@@ -81,8 +81,8 @@ std::optional<State> Model::ApplyUnexpired(const Operation& op, State state) con
   const bool matches =
       op.function == Function::kCas &&
       (state == Of(op.key, op.from) || (op.create_if_not_exists && state == kNothing));
-  if (const std::optional<TextId> told = ToldValue(op)) {
-    return state_if(Holds(op.key, *told, state) && (!matches || MayFailToCreate(op)));
+  if (const std::optional<TextId> reported = ReportedValue(op)) {
+    return state_if(Holds(op.key, *reported, state) && (!matches || MayFailToCreate(op)));
   }
   if (op.function == Function::kWrite) return Of(op.key, op.value);
   if (op.function == Function::kDelete) {
@@ -144,8 +144,8 @@ bool Model::ReadsAs(TextId key, TextId value, State state) const {
 }
 
 bool Model::Holds(TextId key, TextId value, State state) const {
-  const State told = Of(key, value);
-  return state == told || (state == kNothing && told == EmptyList());
+  const State reported = Of(key, value);
+  return state == reported || (state == kNothing && reported == EmptyList());
 }
 
 }  // namespace tidemark::check

@@ -28,7 +28,7 @@ std::optional<uint32_t> Unplaced::Explains(const Operation& op) const {
     }
     return std::nullopt;
   }
-  if (const std::optional<TextId> told = ToldValue(op)) return MakerOf(op, *told);
+  if (const std::optional<TextId> reported = ReportedValue(op)) return MakerOf(op, *reported);
   const bool one_state = op.function == Function::kCas && Ok(op) && !op.create_if_not_exists;
   return one_state ? MakerOf(op, op.from) : Find(changers_, op.key, op.returned);
 }

@@ -38,7 +38,7 @@ struct Ended {
   Place place;
 };
 
-std::string_view PromiseOf(const Operation& op) {
+std::string_view GuaranteeOf(const Operation& op) {
   if (op.function == Function::kRywRead) return "read-your-writes";
   return op.function == Function::kTxn ? "strict serializability" : "linearizability";
 }
@@ -49,7 +49,8 @@ class WitnessChecker {
       : history_(history), model_(history), unplaced_(history, model_), log_(history, model_) {}
 
   std::vector<Violation> Run() {
-    for (const LogOrder::Misfit& misfit : log_.misfits()) ReportMisfit(misfit);
+    for (const LogOrder::Inconsistency& inconsistency : log_.inconsistencies())
+      ReportInconsistency(inconsistency);
     const std::vector<Operation>& operations = history_.operations();
     for (uint32_t i = 0; i < operations.size(); ++i) {
       if (operations[i].function != Function::kRywRead) Sweep(i, operations[i]);
@@ -75,7 +76,7 @@ class WitnessChecker {
       place.index = op.index;
     } else if (op.function == Function::kTxn) {
       if (ObservedFailure(op) && op.index != 0) place.index = NamedPlace(i, op);
-    } else if (ToldValue(op) || ObservedFailure(op)) {
+    } else if (ReportedValue(op) || ObservedFailure(op)) {
       place.index = op.index != 0 ? NamedPlace(i, op) : FirstPlace(i, op);
     }
     if (op.returned == kNever) return;
@@ -104,17 +105,18 @@ class WitnessChecker {
     return floor_.index;
   }
 
-  void ReportMisfit(const LogOrder::Misfit& misfit) {
-    const Operation& op = history_.operations()[misfit.operation];
-    if (misfit.why == LogOrder::Misfit::Why::kSameIndex) {
+  void ReportInconsistency(const LogOrder::Inconsistency& inconsistency) {
+    const Operation& op = history_.operations()[inconsistency.operation];
+    if (inconsistency.why == LogOrder::Inconsistency::Why::kSameIndex) {
       findings_.Add("linearizability", [&] {
-        return Concat(Describe(history_, misfit.operation), " and ",
-                      Describe(history_, misfit.other), " have the same place in the log");
+        return Concat(Describe(history_, inconsistency.operation), " and ",
+                      Describe(history_, inconsistency.other), " have the same place in the log");
       });
     } else {
-      ReportState(misfit.operation, op, [&] {
-        return Concat(Describe(history_, misfit.operation),
-                      " cannot have had this result at its place in the log", Found(misfit.other));
+      ReportState(inconsistency.operation, op, [&] {
+        return Concat(Describe(history_, inconsistency.operation),
+                      " cannot have had this result at its place in the log",
+                      Found(inconsistency.other));
       });
     }
   }
@@ -143,7 +145,7 @@ class WitnessChecker {
   }
   template <typename MakeText>
   void Report(const Operation& op, std::optional<uint32_t> cause, const MakeText& text) {
-    if (!cause) return findings_.Add(PromiseOf(op), text);
+    if (!cause) return findings_.Add(GuaranteeOf(op), text);
     unknown_.Add("unknown", [&] {
       return Concat(text(), ". The reason may be ", Describe(history_, *cause),
                     ", whose place in the log, if it has one, is not known");

@@ -18,7 +18,7 @@ struct Launch {
 };
 
 // Times are microseconds since 1970, on the clock of the node's machine.
-struct Life {
+struct Boot {
   struct Line {
     int64_t us = 0;
     bool sent = false;  // by the node

@@ -36,9 +36,9 @@ using recorder::ReadRecordedFile;
 
 namespace {
 
-constexpr unsigned kMostSeconds = 60;
+constexpr unsigned kMaxSeconds = 60;
 // A recording may be long, and it is run from its beginning each time.
-constexpr size_t kMostParts = 1'500;
+constexpr size_t kMaxParts = 1'500;
 
 using Parts = std::vector<std::string>;
 
@@ -112,11 +112,11 @@ int Try(const std::string& path, bool merges) {
   std::fflush(nullptr);
   const pid_t child = fork();
   if (child == 0) {
-    alarm(kMostSeconds);
+    alarm(kMaxSeconds);
     if (merges) {
-      const auto read = ReadLives({path});
+      const auto read = ReadBoots({path});
       if (!read.ok()) _exit(2);
-      const std::vector<Timeline> tests = TimelinesOf(read->lives);
+      const std::vector<Timeline> tests = TimelinesOf(read->boots);
       (void)Merge(tests);
       (void)RequestsOnly(ScheduleOf(tests.back()));
       _exit(0);
@@ -137,7 +137,7 @@ int Main(const std::string& path, int count, uint64_t seed) {
   }
   const std::string first_line = (*file)->bytes.substr(0, (*file)->bytes.find('\n') + 1);
   Parts genuine((*file)->parts.begin(), (*file)->parts.end());
-  genuine.resize(std::min(genuine.size(), kMostParts));
+  genuine.resize(std::min(genuine.size(), kMaxParts));
   const auto folder = cluster::TempDir::Create();
   if (!folder.ok()) {
     std::fprintf(stderr, "%s\n", std::string(folder.status().message()).c_str());

@@ -34,10 +34,10 @@ Launch LaunchOf(const server::Options& options, bool stock_replies) {
   }
   const raft::Options& raft = options.raft;
   time("--heartbeat-ms", raft.heartbeat, 50);
-  const int64_t least = raft.election_timeout_min.ToMillis();
-  const int64_t most = raft.election_timeout_max.ToMillis();
-  if (least != 250 || most != 500) {
-    args.insert(args.end(), {"--election-timeout-ms", Concat(least), Concat(most)});
+  const int64_t min = raft.election_timeout_min.ToMillis();
+  const int64_t max = raft.election_timeout_max.ToMillis();
+  if (min != 250 || max != 500) {
+    args.insert(args.end(), {"--election-timeout-ms", Concat(min), Concat(max)});
   }
   time("--follower-wait-ms", options.follower_wait, 100);
   time("--request-timeout-ms", options.request_timeout, maelstrom ? 900 : 10'000);

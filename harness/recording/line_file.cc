@@ -126,8 +126,8 @@ void LineFile::Write(std::string_view text) {
     if (written > 0) {
       text.remove_prefix(static_cast<size_t>(written));
     } else if (errno != EINTR) {
-      SayLast(Concat(NameOf(Program::kHarness), " record: cannot write ", path_, ": ",
-                     std::strerror(errno), ". The node goes on without it\n"));
+      PrintFatalMessage(Concat(NameOf(Program::kHarness), " record: cannot write ", path_, ": ",
+                               std::strerror(errno), ". The node goes on without it\n"));
       close(std::exchange(fd_, -1));
     }
   }

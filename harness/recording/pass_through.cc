@@ -19,7 +19,7 @@
 namespace tidemark::recording {
 namespace {
 
-constexpr size_t kLongestLine = size_t{64} << 20;
+constexpr size_t kMaxLine = size_t{64} << 20;
 
 struct Pipe {
   int read_end = -1;
@@ -45,7 +45,7 @@ bool WriteAll(int fd, std::string_view bytes) {
 // side sees that the other one is gone.
 void Copy(int from, int to, LineFile::Direction direction, LineFile* file) {
   std::array<char, size_t{64} << 10> buffer;
-  LineSplitter lines(kLongestLine);
+  LineSplitter lines(kMaxLine);
   while (true) {
     const ssize_t got = read(from, buffer.data(), buffer.size());
     if (got < 0 && errno == EINTR) continue;

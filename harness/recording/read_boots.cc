@@ -38,12 +38,12 @@ using recorder::FindFiles;
 using recorder::Part;
 using recorder::ReadInputs;
 using recorder::ReadRecordedFile;
-using recorder::ReadSaid;
 using recorder::ReadStart;
+using recorder::ReadStepOutput;
 using recorder::RecordedFile;
-using recorder::Said;
 using recorder::Start;
 using recorder::StepInputs;
+using recorder::StepOutput;
 
 namespace {
 
@@ -52,28 +52,28 @@ int64_t Plausible(int64_t us) { return std::clamp<int64_t>(us, 0, int64_t{1} << 
 
 // --- Files of `harness record` ------------------------------------------------------------------
 
-void TakeInit(const json::Json& message, Life* life) {
-  life->node = NameInInit(message);
-  if (life->node.empty()) return;
+void TakeInit(const json::Json& message, Boot* boot) {
+  boot->node = NameInInit(message);
+  if (boot->node.empty()) return;
   const json::Json* const id = message.Find("id");
-  if (id != nullptr && id->is_number()) life->init_id = id->AsUint64();
+  if (id != nullptr && id->is_number()) boot->init_id = id->AsUint64();
   const json::Json* const names = message.Find("body")->Find("node_ids");
   if (names == nullptr || !names->is_array()) return;
   for (const json::Json& name : names->items()) {
-    if (name.is_string()) life->cluster.push_back(name.string_value());
+    if (name.is_string()) boot->cluster.push_back(name.string_value());
   }
 }
 
 // Returns whether only Tidemark's node sends such a message. Its name is no sign: Node.js and many
 // a node of others are called `node` too.
-bool ShowsOwnNode(const json::Json& message, Life* life) {
+bool ShowsOwnNode(const json::Json& message, Boot* boot) {
   const json::Json* const body = message.Find("body");
   if (body == nullptr) return false;
   const std::string type = TextAt(*body, "type");
   const std::string incarnation = TextAt(*body, "incarnation");
   const bool of_peer = type == "request_bootstrap" || body->Find("to_incarnation") != nullptr;
   if (of_peer && incarnation.size() == 16) {
-    std::from_chars(incarnation.data(), incarnation.data() + 16, life->incarnation, 16);
+    std::from_chars(incarnation.data(), incarnation.data() + 16, boot->incarnation, 16);
     return true;
   }
   // A lone node has no peers.
@@ -81,23 +81,23 @@ bool ShowsOwnNode(const json::Json& message, Life* life) {
     return TextAt(*token, "cluster").size() == 8 && TextAt(*token, "stamp").size() == 8;
   }
   const json::Json* const number = body->Find("msg_id");
-  return life->cluster.size() == 1 && type == "init_ok" && number != nullptr &&
+  return boot->cluster.size() == 1 && type == "init_ok" && number != nullptr &&
          number->Canonical() == "0" &&
-         life->launch.command.find(" --maelstrom") != std::string::npos;
+         boot->launch.command.find(" --maelstrom") != std::string::npos;
 }
 
-std::string ProgramOf(const Life& life) {
-  return life.launch.command.substr(0, life.launch.command.find(' '));
+std::string ProgramOf(const Boot& boot) {
+  return boot.launch.command.substr(0, boot.launch.command.find(' '));
 }
 
 // Adds the program to `own` if it is Tidemark's node.
-absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text,
+absl::StatusOr<Boot> ReadLines(const std::string& path, std::string_view text,
                                std::set<std::string>* own) {
   // The clean text would not show whether its last line was cut off.
   if (const absl::StatusOr<std::string> clean = CleanText(text); !clean.ok()) {
     return absl::InvalidArgumentError(Concat(path, ":", std::string(clean.status().message())));
   }
-  Life life;
+  Boot boot;
   size_t number = 0;
   int64_t us = 0;
   for (const std::string_view line : transcript::SplitLines(text)) {
@@ -109,24 +109,24 @@ absl::StatusOr<Life> ReadLines(const std::string& path, std::string_view text,
       if (std::string_view(line.end(), text.end()).find_first_of("\r\n") == text.npos) break;
       return absl::DataLossError(Concat(path, ":", number, ": no line of a recording"));
     }
-    if (life.node.empty()) TakeInit(*json, &life);
+    if (boot.node.empty()) TakeInit(*json, &boot);
     const json::Json* const time = json->Find("us");
     if (time != nullptr && time->is_number()) us = Plausible(time->AsInt64().value_or(us));
-    if (number == 1) life.launch.command = TextAt(*json, "note");
+    if (number == 1) boot.launch.command = TextAt(*json, "note");
     if (us == 0) continue;
     // A follower may pass on a client's request, whose `src` is the client.
     const std::string dest = TextAt(*json, "dest");
-    const bool passed_on = !dest.empty() && dest != life.node;
-    const bool sent = !life.node.empty() && (TextAt(*json, "src") == life.node || passed_on);
-    if (sent && life.incarnation == 0 && ShowsOwnNode(*json, &life)) own->insert(ProgramOf(life));
-    life.lines.push_back({us, sent, std::string(line)});
+    const bool passed_on = !dest.empty() && dest != boot.node;
+    const bool sent = !boot.node.empty() && (TextAt(*json, "src") == boot.node || passed_on);
+    if (sent && boot.incarnation == 0 && ShowsOwnNode(*json, &boot)) own->insert(ProgramOf(boot));
+    boot.lines.push_back({us, sent, std::string(line)});
   }
-  if (life.node.empty() || life.lines.empty()) {
+  if (boot.node.empty() || boot.lines.empty()) {
     return absl::DataLossError(Concat(path, " has no init, which names the node"));
   }
-  life.began_us = life.lines.front().us;
-  life.ended_us = std::max(life.began_us, us);
-  return life;
+  boot.began_us = boot.lines.front().us;
+  boot.ended_us = std::max(boot.began_us, us);
+  return boot;
 }
 
 // --- Recordings of `node --record` --------------------------------------------------------------
@@ -147,15 +147,15 @@ bool IsEntry(std::string_view bytes) {
 // Reads the files of one recording, in order.
 class PartReader {
  public:
-  explicit PartReader(std::vector<Life>* lives) : lives_(*lives) {}
+  explicit PartReader(std::vector<Boot>* boots) : boots_(*boots) {}
 
   // `follows`: the file before it was the last one read.
   absl::Status Read(const std::string& path, const RecordedFile& file, bool follows) {
     if (file.parts.empty()) return absl::OkStatus();
     const bool starts = static_cast<Part>(file.parts.front().front()) == Part::kStart;
     if (starts || !living_) {
-      BeginLife(file);
-      life().had_data = !starts;
+      BeginBoot(file);
+      boot().had_data = !starts;
     }
     if (!follows) clock_.reset();
     uint64_t steps = 0;
@@ -164,27 +164,27 @@ class PartReader {
       const std::string_view bytes = part.substr(1);
       absl::Status read;
       if (kind == Part::kStart) read = Take(file, ReadStart(bytes, file.format));
-      life().had_data |= kind == Part::kSnapshot || (kind == Part::kRecovered && IsEntry(bytes));
+      boot().had_data |= kind == Part::kSnapshot || (kind == Part::kRecovered && IsEntry(bytes));
       if (kind == Part::kInputs) {
         ++steps;
         read = Take(file, ReadInputs(bytes, file.format));
       }
-      if (kind == Part::kOutput) read = Take(ReadSaid(file.node, bytes, file.format, stock_));
+      if (kind == Part::kOutput) read = Take(ReadStepOutput(file.node, bytes, file.format, stock_));
       if (!read.ok()) return AtStep(path, steps, read);
     }
-    life().ended_itself = file.complete;
+    boot().ended_itself = file.complete;
     return absl::OkStatus();
   }
 
  private:
-  Life& life() { return lives_.back(); }
+  Boot& boot() { return boots_.back(); }
 
-  void BeginLife(const RecordedFile& file) {
+  void BeginBoot(const RecordedFile& file) {
     const int64_t us = Plausible(file.unix_us);
-    lives_.push_back({.node = file.node, .launch = {.own = true}, .began_us = us, .ended_us = us});
-    if (file.surroundings) {
-      life().init_id = file.surroundings->init_id;
-      stock_ = file.surroundings->stock_replies;
+    boots_.push_back({.node = file.node, .launch = {.own = true}, .began_us = us, .ended_us = us});
+    if (file.stdio_context) {
+      boot().init_id = file.stdio_context->init_id;
+      stock_ = file.stdio_context->stock_replies;
     }
     living_ = true;
     clock_.reset();
@@ -195,58 +195,59 @@ class PartReader {
   // The node's own clock begins anywhere.
   int64_t UnixUs(const RecordedFile& file, Time now) {
     if (!clock_) clock_ = Plausible(file.unix_us) - Plausible(now.us);
-    return std::max(life().ended_us, *clock_ + Plausible(now.us));
+    return std::max(boot().ended_us, *clock_ + Plausible(now.us));
   }
 
   absl::Status Take(const RecordedFile& file, const absl::StatusOr<Start>& start) {
     if (!start.ok()) return start.status();
-    if (!file.surroundings) stock_ = UnderMaelstrom(start->options);
-    life().launch = LaunchOf(start->options, stock_);
-    life().cluster = start->parameters.identity.node_ids;
-    life().incarnation = start->parameters.identity.self.incarnation.value();
-    if (start->now == Time()) life().virtual_seed = start->parameters.seed;
-    life().ended_us = UnixUs(file, start->now);
+    if (!file.stdio_context) stock_ = UnderMaelstrom(start->options);
+    boot().launch = LaunchOf(start->options, stock_);
+    boot().cluster = start->parameters.identity.node_ids;
+    boot().incarnation = start->parameters.identity.self.incarnation.value();
+    if (start->now == Time()) boot().virtual_seed = start->parameters.seed;
+    boot().ended_us = UnixUs(file, start->now);
     return absl::OkStatus();
   }
 
   absl::Status Take(const RecordedFile& file, const absl::StatusOr<StepInputs>& step) {
     if (!step.ok()) return step.status();
-    life().ended_us = UnixUs(file, step->now);
+    boot().ended_us = UnixUs(file, step->now);
     for (const server::Input& input : step->inputs) {
       if (const auto* const done = std::get_if<server::Persisted>(&input)) {
         persisted_ = std::max(persisted_, done->sequence);
       }
-      life().connects |= std::holds_alternative<server::PeerConnected>(input);
+      boot().connects |= std::holds_alternative<server::PeerConnected>(input);
       const bool shown = std::holds_alternative<protocol::ClientRequest>(input) ||
                          std::holds_alternative<server::PeerMessage>(input);
       if (shown) Add(false, InputText(file.node, input));
     }
-    SendPromises();
+    SendDurableMessages();
     return absl::OkStatus();
   }
 
-  absl::Status Take(absl::StatusOr<Said> said) {
-    if (!said.ok()) return said.status();
-    for (std::string& message : said->messages) Add(true, std::move(message));
-    for (std::string& reply : said->replies) Add(true, WithoutNumber(std::move(reply)));
-    for (std::string& promise : said->promises) held_.emplace_back(said->sequence, promise);
-    SendPromises();
-    life().due_us = clock_.value_or(0) + Plausible(said->deadline.us);
+  absl::Status Take(absl::StatusOr<StepOutput> output) {
+    if (!output.ok()) return output.status();
+    for (std::string& message : output->messages) Add(true, std::move(message));
+    for (std::string& reply : output->replies) Add(true, WithoutNumber(std::move(reply)));
+    for (std::string& promise : output->durable_messages)
+      held_.emplace_back(output->sequence, promise);
+    SendDurableMessages();
+    boot().due_us = clock_.value_or(0) + Plausible(output->deadline.us);
     return absl::OkStatus();
   }
 
   // As NodeHost does. What is still held when the node is killed has never been sent.
-  void SendPromises() {
+  void SendDurableMessages() {
     for (; !held_.empty() && held_.front().first <= persisted_; held_.pop_front()) {
       Add(true, std::move(held_.front().second));
     }
   }
 
   void Add(bool sent, std::string text) {
-    life().lines.push_back({life().ended_us, sent, std::move(text)});
+    boot().lines.push_back({boot().ended_us, sent, std::move(text)});
   }
 
-  std::vector<Life>& lives_;
+  std::vector<Boot>& boots_;
   bool living_ = false;  // the last of them is of this recording
   bool stock_ = false;
   std::optional<int64_t> clock_;  // what to add to the node's time
@@ -256,11 +257,11 @@ class PartReader {
 
 using Files = std::map<uint64_t, std::string>;  // of one recording, by number
 
-absl::Status ReadParts(const Files& paths, Lives* to) {
-  PartReader reader(&to->lives);
+absl::Status ReadParts(const Files& paths, Boots* to) {
+  PartReader reader(&to->boots);
   std::optional<uint64_t> last;
   for (const auto& [number, path] : paths) {
-    Progress::TellPart(Concat("reads ", path));
+    Progress::ReportPart(Concat("reads ", path));
     const auto file = ReadRecordedFile(storage::PosixFileSystem(), path);
     if (absl::IsDataLoss(file.status())) {
       to->left_out.emplace_back(file.status().message());
@@ -279,27 +280,27 @@ absl::Status ReadParts(const Files& paths, Lives* to) {
 }
 
 // Returns whether both are recordings of the same start: copies, or one of each kind.
-bool Repeats(const Life& life, const Life& kept) {
-  if (life.node != kept.node) return false;
-  const bool outside = !life.launch.command.empty();
+bool Repeats(const Boot& boot, const Boot& kept) {
+  if (boot.node != kept.node) return false;
+  const bool outside = !boot.launch.command.empty();
   if (outside == !kept.launch.command.empty()) {
-    return life.began_us == kept.began_us && life.virtual_seed == kept.virtual_seed;
+    return boot.began_us == kept.began_us && boot.virtual_seed == kept.virtual_seed;
   }
   // The node begins its own recording between `init` and its answer.
-  const bool other = life.incarnation != 0 && life.incarnation != kept.incarnation;
-  return outside && !other && life.began_us <= kept.began_us && kept.began_us <= life.ended_us;
+  const bool other = boot.incarnation != 0 && boot.incarnation != kept.incarnation;
+  return outside && !other && boot.began_us <= kept.began_us && kept.began_us <= boot.ended_us;
 }
 
 // Of both kinds, that of `node --record` stays, because it knows more.
-void LeaveOutRepeats(Lives* read) {
-  std::ranges::stable_partition(read->lives,
-                                [](const Life& life) { return life.launch.command.empty(); });
+void LeaveOutRepeats(Boots* read) {
+  std::ranges::stable_partition(read->boots,
+                                [](const Boot& boot) { return boot.launch.command.empty(); });
   std::set<std::string> nodes;
-  for (Life& life : std::exchange(read->lives, {})) {
-    if (std::ranges::none_of(read->lives, [&](const Life& kept) { return Repeats(life, kept); })) {
-      read->lives.push_back(std::move(life));
-    } else if (nodes.insert(life.node).second) {
-      read->left_out.push_back(Concat(life.node, " has a second recording of the same time"));
+  for (Boot& boot : std::exchange(read->boots, {})) {
+    if (std::ranges::none_of(read->boots, [&](const Boot& kept) { return Repeats(boot, kept); })) {
+      read->boots.push_back(std::move(boot));
+    } else if (nodes.insert(boot.node).second) {
+      read->left_out.push_back(Concat(boot.node, " has a second recording of the same time"));
     }
   }
 }
@@ -357,16 +358,16 @@ class PathReader {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<Lives> Finish(const std::string& first_path) && {
+  absl::StatusOr<Boots> Finish(const std::string& first_path) && {
     for (const auto& [name, files] : recordings_) {
       if (absl::Status read = ReadParts(files, &read_); !read.ok()) return read;
     }
-    for (Life& life : read_.lives) {
-      if (!life.launch.own && own_.contains(ProgramOf(life)))
-        life.launch = LaunchOf(life.launch.command);
+    for (Boot& boot : read_.boots) {
+      if (!boot.launch.own && own_.contains(ProgramOf(boot)))
+        boot.launch = LaunchOf(boot.launch.command);
     }
     LeaveOutRepeats(&read_);
-    if (!read_.lives.empty()) return std::move(read_);
+    if (!read_.boots.empty()) return std::move(read_);
     return absl::DataLossError(Concat(first_path, " contains no recording",
                                       read_.left_out.empty() ? "" : ": " + read_.left_out[0]));
   }
@@ -393,10 +394,10 @@ class PathReader {
       const auto [name, number] = Numbered(path).value_or(std::pair(path, uint64_t{0}));
       recordings_[Resolved(name)][number] = path;
     } else if (lines_.insert(Resolved(path)).second) {
-      Progress::TellPart(Concat("reads ", path));
-      absl::StatusOr<Life> life = ReadLines(path, text, &own_);
-      if (!life.ok()) return life.status();
-      read_.lives.push_back(*std::move(life));
+      Progress::ReportPart(Concat("reads ", path));
+      absl::StatusOr<Boot> boot = ReadLines(path, text, &own_);
+      if (!boot.ok()) return boot.status();
+      read_.boots.push_back(*std::move(boot));
     }
     return absl::OkStatus();
   }
@@ -404,12 +405,12 @@ class PathReader {
   std::map<std::string, Files> recordings_;
   std::set<std::string> lines_;  // the files of `harness record`
   std::set<std::string> own_;    // the programs in them that are Tidemark's node
-  Lives read_;
+  Boots read_;
 };
 
 }  // namespace
 
-absl::StatusOr<Lives> ReadLives(const std::vector<std::string>& paths) {
+absl::StatusOr<Boots> ReadBoots(const std::vector<std::string>& paths) {
   PathReader reader;
   for (const std::string& path : paths) {
     if (absl::Status added = reader.Add(path); !added.ok()) return added;

@@ -10,14 +10,14 @@
 
 namespace tidemark::recording {
 
-struct Lives {
-  std::vector<Life> lives;            // at least one
+struct Boots {
+  std::vector<Boot> boots;            // at least one
   std::vector<std::string> left_out;  // what cannot be read, and why
 };
 
 // Each path is a file of `harness record`, a recording of `node --record` or one of its files, or a
 // folder of those. Errors: those of reading them; DataLoss if a path is none of these.
-absl::StatusOr<Lives> ReadLives(const std::vector<std::string>& paths);
+absl::StatusOr<Boots> ReadBoots(const std::vector<std::string>& paths);
 
 // Returns the recordings of `node --record` in a folder, without the numbers of their files.
 // Returns `path` itself if it is no such folder. `others` gets the names of numbered files that are

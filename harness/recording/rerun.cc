@@ -147,7 +147,7 @@ class Runner {
   }
 
   absl::Status Step(std::string_view bytes) {
-    if (++result_.steps % 1024 == 0) Progress::TellPart(Concat("step ", result_.steps));
+    if (++result_.steps % 1024 == 0) Progress::ReportPart(Concat("step ", result_.steps));
     absl::StatusOr<StepInputs> step = ReadInputs(bytes, format_);
     if (!step.ok()) return step.status();
     inputs_ = bytes;
@@ -163,10 +163,10 @@ class Runner {
     if (expected == node_->output()) return absl::OkStatus();
     const auto lines = OutputLines(name_, expected.substr(1), format_);
     if (!lines.ok()) return lines.status();
-    const auto came = OutputLines(name_, node_->output().substr(1), format_);
-    if (!came.ok()) return came.status();
+    const auto actual = OutputLines(name_, node_->output().substr(1), format_);
+    if (!actual.ok()) return actual.status();
     result_.difference = StepText();
-    AppendDifference(Missing(*lines, *came), Missing(*came, *lines));
+    AppendDifference(Missing(*lines, *actual), Missing(*actual, *lines));
     return absl::OkStatus();
   }
 
@@ -196,10 +196,10 @@ class Runner {
   }
 
   void AppendDifference(const std::vector<std::string>& expected,
-                        const std::vector<std::string>& came) {
-    for (size_t i = 0; i < std::max(expected.size(), came.size()); ++i) {
+                        const std::vector<std::string>& actual) {
+    for (size_t i = 0; i < std::max(expected.size(), actual.size()); ++i) {
       const std::string_view a = i < expected.size() ? expected[i] : std::string_view("nothing");
-      const std::string_view b = i < came.size() ? came[i] : std::string_view("nothing");
+      const std::string_view b = i < actual.size() ? actual[i] : std::string_view("nothing");
       result_.difference += transcript::DifferenceText(transcript::DiffBytes(a, b), colour_);
     }
   }

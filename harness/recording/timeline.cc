@@ -20,37 +20,37 @@ namespace {
 // A node that misses its deadline by so much, while others go on, counts as killed.
 constexpr int64_t kOverdueUs = 300'000;
 
-// `test` has the lives that began before `life`.
-bool BeginsAnotherTest(const std::vector<Life>& test, const Life& life) {
-  if (life.virtual_seed) {
+// `test` has the lives that began before `boot`.
+bool BeginsAnotherTest(const std::vector<Boot>& test, const Boot& boot) {
+  if (boot.virtual_seed) {
     // Each start within a replay has a seed of its own.
-    return std::ranges::any_of(test, [&](const Life& one) {
-      return one.node == life.node && one.virtual_seed == life.virtual_seed;
+    return std::ranges::any_of(test, [&](const Boot& one) {
+      return one.node == boot.node && one.virtual_seed == boot.virtual_seed;
     });
   }
-  const Life* former = nullptr;
-  for (const Life& one : test) {
-    if (one.ended_us > life.began_us) return false;
-    if (one.node == life.node) former = &one;
+  const Boot* former = nullptr;
+  for (const Boot& one : test) {
+    if (one.ended_us > boot.began_us) return false;
+    if (one.node == boot.node) former = &one;
   }
-  if (former != nullptr && !(life.init_id && former->init_id)) {
-    return life.incarnation != 0 && former->incarnation != 0 &&
-           life.incarnation != former->incarnation;
+  if (former != nullptr && !(boot.init_id && former->init_id)) {
+    return boot.incarnation != 0 && former->incarnation != 0 &&
+           boot.incarnation != former->incarnation;
   }
   // A test begins with the inits of all nodes and their answers. A node that the test has not had
   // so far is one of these in any case, unless it names another cluster and is not joining.
   if (former == nullptr) {
     const bool all_began = std::ranges::all_of(test.front().cluster, [&](const std::string& name) {
-      return std::ranges::count(test, name, &Life::node) > 0;
+      return std::ranges::count(test, name, &Boot::node) > 0;
     });
-    return all_began && life.init_id && *life.init_id < 2 * life.cluster.size();
+    return all_began && boot.init_id && *boot.init_id < 2 * boot.cluster.size();
   }
-  return *life.init_id <= *former->init_id || *life.init_id < 2 * life.cluster.size();
+  return *boot.init_id <= *former->init_id || *boot.init_id < 2 * boot.cluster.size();
 }
 
 struct Entry {
   Event event;
-  size_t life = 0;
+  size_t boot = 0;
   std::string key = {};      // equal for equal messages between recorded nodes; empty for the rest
   Entry* sending = nullptr;  // of an arrival
   bool arrives = false;      // of a sending
@@ -59,16 +59,16 @@ struct Entry {
 
 class Merger {
  public:
-  explicit Merger(std::vector<Life> lives) : lives_(std::move(lives)) {
-    timeline_.founders.insert(lives_.front().cluster.begin(), lives_.front().cluster.end());
-    for (const Life& life : lives_) {
-      const bool first = timeline_.recorded.insert(life.node).second;
-      if (first && life.had_data) timeline_.had_data.insert(life.node);
-      timeline_.connects |= life.connects;
-      timeline_.launches.push_back(life.launch);
+  explicit Merger(std::vector<Boot> boots) : boots_(std::move(boots)) {
+    timeline_.founders.insert(boots_.front().cluster.begin(), boots_.front().cluster.end());
+    for (const Boot& boot : boots_) {
+      const bool first = timeline_.recorded.insert(boot.node).second;
+      if (first && boot.had_data) timeline_.had_data.insert(boot.node);
+      timeline_.connects |= boot.connects;
+      timeline_.launches.push_back(boot.launch);
     }
     if (timeline_.founders.empty()) timeline_.founders = timeline_.recorded;
-    for (size_t life = 0; life < lives_.size(); ++life) Add(life);
+    for (size_t boot = 0; boot < boots_.size(); ++boot) Add(boot);
   }
 
   Timeline Run() && {
@@ -77,7 +77,7 @@ class Merger {
     int64_t now_us = 0;
     while (Entry* const entry = Next()) {
       entry->done = true;
-      ++next_[lives_[entry->life].node];
+      ++next_[boots_[entry->boot].node];
       entry->event.us = now_us = std::max(now_us, entry->event.us);
       if (entry->arrives) continue;
       Event& event = timeline_.events.emplace_back(entry->event);
@@ -92,44 +92,44 @@ class Merger {
 
  private:
   void Add(size_t index) {
-    Life& life = lives_[index];
-    Progress::TellPart(Concat("orders the messages of ", life.node));
-    std::deque<Entry>& entries = entries_[life.node];
-    const auto [former, first] = latest_.try_emplace(life.node, index);
+    Boot& boot = boots_[index];
+    Progress::ReportPart(Concat("orders the messages of ", boot.node));
+    std::deque<Entry>& entries = entries_[boot.node];
+    const auto [former, first] = latest_.try_emplace(boot.node, index);
     if (!first) End(former->second);
-    if (!first || !timeline_.founders.contains(life.node)) {
-      const uint64_t had = lives_[former->second].incarnation;
-      const bool known = had != 0 && life.incarnation != 0;
-      const bool wipes = !first && (known ? life.incarnation != had : life.launch.in_memory);
-      entries.push_back({{Event::Kind::kRestart, life.began_us, life.node}, index});
+    if (!first || !timeline_.founders.contains(boot.node)) {
+      const uint64_t had = boots_[former->second].incarnation;
+      const bool known = had != 0 && boot.incarnation != 0;
+      const bool wipes = !first && (known ? boot.incarnation != had : boot.launch.in_memory);
+      entries.push_back({{Event::Kind::kRestart, boot.began_us, boot.node}, index});
       entries.back().event.wipes = wipes;
     }
-    if (!first) AtLeastAfter(former->second, lives_[former->second].ended_us, index, life.began_us);
+    if (!first) AtLeastAfter(former->second, boots_[former->second].ended_us, index, boot.began_us);
     former->second = index;
-    for (const Life::Line& line : std::exchange(life.lines, {})) {
+    for (const Boot::Line& line : std::exchange(boot.lines, {})) {
       entries.push_back(EntryOf(index, line));
     }
   }
 
   void End(size_t index) {
-    const Life& life = lives_[index];
-    const auto kind = life.ended_itself ? Event::Kind::kEnd : Event::Kind::kKill;
-    entries_[life.node].push_back({{kind, life.ended_us, life.node}, index});
+    const Boot& boot = boots_[index];
+    const auto kind = boot.ended_itself ? Event::Kind::kEnd : Event::Kind::kKill;
+    entries_[boot.node].push_back({{kind, boot.ended_us, boot.node}, index});
   }
 
   void EndThoseOverdue() {
     int64_t end_us = 0;
-    for (const Life& life : lives_) end_us = std::max(end_us, life.ended_us);
+    for (const Boot& boot : boots_) end_us = std::max(end_us, boot.ended_us);
     for (const auto& [node, index] : latest_) {
-      const Life& life = lives_[index];
-      if (life.due_us && *life.due_us + kOverdueUs < end_us) End(index);
-      if (life.ended_itself || life.due_us.value_or(end_us) < end_us)
-        timeline_.gone_us[node] = life.ended_us;
+      const Boot& boot = boots_[index];
+      if (boot.due_us && *boot.due_us + kOverdueUs < end_us) End(index);
+      if (boot.ended_itself || boot.due_us.value_or(end_us) < end_us)
+        timeline_.gone_us[node] = boot.ended_us;
     }
   }
 
-  Entry EntryOf(size_t life, const Life::Line& line) const {
-    Entry entry{{.us = line.us, .node = lives_[life].node, .text = line.text}, life};
+  Entry EntryOf(size_t boot, const Boot::Line& line) const {
+    Entry entry{{.us = line.us, .node = boots_[boot].node, .text = line.text}, boot};
     const absl::StatusOr<json::Json> json = json::ParseJson(line.text, json::kNestedLimits);
     const json::Json* const body = json.ok() ? json->Find("body") : nullptr;
     if (body == nullptr || TextAt(*json, "src").empty()) return entry;
@@ -164,7 +164,7 @@ class Merger {
     for (const auto& [key, equal] : messages) {
       if (equal.sendings.size() != 1 || equal.arrivals.size() != 1) continue;
       const Entry &sending = *equal.sendings[0], &arrival = *equal.arrivals[0];
-      AtLeastAfter(sending.life, sending.event.us, arrival.life, arrival.event.us);
+      AtLeastAfter(sending.boot, sending.event.us, arrival.boot, arrival.event.us);
     }
     SetClocks();
     for (const auto& [key, equal] : messages) Pair(equal.sendings, equal.arrivals);
@@ -196,23 +196,23 @@ class Merger {
   // Sets each clock that is behind forward, as little as possible. Those of other machines can be,
   // and virtual ones are after a restart. Clocks that drift apart stay as they are.
   void SetClocks() {
-    std::vector<int64_t> forward(lives_.size());
+    std::vector<int64_t> forward(boots_.size());
     bool changed = true;
-    for (size_t round = 0; round <= lives_.size() && changed; ++round) {
+    for (size_t round = 0; round <= boots_.size() && changed; ++round) {
       changed = false;
       for (const auto& [pair, lead] : leads_) {
-        const int64_t least = std::min(forward[pair.first] + lead, int64_t{1} << 58);
-        changed |= forward[pair.second] < least;
-        forward[pair.second] = std::max(forward[pair.second], least);
+        const int64_t min = std::min(forward[pair.first] + lead, int64_t{1} << 58);
+        changed |= forward[pair.second] < min;
+        forward[pair.second] = std::max(forward[pair.second], min);
       }
     }
     if (changed) return;
-    for (size_t i = 0; i < lives_.size(); ++i) {
-      lives_[i].ended_us += forward[i];
-      if (lives_[i].due_us) *lives_[i].due_us += forward[i];
+    for (size_t i = 0; i < boots_.size(); ++i) {
+      boots_[i].ended_us += forward[i];
+      if (boots_[i].due_us) *boots_[i].due_us += forward[i];
     }
     for (auto& [node, entries] : entries_) {
-      for (Entry& entry : entries) entry.event.us += forward[entry.life];
+      for (Entry& entry : entries) entry.event.us += forward[entry.boot];
     }
   }
 
@@ -231,7 +231,7 @@ class Merger {
     return next;
   }
 
-  std::vector<Life> lives_;
+  std::vector<Boot> boots_;
   Timeline timeline_;
   std::map<std::string, std::deque<Entry>> entries_;  // by node; pointers to them stay valid
   std::map<std::string, size_t> latest_;              // of each node's lives so far
@@ -242,22 +242,22 @@ class Merger {
 
 }  // namespace
 
-std::vector<Timeline> TimelinesOf(std::vector<Life> lives) {
-  std::ranges::stable_sort(lives, {}, &Life::began_us);
-  std::vector<std::vector<Life>> tests;
-  for (Life& life : lives) {
-    if (tests.empty() || BeginsAnotherTest(tests.back(), life)) tests.emplace_back();
-    tests.back().push_back(std::move(life));
+std::vector<Timeline> TimelinesOf(std::vector<Boot> boots) {
+  std::ranges::stable_sort(boots, {}, &Boot::began_us);
+  std::vector<std::vector<Boot>> tests;
+  for (Boot& boot : boots) {
+    if (tests.empty() || BeginsAnotherTest(tests.back(), boot)) tests.emplace_back();
+    tests.back().push_back(std::move(boot));
   }
   std::vector<Timeline> timelines;
   if (tests.empty()) return timelines;
   std::optional<int64_t> zero_us;
-  for (const Life& life : tests.front()) {
-    if (life.lines.empty()) continue;
-    zero_us = std::min(zero_us.value_or(life.lines.front().us), life.lines.front().us);
+  for (const Boot& boot : tests.front()) {
+    if (boot.lines.empty()) continue;
+    zero_us = std::min(zero_us.value_or(boot.lines.front().us), boot.lines.front().us);
   }
   int64_t last_us = 0;
-  for (std::vector<Life>& test : tests) {
+  for (std::vector<Boot>& test : tests) {
     std::vector<Event>& events = timelines.emplace_back(Merger(std::move(test)).Run()).events;
     if (events.empty()) continue;
     // A virtual clock runs ahead of the next test's beginning.

@@ -51,7 +51,7 @@ struct Timeline {
 };
 
 // Returns the tests in order.
-std::vector<Timeline> TimelinesOf(std::vector<Life> lives);
+std::vector<Timeline> TimelinesOf(std::vector<Boot> boots);
 
 }  // namespace tidemark::recording
 

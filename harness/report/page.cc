@@ -234,11 +234,11 @@ std::string PageData(const Run& run) {
   return safe;
 }
 
-std::string Page(const Run& run, size_t most_bytes) {
+std::string Page(const Run& run, size_t max_bytes) {
   std::string page = Fill(PageData(run));
   double share = 1;
-  while (page.size() > most_bytes && share > 1e-9) {
-    const double fits = static_cast<double>(most_bytes) / static_cast<double>(page.size());
+  while (page.size() > max_bytes && share > 1e-9) {
+    const double fits = static_cast<double>(max_bytes) / static_cast<double>(page.size());
     share *= std::min(0.95 * fits, 0.9);
     page = Fill(PageData(Around(run, share)));
   }

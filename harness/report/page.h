@@ -9,11 +9,11 @@
 
 namespace tidemark::report {
 
-constexpr size_t kMostPageBytes = 10'000'000;
+constexpr size_t kMaxPageBytes = 10'000'000;
 
-// Returns a page of at most `most_bytes`. If the run is too large for that, the page has the part
+// Returns a page of at most `max_bytes`. If the run is too large for that, the page has the part
 // around its first violation, or else its end, and says what was left out.
-std::string Page(const Run& run, size_t most_bytes = kMostPageBytes);
+std::string Page(const Run& run, size_t max_bytes = kMaxPageBytes);
 
 // Returns the run as the JSON text that run.js reads. It contains no '<'.
 std::string PageData(const Run& run);

@@ -15,11 +15,11 @@ namespace {
 
 // Returns the message that came, or null. Of several equal ones, it is the nearest in time.
 const Event* EventOf(const transcript::Mismatch& mismatch, const Run& run) {
-  const absl::StatusOr<json::Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
-  if (!came.ok() || !came->is_object() || came->Find("body") == nullptr) return nullptr;
-  const std::string body = came->Find("body")->Spaced();
+  const absl::StatusOr<json::Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
+  if (!actual.ok() || !actual->is_object() || actual->Find("body") == nullptr) return nullptr;
+  const std::string body = actual->Find("body")->Spaced();
   const auto is = [&](int64_t lane, std::string_view end) {
-    return lane != kNone && run.lanes[static_cast<size_t>(lane)].name == TextAt(*came, end);
+    return lane != kNone && run.lanes[static_cast<size_t>(lane)].name == TextAt(*actual, end);
   };
   const auto distance = [&](const Event& event) { return std::abs(event.at_us - mismatch.at.us); };
   const Event* nearest = nullptr;

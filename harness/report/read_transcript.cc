@@ -387,9 +387,9 @@ class Reader {
 
   // Adds the words for a directive, unless a recorder has just described the same fault.
   void AddFault(int64_t lane, std::string text) {
-    const bool told = !run_.events.empty() && run_.events.back().kind == "fault" &&
-                      run_.events.back().line >= line_before_ && run_.events.back().to == lane;
-    if (!told) AddWords(lane, "fault", std::move(text));
+    const bool reported = !run_.events.empty() && run_.events.back().kind == "fault" &&
+                          run_.events.back().line >= line_before_ && run_.events.back().to == lane;
+    if (!reported) AddWords(lane, "fault", std::move(text));
   }
 
   void AddWords(int64_t lane, std::string_view kind, std::string text) {

@@ -314,9 +314,9 @@ TEST(Page, ALargeRunIsCutAroundItsViolation) {
     run.events.back().at_us = run.events.back().sent_us = 20'000 + i * 10;
     run.events.back().text = Concat("event ", i);
   }
-  constexpr size_t kMost = 300'000;
-  const std::string page = Page(run, kMost);
-  EXPECT_LE(page.size(), kMost);
+  constexpr size_t kMax = 300'000;
+  const std::string page = Page(run, kMax);
+  EXPECT_LE(page.size(), kMax);
   EXPECT_THAT(page, HasSubstr("Only a part of the run is shown"));
   EXPECT_THAT(page, HasSubstr("needed ≥ 42, got 39"));
 }

@@ -134,15 +134,15 @@ Run Around(const Run& run, double share) {
   return part;
 }
 
-Run Excerpt(const Run& run, size_t most) {
+Run Excerpt(const Run& run, size_t max) {
   const auto size = [](const Run& part) { return part.events.size() + part.operations.size(); };
-  if (size(run) <= most) return run;
+  if (size(run) <= max) return run;
   double share = 1;
   Run part;
   do {
     share /= 1.3;
     part = Around(run, share);
-  } while (size(part) > most && share > 1e-9);
+  } while (size(part) > max && share > 1e-9);
   return part;
 }
 

@@ -112,7 +112,7 @@ int64_t MostInteresting(const Run& run);
 // it. `left_out` says what is missing.
 Run Around(const Run& run, double share);
 // The same, with at most this many events and operations. (A single moment may have more.)
-Run Excerpt(const Run& run, size_t most);
+Run Excerpt(const Run& run, size_t max);
 
 // Returns, for example, "needed ≥ 42, got 39" if an answer is older than its request asked for;
 // otherwise an empty text.

@@ -22,16 +22,16 @@ namespace {
 using Point = SvgLabels::Point;
 
 // An image grows between these widths, so that its operations have room for their words.
-constexpr int64_t kLeastWidth = 1200;
-constexpr int64_t kMostWidth = 2400;
+constexpr int64_t kMinWidth = 1200;
+constexpr int64_t kMaxWidth = 2400;
 constexpr int64_t kRightMargin = 110;  // for the labels of the last messages
 constexpr int64_t kNodeHeight = 84;
 constexpr int64_t kSessionHeight = 62;
 constexpr int64_t kCurveHeight = 24;
 constexpr int64_t kLineHeight = 17;
-constexpr size_t kMostSessions = 16;
-constexpr size_t kMostLabels = 100;  // with more messages than this, their types are not written
-constexpr size_t kLongestName = 30;
+constexpr size_t kMaxSessions = 16;
+constexpr size_t kMaxLabels = 100;  // with more messages than this, their types are not written
+constexpr size_t kMaxName = 30;
 
 std::string_view ColourOf(Group group) {
   switch (group) {
@@ -90,9 +90,9 @@ Timeline TimelineOf(const Run& run, const std::vector<Drawn>& events) {
   return {std::move(moments), spans};
 }
 
-class SvgDrawer {
+class SvgRenderer {
  public:
-  explicit SvgDrawer(const Run& run)
+  explicit SvgRenderer(const Run& run)
       : run_(run), events_(EventsToDraw(run)), timeline_(TimelineOf(run, events_)) {
     PlaceLanes();
   }
@@ -143,7 +143,7 @@ class SvgDrawer {
       if (op.wrong) busy.insert(op.lane);
     }
     for (const Operation& op : run_.operations) {
-      if (busy.size() < kMostSessions) busy.insert(op.lane);
+      if (busy.size() < kMaxSessions) busy.insert(op.lane);
     }
     for (size_t i = 0; i < run_.lanes.size(); ++i) {
       const auto lane = static_cast<int64_t>(i);
@@ -180,7 +180,7 @@ class SvgDrawer {
   int64_t EndX(int64_t us) const { return us == kNone ? width_ - 10 : X(us); }
   bool IsNode(int64_t lane) const { return run_.lanes[static_cast<size_t>(lane)].is_node; }
   std::string NameOf(int64_t lane) const {
-    return Shortened(run_.lanes[static_cast<size_t>(lane)].name, kLongestName);
+    return Shortened(run_.lanes[static_cast<size_t>(lane)].name, kMaxName);
   }
   // The line that carries the lane's name, where messages begin and end.
   int64_t Wire(int64_t lane) const { return tops_.at(lane) + (IsNode(lane) ? 36 : 12); }
@@ -260,22 +260,22 @@ class SvgDrawer {
   }
 
   void Curves() {
-    uint64_t least = UINT64_MAX;
-    uint64_t most = 0;
+    uint64_t min = UINT64_MAX;
+    uint64_t max = 0;
     for (const State& state : run_.states) {
-      if (state.commit != 0) least = std::min(least, state.commit);
-      if (state.applied != 0) least = std::min(least, state.applied);
-      most = std::max({most, state.commit, state.applied});
+      if (state.commit != 0) min = std::min(min, state.commit);
+      if (state.applied != 0) min = std::min(min, state.applied);
+      max = std::max({max, state.commit, state.applied});
     }
-    if (most < least) return;
+    if (max < min) return;
     for (const auto& [lane, top] : tops_) {
       if (!IsNode(lane)) continue;
       const int64_t base = top + kNodeHeight - 6;
       const auto y = [=](uint64_t index) {
         if (index == 0) return base;
         return base - 3 -
-               static_cast<int64_t>((index - least) * uint64_t{kCurveHeight} /
-                                    std::max<uint64_t>(most - least, 1));
+               static_cast<int64_t>((index - min) * uint64_t{kCurveHeight} /
+                                    std::max<uint64_t>(max - min, 1));
       };
       // An area, because a line could be taken for the node's own.
       if (const std::string steps = Steps(lane, &State::commit, y); !steps.empty()) {
@@ -344,7 +344,7 @@ class SvgDrawer {
     if (event.lost) {
       Path(Concat("M", to.x - 4, " ", to.y - 4, "l8 8m0-8-8 8"), "wrong", R"(stroke-width="2")");
     }
-    if (events_.size() > kMostLabels) return;
+    if (events_.size() > kMaxLabels) return;
     std::vector<Point> places;
     const int64_t gap = 6 + 7 * std::abs(to.x - from.x) / std::abs(to.y - from.y);
     for (const int64_t tenths : {5, 4, 6, 3, 7, 2, 8}) {
@@ -450,8 +450,8 @@ class SvgDrawer {
   const Run& run_;
   const std::vector<Drawn> events_;
   const Timeline timeline_;
-  const int64_t width_ = std::clamp<int64_t>(std::llround(timeline_.width()) + 2 * kRightMargin,
-                                             kLeastWidth, kMostWidth);
+  const int64_t width_ =
+      std::clamp<int64_t>(std::llround(timeline_.width()) + 2 * kRightMargin, kMinWidth, kMaxWidth);
   SvgLabels labels_{width_};
   int64_t gutter_ = 0;
   int64_t y_ = 0;
@@ -463,6 +463,6 @@ class SvgDrawer {
 
 }  // namespace
 
-std::string Svg(const Run& run) { return SvgDrawer(run).Draw(); }
+std::string Svg(const Run& run) { return SvgRenderer(run).Draw(); }
 
 }  // namespace tidemark::report

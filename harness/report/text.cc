@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kColumn = 6;      // of a node
 constexpr int64_t kTimeline = 48;  // columns for the time in TimeLines
-constexpr size_t kMostTimeLines = 60;
+constexpr size_t kMaxTimeLines = 60;
 
 // Returns a time in milliseconds, for example "12.034", right-aligned.
 std::string TimeText(int64_t us, size_t width) {
@@ -41,9 +41,9 @@ class Cells {
   std::vector<std::string_view> cells_;
 };
 
-class TextDrawer {
+class TextRenderer {
  public:
-  explicit TextDrawer(const Run& run) : run_(run) {
+  explicit TextRenderer(const Run& run) : run_(run) {
     nodes_ = static_cast<size_t>(std::count_if(run.lanes.begin(), run.lanes.end(),
                                                [](const Lane& lane) { return lane.is_node; }));
     for (const Operation& operation : run.operations) {
@@ -177,10 +177,10 @@ std::string Headline(const Run& run) {
 }  // namespace
 
 std::string Text(const Run& run) {
-  if (!run.events.empty()) return Concat(Headline(run), "\n", TextDrawer(run).Draw());
+  if (!run.events.empty()) return Concat(Headline(run), "\n", TextRenderer(run).Draw());
   std::vector<size_t> shown;
   for (const Problem& problem : run.problems) {
-    for (size_t operation : Involved(run, problem, kMostTimeLines)) shown.push_back(operation);
+    for (size_t operation : Involved(run, problem, kMaxTimeLines)) shown.push_back(operation);
   }
   for (size_t i = 0; i < run.operations.size() && run.problems.empty(); ++i) shown.push_back(i);
   std::sort(shown.begin(), shown.end());
@@ -219,7 +219,7 @@ std::string TimeLines(const Run& run, const std::vector<size_t>& operations) {
   return text;
 }
 
-std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t most) {
+std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t max) {
   std::vector<size_t> involved = problem.operations;
   if (involved.empty()) return involved;
   int64_t from = INT64_MAX;
@@ -231,7 +231,7 @@ std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t most
     to = std::max(to, EndOf(operation, operation.invoked_us));
     keys.insert(keys.end(), operation.keys.begin(), operation.keys.end());
   }
-  for (size_t i = 0; i < run.operations.size() && involved.size() < most; ++i) {
+  for (size_t i = 0; i < run.operations.size() && involved.size() < max; ++i) {
     const Operation& operation = run.operations[i];
     const bool together = operation.invoked_us <= to && EndOf(operation, to) >= from;
     const bool same = std::find_first_of(keys.begin(), keys.end(), operation.keys.begin(),

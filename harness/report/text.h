@@ -18,8 +18,8 @@ std::string Text(const Run& run);
 std::string TimeLines(const Run& run, const std::vector<size_t>& operations);
 
 // Returns the operations that the problem names, and those on the same keys that happened at the
-// same time, ordered by time; at most `most`.
-std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t most);
+// same time, ordered by time; at most `max`.
+std::vector<size_t> Involved(const Run& run, const Problem& problem, size_t max);
 
 }  // namespace tidemark::report
 

@@ -39,8 +39,8 @@ Timeline::Timeline(std::vector<int64_t> moments, const std::vector<Span>& spans)
     const size_t first = FirstFrom(moments_, span.from_us) + 1;
     const size_t last = FirstFrom(moments_, span.to_us);
     double width = 0;
-    for (size_t i = first; i <= last && width < span.least; ++i) width += places_[i];
-    for (size_t i = first; i <= last && width < span.least; ++i) places_[i] *= span.least / width;
+    for (size_t i = first; i <= last && width < span.min; ++i) width += places_[i];
+    for (size_t i = first; i <= last && width < span.min; ++i) places_[i] *= span.min / width;
   }
   std::partial_sum(places_.begin(), places_.end(), places_.begin());
 }

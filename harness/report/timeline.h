@@ -14,7 +14,7 @@ class Timeline {
   struct Span {
     int64_t from_us = 0;
     int64_t to_us = 0;
-    double least = 0;  // how wide it should be
+    double min = 0;  // how wide it should be
   };
 
   // `moments` must not be empty. The ends of `spans` are moments too.

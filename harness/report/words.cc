@@ -92,10 +92,10 @@ std::string Counted(uint64_t count, std::string_view thing) {
   return Concat(count, " ", thing, count == 1 ? "" : "s");
 }
 
-std::string Shortened(std::string_view text, size_t most) {
-  if (text.size() <= most) return std::string(text);
-  size_t head = most / 2;
-  size_t tail = text.size() - most / 2;
+std::string Shortened(std::string_view text, size_t max) {
+  if (text.size() <= max) return std::string(text);
+  size_t head = max / 2;
+  size_t tail = text.size() - max / 2;
   while (head > 0 && ContinuesCharacter(text[head])) --head;
   while (tail < text.size() && ContinuesCharacter(text[tail])) ++tail;
   return Concat(text.substr(0, head), "…", text.substr(tail));

@@ -32,7 +32,7 @@ uint64_t IndexOf(const json::Json& answer);
 // Returns, for example, `1 key` or `2 keys`.
 std::string Counted(uint64_t count, std::string_view thing);
 // Shortens a text in the middle. Never splits a character.
-std::string Shortened(std::string_view text, size_t most = 60);
+std::string Shortened(std::string_view text, size_t max = 60);
 
 }  // namespace tidemark::report
 

@@ -20,74 +20,75 @@ int64_t FirstKey() {
 
 }  // namespace
 
-Crew::Crew(Trial* trial, const Dialect& dialect)
+ClientPool::ClientPool(Trial* trial, const Dialect& dialect)
     : trial_(*trial),
       strings_(dialect.strings),
       random_(trial->options().seed + 1),
-      patience_(std::max(Duration::Millis(500), trial->options().latency * 10)),
+      timeout_(std::max(Duration::Millis(500), trial->options().latency * 10)),
       writer_(trial->bed().names().front()),
       keys_(FirstKey()) {
   for (size_t i = 0; i < kSize; ++i) members_.push_back({trial_.clients().Add(), NewKey()});
 }
 
-Crew::~Crew() = default;
+ClientPool::~ClientPool() = default;
 
-void Crew::AllowFor(Duration write_time) { patience_ = std::max(patience_, write_time * 3); }
+void ClientPool::AllowFor(Duration write_time) { timeout_ = std::max(timeout_, write_time * 3); }
 
-Json Crew::NewKey() {
+Json ClientPool::NewKey() {
   return strings_ ? Json::String(Concat("k", ++keys_)) : Json::Number(++keys_);
 }
 
-Json Crew::NewValue() {
+Json ClientPool::NewValue() {
   return strings_ ? Json::String(Concat("v", ++values_)) : Json::Number(++values_);
 }
 
-std::string Crew::AnyNode() {
+std::string ClientPool::AnyNode() {
   const std::vector<std::string>& names = trial_.bed().names();
   const std::string& name = names[random_.Next() % names.size()];
   return trial_.bed().Running(name) ? name : names[random_.Next() % names.size()];
 }
 
-const Call& Crew::Write(size_t who, const std::string& node, Duration patience, Then then) {
+const Call& ClientPool::Write(size_t who, const std::string& node, Duration timeout, Then then) {
   Member& member = members_[who];
   return trial_.clients().Ask(member.client, node, {Function::kWrite, member.key, NewValue()},
-                              patience, [this, &member, then = std::move(then)](const Call& call) {
+                              timeout, [this, &member, then = std::move(then)](const Call& call) {
                                 member.write_failed = !call.ok;
                                 if (call.ok) writer_ = call.node;
                                 if (call.ok && then) then(call);
                               });
 }
 
-const Call& Crew::Cas(size_t who, const std::string& node) {
+const Call& ClientPool::Cas(size_t who, const std::string& node) {
   const Request request = {Function::kCas, members_[who].key, NewValue(), NewValue()};
-  return trial_.clients().Ask(members_[who].client, node, request, patience_ * 2);
+  return trial_.clients().Ask(members_[who].client, node, request, timeout_ * 2);
 }
 
-const Call& Crew::Read(size_t who, size_t whose, const std::string& node, Duration patience,
-                       bool prefer_follower) {
+const Call& ClientPool::Read(size_t who, size_t whose, const std::string& node, Duration timeout,
+                             bool prefer_follower) {
   const Request request = {
       .function = trial_.workload() == Workload::kRyw ? Function::kRywRead : Function::kRead,
       .key = members_[whose].key,
       .prefer_follower = prefer_follower};
-  return trial_.clients().Ask(members_[who].client, node, request, patience);
+  return trial_.clients().Ask(members_[who].client, node, request, timeout);
 }
 
-bool Crew::Await(const Call& call) {
+bool ClientPool::Await(const Call& call) {
   constexpr Duration kUntilItsDeadline = Duration::Millis(1'000'000'000);
   trial_.Until([&call] { return call.ended != Time::Never(); }, kUntilItsDeadline);
   return call.ok;
 }
 
-const Call& Crew::Somewhere(const Attempt& attempt, Duration limit, const std::string& avoid) {
+const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit,
+                                  const std::string& avoid) {
   const std::vector<std::string>& names = trial_.bed().names();
   const Time end = trial_.bed().Now() + limit;
   auto at = static_cast<size_t>(std::find(names.begin(), names.end(), writer_) - names.begin());
-  Duration patience = patience_;
+  Duration timeout = timeout_;
   size_t not_understood = 0;
   for (;; ++at) {
     const std::string& node = names[at % names.size()];
     if (node == avoid) continue;
-    const Call& call = attempt(node, patience);
+    const Call& call = attempt(node, timeout);
     if (Await(call) || trial_.over() || trial_.bed().Now() >= end) return call;
     const bool refused = call.ErrorCode() == kNotSupported || call.ErrorCode() == kMalformed;
     not_understood = refused ? not_understood + 1 : 0;
@@ -95,30 +96,30 @@ const Call& Crew::Somewhere(const Attempt& attempt, Duration limit, const std::s
     if (call.reply) {
       trial_.Pass(Duration::Millis(30));
     } else {
-      patience.us += patience.us / 4;  // the node may be slow
+      timeout.us += timeout.us / 4;  // the node may be slow
     }
   }
 }
 
-const Call& Crew::WriteSomewhere(size_t who, Duration limit, const std::string& avoid) {
+const Call& ClientPool::WriteSomewhere(size_t who, Duration limit, const std::string& avoid) {
   return Somewhere([&](const std::string& node,
-                       Duration patience) -> const Call& { return Write(who, node, patience); },
+                       Duration timeout) -> const Call& { return Write(who, node, timeout); },
                    limit, avoid);
 }
 
-const Call& Crew::ReadSomewhere(size_t who, Duration limit) {
+const Call& ClientPool::ReadSomewhere(size_t who, Duration limit) {
   return Somewhere([&](const std::string& node,
-                       Duration patience) -> const Call& { return Read(who, who, node, patience); },
+                       Duration timeout) -> const Call& { return Read(who, who, node, timeout); },
                    limit, "");
 }
 
-void Crew::Roam(Duration span, size_t most, Nemesis* nemesis) {
+void ClientPool::SendRandomRequests(Duration span, size_t max, Nemesis* nemesis) {
   const Testbed& bed = trial_.bed();
   const Time end = bed.Now() + span;
   const size_t before = trial_.clients().calls().size();
   const auto mean_us = static_cast<int64_t>(1e6 / trial_.options().rate);
   Time next = bed.Now();
-  while (bed.Now() < end && trial_.clients().calls().size() - before < most && !trial_.over()) {
+  while (bed.Now() < end && trial_.clients().calls().size() - before < max && !trial_.over()) {
     if (nemesis != nullptr) nemesis->Act();
     if (bed.Now() >= next) {
       next = std::max(next, bed.Now() - Duration::Millis(20)) +
@@ -136,27 +137,27 @@ void Crew::Roam(Duration span, size_t most, Nemesis* nemesis) {
 }
 
 // A write is followed at once by a read. The client's next read may be of another's key.
-void Crew::AskRyw(size_t who) {
+void ClientPool::AskRyw(size_t who) {
   Member& member = members_[who];
   if (!std::exchange(member.writes_next, !member.writes_next)) {
     const size_t whose = random_.Between(0, 1) == 0 ? who : random_.Next() % kSize;
-    Read(who, whose, AnyNode(), patience_, random_.Between(0, 3) > 0);
+    Read(who, whose, AnyNode(), timeout_, random_.Between(0, 3) > 0);
     return;
   }
   const bool to_writer = member.write_failed && random_.Between(0, 2) > 0;
-  Write(who, to_writer ? writer_ : AnyNode(), patience_, [this, who](const Call&) {
-    Read(who, who, AnyNode(), patience_, random_.Between(0, 7) > 0);
+  Write(who, to_writer ? writer_ : AnyNode(), timeout_, [this, who](const Call&) {
+    Read(who, who, AnyNode(), timeout_, random_.Between(0, 7) > 0);
   });
 }
 
 // The search for an order takes long if many updates of a key have no answer, so keys change soon.
-void Crew::AskLinKv(size_t who) {
+void ClientPool::AskLinKv(size_t who) {
   constexpr int kUses = 30;
   if (--hot_.uses_left < 0) hot_ = {NewKey(), NewValue(), kUses};
   constexpr Function kFunctions[] = {Function::kRead, Function::kRead, Function::kWrite,
                                      Function::kCas};
   const Request request = {kFunctions[random_.Between(0, 3)], hot_.key, NewValue(), hot_.value};
-  trial_.clients().Ask(members_[who].client, AnyNode(), request, patience_,
+  trial_.clients().Ask(members_[who].client, AnyNode(), request, timeout_,
                        [this, request](const Call& call) {
                          if (call.ok && call.function != Function::kRead)
                            hot_.value = request.value;

@@ -22,26 +22,26 @@ struct Dialect {
 
 // Each client has a key that only it writes, and no value is written twice. So a read shows which
 // write it has seen.
-class Crew {
+class ClientPool {
  public:
   static constexpr size_t kSize = 9;
 
-  Crew(Trial* trial, const Dialect& dialect);
-  ~Crew();
+  ClientPool(Trial* trial, const Dialect& dialect);
+  ~ClientPool();
 
   Client& operator[](size_t who) { return *members_[who].client; }
   // How long a client normally waits.
-  Duration patience() const { return patience_; }
+  Duration timeout() const { return timeout_; }
   void AllowFor(Duration write_time);
   // The node that has acknowledged a write last.
   const std::string& writer() const { return writer_; }
 
   // The client goes on with a key that was never written.
   void ChangeKey(size_t who) { members_[who].key = NewKey(); }
-  const Call& Write(size_t who, const std::string& node, Duration patience, Then then = nullptr);
+  const Call& Write(size_t who, const std::string& node, Duration timeout, Then then = nullptr);
   const Call& Cas(size_t who, const std::string& node);
   // Reads the key of the client `whose`.
-  const Call& Read(size_t who, size_t whose, const std::string& node, Duration patience,
+  const Call& Read(size_t who, size_t whose, const std::string& node, Duration timeout,
                    bool prefer_follower = true);
   // Waits for the end of the call. Returns whether it succeeded.
   bool Await(const Call& call);
@@ -52,7 +52,7 @@ class Crew {
 
   // Sends random requests to random nodes, for so long or until there are so many. `nemesis` may be
   // null.
-  void Roam(Duration span, size_t most, Nemesis* nemesis);
+  void SendRandomRequests(Duration span, size_t max, Nemesis* nemesis);
 
  private:
   struct Member {
@@ -61,7 +61,7 @@ class Crew {
     bool write_failed = false;
     bool writes_next = true;
   };
-  using Attempt = std::function<const Call&(const std::string& node, Duration patience)>;
+  using Attempt = std::function<const Call&(const std::string& node, Duration timeout)>;
 
   json::Json NewKey();
   json::Json NewValue();
@@ -74,7 +74,7 @@ class Crew {
   const bool strings_;
   Random random_;
   std::vector<Member> members_;
-  Duration patience_;
+  Duration timeout_;
   std::string writer_;
   int64_t keys_;
   int64_t values_ = 0;

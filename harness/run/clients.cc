@@ -82,7 +82,7 @@ Client* Clients::Add() {
 }
 
 const Call& Clients::Ask(Client* client, const std::string& node, const Request& request,
-                         Duration patience, Then then) {
+                         Duration timeout, Then then) {
   if (client->open) End(client, nullptr);
   Call& call = calls_.emplace_back();
   call.function = request.function;
@@ -105,7 +105,7 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
   history_.Add(op);
 
   client->open = calls_.size() - 1;
-  client->deadline = call.invoked + patience;
+  client->deadline = call.invoked + timeout;
   client->then = std::move(then);
   return call;
 }

@@ -71,8 +71,8 @@ class Clients {
   Client* Add();
   // Gives up the client's open request, if it has one. `then` is called when this one ends, also
   // without an answer.
-  const Call& Ask(Client* client, const std::string& node, const Request& request,
-                  Duration patience, Then then = nullptr);
+  const Call& Ask(Client* client, const std::string& node, const Request& request, Duration timeout,
+                  Then then = nullptr);
   // Returns the call that the reply ends; null if its client has given up.
   const Call* Hear(const Reply& reply);
   // Gives up the requests whose patience is over.

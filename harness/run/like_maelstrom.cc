@@ -40,9 +40,9 @@ std::string Malformed(const Call& call, const Json& reply) {
   return !numbered || call.Integer("msg_id") ? "" : "msg_id is not an integer";
 }
 
-class Imitation {
+class MaelstromEmulation {
  public:
-  Imitation(const Options& options, const Place& place)
+  MaelstromEmulation(const Options& options, const Place& place)
       : options_(options), bed_(options, place), clients_(&bed_), random_(options.seed + 1) {
     bed_.complain = [this](const std::string& topic, const std::string& text) {
       if (!complaints_.insert(topic).second) return;
@@ -79,7 +79,7 @@ class Imitation {
   }
 
   void Work(Time end) {
-    for (size_t i = 0; i < 2 * bed_.names().size(); ++i) crew_.push_back(clients_.Add());
+    for (size_t i = 0; i < 2 * bed_.names().size(); ++i) pool_.push_back(clients_.Add());
     Nemesis nemesis(options_, &bed_);
     Time next = bed_.Now();
     while (bed_.Now() < end && !Over()) {
@@ -100,8 +100,8 @@ class Imitation {
   // Each node has two clients: one reads, the other writes and compares.
   void Ask() {
     std::vector<size_t> idle;
-    for (size_t i = 0; i < crew_.size(); ++i) {
-      if (!crew_[i]->open) idle.push_back(i);
+    for (size_t i = 0; i < pool_.size(); ++i) {
+      if (!pool_[i]->open) idle.push_back(i);
     }
     if (idle.empty()) return;
     const size_t i = idle[random_.Next() % idle.size()];
@@ -110,7 +110,7 @@ class Imitation {
     const Request request = {i < nodes ? Function::kRead : update, Json::Number(int64_t{0}),
                              Json::Number(random_.Between(0, 4)),
                              Json::Number(random_.Between(0, 4))};
-    clients_.Ask(crew_[i], bed_.names()[i % nodes], request,
+    clients_.Ask(pool_[i], bed_.names()[i % nodes], request,
                  std::max(Duration::Millis(1000), options_.latency * 10));
   }
 
@@ -158,7 +158,7 @@ class Imitation {
   Testbed bed_;
   Clients clients_;
   Random random_;
-  std::vector<Client*> crew_;
+  std::vector<Client*> pool_;
   std::set<std::string> complaints_;
   std::vector<Time> served_;
 };
@@ -166,7 +166,7 @@ class Imitation {
 }  // namespace
 
 bool RunLikeMaelstrom(const Options& options, const Place& place) {
-  return Imitation(options, place).Run();
+  return MaelstromEmulation(options, place).Run();
 }
 
 }  // namespace tidemark::run

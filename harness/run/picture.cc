@@ -11,9 +11,9 @@
 namespace tidemark::run {
 namespace {
 
-class Painter {
+class PictureBuilder {
  public:
-  explicit Painter(const Trial& trial) : trial_(trial) {}
+  explicit PictureBuilder(const Trial& trial) : trial_(trial) {}
 
   report::Run Paint(const Verdict& verdict) && {
     const Trace& trace = trial_.bed().trace();
@@ -22,7 +22,7 @@ class Painter {
     for (const std::string& name : trial_.bed().names()) LaneOf(name, true);
     for (size_t i = 0; i < trial_.clients().calls().size(); ++i) AddCall(i);
     for (const Trace::Message& message : trace.messages()) AddMessage(message);
-    for (const Trace::Spell& spell : trace.spells()) AddSpell(spell);
+    for (const Trace::FaultPeriod& spell : trace.spells()) AddFaultPeriod(spell);
     if (!trace.has_all_messages()) run_.left_out = "Only the last messages are shown.";
     std::stable_sort(run_.events.begin(), run_.events.end(),
                      [](const auto& a, const auto& b) { return a.at_us < b.at_us; });
@@ -69,7 +69,7 @@ class Painter {
     event.text = message.body;
   }
 
-  void AddSpell(const Trace::Spell& spell) {
+  void AddFaultPeriod(const Trace::FaultPeriod& spell) {
     const int64_t lane = spell.node.empty() ? report::kNone : LaneOf(spell.node);
     run_.bands.push_back(
         {spell.from.us, spell.to == Time::Never() ? report::kNone : spell.to.us, lane, spell.text});
@@ -82,7 +82,7 @@ class Painter {
 
   void AddProblem(const Verdict& verdict) {
     report::Problem& problem = run_.problems.emplace_back();
-    problem.check = verdict.status == Status::kBroken ? verdict.promise : "not tested";
+    problem.check = verdict.status == Status::kBroken ? verdict.guarantee : "not tested";
     problem.text = verdict.headline;
     if (!verdict.cause.empty()) problem.diff.push_back({"cause", {verdict.cause}});
     problem.operations = verdict.calls;
@@ -105,7 +105,7 @@ class Painter {
 }  // namespace
 
 report::Run PictureOf(const Trial& trial, const Verdict& verdict) {
-  return Painter(trial).Paint(verdict);
+  return PictureBuilder(trial).Paint(verdict);
 }
 
 }  // namespace tidemark::run

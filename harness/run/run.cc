@@ -148,7 +148,7 @@ class Runner {
     const auto save = [&](const char* what, std::string_view ending, const std::string& text) {
       const std::string path = PathOf(trial.workload(), ending);
       const absl::Status written = WriteFileAtomically(path, text);
-      if (!written.ok()) return transcript::Complain("run", MessageOf(written));
+      if (!written.ok()) return transcript::ReportError("run", MessageOf(written));
       std::printf("  %s %s\n", what, OneLine(path).c_str());
     };
     if (trial.clients().calls().empty()) return;
@@ -175,14 +175,14 @@ class Runner {
 
 int RunWorkloads(Options options) {
   if (!options.like_maelstrom && !ProgramExists(options.command[0])) {
-    transcript::Complain("run", Concat("cannot run ", options.command[0],
-                                       ": there is no such file, and no such program in PATH"));
+    transcript::ReportError("run", Concat("cannot run ", options.command[0],
+                                          ": there is no such file, and no such program in PATH"));
     return static_cast<int>(Status::kWrongUsage);
   }
   CatchSignals();
   const absl::StatusOr<cluster::TempDir> scratch = cluster::TempDir::Create();
   if (!scratch.ok()) {
-    transcript::Complain("run", MessageOf(scratch.status()));
+    transcript::ReportError("run", MessageOf(scratch.status()));
     return static_cast<int>(Status::kNoVerdict);
   }
   if (options.store.empty())
@@ -190,7 +190,7 @@ int RunWorkloads(Options options) {
   std::error_code error;
   fs::create_directories(options.store, error);
   if (error || access(options.store.c_str(), W_OK) != 0) {
-    transcript::Complain(
+    transcript::ReportError(
         "run", Concat("cannot write to the folder ", options.store, ": name another with --store"));
     return static_cast<int>(Status::kWrongUsage);
   }

@@ -134,8 +134,8 @@ class Run(unittest.TestCase):
         self.assertEqual(done.returncode, status, done.stderr + done.stdout)
         return done.stdout
 
-    def verdict(self, status: int, node: str, *flags: str, patience: float = 60) -> str:
-        return self.harness(status, "run", "--bin", node, "--seed=1", f"--init-seconds={patience}", *flags)
+    def verdict(self, status: int, node: str, *flags: str, init_seconds: float = 60) -> str:
+        return self.harness(status, "run", "--bin", node, "--seed=1", f"--init-seconds={init_seconds}", *flags)
 
     def convicted(self, node: str, *flags: str) -> str:
         """The verdict must name a write, and a later read of its client that carried its index."""
@@ -265,7 +265,7 @@ class Run(unittest.TestCase):
     def serve(self, read, waited):
         self.served += 1
         super().serve(read, waited) if self.served < 3 else self.reply(read, type="error", code=11)""")
-        said = self.verdict(3, node, *BRIEF, "--nemesis=none", patience=30)
+        said = self.verdict(3, node, *BRIEF, "--nemesis=none", init_seconds=30)
         self.assertIn("too few requests", said)
         self.assertIn("reads were served", self.expect_cause_on_page(said, "ryw"))
 
@@ -286,7 +286,7 @@ class Run(unittest.TestCase):
             with self.subTest(method):
                 said = self.verdict(3, self.variant(f"    def {method}"), "--nodes=1", "--workload=ryw")
                 self.assertRegex(said, words)
-        self.assertIn("Does it flush", self.verdict(3, self.file("mute.sh", "cat >/dev/null"), patience=0.2))
+        self.assertIn("Does it flush", self.verdict(3, self.file("mute.sh", "cat >/dev/null"), init_seconds=0.2))
 
     def test_scripts_start_as_their_authors_expect(self) -> None:
         self.variant("    def may_serve(self, _): return True")

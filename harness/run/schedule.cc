@@ -41,8 +41,8 @@ class Schedule {
     trial_.Begin(Concat("starting ", options_.nodes, options_.nodes == 1 ? " node" : " nodes"));
     for (const std::string& name : bed_.names()) bed_.Launch(name);
     if (!AwaitInits()) return Reached::kNotStarted;
-    Crew crew(&trial_, dialect_);
-    crew_ = &crew;
+    ClientPool pool(&trial_, dialect_);
+    pool_ = &pool;
     const Reached reached = Survey();
     if (reached == Reached::kTested) Test();
     trial_.clients().GiveUp();  // what is to follow their answers refers to the crew
@@ -69,37 +69,37 @@ class Schedule {
   // --- What the node understands ---
 
   Reached Survey() {
-    Crew& crew = *crew_;
+    ClientPool& pool = *pool_;
     trial_.Begin("the first write and read");
-    const Call& first = crew.WriteSomewhere(kOverwriter, options_.init_limit);
+    const Call& first = pool.WriteSomewhere(kOverwriter, options_.init_limit);
     if (!first.ok) {
       bed_.Fail(Concat("No node acknowledged a write. The last attempt:", WhatCameOf(first)));
       return Reached::kNoWrite;
     }
-    const Call& second = crew.WriteSomewhere(kOverwriter, options_.init_limit);
-    if (second.ok) crew.AllowFor(second.ended - second.invoked);
+    const Call& second = pool.WriteSomewhere(kOverwriter, options_.init_limit);
+    if (second.ok) pool.AllowFor(second.ended - second.invoked);
     if (IsRyw()) {
       if (trial_.over()) return Reached::kNoWrite;  // no token can be the cause yet
       const bool has_index = first.Integer("commit_index").has_value();
       const bool has_tokens =
-          dialect_.try_tokens && HasTokens(has_index ? crew.patience() * 2 : Recovery());
+          dialect_.try_tokens && HasTokens(has_index ? pool.timeout() * 2 : Recovery());
       if (dialect_.try_tokens && !bed_.trouble().empty()) return Reached::kBadToken;
       if (!has_index && !has_tokens) {
         bed_.Fail(Concat("A write_ok needs an integer as its commit_index:", WhatCameOf(first)));
         return Reached::kNotOffered;
       }
       // With --stock-replies, only a request with a token is told its index.
-      for (size_t who = 0; has_tokens && who < Crew::kSize; ++who) {
-        if (!crew[who].token && (who % 2 == 1 || !has_index)) crew[who].token = Json::Object();
+      for (size_t who = 0; has_tokens && who < ClientPool::kSize; ++who) {
+        if (!pool[who].token && (who % 2 == 1 || !has_index)) pool[who].token = Json::Object();
       }
-      if (!has_index) crew.WriteSomewhere(kOverwriter, options_.init_limit);
+      if (!has_index) pool.WriteSomewhere(kOverwriter, options_.init_limit);
       trial_.Note(has_tokens ? "Session tokens and monotonic reads were tested too."
                              : "The node offers no session tokens, so monotonic reads were not "
                                "demanded.");
     }
     // A node need not know the requests of lin-kv, and may ignore them.
     const bool optional = !IsRyw() && options_.workloads.empty();
-    const Call& read = crew.ReadSomewhere(kOverwriter, optional ? crew.patience() * 2 : Recovery());
+    const Call& read = pool.ReadSomewhere(kOverwriter, optional ? pool.timeout() * 2 : Recovery());
     if (!read.ok) {
       bed_.Fail(Concat("No node served a ", IsRyw() ? "ryw_read" : "read",
                        ". The last attempt:", WhatCameOf(read)));
@@ -107,12 +107,12 @@ class Schedule {
     }
     if (!optional) return Reached::kTested;
     // Without cas, `read` is not lin-kv's, and may promise less.
-    const Call* cas = &crew.Cas(kOverwriter, crew.writer());
-    crew.Await(*cas);
+    const Call* cas = &pool.Cas(kOverwriter, pool.writer());
+    pool.Await(*cas);
     // It may have met an election.
-    if (!cas->served && crew.WriteSomewhere(kOverwriter, Recovery()).ok) {
-      cas = &crew.Cas(kOverwriter, crew.writer());
-      crew.Await(*cas);
+    if (!cas->served && pool.WriteSomewhere(kOverwriter, Recovery()).ok) {
+      cas = &pool.Cas(kOverwriter, pool.writer());
+      pool.Await(*cas);
     }
     if (cas->served) return Reached::kTested;
     bed_.Fail(Concat("No node served a cas:", WhatCameOf(*cas)));
@@ -120,9 +120,9 @@ class Schedule {
   }
 
   bool HasTokens(Duration limit) {
-    Client& client = (*crew_)[kSecond];
+    Client& client = (*pool_)[kSecond];
     client.token = Json::Object();
-    const Call& write = crew_->WriteSomewhere(kSecond, limit);
+    const Call& write = pool_->WriteSomewhere(kSecond, limit);
     if (write.Integer("commit_index") && client.token != Json::Object()) return true;
     client.token.reset();
     return false;
@@ -132,14 +132,14 @@ class Schedule {
 
   // Those that lose no message come first: a node that never sends anything again survives them.
   void Test() {
-    if (trial_.Begin("no faults")) crew_->Roam(crew_->patience(), 60, nullptr);
+    if (trial_.Begin("no faults")) pool_->SendRandomRequests(pool_->timeout(), 60, nullptr);
     if (options_.nodes > 1 && Has(Fault::kLag)) Lag();
     if (options_.nodes > 1 && (Has(Fault::kLag) || Has(Fault::kPartition))) Isolations();
     if (options_.nodes > 1 && Has(Fault::kPartition)) LostWrite();
     if (Has(Fault::kRestart)) RestartAll();
     if (trial_.Begin(options_.faults.empty() ? "random requests" : "random requests and faults")) {
       Nemesis nemesis(options_, &bed_);
-      crew_->Roam(options_.time_limit, SIZE_MAX, &nemesis);
+      pool_->SendRandomRequests(options_.time_limit, SIZE_MAX, &nemesis);
       if (!trial_.over()) nemesis.EndAll();
     }
     if (!trial_.Begin("no faults again") || !AwaitInits()) return;
@@ -148,7 +148,7 @@ class Schedule {
       if (!Serves(Recovery())) {
         return bed_.Fail("The nodes did not serve again after restarts. Have they lost writes?");
       }
-    } else if (!Serves(std::min(Recovery(), std::max(options_.hold, crew_->patience())))) {
+    } else if (!Serves(std::min(Recovery(), std::max(options_.hold, pool_->timeout())))) {
       trial_.Note(
           "The nodes did not serve again after the random faults. Do they send "
           "again what was lost?");
@@ -158,7 +158,7 @@ class Schedule {
     // A slow node needs longer to show enough.
     const Time end = bed_.Now() + Recovery();
     while (trial_.served() < 100 && bed_.Now() < end && !trial_.over()) {
-      crew_->Roam(crew_->patience() * 2, 100, nullptr);
+      pool_->SendRandomRequests(pool_->timeout() * 2, 100, nullptr);
     }
     if (KillsLeader()) KillLeader();
   }
@@ -173,27 +173,27 @@ class Schedule {
   }
 
   // How long nodes get to serve again: enough for some elections with Maelstrom's slow timeouts.
-  Duration Recovery() const { return std::max(options_.init_limit, crew_->patience() * 4); }
+  Duration Recovery() const { return std::max(options_.init_limit, pool_->timeout() * 4); }
 
   // More than most nodes wait for an index.
   Duration Brief() const { return Duration{options_.hold.us / 5}; }
 
   bool Serves(Duration limit) {
-    return crew_->WriteSomewhere(kOverwriter, limit).ok &&
-           crew_->ReadSomewhere(kOverwriter, limit).ok;
+    return pool_->WriteSomewhere(kOverwriter, limit).ok &&
+           pool_->ReadSomewhere(kOverwriter, limit).ok;
   }
 
   // Lets all nodes learn a write, and returns the one that leads.
   std::string Settle() {
-    if (trial_.over()) return crew_->writer();
-    const Call& write = crew_->WriteSomewhere(kOverwriter, Recovery());
+    if (trial_.over()) return pool_->writer();
+    const Call& write = pool_->WriteSomewhere(kOverwriter, Recovery());
     if (!write.ok && Has(Fault::kLag)) {
       bed_.Fail(Concat("The nodes stopped acknowledging writes, although no message was lost:",
                        WhatCameOf(write)));
     }
     bed_.TakeBusiest();
-    crew_->WriteSomewhere(kOverwriter, crew_->patience());
-    trial_.Pass(Duration{crew_->patience().us / 4});
+    pool_->WriteSomewhere(kOverwriter, pool_->timeout());
+    trial_.Pass(Duration{pool_->timeout().us / 4});
     return GuessLeader();
   }
 
@@ -201,22 +201,22 @@ class Schedule {
   std::string GuessLeader() {
     const std::string busiest = bed_.TakeBusiest();
     const std::string& guess = found_leader_.empty() ? busiest : found_leader_;
-    if (guess != crew_->writer() && !trial_.over()) {
-      crew_->Await(crew_->Write(kOverwriter, guess, crew_->patience()));
+    if (guess != pool_->writer() && !trial_.over()) {
+      pool_->Await(pool_->Write(kOverwriter, guess, pool_->timeout()));
     }
-    return crew_->writer();
+    return pool_->writer();
   }
 
   // A leader may wait some time for all followers.
   bool WriteWithout(const std::string& follower, size_t who, const std::string& leader) {
-    Crew& crew = *crew_;
+    ClientPool& pool = *pool_;
     const Time end = bed_.Now() + options_.hold;
-    const std::string node = crew.writer() == follower ? leader : crew.writer();
-    if (crew.Await(crew.Write(who, node, Duration{options_.hold.us + crew.patience().us}))) {
+    const std::string node = pool.writer() == follower ? leader : pool.writer();
+    if (pool.Await(pool.Write(who, node, Duration{options_.hold.us + pool.timeout().us}))) {
       return true;
     }
     return !trial_.over() &&
-           crew.WriteSomewhere(who, std::max(crew.patience(), end - bed_.Now()), follower).ok;
+           pool.WriteSomewhere(who, std::max(pool.timeout(), end - bed_.Now()), follower).ok;
   }
 
   void Isolate(const std::string& node) {
@@ -230,14 +230,14 @@ class Schedule {
   void Lag() {
     if (!trial_.Begin("messages between nodes are late, and each write is read at once")) return;
     bed_.Slow(Duration::Millis(40));
-    for (size_t who = 0; who < Crew::kSize; ++who) {
-      if (who % 3 == 0) crew_->ChangeKey(who);
+    for (size_t who = 0; who < ClientPool::kSize; ++who) {
+      if (who % 3 == 0) pool_->ChangeKey(who);
       const std::string& node = After(bed_.names().front(), who / 3 + who);
-      crew_->Write(who, crew_->writer(), crew_->patience(), [this, who, node](const Call&) {
-        crew_->Read(who, who, node, crew_->patience());
+      pool_->Write(who, pool_->writer(), pool_->timeout(), [this, who, node](const Call&) {
+        pool_->Read(who, who, node, pool_->timeout());
       });
     }
-    AwaitClients(crew_->patience() * 2);
+    AwaitClients(pool_->timeout() * 2);
     if (!trial_.over()) bed_.EndLag();
   }
 
@@ -257,78 +257,79 @@ class Schedule {
 
   // Leaves the follower isolated. Returns whether it got reads, and all ended within `limit`.
   bool FollowerBehind(const std::string& leader, Duration limit) {
-    Crew& crew = *crew_;
+    ClientPool& pool = *pool_;
     const std::string& follower = After(leader, bed_.names().size() - 1);
     if (!trial_.Begin(Concat(follower, " is cut off, and is asked for what it has missed"))) {
       return true;
     }
     Isolate(follower);
-    crew.ChangeKey(kCreator);
-    const Duration patience{options_.hold.us + 4 * crew.patience().us};
+    pool.ChangeKey(kCreator);
+    const Duration timeout{options_.hold.us + 4 * pool.timeout().us};
     // The first read finds the follower only one write behind.
     for (const size_t who : {kOverwriter, kCreator, kSecond}) {
       if (!WriteWithout(follower, who, leader)) break;
       follower_was_behind_ = true;
-      crew.Read(who, who, follower, patience, who != kSecond || crew[who].token.has_value());
+      pool.Read(who, who, follower, timeout, who != kSecond || pool[who].token.has_value());
     }
-    if ((crew[kWatcher].token || !IsRyw()) &&
-        crew.Await(crew.Read(kWatcher, kSecond, leader, crew.patience()))) {
-      crew.Read(kWatcher, kSecond, follower, patience);
+    if ((pool[kWatcher].token || !IsRyw()) &&
+        pool.Await(pool.Read(kWatcher, kSecond, leader, pool.timeout()))) {
+      pool.Read(kWatcher, kSecond, follower, timeout);
     }
     return AwaitClients(limit) && follower_was_behind_;
   }
 
   // Returns false if the other nodes have stood still all the time.
   bool CutOffUntilItLeads(std::string node) {
-    constexpr size_t kMostGuesses = 5;
+    constexpr size_t kMaxGuesses = 5;
     std::vector<std::string> untried = bed_.names();
     for (size_t guesses = 1;; ++guesses) {
       std::erase(untried, node);
-      const Aftermath aftermath = LeaderCutOff(node);
-      if (aftermath.instead.empty() || untried.empty() || guesses == kMostGuesses) {
-        if (guesses > 1 && !aftermath.went_on) found_leader_ = node;
-        return aftermath.went_on || guesses > 1;
+      const ExpectedRecovery expected_recovery = LeaderCutOff(node);
+      if (expected_recovery.instead.empty() || untried.empty() || guesses == kMaxGuesses) {
+        if (guesses > 1 && !expected_recovery.went_on) found_leader_ = node;
+        return expected_recovery.went_on || guesses > 1;
       }
       // That one may only have passed the write on.
-      const bool is_new = std::count(untried.begin(), untried.end(), aftermath.instead) != 0;
-      node = is_new ? aftermath.instead : untried.front();
+      const bool is_new =
+          std::count(untried.begin(), untried.end(), expected_recovery.instead) != 0;
+      node = is_new ? expected_recovery.instead : untried.front();
       Settle();
     }
   }
 
-  struct Aftermath {
+  struct ExpectedRecovery {
     bool went_on = false;  // the other nodes have not stood still
     std::string instead;   // has acknowledged a write too soon for an election; or empty
   };
 
   // Nothing leaves the leader after it has got a write, so what it acknowledges is not committed.
-  Aftermath LeaderCutOff(const std::string& leader) {
-    Crew& crew = *crew_;
+  ExpectedRecovery LeaderCutOff(const std::string& leader) {
+    ClientPool& pool = *pool_;
     if (!trial_.Begin(Concat(leader, ", which seems to lead, is cut off and gets writes"))) {
       return {};
     }
     Isolate(leader);
-    const Duration patience{options_.hold.us + 4 * crew.patience().us};
-    crew.Write(kAtLeader, leader, patience, [this, leader, patience](const Call&) {
-      crew_->Read(kAtLeader, kAtLeader, leader, patience);
+    const Duration timeout{options_.hold.us + 4 * pool.timeout().us};
+    pool.Write(kAtLeader, leader, timeout, [this, leader, timeout](const Call&) {
+      pool_->Read(kAtLeader, kAtLeader, leader, timeout);
     });
-    crew.Write(kAtFollower, leader, patience, [this, leader, patience](const Call&) {
-      crew_->Read(kAtFollower, kAtFollower, After(leader, 1), patience);
+    pool.Write(kAtFollower, leader, timeout, [this, leader, timeout](const Call&) {
+      pool_->Read(kAtFollower, kAtFollower, After(leader, 1), timeout);
     });
-    const Call& doomed = crew.Write(kAfterElection, leader, patience);
+    const Call& doomed = pool.Write(kAfterElection, leader, timeout);
 
     const Time end = doomed.invoked + options_.hold;
     const bool elected = AwaitElection(doomed, end);
-    const bool at_once = elected && !doomed.ok && bed_.Now() < doomed.invoked + crew.patience();
+    const bool at_once = elected && !doomed.ok && bed_.Now() < doomed.invoked + pool.timeout();
     const bool restarts = !elected && doomed.ok && Has(Fault::kKill);
-    const Aftermath aftermath = {elected || restarts, at_once ? crew.writer() : ""};
+    const ExpectedRecovery expected_recovery = {elected || restarts, at_once ? pool.writer() : ""};
     if (restarts) {
       RestartAlone(leader);
       Overtake(kAfterElection, "", options_.hold);
     } else if (elected) {
       const bool early = doomed.ok;
       if (early) Overtake(kAfterElection, leader, options_.hold);
-      AskOldLeader(leader, patience);
+      AskOldLeader(leader, timeout);
       // It may yet lose patience, and acknowledge.
       if (!at_once) trial_.Until([&] { return doomed.ended != Time::Never(); }, end - bed_.Now());
       if (doomed.ok && !early) Overtake(kAfterElection, leader, options_.hold);
@@ -337,14 +338,14 @@ class Schedule {
                          "kill shows whether such a write can be lost."));
     }
     Rejoin();
-    AwaitClients(Duration{crew.patience().us / 2});
+    AwaitClients(Duration{pool.timeout().us / 2});
     const bool read = doomed.ok && ReadEverywhere(kAfterElection);
     if (restarts) {
       trial_.Note(Concat(leader, " acknowledged a write that no other node had. So it was killed ",
                          "and started again, but no read missed that write."));
       if (!read) DemandRead(kAfterElection);
     }
-    return aftermath;
+    return expected_recovery;
   }
 
   // Returns whether some node has served the read.
@@ -352,7 +353,7 @@ class Schedule {
     bool served = false;
     for (const std::string& name : bed_.names()) {
       if (trial_.over()) break;
-      if (crew_->Await(crew_->Read(who, who, name, crew_->patience()))) served = true;
+      if (pool_->Await(pool_->Read(who, who, name, pool_->timeout()))) served = true;
     }
     return served;
   }
@@ -360,7 +361,7 @@ class Schedule {
   // A node that has lost the write must not pass by never serving its client again.
   void DemandRead(size_t who) {
     if (trial_.over()) return;
-    const Call& read = crew_->ReadSomewhere(who, Recovery());
+    const Call& read = pool_->ReadSomewhere(who, Recovery());
     if (read.ok) return;
     bed_.Fail(Concat("After a restart, no node served a read of an acknowledged write. Is it ",
                      "lost? The last attempt:", WhatCameOf(read)));
@@ -376,9 +377,9 @@ class Schedule {
     for (size_t turn = 0; !elected() && bed_.Now() < end && !trial_.over(); ++turn) {
       if (doomed.ok && Has(Fault::kKill) && bed_.Now() > doomed.ended + Brief()) break;
       const size_t who = kRivals[turn % 2];
-      if (!(*crew_)[who].open) {
+      if (!(*pool_)[who].open) {
         const size_t places = 1 + (turn / 2 + who) % (bed_.names().size() - 1);
-        attempts.push_back(&crew_->Write(who, After(doomed.node, places), crew_->patience()));
+        attempts.push_back(&pool_->Write(who, After(doomed.node, places), pool_->timeout()));
       }
       trial_.Until(elected, Duration::Millis(50));
     }
@@ -395,38 +396,38 @@ class Schedule {
     bed_.LoseHeld();
     Rejoin();
     bed_.LaunchKilled();
-    if (AwaitInits()) crew_->Read(kAfterElection, kAfterElection, leader, Recovery());
+    if (AwaitInits()) pool_->Read(kAfterElection, kAfterElection, leader, Recovery());
   }
 
   // If the client's last write is lost, its read waits until other entries have reached that index.
   void Overtake(size_t who, const std::string& avoid, Duration limit) {
-    constexpr int kMostStalls = 5;  // some nodes answer every write with the same index
-    Crew& crew = *crew_;
+    constexpr int kMaxStalls = 5;  // some nodes answer every write with the same index
+    ClientPool& pool = *pool_;
     const Time end = bed_.Now() + limit;
     std::optional<int64_t> reached;
-    for (int stalls = 0; IsRyw() && stalls < kMostStalls && bed_.Now() < end && !trial_.over();) {
-      const Call& other = crew.WriteSomewhere(kRivals[0], end - bed_.Now(), avoid);
+    for (int stalls = 0; IsRyw() && stalls < kMaxStalls && bed_.Now() < end && !trial_.over();) {
+      const Call& other = pool.WriteSomewhere(kRivals[0], end - bed_.Now(), avoid);
       const std::optional<int64_t> index = other.Integer("commit_index");
-      if (!other.ok || index > crew[who].index) break;
+      if (!other.ok || index > pool[who].index) break;
       stalls = index > reached ? 0 : stalls + 1;
       reached = std::max(reached, index);
     }
-    if (!trial_.over()) crew.Await(crew.Read(who, who, crew.writer(), crew.patience()));
+    if (!trial_.over()) pool.Await(pool.Read(who, who, pool.writer(), pool.timeout()));
   }
 
   // It may not know yet that it has been replaced.
-  void AskOldLeader(const std::string& leader, Duration patience) {
-    Crew& crew = *crew_;
+  void AskOldLeader(const std::string& leader, Duration timeout) {
+    ClientPool& pool = *pool_;
     for (const size_t who : kRivals) {
-      if (!crew.WriteSomewhere(who, crew.patience(), leader).ok) break;
-      crew.Read(who, who, leader, patience, who != kRivals[0]);
+      if (!pool.WriteSomewhere(who, pool.timeout(), leader).ok) break;
+      pool.Read(who, who, leader, timeout, who != kRivals[0]);
     }
-    trial_.Until([&crew] { return !crew[kRivals[0]].open && !crew[kRivals[1]].open; }, Brief());
+    trial_.Until([&pool] { return !pool[kRivals[0]].open && !pool[kRivals[1]].open; }, Brief());
   }
 
   // The follower gets a later write, but not the one that is read.
   void LostWrite() {
-    Crew& crew = *crew_;
+    ClientPool& pool = *pool_;
     const std::string leader = Settle();
     const std::string follower = After(leader, 1);
     if (!trial_.Begin(
@@ -442,44 +443,44 @@ class Schedule {
                      written ? "the next write was not acknowledged" : NoWriteWithoutIt());
     }
     trial_.Pass(Duration{options_.latency.us + 20'000});
-    crew.Await(crew.Read(kOverwriter, kOverwriter, follower, crew.patience()));
+    pool.Await(pool.Read(kOverwriter, kOverwriter, follower, pool.timeout()));
   }
 
   void RestartAll() {
     if (!trial_.Begin("all nodes are killed right after a write, and start again")) return;
-    if (const Call& write = crew_->WriteSomewhere(kCreator, Recovery()); !write.ok) {
+    if (const Call& write = pool_->WriteSomewhere(kCreator, Recovery()); !write.ok) {
       return bed_.Fail(Concat("The nodes stopped acknowledging writes, so a restart can show ",
                               "nothing:", WhatCameOf(write)));
     }
     for (const std::string& name : bed_.names()) bed_.Kill(name, Fault::kRestart);
     bed_.LaunchKilled();
     if (!AwaitInits()) return;
-    if (crew_->WriteSomewhere(kOverwriter, Recovery()).ok) Overtake(kCreator, "", Recovery());
+    if (pool_->WriteSomewhere(kOverwriter, Recovery()).ok) Overtake(kCreator, "", Recovery());
     if (!ReadEverywhere(kCreator)) DemandRead(kCreator);
   }
 
   void KillLeader() {
-    Crew& crew = *crew_;
+    ClientPool& pool = *pool_;
     bed_.TakeBusiest();
-    if (!crew.WriteSomewhere(kOverwriter, std::max(options_.hold, crew.patience())).ok) {
+    if (!pool.WriteSomewhere(kOverwriter, std::max(options_.hold, pool.timeout())).ok) {
       return Skipped("killing the leader", "no write was acknowledged");
     }
-    trial_.Pass(Duration{crew.patience().us / 4});
+    trial_.Pass(Duration{pool.timeout().us / 4});
     const std::string leader = GuessLeader();
     if (!trial_.Begin(Concat(leader, ", which seems to lead, is killed right after a write")))
       return;
-    crew.Await(crew.Write(kCreator, leader, crew.patience()));
+    pool.Await(pool.Write(kCreator, leader, pool.timeout()));
     if (trial_.over()) return;
     bed_.Kill(leader, Fault::kKill);
-    crew.Read(kCreator, kCreator, After(leader, 1), crew.patience());
-    crew.Roam(Duration{options_.hold.us / 4}, SIZE_MAX, nullptr);
+    pool.Read(kCreator, kCreator, After(leader, 1), pool.timeout());
+    pool.SendRandomRequests(Duration{options_.hold.us / 4}, SIZE_MAX, nullptr);
   }
 
   Trial& trial_;
   const Options& options_;
   Testbed& bed_;
   const Dialect dialect_;
-  Crew* crew_ = nullptr;
+  ClientPool* pool_ = nullptr;
   std::string found_leader_;  // where traffic has misled; or empty
   bool follower_was_behind_ = false;
 };

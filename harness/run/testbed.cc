@@ -38,7 +38,7 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
   world.names = NodeNames(options);
   world.command = options.command;
   world.stderr_dir = place.scratch;
-  world.patience = Duration::Millis(1000);  // for a node that has closed its stdout to end
+  world.timeout = Duration::Millis(1000);  // for a node that has closed its stdout to end
   return world;
 }
 
@@ -66,7 +66,7 @@ class InFolder {
 };
 
 // Returns why Maelstrom would not take the line for a message; empty if it would.
-std::string SchemaObjection(const std::string& line) {
+std::string SchemaViolation(const std::string& line) {
   const absl::StatusOr<Json> message = json::ParseJson(line, json::kNestedLimits);
   if (!message.ok()) return MessageOf(message.status());
   const Json* const src = message->Find("src");
@@ -150,7 +150,7 @@ Time Testbed::Send(const std::string& client, const std::string& node, const Jso
 void Testbed::Write(const std::string& name, std::string_view line) {
   // Maelstrom numbers all messages, by which `merge` tells a restart from another test. It keeps a
   // few for a dead node.
-  constexpr size_t kMostMissed = 10;
+  constexpr size_t kMaxMissed = 10;
   std::vector<std::string>& missed = nodes_[name].missed;
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
   if (!message) return;
@@ -158,7 +158,7 @@ void Testbed::Write(const std::string& name, std::string_view line) {
       Concat(R"({"id": )", next_id_++, R"(, "src": )", Json::String(message->src).Spaced(),
              R"(, "dest": ")", name, R"(", "body": )", message->body, "}");
   if (world_.Send(name, numbered).ok() || !options_.like_maelstrom) return;
-  if (missed.size() < kMostMissed) missed.emplace_back(line);
+  if (missed.size() < kMaxMissed) missed.emplace_back(line);
 }
 
 std::vector<Reply> Testbed::Pass(Time until) {
@@ -186,9 +186,9 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
   Node& node = nodes_[line.node];
   if (node.ignored) return;
   if (!options_.like_maelstrom && line.text.find_first_not_of(" \t\r") == std::string::npos) return;
-  if (const std::string objection = Objection(line); !objection.empty()) {
+  if (const std::string violation = Violation(line); !violation.empty()) {
     const std::string shown =
-        Concat(OneLine(line.text, kShownBytes), " (", OneLine(objection, kShownBytes), ")");
+        Concat(OneLine(line.text, kShownBytes), " (", OneLine(violation, kShownBytes), ")");
     node.ignored = true;
     if (options_.like_maelstrom) {
       return complain(line.node,
@@ -216,14 +216,14 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
                        " printed a reply that is not valid JSON: ", OneLine(line.text, kShownBytes),
                        " (", OneLine(MessageOf(message.status())), ")"));
   }
-  if (line.to == node.init_client) return HearInitReply(line.node, *body);
+  if (line.to == node.init_client) return HandleInitReply(line.node, *body);
   replies->push_back({line.to, line.node, *body, line.at});
 }
 
 // Returns why the line cannot be delivered; empty if it can.
-std::string Testbed::Objection(const cluster::Line& line) const {
+std::string Testbed::Violation(const cluster::Line& line) const {
   if (options_.like_maelstrom) {
-    if (std::string objection = SchemaObjection(line.text); !objection.empty()) return objection;
+    if (std::string violation = SchemaViolation(line.text); !violation.empty()) return violation;
   }
   if (line.to.empty()) return "a message is a JSON object with src, dest and body";
   if (nodes_.contains(line.to) || clients_.contains(line.to) || cluster::IsServiceName(line.to)) {
@@ -233,7 +233,7 @@ std::string Testbed::Objection(const cluster::Line& line) const {
   return is_node ? Concat(line.to, " is not launched yet") : Concat("there is no ", line.to);
 }
 
-void Testbed::HearInitReply(const std::string& name, const Json& body) {
+void Testbed::HandleInitReply(const std::string& name, const Json& body) {
   const Json* const type = body.Find("type");
   const Json* const request = body.Find("in_reply_to");
   if (type == nullptr || *type != Json::String("init_ok") || request == nullptr ||
@@ -253,7 +253,7 @@ void Testbed::NoteExit(const cluster::Exit& exit) {
                           : status.signal == SIGKILL
                               ? "closed its stdout, or was killed by another program"
                               : status.ToString();
-  Fail(Concat(exit.node, " ", how, ".", LastWords(exit.node)));
+  Fail(Concat(exit.node, " ", how, ".", FatalMessage(exit.node)));
 }
 
 void Testbed::CheckInits() {
@@ -266,16 +266,16 @@ void Testbed::CheckInits() {
                 unfinished.empty() ? "Does it flush its output after each line?"
                                    : Concat("It printed this without a newline: ",
                                             OneLine(unfinished, kShownBytes)),
-                LastWords(name)));
+                FatalMessage(name)));
   }
 }
 
-std::string Testbed::LastWords(const std::string& name) const {
-  constexpr size_t kMostBytes = 3000;
+std::string Testbed::FatalMessage(const std::string& name) const {
+  constexpr size_t kMaxBytes = 3000;
   const std::string tail = transcript::TailOf(Concat(place_.logs, name, ".log"), 20);
   if (tail.empty()) return "";
   return Concat(" The end of its stderr:\n",
-                ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMostBytes))));
+                ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMaxBytes))));
 }
 
 // --- Messages between nodes ---
@@ -298,37 +298,37 @@ Duration Testbed::SteadyLatency() const {
 }
 
 // The network keeps the order of a link. Random latencies must not, so they are added here.
-void Testbed::Arrive(Parcel parcel) {
-  const auto sender = nodes_.find(parcel.delivery.from);
+void Testbed::Arrive(DelayedMessage delayed) {
+  const auto sender = nodes_.find(delayed.delivery.from);
   if (sender != nodes_.end() && sender->second.ignored) return;
-  if (!options_.exponential_latency) return Offer(std::move(parcel));
+  if (!options_.exponential_latency) return Offer(std::move(delayed));
   const double uniform = std::ldexp(static_cast<double>((random_.Next() >> 11) + 1), -53);
   const Duration latency{
       std::llround(-std::log(uniform) * static_cast<double>(options_.latency.us))};
-  delayed_.emplace(Now() + latency, std::move(parcel));
+  delayed_.emplace(Now() + latency, std::move(delayed));
 }
 
-void Testbed::Offer(Parcel parcel) {
-  constexpr size_t kMostHeld = 100'000;
-  const cluster::Network::Delivery& message = parcel.delivery;
+void Testbed::Offer(DelayedMessage delayed) {
+  constexpr size_t kMaxHeld = 100'000;
+  const cluster::Network::Delivery& message = delayed.delivery;
   const bool held = (message.from == held_node_ || message.to == held_node_) &&
                     message.from != message.to && nodes_.contains(message.from);
-  if (held && held_.size() < kMostHeld) return held_.push_back(std::move(parcel));
-  trace_.Add(parcel.sent, !held && Running(message.to) ? Now() : Time::Never(), message.line);
+  if (held && held_.size() < kMaxHeld) return held_.push_back(std::move(delayed));
+  trace_.Add(delayed.sent, !held && Running(message.to) ? Now() : Time::Never(), message.line);
   if (!held) Write(message.to, message.line);
 }
 
 void Testbed::OfferHeld() {
-  for (Parcel& parcel : std::exchange(held_, {})) Offer(std::move(parcel));
+  for (DelayedMessage& delayed : std::exchange(held_, {})) Offer(std::move(delayed));
 }
 
 std::string Testbed::TakeBusiest() {
   std::string busiest = names_.front();
-  uint64_t most = 0;
+  uint64_t max = 0;
   for (auto& [name, node] : nodes_) {
     const uint64_t messages = std::exchange(node.messages, 0);
-    if (messages <= most) continue;
-    most = messages;
+    if (messages <= max) continue;
+    max = messages;
     busiest = name;
   }
   return busiest;
@@ -346,8 +346,8 @@ void Testbed::Hold(const std::string& name) {
 }
 
 void Testbed::LoseHeld() {
-  for (const Parcel& parcel : std::exchange(held_, {})) {
-    trace_.Add(parcel.sent, Time::Never(), parcel.delivery.line);
+  for (const DelayedMessage& delayed : std::exchange(held_, {})) {
+    trace_.Add(delayed.sent, Time::Never(), delayed.delivery.line);
   }
 }
 

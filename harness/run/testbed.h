@@ -95,7 +95,7 @@ class Testbed : private cluster::Network::Observer {
     std::vector<std::string> missed;  // what came for it while it was dead
     uint64_t messages = 0;
   };
-  struct Parcel {
+  struct DelayedMessage {
     Time sent;
     cluster::Network::Delivery delivery;
   };
@@ -104,18 +104,18 @@ class Testbed : private cluster::Network::Observer {
   void Arrived(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
   void Lost(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
 
-  void Arrive(Parcel parcel);
-  void Offer(Parcel parcel);
+  void Arrive(DelayedMessage delayed);
+  void Offer(DelayedMessage delayed);
   void OfferHeld();
   void Write(const std::string& name, std::string_view line);
   Duration SteadyLatency() const;
 
   void Hear(const cluster::Line& line, std::vector<Reply>* replies);
-  std::string Objection(const cluster::Line& line) const;
-  void HearInitReply(const std::string& name, const json::Json& body);
+  std::string Violation(const cluster::Line& line) const;
+  void HandleInitReply(const std::string& name, const json::Json& body);
   void NoteExit(const cluster::Exit& exit);
   void CheckInits();
-  std::string LastWords(const std::string& name) const;
+  std::string FatalMessage(const std::string& name) const;
 
   const Options& options_;
   const Place place_;
@@ -130,9 +130,9 @@ class Testbed : private cluster::Network::Observer {
   std::set<std::string> services_used_;
   std::map<uint64_t, Time> sent_;  // of the messages in the network
   Time last_sent_;                 // of the one that has just arrived
-  std::multimap<Time, Parcel> delayed_;
+  std::multimap<Time, DelayedMessage> delayed_;
   std::string held_node_;
-  std::vector<Parcel> held_;
+  std::vector<DelayedMessage> held_;
   uint64_t between_ = 0;
   uint64_t next_id_ = 0;
 };

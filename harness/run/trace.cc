@@ -9,13 +9,13 @@
 namespace tidemark::run {
 
 void Trace::Add(Time sent, Time arrived, std::string_view line) {
-  constexpr size_t kMostMessages = 50'000;
-  constexpr size_t kLongestBody = 600;
+  constexpr size_t kMaxMessages = 50'000;
+  constexpr size_t kMaxBody = 600;
   const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
   if (!message) return;
   messages_.push_back({sent, arrived, message->src, message->dest, OneLine(message->type(), 60),
-                       OneLine(message->body, kLongestBody)});
-  if (messages_.size() <= kMostMessages) return;
+                       OneLine(message->body, kMaxBody)});
+  if (messages_.size() <= kMaxMessages) return;
   messages_.pop_front();
   has_all_messages_ = false;
 }
@@ -25,14 +25,14 @@ void Trace::Begin(Fault fault, Time now, std::string node, std::string text) {
 }
 
 void Trace::End(Fault fault, Time now) {
-  for (Spell& spell : spells_) {
+  for (FaultPeriod& spell : spells_) {
     if (spell.fault == fault && spell.to == Time::Never()) spell.to = now;
   }
 }
 
-std::vector<const Trace::Spell*> Trace::During(Time from, Time to) const {
-  std::vector<const Spell*> found;
-  for (const Spell& spell : spells_) {
+std::vector<const Trace::FaultPeriod*> Trace::During(Time from, Time to) const {
+  std::vector<const FaultPeriod*> found;
+  for (const FaultPeriod& spell : spells_) {
     if (spell.from <= to && spell.to >= from) found.push_back(&spell);
   }
   return found;

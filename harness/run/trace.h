@@ -23,7 +23,7 @@ class Trace {
     std::string type;
     std::string body;
   };
-  struct Spell {
+  struct FaultPeriod {
     Fault fault;
     Time from;
     Time to;           // Never: it lasts
@@ -38,16 +38,16 @@ class Trace {
   // Ends all spells of this kind.
   void End(Fault fault, Time now);
   // Returns the spells that touch this span of time.
-  std::vector<const Spell*> During(Time from, Time to) const;
+  std::vector<const FaultPeriod*> During(Time from, Time to) const;
 
   const std::deque<Message>& messages() const { return messages_; }
   bool has_all_messages() const { return has_all_messages_; }
-  const std::vector<Spell>& spells() const { return spells_; }
+  const std::vector<FaultPeriod>& spells() const { return spells_; }
 
  private:
   std::deque<Message> messages_;
   bool has_all_messages_ = true;
-  std::vector<Spell> spells_;
+  std::vector<FaultPeriod> spells_;
 };
 
 }  // namespace tidemark::run

@@ -16,7 +16,7 @@ namespace tidemark::run {
 namespace {
 
 constexpr char kEraseLine[] = "\r\033[K";
-constexpr Duration kLongestSilence = Duration::Millis(2000);
+constexpr Duration kMaxSilence = Duration::Millis(2000);
 
 bool CanEraseLines() {
   const char* const kind = std::getenv("TERM");
@@ -86,13 +86,13 @@ bool Trial::Begin(const std::string& step) {
   std::fprintf(stderr, "%s%-6s %7s  %s\n", on_terminal_ ? kEraseLine : "",
                std::string(NameOf(workload_)).c_str(), Seconds(bed_.Now() - Time()).c_str(),
                step.c_str());
-  next_progress_ = bed_.Now() + (on_terminal_ ? Duration() : kLongestSilence);
+  next_progress_ = bed_.Now() + (on_terminal_ ? Duration() : kMaxSilence);
   return true;
 }
 
 void Trial::ShowProgress() {
   if (bed_.Now() < next_progress_) return;
-  next_progress_ = bed_.Now() + (on_terminal_ ? Duration::Millis(100) : kLongestSilence);
+  next_progress_ = bed_.Now() + (on_terminal_ ? Duration::Millis(100) : kMaxSilence);
   std::fprintf(stderr, "%s%14s    %zu requests, %zu served%s", on_terminal_ ? kEraseLine : "",
                Seconds(bed_.Now() - Time()).c_str(), clients_.calls().size(), served_,
                on_terminal_ ? "" : "\n");

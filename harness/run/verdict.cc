@@ -31,11 +31,11 @@ std::string Indented(std::string_view lines) {
 }
 
 std::string Exchange(std::string_view label, const Call& call) {
-  constexpr size_t kMostBytes = 400;
+  constexpr size_t kMaxBytes = 400;
   return Concat("  ", label, ", at ", Seconds(call.invoked - Time()), ":\n    ", call.client,
-                " -> ", call.node, "  ", OneLine(call.request.Spaced(), kMostBytes), "\n    ",
+                " -> ", call.node, "  ", OneLine(call.request.Spaced(), kMaxBytes), "\n    ",
                 call.node, " -> ", call.client, "  ",
-                call.reply ? OneLine(call.reply->Spaced(), kMostBytes) : "no answer", "\n");
+                call.reply ? OneLine(call.reply->Spaced(), kMaxBytes) : "no answer", "\n");
 }
 
 // --- A broken promise ---
@@ -49,7 +49,7 @@ std::string ValueOf(const Call& call) {
 // leader is cut off in its place without a gap.
 bool WasIsolated(const Trace& trace, const Call& call) {
   std::optional<Time> until;
-  for (const Trace::Spell& spell : trace.spells()) {
+  for (const Trace::FaultPeriod& spell : trace.spells()) {
     if (spell.node.empty() || (spell.fault != Fault::kLag && spell.fault != Fault::kPartition)) {
       continue;
     }
@@ -80,10 +80,10 @@ std::string Cause(const Trace& trace, const Call& write, const Call& read) {
 }
 
 std::string Meanwhile(const Trace& trace, Time from, Time to) {
-  constexpr size_t kMost = 4;
-  const std::vector<const Trace::Spell*> spells = trace.During(from, to);
+  constexpr size_t kMax = 4;
+  const std::vector<const Trace::FaultPeriod*> spells = trace.During(from, to);
   std::string text;
-  for (size_t i = spells.size() - std::min(spells.size(), kMost); i < spells.size(); ++i) {
+  for (size_t i = spells.size() - std::min(spells.size(), kMax); i < spells.size(); ++i) {
     ConcatTo(&text, "  from ", Seconds(spells[i]->from - Time()), ": ", spells[i]->text, "\n");
   }
   return text;
@@ -94,7 +94,7 @@ Verdict WrongRead(const Trial& trial, const check::Violation& violation,
                   std::vector<size_t> named) {
   const std::deque<Call>& calls = trial.clients().calls();
   const Call& read = calls[named.front()];
-  Verdict verdict = {.status = Status::kBroken, .promise = violation.check, .calls = {named[0]}};
+  Verdict verdict = {.status = Status::kBroken, .guarantee = violation.check, .calls = {named[0]}};
   const std::string got = Concat(read.client, " read ", ValueOf(read), " at ", read.node);
   const bool by_index = named.size() == 1;
   const Call* const other = by_index ? read.index_from : &calls[named.back()];
@@ -135,7 +135,7 @@ Verdict WrongRead(const Trial& trial, const check::Violation& violation,
 Verdict NoOrder(const Trial& trial, const check::Violation& violation) {
   const std::deque<Call>& calls = trial.clients().calls();
   const std::string_view text = violation.text;
-  Verdict verdict = {.status = Status::kBroken, .promise = violation.check};
+  Verdict verdict = {.status = Status::kBroken, .guarantee = violation.check};
   verdict.headline = "No order of the requests explains their answers: they are not linearizable.";
   const std::vector<size_t> stuck =
       check::OperationsIn(text.substr(std::min(text.find('\n'), text.size())));
@@ -206,7 +206,7 @@ Tally Count(const Trial& trial, bool reads) {
 
 std::string FaultsText(const Trial& trial) {
   std::set<Fault> happened;
-  for (const Trace::Spell& spell : trial.bed().trace().spells()) happened.insert(spell.fault);
+  for (const Trace::FaultPeriod& spell : trial.bed().trace().spells()) happened.insert(spell.fault);
   constexpr std::pair<Fault, std::string_view> kNames[] = {{Fault::kPartition, "partitions"},
                                                            {Fault::kLag, "lag"},
                                                            {Fault::kPause, "pauses"},

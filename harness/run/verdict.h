@@ -17,7 +17,7 @@ struct Verdict {
   std::string headline;
   std::string details;  // indented lines
   // Of a broken promise: its name, and the numbers of the calls that show it, the wrong one first.
-  std::string promise;
+  std::string guarantee;
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.
   std::string cause;

@@ -46,14 +46,14 @@ bool EndsWithNewline(std::string_view text) {
   return text.empty() || text.back() == '\n' || text.back() == '\r';
 }
 
-std::string Shortened(std::string_view line, size_t most_bytes) {
-  std::string text = OneLine(line, most_bytes);
-  if (line.size() > most_bytes) ConcatTo(&text, " (", line.size(), " bytes)");
+std::string Shortened(std::string_view line, size_t max_bytes) {
+  std::string text = OneLine(line, max_bytes);
+  if (line.size() > max_bytes) ConcatTo(&text, " (", line.size(), " bytes)");
   return text;
 }
 
 Pairs CommonLines(const Lines& before, const Lines& after) {
-  constexpr size_t kMostPairs = 4'000'000;
+  constexpr size_t kMaxPairs = 4'000'000;
   const size_t shorter = std::min(before.size(), after.size());
   size_t begin = 0, end = 0;
   while (begin < shorter && before[begin] == after[begin]) ++begin;
@@ -64,7 +64,7 @@ Pairs CommonLines(const Lines& before, const Lines& after) {
   Pairs common;
   for (size_t i = 0; i < begin; ++i) common.emplace_back(i, i);
   const size_t olds = before.size() - begin - end, news = after.size() - begin - end;
-  if (news == 0 || olds <= kMostPairs / news) {
+  if (news == 0 || olds <= kMaxPairs / news) {
     const auto same = [&](size_t i, size_t j) { return before[begin + i] == after[begin + j]; };
     for (const auto& [i, j] : LongestCommon(olds, news, same)) {
       common.emplace_back(begin + i, begin + j);

@@ -36,9 +36,9 @@ class LineWriter {
 
 bool EndsWithNewline(std::string_view text);
 
-// Returns a line of at most `most_bytes` for the user: safe to print (OneLine), and with its length
+// Returns a line of at most `max_bytes` for the user: safe to print (OneLine), and with its length
 // if it was cut.
-std::string Shortened(std::string_view line, size_t most_bytes);
+std::string Shortened(std::string_view line, size_t max_bytes);
 
 // Returns the positions of equal lines, in order: as many as possible, or only those at the
 // beginnings and ends if the texts between them are too long to compare.

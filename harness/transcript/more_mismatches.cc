@@ -30,8 +30,8 @@ std::string Replaced(const std::string& before, const std::string& after, bool c
 // Returns true if the line expects this message, or one that came in its place in another run.
 bool Expects(const std::string& line, const std::string& message) {
   const absl::StatusOr<Json> expected = json::ParseJson(line, json::kNestedLimits),
-                             came = json::ParseJson(message, json::kNestedLimits);
-  return expected.ok() && came.ok() && SameOccasion(*expected, *came);
+                             actual = json::ParseJson(message, json::kNestedLimits);
+  return expected.ok() && actual.ok() && SameExchange(*expected, *actual);
 }
 
 // Returns true if the line expects exactly this message. It may have patterns for what varies.
@@ -43,9 +43,9 @@ bool ExpectsExactly(const std::string& line, const std::string& message) {
 
 // Returns true if a report of the mismatch shows this change.
 bool IsShownBy(const Mismatch& mismatch, const Change& change) {
-  if (!change.before) return ExpectsExactly(*change.after, mismatch.came);
+  if (!change.before) return ExpectsExactly(*change.after, mismatch.actual);
   const bool same_line = change.line == mismatch.line + 1;
-  return same_line && (!change.after || Expects(*change.after, mismatch.came));
+  return same_line && (!change.after || Expects(*change.after, mismatch.actual));
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ class Player {
     blocks_.emplace_back();
     for (size_t i = 0; i < script_.lines.size() && !stop_; ++i) {
       line_ = i;
-      Progress::TellPart(Concat("line ", i + 1, " of ", script_.lines.size()));
+      Progress::ReportPart(Concat("line ", i + 1, " of ", script_.lines.size()));
       std::visit([this](const auto& step) { Do(step); }, script_.lines[i].step);
       Listen();
     }
@@ -71,7 +71,7 @@ class Player {
   void Do(const Silent&) {}
   void Do(const AnyOrder&) {}  // ParseScript has joined the lines of the group
   void Do(const Redact&) {}    // ParseScript has applied it
-  void Do(const RetryMs& retry) { patience_ = Duration::Millis(retry.ms); }
+  void Do(const RetryMs& retry) { timeout_ = Duration::Millis(retry.ms); }
   void Do(const Never&) { never_.push_back(line_); }
 
   void Do(const Expected& expected) {
@@ -96,7 +96,7 @@ class Player {
     // A `raw` sends something else than its own line.
     const bool is_message = input.bytes == script_.lines[line_].text;
     sent_ = {line_,      node,          bytes,
-             is_message, input.request, world_->Now() + std::exchange(patience_, Duration{0})};
+             is_message, input.request, world_->Now() + std::exchange(timeout_, Duration{0})};
     Send();
   }
 
@@ -233,7 +233,7 @@ class Player {
       }
       const Arrival& one = taken[partners[i]];
       if (!comparer_.Same(group[i], one.text)) Differ(Mismatch::Kind::kDiffers, group[i], one);
-      blocks_.back().came.push_back({one.text, one.line});
+      blocks_.back().actual.push_back({one.text, one.line});
     }
   }
 
@@ -295,8 +295,8 @@ class Player {
   // answers from which the captures would have taken their values.
   void LearnCaptures() {
     for (const Block& block : blocks_) {
-      for (const Came& came : block.came) {
-        for (const size_t line : block.expected) comparer_.Learn(line, came.text);
+      for (const Actual& actual : block.actual) {
+        for (const size_t line : block.expected) comparer_.Learn(line, actual.text);
       }
     }
   }
@@ -418,7 +418,7 @@ class Player {
   // block.
   void Anchor() {
     Block& block = blocks_.back();
-    if (block.expected.empty() && block.came.empty()) {
+    if (block.expected.empty() && block.actual.empty()) {
       block.anchor = line_;
     } else {
       blocks_.push_back({line_, {}, {}});
@@ -431,7 +431,7 @@ class Player {
     while (!stop_ && !conversation_.waiting().empty()) {
       const Arrival next = *conversation_.Take();
       Differ(Mismatch::Kind::kUnexpected, line_, next);
-      blocks_.back().came.push_back({next.text, next.line});
+      blocks_.back().actual.push_back({next.text, next.line});
     }
   }
 
@@ -474,7 +474,7 @@ class Player {
   std::unique_ptr<World> world_;
   std::vector<std::string> names_;  // of the cluster's first nodes
   bool init_ = false;               // nodes are initialised when they are restarted, too
-  Duration patience_;               // of a `retry_ms` above the next input
+  Duration timeout_;                // of a `retry_ms` above the next input
   Sent sent_;
   bool after_input_ = false;  // the last line that did something was an input
   size_t line_ = 0;
@@ -514,7 +514,7 @@ std::unique_ptr<World> MakeWorld(const PlayOptions& play, const Start& start, bo
     std::filesystem::create_directory(options.data_dir, error);
   }
   if (!play.real_clock) return std::make_unique<cluster::VirtualWorld>(std::move(options));
-  options.patience = std::max(options.patience, play.wait);
+  options.timeout = std::max(options.timeout, play.wait);
   return std::make_unique<cluster::RealWorld>(std::move(options));
 }
 

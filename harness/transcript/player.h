@@ -39,27 +39,27 @@ struct PlayOptions {
 
 struct Mismatch {
   enum class Kind {
-    kDiffers,     // `came` came instead of the line
-    kNothing,     // nothing came, or only `came`, without a newline
-    kUnexpected,  // `came` came before the line (or before the end), and no line expects it
-    kCannot,      // the line cannot be carried out, or its claim is false; `came` says why
-    // The requests in `unanswered` have no answer, or only `came`, without a newline. The first of
-    // them is at the line.
+    kDiffers,     // `actual` came instead of the line
+    kNothing,     // nothing came, or only `actual`, without a newline
+    kUnexpected,  // `actual` came before the line (or before the end), and no line expects it
+    kCannot,      // the line cannot be carried out, or its claim is false; `actual` says why
+    // The requests in `unanswered` have no answer, or only `actual`, without a newline. The first
+    // of them is at the line.
     kUnanswered,
-    kForbidden,  // `came` came, and the line says that it never does
+    kForbidden,  // `actual` came, and the line says that it never does
   };
   Kind kind = Kind::kDiffers;
   size_t line = 0;  // index in the script; at the end of the file: the number of lines
-  std::string came;
+  std::string actual;
   std::string node;              // the node that it concerns; may be empty
-  Time at;                       // when `came` came, or else when the mismatch was found
+  Time at;                       // when `actual` came, or else when the mismatch was found
   std::vector<Exchange> before;  // the last five
   std::vector<Request> unanswered = {};
   Captures captures = {};  // those with which the line was compared
 };
 
 // A message (or a node's exit), written as a line of a transcript.
-struct Came {
+struct Actual {
   std::string text;
   size_t arrived = 0;  // index of the script's line at which it arrived
 };
@@ -69,7 +69,7 @@ struct Came {
 struct Block {
   size_t anchor = 0;  // the last line before the block that does something
   std::vector<size_t> expected;
-  std::vector<Came> came;
+  std::vector<Actual> actual;
 };
 
 struct Played {

@@ -24,7 +24,7 @@ namespace tidemark::transcript {
 namespace {
 
 constexpr int kStderrLines = 10;
-constexpr size_t kMostShown = 20;  // changes after the first mismatch
+constexpr size_t kMaxShown = 20;  // changes after the first mismatch
 
 // Plays one transcript, and, for an update, rewrites it until it matches.
 class Replay {
@@ -77,7 +77,7 @@ class Replay {
   // A node that floods its clients could fill every log.
   std::string Described(const std::vector<Change>& changes) const {
     std::string text;
-    const size_t shown = std::min(changes.size(), kMostShown);
+    const size_t shown = std::min(changes.size(), kMaxShown);
     for (size_t i = 0; i < shown; ++i) {
       ConcatTo(&text, "\n", DescribeChange(path_, changes[i], options_.colour));
     }
@@ -93,10 +93,10 @@ class Replay {
     const int moved =
         static_cast<int>(SplitLines(text).size()) - static_cast<int>(script.lines.size());
     for (ScriptLine& line : script.lines) line.number += moved;
-    const bool told = played.mismatch && played.mismatch->kind == first.kind &&
-                      played.mismatch->came == first.came;
+    const bool reported = played.mismatch && played.mismatch->kind == first.kind &&
+                          played.mismatch->actual == first.actual;
     const std::string end =
-        Concat(told ? "" : Judge(script, played).text, NotCompared(script, played.stopped_at));
+        Concat(reported ? "" : Judge(script, played).text, NotCompared(script, played.stopped_at));
     return end.empty() ? "" : Concat("\n", end);
   }
 

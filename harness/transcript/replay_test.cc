@@ -37,17 +37,17 @@ TEST_F(ReplayTest, AWrongExpectationFailsAndIsShown) {
   std::string wrong = kEchoOk;
   wrong.replace(wrong.find("\"echo\": 5"), 9, "\"echo\": 6");
   EXPECT_EQ(Play({kThree, "", kEcho, wrong}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(path_ + ":4: a different message came (at 0 ms)")) << replayed_.text;
-  EXPECT_TRUE(Told("body.echo: expected 6, got 5")) << replayed_.text;
-  EXPECT_TRUE(Told(std::string("     0 ms → ") + kEcho)) << replayed_.text;
-  EXPECT_TRUE(Told("UPDATE " + path_)) << replayed_.text;
+  EXPECT_TRUE(Printed(path_ + ":4: a different message came (at 0 ms)")) << replayed_.text;
+  EXPECT_TRUE(Printed("body.echo: expected 6, got 5")) << replayed_.text;
+  EXPECT_TRUE(Printed(std::string("     0 ms → ") + kEcho)) << replayed_.text;
+  EXPECT_TRUE(Printed("UPDATE " + path_)) << replayed_.text;
 }
 
 TEST_F(ReplayTest, InBytesSpellingCounts) {
   const std::string respelled =
       R"({"src":"n1","dest":"c1","body":{"type":"echo_ok","in_reply_to":1,"msg_id":1,"echo":5}})";
   EXPECT_EQ(Play({kThree, kEcho, respelled}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("the texts differ from byte 8 on")) << replayed_.text;
+  EXPECT_TRUE(Printed("the texts differ from byte 8 on")) << replayed_.text;
   options_.play.match = MatchMode::kJson;
   EXPECT_EQ(Play({kThree, kEcho, respelled}), Verdict::kPassed) << replayed_.text;
 }
@@ -59,21 +59,21 @@ TEST_F(ReplayTest, AnExpectedLineIsWaitedFor) {
 
 TEST_F(ReplayTest, NothingCame) {
   EXPECT_EQ(Play({kThree, kRemindOk}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":2: no message came (at 60000 ms)")) << replayed_.text;
+  EXPECT_TRUE(Printed(":2: no message came (at 60000 ms)")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, NothingIsWaitedForIfNoNodeRuns) {
   EXPECT_EQ(Play({R"({"start": ["n1"]})", kAdvance50, R"({"kill": "n1"})", kEchoOk}),
             Verdict::kMismatch);
-  EXPECT_TRUE(Told(":4: no message came (at 50 ms)")) << replayed_.text;
+  EXPECT_TRUE(Printed(":4: no message came (at 50 ms)")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, OutputThatIsNoMessageIsCalledSo) {
   const std::string say =
       R"({"src": "c1", "dest": "n1", "body": {"type": "say", "msg_id": 1, "line": "got an echo"}})";
   EXPECT_EQ(Play({kThree, say, kEchoOk}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("  actual    got an echo\n")) << replayed_.text;
-  EXPECT_TRUE(Told("a node may print only messages")) << replayed_.text;
+  EXPECT_TRUE(Printed("  actual    got an echo\n")) << replayed_.text;
+  EXPECT_TRUE(Printed("a node may print only messages")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, WhatComesAfterAnAdvanceMayBeExpected) {
@@ -86,7 +86,7 @@ TEST_F(ReplayTest, AnInputAfterAnAdvanceProvesSilence) {
             Verdict::kPassed)
       << replayed_.text;
   EXPECT_EQ(Play({kThree, kRemind, kAdvance50, kEcho, kEchoOk}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":4: an unexpected message came before this line")) << replayed_.text;
+  EXPECT_TRUE(Printed(":4: an unexpected message came before this line")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, InputsInARowPoolTheirReplies) {
@@ -97,20 +97,21 @@ TEST_F(ReplayTest, InputsInARowPoolTheirReplies) {
 
 TEST_F(ReplayTest, AtTheEndNothingMayBeLeft) {
   EXPECT_EQ(Play({kThree, kEcho}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":2: an unexpected message came at the end")) << replayed_.text;
+  EXPECT_TRUE(Printed(":2: an unexpected message came at the end")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, ARequestWithoutAnAnswerFails) {
   EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kRemind}), Verdict::kMismatch)
       << "and time does not run on";
-  EXPECT_TRUE(Told(":4: this request is not answered by the end of the transcript (at 0 ms)"))
+  EXPECT_TRUE(Printed(":4: this request is not answered by the end of the transcript (at 0 ms)"))
       << replayed_.text;
-  EXPECT_TRUE(Told(std::string("  line 4  ") + kRemind)) << replayed_.text;
-  EXPECT_TRUE(Told(std::string("  ") + kRemindUnanswered)) << "what to write: " << replayed_.text;
+  EXPECT_TRUE(Printed(std::string("  line 4  ") + kRemind)) << replayed_.text;
+  EXPECT_TRUE(Printed(std::string("  ") + kRemindUnanswered))
+      << "what to write: " << replayed_.text;
   EXPECT_EQ(Play({kThree, kRemind, kAsk, R"({"kill": "n1"})"}), Verdict::kMismatch)
       << "a kill is no word on what was under way";
-  EXPECT_TRUE(Told(":2: 2 requests are not answered") &&
-              Told(R"({"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [3, 2]}})"))
+  EXPECT_TRUE(Printed(":2: 2 requests are not answered") &&
+              Printed(R"({"unanswered": {"src": "c1", "dest": "n1", "msg_ids": [3, 2]}})"))
       << replayed_.text;
 }
 
@@ -126,9 +127,9 @@ TEST_F(ReplayTest, ARequestMayBePassedOnToANodeThatAnswers) {
 TEST_F(ReplayTest, AnUnansweredRequestCanBeMeant) {
   EXPECT_EQ(Play({kThree, kRemind, kRemindUnanswered}), Verdict::kPassed) << replayed_.text;
   EXPECT_EQ(Play({kThree, kRemind, kRemindOk, kRemindUnanswered}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":4: there is no unanswered request 3 of c1 to n1")) << replayed_.text;
+  EXPECT_TRUE(Printed(":4: there is no unanswered request 3 of c1 to n1")) << replayed_.text;
   EXPECT_EQ(Play({kThree, kRemind, kAskUnanswered}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":3: there is no unanswered request 2 of c1 to n1")) << replayed_.text;
+  EXPECT_TRUE(Printed(":3: there is no unanswered request 2 of c1 to n1")) << replayed_.text;
 }
 
 // The message comes at 30 ms, but is compared only after 50 ms have passed.
@@ -136,31 +137,32 @@ TEST_F(ReplayTest, TimesAreThoseOfArrival) {
   const std::string soon =
       R"({"src": "c1", "dest": "n1", "body": {"type": "remind", "msg_id": 3, "ms": 30, "echo": 1}})";
   EXPECT_EQ(Play({kThree, soon, kAdvance50, kEcho}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":4: an unexpected message came before this line (at 30 ms)")) << replayed_.text;
+  EXPECT_TRUE(Printed(":4: an unexpected message came before this line (at 30 ms)"))
+      << replayed_.text;
   EXPECT_EQ(
       Play(
           {kThree, soon, kAdvance50,
            R"({"src": "n1", "dest": "c1", "body": {"type": "remind_ok", "in_reply_to": 3, "msg_id": 1, "echo": 1, "at_ms": 30}})",
            kEcho, kRemindOk}),
       Verdict::kMismatch);
-  EXPECT_TRUE(Told(":6: a different message came (at 50 ms)")) << replayed_.text;
-  EXPECT_TRUE(Told("    30 ms ← {\"src\": \"n1\"")) << replayed_.text;
+  EXPECT_TRUE(Printed(":6: a different message came (at 50 ms)")) << replayed_.text;
+  EXPECT_TRUE(Printed("    30 ms ← {\"src\": \"n1\"")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AForeignNodesFailureNamesTheOtherClock) {
   const char kFlag[] = "--clock real";
   options_.play.command = {"sh", "-c", "echo 'unknown flag --clock=virtual' >&2; exit 2"};
   EXPECT_EQ(Play({kThree, kEcho}), Verdict::kCannotRun);
-  EXPECT_TRUE(Told(kFlag)) << replayed_.text;
+  EXPECT_TRUE(Printed(kFlag)) << replayed_.text;
   // This node does not know `advance`.
   options_.play.command = {
       "sh", "-c",
       R"(while read -r l; do echo '{"src": "n1", "dest": "harness", "body": {"type": "error", "in_reply_to": 1, "code": 10}}'; done)"};
   EXPECT_EQ(Play({kThree, kEcho}), Verdict::kCannotRun);
-  EXPECT_TRUE(Told("does not follow the virtual clock") && Told(kFlag)) << replayed_.text;
+  EXPECT_TRUE(Printed("does not follow the virtual clock") && Printed(kFlag)) << replayed_.text;
   options_.play.command = {cluster::FakeNodePath()};
   EXPECT_EQ(Play({kThree, kRemindOk}), Verdict::kMismatch);
-  EXPECT_FALSE(Told(kFlag)) << "this one does: " << replayed_.text;
+  EXPECT_FALSE(Printed(kFlag)) << "this one does: " << replayed_.text;
 }
 
 TEST_F(ReplayTest, RaftTrafficIsShownOnRequestOnly) {
@@ -233,7 +235,7 @@ TEST_F(ReplayTest, ExitsAreExpectedLikeMessages) {
             Verdict::kPassed)
       << replayed_.text;
   EXPECT_EQ(Play({kThree, exit, R"({"exit": {"node": "n1", "status": 0}})"}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("exit.status: expected 0, got 3")) << replayed_.text;
+  EXPECT_TRUE(Printed("exit.status: expected 0, got 3")) << replayed_.text;
   EXPECT_EQ(Play({kThree, exit}), Verdict::kMismatch);
 }
 
@@ -242,17 +244,17 @@ TEST_F(ReplayTest, AReportSaysWhyAMessageIsNone) {
     return R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": ")" + line + R"("}})";
   };
   EXPECT_EQ(Play({kThree, say(R"({\"a\": 1, \"a\": 2})"), kAdvance50}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("this is not JSON (duplicate key")) << replayed_.text;
+  EXPECT_TRUE(Printed("this is not JSON (duplicate key")) << replayed_.text;
   EXPECT_EQ(Play({kThree, say("Hello"), kEchoOk}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("this is not JSON (")) << replayed_.text;
+  EXPECT_TRUE(Printed("this is not JSON (")) << replayed_.text;
   EXPECT_EQ(replayed_.text.find("  actual "), replayed_.text.rfind("  actual ")) << "told twice";
 }
 
 TEST_F(ReplayTest, AReportSaysHowANodeEnded) {
   const char kExit[] = R"({"src": "c1", "dest": "n1", "body": {"type": "exit", "status": 3}})";
   EXPECT_EQ(Play({kThree, kExit, kEchoOk}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("  differs   n1 exited with status 3\n")) << replayed_.text;
-  EXPECT_FALSE(Told("got nothing")) << replayed_.text;
+  EXPECT_TRUE(Printed("  differs   n1 exited with status 3\n")) << replayed_.text;
+  EXPECT_FALSE(Printed("got nothing")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AReportShowsALineWithoutAnEnd) {
@@ -263,10 +265,10 @@ TEST_F(ReplayTest, AReportShowsALineWithoutAnEnd) {
   options_.play.wait = Duration::Millis(1000);
   EXPECT_EQ(Play({R"({"start": ["n1"]})", kEcho, kEchoOk}), Verdict::kMismatch);
   const char kUnfinished[] = "  actual    {\"src\": \"n1\"\n  differs   this has no newline yet";
-  EXPECT_TRUE(Told(kUnfinished)) << replayed_.text;
+  EXPECT_TRUE(Printed(kUnfinished)) << replayed_.text;
   EXPECT_EQ(Play({R"({"start": ["n1"]})", kEcho, R"({"never": {"src": "n1", "dest": "c9"}})"}),
             Verdict::kMismatch);
-  EXPECT_TRUE(Told("is not answered") && Told(kUnfinished)) << replayed_.text;
+  EXPECT_TRUE(Printed("is not answered") && Printed(kUnfinished)) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AFloodIsNotReportedLineByLine) {
@@ -276,7 +278,7 @@ TEST_F(ReplayTest, AFloodIsNotReportedLineByLine) {
         Concat(R"({"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": )", i, "}}"));
   }
   EXPECT_EQ(Play(lines), Verdict::kMismatch);
-  EXPECT_TRUE(Told("\n… and 29 more\n")) << replayed_.text;
+  EXPECT_TRUE(Printed("\n… and 29 more\n")) << replayed_.text;
 }
 
 // n2 answers twice, but it was asked itself, so n1 has not passed its request on to it.
@@ -288,9 +290,9 @@ TEST_F(ReplayTest, ASecondAnswerIsNotThatOfAnotherNode) {
   const std::string second =
       Concat(R"({"src": "c1", "dest": "n2", "body": {"type": "say", "msg_id": 1, "line": ")",
              answer, R"(\n)", answer, R"("}})");
-  const std::string came = R"({"src": "n2", "dest": "c1", "body": {"in_reply_to": 1}})";
-  EXPECT_EQ(Play({kThree, first, second, came, came}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("is not answered")) << replayed_.text;
+  const std::string actual = R"({"src": "n2", "dest": "c1", "body": {"in_reply_to": 1}})";
+  EXPECT_EQ(Play({kThree, first, second, actual, actual}), Verdict::kMismatch);
+  EXPECT_TRUE(Printed("is not answered")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AReportSaysThatMessagesCameInAnotherOrder) {
@@ -300,8 +302,8 @@ TEST_F(ReplayTest, AReportSaysThatMessagesCameInAnotherOrder) {
       R"({"src": "n2", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 2, "msg_id": 1, "echo": 6}})";
   EXPECT_EQ(Play({kThree, kEcho, kOther, kOtherOk, "", kEchoOk}), Verdict::kMismatch);
   EXPECT_TRUE(
-      Told("  order     line 6 expects this message. If either may come first, write "
-           "{\"any_order\": true}"))
+      Printed("  order     line 6 expects this message. If either may come first, write "
+              "{\"any_order\": true}"))
       << replayed_.text;
 }
 
@@ -326,12 +328,12 @@ TEST_F(ReplayTest, TheHarnessAnswersAsAServiceOfMaelstrom) {
             std::string::npos)
       << "the answer has come";
   EXPECT_EQ(Play({R"({"start": ["n1"]})", write, kAsked}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(R"(add this to the `start`: "services": ["seq-kv"])")) << replayed_.text;
+  EXPECT_TRUE(Printed(R"(add this to the `start`: "services": ["seq-kv"])")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AnInputForTheDeadFails) {
   EXPECT_EQ(Play({kThree, R"({"kill": "n1"})", kEcho}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":3: n1 is not running")) << replayed_.text;
+  EXPECT_TRUE(Printed(":3: n1 is not running")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, RawBytesGoAsTheyAre) {
@@ -345,7 +347,7 @@ TEST_F(ReplayTest, RawBytesGoAsTheyAre) {
 TEST_F(ReplayTest, AReportShowsTheNodesStderr) {
   EXPECT_EQ(Play({kThree, R"({"raw": "what is this", "to": "n1"})", kRemindOk}),
             Verdict::kMismatch);
-  EXPECT_TRUE(Told("n1's stderr:\n  | n1: not understood: what is this\n")) << replayed_.text;
+  EXPECT_TRUE(Printed("n1's stderr:\n  | n1: not understood: what is this\n")) << replayed_.text;
   ReplayFile(path_, options_);
   const std::string again = ReplayFile(path_, options_).text;
   EXPECT_EQ(again, replayed_.text) << "it has the stderr of former runs";
@@ -353,12 +355,12 @@ TEST_F(ReplayTest, AReportShowsTheNodesStderr) {
 
 TEST_F(ReplayTest, WhatOtherFormatsAllowIsRefusedWithWhatToDo) {
   EXPECT_EQ(Play({kThree, "# a comment"}), Verdict::kUnreadable);
-  EXPECT_TRUE(Told(path_ + R"(:2: a comment is written {"note": "…"})")) << replayed_.text;
+  EXPECT_TRUE(Printed(path_ + R"(:2: a comment is written {"note": "…"})")) << replayed_.text;
 }
 
 TEST_F(ReplayTest, AnUnreadableTranscriptSaysWhere) {
   EXPECT_EQ(Play({kThree, R"({"advnce_ms": 5})"}), Verdict::kUnreadable);
-  EXPECT_TRUE(Told(path_ + ":2: ")) << replayed_.text;
+  EXPECT_TRUE(Printed(path_ + ":2: ")) << replayed_.text;
   path_ = dir_.path() + "/none.jsonl";
   EXPECT_EQ(ReplayFile(path_, options_).verdict, Verdict::kUnreadable);
 }
@@ -366,11 +368,12 @@ TEST_F(ReplayTest, AnUnreadableTranscriptSaysWhere) {
 TEST_F(ReplayTest, ANodeThatCannotRunSaysSo) {
   options_.play.command = {"/no/such/node"};
   EXPECT_EQ(Play({kThree, kEcho}), Verdict::kCannotRun);
-  EXPECT_TRUE(Told(path_ + ":1: ") && Told("/no/such/node")) << replayed_.text;
-  EXPECT_FALSE(Told("clock")) << "that is no reason: " << replayed_.text;
+  EXPECT_TRUE(Printed(path_ + ":1: ") && Printed("/no/such/node")) << replayed_.text;
+  EXPECT_FALSE(Printed("clock")) << "that is no reason: " << replayed_.text;
   options_.play.command = {"sh", "-c", "echo went wrong >&2; exit 1"};
   EXPECT_EQ(Play({kThree, kEcho}), Verdict::kCannotRun);
-  EXPECT_TRUE(Told("n1 exited with status 1 at init") && Told("went wrong")) << replayed_.text;
+  EXPECT_TRUE(Printed("n1 exited with status 1 at init") && Printed("went wrong"))
+      << replayed_.text;
 }
 
 TEST_F(ReplayTest, TwoReplaysTellTheSame) {

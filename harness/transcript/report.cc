@@ -60,9 +60,9 @@ std::string WhyNotJson(const absl::Status& error) {
                 "): a node may print only messages, and logs on stderr");
 }
 
-// Returns how a node has ended if `came` says that it has, and otherwise "".
-std::string HowItEnded(const Json& came) {
-  const Json* const exit = came.Find("exit");
+// Returns how a node has ended if `actual` says that it has, and otherwise "".
+std::string HowItEnded(const Json& actual) {
+  const Json* const exit = actual.Find("exit");
   if (exit == nullptr) return "";
   const auto number = [exit](std::string_view name) {
     const Json* const value = exit->Find(name);
@@ -111,7 +111,7 @@ class Reporter {
         return AtEnd() ? "an unexpected message came at the end"
                        : "an unexpected message came before this line";
       case Mismatch::Kind::kCannot:
-        return OneLine(mismatch_.came);
+        return OneLine(mismatch_.actual);
       case Mismatch::Kind::kForbidden:
         return "a message came that must never come";
       case Mismatch::Kind::kUnanswered:
@@ -197,27 +197,27 @@ class Reporter {
   }
 
   void Actual() {
-    Line("  actual    " + Coloured(options_.colour, "32", Shortened(mismatch_.came)));
-    const absl::StatusOr<Json> came = json::ParseJson(mismatch_.came, json::kNestedLimits);
-    if (!came.ok()) Line("  differs   " + WhyNotJson(came.status()));
+    Line("  actual    " + Coloured(options_.colour, "32", Shortened(mismatch_.actual)));
+    const absl::StatusOr<Json> actual = json::ParseJson(mismatch_.actual, json::kNestedLimits);
+    if (!actual.ok()) Line("  differs   " + WhyNotJson(actual.status()));
   }
 
   void Unfinished() {
-    if (mismatch_.came.empty()) return;
-    Line("  actual    " + Coloured(options_.colour, "32", Shortened(mismatch_.came)));
+    if (mismatch_.actual.empty()) return;
+    Line("  actual    " + Coloured(options_.colour, "32", Shortened(mismatch_.actual)));
     Line("  differs   this has no newline yet: every message must end with one");
   }
 
   // Messages that race are easily written down in the order in which they came once.
   void AnotherOrder() {
-    const absl::StatusOr<Json> came = json::ParseJson(mismatch_.came, json::kNestedLimits);
-    if (!came.ok()) return;
+    const absl::StatusOr<Json> actual = json::ParseJson(mismatch_.actual, json::kNestedLimits);
+    if (!actual.ok()) return;
     for (size_t i = mismatch_.line + 1; i < script_.lines.size(); ++i) {
       const ScriptLine& line = script_.lines[i];
       if (std::holds_alternative<Silent>(line.step)) continue;
       const auto* const expected = std::get_if<Expected>(&line.step);
       if (expected == nullptr) return;
-      if (!SameOccasion(expected->json, *came)) continue;
+      if (!SameExchange(expected->json, *actual)) continue;
       return Line(Concat("  order     line ", line.number, " expects this message. If either may ",
                          "come first, write {\"any_order\": true} above these lines"));
     }
@@ -225,15 +225,15 @@ class Reporter {
 
   Difference Compare() const {
     const Json expected = WithValues(std::get<Expected>(TheLine().step).json, mismatch_.captures);
-    absl::StatusOr<Json> came = json::ParseJson(mismatch_.came, json::kNestedLimits);
-    if (came.ok()) {
-      const std::string end = expected.Find("exit") == nullptr ? HowItEnded(*came) : "";
-      if (!end.empty()) return {{TheLine().text, {}}, {mismatch_.came, {}}, {end}};
-      Difference difference = DiffJson(expected, *came);
+    absl::StatusOr<Json> actual = json::ParseJson(mismatch_.actual, json::kNestedLimits);
+    if (actual.ok()) {
+      const std::string end = expected.Find("exit") == nullptr ? HowItEnded(*actual) : "";
+      if (!end.empty()) return {{TheLine().text, {}}, {mismatch_.actual, {}}, {end}};
+      Difference difference = DiffJson(expected, *actual);
       if (!difference.fields.empty()) return difference;
     }
-    Difference difference = DiffBytes(ExpectedText(TheLine()), mismatch_.came);
-    if (!came.ok()) difference.fields = {WhyNotJson(came.status())};
+    Difference difference = DiffBytes(ExpectedText(TheLine()), mismatch_.actual);
+    if (!actual.ok()) difference.fields = {WhyNotJson(actual.status())};
     return difference;
   }
 

@@ -50,7 +50,7 @@ TEST_F(SavedTranscriptTest, EveryFormGivesTheSameResult) {
   }
   for (const SavedForm& form : WideForms(right)) {
     EXPECT_EQ(Replay(form.bytes), Verdict::kUnreadable) << form.name;
-    EXPECT_TRUE(Told(":1: the text is " + form.name.substr(0, 6))) << replayed_.text;
+    EXPECT_TRUE(Printed(":1: the text is " + form.name.substr(0, 6))) << replayed_.text;
   }
   const std::string wrong = Concat(kThree, "\n", kEcho, "\n", kOtherEchoOk, "\n");
   Replay(wrong);
@@ -112,7 +112,7 @@ TEST_F(SavedTranscriptTest, AReportShowsControlCharactersAsText) {
   EXPECT_EQ(ManyLines(replayed_.text), replayed_.text);
   options_.play.command = {"/bin/sh", "-c", R"(printf 'panic \033]0;\007\377' >&2; exit 1)"};
   EXPECT_EQ(Play({kThree, kEcho, kEchoOk}), Verdict::kCannotRun);
-  EXPECT_TRUE(Told(R"(panic \x1b]0;\x07\xff)")) << replayed_.text;
+  EXPECT_TRUE(Printed(R"(panic \x1b]0;\x07\xff)")) << replayed_.text;
 }
 
 }  // namespace

@@ -34,8 +34,8 @@ bool NoteContains(const std::string& file, const std::string& text) {
     const absl::StatusOr<json::Json> json = json::ParseJson(line);
     const json::Json* note = json.ok() ? json->Find("note") : nullptr;
     if (note == nullptr) continue;
-    const std::string said = note->is_string() ? note->string_value() : note->Spaced();
-    if (LowerCase(said).find(wanted) != std::string::npos) return true;
+    const std::string output = note->is_string() ? note->string_value() : note->Spaced();
+    if (LowerCase(output).find(wanted) != std::string::npos) return true;
   }
   return false;
 }

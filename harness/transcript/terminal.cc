@@ -43,7 +43,7 @@ char ReadKey() {
   return got != 1 || key == kCtrlC || key == kCtrlD ? 'q' : key;
 }
 
-void Complain(std::string_view command, std::string_view what) {
+void ReportError(std::string_view command, std::string_view what) {
   Progress::Hide();
   std::fprintf(stderr, "%s\n",
                OneLine(Concat(NameOf(Program::kHarness), " ", command, ": ", what)).c_str());

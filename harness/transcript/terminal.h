@@ -18,7 +18,7 @@ size_t TerminalColumns();
 char ReadKey();
 
 // Prints "harness COMMAND: what" on stderr. `what` may be any text.
-void Complain(std::string_view command, std::string_view what);
+void ReportError(std::string_view command, std::string_view what);
 // Prints lines of JSON on stdout: byte for byte, unless that is a terminal.
 void PrintJsonLines(std::string_view text);
 

@@ -189,7 +189,7 @@ int Commands::RunCheck(storage::FileSystem* files) const {
     if (!tokens_.empty()) members.emplace_back("honoured", json::Json::Bool(honoured));
     if (!honoured) {
       members.emplace_back("reason",
-                           json::Json::String(std::string(protocol::WordOf(verdict).name)));
+                           json::Json::String(std::string(protocol::LabelOf(verdict).name)));
     }
     text = json::Json::Object(std::move(members)).Spaced();
   }

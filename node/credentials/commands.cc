@@ -15,7 +15,7 @@ namespace {
 // Returns what is wrong with the path of something that is to be created.
 std::string ProblemWithPath(const std::string& path) {
   if (path.empty()) return "is empty";
-  const PathDoubt doubt = DoubtAbout(path);
+  const PathWarning doubt = WarningAbout(path);
   return doubt.refused ? doubt.text : "";
 }
 

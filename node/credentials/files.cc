@@ -34,7 +34,7 @@ namespace fs = std::filesystem;
 
 constexpr std::array<std::string_view, 3> kRoles = {"read", "write", "admin"};
 // A common name has 64 bytes, and "-client" is appended.
-constexpr size_t kLongestNodeName = 57;
+constexpr size_t kMaxNodeName = 57;
 
 absl::Status SystemFailure(int error, std::string_view what) {
   return absl::UnavailableError(Concat(what, ": ", std::generic_category().message(error)));
@@ -126,8 +126,8 @@ absl::StatusOr<std::vector<Wanted>> Plan(const std::vector<std::string>& nodes) 
   std::set<std::string> named;
   for (const std::string& node : nodes) {
     const std::string id = node.substr(0, node.find('='));
-    if (!ConsistsOf(id, "._-") || id.size() > kLongestNodeName) {
-      return Refusal(id, Concat("cannot name a node's files: use up to ", kLongestNodeName,
+    if (!ConsistsOf(id, "._-") || id.size() > kMaxNodeName) {
+      return Refusal(id, Concat("cannot name a node's files: use up to ", kMaxNodeName,
                                 " letters, digits, dots, dashes and underscores"));
     }
     if (id.ends_with("-client") || id == "peer-ca" || id == "client-ca" ||

@@ -21,7 +21,7 @@ LogWorker::LogWorker(storage::LogStore* log, const storage::Lock* lock, uint64_t
     : log_(log), lock_(lock), enough_room_(enough_room), inbox_(inbox), looked_at_(Clock::now()) {
   // If the current segment is almost full at the start, that does not mean that the disk is full.
   while (more_room_ && log_->room() < enough_room_ && Do({})) continue;
-  TellRoom();
+  ReportRoom();
   if (runs == Runs::kInThread) thread_ = std::thread([this] { Run(); });
 }
 
@@ -134,7 +134,7 @@ bool LogWorker::WriteHint() {
   absl::Status done = CheckLock();
   if (done.ok()) done = log_->WriteHint();
   if (!done.ok()) return Fail(std::move(done));
-  TellRoom();
+  ReportRoom();
   return true;
 }
 
@@ -162,7 +162,7 @@ bool LogWorker::Do(const Work& work) {
     const absl::StatusOr<bool> more = log_->MakeRoom();
     done = more.status();
     more_room_ = more.ok() && *more;
-    TellRoom();
+    ReportRoom();
   }
   return done.ok() || Fail(std::move(done));
 }
@@ -183,11 +183,11 @@ std::optional<server::Room> LogWorker::NewRoom() {
   const uint64_t room = log_->room();
   if (room == storage::kUnlimitedRoom) return std::nullopt;
   const server::Room now{sequence_, room, log_->full(), log_->scarce()};
-  if (now == told_room_) return std::nullopt;
-  return told_room_ = now;
+  if (now == reported_room_) return std::nullopt;
+  return reported_room_ = now;
 }
 
-void LogWorker::TellRoom() {
+void LogWorker::ReportRoom() {
   if (const std::optional<server::Room> room = NewRoom()) inbox_->PostRoom(*room);
 }
 

@@ -75,7 +75,7 @@ class LogWorker {
   absl::Status Sync(const Work& work);
   // Returns the room if the inbox does not know it yet.
   std::optional<server::Room> NewRoom();
-  void TellRoom();
+  void ReportRoom();
 
   storage::LogStore* const log_;
   const storage::Lock* const lock_;
@@ -84,7 +84,7 @@ class LogWorker {
 
   // Used by the worker's thread only.
   uint64_t sequence_ = 0;  // of the last sync
-  std::optional<server::Room> told_room_;
+  std::optional<server::Room> reported_room_;
   Index dropped_;
   bool more_room_ = true;  // MakeRoom has more to do
   bool failed_ = false;

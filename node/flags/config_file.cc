@@ -45,12 +45,12 @@ std::string UnwrapBytes(std::string_view text) {
 
 // Adds the likely cause if the line was pasted: nobody sees it.
 std::string AboutLine(std::string_view text, size_t number, std::string_view what) {
-  std::string said = Concat("line ", number, ": ", OneLine(what, 500));
+  std::string output = Concat("line ", number, ": ", OneLine(what, 500));
   for (const TextLine& line : TextLines(text)) {
     const std::string_view pasted = line.number == number ? PastedCharacterIn(line.text) : "";
-    if (!pasted.empty()) ConcatTo(&said, " (the line has ", pasted, ")");
+    if (!pasted.empty()) ConcatTo(&output, " (the line has ", pasted, ")");
   }
-  return said;
+  return output;
 }
 
 // `text` begins with a quote. Returns 0 if the string has no end.

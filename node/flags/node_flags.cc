@@ -34,7 +34,7 @@ std::string CheckClusterId(const std::string& text) {
 bool Forces(const NodeFlags& flags) { return flags.forces != nullptr && flags.forces->count() > 0; }
 
 CLI::Validator RangeOf(Limit limit) {
-  return CLI::Range(kLeastLimits.Of(limit), kMostLimits.Of(limit));
+  return CLI::Range(kMinLimits.Of(limit), kMaxLimits.Of(limit));
 }
 
 // An option with one of several words. A transformer would replace the word with its number, and
@@ -192,7 +192,7 @@ void DescribeLog(CLI::App* app, NodeFlags* flags) {
                                                         {"warning", logging::Level::kWarning},
                                                         {"error", logging::Level::kError}};
   AddChoice(
-      app, "--log-level", &flags->log.least, levels,
+      app, "--log-level", &flags->log.min_level, levels,
       "the lowest level that is logged on stderr: debug, info, warning or error (default info)")
       ->type_name("LEVEL");
   const std::map<std::string, logging::Format> formats = {{"text", logging::Format::kText},
@@ -266,10 +266,10 @@ host::StartOptions StartOptionsOf(const NodeFlags& flags) {
   host::StartOptions options;
   options.directory = flags.data_dir;
   // No record may be larger than half a segment, and a record may contain a whole line.
-  const uint64_t least = std::max(flags.segment_bytes, storage::LeastSegmentBytes(LimitsOf(flags)));
+  const uint64_t min = std::max(flags.segment_bytes, storage::MinSegmentBytes(LimitsOf(flags)));
   // Segments consist of whole blocks, and all of that counts for the cluster's longest line.
   options.storage.segment_bytes =
-      (least + storage::kBlockBytes - 1) / storage::kBlockBytes * storage::kBlockBytes;
+      (min + storage::kBlockBytes - 1) / storage::kBlockBytes * storage::kBlockBytes;
   if (!flags.snapshot_log_bytes) {
     // A recording begins with the snapshot and the whole log, or is given up if they do not fit.
     const uint64_t recorded = flags.recording.path.empty() ? 0 : flags.recording.max_bytes;

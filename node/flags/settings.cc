@@ -183,7 +183,7 @@ void Settings::ParseInOurWords(std::vector<std::string> arguments) {
 // The node's log does not exist yet, and never will if the options are wrong.
 void Settings::LogWarnings() const {
   const logging::Options options = log_ != nullptr ? *log_ : logging::Options();
-  if (options.least > logging::Level::kWarning) return;
+  if (options.min_level > logging::Level::kWarning) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   for (const std::string& warning : warnings_) {
     const std::string line = logging::Line(options.format, now / std::chrono::milliseconds(1), "",

@@ -87,7 +87,7 @@ TEST_F(SettingsTest, ShowTheWordsThatWereGiven) {
   DescribeLog(&app, &flags);
   Settings settings(&app);
   settings.Parse({"--log-level=Warning", "--log-format=json"});
-  EXPECT_EQ(flags.log.least, logging::Level::kWarning);
+  EXPECT_EQ(flags.log.min_level, logging::Level::kWarning);
   EXPECT_EQ(flags.log.format, logging::Format::kJson);
   EXPECT_EQ(settings.Text(),
             "log-level = \"warning\"  # the command line\n"

@@ -21,8 +21,8 @@ absl::Status EndsWith(ExitStatus exit_status, absl::Status why) {
 
 ExitStatus ExitStatusOf(const absl::Status& why) {
   TM_ASSERT(!why.ok());
-  const auto said = why.GetPayload(kExitStatus);
-  return said ? static_cast<ExitStatus>((*said)[0]) : kExitStorage;
+  const auto output = why.GetPayload(kExitStatus);
+  return output ? static_cast<ExitStatus>((*output)[0]) : kExitStorage;
 }
 
 }  // namespace tidemark::host

@@ -217,7 +217,7 @@ void LocalNode::BeginAfterRollback(Time now) {
   TM_ASSERT(!host_->holds() && server().raft().lost_entry());
   const server::RolledBack mark{*server().raft().lost_entry()};
   CloseStorage();
-  BeginAnew(start_->OpenAnew(mark), now);
+  ResetIncarnation(start_->OpenAnew(mark), now);
 }
 
 // The directory of a node that was removed while it was down does not say so at the start. The node
@@ -231,7 +231,7 @@ bool LocalNode::JoinsWithoutItsData() const {
 
 void LocalNode::BeginAfterRemoval(Time now) {
   CloseStorage();
-  BeginAnew(start_->Open(), now);
+  ResetIncarnation(start_->Open(), now);
 }
 
 // No log has had any of the open requests, so the next server can take them as new ones.
@@ -244,7 +244,7 @@ void LocalNode::BeginAsFounder(Time now) {
   AppendHex(ConfigurationIn(*first)->configuration.cluster.value(), 8, &text);
   front_end_->Log(logging::Level::kInfo, Concat(text, " from ", restored()->description));
   workers_.reset();
-  BeginAnew(start_->OpenAsFounder(*first, &storage_), now);
+  ResetIncarnation(start_->OpenAsFounder(*first, &storage_), now);
   Step(now, absl::MakeSpan(requests));
 }
 
@@ -267,7 +267,7 @@ void LocalNode::CloseStorage() {
   storage_ = {};
 }
 
-void LocalNode::BeginAnew(absl::StatusOr<storage::NodeStorage> opened, Time now) {
+void LocalNode::ResetIncarnation(absl::StatusOr<storage::NodeStorage> opened, Time now) {
   TM_ASSERT(workers_ == nullptr);
   status_ = opened.status();
   if (!status_.ok()) return;

@@ -34,7 +34,7 @@ class FrontEnd {
   virtual ~FrontEnd() = default;
 
   // For the operator: what happened to the node, and lines about its directory.
-  virtual void Tell(const server::Event& event) = 0;
+  virtual void Emit(const server::Event& event) = 0;
   virtual void Log(logging::Level level, std::string text) = 0;
   virtual void Send(server::PeerMessage message) = 0;
   virtual void SendReply(protocol::Reply&& reply) = 0;
@@ -100,13 +100,13 @@ class LocalNode final : private Ports {
   void RemoveRestored();
   void CloseStorage();
   // Goes on as another incarnation with the storage that was opened, or sets status().
-  void BeginAnew(absl::StatusOr<storage::NodeStorage> opened, Time now);
+  void ResetIncarnation(absl::StatusOr<storage::NodeStorage> opened, Time now);
   void BeginRecording(const server::StartParameters& parameters, Time now);
   // Once nothing more can be recorded: says so, and goes on without a recording.
   void CheckRecording();
 
-  void Tell(const server::Event& event) override {
-    if (!founding_) front_end_->Tell(event);
+  void Emit(const server::Event& event) override {
+    if (!founding_) front_end_->Emit(event);
   }
   void Submit(server::Output* out) override {
     if (!founding_) workers_->Submit(out);

@@ -29,7 +29,7 @@ using ::testing::HasSubstr;
 // Starts nodes on a disk in memory, and is their front end.
 class LocalNodeTest : public ::testing::Test, public FrontEnd {
  protected:
-  void Tell(const server::Event& /*event*/) override {}
+  void Emit(const server::Event& /*event*/) override {}
   void Log(logging::Level /*level*/, std::string text) override { log_ += text + '\n'; }
   void Send(server::PeerMessage message) override { sent_.push_back(std::move(message)); }
   void SendReply(protocol::Reply&& reply) override {

@@ -15,7 +15,7 @@ namespace {
 
 // So many promises may wait for the same records. A leader asks a silent follower some thirty times
 // a second, so these are those of the last half minute.
-constexpr size_t kMostHeld = 1'000;
+constexpr size_t kMaxHeld = 1'000;
 
 // A slice of giving back memory takes about a third of this, and requests have the rest.
 constexpr Duration kBetweenTidying = Duration::Millis(1);
@@ -35,21 +35,21 @@ void NodeHost::Step(Time now, absl::Span<server::Input> inputs) {
     if (!ports_->open() || (settled.empty() && !unfinished)) break;
     unfinished = StepOnce(now, absl::MakeSpan(settled));
   }
-  if (server_.machine().untidy()) Tidy(now);
+  if (server_.machine().untidy()) Defragment(now);
 }
 
 // This is no part of a step, so outputs and recordings do not depend on how memory is laid out.
-void NodeHost::Tidy(Time now) {
-  if (now >= tidy_at_) {
-    server_.Tidy();
+void NodeHost::Defragment(Time now) {
+  if (now >= defragment_at_) {
+    server_.Defragment();
     if (!server_.machine().untidy()) return;
-    tidy_at_ = now + kBetweenTidying;
+    defragment_at_ = now + kBetweenTidying;
   }
-  deadline_ = std::min(deadline_, tidy_at_);
+  deadline_ = std::min(deadline_, defragment_at_);
 }
 
 bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {
-  SendPromises(inputs);
+  SendDurableMessages(inputs);
   ports_->BeforeStep(inputs);
   server::Output& out = server_.Step(now, inputs);
   ports_->AfterStep(out);
@@ -59,7 +59,7 @@ bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {
 }
 
 // Sends the promises first, because the messages of the next step may depend on them.
-void NodeHost::SendPromises(absl::Span<const server::Input> inputs) {
+void NodeHost::SendDurableMessages(absl::Span<const server::Input> inputs) {
   for (const server::Input& input : inputs) {
     const auto* done = std::get_if<server::Persisted>(&input);
     if (done == nullptr) continue;
@@ -77,7 +77,7 @@ void NodeHost::CarryOut(server::Output* out) {
   TM_ASSERT(held_.empty() || held_.back().sequence <= sequence_);
   const uint64_t sequence = sequence_ = out->sequence;
   deadline_ = out->deadline;
-  for (const server::Event& event : out->events) ports_->Tell(event);
+  for (const server::Event& event : out->events) ports_->Emit(event);
   if (out->rolled_back) {
     if (!rolled_back_at_) rolled_back_at_ = sequence;
     held_.clear();  // what was not sent was not promised
@@ -95,14 +95,14 @@ void NodeHost::CarryOut(server::Output* out) {
 // A disk may hang for days, and its node still answers each heartbeat. Without a limit these
 // answers would fill the memory. The oldest ones can go, as any message may be lost: nobody waits
 // for them any more, and each later acknowledgement covers the same entries.
-void NodeHost::Hold(uint64_t sequence, std::vector<server::PeerMessage>* promises) {
+void NodeHost::Hold(uint64_t sequence, std::vector<server::PeerMessage>* durable_messages) {
   TM_ASSERT(!rolled_back());
   if (held_.empty() || held_.back().sequence != sequence) held_.push_back({sequence, {}});
   std::vector<server::PeerMessage>& messages = held_.back().messages;
-  if (messages.size() >= kMostHeld) {
-    messages.erase(messages.begin(), messages.begin() + kMostHeld / 2);
+  if (messages.size() >= kMaxHeld) {
+    messages.erase(messages.begin(), messages.begin() + kMaxHeld / 2);
   }
-  std::move(promises->begin(), promises->end(), std::back_inserter(messages));
+  std::move(durable_messages->begin(), durable_messages->end(), std::back_inserter(messages));
 }
 
 void NodeHost::Send(std::vector<server::PeerMessage>* messages) {

@@ -24,7 +24,7 @@ class Ports {
   virtual ~Ports() = default;
 
   // For the operator.
-  virtual void Tell(const server::Event& event) = 0;
+  virtual void Emit(const server::Event& event) = 0;
   // Takes from `out` what concerns the disk: the records, all work on snapshots, log_first and
   // committed. The disk's answers come back as inputs, from Settled or in a later Step.
   virtual void Submit(server::Output* out) = 0;
@@ -76,10 +76,10 @@ class NodeHost {
 
   // Returns whether the node has more to answer.
   bool StepOnce(Time now, absl::Span<server::Input> inputs);
-  void Tidy(Time now);
-  void SendPromises(absl::Span<const server::Input> inputs);
+  void Defragment(Time now);
+  void SendDurableMessages(absl::Span<const server::Input> inputs);
   void CarryOut(server::Output* out);
-  void Hold(uint64_t sequence, std::vector<server::PeerMessage>* promises);
+  void Hold(uint64_t sequence, std::vector<server::PeerMessage>* durable_messages);
   void Send(std::vector<server::PeerMessage>* messages);
 
   Ports* const ports_;
@@ -89,7 +89,7 @@ class NodeHost {
   uint64_t persisted_ = 0;  // all steps up to this one are on disk
   std::optional<uint64_t> rolled_back_at_;
   Time deadline_ = Time::Never();
-  Time tidy_at_;  // not before
+  Time defragment_at_;  // not before
 };
 
 }  // namespace tidemark::host

@@ -39,7 +39,7 @@ class NodeHostTest : public ::testing::Test, public Ports {
     host_->Step(Time(), {});
   }
 
-  void Tell(const server::Event& /*event*/) override {}
+  void Emit(const server::Event& /*event*/) override {}
   void Submit(server::Output* out) override {
     if (!out->records.empty()) submitted_ = out->sequence;
   }
@@ -77,7 +77,7 @@ class NodeHostTest : public ::testing::Test, public Ports {
   uint64_t last_round_ = 0;
 };
 
-TEST_F(NodeHostTest, PromisesLeaveWhenTheirRecordsAreOnDisk) {
+TEST_F(NodeHostTest, DurableMessagesLeaveWhenTheirRecordsAreOnDisk) {
   std::vector<uint64_t> sequences;
   for (const uint64_t index : {2, 3, 4}) {
     Append(index);
@@ -93,7 +93,7 @@ TEST_F(NodeHostTest, PromisesLeaveWhenTheirRecordsAreOnDisk) {
 }
 
 // A leader sends heartbeats for as long as the disk of its follower hangs.
-TEST_F(NodeHostTest, FewPromisesWaitForADiskThatHangsForLong) {
+TEST_F(NodeHostTest, FewDurableMessagesWaitForADiskThatHangsForLong) {
   Append(2);
   for (uint64_t round = 3; round < 10'000; ++round) {
     Hear(raft::AppendEntries{
@@ -105,7 +105,7 @@ TEST_F(NodeHostTest, FewPromisesWaitForADiskThatHangsForLong) {
   EXPECT_LE(Acknowledged().size(), 1'000);
 }
 
-TEST_F(NodeHostTest, NoPromiseLeavesAfterARollback) {
+TEST_F(NodeHostTest, NoDurableMessageLeavesAfterARollback) {
   Append(2);
   Hear(raft::Rollback{kTerm, 3, {kTerm, Index(9)}, raft::BootId(2)});
   EXPECT_TRUE(host_->rolled_back());

@@ -246,13 +246,13 @@ std::string NodeStart::QuarantineNotice(Index since) const {
 }
 
 absl::Status NodeStart::CannotStart(const absl::Status& why) const {
-  absl::Status told(why.code(),
-                    Concat(owner_.node_id, " cannot start: ",
-                           std::string_view(why.message().data(), why.message().size())));
-  why.ForEachPayload([&told](absl::string_view type, const absl::Cord& payload) {
-    told.SetPayload(type, payload);
+  absl::Status reported(why.code(),
+                        Concat(owner_.node_id, " cannot start: ",
+                               std::string_view(why.message().data(), why.message().size())));
+  why.ForEachPayload([&reported](absl::string_view type, const absl::Cord& payload) {
+    reported.SetPayload(type, payload);
   });
-  return told;
+  return reported;
 }
 
 server::StartParameters NodeStart::DrawParameters(Incarnation incarnation) {

@@ -17,7 +17,7 @@ namespace {
 
 void PrintJson(std::string_view line) { std::puts(OneLineOfJson(line).c_str()); }
 
-void Complain(std::string_view line) {
+void ReportError(std::string_view line) {
   std::fprintf(stderr, "%s error: %s\n", NodePrefix().c_str(), OneLine(line).c_str());
 }
 
@@ -29,7 +29,7 @@ Verdict Check(storage::FileSystem* file_system, const std::string& directory) {
   const CheckResult result = CheckNode(file_system, directory);
   if (!result.summary.empty()) std::puts(OneLine(result.summary).c_str());
   for (const std::string& note : result.notes) Warn(note);
-  for (const std::string& problem : result.problems) Complain(problem);
+  for (const std::string& problem : result.problems) ReportError(problem);
   return result.verdict;
 }
 
@@ -62,7 +62,7 @@ std::optional<int> Commands::Run(storage::FileSystem* file_system) const {
   if (!check_->parsed() && !dump_->parsed()) return std::nullopt;
   absl::StatusOr<FoundDirectories> directories = NodeDirectories(*file_system, dir_);
   if (!directories.ok()) {
-    Complain(std::string(directories.status().message()));
+    ReportError(std::string(directories.status().message()));
     return kExitDamaged;
   }
   bool damaged = false;

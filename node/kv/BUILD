@@ -167,7 +167,7 @@ bundled_library(
 )
 
 cc_library(
-    name = "twin",
+    name = "reference_model",
     testonly = True,
     srcs = ["testing/reference_model.cc"],
     hdrs = ["testing/reference_model.h"],
@@ -182,7 +182,7 @@ cc_library(
 )
 
 cc_library(
-    name = "drawer",
+    name = "command_generator",
     testonly = True,
     srcs = ["testing/command_generator.cc"],
     hdrs = ["testing/command_generator.h"],
@@ -228,14 +228,14 @@ bundled_tests(
     deps = [
         ":command",
         ":command_bytes",
+        ":command_generator",
         ":data",
-        ":drawer",
         ":hash",
         ":history",
         ":kv",
         ":outcomes",
+        ":reference_model",
         ":store",
-        ":twin",
         ":txn_ops",
         ":writers",
         "//common/base",

@@ -9,35 +9,35 @@ using protocol::Scan;
 
 namespace {
 
-constexpr size_t kLeastGaps = size_t{2} << 20;
+constexpr size_t kMinGaps = size_t{2} << 20;
 // A slice of a move takes about as long as copying so many bytes, and an item as so many more.
 constexpr size_t kBytesPerMove = size_t{1} << 20;
 constexpr size_t kWorkOfItem = 2'048;
 
 }  // namespace
 
-std::array<const Region*, 2> Storeroom::RegionsFor(const Scan& scan) const {
+std::array<const Region*, 2> Arena::RegionsFor(const Scan& scan) const {
   if (scan.reverse) return {region_.get(), next_.get()};
   return {next_.get(), region_.get()};
 }
 
-std::vector<const Item*> Storeroom::Select(const Scan& scan, size_t most) const {
+std::vector<const Item*> Arena::Select(const Scan& scan, size_t max) const {
   std::vector<const Item*> items;
   for (const Region* region : RegionsFor(scan)) {
-    if (region != nullptr) region->ordered->Select(scan, most, &items);
+    if (region != nullptr) region->ordered->Select(scan, max, &items);
   }
   return items;
 }
 
-KeyCount Storeroom::Count(const Scan& scan, size_t most) const {
+KeyCount Arena::Count(const Scan& scan, size_t max) const {
   KeyCount counted;
   for (const Region* region : RegionsFor(scan)) {
-    if (region != nullptr) region->ordered->Count(scan, most, &counted);
+    if (region != nullptr) region->ordered->Count(scan, max, &counted);
   }
   return counted;
 }
 
-const Item* Storeroom::After(ExpiryQueue queue, const Item* passed) const {
+const Item* Arena::After(ExpiryQueue queue, const Item* passed) const {
   const Item* first = nullptr;
   for (const Region* region : {region_.get(), next_.get()}) {
     if (region == nullptr || !region->deadlines) continue;
@@ -49,15 +49,15 @@ const Item* Storeroom::After(ExpiryQueue queue, const Item* passed) const {
 
 // The gaps pay for the move, so a deletion costs a few moved items on average. And both regions
 // together must not be much larger than one has been: who deletes keys may be short of memory.
-bool Storeroom::WantsToMove() const {
+bool Arena::WantsToMove() const {
   if (next_ != nullptr) return true;
   const size_t held = region_->items.held();
   const size_t used = region_->items.used();
-  const size_t most_held = std::max(held, most_held_);
-  return held - used >= std::max(kLeastGaps, used / 4) && held + used <= most_held + most_held / 2;
+  const size_t max_held = std::max(held, max_held_);
+  return held - used >= std::max(kMinGaps, used / 4) && held + used <= max_held + max_held / 2;
 }
 
-void Storeroom::MoveSome(absl::FunctionRef<Item**(const Item&)> place_of) {
+void Arena::MoveSome(absl::FunctionRef<Item**(const Item&)> place_of) {
   ++moves_;
   if (next_ == nullptr) next_ = std::make_unique<Region>(/*is_ordered=*/true);
   for (size_t work = 0; Item* item = region_->ordered->First();) {
@@ -73,7 +73,7 @@ void Storeroom::MoveSome(absl::FunctionRef<Item**(const Item&)> place_of) {
     next_->ordered->Add(item);
     if (item->expires()) next_->Expiring().Add(*item);
   }
-  most_held_ = std::max(most_held_, region_->items.held());
+  max_held_ = std::max(max_held_, region_->items.held());
   region_ = std::move(next_);
   std::string().swap(boundary_);
 }

@@ -28,16 +28,16 @@ struct Region {
   }
   Deadlines& Expiring() { return deadlines ? *deadlines : deadlines.emplace(&nodes); }
 
-  Blocks items;
-  Blocks nodes;  // of the indexes, which are searched faster if they lie close together
+  BlockPool items;
+  BlockPool nodes;  // of the indexes, which are searched faster if they lie close together
   std::optional<OrderedKeys> ordered;
   std::optional<Deadlines> deadlines;  // made when needed
 };
 
-class Storeroom {
+class Arena {
  public:
   // That of a fork has no order of keys, and never moves.
-  explicit Storeroom(bool is_ordered) : region_(std::make_unique<Region>(is_ordered)) {}
+  explicit Arena(bool is_ordered) : region_(std::make_unique<Region>(is_ordered)) {}
 
   // Where the item with this key is, or belongs.
   Region& Of(std::string_view key) {
@@ -47,8 +47,8 @@ class Storeroom {
   // These work as in OrderedKeys and Deadlines, for all regions.
   void BeginLoad() { region_->ordered->BeginLoad(); }
   void EndLoad() { region_->ordered->EndLoad(); }
-  std::vector<const Item*> Select(const protocol::Scan& scan, size_t most) const;
-  KeyCount Count(const protocol::Scan& scan, size_t most) const;
+  std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
+  KeyCount Count(const protocol::Scan& scan, size_t max) const;
   const Item* After(ExpiryQueue queue, const Item* passed) const;
 
   // Whether a move has begun, or is worth its cost.
@@ -68,7 +68,7 @@ class Storeroom {
   std::unique_ptr<Region> region_;
   std::unique_ptr<Region> next_;  // during a move: has all keys before `boundary_`
   std::string boundary_;
-  size_t most_held_ = 0;  // by the items of any earlier region
+  size_t max_held_ = 0;  // by the items of any earlier region
   uint64_t moves_ = 0;
 };
 

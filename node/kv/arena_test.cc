@@ -50,9 +50,9 @@ class MovingItems : public testing::Test {
     }
   }
   // Returns the number of slices.
-  size_t TidyUp() {
+  size_t DefragmentAll() {
     size_t slices = 0;
-    for (; data_.untidy(); ++slices) data_.Tidy();
+    for (; data_.untidy(); ++slices) data_.Defragment();
     return slices;
   }
 
@@ -80,11 +80,11 @@ class MovingItems : public testing::Test {
     ASSERT_EQ(items.size(), keys.size());
     for (size_t i = 0; i < keys.size(); ++i) ASSERT_EQ(items[i]->key(), keys[i]);
     // One of these pages ends where the moved items do.
-    for (size_t most = 1; most <= keys.size(); ++most) {
-      const KeyCount counted = data_.CountKeys(scan, most);
-      ASSERT_EQ(counted.count, most);
-      ASSERT_EQ(counted.last, items[most - 1]);
-      ASSERT_EQ(counted.more, most < keys.size());
+    for (size_t max = 1; max <= keys.size(); ++max) {
+      const KeyCount counted = data_.CountKeys(scan, max);
+      ASSERT_EQ(counted.count, max);
+      ASSERT_EQ(counted.last, items[max - 1]);
+      ASSERT_EQ(counted.more, max < keys.size());
     }
     ASSERT_EQ(data_.Select(scan, keys.size() / 2).size(), keys.size() / 2);
   }
@@ -117,7 +117,7 @@ TEST_F(MovingItems, GiveBackTheMemoryBetweenThemInSlices) {
   EXPECT_FALSE(data_.untidy());
   const size_t chunks = data_.chunks();
   KeepEveryTenth();
-  EXPECT_GT(TidyUp(), 3u);
+  EXPECT_GT(DefragmentAll(), 3u);
   EXPECT_LE(data_.chunks(), chunks / 6);
   ExpectAsTheModel();
 }
@@ -127,9 +127,9 @@ TEST_F(MovingItems, WaitUntilBothRegionsTogetherAreSmallEnough) {
   for (size_t number = 0; number < kKeys; number += 3) Erase(number);
   EXPECT_FALSE(data_.untidy());
   for (size_t number = 1; number < kKeys; number += 3) Erase(number);
-  EXPECT_GT(TidyUp(), 0u);
+  EXPECT_GT(DefragmentAll(), 0u);
   for (size_t number = 2; number < kKeys; number += 9) Erase(number);
-  EXPECT_GT(TidyUp(), 0u) << "the node has had room for that before";
+  EXPECT_GT(DefragmentAll(), 0u) << "the node has had room for that before";
 }
 
 TEST_F(MovingItems, AreFoundAndChangedMeanwhile) {
@@ -138,7 +138,7 @@ TEST_F(MovingItems, AreFoundAndChangedMeanwhile) {
   KeepEveryTenth();
   ASSERT_TRUE(data_.untidy());
   while (data_.untidy()) {
-    data_.Tidy();
+    data_.Defragment();
     for (int i = 0; i < 200; ++i) {
       Put(random_.Next() % kKeys / 5 * 5, random_.Next() % 400);
       Erase(random_.Next() % kKeys / 5 * 5);
@@ -150,13 +150,13 @@ TEST_F(MovingItems, AreFoundAndChangedMeanwhile) {
 TEST_F(MovingItems, StayWhereTheyAreForACopy) {
   Fill();
   KeepEveryTenth();
-  data_.Tidy();
+  data_.Defragment();
   const std::map<std::string, Stored> copied = model_;
   data_.BeginCopy();
   EXPECT_FALSE(data_.untidy());
   size_t parts_seen = 0;
   for (bool all = false; !all;) {
-    data_.Tidy();
+    data_.Defragment();
     for (int i = 0; i < 100; ++i) Put(random_.Next() % kKeys / 10 * 10, 300);
     std::vector<StatePart> parts;
     Slice slice(20'000, &parts);
@@ -169,7 +169,7 @@ TEST_F(MovingItems, StayWhereTheyAreForACopy) {
   }
   data_.EndCopy();
   EXPECT_EQ(parts_seen, copied.size());
-  EXPECT_GT(TidyUp(), 0u);
+  EXPECT_GT(DefragmentAll(), 0u);
   ExpectAsTheModel();
 }
 
@@ -178,7 +178,7 @@ TEST_F(MovingItems, LeaveNothingOfWhatACopyHasKept) {
   data_.BeginCopy();
   for (size_t number = 0; number < kKeys; ++number) Erase(number);
   data_.EndCopy();
-  EXPECT_GT(TidyUp(), 0u);
+  EXPECT_GT(DefragmentAll(), 0u);
   EXPECT_EQ(data_.chunks(), 0u);
 }
 
@@ -191,7 +191,7 @@ TEST_F(MovingItems, DoNotDisturbAFork) {
     ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed)->key(), key);
     fork.Erase(key);
     if (++passed != 100) continue;
-    EXPECT_GT(TidyUp(), 0u);
+    EXPECT_GT(DefragmentAll(), 0u);
     // Something else takes the memory that the items had.
     const std::vector<std::string> others(100, std::string(200'000, '\x7f'));
     ASSERT_NE(fork.FirstIn(ExpiryQueue::kFixed), nullptr) << others.size();

@@ -27,67 +27,67 @@ constexpr bool kEachByItself = false;
 
 }  // namespace
 
-Blocks::~Blocks() {
+BlockPool::~BlockPool() {
   for (char* chunk : chunks_) ::operator delete(chunk);
   while (large_ != nullptr) ::operator delete(std::exchange(large_, large_->next));
 }
 
-size_t Blocks::StepAt(size_t bytes) {
+size_t BlockPool::StepAt(size_t bytes) {
   if (bytes <= kFine) return kFineStep;
   return bytes <= kCoarse ? kCoarseStep : kWideStep;
 }
 
-size_t Blocks::RoundUp(size_t bytes) {
-  if (bytes > kMostPooled) return bytes;
+size_t BlockPool::RoundUp(size_t bytes) {
+  if (bytes > kMaxPooled) return bytes;
   const size_t step = StepAt(bytes);
   return (bytes + step - 1) & ~(step - 1);
 }
 
-size_t Blocks::SizeClass(size_t bytes) {
+size_t BlockPool::SizeClass(size_t bytes) {
   if (bytes <= kFine) return bytes / kFineStep;
   if (bytes <= kCoarse) return kFine / kFineStep + (bytes - kFine) / kCoarseStep;
   return kUpToCoarse + (bytes - kCoarse) / kWideStep;
 }
 
-void* Blocks::Take(size_t bytes) {
-  if (bytes <= kMostPooled) used_ += bytes;
+void* BlockPool::Take(size_t bytes) {
+  if (bytes <= kMaxPooled) used_ += bytes;
   if (kEachByItself) held_ = std::max(held_, used_);
-  if (kEachByItself || bytes > kMostPooled) {
+  if (kEachByItself || bytes > kMaxPooled) {
     return Link(new (::operator new(sizeof(Large) + bytes)) Large);
   }
   void* const block = PopFree(bytes);
   return block != nullptr ? block : TakeFresh(bytes);
 }
 
-void Blocks::Give(void* block, size_t bytes) {
-  if (bytes <= kMostPooled) used_ -= bytes;
-  if (kEachByItself || bytes > kMostPooled) return ::operator delete(Unlink(block));
+void BlockPool::Give(void* block, size_t bytes) {
+  if (bytes <= kMaxPooled) used_ -= bytes;
+  if (kEachByItself || bytes > kMaxPooled) return ::operator delete(Unlink(block));
   PushFree(block, bytes);
 }
 
-void* Blocks::TakeOver(Blocks* other, void* block, size_t bytes) {
-  if (bytes > kMostPooled) return Link(other->Unlink(block));
+void* BlockPool::TakeOver(BlockPool* other, void* block, size_t bytes) {
+  if (bytes > kMaxPooled) return Link(other->Unlink(block));
   void* const copy = std::memcpy(Take(bytes), block, bytes);
   other->Give(block, bytes);
   return copy;
 }
 
-void* Blocks::PopFree(size_t bytes) {
+void* BlockPool::PopFree(size_t bytes) {
   Free*& free = free_[SizeClass(bytes)];
   return free == nullptr ? nullptr : std::exchange(free, free->next);
 }
 
-void Blocks::PushFree(void* block, size_t bytes) {
+void BlockPool::PushFree(void* block, size_t bytes) {
   Free*& free = free_[SizeClass(bytes)];
   free = new (block) Free{free};
 }
 
-void* Blocks::TakeFresh(size_t bytes) {
+void* BlockPool::TakeFresh(size_t bytes) {
   TM_ASSERT(RoundUp(bytes) == bytes);
   if (bytes > fresh_bytes_) {
     // Divides a larger block that is free. Otherwise the memory of many deleted items could never
     // be used for smaller ones.
-    for (size_t size = RoundUp(bytes + 1); size <= kMostPooled; size = RoundUp(size + 1)) {
+    for (size_t size = RoundUp(bytes + 1); size <= kMaxPooled; size = RoundUp(size + 1)) {
       char* const block = static_cast<char*>(PopFree(size));
       if (block == nullptr) continue;
       for (size_t at = bytes, rest = 0; at < size; at += rest) {
@@ -105,14 +105,14 @@ void* Blocks::TakeFresh(size_t bytes) {
   return std::exchange(fresh_, fresh_ + bytes);
 }
 
-void* Blocks::Link(Large* large) {
+void* BlockPool::Link(Large* large) {
   *large = {nullptr, large_};
   if (large_ != nullptr) large_->previous = large;
   large_ = large;
   return large + 1;
 }
 
-Blocks::Large* Blocks::Unlink(void* block) {
+BlockPool::Large* BlockPool::Unlink(void* block) {
   Large* large = static_cast<Large*>(block) - 1;
   if (large->next != nullptr) large->next->previous = large->previous;
   (large->previous != nullptr ? large->previous->next : large_) = large->next;

@@ -11,25 +11,25 @@
 
 namespace tidemark::kv {
 
-class Blocks {
+class BlockPool {
  public:
-  Blocks() = default;
-  Blocks(const Blocks&) = delete;
-  Blocks& operator=(const Blocks&) = delete;
+  BlockPool() = default;
+  BlockPool(const BlockPool&) = delete;
+  BlockPool& operator=(const BlockPool&) = delete;
   // Frees all blocks, including those still in use.
-  ~Blocks();
+  ~BlockPool();
 
   // The size of the block that holds `bytes` bytes: at most 7 bytes or a quarter larger, and exact
-  // beyond kMostPooled.
+  // beyond kMaxPooled.
   static size_t RoundUp(size_t bytes);
   // Returns a block aligned to 8 bytes. `bytes` must be a result of RoundUp.
   void* Take(size_t bytes);
   // Takes back a block that came from Take(bytes).
   void Give(void* block, size_t bytes);
   // Makes a block of `other` one of this pool's, with the same contents. Returns its new address.
-  void* TakeOver(Blocks* other, void* block, size_t bytes);
+  void* TakeOver(BlockPool* other, void* block, size_t bytes);
 
-  // The number of chunks that it has allocated for blocks of up to kMostPooled bytes, their bytes,
+  // The number of chunks that it has allocated for blocks of up to kMaxPooled bytes, their bytes,
   // and how many of these are in blocks that were taken. Only the destructor frees a chunk.
   size_t chunks() const { return chunks_.size(); }
   size_t held() const { return held_; }
@@ -48,10 +48,10 @@ class Blocks {
   static constexpr size_t kCoarse = 1024;
   static constexpr size_t kCoarseStep = 64;
   // Larger blocks have pages of their own, which the general allocator can give back one by one.
-  static constexpr size_t kMostPooled = 16 << 10;
+  static constexpr size_t kMaxPooled = 16 << 10;
   static constexpr size_t kWideStep = 256;
   static constexpr size_t kUpToCoarse = kFine / kFineStep + (kCoarse - kFine) / kCoarseStep;
-  static constexpr size_t kSizes = kUpToCoarse + (kMostPooled - kCoarse) / kWideStep + 1;
+  static constexpr size_t kSizes = kUpToCoarse + (kMaxPooled - kCoarse) / kWideStep + 1;
 
   // The distance between the size classes around `bytes`.
   static size_t StepAt(size_t bytes);

@@ -27,7 +27,7 @@ class BlocksTest : public testing::Test {
     for (char* block : taken) blocks_.Give(block, bytes);
   }
 
-  Blocks blocks_;
+  BlockPool blocks_;
 };
 
 TEST_F(BlocksTest, FreedMemoryServesSmallerBlocks) {

@@ -137,7 +137,7 @@ void ReadCommand(ByteReader* in, Command* result) {
 template <typename Kind>
 bool IsOfKind(const SharedBytes& bytes) {
   TM_ASSERT(!bytes.empty());
-  const Word word = WordOf(static_cast<const Kind*>(nullptr));
+  const CaseLabel word = LabelOf(static_cast<const Kind*>(nullptr));
   return static_cast<uint8_t>(bytes.view().front()) == word.number;
 }
 

@@ -59,21 +59,21 @@ void ExpectEqualParts(StateMachine* a, StateMachine* b) {
 class Copied {
  public:
   Copied(uint64_t seed, CopyCounts* counts)
-      : drawer_(seed),
-        limits_(drawer_.SmallLimits()),
+      : generator_(seed),
+        limits_(generator_.SmallLimits()),
         machine_(std::make_shared<StateMachine>(limits_)),
         counts_(counts) {}
 
   void Go() {
     while (steps_.size() < 400 && !testing::Test::HasFatalFailure()) {
-      for (uint64_t n = drawer_.Below(30); n > 0; --n) Draw();
+      for (uint64_t n = generator_.Below(30); n > 0; --n) Draw();
       CopyOnce();
     }
   }
 
  private:
   void Draw() {
-    steps_.push_back(drawer_.Draw(steps_.size() + 1));
+    steps_.push_back(generator_.Draw(steps_.size() + 1));
     answers_.push_back(Take(steps_.size(), steps_.back(), machine_.get()));
     hashes_.push_back(machine_->Hash());
   }
@@ -98,11 +98,11 @@ class Copied {
     StateBuilder builder(limits_);
     std::vector<StatePart> parts;
     machine_->BeginCopy();
-    const uint64_t steps_between = drawer_.Below(8);
-    const size_t bytes = drawer_.Below(2000);
+    const uint64_t steps_between = generator_.Below(8);
+    const size_t bytes = generator_.Below(2000);
     for (bool more = true; more;) {
-      for (uint64_t n = drawer_.Below(steps_between + 1); n > 0; --n) Draw();
-      if (drawer_.OneIn(100)) return Abandon();
+      for (uint64_t n = generator_.Below(steps_between + 1); n > 0; --n) Draw();
+      if (generator_.OneIn(100)) return Abandon();
       more = machine_->NextParts(bytes, &parts);
       ASSERT_FALSE(parts.empty() && more);
       for (const StatePart& part : parts) {
@@ -131,10 +131,10 @@ class Copied {
     ExpectEqualParts(then.get(), restored.get());
     GoOn(frozen, restored.get());
     // A restored machine must be usable like the original, so sometimes continue with it.
-    if (drawer_.OneIn(3)) machine_ = std::move(restored);
+    if (generator_.OneIn(3)) machine_ = std::move(restored);
   }
 
-  Drawer drawer_;
+  CommandGenerator generator_;
   WriterLimits limits_;
   std::shared_ptr<StateMachine> machine_;
   std::vector<Step> steps_;

@@ -25,7 +25,7 @@ constexpr size_t kTables = size_t{1} << kTableBits;
 constexpr size_t kFewKeys = 1024;
 
 // A smaller table is not worth shrinking.
-constexpr size_t kLeastShrunk = 16;
+constexpr size_t kMinShrunk = 16;
 
 constexpr size_t kSweepPerChange = 4;
 constexpr size_t kSweepPerSlice = 4096;
@@ -63,10 +63,10 @@ struct Data::Slot {
 class Data::Table : public absl::flat_hash_set<Slot, Slot::Hash, Slot::Equal> {};
 class Data::KeySet : public absl::flat_hash_set<std::string> {};
 
-Data::Data() : room_(std::make_unique<Storeroom>(/*is_ordered=*/true)), tables_(1) {}
+Data::Data() : arena_(std::make_unique<Arena>(/*is_ordered=*/true)), tables_(1) {}
 Data::Data(const Data* base)
     : base_(base),
-      room_(std::make_unique<Storeroom>(/*is_ordered=*/false)),
+      arena_(std::make_unique<Arena>(/*is_ordered=*/false)),
       tables_(1),
       expiring_(base->expiring_),
       size_(base->size_),
@@ -87,14 +87,14 @@ const Item* Data::ItemOf(std::string_view key) const {
   return item != nullptr ? item : Below(key);
 }
 
-std::vector<const Item*> Data::Select(const Scan& scan, size_t most) const {
+std::vector<const Item*> Data::Select(const Scan& scan, size_t max) const {
   TM_ASSERT(base_ == nullptr);
-  return room_->Select(scan, most);
+  return arena_->Select(scan, max);
 }
 
-KeyCount Data::CountKeys(const Scan& scan, size_t most) const {
-  TM_ASSERT(base_ == nullptr && most > 0);
-  return room_->Count(scan, most);
+KeyCount Data::CountKeys(const Scan& scan, size_t max) const {
+  TM_ASSERT(base_ == nullptr && max > 0);
+  return arena_->Count(scan, max);
 }
 
 LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion& version) {
@@ -146,20 +146,20 @@ bool Data::Erase(std::string_view key) {
     Item* item = at->item;
     Table& keys = tables_[table];
     keys.erase(at);
-    if (keys.capacity() >= kLeastShrunk && keys.size() < keys.capacity() / 4) keys.rehash(0);
-    if (base_ == nullptr) room_->Of(key).ordered->Remove(*item);
+    if (keys.capacity() >= kMinShrunk && keys.size() < keys.capacity() / 4) keys.rehash(0);
+    if (base_ == nullptr) arena_->Of(key).ordered->Remove(*item);
     Drop(table, item);
   }
   return true;
 }
 
 const Item* Data::FirstIn(ExpiryQueue queue) const {
-  const Item* own = room_->After(queue, nullptr);
+  const Item* own = arena_->After(queue, nullptr);
   if (base_ == nullptr) return own;
-  const uint64_t moves = base_->room_->moves();
+  const uint64_t moves = base_->arena_->moves();
   if (std::exchange(passed_at_move_, moves) != moves) passed_ = {};
   const Item*& passed = passed_[static_cast<size_t>(queue)];
-  while (const Item* below = base_->room_->After(queue, passed)) {
+  while (const Item* below = base_->arena_->After(queue, passed)) {
     const bool counts = ItemOf(below->key()) == below;
     if (counts) return own != nullptr && Deadlines::Before(*own, *below) ? own : below;
     passed = below;
@@ -182,10 +182,10 @@ void Data::FixDeadline(const Item& item, uint64_t deadline_ms) {
 
 void Data::BeginLoad() {
   TM_ASSERT(base_ == nullptr && size_ == 0);
-  room_->BeginLoad();
+  arena_->BeginLoad();
 }
 
-void Data::EndLoad() { room_->EndLoad(); }
+void Data::EndLoad() { arena_->EndLoad(); }
 
 void Data::BeginCopy() {
   TM_ASSERT(base_ == nullptr);
@@ -226,21 +226,21 @@ void Data::EndCopy() {
 }
 
 bool Data::untidy() const {
-  return !copy_.has_value() && (!garbage_.empty() || room_->WantsToMove());
+  return !copy_.has_value() && (!garbage_.empty() || arena_->WantsToMove());
 }
 
 // What a copy has set aside is in no index, so it must be gone before anything moves.
-void Data::Tidy() {
+void Data::Defragment() {
   TM_ASSERT(base_ == nullptr);
   if (!untidy()) return;
   if (!garbage_.empty()) return Sweep(kSweepPerSlice);
-  room_->MoveSome(
+  arena_->MoveSome(
       [this](const Item& item) { return &SlotOf(TableOf(item.key()), item.key())->item; });
 }
 
-size_t Data::chunks() const { return room_->chunks(); }
+size_t Data::chunks() const { return arena_->chunks(); }
 
-Blocks* Data::BlocksOf(std::string_view key) { return &room_->Of(key).items; }
+BlockPool* Data::BlocksOf(std::string_view key) { return &arena_->Of(key).items; }
 
 size_t Data::TableOf(std::string_view key) const {
   return tables_.size() == 1 ? 0 : TableOfHash(OrderOf(key));
@@ -286,12 +286,12 @@ LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
   if (former != nullptr) Uncount(*former, slot != nullptr);
   Count(*item);
   if (slot != nullptr) {
-    if (base_ == nullptr) room_->Of(item->key()).ordered->Move(*slot->item, item);
+    if (base_ == nullptr) arena_->Of(item->key()).ordered->Move(*slot->item, item);
     Drop(table, std::exchange(slot->item, item));
     return before;
   }
   tables_[table].insert(Slot{item});
-  if (base_ == nullptr) room_->Of(item->key()).ordered->Add(item);
+  if (base_ == nullptr) arena_->Of(item->key()).ordered->Add(item);
   if (tables_.size() == 1 && tables_[0].size() > kFewKeys) Spread();
   return before;
 }
@@ -301,7 +301,7 @@ void Data::Count(const Item& item) {
   bytes_ += item.key().size() + item.text().size();
   if (!item.expires()) return;
   ++expiring_;
-  room_->Of(item.key()).Expiring().Add(item);
+  arena_->Of(item.key()).Expiring().Add(item);
 }
 
 void Data::Uncount(const Item& item, bool own) {
@@ -309,7 +309,7 @@ void Data::Uncount(const Item& item, bool own) {
   bytes_ -= item.key().size() + item.text().size();
   if (!item.expires()) return;
   --expiring_;
-  if (own) room_->Of(item.key()).Expiring().Remove(item);
+  if (own) arena_->Of(item.key()).Expiring().Remove(item);
 }
 
 bool Data::Frozen(size_t table, const Item& item) const {
@@ -346,8 +346,8 @@ void Data::Discard(ItemList* items) {
   if (!items->empty()) garbage_.push_back(std::exchange(*items, {}));
 }
 
-void Data::Sweep(size_t most) {
-  for (; most > 0 && !garbage_.empty(); --most) {
+void Data::Sweep(size_t max) {
+  for (; max > 0 && !garbage_.empty(); --max) {
     if (garbage_.back().empty()) {
       garbage_.pop_back();
     } else {

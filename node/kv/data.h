@@ -1,6 +1,6 @@
 // The keys and their values, with a hash over all of them that each change updates. The keys are
 // spread over many small hash tables that grow and shrink one at a time, so no single operation
-// takes long even with millions of keys. A Storeroom has their memory, an index in the order of the
+// takes long even with millions of keys. A Arena has their memory, an index in the order of the
 // keys, and the queues of those that expire.
 #ifndef TIDEMARK_NODE_KV_DATA_H_
 #define TIDEMARK_NODE_KV_DATA_H_
@@ -20,7 +20,7 @@
 namespace tidemark::kv {
 
 class Slice;
-class Storeroom;
+class Arena;
 
 class Data {
  public:
@@ -36,10 +36,10 @@ class Data {
   std::optional<std::string_view> Get(std::string_view key) const;
   // The same for its item, or nullptr.
   const Item* ItemOf(std::string_view key) const;
-  // The first `most` items that `scan` selects, in its direction, and their number. REQUIRES: this
+  // The first `max` items that `scan` selects, in its direction, and their number. REQUIRES: this
   // is not a fork.
-  std::vector<const Item*> Select(const protocol::Scan& scan, size_t most) const;
-  KeyCount CountKeys(const protocol::Scan& scan, size_t most) const;
+  std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
+  KeyCount CountKeys(const protocol::Scan& scan, size_t max) const;
 
   // `text` must not point into the values that are stored here. Both return the mod_index that the
   // key's item had before, or 0.
@@ -75,12 +75,12 @@ class Data {
   bool untidy() const;
   // Does a slice of the work of giving back the memory of deleted items, in less than a
   // millisecond. Items may move. REQUIRES: this is not a fork.
-  void Tidy();
+  void Defragment();
 
   size_t size() const { return size_; }
   // Of all keys and values.
   uint64_t bytes() const { return bytes_; }
-  // The number of chunks of memory that small items take up; see Blocks.
+  // The number of chunks of memory that small items take up; see BlockPool.
   size_t chunks() const;
   // Depends on the keys, values and versions only, not on the changes that led to them.
   uint64_t hash() const { return hash_; }
@@ -105,7 +105,7 @@ class Data {
     std::vector<ItemList> aside;
   };
 
-  Blocks* BlocksOf(std::string_view key);
+  BlockPool* BlocksOf(std::string_view key);
   size_t TableOf(std::string_view key) const;
   size_t TableOfHash(uint64_t order) const;
   // Moves the keys from the single first table into kTables tables.
@@ -135,17 +135,17 @@ class Data {
   // Empties the list and leaves its items to Sweep, which deletes a few at a time: there may be
   // very many.
   void Discard(ItemList* items);
-  void Sweep(size_t most);
+  void Sweep(size_t max);
 
   const Data* base_ = nullptr;
-  std::unique_ptr<Storeroom> room_;  // of the items in tables_, aside and in garbage_
-  std::vector<Table> tables_;        // by the first bits of the keys' hashes; one table or kTables
+  std::unique_ptr<Arena> arena_;  // of the items in tables_, aside and in garbage_
+  std::vector<Table> tables_;     // by the first bits of the keys' hashes; one table or kTables
   // Keys of base that have been deleted here. They may have been written again: then they are in
   // tables_.
   std::unique_ptr<KeySet> covered_;  // null: none
   // In each of base's queues: the last item up to which all have been changed or deleted here.
   mutable std::array<const Item*, 2> passed_{};
-  mutable uint64_t passed_at_move_ = 0;  // base's Storeroom::moves() for which these are valid
+  mutable uint64_t passed_at_move_ = 0;  // base's Arena::moves() for which these are valid
   size_t expiring_ = 0;
   size_t size_ = 0;
   uint64_t bytes_ = 0;

@@ -25,15 +25,15 @@ namespace {
 // Has the keys a and b, with values of four bytes, and room for two bytes more.
 class DataLimit : public testing::Test {
  protected:
-  static constexpr uint64_t kMost = 2 * (kDataBytesPerKey + 5) + 2;
+  static constexpr uint64_t kMax = 2 * (kDataBytesPerKey + 5) + 2;
 
   DataLimit() {
-    store_.Do(SetLimit{kMost});
+    store_.Do(SetLimit{kMax});
     store_.Do(Write{"a", "1111"});
     store_.Do(Write{"b", "[22]"});
   }
 
-  const Result full_ = DataFull{kMost};
+  const Result full_ = DataFull{kMax};
   const Result done_ = Done{};
   Store store_;
 };
@@ -45,7 +45,7 @@ TEST_F(DataLimit, IsReachedButNotPassed) {
   EXPECT_EQ(store_.Do(Txn{{{TxnOp::Kind::kAppend, "b", "33"}}}), full_);
   EXPECT_TRUE(store_->changed().empty());
   EXPECT_EQ(store_.Do(Write{"a", "123456"}), done_);
-  EXPECT_EQ(store_->data_bytes(), kMost);
+  EXPECT_EQ(store_->data_bytes(), kMax);
 }
 
 TEST_F(DataLimit, AllowsWhatDoesNotGrowEvenBeyondIt) {

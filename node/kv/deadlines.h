@@ -16,7 +16,7 @@ namespace tidemark::kv {
 class Deadlines {
  public:
   // `nodes` must outlive it.
-  explicit Deadlines(Blocks* nodes)
+  explicit Deadlines(BlockPool* nodes)
       : queues_{NewPooledSet<Place>(nodes, std::less<>()),
                 NewPooledSet<Place>(nodes, std::less<>())} {}
 

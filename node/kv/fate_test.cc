@@ -27,7 +27,7 @@ using protocol::OutcomeForgotten;
 using protocol::Result;
 using protocol::Session;
 using protocol::SessionRefused;
-using protocol::ToldName;
+using protocol::TaggedWriteName;
 using protocol::Txn;
 using protocol::TxnOp;
 using protocol::Verdict;
@@ -44,11 +44,11 @@ using Refusal = Fated::Refusal;
 constexpr uint64_t kNodeBits = 0xabcd;
 constexpr uint64_t kClientBits = 0x1234;
 
-ToldName Told(const WriteName& name) {
+TaggedWriteName Tagged(const WriteName& name) {
   const uint64_t bits = name.writer == 3 ? kClientBits : kNodeBits;
-  return WriteId{name.writer, name.seq, 0, bits}.Told();
+  return WriteId{name.writer, name.seq, 0, bits}.Tagged();
 }
-Fate AskFor(const WriteName& name) { return Fate{Told(name)}; }
+Fate AskFor(const WriteName& name) { return Fate{Tagged(name)}; }
 
 class FateTest : public testing::Test {
  protected:
@@ -177,8 +177,8 @@ TEST_F(FateTest, AGuessedNameCancelsNothing) {
   for (const WriteName& name : {WriteName{2, 8}, WriteName{3, 8}}) {
     // A client that knows the tag of write 7 guesses the one of write 8, and a client that knows
     // the tags of one writer tries them on the other.
-    const uint64_t guesses[] = {Told({name.writer, 7}).tag, Told({5 - name.writer, 8}).tag, 0,
-                                Told(name).tag ^ 1};
+    const uint64_t guesses[] = {Tagged({name.writer, 7}).tag, Tagged({5 - name.writer, 8}).tag, 0,
+                                Tagged(name).tag ^ 1};
     for (const uint64_t tag : guesses) {
       const Fate guessed{{name.writer, name.seq, tag}};
       EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result, Result(Fated{}));
@@ -190,7 +190,7 @@ TEST_F(FateTest, AGuessedNameCancelsNothing) {
 
 TEST_F(FateTest, AGuessedNameTellsNothing) {
   Apply(Once(5, Write{"1", "2"}));
-  const Fate guessed{{3, 5, Told({3, 5}).tag + 1}};
+  const Fate guessed{{3, 5, Tagged({3, 5}).tag + 1}};
   EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result, Result(Fated{}));
   EXPECT_EQ(FateOf({3, 5}), (Fated{Kind::kCommitted, 4}));
 }

@@ -31,7 +31,7 @@ using Refusal = Fated::Refusal;
 
 Fated Refused(Refusal why) { return Fated{Kind::kRefused, 0, why}; }
 
-struct Teller {
+struct FateVisitor {
   LogIndex index;
 
   Fated operator()(const Done& /*result*/) const { return Fated{Kind::kCommitted, index}; }
@@ -75,6 +75,8 @@ struct Teller {
 
 }  // namespace
 
-Fated FateOf(const Outcome& outcome) { return std::visit(Teller{outcome.index}, outcome.result); }
+Fated FateOf(const Outcome& outcome) {
+  return std::visit(FateVisitor{outcome.index}, outcome.result);
+}
 
 }  // namespace tidemark::kv

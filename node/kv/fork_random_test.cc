@@ -33,9 +33,9 @@ struct Seen {
   bool operator==(const Seen&) const = default;
 };
 
-Seen Look(const StateMachine& machine, const Drawer& drawer) {
+Seen Look(const StateMachine& machine, const CommandGenerator& generator) {
   Seen seen;
-  for (const std::string& key : drawer.keys()) {
+  for (const std::string& key : generator.keys()) {
     const std::optional<std::string_view> value = machine.Get(key);
     seen.values.push_back(std::string(value.value_or("(missing)")));
     seen.metas.push_back(machine.MetaOf(key));
@@ -67,9 +67,9 @@ void CountGone(const WriterSet& base, const WriterSet& fork, ForkCounts* counts)
   });
 }
 
-void CountGone(const StateMachine& base, const StateMachine& fork, const Drawer& drawer,
-               ForkCounts* counts) {
-  for (const std::string& key : drawer.keys()) {
+void CountGone(const StateMachine& base, const StateMachine& fork,
+               const CommandGenerator& generator, ForkCounts* counts) {
+  for (const std::string& key : generator.keys()) {
     if (base.Get(key).has_value() && !fork.Get(key).has_value()) ++counts->keys;
   }
   CountGone(base.writers().nodes(), fork.writers().nodes(), counts);
@@ -78,22 +78,22 @@ void CountGone(const StateMachine& base, const StateMachine& fork, const Drawer&
 
 // Applies `steps`, the first of which is at index `first`, to a fork of `machine` and then to
 // `machine` itself.
-void RunAhead(const std::vector<Step>& steps, LogIndex first, const Drawer& drawer,
+void RunAhead(const std::vector<Step>& steps, LogIndex first, const CommandGenerator& generator,
               StateMachine* machine, ForkCounts* counts) {
-  const Seen before = Look(*machine, drawer);
+  const Seen before = Look(*machine, generator);
   StateMachine fork(machine);
-  ASSERT_EQ(Look(fork, drawer), before);
+  ASSERT_EQ(Look(fork, generator), before);
   std::vector<std::pair<ApplyResult, Seen>> ahead;
   for (size_t i = 0; i < steps.size(); ++i) {
     const ApplyResult applied = Take(first + i, steps[i], &fork);
-    ahead.emplace_back(applied, Look(fork, drawer));
+    ahead.emplace_back(applied, Look(fork, generator));
     if (std::holds_alternative<SessionRefused>(applied.outcome.result)) ++counts->sessions_refused;
   }
-  ASSERT_EQ(Look(*machine, drawer), before) << "the base was changed";
-  CountGone(*machine, fork, drawer, counts);
+  ASSERT_EQ(Look(*machine, generator), before) << "the base was changed";
+  CountGone(*machine, fork, generator, counts);
   for (size_t i = 0; i < steps.size(); ++i) {
     ASSERT_EQ(Take(first + i, steps[i], machine), ahead[i].first) << "at " << first + i;
-    ASSERT_EQ(Look(*machine, drawer), ahead[i].second) << "at " << first + i;
+    ASSERT_EQ(Look(*machine, generator), ahead[i].second) << "at " << first + i;
     for (const ChangedKey& one : machine->changed())
       counts->expired += one.kind == Change::Kind::kExpire ? 1 : 0;
   }
@@ -103,14 +103,14 @@ TEST(ForkRandomTest, AForkGoesWhereTheMachineWillGo) {
   ForkCounts counts;
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    Drawer drawer(seed);
-    StateMachine machine(drawer.SmallLimits());
+    CommandGenerator generator(seed);
+    StateMachine machine(generator.SmallLimits());
     for (LogIndex next = 1; next < 300;) {
       std::vector<Step> steps;
-      for (uint64_t n = drawer.Below(40); n > 0; --n) {
-        steps.push_back(drawer.Draw(next + steps.size()));
+      for (uint64_t n = generator.Below(40); n > 0; --n) {
+        steps.push_back(generator.Draw(next + steps.size()));
       }
-      RunAhead(steps, next, drawer, &machine, &counts);
+      RunAhead(steps, next, generator, &machine, &counts);
       if (HasFatalFailure()) return;
       next += steps.size();
     }

@@ -39,19 +39,21 @@ struct KeyCount {
 
 class Item {
  public:
-  static constexpr uint32_t kMostHandle = (uint32_t{1} << 31) - 1;
+  static constexpr uint32_t kMaxHandle = (uint32_t{1} << 31) - 1;
 
   // Allocates an item from `blocks`. The owner chooses `epoch`.
-  static Item* New(Blocks* blocks, std::string_view key, std::string_view text, uint32_t epoch,
+  static Item* New(BlockPool* blocks, std::string_view key, std::string_view text, uint32_t epoch,
                    const KeyVersion& version = {});
   // List creates a list with one element; Longer creates a copy of `list` with one more. Both leave
   // room for further elements.
-  static Item* List(Blocks* blocks, std::string_view key, std::string_view element, uint32_t epoch);
-  static Item* Longer(Blocks* blocks, const Item& list, std::string_view element, uint32_t epoch);
+  static Item* List(BlockPool* blocks, std::string_view key, std::string_view element,
+                    uint32_t epoch);
+  static Item* Longer(BlockPool* blocks, const Item& list, std::string_view element,
+                      uint32_t epoch);
   // Returns the item's memory to `blocks`.
-  void Delete(Blocks* blocks);
+  void Delete(BlockPool* blocks);
   // Moves the item into the memory of another pool, and returns it there.
-  Item* MoveTo(Blocks* to, Blocks* from);
+  Item* MoveTo(BlockPool* to, BlockPool* from);
 
   std::string_view key() const { return {bytes(), key_bytes_}; }
   std::string_view text() const { return {bytes() + key_bytes_, text_bytes_}; }
@@ -62,7 +64,7 @@ class Item {
   void SetVersion(const KeyVersion& version);
   // Its name in OrderedKeys.
   uint32_t handle() const { return handle_; }
-  void set_handle(uint32_t handle) { handle_ = handle & kMostHandle; }
+  void set_handle(uint32_t handle) { handle_ = handle & kMaxHandle; }
   // The hash of key, text and version.
   uint64_t Hash() const;
 
@@ -71,7 +73,7 @@ class Item {
   // `key_hash` is HashText(0, key()). REQUIRES: Fits(text.size(), version.expires()).
   void Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version = {});
 
-  bool FitsWith(std::string_view element) const { return BytesWith(element) <= room_; }
+  bool FitsWith(std::string_view element) const { return BytesWith(element) <= arena_; }
   // Appends in place, so building a list of n elements costs O(n). REQUIRES: the text is a list,
   // FitsWith(element), and !expires().
   void Append(std::string_view element);
@@ -80,7 +82,7 @@ class Item {
   friend class ItemList;
 
   Item(std::string_view key, size_t room, uint32_t epoch);
-  static Item* Take(Blocks* blocks, std::string_view key, size_t room, uint32_t epoch);
+  static Item* Take(BlockPool* blocks, std::string_view key, size_t room, uint32_t epoch);
   // The size of the list with `element` appended.
   size_t BytesWith(std::string_view element) const;
 
@@ -99,7 +101,7 @@ class Item {
   uint32_t handle_ : 31 = 0;
   uint32_t expires_ : 1 = 0;  // then the last 8 bytes of the room say when
   uint32_t epoch_;
-  uint32_t room_;  // for the text
+  uint32_t arena_;  // for the text
   uint32_t key_bytes_;
   uint32_t text_bytes_ = 0;
   // The key and the text follow.

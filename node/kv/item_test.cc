@@ -31,7 +31,7 @@ class ItemTest : public testing::Test {
     return false;
   }
 
-  Blocks blocks_;
+  BlockPool blocks_;
 };
 
 TEST_F(ItemTest, AppendingGivesTheTextAndTheHashOfWritingItWhole) {
@@ -97,7 +97,7 @@ TEST_F(ItemTest, BlocksAreGivenAgainAndDoNotOverlap) {
   std::map<char*, size_t> taken;
   for (int i = 0; i < 20'000; ++i) {
     if (taken.empty() || random.Between(0, 2) > 0) {
-      const size_t bytes = Blocks::RoundUp(static_cast<size_t>(random.Between(8, 1500)));
+      const size_t bytes = BlockPool::RoundUp(static_cast<size_t>(random.Between(8, 1500)));
       char* block = static_cast<char*>(blocks_.Take(bytes));
       const auto [at, is_new] = taken.emplace(block, bytes);
       ASSERT_TRUE(is_new);
@@ -115,9 +115,9 @@ TEST_F(ItemTest, BlocksAreGivenAgainAndDoNotOverlap) {
 
 TEST_F(ItemTest, ABlockWastesAQuarterAtMost) {
   for (size_t bytes = 32; bytes < 5000; ++bytes) {
-    ASSERT_GE(Blocks::RoundUp(bytes), bytes);
-    ASSERT_LE(Blocks::RoundUp(bytes), bytes + bytes / 4);
-    ASSERT_EQ(Blocks::RoundUp(Blocks::RoundUp(bytes)), Blocks::RoundUp(bytes));
+    ASSERT_GE(BlockPool::RoundUp(bytes), bytes);
+    ASSERT_LE(BlockPool::RoundUp(bytes), bytes + bytes / 4);
+    ASSERT_EQ(BlockPool::RoundUp(BlockPool::RoundUp(bytes)), BlockPool::RoundUp(bytes));
   }
 }
 

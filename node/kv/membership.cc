@@ -40,7 +40,7 @@ bool HasVoter(const Members& members) {
 
 Result Add(WantedMember member, Members* members) {
   if (Find(member.node, members) != nullptr) return MemberRefused{Why::kIsMember};
-  if (members->size() >= kMostMembers) return MemberRefused{Why::kTooMany};
+  if (members->size() >= kMaxMembers) return MemberRefused{Why::kTooMany};
   members->insert(PlaceOf(member.node, members), std::move(member));
   return Done{};
 }

@@ -119,7 +119,7 @@ TEST_F(MembershipTest, IsNotChangedByWhatIsImpossible) {
 }
 
 TEST_F(MembershipTest, HasALimit) {
-  for (size_t i = 3; i < kMostMembers; ++i) {
+  for (size_t i = 3; i < kMaxMembers; ++i) {
     EXPECT_EQ(Do(Learner("x" + std::to_string(i))), Result(Done{}));
   }
   EXPECT_EQ(Do(MemberChange::kAdd, "n4"), Result(MemberRefused{WhyRefused::kTooMany}));

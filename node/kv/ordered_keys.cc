@@ -55,17 +55,17 @@ bool OrderedKeys::Less::operator()(const Entry& a, const Entry& b) const {
   return a.handle != b.handle && KeyBefore(keys->ItemOf(a)->key(), keys->ItemOf(b)->key());
 }
 
-bool OrderedKeys::Less::operator()(const Entry& a, const Sought& b) const {
+bool OrderedKeys::Less::operator()(const Entry& a, const SearchKey& b) const {
   if (kBytesDecide(a, b.bytes)) return kBytesLess(a, b.bytes);
   return KeyBefore(keys->ItemOf(a)->key(), b.key);
 }
 
-bool OrderedKeys::Less::operator()(const Sought& a, const Entry& b) const {
+bool OrderedKeys::Less::operator()(const SearchKey& a, const Entry& b) const {
   if (kBytesDecide(a.bytes, b)) return kBytesLess(a.bytes, b);
   return KeyBefore(a.key, keys->ItemOf(b)->key());
 }
 
-bool OrderedKeys::Less::operator()(const Entry& a, const BehindPrefix& b) const {
+bool OrderedKeys::Less::operator()(const Entry& a, const AfterPrefix& b) const {
   const std::string_view key = keys->ItemOf(a)->key();
   return KeyBefore(key, b.prefix) || HasKeyPrefix(key, b.prefix);
 }
@@ -86,11 +86,11 @@ OrderedKeys::Entry OrderedKeys::EntryOf(std::string_view key, uint32_t handle, s
   return {BigEndianAt<uint64_t>(bytes.data()), BigEndianAt<uint32_t>(bytes.data() + 8), handle};
 }
 
-OrderedKeys::OrderedKeys(Blocks* nodes) : tree_(*NewPooledSet<Entry>(nodes, Less{this})) {}
+OrderedKeys::OrderedKeys(BlockPool* nodes) : tree_(*NewPooledSet<Entry>(nodes, Less{this})) {}
 
 void OrderedKeys::Add(Item* item) {
   if (free_ == kNoHandle) {
-    TM_ASSERT(cells_.size() <= Item::kMostHandle);
+    TM_ASSERT(cells_.size() <= Item::kMaxHandle);
     item->set_handle(static_cast<uint32_t>(cells_.size()));
     cells_.emplace_back();
   } else {
@@ -177,7 +177,7 @@ OrderedKeys::RangeOf(const Scan& scan) const {
   auto end = tree_.end();
   if (!scan.prefix.empty()) {
     begin = tree_.lower_bound(Seek(scan.prefix));
-    end = tree_.lower_bound(BehindPrefix{scan.prefix});
+    end = tree_.lower_bound(AfterPrefix{scan.prefix});
   }
   if (!scan.start.empty()) begin = std::max(begin, tree_.lower_bound(Seek(scan.start)), before);
   if (!scan.end.empty()) end = std::min(end, tree_.lower_bound(Seek(scan.end)), before);
@@ -190,20 +190,20 @@ OrderedKeys::RangeOf(const Scan& scan) const {
 }
 
 template <typename Visit>
-bool OrderedKeys::Walk(const Scan& scan, size_t most, const Visit& visit) const {
+bool OrderedKeys::Walk(const Scan& scan, size_t max, const Visit& visit) const {
   auto [begin, end] = RangeOf(scan);
-  for (; most > 0 && begin != end; --most) visit(scan.reverse ? *--end : *begin++);
+  for (; max > 0 && begin != end; --max) visit(scan.reverse ? *--end : *begin++);
   return begin != end;
 }
 
-void OrderedKeys::Select(const Scan& scan, size_t most, std::vector<const Item*>* items) const {
-  Walk(scan, most - items->size(), [&](const Entry& entry) { items->push_back(ItemOf(entry)); });
+void OrderedKeys::Select(const Scan& scan, size_t max, std::vector<const Item*>* items) const {
+  Walk(scan, max - items->size(), [&](const Entry& entry) { items->push_back(ItemOf(entry)); });
 }
 
-void OrderedKeys::Count(const Scan& scan, size_t most, KeyCount* counted) const {
+void OrderedKeys::Count(const Scan& scan, size_t max, KeyCount* counted) const {
   size_t count = 0;
   Entry last;
-  counted->more |= Walk(scan, most - counted->count, [&](const Entry& entry) {
+  counted->more |= Walk(scan, max - counted->count, [&](const Entry& entry) {
     ++count;
     last = entry;
   });

@@ -23,7 +23,7 @@ bool KeyBefore(std::string_view a, std::string_view b);
 class OrderedKeys {
  public:
   // `nodes` must outlive it.
-  explicit OrderedKeys(Blocks* nodes);
+  explicit OrderedKeys(BlockPool* nodes);
   OrderedKeys(const OrderedKeys&) = delete;
   OrderedKeys& operator=(const OrderedKeys&) = delete;
 
@@ -40,10 +40,10 @@ class OrderedKeys {
 
   // The item with the lowest key, or nullptr.
   Item* First() const { return tree_.empty() ? nullptr : ItemOf(*tree_.begin()); }
-  // Appends the items that `scan` selects, in its direction, until there are `most` in all.
-  void Select(const protocol::Scan& scan, size_t most, std::vector<const Item*>* items) const;
+  // Appends the items that `scan` selects, in its direction, until there are `max` in all.
+  void Select(const protocol::Scan& scan, size_t max, std::vector<const Item*>* items) const;
   // Counts those items without reading them.
-  void Count(const protocol::Scan& scan, size_t most, KeyCount* counted) const;
+  void Count(const protocol::Scan& scan, size_t max, KeyCount* counted) const;
 
  private:
   // The first bytes of a key decide most comparisons, which then need not read its item.
@@ -52,20 +52,20 @@ class OrderedKeys {
     uint32_t low = 0;
     uint32_t handle = 0;
   };
-  struct Sought {
+  struct SearchKey {
     Entry bytes;
     std::string_view key;
   };
-  struct BehindPrefix {
+  struct AfterPrefix {
     std::string_view prefix;
   };
   struct Less {
     using is_transparent = void;
     bool operator()(const Entry& a, const Entry& b) const;
-    bool operator()(const Entry& a, const Sought& b) const;
-    bool operator()(const Sought& a, const Entry& b) const;
-    bool operator()(const Entry& a, const BehindPrefix& b) const;
-    bool operator()(const BehindPrefix& a, const Entry& b) const { return !(*this)(b, a); }
+    bool operator()(const Entry& a, const SearchKey& b) const;
+    bool operator()(const SearchKey& a, const Entry& b) const;
+    bool operator()(const Entry& a, const AfterPrefix& b) const;
+    bool operator()(const AfterPrefix& a, const Entry& b) const { return !(*this)(b, a); }
     const OrderedKeys* keys;
   };
   using Tree = PooledSet<Entry, Less>;
@@ -78,7 +78,7 @@ class OrderedKeys {
 
   // Has the bytes by which `key` is sorted, from byte `from` on.
   static Entry EntryOf(std::string_view key, uint32_t handle, size_t from = 0);
-  static Sought Seek(std::string_view key) { return {EntryOf(key, 0), key}; }
+  static SearchKey Seek(std::string_view key) { return {EntryOf(key, 0), key}; }
   Item* ItemOf(const Entry& entry) const { return cells_[entry.handle].item; }
   // For a loop that is at `entries[at]`: fetches the items that it will soon read. They lie
   // anywhere, and waiting for each in turn would take half of the time of a start.
@@ -86,9 +86,9 @@ class OrderedKeys {
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
   void Sort(absl::Span<Entry> entries, size_t from) const;
   std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const protocol::Scan& scan) const;
-  // Calls `visit` with at most `most` entries. Returns whether more follow.
+  // Calls `visit` with at most `max` entries. Returns whether more follow.
   template <typename Visit>
-  bool Walk(const protocol::Scan& scan, size_t most, const Visit& visit) const;
+  bool Walk(const protocol::Scan& scan, size_t max, const Visit& visit) const;
 
   std::deque<Cell> cells_;  // by handle
   uint32_t free_ = kNoHandle;

@@ -16,27 +16,27 @@ template <typename T>
 struct BlockAllocator {
   using value_type = T;
 
-  explicit BlockAllocator(Blocks* pool) : blocks(pool) {}
+  explicit BlockAllocator(BlockPool* pool) : blocks(pool) {}
   template <typename Other>
   explicit BlockAllocator(const BlockAllocator<Other>& other) : blocks(other.blocks) {}
 
   T* allocate(size_t count) {
     static_assert(alignof(T) <= 8);
-    return static_cast<T*>(blocks->Take(Blocks::RoundUp(count * sizeof(T))));
+    return static_cast<T*>(blocks->Take(BlockPool::RoundUp(count * sizeof(T))));
   }
   void deallocate(T* block, size_t count) {
-    blocks->Give(block, Blocks::RoundUp(count * sizeof(T)));
+    blocks->Give(block, BlockPool::RoundUp(count * sizeof(T)));
   }
   bool operator==(const BlockAllocator&) const = default;
 
-  Blocks* blocks;
+  BlockPool* blocks;
 };
 
 template <typename Key, typename Less>
 using PooledSet = absl::btree_set<Key, Less, BlockAllocator<Key>>;
 
 template <typename Key, typename Less>
-PooledSet<Key, Less>* NewPooledSet(Blocks* blocks, const Less& less) {
+PooledSet<Key, Less>* NewPooledSet(BlockPool* blocks, const Less& less) {
   static_assert(std::is_trivially_destructible_v<Key>);
   using Set = PooledSet<Key, Less>;
   return new (BlockAllocator<Set>(blocks).allocate(1)) Set(less, BlockAllocator<Key>(blocks));

@@ -76,11 +76,11 @@ class Scanned {
            (scan.reverse ? KeyLess(key, scan.after) : KeyLess(scan.after, key));
   }
 
-  std::string Text(uint64_t most_pieces) {
+  std::string Text(uint64_t max_pieces) {
     static const char* const kPieces[] = {"a",   "b",    "!",      "é", "0123456789ab",
                                           "\\n", "\\\"", "\\u0000"};
     std::string text = "\"" + (Below(4) == 0 ? "" : common_);
-    for (uint64_t n = Below(most_pieces + 1); n > 0; --n)
+    for (uint64_t n = Below(max_pieces + 1); n > 0; --n)
       text += kPieces[Below(Below(4) == 0 ? 8 : 5)];
     return text + "\"";
   }

@@ -15,7 +15,7 @@ using protocol::Done;
 using protocol::Fated;
 using protocol::IndexMismatch;
 using protocol::KeyMissing;
-using protocol::kMostTtlMs;
+using protocol::kMaxTtlMs;
 using protocol::LogIndex;
 using protocol::MemberRefused;
 using protocol::NotAList;
@@ -71,9 +71,10 @@ absl::Status StateBuilder::Add(const StatePart& part) {
 absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::Finish() {
   TM_ASSERT(machine_ != nullptr);
   if (!head_.has_value()) return Wrong("the state is empty: not even its head is there");
-  const auto all = [](uint64_t came, uint64_t promised, const char* what) {
-    if (came == promised) return absl::OkStatus();
-    return Wrong(Concat("the state has ", came, " ", what, ", and its head promises ", promised));
+  const auto all = [](uint64_t received, uint64_t promised, const char* what) {
+    if (received == promised) return absl::OkStatus();
+    return Wrong(
+        Concat("the state has ", received, " ", what, ", and its head promises ", promised));
   };
   absl::Status status = all(writers_, head_->writers, "writers");
   if (status.ok()) status = all(outcomes_, head_->outcomes, "outcomes");
@@ -98,7 +99,7 @@ absl::Status StateBuilder::Take(const StateHead& head) {
     return Wrong(
         Concat("versions begin at ", head.versions->from, ", which is no entry of the state"));
   }
-  if (machine_->clock_ms() > kMostClockMs) return Wrong("its clock is further than any can be");
+  if (machine_->clock_ms() > kMaxClockMs) return Wrong("its clock is further than any can be");
   return TakeTerms(head);
 }
 
@@ -161,7 +162,7 @@ const char* StateBuilder::Problem(const KeyVersion& version) const {
   if (version.mod_index <= head_->versions->from) return "it is older than the versions";
   if (version.mod_index > head_->last_applied) return "it lies behind the end of the state";
   if (version.ttl_ms != 0 && version.deadline_ms != 0) return "its deadline is fixed, and is not";
-  if (version.ttl_ms > kMostTtlMs || version.deadline_ms > machine_->clock_ms() + kMostTtlMs) {
+  if (version.ttl_ms > kMaxTtlMs || version.deadline_ms > machine_->clock_ms() + kMaxTtlMs) {
     return "it lives longer than any key that expires";
   }
   return nullptr;

@@ -87,7 +87,7 @@ std::optional<ApplyResult> StateMachine::Known(const Command& command) const {
   if (kept == nullptr) return std::nullopt;
   const uint64_t hash = HashOperation(command.operation);
   if (kept->operation_hash.value_or(hash) != hash) return std::nullopt;
-  Outcome outcome = writers_.Of(command.has_clients_id).Told(*kept, command.operation);
+  Outcome outcome = writers_.Of(command.has_clients_id).OutcomeFor(*kept, command.operation);
   // Whoever applies the first entry of this command still learns what it has read.
   if (std::holds_alternative<ReadsForgotten>(outcome.result)) return std::nullopt;
   const Verdict verdict = command.session.has_value()
@@ -217,7 +217,7 @@ Result StateMachine::Execute(const Write& write) {
   if (!write.condition.empty()) {
     if (const auto mismatch = Violated(write.key, write.condition)) return *mismatch;
   }
-  if (Overfills(write.key, write.value)) return DataFull{max_data_bytes()};
+  if (ExceedsDataLimit(write.key, write.value)) return DataFull{max_data_bytes()};
   Put(write.key, write.value, write.ttl_ms.value_or(0));
   return Done{};
 }
@@ -227,7 +227,7 @@ Result StateMachine::Execute(const Cas& cas) {
   const std::optional<std::string_view> current = data_.Get(cas.key);
   if (!current.has_value() && !cas.create_if_not_exists) return KeyMissing{};
   if (current.has_value() && *current != cas.from) return CasMismatch{Quote(*current)};
-  if (Overfills(cas.key, cas.to)) return DataFull{max_data_bytes()};
+  if (ExceedsDataLimit(cas.key, cas.to)) return DataFull{max_data_bytes()};
   Put(cas.key, cas.to);
   return Done{};
 }
@@ -248,7 +248,7 @@ Result StateMachine::Execute(const Txn& txn) {
   const auto get = [this](std::string_view key) { return data_.Get(key); };
   int64_t growth = 0;
   if (auto refusal = WhyImpossible(txn, limits_, get, &growth)) return *std::move(refusal);
-  if (Overfills(growth)) return DataFull{max_data_bytes()};
+  if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
   TxnDone done{txn.ops};
   for (TxnOp& op : done.ops) ExecuteOp(&op);
   return done;
@@ -261,15 +261,15 @@ Result StateMachine::Execute(const SetLimit& limit) {
 }
 
 // What does not grow is allowed even beyond the limit, which may have been set below the data.
-bool StateMachine::Overfills(int64_t growth) const {
+bool StateMachine::ExceedsDataLimit(int64_t growth) const {
   if (max_data_bytes() == 0 || growth <= 0) return false;
   return data_bytes() + static_cast<uint64_t>(growth) > max_data_bytes();
 }
 
-bool StateMachine::Overfills(std::string_view key, std::string_view value) const {
+bool StateMachine::ExceedsDataLimit(std::string_view key, std::string_view value) const {
   if (max_data_bytes() == 0) return false;  // spares the look-up
   const std::optional<std::string_view> before = data_.Get(key);
-  return Overfills(
+  return ExceedsDataLimit(
       GrowthOf(key, before ? std::optional(before->size()) : std::nullopt, value.size()));
 }
 

@@ -123,9 +123,9 @@ class StateMachine {
   void AbandonCopy();
   bool copying() const { return copying_; }
 
-  // Does a slice of the work of giving back memory, as Data::Tidy. It changes no result and no
-  // hash, so each node does it when it likes, and forks stay valid.
-  void Tidy() { data_.Tidy(); }
+  // Does a slice of the work of giving back memory, as Data::Defragment. It changes no result and
+  // no hash, so each node does it when it likes, and forks stay valid.
+  void Defragment() { data_.Defragment(); }
   bool untidy() const { return data_.untidy(); }
 
  private:
@@ -148,8 +148,8 @@ class StateMachine {
   protocol::Result Execute(const protocol::Tick& tick);
   protocol::Result Execute(const protocol::SetLimit& limit);
   // Whether the limit for the data forbids it to grow by so many bytes, or forbids that write.
-  bool Overfills(int64_t growth) const;
-  bool Overfills(std::string_view key, std::string_view value) const;
+  bool ExceedsDataLimit(int64_t growth) const;
+  bool ExceedsDataLimit(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);
 
   // Executes `op`, which must be possible. A read receives its value.

@@ -59,19 +59,20 @@ class ResultCounts {
   std::map<std::string, int> counts_;
 };
 
-void ExpectSameData(const StateMachine& machine, const Twin& twin) {
-  ASSERT_EQ(machine.size(), twin.data().size());
-  for (const auto& [key, value] : twin.data()) {
+void ExpectSameData(const StateMachine& machine, const ReferenceModel& model) {
+  ASSERT_EQ(machine.size(), model.data().size());
+  for (const auto& [key, value] : model.data()) {
     ASSERT_EQ(machine.Get(key), value) << key;
   }
 }
 
-void ExpectSameVersions(const StateMachine& machine, const Twin& twin, const Drawer& drawer) {
-  for (const std::string& key : drawer.keys())
-    ASSERT_EQ(machine.MetaOf(key), twin.MetaOf(key)) << key;
+void ExpectSameVersions(const StateMachine& machine, const ReferenceModel& model,
+                        const CommandGenerator& generator) {
+  for (const std::string& key : generator.keys())
+    ASSERT_EQ(machine.MetaOf(key), model.MetaOf(key)) << key;
   std::vector<std::pair<std::string, Change::Kind>> changed;
   for (const ChangedKey& one : machine.changed()) changed.emplace_back(one.key, one.kind);
-  ASSERT_EQ(changed, twin.changed());
+  ASSERT_EQ(changed, model.changed());
 }
 
 void ExpectWithin(const WriterSet& set, size_t max_writers, const WriterLimits& limits) {
@@ -80,33 +81,33 @@ void ExpectWithin(const WriterSet& set, size_t max_writers, const WriterLimits& 
   ASSERT_LE(set.bytes(), limits.max_outcome_bytes);
 }
 
-void RunAgainstTwin(uint64_t seed, ResultCounts* counts) {
-  Drawer drawer(seed);
-  const WriterLimits limits = drawer.SmallLimits();
+void RunAgainstModel(uint64_t seed, ResultCounts* counts) {
+  CommandGenerator generator(seed);
+  const WriterLimits limits = generator.SmallLimits();
   StateMachine machine(limits);
   StateMachine second(limits);
-  Twin twin(limits);
+  ReferenceModel model(limits);
   for (LogIndex index = 1; index <= 200; ++index) {
-    const Step step = drawer.Draw(index);
+    const Step step = generator.Draw(index);
     const ApplyResult applied = Take(index, step, &machine);
-    ASSERT_EQ(applied, Take(index, step, &twin)) << "at " << index;
+    ASSERT_EQ(applied, Take(index, step, &model)) << "at " << index;
     Take(index, step, &second);
-    ASSERT_EQ(machine.membership(), twin.membership()) << "at " << index;
+    ASSERT_EQ(machine.membership(), model.membership()) << "at " << index;
     ASSERT_EQ(machine.Hash(), second.Hash()) << "at " << index;
-    ASSERT_NO_FATAL_FAILURE(ExpectSameVersions(machine, twin, drawer)) << "at " << index;
+    ASSERT_NO_FATAL_FAILURE(ExpectSameVersions(machine, model, generator)) << "at " << index;
     for (const ChangedKey& one : machine.changed()) counts->Add(one.kind);
     ExpectWithin(machine.writers().nodes(), limits.max_writers, limits);
     ExpectWithin(machine.writers().clients(), limits.max_clients, limits);
     if (std::holds_alternative<Command>(step)) counts->Add(applied);
   }
-  ExpectSameData(machine, twin);
+  ExpectSameData(machine, model);
 }
 
-TEST(StateMachineRandomTest, AnswersAsItsDumbTwinDoes) {
+TEST(StateMachineRandomTest, AnswersAsItsDumbModelDoes) {
   ResultCounts counts;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    RunAgainstTwin(seed, &counts);
+    RunAgainstModel(seed, &counts);
     if (testing::Test::HasFatalFailure()) return;
   }
   counts.ExpectAllOften();
@@ -119,14 +120,14 @@ TEST(StateMachineRandomTest, TheHashIsThatOfTheStateAndNotOfTheRoadToIt) {
   const Command opening{{}, OpenWriter{"n1", 7, 1}};
   const Command last{{1, end, end}, Delete{"\"nothing\""}};
   for (uint64_t seed = 1; seed <= 100; ++seed) {
-    Drawer drawer(seed);
+    CommandGenerator generator(seed);
     StateMachine winding;
     winding.Apply(1, opening);
-    for (LogIndex i = 2; i < 200; ++i) winding.Apply(i, Command{{1, i, i / 2}, drawer.OnData()});
+    for (LogIndex i = 2; i < 200; ++i) winding.Apply(i, Command{{1, i, i / 2}, generator.OnData()});
     StateMachine straight;
     straight.Apply(1, opening);
     LogIndex next = 2;
-    for (const std::string& key : drawer.keys()) {
+    for (const std::string& key : generator.keys()) {
       const std::optional<std::string_view> value = winding.Get(key);
       if (!value.has_value()) continue;
       straight.Apply(next, Command{{1, next, 0}, Write{key, std::string(*value)}});

@@ -128,7 +128,7 @@ TEST_F(ForgottenReads, AreThoseOfTheOldestTransactions) {
 }
 
 TEST_F(ForgottenReads, LeaveTheFateOfTheTransaction) {
-  const Fate fate{WriteId{2, kFirst}.Told()};
+  const Fate fate{WriteId{2, kFirst}.Tagged()};
   EXPECT_EQ(machine_.Apply(20, Command{{1, 4}, fate}).outcome.result,
             Result(Fated{Fated::Kind::kCommitted, kFirst}));
 }

@@ -25,7 +25,7 @@ struct TermRun {  // consecutive entries of one term
 // The level from which keys have versions and can expire (docs/consensus.md, levels).
 inline constexpr uint32_t kLevelOfVersions = 2;
 // The clock of a state stops here, so that nothing overflows. No correct leader gets that far.
-inline constexpr uint64_t kMostClockMs = uint64_t{1} << 60;
+inline constexpr uint64_t kMaxClockMs = uint64_t{1} << 60;
 
 // What a state has from kLevelOfVersions on.
 struct Versions {

@@ -9,13 +9,13 @@
 namespace tidemark::kv {
 
 using protocol::BytesAroundItem;
-using protocol::kMostPageLimit;
+using protocol::kMaxPageLimit;
 using protocol::Page;
 
 namespace {
 
 // Counting so many keys takes about two milliseconds.
-constexpr size_t kMostCounted = 250'000;
+constexpr size_t kMaxCounted = 250'000;
 
 // Items lie all over the memory, so they are fetched this far ahead.
 constexpr size_t kItemsAhead = 8;
@@ -26,17 +26,17 @@ Page StateMachine::Scan(const protocol::Scan& scan) const {
   TM_ASSERT(base_ == nullptr && scan.limit > 0);
   Page page;
   if (scan.count_only) {
-    const KeyCount counted = data_.CountKeys(scan, kMostCounted);
+    const KeyCount counted = data_.CountKeys(scan, kMaxCounted);
     page.count = counted.count;
     if (counted.more) page.next = counted.last->key();
     return page;
   }
   const uint64_t around = BytesAroundItem(scan.meta);
-  const size_t most = std::min({scan.limit, kMostPageLimit, limits_.answer / around + 1});
+  const size_t max = std::min({scan.limit, kMaxPageLimit, limits_.answer / around + 1});
   // One more tells whether this is the last page.
-  const std::vector<const Item*> items = data_.Select(scan, most + 1);
+  const std::vector<const Item*> items = data_.Select(scan, max + 1);
   uint64_t bytes = 0;
-  for (; page.count < std::min(most, items.size()); ++page.count) {
+  for (; page.count < std::min(max, items.size()); ++page.count) {
     __builtin_prefetch(items[std::min(page.count + kItemsAhead, items.size() - 1)]);
     const Item& item = *items[page.count];
     bytes += around + item.key().size() + (scan.keys_only ? 0 : item.text().size());

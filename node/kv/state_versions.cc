@@ -15,7 +15,7 @@ using protocol::Condition;
 using protocol::Done;
 using protocol::IndexMismatch;
 using protocol::KeyMeta;
-using protocol::kMostTtlMs;
+using protocol::kMaxTtlMs;
 using protocol::LogIndex;
 using protocol::Result;
 using protocol::Tick;
@@ -111,7 +111,7 @@ std::optional<IndexMismatch> StateMachine::Violated(const Txn& txn) const {
 // The clock comes first. What it has to catch up on has passed before the new keys were written.
 Result StateMachine::Execute(const Tick& tick) {
   if (!versions_) return Done{};
-  versions_->clock_ms = std::min(clock_ms() + std::min(tick.elapsed_ms, kMostTtlMs), kMostClockMs);
+  versions_->clock_ms = std::min(clock_ms() + std::min(tick.elapsed_ms, kMaxTtlMs), kMaxClockMs);
   tick_work_ = FixDeadlines();
   tick_work_ += DeleteDueKeys();
   return Done{};

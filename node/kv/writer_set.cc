@@ -82,7 +82,7 @@ const Writer* WriterSet::Find(LogIndex index) const {
   return below == base_->own_.end() ? nullptr : &below->second;
 }
 
-Outcome WriterSet::Told(const Outcomes::Kept& kept, const Operation& operation) const {
+Outcome WriterSet::OutcomeFor(const Outcomes::Kept& kept, const Operation& operation) const {
   if (!std::holds_alternative<ReadsForgotten>(kept.outcome.result)) return kept.outcome;
   const LogIndex index = kept.outcome.index;
   const auto* txn = std::get_if<Txn>(&operation);
@@ -92,7 +92,7 @@ Outcome WriterSet::Told(const Outcomes::Kept& kept, const Operation& operation) 
   return whole == nullptr ? kept.outcome : *whole;
 }
 
-size_t WriterSet::ToldBytes(const Outcomes::Kept& kept, size_t command_bytes) const {
+size_t WriterSet::ResultBytes(const Outcomes::Kept& kept, size_t command_bytes) const {
   if (!std::holds_alternative<ReadsForgotten>(kept.outcome.result)) {
     return OutcomeBytes(kept.outcome);
   }
@@ -115,7 +115,7 @@ std::optional<Outcome> WriterSet::Lookup(LogIndex index, const Command& command,
   }
   DropBelow(id.first_unanswered, writer);
   if (writer->outcomes.Dropped(id.seq)) return Outcome{index, OutcomeForgotten{}};
-  if (kept != nullptr) return Told(*kept, command.operation);
+  if (kept != nullptr) return OutcomeFor(*kept, command.operation);
   if (writer->closed) return Outcome{index, WriterClosed{}};
   return std::nullopt;
 }

@@ -66,9 +66,10 @@ class WriterSet {
                                           uint64_t operation_hash);
   // Returns the outcome that a writer of this set has kept for `operation`, with what a transaction
   // has read if that is still known.
-  protocol::Outcome Told(const Outcomes::Kept& kept, const protocol::Operation& operation) const;
+  protocol::Outcome OutcomeFor(const Outcomes::Kept& kept,
+                               const protocol::Operation& operation) const;
   // Returns the size of that, if the command takes `command_bytes`.
-  size_t ToldBytes(const Outcomes::Kept& kept, size_t command_bytes) const;
+  size_t ResultBytes(const Outcomes::Kept& kept, size_t command_bytes) const;
   // Whether what the transaction at `index` has read is still known.
   bool KeepsReadsOf(protocol::LogIndex index) const { return reads_.Find(index) != nullptr; }
   // Keeps `outcome`, and drops older ones if there is no room. Does nothing if the writer has been

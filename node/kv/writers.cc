@@ -15,14 +15,14 @@ using protocol::OpeningVoid;
 using protocol::OpenWriter;
 using protocol::Outcome;
 using protocol::Result;
+using protocol::TaggedWriteName;
 using protocol::TagOf;
-using protocol::ToldName;
 using protocol::WriteName;
 
 namespace {
 
 // Returns the name with the tag that its owner has received.
-ToldName Told(const WriteName& name, const Writer& writer) {
+TaggedWriteName Tagged(const WriteName& name, const Writer& writer) {
   return {name.writer, name.seq, TagOf(writer.opened_as.bits, name.writer, name.seq)};
 }
 
@@ -69,7 +69,7 @@ Fated Writers::Decide(LogIndex index, const WriteName& own, const Fate& fate) {
   // No two writers were opened at the same index, so it can be in only one of the sets.
   WriterSet& set = nodes_.Find(fate.of.writer) != nullptr ? nodes_ : clients_;
   const Writer* writer = set.Find(fate.of.writer);
-  if (writer == nullptr || fate.of != Told(fate.of.name(), *writer)) return Fated{};
+  if (writer == nullptr || fate.of != Tagged(fate.of.name(), *writer)) return Fated{};
   if (writer->outcomes.Dropped(fate.of.seq) || fate.of.name() == own) return Fated{};
   const Outcomes::Kept* kept = writer->outcomes.Find(fate.of.seq);
   if (kept != nullptr) return FateOf(kept->outcome);

@@ -77,7 +77,7 @@ constexpr char kUntilAdmitted[] =
     "it again (operations.md, An empty node)";
 
 // One for each event; `me` is the node to which it happened.
-struct RaftWords {
+struct RaftNotices {
   const NodeId& me;
 
   Notice operator()(const raft::BecameLeader& e) const {
@@ -185,7 +185,7 @@ struct RaftWords {
                    "and ",
                    kUntilAdmitted);
   }
-  Notice operator()(const raft::BeganAnew& e) const {
+  Notice operator()(const raft::IncarnationReset& e) const {
     return Info(me, " has no log, and its cluster does not take it as it was, in term ",
                 e.former_term.value(), ": it begins anew, as incarnation ", Text(e.incarnation));
   }
@@ -279,8 +279,8 @@ struct RaftWords {
 
 }  // namespace
 
-Notice RaftWordsFor(const NodeId& node, const raft::Event& event) {
-  return std::visit(RaftWords{node}, event);
+Notice RaftNoticeFor(const NodeId& node, const raft::Event& event) {
+  return std::visit(RaftNotices{node}, event);
 }
 
 }  // namespace tidemark::log_messages

@@ -6,8 +6,8 @@
 
 namespace tidemark::log_messages {
 
-// Like WordsFor, for an event of consensus.
-logging::Notice RaftWordsFor(const NodeId& node, const raft::Event& event);
+// Like NoticeFor, for an event of consensus.
+logging::Notice RaftNoticeFor(const NodeId& node, const raft::Event& event);
 
 }  // namespace tidemark::log_messages
 

@@ -16,10 +16,10 @@ using logging::Level;
 using logging::Notice;
 
 // One for each event; `me` is the node to which it happened.
-struct Words {
+struct ServerNotices {
   const NodeId& me;
 
-  Notice operator()(const raft::Event& e) const { return RaftWordsFor(me, e); }
+  Notice operator()(const raft::Event& e) const { return RaftNoticeFor(me, e); }
 
   Notice operator()(const server::DiskIsFull&) const {
     return {Level::kWarning,
@@ -127,8 +127,8 @@ bool Recurs(const server::Event& event) {
 
 }  // namespace
 
-Notice WordsFor(const NodeId& node, const server::Event& event) {
-  Notice notice = std::visit(Words{node}, event);
+Notice NoticeFor(const NodeId& node, const server::Event& event) {
+  Notice notice = std::visit(ServerNotices{node}, event);
   notice.subject = VisitStruct(event, [](const auto& e) { return SubjectOf(e); });
   notice.recurs = Recurs(event);
   return notice;

@@ -12,7 +12,7 @@
 namespace tidemark::log_messages {
 
 // Returns one line. `node` is the node to which the event happened.
-logging::Notice WordsFor(const NodeId& node, const server::Event& event);
+logging::Notice NoticeFor(const NodeId& node, const server::Event& event);
 
 // Returns the same text for all events of one struct, by which a log can count repetitions.
 std::string_view KindOf(const server::Event& event);

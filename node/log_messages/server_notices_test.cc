@@ -85,7 +85,7 @@ std::vector<Case> MakeCases() {
       "n1 is no member of cluster 00000abc yet, which knows another incarnation of it, or none. As "
       "incarnation 000000000000000b it is brought up to date");
   add(raft::PeerIsUnlisted{"n2"}, Level::kWarning, "n2 has no data, or is no member yet");
-  add(raft::BeganAnew{Term(4), Incarnation(12)}, Level::kInfo,
+  add(raft::IncarnationReset{Term(4), Incarnation(12)}, Level::kInfo,
       "n1 has no log, and its cluster does not take it as it was, in term 4: it begins anew, as "
       "incarnation 000000000000000c");
   add(raft::SnapshotSent{"n2", Index(9), 1000, 1010}, Level::kInfo,
@@ -159,17 +159,17 @@ const std::vector<Case>& Cases() {
   return cases;
 }
 
-TEST(Words, SayWhatHappenedToWhat) {
+TEST(ServerNotices, SayWhatHappenedToWhat) {
   for (const Case& one : Cases()) {
-    const logging::Notice notice = WordsFor("n1", one.event);
+    const logging::Notice notice = NoticeFor("n1", one.event);
     EXPECT_EQ(notice.text.substr(0, one.text.size()), one.text);
     EXPECT_EQ(notice.level, one.level) << one.text;
   }
 }
 
-TEST(Words, AreOneLineWithoutAFullStopAtItsEnd) {
+TEST(ServerNotices, AreOneLineWithoutAFullStopAtItsEnd) {
   for (const Case& one : Cases()) {
-    const std::string text = WordsFor("n1", one.event).text;
+    const std::string text = NoticeFor("n1", one.event).text;
     EXPECT_EQ(text.find('\n'), std::string::npos) << text;
     EXPECT_NE(text.back(), '.') << text;
     EXPECT_EQ(text.find("  "), std::string::npos) << text;
@@ -177,7 +177,7 @@ TEST(Words, AreOneLineWithoutAFullStopAtItsEnd) {
 }
 
 TEST(Subject, IsSharedByEventsThatOutdateEachOther) {
-  const auto of = [](const server::Event& event) { return WordsFor("n1", event).subject; };
+  const auto of = [](const server::Event& event) { return NoticeFor("n1", event).subject; };
   const std::vector<std::vector<server::Event>> subjects = {
       {raft::FollowsLeader{}, raft::LostLeader{}, raft::LeaderReelected{}, raft::BecameLeader{},
        raft::SteppedDown{}, raft::TransferFailed{}, raft::AwaitsBootstrap{}},
@@ -192,8 +192,8 @@ TEST(Subject, IsSharedByEventsThatOutdateEachOther) {
   }
   EXPECT_EQ(different.size(), subjects.size());
   EXPECT_EQ(of(raft::RefusedTerm{}), "");
-  EXPECT_TRUE(WordsFor("n1", raft::AwaitsBootstrap{}).recurs);
-  EXPECT_FALSE(WordsFor("n1", server::DiskIsFull{}).recurs);
+  EXPECT_TRUE(NoticeFor("n1", raft::AwaitsBootstrap{}).recurs);
+  EXPECT_FALSE(NoticeFor("n1", server::DiskIsFull{}).recurs);
 }
 
 TEST(Kind, IsThatOfTheStruct) {

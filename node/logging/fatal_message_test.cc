@@ -18,12 +18,12 @@ namespace tidemark::logging {
 namespace {
 
 // Returns what a child process writes that logs a line and then fails an assertion.
-std::string LastWords(int stderr_fd, int read_end) {
+std::string FatalMessage(int stderr_fd, int read_end) {
   const pid_t child = fork();
   if (child == 0) {
     dup2(stderr_fd, STDERR_FILENO);
     Log log(STDERR_FILENO, {});
-    log.Tell(Time(), {Level::kInfo, "what led to it"});
+    log.Emit(Time(), {Level::kInfo, "what led to it"});
     TM_ASSERT(1 == 2);
   }
   int status = 0;
@@ -34,30 +34,30 @@ std::string LastWords(int stderr_fd, int read_end) {
   return {text.data(), got > 0 ? static_cast<size_t>(got) : 0};
 }
 
-class LastWordsTest : public testing::Test {
+class FatalMessageTest : public testing::Test {
  protected:
-  LastWordsTest() { EXPECT_EQ(pipe2(fds_.data(), O_CLOEXEC), 0); }
-  ~LastWordsTest() override {
+  FatalMessageTest() { EXPECT_EQ(pipe2(fds_.data(), O_CLOEXEC), 0); }
+  ~FatalMessageTest() override {
     close(fds_[0]);
     close(fds_[1]);
   }
   std::array<int, 2> fds_{};
 };
 
-TEST_F(LastWordsTest, StandBehindWhatWasLogged) {
-  const std::string said = LastWords(fds_[1], fds_[0]);
-  const size_t logged = said.find("what led to it");
-  const size_t last = said.find("assertion failed: 1 == 2");
-  ASSERT_NE(logged, std::string::npos) << said;
-  ASSERT_NE(last, std::string::npos) << said;
-  EXPECT_LT(logged, last) << said;
+TEST_F(FatalMessageTest, StandBehindWhatWasLogged) {
+  const std::string output = FatalMessage(fds_[1], fds_[0]);
+  const size_t logged = output.find("what led to it");
+  const size_t last = output.find("assertion failed: 1 == 2");
+  ASSERT_NE(logged, std::string::npos) << output;
+  ASSERT_NE(last, std::string::npos) << output;
+  EXPECT_LT(logged, last) << output;
 }
 
-TEST_F(LastWordsTest, AreNotWaitedForForEver) {
+TEST_F(FatalMessageTest, AreNotWaitedForForEver) {
   const int bytes = fcntl(fds_[1], F_SETPIPE_SZ, 4096);
   const std::string full(static_cast<size_t>(bytes), '.');
   ASSERT_EQ(write(fds_[1], full.data(), full.size()), bytes);
-  EXPECT_EQ(LastWords(fds_[1], fds_[0]), full);
+  EXPECT_EQ(FatalMessage(fds_[1], fds_[0]), full);
 }
 
 }  // namespace

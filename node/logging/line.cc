@@ -30,25 +30,25 @@ void AppendField(std::string_view name, std::string_view text, std::string* out)
   json::AppendQuoted(OneLine(text, kMaxTextBytes), out);
 }
 
-std::string JsonLine(int64_t unix_ms, std::string_view node, const Told& told) {
+std::string JsonLine(int64_t unix_ms, std::string_view node, const LoggedNotice& logged) {
   std::string line;
   AppendField("time", TimeText(unix_ms), &line);
-  AppendField("level", Spelled(told.notice.level), &line);
+  AppendField("level", EnumName(logged.notice.level), &line);
   if (!node.empty()) AppendField("node", node, &line);
-  AppendField("text", told.notice.text, &line);
-  if (told.again > 0) {
-    ConcatTo(&line, ", \"again\": ", told.again, ", \"within_ms\": ", told.within.ToMillis());
+  AppendField("text", logged.notice.text, &line);
+  if (logged.again > 0) {
+    ConcatTo(&line, ", \"again\": ", logged.again, ", \"within_ms\": ", logged.within.ToMillis());
   }
   line.append("}\n");
   return line;
 }
 
-std::string TextLine(int64_t unix_ms, const Told& told) {
-  std::string line = Concat(TimeText(unix_ms), " tidemark ", Spelled(told.notice.level), ": ",
-                            OneLine(told.notice.text, kMaxTextBytes));
-  if (told.again > 0) {
-    ConcatTo(&line, " (again, ", told.again, told.again == 1 ? " time" : " times", " in the last ",
-             (told.within.us + 999'999) / 1'000'000, " s)");
+std::string TextLine(int64_t unix_ms, const LoggedNotice& logged) {
+  std::string line = Concat(TimeText(unix_ms), " tidemark ", EnumName(logged.notice.level), ": ",
+                            OneLine(logged.notice.text, kMaxTextBytes));
+  if (logged.again > 0) {
+    ConcatTo(&line, " (again, ", logged.again, logged.again == 1 ? " time" : " times",
+             " in the last ", (logged.within.us + 999'999) / 1'000'000, " s)");
   }
   line.push_back('\n');
   return line;
@@ -56,7 +56,7 @@ std::string TextLine(int64_t unix_ms, const Told& told) {
 
 }  // namespace
 
-std::string_view Spelled(Level level) {
+std::string_view EnumName(Level level) {
   switch (level) {
     case Level::kDebug:
       return "debug";
@@ -70,14 +70,15 @@ std::string_view Spelled(Level level) {
   return "error";
 }
 
-std::string Line(Format format, int64_t unix_ms, std::string_view node, const Told& told) {
+std::string Line(Format format, int64_t unix_ms, std::string_view node,
+                 const LoggedNotice& logged) {
   switch (format) {
     case Format::kText:
       break;
     case Format::kJson:
-      return JsonLine(unix_ms, node, told);
+      return JsonLine(unix_ms, node, logged);
   }
-  return TextLine(unix_ms, told);
+  return TextLine(unix_ms, logged);
 }
 
 }  // namespace tidemark::logging

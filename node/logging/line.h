@@ -18,11 +18,11 @@ enum class Format { kText, kJson };
 inline constexpr size_t kMaxTextBytes = 2000;
 
 // "debug", "info", "warning", "error".
-std::string_view Spelled(Level level);
+std::string_view EnumName(Level level);
 
-// Formats `told` as one line, newline included. `unix_ms` is the time in milliseconds since 1970
+// Formats `logged` as one line, newline included. `unix_ms` is the time in milliseconds since 1970
 // (UTC). `node` is the node that logs; empty if it has no name yet.
-std::string Line(Format format, int64_t unix_ms, std::string_view node, const Told& told);
+std::string Line(Format format, int64_t unix_ms, std::string_view node, const LoggedNotice& logged);
 
 }  // namespace tidemark::logging
 

@@ -9,7 +9,7 @@ namespace {
 
 constexpr int64_t kMoment = 1'795'893'886'123;  // 2026-11-28T19:24:46.123Z
 
-Told Warning(std::string text, uint64_t again = 0) {
+LoggedNotice Warning(std::string text, uint64_t again = 0) {
   return {{Level::kWarning, std::move(text)}, again, Duration{59'999'001}};
 }
 

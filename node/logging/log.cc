@@ -12,12 +12,12 @@
 namespace tidemark::logging {
 namespace {
 
-constexpr std::chrono::milliseconds kPatience(1000);
+constexpr std::chrono::milliseconds kTimeout(1000);
 
 std::atomic<Writer*> the_writer{nullptr};
 
-void LetOut() {
-  if (Writer* const writer = the_writer; writer != nullptr) writer->LetOut(kPatience);
+void FlushBeforeExit() {
+  if (Writer* const writer = the_writer; writer != nullptr) writer->FlushBeforeExit(kTimeout);
 }
 
 int64_t UnixMs() {
@@ -42,17 +42,18 @@ Log::Log(int fd, const Options& options) : fd_(fd), options_(options) {
   writer_ = std::make_unique<Writer>(fd, Writer::Options(), lost);
   TM_ASSERT(the_writer == nullptr);
   the_writer = writer_.get();
-  SetBeforeLastWords(LetOut);
+  SetFatalMessageHook(FlushBeforeExit);
 }
 
 Log::~Log() {
   if (writer_ == nullptr) return;
-  SetBeforeLastWords(nullptr);
+  SetFatalMessageHook(nullptr);
   the_writer = nullptr;
 }
 
-void Log::Tell(Time now, Notice notice, std::string_view kind) {
-  if (notice.level < options_.least || notice.text.empty()) return states_.Outdate(notice.subject);
+void Log::Emit(Time now, Notice notice, std::string_view kind) {
+  if (notice.level < options_.min_level || notice.text.empty())
+    return states_.Outdate(notice.subject);
   if (!notice.subject.empty() && states_.HasRoomFor(now, notice.subject)) {
     states_.Take(now, std::move(notice), &told_);
   } else {
@@ -72,14 +73,14 @@ void Log::Finish(Time now) {
   repetitions_.Finish(now, &told_);
   states_.Finish(now, &told_);
   Write(now);
-  if (writer_ != nullptr) writer_->Finish(kPatience);
+  if (writer_ != nullptr) writer_->Finish(kTimeout);
 }
 
 void Log::Write(Time now) {
-  for (const Told& told : told_) {
+  for (const LoggedNotice& logged : told_) {
     const int64_t unix_ms = options_.virtual_time ? now.us / 1000 : UnixMs();
-    std::string line =
-        WithJournalPriority(fd_, told.notice.level, Line(options_.format, unix_ms, node_, told));
+    std::string line = WithJournalPriority(fd_, logged.notice.level,
+                                           Line(options_.format, unix_ms, node_, logged));
     if (writer_ != nullptr) {
       writer_->Write(std::move(line));
     } else {

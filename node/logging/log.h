@@ -19,10 +19,10 @@
 namespace tidemark::logging {
 
 struct Options {
-  Level least = Level::kInfo;
+  Level min_level = Level::kInfo;
   Format format = Format::kText;
   // Take the time from the caller, counted from 1970, instead of the system's clock. Write each
-  // line before Tell returns. This makes runs reproducible byte by byte.
+  // line before Emit returns. This makes runs reproducible byte by byte.
   bool virtual_time = false;
 };
 
@@ -39,7 +39,7 @@ class Log {
 
   // `now` must not decrease from call to call. A notice with a subject is grouped by States,
   // any other by Repetitions, which explains `kind`.
-  void Tell(Time now, Notice notice, std::string_view kind = {});
+  void Emit(Time now, Notice notice, std::string_view kind = {});
   // When PassDeadline has something to do. In virtual time it may be called whenever time passes.
   Time deadline() const { return std::min(repetitions_.deadline(), states_.deadline()); }
   void PassDeadline(Time now);
@@ -55,7 +55,7 @@ class Log {
   std::string node_;  // empty: it has no name yet
   Repetitions repetitions_;
   States states_;
-  std::vector<Told> told_;          // empty between calls
+  std::vector<LoggedNotice> told_;  // empty between calls
   std::unique_ptr<Writer> writer_;  // null in virtual time
 };
 

@@ -35,11 +35,11 @@ Time Seconds(int64_t seconds) { return Time{seconds * 1'000'000}; }
 
 TEST_F(LogTest, InVirtualTimeEachLineIsThereAtOnceWithItsTime) {
   Log log(fd(), {.virtual_time = true});
-  log.Tell(Seconds(1), {Level::kInfo, "n1 leads"});
+  log.Emit(Seconds(1), {Level::kInfo, "n1 leads"});
   EXPECT_EQ(Read(), "1970-01-01T00:00:01.000Z tidemark info: n1 leads\n");
-  log.Tell(Seconds(1), {Level::kDebug, "that is too much"});
-  log.Tell(Seconds(1), {Level::kWarning, ""});
-  log.Tell(Seconds(2), {Level::kInfo, "n1 leads"});
+  log.Emit(Seconds(1), {Level::kDebug, "that is too much"});
+  log.Emit(Seconds(1), {Level::kWarning, ""});
+  log.Emit(Seconds(2), {Level::kInfo, "n1 leads"});
   EXPECT_EQ(Read(), "");
   log.PassDeadline(Seconds(60));
   EXPECT_EQ(Read(), "");
@@ -49,13 +49,13 @@ TEST_F(LogTest, InVirtualTimeEachLineIsThereAtOnceWithItsTime) {
 }
 
 TEST_F(LogTest, AStateBelowTheLevelEndsTheOneBefore) {
-  Log log(fd(), {.least = Level::kWarning, .virtual_time = true});
+  Log log(fd(), {.min_level = Level::kWarning, .virtual_time = true});
   const Notice lost{Level::kWarning, "lost n2", "n2", true};
-  log.Tell(Seconds(1), lost);
-  log.Tell(Seconds(2), lost);
+  log.Emit(Seconds(1), lost);
+  log.Emit(Seconds(2), lost);
   log.PassDeadline(Seconds(61));
-  log.Tell(Seconds(62), lost);
-  log.Tell(Seconds(63), {Level::kInfo, "n2 is back", "n2"});
+  log.Emit(Seconds(62), lost);
+  log.Emit(Seconds(63), {Level::kInfo, "n2 is back", "n2"});
   log.Finish(Seconds(200));
   EXPECT_EQ(
       Read(),
@@ -66,8 +66,8 @@ TEST_F(LogTest, AStateBelowTheLevelEndsTheOneBefore) {
 TEST_F(LogTest, TheEndTellsWhatWasHeldBack) {
   Log log(fd(), {.format = Format::kJson, .virtual_time = true});
   log.set_node("n1");
-  log.Tell(Seconds(1), {Level::kError, "no"});
-  log.Tell(Seconds(3), {Level::kError, "no"});
+  log.Emit(Seconds(1), {Level::kError, "no"});
+  log.Emit(Seconds(3), {Level::kError, "no"});
   log.Finish(Seconds(11));
   EXPECT_EQ(Read(),
             R"({"time": "1970-01-01T00:00:01.000Z", "level": "error", "node": "n1", "text": "no"})"
@@ -79,7 +79,7 @@ TEST_F(LogTest, TheEndTellsWhatWasHeldBack) {
 
 TEST_F(LogTest, InRealTimeTheEndWaitsForTheLines) {
   Log log(fd(), {});
-  log.Tell(Time(), {Level::kInfo, "n1 leads"});
+  log.Emit(Time(), {Level::kInfo, "n1 leads"});
   log.Finish(Seconds(1));
   const std::string line = Read();
   EXPECT_NE(line.find("Z tidemark info: n1 leads\n"), std::string::npos) << line;

@@ -16,7 +16,7 @@
 namespace tidemark::logging {
 
 // A notice that is to be logged.
-struct Told {
+struct LoggedNotice {
   Notice notice;
   // If not 0: this many notices of its kind were held back, including this one.
   uint64_t again = 0;
@@ -25,24 +25,25 @@ struct Told {
 
 // Notices are of the same kind if the caller says so, or if their texts are equal. The first notice
 // of a kind begins a minute, in which each different text is
-// logged once, but no more than kMostTexts texts. When the minute is over, the last notice that was
+// logged once, but no more than kMaxTexts texts. When the minute is over, the last notice that was
 // held back is logged with the number of those held back, and another minute begins in which
 // everything of this kind is held back. This continues until a minute passes without any.
 class Repetitions {
  public:
   static constexpr Duration kSpan = Duration::Millis(60'000);
-  static constexpr size_t kMostTexts = 10;
+  static constexpr size_t kMaxTexts = 10;
   // Beyond this number, all other notices count as one kind. So nobody can make the log, or its
   // memory, grow without limit by inventing texts.
-  static constexpr size_t kMostKinds = 128;
+  static constexpr size_t kMaxKinds = 128;
 
-  // Appends what is to be logged to `told`. `kind` must be given if the notice may come again with
-  // another text; if it is empty, the text is the kind. `now` must not decrease from call to call.
-  void Take(Time now, Notice notice, std::string_view kind, std::vector<Told>* told);
+  // Appends what is to be logged to `logged`. `kind` must be given if the notice may come again
+  // with another text; if it is empty, the text is the kind. `now` must not decrease from call to
+  // call.
+  void Take(Time now, Notice notice, std::string_view kind, std::vector<LoggedNotice>* logged);
   // To be called at deadline(). Appends what was held back in the minutes that are over.
-  void PassDeadline(Time now, std::vector<Told>* told);
+  void PassDeadline(Time now, std::vector<LoggedNotice>* logged);
   // To be called at the end. Appends what is still held back.
-  void Finish(Time now, std::vector<Told>* told);
+  void Finish(Time now, std::vector<LoggedNotice>* logged);
 
   // When PassDeadline has something to log; Never if nothing is held back.
   Time deadline() const { return deadline_; }
@@ -57,7 +58,7 @@ class Repetitions {
   };
 
   Kind& KindFor(Time now, const Notice& notice, std::string_view kind);
-  static void TellHeldBack(Time now, Kind* kind, std::vector<Told>* told);
+  static void ReportSuppressed(Time now, Kind* kind, std::vector<LoggedNotice>* logged);
 
   std::map<std::string, Kind, std::less<>> kinds_;
   Time next_end_ = Time::Never();  // when the first minute of any kind ends

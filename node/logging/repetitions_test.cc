@@ -15,25 +15,25 @@ class RepetitionsTest : public testing::Test {
  protected:
   // Returns what is logged, as "text" or "text xCOUNT".
   std::vector<std::string> Take(std::string text, std::string_view kind = {}) {
-    std::vector<Told> told;
-    of_.Take(now_, {Level::kInfo, std::move(text)}, kind, &told);
-    return Texts(told);
+    std::vector<LoggedNotice> logged;
+    of_.Take(now_, {Level::kInfo, std::move(text)}, kind, &logged);
+    return Texts(logged);
   }
   std::vector<std::string> PassDeadline() {
-    std::vector<Told> told;
-    of_.PassDeadline(now_, &told);
-    return Texts(told);
+    std::vector<LoggedNotice> logged;
+    of_.PassDeadline(now_, &logged);
+    return Texts(logged);
   }
   std::vector<std::string> Finish() {
-    std::vector<Told> told;
-    of_.Finish(now_, &told);
-    return Texts(told);
+    std::vector<LoggedNotice> logged;
+    of_.Finish(now_, &logged);
+    return Texts(logged);
   }
   void Advance(int64_t seconds) { now_ = now_ + Duration::Millis(seconds * 1000); }
 
-  static std::vector<std::string> Texts(const std::vector<Told>& told) {
+  static std::vector<std::string> Texts(const std::vector<LoggedNotice>& logged) {
     std::vector<std::string> texts;
-    for (const Told& one : told) {
+    for (const LoggedNotice& one : logged) {
       texts.push_back(one.notice.text);
       if (one.again > 0) ConcatTo(&texts.back(), " x", one.again);
     }
@@ -77,7 +77,7 @@ TEST_F(RepetitionsTest, TheSameTextIsCountedAndToldOnceAMinute) {
 }
 
 TEST_F(RepetitionsTest, TextsOfOneKindAreCountedTogether) {
-  for (uint64_t i = 0; i < Repetitions::kMostTexts; ++i) {
+  for (uint64_t i = 0; i < Repetitions::kMaxTexts; ++i) {
     const std::string text = Concat("n1 leads in term ", i);
     EXPECT_EQ(Take(text, "leads"), Texts_{text});
   }
@@ -90,17 +90,17 @@ TEST_F(RepetitionsTest, TextsOfOneKindAreCountedTogether) {
 }
 
 TEST_F(RepetitionsTest, WhoeverMakesUpTextsGetsTenAMinute) {
-  size_t told = 0;
-  for (int i = 0; i < 100'000; ++i) told += Take(Concat("made up: x", i, "y"), "refused").size();
-  EXPECT_EQ(told, Repetitions::kMostTexts);
+  size_t logged = 0;
+  for (int i = 0; i < 100'000; ++i) logged += Take(Concat("made up: x", i, "y"), "refused").size();
+  EXPECT_EQ(logged, Repetitions::kMaxTexts);
   Advance(60);
   EXPECT_EQ(PassDeadline(), Texts_{"made up: x99999y x99990"});
 }
 
 TEST_F(RepetitionsTest, KindsAreBounded) {
-  size_t told = 0;
-  for (int i = 0; i < 100'000; ++i) told += Take(Concat("made up: x", i, "y")).size();
-  EXPECT_EQ(told, Repetitions::kMostKinds + Repetitions::kMostTexts);
+  size_t logged = 0;
+  for (int i = 0; i < 100'000; ++i) logged += Take(Concat("made up: x", i, "y")).size();
+  EXPECT_EQ(logged, Repetitions::kMaxKinds + Repetitions::kMaxTexts);
   Advance(61);
   EXPECT_EQ(PassDeadline().size(), 1u);
 }

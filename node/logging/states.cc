@@ -13,57 +13,58 @@ size_t HashOf(const Notice& notice) { return std::hash<std::string>()(notice.tex
 
 Time States::Subject::Due() const {
   if (held_back == 0) return Time::Never();
-  return changed ? Time{earned_at.us - (kBurst - 1) * kPause.us} : told_at + Repetitions::kSpan;
+  return changed ? Time{earned_at.us - (kBurst - 1) * kPause.us} : reported_at + Repetitions::kSpan;
 }
 
-void States::Subject::Tell(Time now, uint64_t again, std::vector<Told>* told) {
+void States::Subject::Emit(Time now, uint64_t again, std::vector<LoggedNotice>* logged) {
   if (last.recurs && changed) {
-    if (texts.size() == Repetitions::kMostTexts) texts.erase(texts.begin());
+    if (texts.size() == Repetitions::kMaxTexts) texts.erase(texts.begin());
     texts.push_back(HashOf(last));
   }
-  told->push_back({std::exchange(last, {}), again, again == 0 ? Duration() : now - told_at});
-  told_at = now;
+  logged->push_back({std::exchange(last, {}), again, again == 0 ? Duration() : now - reported_at});
+  reported_at = now;
   earned_at = std::max(earned_at, now) + kPause;
   changed = false;
   held_back = 0;
 }
 
 bool States::HasRoomFor(Time now, const std::string& subject) {
-  if (subjects_.size() < kMostSubjects || subjects_.contains(subject)) return true;
+  if (subjects_.size() < kMaxSubjects || subjects_.contains(subject)) return true;
   std::erase_if(subjects_, [now](const auto& one) {
     return one.second.held_back == 0 && one.second.earned_at + Repetitions::kSpan <= now;
   });
-  return subjects_.size() < kMostSubjects;
+  return subjects_.size() < kMaxSubjects;
 }
 
-void States::Take(Time now, Notice notice, std::vector<Told>* told) {
-  if (now >= deadline_) PassDeadline(now, told);
+void States::Take(Time now, Notice notice, std::vector<LoggedNotice>* logged) {
+  if (now >= deadline_) PassDeadline(now, logged);
   Subject& of = subjects_[notice.subject];
   if (!notice.recurs) of.texts.clear();
   of.changed |= std::find(of.texts.begin(), of.texts.end(), HashOf(notice)) == of.texts.end();
   ++of.held_back;
   of.last = std::move(notice);
-  if (of.Due() <= now) of.Tell(now, 0, told);
+  if (of.Due() <= now) of.Emit(now, 0, logged);
   UpdateDeadline();
 }
 
 void States::Outdate(const std::string& subject) {
   const auto found = subjects_.find(subject);
   if (found == subjects_.end()) return;
-  found->second = Subject{.told_at = found->second.told_at, .earned_at = found->second.earned_at};
+  found->second =
+      Subject{.reported_at = found->second.reported_at, .earned_at = found->second.earned_at};
   UpdateDeadline();
 }
 
-void States::PassDeadline(Time now, std::vector<Told>* told) {
+void States::PassDeadline(Time now, std::vector<LoggedNotice>* logged) {
   for (auto& [name, subject] : subjects_) {
-    if (subject.Due() <= now) subject.Tell(now, subject.held_back, told);
+    if (subject.Due() <= now) subject.Emit(now, subject.held_back, logged);
   }
   UpdateDeadline();
 }
 
-void States::Finish(Time now, std::vector<Told>* told) {
+void States::Finish(Time now, std::vector<LoggedNotice>* logged) {
   for (auto& [name, subject] : subjects_) {
-    if (subject.held_back > 0) subject.Tell(now, subject.held_back, told);
+    if (subject.held_back > 0) subject.Emit(now, subject.held_back, logged);
   }
   deadline_ = Time::Never();
 }

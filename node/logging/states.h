@@ -23,26 +23,26 @@ class States {
  public:
   static constexpr int64_t kBurst = 30;
   static constexpr Duration kPause = Duration::Millis(5'000);
-  static constexpr size_t kMostSubjects = 128;
+  static constexpr size_t kMaxSubjects = 128;
 
   // False if there are too many other subjects.
   bool HasRoomFor(Time now, const std::string& subject);
-  // Appends what is to be logged to `told`. `now` must not decrease from call to call.
+  // Appends what is to be logged to `logged`. `now` must not decrease from call to call.
   // REQUIRES: HasRoomFor(now, notice.subject)
-  void Take(Time now, Notice notice, std::vector<Told>* told);
+  void Take(Time now, Notice notice, std::vector<LoggedNotice>* logged);
   // Drops what is held back about `subject`, whose state has become one that is not logged.
   void Outdate(const std::string& subject);
   // To be called at deadline(). Appends what is due.
-  void PassDeadline(Time now, std::vector<Told>* told);
+  void PassDeadline(Time now, std::vector<LoggedNotice>* logged);
   // To be called at the end. Appends what is still held back.
-  void Finish(Time now, std::vector<Told>* told);
+  void Finish(Time now, std::vector<LoggedNotice>* logged);
 
   // When PassDeadline has something to log; Never if nothing is held back.
   Time deadline() const { return deadline_; }
 
  private:
   struct Subject {
-    Time told_at;
+    Time reported_at;
     Time earned_at;             // when it has all of its kBurst lines again
     std::vector<size_t> texts;  // hashes of the recurring texts that the present state has logged
     bool changed = false;       // among those held back is a change
@@ -50,7 +50,7 @@ class States {
     Notice last;  // the last one that was held back
 
     Time Due() const;
-    void Tell(Time now, uint64_t again, std::vector<Told>* told);
+    void Emit(Time now, uint64_t again, std::vector<LoggedNotice>* logged);
   };
 
   void UpdateDeadline();

@@ -32,7 +32,7 @@ class StatesTest : public testing::Test {
   // Each as "text" or "text xCOUNT".
   std::vector<std::string> Lines() const {
     std::vector<std::string> lines;
-    for (const Told& one : told_) {
+    for (const LoggedNotice& one : told_) {
       lines.push_back(Concat(one.notice.text, one.again > 0 ? Concat(" x", one.again) : ""));
     }
     return lines;
@@ -40,7 +40,7 @@ class StatesTest : public testing::Test {
 
   States states_;
   Time now_;
-  std::vector<Told> told_;
+  std::vector<LoggedNotice> told_;
 };
 
 TEST_F(StatesTest, AStateThatReturnsIsToldAtOnce) {
@@ -84,7 +84,7 @@ TEST_F(StatesTest, WhatIsOutdatedIsNotTold) {
 }
 
 TEST_F(StatesTest, SubjectsAreBounded) {
-  for (size_t i = 0; i < States::kMostSubjects; ++i) Change("lost", Concat("n", i));
+  for (size_t i = 0; i < States::kMaxSubjects; ++i) Change("lost", Concat("n", i));
   EXPECT_FALSE(states_.HasRoomFor(now_, "another"));
   EXPECT_TRUE(states_.HasRoomFor(now_, "n7"));
   Advance(65'000);

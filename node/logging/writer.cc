@@ -131,13 +131,13 @@ void Writer::Write(std::string line) {
   state_->changed.notify_one();
 }
 
-bool Writer::Finish(std::chrono::milliseconds patience) {
+bool Writer::Finish(std::chrono::milliseconds timeout) {
   std::unique_lock lock(state_->mutex);
-  return state_->idle.wait_for(lock, patience, [this] { return state_->Done(); });
+  return state_->idle.wait_for(lock, timeout, [this] { return state_->Done(); });
 }
 
-void Writer::LetOut(std::chrono::milliseconds patience) {
-  for (std::chrono::milliseconds waited(0); waited < patience; waited += kBetweenLooks) {
+void Writer::FlushBeforeExit(std::chrono::milliseconds timeout) {
+  for (std::chrono::milliseconds waited(0); waited < timeout; waited += kBetweenLooks) {
     if (std::unique_lock lock(state_->mutex, std::try_to_lock);
         lock.owns_lock() && state_->Done()) {
       return;

@@ -42,12 +42,12 @@ class Writer {
   // Does not wait for the reader. Lines longer than PIPE_BUF may be mixed with those of other
   // processes.
   void Write(std::string line);
-  // Waits until all lines are written, but no longer than `patience`. Returns false if they are
+  // Waits until all lines are written, but no longer than `timeout`. Returns false if they are
   // not.
-  bool Finish(std::chrono::milliseconds patience);
+  bool Finish(std::chrono::milliseconds timeout);
   // The same for a process that is about to end, whatever locks its threads hold. Allocates no
   // memory.
-  void LetOut(std::chrono::milliseconds patience);
+  void FlushBeforeExit(std::chrono::milliseconds timeout);
 
  private:
   struct State;

@@ -131,7 +131,7 @@ TEST(WriterTest, LetsOutWhatWaits) {
   Pipe pipe;
   Writer writer(pipe.write_end(), {}, LostLine);
   writer.Write("last\n");
-  writer.LetOut(milliseconds(10'000));
+  writer.FlushBeforeExit(milliseconds(10'000));
   fcntl(pipe.read_end(), F_SETFL, O_NONBLOCK);
   EXPECT_EQ(pipe.ReadLine(), "last");
 }

@@ -30,7 +30,7 @@ std::string_view RoleOf(const raft::Raft& raft) {
   return raft.HasVote() ? "follower" : "learner";
 }
 
-void ExposeStanding(const server::Server& server, Exposition* out) {
+void ExposeRaftState(const server::Server& server, Exposition* out) {
   const raft::Raft& raft = server.raft();
   std::string cluster;
   if (raft.cluster()) AppendHex(raft.cluster().value(), 8, &cluster);
@@ -114,7 +114,7 @@ void ExposeProcess(Exposition* out) {
 }  // namespace
 
 void ExposeServer(const server::Server& server, Time now, Exposition* out) {
-  ExposeStanding(server, out);
+  ExposeRaftState(server, out);
   ExposePeers(server.raft(), now, out);
   ExposeReads(server.read_counters(), out);
   const kv::StateMachine& state = server.machine();

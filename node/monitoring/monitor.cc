@@ -20,7 +20,7 @@ namespace {
 // However many pages are open.
 constexpr Duration kBetweenAsks = Duration::Millis(250);
 // A page asks each second. What was heard before such a pause is not shown.
-constexpr Duration kLongestPause = Duration::Millis(5'000);
+constexpr Duration kMaxPause = Duration::Millis(5'000);
 
 std::string JsonString(std::string_view text) {
   std::string quoted;
@@ -72,9 +72,9 @@ http::Route FileRoute(std::string_view path, std::string_view type, std::string_
 
 }  // namespace
 
-Watch::Watch(Parts parts) : parts_(std::move(parts)), started_at_(net::Now()) {}
+Monitor::Monitor(Parts parts) : parts_(std::move(parts)), started_at_(net::Now()) {}
 
-void Watch::AddRoutes(std::vector<http::Route>* routes) {
+void Monitor::AddRoutes(std::vector<http::Route>* routes) {
   using net::Access;
   const auto liveness = [this](http::Exchange* one) { ServeLiveness(one); };
   const auto metrics = [this](http::Exchange* one) { ServeMetrics(one); };
@@ -98,13 +98,13 @@ void Watch::AddRoutes(std::vector<http::Route>* routes) {
 }
 
 // The answer shows that the core makes steps.
-void Watch::ServeLiveness(http::Exchange* exchange) const {
+void Monitor::ServeLiveness(http::Exchange* exchange) const {
   parts_.core->Put([resume = exchange->Suspend()] {
     resume([](http::Exchange* resumed) { RespondWith("alive", resumed); });
   });
 }
 
-void Watch::ServeMetrics(http::Exchange* exchange) const {
+void Monitor::ServeMetrics(http::Exchange* exchange) const {
   parts_.core->Put([this, resume = exchange->Suspend()] {
     resume([this, core = MetricsOfCore(Exposition::Form::kFull)](http::Exchange* resumed) {
       Exposition machine(Exposition::Form::kFull);
@@ -115,11 +115,11 @@ void Watch::ServeMetrics(http::Exchange* exchange) const {
 }
 
 // It answers with what it has, so a distant or silent member delays nothing.
-void Watch::ServeCluster(http::Exchange* exchange) {
+void Monitor::ServeCluster(http::Exchange* exchange) {
   parts_.core->Put([this, resume = exchange->Suspend()] {
     const Time now = net::Now();
     // Newer figures of its own would show a follower ahead of its leader.
-    const std::string own = now > asked_at_ + kLongestPause ? "" : own_;
+    const std::string own = now > asked_at_ + kMaxPause ? "" : own_;
     AskMembers(now);
     resume([json = ClusterJson(now, own.empty() ? own_ : own)](http::Exchange* resumed) {
       resumed->Respond(200, http::kJson, json);
@@ -127,7 +127,7 @@ void Watch::ServeCluster(http::Exchange* exchange) {
   });
 }
 
-std::string Watch::MetricsOfCore(Exposition::Form form) const {
+std::string Monitor::MetricsOfCore(Exposition::Form form) const {
   const Time now = net::Now();
   Exposition out(form);
   out.Metric("tidemark_uptime_seconds", "The time since the start.").Add(now - started_at_);
@@ -139,9 +139,9 @@ std::string Watch::MetricsOfCore(Exposition::Form form) const {
   return out.Take();
 }
 
-void Watch::AskMembers(Time now) {
+void Monitor::AskMembers(Time now) {
   if (now < asked_at_ + kBetweenAsks) return;
-  if (now > std::exchange(asked_at_, now) + kLongestPause) heard_.clear();
+  if (now > std::exchange(asked_at_, now) + kMaxPause) heard_.clear();
   const raft::Raft& raft = parts_.node->server().raft();
   std::map<NodeId, Heard> members;
   for (const NodeId& peer : raft.peer_ids()) {
@@ -156,7 +156,7 @@ void Watch::AskMembers(Time now) {
   own_ = MetricsOfCore(Exposition::Form::kTerse);
 }
 
-void Watch::HandleNote(const NodeId& peer, const std::string& note) {
+void Monitor::HandleNote(const NodeId& peer, const std::string& note) {
   const raft::Raft& raft = parts_.node->server().raft();
   if (note.empty() && raft.IsPeer(peer)) {
     parts_.peers->SendNote(raft.HeaderFor(peer), MetricsOfCore(Exposition::Form::kTerse));
@@ -165,7 +165,7 @@ void Watch::HandleNote(const NodeId& peer, const std::string& note) {
   }
 }
 
-std::string Watch::ClusterJson(Time now, const std::string& own) const {
+std::string Monitor::ClusterJson(Time now, const std::string& own) const {
   const NodeId& self = parts_.node->server().node_id();
   std::map<NodeId, Heard> all = heard_;
   all[self] = {.metrics = own};

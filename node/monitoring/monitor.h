@@ -22,7 +22,7 @@
 
 namespace tidemark::monitoring {
 
-// All must outlive the Watch.
+// All must outlive the Monitor.
 struct Parts {
   const host::LocalNode* node = nullptr;
   const Observer* observer = nullptr;
@@ -34,9 +34,9 @@ struct Parts {
 };
 
 // For the core. The routes send errands there.
-class Watch {
+class Monitor {
  public:
-  explicit Watch(Parts parts);
+  explicit Monitor(Parts parts);
 
   // This object must live as long as the routes are used.
   void AddRoutes(std::vector<http::Route>* routes);

@@ -14,7 +14,7 @@ import sys
 import unittest
 
 sys.path.insert(0, "node/monitoring/testing")
-from watched import HAPROXY, NODE, PATIENCE, Cluster, ask, own_address, wait_for
+from watched import HAPROXY, NODE, TIMEOUT, Cluster, ask, own_address, wait_for
 
 MANUAL = pathlib.Path("docs/monitor.md").read_text()
 
@@ -64,7 +64,7 @@ class Health(unittest.TestCase):
         name = f"tidemark-test-{os.urandom(8).hex()}"
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind("\0" + name)
-            systemd.settimeout(PATIENCE)
+            systemd.settimeout(TIMEOUT)
             (node,) = self.enterContext(Cluster(["n1"], [], environment={"NOTIFY_SOCKET": "@" + name})).nodes
             self.assertEqual(systemd.recv(100), b"READY=1")
             node.process.terminate()

@@ -13,7 +13,7 @@ void Observer::Times::Add(Duration time) {
   sum.us += time.us;
 }
 
-void Observer::Tell(const server::Event& event) {
+void Observer::Emit(const server::Event& event) {
   if (std::holds_alternative<server::DiskIsFull>(event)) disk_full_ = true;
   if (std::holds_alternative<server::DiskHasRoom>(event)) disk_full_ = false;
   const auto* const consensus = std::get_if<raft::Event>(&event);

@@ -15,7 +15,7 @@ namespace tidemark::monitoring {
 
 class Observer {
  public:
-  void Tell(const server::Event& event);
+  void Emit(const server::Event& event);
   // To be called after each step.
   void Stepped(const raft::Raft& raft, Time begun_at, Time now);
 

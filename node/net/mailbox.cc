@@ -44,10 +44,10 @@ void Mailbox::Put(LogMessage message) {
   announce_();
 }
 
-void Mailbox::Put(Errand errand) {
+void Mailbox::Put(Task task) {
   {
     const std::lock_guard lock(mutex_);
-    contents_.errands.push_back(std::move(errand));
+    contents_.tasks.push_back(std::move(task));
     empty_ = false;
   }
   announce_();

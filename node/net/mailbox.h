@@ -22,11 +22,11 @@ struct LogMessage {
 };
 
 // Something that is to be done between two steps, because it concerns objects of the core.
-using Errand = std::function<void()>;
+using Task = std::function<void()>;
 
 struct MailboxContents {
   std::vector<server::Input> inputs;  // those of one thread are in the order of its calls
-  std::vector<Errand> errands;
+  std::vector<Task> tasks;
   std::vector<LogMessage> log_messages;
   size_t log_messages_dropped = 0;  // because there were too many
   bool was_full = false;            // the I/O threads have stopped reading and must be resumed
@@ -44,7 +44,7 @@ class Mailbox {
   // was read must not be lost.
   void Put(std::vector<server::Input>* inputs, size_t bytes);
   void Put(LogMessage message);
-  void Put(Errand errand);
+  void Put(Task task);
   // Whether the core has so much to do that the I/O threads should read nothing more.
   bool full() const { return bytes_.load(std::memory_order_relaxed) >= max_bytes_; }
 

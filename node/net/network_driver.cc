@@ -68,10 +68,10 @@ NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, logging::
     : options_(std::move(options)),
       signals_(signals),
       log_(log),
-      baton_([this] { return StepInIoThread(); }),
-      urgent_mailbox_(options_.mailbox_bytes, [this] { baton_.Announce(); }),
-      mailbox_(options_.mailbox_bytes, [this] { baton_.Announce(); }),
-      client_mailbox_(options_.mailbox_bytes, [this] { baton_.Announce(); }),
+      scheduler_([this] { return StepInIoThread(); }),
+      urgent_mailbox_(options_.mailbox_bytes, [this] { scheduler_.Announce(); }),
+      mailbox_(options_.mailbox_bytes, [this] { scheduler_.Announce(); }),
+      client_mailbox_(options_.mailbox_bytes, [this] { scheduler_.Announce(); }),
       limits_(options_.server.raft.limits) {
   TM_ASSERT(options_.cluster.contains(options_.id) && options_.io_threads > 0);
 }
@@ -136,7 +136,7 @@ absl::Status NetworkDriver::Start() {
                                                                    : disk_workers::Runs::kInThread;
   host::FrontEnd* const front_end = this;
   const auto announce = [this, runs] {
-    if (runs == disk_workers::Runs::kInThread) AnnounceNewsOfDisk();
+    if (runs == disk_workers::Runs::kInThread) AnnounceDiskEvents();
   };
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end, announce);
@@ -155,14 +155,14 @@ void NetworkDriver::Serve(const Ports& ports) {
   const ListeningSocket& peers = ports.peers.front();
   std::vector<IoThread*> threads;
   for (size_t i = 0; i < options_.io_threads; ++i) threads.push_back(threads_[i].get());
-  for (IoThread* thread : threads) baton_.Admit(thread->loop());
+  for (IoThread* thread : threads) scheduler_.Admit(thread->loop());
   PeerContext context;
   context.options = options_.peers;
   context.limits = &limits_;
   context.core = &mailbox_;
   context.urgent = &urgent_mailbox_;
   context.on_note = [this](const NodeId& from, const std::string& text) {
-    watch_->HandleNote(from, text);
+    monitor_->HandleNote(from, text);
   };
   security_->Configure(&context);
   peers_ = std::make_unique<PeerPort>(PeerThreads{threads, threads_.back().get()}, peers.fd,
@@ -173,7 +173,7 @@ void NetworkDriver::Serve(const Ports& ports) {
                                           security_->client_transport(), &client_mailbox_);
   std::string directory = options_.start.directory;
   if (!directory.empty()) ConcatTo(&directory, "/", storage::DirectoryName(options_.id));
-  watch_ = std::make_unique<monitoring::Watch>(
+  monitor_ = std::make_unique<monitoring::Monitor>(
       monitoring::Parts{node_.get(), &observer_, clients_.get(), peers_.get(), security_.get(),
                         &mailbox_, std::move(directory)});
   threads_[0]->RunEverySecond([this] { ReloadSecurity(/*always=*/false); });
@@ -194,7 +194,7 @@ void NetworkDriver::Serve(const Ports& ports) {
 
 void NetworkDriver::ServeHttp(const std::vector<ListeningSocket>& sockets) {
   site_ = options_.http;
-  watch_->AddRoutes(&site_.routes);
+  monitor_->AddRoutes(&site_.routes);
   needs_https_ = http::LastResponse(
       http::Unsupported(400, Concat(options_.id, " accepts connections with TLS only: use https")));
   for (const ListeningSocket& socket : sockets) {
@@ -218,15 +218,15 @@ bool NetworkDriver::Wait() {
   const bool runs = phase_ == Phase::kRunning;
   // Nothing wakes this thread when the last client has been answered.
   const Time deadline = runs ? NextDeadline() : Now() + Duration::Millis(kShutdownPollMs);
-  return baton_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
+  return scheduler_.Sleep(deadline, signals_->fd(), /*lends=*/runs);
 }
 
 // They lead to acknowledgements and replies, which an I/O thread has to send anyway. One that is
 // busy must not hold up the clients of the others, nor a vote that waits for its sync.
-void NetworkDriver::AnnounceNewsOfDisk() {
+void NetworkDriver::AnnounceDiskEvents() {
   EventLoop* const loop = threads_[0]->loop();
-  if (!knows_leader_ || (options_.io_threads > 1 && !loop->sleeps())) return baton_.Announce();
-  loop->Post([this] { baton_.Announce(); });
+  if (!knows_leader_ || (options_.io_threads > 1 && !loop->sleeps())) return scheduler_.Announce();
+  loop->Post([this] { scheduler_.Announce(); });
 }
 
 // Only the core thread may wait until replies are encoded: this thread might wait for itself.
@@ -275,7 +275,7 @@ std::vector<server::Input> NetworkDriver::Unpack(MailboxContents contents) {
     peers_->ResumeReading();
   }
   for (LogMessage& message : contents.log_messages) {
-    log_->Tell(Now(), std::move(message.notice), message.kind);
+    log_->Emit(Now(), std::move(message.notice), message.kind);
   }
   if (contents.log_messages_dropped > 0) {
     Log(logging::Level::kWarning,
@@ -306,7 +306,7 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
   observer_.Stepped(node_->server().raft(), begun_at, begun_at + step);
   requests_.StepTook(step);
   if (step * 10 > options_.server.raft.election_timeout_min) {
-    log_->Tell(Now(),
+    log_->Emit(Now(),
                {logging::Level::kWarning, Concat(options_.id, " was busy for ", step.ToMillis(),
                                                  " ms: its heartbeats may come too late")},
                "slow step");
@@ -333,13 +333,13 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
   clients_->Send(std::move(reply));
 }
 
-void NetworkDriver::Tell(const server::Event& event) {
-  observer_.Tell(event);
-  log_->Tell(Now(), log_messages::WordsFor(options_.id, event), log_messages::KindOf(event));
+void NetworkDriver::Emit(const server::Event& event) {
+  observer_.Emit(event);
+  log_->Emit(Now(), log_messages::NoticeFor(options_.id, event), log_messages::KindOf(event));
 }
 
 void NetworkDriver::Log(logging::Level level, std::string text) {
-  log_->Tell(Now(), {level, std::move(text)});
+  log_->Emit(Now(), {level, std::move(text)});
 }
 
 void NetworkDriver::UpdateLinks() {

@@ -86,7 +86,7 @@ class NetworkDriver final : private host::FrontEnd {
   // Waits until there is something to do. Returns whether a signal may have come.
   bool Wait();
   bool HasWork() const;
-  void AnnounceNewsOfDisk();
+  void AnnounceDiskEvents();
   std::optional<Time> StepInIoThread();
   Time NextDeadline() const;
   void HandleSignals();
@@ -109,7 +109,7 @@ class NetworkDriver final : private host::FrontEnd {
   void ReloadSecurity(bool always);
 
   // FrontEnd
-  void Tell(const server::Event& event) override;
+  void Emit(const server::Event& event) override;
   void Log(logging::Level level, std::string text) override;
   void Send(server::PeerMessage message) override { peers_->Send(std::move(message)); }
   void SendReply(protocol::Reply&& reply) override;
@@ -118,7 +118,7 @@ class NetworkDriver final : private host::FrontEnd {
   const NetworkOptions options_;
   Signals* const signals_;
   logging::Log* const log_;
-  Baton baton_;
+  StepScheduler scheduler_;
   Mailbox urgent_mailbox_;  // for the peers' urgent messages
   Mailbox mailbox_;         // for everything else but the clients
   Mailbox client_mailbox_;  // is emptied when `requests_` is empty
@@ -133,7 +133,7 @@ class NetworkDriver final : private host::FrontEnd {
   std::unique_ptr<host::LocalNode> node_;
   StepTimes step_times_;
   monitoring::Observer observer_;
-  std::unique_ptr<monitoring::Watch> watch_;
+  std::unique_ptr<monitoring::Monitor> monitor_;
   std::atomic<bool> peer_certificates_changed_ = false;  // and peers_ does not know it yet
   std::atomic<bool> knows_leader_ = false;               // after the last step
   Time started_at_;

@@ -50,7 +50,7 @@ class FullMailboxTest : public ::testing::Test {
     return options;
   }
   // Returns the port behind `text` in the node's log.
-  uint16_t PortBehind(const std::string& text) {
+  uint16_t PortAfter(const std::string& text) {
     std::string log;
     EXPECT_TRUE(Await([&] {
       log = *ReadWholeFile(log_path_);
@@ -58,8 +58,8 @@ class FullMailboxTest : public ::testing::Test {
     }));
     return static_cast<uint16_t>(std::stoul(log.substr(log.find(text) + text.size())));
   }
-  uint16_t ClientPort() { return PortBehind("for clients on 127.0.0.1:"); }
-  uint16_t PeerPort() { return PortBehind("for nodes on 127.0.0.1:"); }
+  uint16_t ClientPort() { return PortAfter("for clients on 127.0.0.1:"); }
+  uint16_t PeerPort() { return PortAfter("for nodes on 127.0.0.1:"); }
 
   const std::string log_path_;
   const int log_fd_;

@@ -75,9 +75,9 @@ void WarnOfPeersElsewhere(const NetworkOptions& options, const Endpoint& own, Ev
   const std::string text = Concat(
       options.id, " listens for nodes only on the loopback address ", own.ToString(),
       ", but --cluster names other machines: set --peer-listen to an address that they reach");
-  const auto judge = [text, warn, told = std::make_shared<bool>()](const Found& found) {
+  const auto judge = [text, warn, reported = std::make_shared<bool>()](const Found& found) {
     const bool elsewhere = found.ok() && std::ranges::none_of(*found, &Endpoint::IsLoopback);
-    if (elsewhere && !std::exchange(*told, true)) warn(text);
+    if (elsewhere && !std::exchange(*reported, true)) warn(text);
   };
   for (const auto& [name, address] : options.cluster) {
     if (name == options.id || IsWildcard(address.host)) continue;
@@ -130,8 +130,9 @@ absl::StatusOr<Ports> OpenPorts(const NetworkOptions& options, const Security& s
   }
   WarnOfOpenPorts(options, ports, warn);
   WarnOfLoopbackName("--client-listen", options.client_listen, ports.clients, warn);
-  const bool told = WarnOfLoopbackName("--peer-listen", options.peer_listen, ports.peers, warn);
-  if (!told && PublicAddress(ports.peers).empty()) WarnOfPeersElsewhere(options, peer, loop, warn);
+  const bool reported = WarnOfLoopbackName("--peer-listen", options.peer_listen, ports.peers, warn);
+  if (!reported && PublicAddress(ports.peers).empty())
+    WarnOfPeersElsewhere(options, peer, loop, warn);
   return ports;
 }
 

@@ -206,8 +206,8 @@ Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster
       return Concat("--cluster names ", name, " twice: give each node one address");
     }
   }
-  if (cluster->size() > kMostMembers) {
-    return Concat("--cluster names ", cluster->size(), " nodes, and a cluster has ", kMostMembers,
+  if (cluster->size() > kMaxMembers) {
+    return Concat("--cluster names ", cluster->size(), " nodes, and a cluster has ", kMaxMembers,
                   " at most");
   }
   if (cluster->contains(flags.id)) return "";
@@ -388,7 +388,7 @@ void ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
   if (sign.empty()) return;
   options->server.raft.may_bootstrap = false;
   options->server.bootstrap_after.reset();
-  log->Tell(Now(), {logging::Level::kWarning,
+  log->Emit(Now(), {logging::Level::kWarning,
                     Concat(options->id, " does not bootstrap a cluster, because ", sign, ", and ",
                            options->id,
                            " has none. Is its volume mounted, and is it the right one? If its data "
@@ -415,18 +415,19 @@ ConnectionLimits LimitsFor(size_t descriptors, size_t io_threads, bool serves_ht
   constexpr size_t kPerThread = 4;  // what an event loop needs
   // The node connects to each of the others three times. Of a low limit this gets half,
   // which suffices unless the cluster is huge.
-  constexpr size_t kToOthers = 3 * (kMostMembers + Links::kMostStrangers);
+  constexpr size_t kToOthers = 3 * (kMaxMembers + Links::kMaxStrangers);
   constexpr size_t kForTheRest = 64;  // files, the standard streams
-  constexpr size_t kLeastPeers = 16;
+  constexpr size_t kMinPeers = 16;
   const size_t reserved = std::min(kToOthers, descriptors / 2) + kForTheRest +
                           kPerThread * (io_threads + 1) + (serves_http ? kSpareConnections : 0);
   const size_t left = descriptors - std::min(descriptors, reserved);
-  const size_t peers = std::clamp(left / 4, kLeastPeers, PeerOptions().max_incoming);
+  const size_t peers = std::clamp(left / 4, kMinPeers, PeerOptions().max_incoming);
   return {.clients = std::max<size_t>(left - std::min(left, peers), 1), .peers = peers};
 }
 
 void PrintError(std::string lines) {
-  SayLast(logging::WithJournalPriority(STDERR_FILENO, logging::Level::kError, std::move(lines)));
+  PrintFatalMessage(
+      logging::WithJournalPriority(STDERR_FILENO, logging::Level::kError, std::move(lines)));
 }
 
 int Fail(const Problem& problem) {
@@ -462,14 +463,14 @@ int RunServe(std::vector<std::string> arguments) {
   Signals signals;
   logging::Log log(STDERR_FILENO, flags.node.log);
   if (std::string warning = Advertise(flags, &options); !warning.empty()) {
-    log.Tell(Now(), {logging::Level::kWarning, std::move(warning)});
+    log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
   ForbidSecondBootstrap(&options, &log);
   const ConnectionLimits room =
       LimitsFor(RaiseDescriptorLimit(), options.io_threads, options.http_listen.has_value());
   options.peers.max_incoming = room.peers;
   if (room.clients < options.clients.max_connections) {
-    log.Tell(Now(), {logging::Level::kWarning,
+    log.Emit(Now(), {logging::Level::kWarning,
                      Concat("the limit of open files leaves room for ", room.clients,
                             " connections of clients, not for the --max-connections of ",
                             options.clients.max_connections, ": raise it (ulimit -n)")});

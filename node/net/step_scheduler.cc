@@ -19,19 +19,19 @@ int MillisUntil(Time deadline) {
 
 }  // namespace
 
-Baton::Baton(Step step) : step_(std::move(step)) {}
+StepScheduler::StepScheduler(Step step) : step_(std::move(step)) {}
 
-void Baton::Admit(EventLoop* loop) {
+void StepScheduler::Admit(EventLoop* loop) {
   loop->Post([loop] { admitted_loop = loop; });
 }
 
-void Baton::Announce() {
+void StepScheduler::Announce() {
   if (admitted_loop == nullptr) return bell_.Ring();
   if (!std::exchange(step_is_posted, true)) admitted_loop->Post([this] { TryStep(); });
 }
 
 // An I/O thread never waits for the core: if another thread has it, the core thread takes over.
-void Baton::TryStep() {
+void StepScheduler::TryStep() {
   step_is_posted = false;
   if (const std::unique_lock lock(mutex_, std::try_to_lock); lock.owns_lock() && lent_) {
     const std::optional<Time> next = step_();
@@ -41,7 +41,7 @@ void Baton::TryStep() {
   bell_.Ring();
 }
 
-bool Baton::Sleep(Time deadline, int fd, bool lends) {
+bool StepScheduler::Sleep(Time deadline, int fd, bool lends) {
   {
     const std::lock_guard lock(mutex_);
     wakes_at_ = deadline;

@@ -16,12 +16,12 @@
 
 namespace tidemark::net {
 
-class Baton {
+class StepScheduler {
  public:
   // Makes one step in an I/O thread. Returns the next deadline, or nullopt if the core thread must
   // go on at once.
   using Step = std::function<std::optional<Time>()>;
-  explicit Baton(Step step);
+  explicit StepScheduler(Step step);
 
   // The thread of `loop` may make steps. It must be stopped before this object is destroyed.
   void Admit(EventLoop* loop);

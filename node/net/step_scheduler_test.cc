@@ -13,25 +13,25 @@ namespace tidemark::net {
 namespace {
 
 // The test is the core thread. A Sleep that is not woken would last until the test's timeout.
-class BatonTest : public ::testing::Test {
+class StepSchedulerTest : public ::testing::Test {
  protected:
-  BatonTest() { baton_.Admit(io_.loop()); }
+  StepSchedulerTest() { scheduler_.Admit(io_.loop()); }
 
   void Announce() {
-    io_.loop()->Post([this] { baton_.Announce(); });
+    io_.loop()->Post([this] { scheduler_.Announce(); });
   }
   // An announcement may come before the core thread sleeps, and then wakes it instead.
   void SleepUntilSteps(int steps, Time deadline) {
     while (steps_ < steps) {
       Announce();
-      baton_.Sleep(deadline, -1, /*lends=*/true);
+      scheduler_.Sleep(deadline, -1, /*lends=*/true);
     }
   }
 
   std::optional<Time> next_;
   std::atomic<int> steps_ = 0;
   std::atomic<bool> in_step_ = false;
-  Baton baton_{[this] {
+  StepScheduler scheduler_{[this] {
     in_step_ = true;
     ++steps_;
     std::this_thread::yield();
@@ -41,18 +41,18 @@ class BatonTest : public ::testing::Test {
   IoThread io_;
 };
 
-TEST_F(BatonTest, WorkThatAStepLeavesWakesTheCoreThread) {
+TEST_F(StepSchedulerTest, WorkThatAStepLeavesWakesTheCoreThread) {
   SleepUntilSteps(100, Time::Never());
   EXPECT_FALSE(in_step_);
 }
 
-TEST_F(BatonTest, AnEarlierDeadlineWakesTheCoreThread) {
+TEST_F(StepSchedulerTest, AnEarlierDeadlineWakesTheCoreThread) {
   next_ = Now() + Duration::Millis(1'000'000);
   SleepUntilSteps(100, Time::Never());
   EXPECT_FALSE(in_step_);
 }
 
-TEST_F(BatonTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
+TEST_F(StepSchedulerTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
   next_ = Time::Never();
   std::atomic<bool> ends = false;
   std::thread announcer([&] {
@@ -64,7 +64,7 @@ TEST_F(BatonTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
     }
   });
   for (int rounds = 0; rounds < 200 || steps_ == 0; ++rounds) {
-    baton_.Sleep(Now() + Duration::Millis(1), -1, /*lends=*/true);
+    scheduler_.Sleep(Now() + Duration::Millis(1), -1, /*lends=*/true);
     const int before = steps_;
     EXPECT_FALSE(in_step_);
     std::this_thread::yield();
@@ -74,12 +74,12 @@ TEST_F(BatonTest, NobodyElseStepsWhileTheCoreThreadIsAwake) {
   announcer.join();
 }
 
-TEST_F(BatonTest, TheCoreThreadIsWokenIfItDoesNotLendOrTheThreadIsNotAdmitted) {
+TEST_F(StepSchedulerTest, TheCoreThreadIsWokenIfItDoesNotLendOrTheThreadIsNotAdmitted) {
   Announce();
-  baton_.Sleep(Time::Never(), -1, /*lends=*/false);
+  scheduler_.Sleep(Time::Never(), -1, /*lends=*/false);
   IoThread other;
-  other.loop()->Post([this] { baton_.Announce(); });
-  baton_.Sleep(Time::Never(), -1, /*lends=*/true);
+  other.loop()->Post([this] { scheduler_.Announce(); });
+  scheduler_.Sleep(Time::Never(), -1, /*lends=*/true);
   EXPECT_EQ(steps_, 0);
 }
 

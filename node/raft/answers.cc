@@ -60,7 +60,7 @@ void Raft::HandleConflict(Time now, const RoundEcho& echo, const Conflict& confl
                           Progress* peer) {
   if (peer->is_sent_rollback()) return;
   const bool proof = peer->ProvesRollback(conflict, echo.round);
-  if (proof && electorate().Has(peer->peer())) return HandlePeerRollback(conflict, peer);
+  if (proof && voter_set().Has(peer->peer())) return HandlePeerRollback(conflict, peer);
   if (proof) peer->ForgetMatch();
   CountAnswer(now, echo, Index(), peer);
   peer->Conflicted(conflict, log_);
@@ -98,7 +98,7 @@ void Raft::HandleInstallReply(Time now, const Header& header, const InstallReply
 // log[N].term == currentTerm: set commitIndex = N" (figure 2, §5.4.2).
 void Raft::AdvanceCommit(Time now) {
   if (commit_index_ == log_.last_index()) return;
-  const Index majority = electorate().Committed([this](const Member& voter) {
+  const Index majority = voter_set().Committed([this](const Member& voter) {
     return ReachedBy(voter, durable_index_, &Progress::match_index);
   });
   if (majority <= commit_index_ || log_.TermAt(majority) != hard_state_.term) return;

@@ -18,7 +18,7 @@ using ::testing::IsEmpty;
 const std::vector<NodeId> kThree = {"n1", "n2", "n3"};
 const Member kEmptiedN2{"n2", Incarnation(99)};
 
-void Ask(Played* node) {
+void Ask(NodeUnderTest* node) {
   node->Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
 }
 
@@ -27,7 +27,7 @@ Events Awaits(std::vector<NodeId> silent, std::vector<NodeId> refusing) {
 }
 
 TEST(NotBootstrapped, TheFounderNamesWhoHasNotAnsweredAfterASecond) {
-  Played n1(0, {});
+  NodeUnderTest n1(0, {});
   EXPECT_THAT(n1.raft().bootstrap_awaits(), IsEmpty());
   Ask(&n1);
   n1.Persist();
@@ -53,7 +53,7 @@ TEST(NotBootstrapped, TheFounderNamesWhoHasNotAnsweredAfterASecond) {
 }
 
 TEST(NotBootstrapped, TheFounderNamesWhoRefuses) {
-  Played n1(0, {});
+  NodeUnderTest n1(0, {});
   Ask(&n1);
   n1.Persist();
   n1.Hear(kN2, Vote{Term(1), Ballot::kBootstrap, Term(1), false}, ClusterId());
@@ -65,7 +65,7 @@ TEST(NotBootstrapped, TheFounderNamesWhoRefuses) {
 }
 
 TEST(NotBootstrapped, TheOthersNameTheFounderUntilTheyHaveAgreed) {
-  Played n2(Restored{}, Options(), kN2);
+  NodeUnderTest n2(Restored{}, Options(), kN2);
   Ask(&n2);
   n2.Advance(1'000);
   Ask(&n2);
@@ -80,7 +80,7 @@ TEST(NotBootstrapped, TheOthersNameTheFounderUntilTheyHaveAgreed) {
 
 // A member that has lost its data is sent a snapshot. Its cluster exists.
 TEST(NotBootstrapped, ANodeThatFollowsALeaderAwaitsNobody) {
-  Played n2(Restored{}, Options(), kN2);
+  NodeUnderTest n2(Restored{}, Options(), kN2);
   Ask(&n2);
   EXPECT_THAT(n2.raft().bootstrap_awaits(), ElementsAre("n1"));
   n2.Hear(kN1, Append(2, At(1, 1'509), {}));
@@ -110,7 +110,7 @@ class Founder : public testing::Test {
     EXPECT_TRUE(n1_.raft().log().configuration()->Names(voter));
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 // n2 is emptied and started again before n3 is started for the first time.
@@ -148,7 +148,7 @@ TEST_F(Founder, AsksANodeAgainThatWasDisconnected) {
 
 // n2 votes, receives entry 1, and receives the request again.
 TEST(NotBootstrapped, ARequestThatComesAgainIsNoEmptiedMembers) {
-  Played n2(Restored{}, Options(), kN2);
+  NodeUnderTest n2(Restored{}, Options(), kN2);
   n2.Hear(kN1, RequestBootstrap{Term(1), kThree}, ClusterId());
   n2.Persist();
   n2.Hear(kN1, Append(1, {}, {Bootstrap()}));
@@ -161,7 +161,7 @@ TEST(NotBootstrapped, ARequestThatComesAgainIsNoEmptiedMembers) {
 
 // No node creates such a log. A broken peer sends one, and then the request.
 TEST(NotBootstrapped, ALogWithoutAConfigurationAgreesToNone) {
-  Played n2(Restored{}, Options(), kN2);
+  NodeUnderTest n2(Restored{}, Options(), kN2);
   n2.Hear(kN1, Append(1, {}, {Noop(1, 1)}));
   n2.Persist();
   ASSERT_EQ(n2.raft().log().configuration(), nullptr);
@@ -176,7 +176,7 @@ TEST(NotBootstrapped, ALogWithoutAConfigurationAgreesToNone) {
 TEST(MayNotBootstrap, AsksNobodyAndVotesForNobody) {
   Options options;
   options.may_bootstrap = false;
-  Played n2(Restored{}, options, kN2);
+  NodeUnderTest n2(Restored{}, options, kN2);
   Ask(&n2);
   EXPECT_EQ(n2.said(), 0u);
   n2.Hear(kN1, RequestBootstrap{Term(1), kThree}, ClusterId());
@@ -187,7 +187,7 @@ TEST(MayNotBootstrap, AsksNobodyAndVotesForNobody) {
 TEST(MayNotBootstrap, JoinsACluster) {
   Options options;
   options.may_bootstrap = false;
-  Played n2(Restored{}, options, kN2);
+  NodeUnderTest n2(Restored{}, options, kN2);
   n2.Hear(kN1, Append(1, {}, {Bootstrap()}));
   EXPECT_EQ(n2.raft().leader(), "n1");
   EXPECT_EQ(n2.raft().log().last_index(), Index(1));
@@ -198,7 +198,7 @@ TEST(MayNotBootstrap, JoinsACluster) {
 TEST(Reticent, SaysNothingToWhomItHasNotHeard) {
   Options options;
   options.silent_until_contacted = true;
-  Played n2(Restored{}, options, kN2);
+  NodeUnderTest n2(Restored{}, options, kN2);
   Ask(&n2);
   EXPECT_EQ(n2.said(), 0u);
   n2.Hear(kN1, RequestBootstrap{Term(1), kThree}, ClusterId());
@@ -210,7 +210,7 @@ TEST(Reticent, SaysNothingToWhomItHasNotHeard) {
 TEST(Reticent, StandsWhereItHasALog) {
   Options options;
   options.silent_until_contacted = true;
-  Played n2(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options, kN2);
+  NodeUnderTest n2(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options, kN2);
   n2.Advance(1'000);
   EXPECT_EQ(n2.Count<RequestVote>(), 2u) << "all were killed: nobody else begins";
 }

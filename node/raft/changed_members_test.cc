@@ -22,7 +22,7 @@ Vote PreVoteFor(uint64_t term) { return {Term(1), Ballot::kPreVote, Term(term), 
 Vote VoteIn(uint64_t term) { return {Term(term), Ballot::kElection, Term(term), true}; }
 
 TEST(JointConfiguration, IsWonByTwoMajorities) {
-  Played n1(LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3")));
+  NodeUnderTest n1(LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3")));
   n1.Advance(1'000);
   EXPECT_EQ(n1.Count<RequestVote>(), 4u);
   n1.Hear(kN4, PreVoteFor(2));
@@ -39,9 +39,9 @@ TEST(JointConfiguration, IsWonByTwoMajorities) {
 }
 
 // n1 leads with the joint configuration of an earlier leader.
-class Heir : public testing::Test {
+class NextLeader : public testing::Test {
  protected:
-  explicit Heir(Restored restored = LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3")))
+  explicit NextLeader(Restored restored = LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3")))
       : n1_(std::move(restored)) {
     n1_.Advance(1'000);
     for (const Member& peer : {kN2, kN4}) n1_.Hear(peer, PreVoteFor(n1_.raft().term().value() + 1));
@@ -54,10 +54,10 @@ class Heir : public testing::Test {
     const uint64_t round = n1_.Last<AppendEntries>()->round;
     n1_.Hear(peer, Replied(n1_.raft().term(), round, Appended{n1_.raft().log().last_index()}));
   }
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
-TEST_F(Heir, FinishesTheChange) {
+TEST_F(NextLeader, FinishesTheChange) {
   Answer(kN4);
   Answer(kN5);
   EXPECT_EQ(n1_.raft().commit_index(), Index());
@@ -65,7 +65,7 @@ TEST_F(Heir, FinishesTheChange) {
   EXPECT_EQ(TextOf(*n1_.raft().log().configuration()), "n1 n4 n5 - n2 n3");
 }
 
-TEST_F(Heir, StepsDownIfOneOfTheMajoritiesIsSilent) {
+TEST_F(NextLeader, StepsDownIfOneOfTheMajoritiesIsSilent) {
   for (int i = 0; i < 12; ++i) {
     n1_.Advance(50);
     if (!n1_.raft().leads()) break;
@@ -75,34 +75,35 @@ TEST_F(Heir, StepsDownIfOneOfTheMajoritiesIsSilent) {
   EXPECT_FALSE(n1_.raft().leads());
 }
 
-class HeirOfACommittedChange : public Heir {
+class NextLeaderAfterACommittedChange : public NextLeader {
  protected:
-  HeirOfACommittedChange() : Heir(LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3"), 2)) {}
+  NextLeaderAfterACommittedChange()
+      : NextLeader(LogOfMembers(Changing("n1 n4 n5 < n1 n2 n3"), 2)) {}
 };
 
 // Another node may have led in between, and have appended a change that n1 does not know. The
 // majorities of the two changes might have no node in common.
-TEST_F(HeirOfACommittedChange, ProposesNothingBeforeItsTermHasBegun) {
+TEST_F(NextLeaderAfterACommittedChange, ProposesNothingBeforeItsTermHasBegun) {
   EXPECT_EQ(n1_.raft().log().last_index(), Index(3));
   Answer(kN4);
   Answer(kN2);
   EXPECT_EQ(n1_.raft().log().last_index(), Index(4));
 }
 
-class HeirOfASnapshot : public Heir {
+class NextLeaderAfterASnapshot : public NextLeader {
  protected:
-  HeirOfASnapshot() : Heir(Restored{{Term(1), {}}, Taken(), At(1, 5), {}, {}, {}}) {}
+  NextLeaderAfterASnapshot() : NextLeader(Restored{{Term(1), {}}, Taken(), At(1, 5), {}, {}, {}}) {}
   static Snapshot Taken() { return {At(1, 5), ConfigurationOf("n1 n4 n5 < n1 n2 n3"), 100, 7}; }
 };
 
-TEST_F(HeirOfASnapshot, FinishesTheChange) {
+TEST_F(NextLeaderAfterASnapshot, FinishesTheChange) {
   Answer(kN4);
   Answer(kN2);
   EXPECT_EQ(TextOf(*n1_.raft().log().configuration()), "n1 n4 n5 - n2 n3");
 }
 
 TEST(TruncatedConfiguration, IsNotInForceAnyMore) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Append(2, At(1, 1), {Configured(2, 2, "n1 n4 n5 < n1 n2 n3")}));
   n1.Hear(kN3, Append(3, At(1, 1), {Noop(3, 2)}));
   EXPECT_EQ(TextOf(*n1.raft().log().configuration()), "n1 n2 n3");
@@ -120,7 +121,7 @@ std::vector<EntryRef> WithoutN1() {
 
 // Perhaps n2 and n3 lack entry 3. Then n1 votes for neither, and only n1 can be elected.
 TEST(LastVote, EndsWhenTheConfigurationWithoutItIsCommitted) {
-  Played n1(LogOfMembers(WithoutN1(), 2));
+  NodeUnderTest n1(LogOfMembers(WithoutN1(), 2));
   n1.Advance(1'000);
   EXPECT_EQ(n1.Count<RequestVote>(), 2u);
   n1.Hear(kN2, PreVoteFor(2));
@@ -134,11 +135,11 @@ TEST(LastVote, EndsWhenTheConfigurationWithoutItIsCommitted) {
 
   std::vector<EntryRef> log = Changing("(n1) n2 n3 < n1 n2 n3");
   log.push_back(Configured(1, 3, "(n1) n2 n3"));
-  Played learner(LogOfMembers(log, 3));
+  NodeUnderTest learner(LogOfMembers(log, 3));
   learner.Advance(1'000);
   EXPECT_EQ(learner.raft().role(), Raft::Role::kFollower);
 
-  Played removed(LogOfMembers(WithoutN1(), 3));
+  NodeUnderTest removed(LogOfMembers(WithoutN1(), 3));
   removed.Advance(1'000);
   EXPECT_EQ(removed.said(), 0u);
   EXPECT_EQ(removed.raft().removed_at(), Index(3));
@@ -149,7 +150,7 @@ TEST(LastVote, EndsWhenTheConfigurationWithoutItIsCommitted) {
 TEST(LastVote, MayEndWhileTheNodeStands) {
   std::vector<EntryRef> log = Changing("(n1) n2 n3 < n1 n2 n3");
   log.push_back(Configured(1, 3, "(n1) n2 n3"));
-  Played n1(LogOfMembers(log, 2));
+  NodeUnderTest n1(LogOfMembers(log, 2));
   n1.Advance(1'000);
   ASSERT_EQ(n1.raft().role(), Raft::Role::kCandidate);
   n1.Hear(kN2, PreVoteFor(2));
@@ -162,7 +163,7 @@ TEST(LastVote, MayEndWhileTheNodeStands) {
 
 // They may have become a voter, or a candidate, in entries that this node does not have yet.
 TEST(Vote, IsGivenWhateverTheConfigurationSays) {
-  Played n3(HardState{Term(1), {}}, {Configured(1, 1, "n1 n2 (n3)")}, kN3);
+  NodeUnderTest n3(HardState{Term(1), {}}, {Configured(1, 1, "n1 n2 (n3)")}, kN3);
   n3.Hear(kN4, RequestVote{Ballot::kElection, Term(2), At(1, 2)});
   n3.Persist();
   ASSERT_NE(n3.Sent<Vote>(), nullptr);
@@ -189,7 +190,7 @@ class Remaining : public testing::Test {
     n1_.Hear(from, RequestVote{Ballot::kPreVote, Term(3), At(1, 1)});
     n1_.Persist();
   }
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(Remaining, TellARemovedNodeOnceThatIsCommitted) {
@@ -242,7 +243,7 @@ TEST_F(Remaining, TellARemovedNodeThatKnowsOnlyTheirFormerIncarnations) {
 }
 
 TEST(RemovedNode, LearnsOfItFromItsLog) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   std::vector<EntryRef> entries = WithoutN1();
   entries.erase(entries.begin());
   n1.Hear(kN2, Append(1, At(1, 1), entries, 2));
@@ -252,7 +253,7 @@ TEST(RemovedNode, LearnsOfItFromItsLog) {
   EXPECT_TRUE(n1.last().send_durable.empty());
 }
 
-void ExpectSilence(Played* n1) {
+void ExpectSilence(NodeUnderTest* n1) {
   n1->Persist();
   n1->Forget();
   n1->Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}, 1));
@@ -263,47 +264,47 @@ void ExpectSilence(Played* n1) {
 }
 
 TEST(RemovedNode, SaysNothingMoreNotEvenAfterARestart) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Removed{Index(7)});
   EXPECT_EQ(n1.events().front(), Event(WasRemoved{kCluster, Index(7)}));
   ExpectSilence(&n1);
   Restored restored = LogOfMembers({Bootstrap()});
   restored.removed_at = Index(7);
-  Played again(restored);
+  NodeUnderTest again(restored);
   EXPECT_EQ(again.events(), std::vector{Event(WasRemoved{kCluster, Index(7)})});
   ExpectSilence(&again);
 }
 
 TEST(RemovedNode, IsTheOneThatIsMeant) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Removed{Index(7)}, ClusterId(0xdef));
   n1.Do([](Raft* raft, Time now) {
     const Header to_anybody{kN2, {"n1", Incarnation()}, kCluster};
     raft->Receive(now, to_anybody, Removed{Index(7)});
   });
   EXPECT_FALSE(n1.raft().removed_at());
-  Played empty(0, {});
+  NodeUnderTest empty(0, {});
   empty.Hear(kN2, Removed{Index(7)});
   EXPECT_FALSE(empty.raft().removed_at()) << "it has nothing that it must not use";
 }
 
 // n1 was to join, and was removed while it was still being sent a snapshot. It can be added again.
 TEST(RemovedNode, BeginsAnewIfItHasNoLog) {
-  Played n1(0, {});
+  NodeUnderTest n1(0, {});
   n1.Hear(kN2, Append(2, At(1, 5), {}, 5));
   n1.Hear(kN2, Removed{Index(7)});
   EXPECT_FALSE(n1.raft().removed_at());
   const Member now = n1.raft().self();
   EXPECT_NE(now, kN1);
   ASSERT_FALSE(n1.events().empty());
-  EXPECT_EQ(n1.events().front(), Event(BeganAnew{Term(2), now.incarnation}));
+  EXPECT_EQ(n1.events().front(), Event(IncarnationReset{Term(2), now.incarnation}));
   n1.Hear(kN2, Removed{Index(7)});
   EXPECT_EQ(n1.raft().self(), now) << "that is not meant any more";
 }
 
 // Nobody asks a learner for anything, so it has to ask.
 TEST(RemovedNode, LearnsOfItAsALearnerToo) {
-  Played n1(1, {Configured(1, 1, "(n1) n2 n3")});
+  NodeUnderTest n1(1, {Configured(1, 1, "(n1) n2 n3")});
   n1.Advance(1'000);
   EXPECT_EQ(n1.Count<RequestVote>(), 2u);
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
@@ -313,7 +314,7 @@ TEST(RemovedNode, LearnsOfItAsALearnerToo) {
 
 // n1 was started again and does not know that entry 1 is committed. The disk of n2 is slow.
 TEST(LeaderThatHasCommittedNothing, KnowsOfNoRemovedPeer) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   n1.Persist();
   for (int i = 0; i < 20; ++i) {

@@ -19,7 +19,7 @@ class CommitNotices : public ::testing::Test {
     n1_.Forget();
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(CommitNotices, CommitsWhatItNamesAndDoesNotAnswer) {
@@ -58,10 +58,10 @@ TEST_F(CommitNotices, TellsAnOlderLeaderOfTheNewerTerm) {
 
 // --- At a leader ---------------------------------------------------------------------------------
 
-class CommitsTold : public ::testing::Test {
+class CommitsAnnounced : public ::testing::Test {
  protected:
   // n1 leads in term 2 and has committed its first entry, which n2 has acknowledged.
-  CommitsTold() : n1_(1, {Bootstrap()}) {
+  CommitsAnnounced() : n1_(1, {Bootstrap()}) {
     n1_.Elect();
     n1_.Persist();
     Acknowledge(kN2, 2);
@@ -73,10 +73,10 @@ class CommitsTold : public ::testing::Test {
     n1_.Hear(peer, AppendReply{Term(2), EchoOf(append), Appended{Index(index)}});
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
-TEST_F(CommitsTold, TellsBothAtOnceWhereNoEntriesAreUnderWay) {
+TEST_F(CommitsAnnounced, TellsBothAtOnceWhereNoEntriesAreUnderWay) {
   n1_.Propose();
   n1_.Persist();
   EXPECT_EQ(n1_.Count<CommitNotice>(), 0u);
@@ -91,7 +91,7 @@ TEST_F(CommitsTold, TellsBothAtOnceWhereNoEntriesAreUnderWay) {
   EXPECT_EQ(n1_.said(), 4u);
 }
 
-TEST_F(CommitsTold, LetsItRideOnTheEntriesThatAreUnderWay) {
+TEST_F(CommitsAnnounced, LetsItRideOnTheEntriesThatAreUnderWay) {
   n1_.Propose();
   n1_.Persist();
   n1_.Propose();
@@ -106,7 +106,7 @@ TEST_F(CommitsTold, LetsItRideOnTheEntriesThatAreUnderWay) {
   EXPECT_EQ(n1_.Last<AppendEntries>()->commit_index, Index(4));
 }
 
-TEST_F(CommitsTold, TellsOneThatIsToKnowThoughEntriesAreUnderWay) {
+TEST_F(CommitsAnnounced, TellsOneThatIsToKnowThoughEntriesAreUnderWay) {
   n1_.Propose();
   n1_.Persist();
   n1_.Propose();
@@ -119,7 +119,7 @@ TEST_F(CommitsTold, TellsOneThatIsToKnowThoughEntriesAreUnderWay) {
   EXPECT_EQ(n1_.Count<CommitNotice>(), 1u);
 }
 
-TEST_F(CommitsTold, SaysItAgainWithHeartbeats) {
+TEST_F(CommitsAnnounced, SaysItAgainWithHeartbeats) {
   n1_.Propose();
   n1_.Persist();
   Acknowledge(kN2, 3);
@@ -134,7 +134,7 @@ TEST_F(CommitsTold, SaysItAgainWithHeartbeats) {
 
 // --- Heartbeats ----------------------------------------------------------------------------------
 
-TEST_F(CommitsTold, SparesNobodyAHeartbeatThatAReadWaitsFor) {
+TEST_F(CommitsAnnounced, SparesNobodyAHeartbeatThatAReadWaitsFor) {
   n1_.Advance(50);
   Acknowledge(kN2, 2);
   Acknowledge(kN3, 2);
@@ -148,10 +148,10 @@ TEST_F(CommitsTold, SparesNobodyAHeartbeatThatAReadWaitsFor) {
   EXPECT_EQ(n1_.Count<AppendEntries>(), 2u);
 }
 
-TEST_F(CommitsTold, SparesNobodyWhereElectionsAreQuick) {
+TEST_F(CommitsAnnounced, SparesNobodyWhereElectionsAreQuick) {
   Options options;
   options.heartbeat = Duration::Millis(60);
-  Played n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options);
+  NodeUnderTest n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options);
   n1.Elect();
   n1.Persist();
   n1.Hear(kN2, Replied(Term(2), n1.Last<AppendEntries>()->round, Appended{Index(2)}));
@@ -162,7 +162,7 @@ TEST_F(CommitsTold, SparesNobodyWhereElectionsAreQuick) {
 
 // --- What a read asks ----------------------------------------------------------------------------
 
-TEST_F(CommitsTold, AsksNoMorePeersForAReadThanAQuorumNeeds) {
+TEST_F(CommitsAnnounced, AsksNoMorePeersForAReadThanAQuorumNeeds) {
   n1_.Advance(50);
   Acknowledge(kN2, 2);
   Acknowledge(kN3, 2);

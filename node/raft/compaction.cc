@@ -11,13 +11,13 @@ namespace tidemark::raft {
 namespace {
 
 // This takes a few hundred microseconds.
-constexpr uint64_t kMostAtOnce = 4000;
+constexpr uint64_t kMaxAtOnce = 4000;
 // How long the leader keeps the snapshot and the log for a peer that makes no progress: this many
 // election timeouts, and this many round trips, which may double the time at most.
 constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
 // To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
-constexpr int64_t kPatiencesForSnapshot = 4;
+constexpr int64_t kTimeoutsPerSnapshot = 4;
 // Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
 constexpr uint64_t kPortions = 64;
 
@@ -42,10 +42,10 @@ void Raft::CompactLog() {
   const Index base = log_.base().index;
   const Index possible = std::max(snapshot_index(), Releasable());
   if (possible <= base) return;
-  const uint64_t most = std::max(options_.max_log_bytes, retention_.absent_bytes);
-  const Index unneeded = std::max(HeldByPeers(), log_.LastWithBytesAfter(most));
+  const uint64_t max = std::max(options_.max_log_bytes, retention_.absent_bytes);
+  const Index unneeded = std::max(HeldByPeers(), log_.LastWithBytesAfter(max));
   const Index goal = std::min({possible, unneeded, HeldByThoseCatchingUp(), LastWithoutReserve()});
-  if (goal > base) log_.CompactTo(std::min(goal, base.Plus(kMostAtOnce)));
+  if (goal > base) log_.CompactTo(std::min(goal, base.Plus(kMaxAtOnce)));
 }
 
 // Returns up to where entries may leave memory without being in a snapshot.
@@ -69,8 +69,9 @@ Index Raft::LastWithoutReserve() const {
   return std::max(last, retention_.outdated);
 }
 
-bool Raft::Answers(const Progress& peer, int64_t patiences) const {
-  return peer.last_answered() + PatienceWith(LastHeartbeat(), peer) * patiences >= LastHeartbeat();
+bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
+  return peer.last_answered() + AckTimeoutFor(LastHeartbeat(), peer) * timeout_count >=
+         LastHeartbeat();
 }
 
 // The log must continue a snapshot that is being taken for a peer, and one that a peer loads. Both
@@ -81,7 +82,7 @@ Index Raft::HeldForSnapshots() const {
   if (!leads()) return held;
   const Index base = log_.base().index;
   for (const Progress& peer : peers()) {
-    if (!Answers(peer, kPatiencesForSnapshot)) continue;
+    if (!Answers(peer, kTimeoutsPerSnapshot)) continue;
     if (peer.awaits_snapshot()) return base;
     const SnapshotTransfer* transfer = peer.transfer();
     if (transfer == nullptr) continue;
@@ -128,8 +129,8 @@ bool Raft::IsCatchingUp(const Progress& peer) const {
   // up to a limit.
   const Duration round_trip =
       std::max(peer.last_answered() - peer.last_followed(), timeouts_.round_trip(LastHeartbeat()));
-  const Duration patience = Duration{timeouts.us + std::min(round_trip * kRoundTrips, timeouts).us};
-  return peer.receiver_watch()->advanced_at() + patience >= LastHeartbeat();
+  const Duration timeout = Duration{timeouts.us + std::min(round_trip * kRoundTrips, timeouts).us};
+  return peer.receiver_watch()->advanced_at() + timeout >= LastHeartbeat();
 }
 
 void Raft::UpdateKeptSnapshots() {

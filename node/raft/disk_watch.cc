@@ -9,8 +9,8 @@ namespace {
 
 // In election timeouts. A disk may need a second now and then to flush a large cache, and an
 // election costs one timeout.
-constexpr int64_t kPatience = 3;
-constexpr int64_t kMostPatience = 10;
+constexpr int64_t kTimeout = 3;
+constexpr int64_t kMaxTimeout = 10;
 
 }  // namespace
 
@@ -32,8 +32,8 @@ void DiskWatch::Update(Time now, Index last, Index durable, Index others) {
 bool DiskWatch::Hangs(Time now, Duration election_timeout) const {
   if (others_have_ == Time::Never()) return false;
   TM_ASSERT(others_have_ >= since_);
-  return now - others_have_ >= std::clamp(others_have_ - since_, election_timeout * kPatience,
-                                          election_timeout * kMostPatience);
+  return now - others_have_ >= std::clamp(others_have_ - since_, election_timeout * kTimeout,
+                                          election_timeout * kMaxTimeout);
 }
 
 }  // namespace tidemark::raft

@@ -11,19 +11,19 @@ namespace tidemark::raft {
 void Raft::PassElectionDeadline(Time now) {
   auto* const candidate = std::get_if<Candidate>(&role_);
   if (candidate != nullptr && candidate->ballot != Ballot::kPreVote && !IsWritingItsVote()) {
-    const TimeoutRange range = timeouts_.ForPromise(now);
+    const TimeoutRange range = timeouts_.ForDurableReply(now);
     if (now < own_election_.began + range.min) {
       candidate->deadline = DrawDeadline(own_election_.began, range);
       return;
     }
     timeouts_.ElectionFailed();
   }
-  StandForElection(now);
+  StartElection(now);
   ReportTimeouts(now);
 }
 
-void Raft::StandForElection(Time now) {
-  if (!MayStand()) return AskWhetherRemoved(now);
+void Raft::StartElection(Time now) {
+  if (!MayCampaign()) return AskWhetherRemoved(now);
   // A leader must be able to write its term's first entry. Let another node stand.
   if (!HasRoomToLead()) {
     BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
@@ -38,11 +38,11 @@ void Raft::StandForElection(Time now) {
 void Raft::AskWhetherRemoved(Time now) {
   const Configuration* configuration = log_.configuration();
   const bool learns = configuration != nullptr && configuration->Names(self()) &&
-                      !electorate().Has(self()) && !removed_at_;
+                      !voter_set().Has(self()) && !removed_at_;
   if (!learns) return BecomeFollower({});
   BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
   const RequestVote request = RequestFor(Ballot::kPreVote, hard_state_.term.Next());
-  for (const Member& voter : electorate().Voters()) Send(voter, request, &ready_.send_now);
+  for (const Member& voter : voter_set().Voters()) Send(voter, request, &ready_.send_now);
 }
 
 // Otherwise, if a sync takes longer than an election timeout, the candidate's vote would never be
@@ -60,7 +60,7 @@ bool Raft::HasOwnVoteOnDisk() const {
 
 // A node whose disk hangs must not lead if the others can elect somebody without it.
 bool Raft::OthersCanReplaceItsDisk() const {
-  return DiskIsBehind() && electorate().CanDoWithout(self());
+  return DiskIsBehind() && voter_set().CanDoWithout(self());
 }
 
 // If the node's own vote is being written, it stays a candidate in its term.
@@ -74,9 +74,9 @@ void Raft::WaitForDisk(Time now) {
 }
 
 void Raft::Campaign(Time now, Ballot ballot) {
-  TM_ASSERT(MayStand());
+  TM_ASSERT(MayCampaign());
   const TimeoutRange range =
-      ballot == Ballot::kPreVote ? timeouts_.ForSilence(now) : timeouts_.ForPromise(now);
+      ballot == Ballot::kPreVote ? timeouts_.ForSilence(now) : timeouts_.ForDurableReply(now);
   role_ = Candidate{.ballot = ballot, .deadline = DrawDeadline(now, range)};
   const Term term = hard_state_.term.Next();
   if (ballot != Ballot::kPreVote) SetHardState({term, self()});
@@ -85,7 +85,7 @@ void Raft::Campaign(Time now, Ballot ballot) {
   // The request promises the candidate's own vote, so it waits for the disk. A pre-vote promises
   // nothing.
   auto* out = ballot != Ballot::kPreVote ? &ready_.send_durable : &ready_.send_now;
-  for (const Member& voter : electorate().Voters()) {
+  for (const Member& voter : voter_set().Voters()) {
     if (voter.id != self().id) Send(voter, request, out);
   }
   if (ballot == Ballot::kPreVote) std::get<Candidate>(role_).votes.push_back(self());
@@ -103,10 +103,10 @@ void Raft::CountVotes(Time now) {
     votes.push_back(self());
     own_election_.asked = now;
   }
-  if (!electorate().Won(votes)) return;
+  if (!voter_set().Won(votes)) return;
   // A snapshot may have shown meanwhile that this node's vote has ended.
-  const bool may_go_on = candidate.ballot != Ballot::kPreVote || MayStand();
-  if (!may_go_on || !HasRoomToLead()) return StandForElection(now);
+  const bool may_go_on = candidate.ballot != Ballot::kPreVote || MayCampaign();
+  if (!may_go_on || !HasRoomToLead()) return StartElection(now);
   if (candidate.ballot == Ballot::kPreVote) return Campaign(now, Ballot::kElection);
   BecomeLeader(now);
 }
@@ -115,11 +115,11 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   const auto answer = [&](bool granted) {
     Reply(header, Vote{hard_state_.term, request.ballot, request.term, granted});
   };
-  StandIfNeeded(now, header, request);
+  CampaignIfNeeded(now, header, request);
   if (RefusesHistory(header, request)) return answer(false);
   if (request.ballot == Ballot::kPreVote) {
     const bool would_vote = GrantsPreVote(now, request);
-    if (would_vote) GiveWay(now, header.from.id, request);
+    if (would_vote) YieldToCandidate(now, header.from.id, request);
     return answer(would_vote);
   }
   // A node that hears from its leader does not vote and does not adopt the term. So a node that was
@@ -131,7 +131,7 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
   if (grants) {
     CastVote(header.from);
     if (auto* follower = std::get_if<Follower>(&role_)) {
-      follower->election_deadline = DrawDeadline(now, timeouts_.ForPromise(now));
+      follower->election_deadline = DrawDeadline(now, timeouts_.ForDurableReply(now));
     }
   }
   answer(grants);
@@ -139,7 +139,7 @@ void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& 
 
 // The candidate has a configuration in which this node votes, and this node has a newer log without
 // that configuration. It cannot vote for the candidate, so it stands itself, even as a learner.
-void Raft::StandIfNeeded(Time now, const Header& header, const RequestVote& request) {
+void Raft::CampaignIfNeeded(Time now, const Header& header, const RequestVote& request) {
   const Configuration* const configuration = log_.configuration();
   const bool has_own = configuration != nullptr && configuration->cluster == cluster();
   if (!has_own || header.to != self() || request.last >= log_.last() || Sticky(now)) return;
@@ -164,13 +164,13 @@ bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
 // vote for themselves. So a node that grants a pre-vote waits for that election. Of two that ask at
 // once, the one with the newer log or else the smaller name goes on. A node waits once for each
 // term, because the candidate may be deaf.
-void Raft::GiveWay(Time now, const NodeId& candidate, const RequestVote& request) {
-  if (!timeouts_.PromiseIsLengthened(now) || gave_way_in_ >= request.term) return;
+void Raft::YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request) {
+  if (!timeouts_.DurableReplyIsLengthened(now) || yielded_in_ >= request.term) return;
   auto* const own = std::get_if<Candidate>(&role_);
   const bool asks_too = own != nullptr && own->ballot == Ballot::kPreVote;
   if (asks_too && request.last == log_.last() && self().id < candidate) return;
-  gave_way_in_ = request.term;
-  const Time until = std::max(deadline(), DrawDeadline(now, timeouts_.ForPromise(now)));
+  yielded_in_ = request.term;
+  const Time until = std::max(deadline(), DrawDeadline(now, timeouts_.ForDurableReply(now)));
   if (asks_too) return BecomeFollower({.election_deadline = until});
   (own != nullptr ? own->deadline : std::get<Follower>(role_).election_deadline) = until;
 }
@@ -219,7 +219,7 @@ void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {
   const Term stands_in =
       vote.ballot == Ballot::kPreVote ? hard_state_.term.Next() : hard_state_.term;
   if (!vote.granted || vote.asked_term != stands_in) return;
-  const bool has_vote = vote.ballot == Ballot::kBootstrap || electorate().Has(header.from);
+  const bool has_vote = vote.ballot == Ballot::kBootstrap || voter_set().Has(header.from);
   auto& votes = candidate->votes;
   if (!has_vote || std::find(votes.begin(), votes.end(), header.from) != votes.end()) return;
   votes.push_back(header.from);

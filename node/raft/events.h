@@ -164,10 +164,10 @@ struct PeerIsUnlisted {
 
 // This node had no log, and its cluster did not take it as it was, because of its term or because
 // it had been removed: it is another incarnation now.
-struct BeganAnew {
+struct IncarnationReset {
   Term former_term;
   Incarnation incarnation;
-  bool operator==(const BeganAnew&) const = default;
+  bool operator==(const IncarnationReset&) const = default;
 };
 
 // `peer` has everything up to this node's snapshot at `index`. `sent_bytes` of the file's
@@ -289,10 +289,10 @@ using Event =
                  TransfersLeadership, TransferFailed, BootstrapsCluster, AwaitsBootstrap,
                  EmptiedFounder, NodeIdsDiffer, RefusedOtherCluster, RefusedByOtherCluster,
                  RefusedTerm, RefusedSecondLeader, RefusedOtherEntry, RefusedSnapshot, IsUnlisted,
-                 PeerIsUnlisted, BeganAnew, SnapshotSent, DiskHangs, DiskRolledBack, PeerRolledBack,
-                 RollbackRefuted, CommittedEntryContradicted, SnapshotContradictsLog,
-                 TermsExhausted, RaisesLevel, ChangesMembers, WasRemoved, RefusedOtherHistory,
-                 TimeoutsLengthened, TimeoutsRestored>;
+                 PeerIsUnlisted, IncarnationReset, SnapshotSent, DiskHangs, DiskRolledBack,
+                 PeerRolledBack, RollbackRefuted, CommittedEntryContradicted,
+                 SnapshotContradictsLog, TermsExhausted, RaisesLevel, ChangesMembers, WasRemoved,
+                 RefusedOtherHistory, TimeoutsLengthened, TimeoutsRestored>;
 
 }  // namespace tidemark::raft
 

@@ -41,8 +41,8 @@ TermHashes HashesOfLedOn(uint32_t stamp) {
   return hashes;
 }
 
-Played Committed(uint64_t committed) {
-  return Played(Restored{{Term(2), {}}, {}, {}, History(kOwnStamp), Index(committed)});
+NodeUnderTest Committed(uint64_t committed) {
+  return NodeUnderTest(Restored{{Term(2), {}}, {}, {}, History(kOwnStamp), Index(committed)});
 }
 
 // What the leader of term 3 sends behind `prev`, up to `last`.
@@ -70,7 +70,7 @@ TEST(TwoHistories, HashesAreTheSameWithAndWithoutTheEntries) {
 
 TEST(TwoHistories, WhatIsNotCommittedIsReplaced) {
   const Log other = LedOn(kOtherStamp);
-  Played n1 = Committed(1);
+  NodeUnderTest n1 = Committed(1);
   n1.Hear(kN2, Behind(other, 4, 6));
   EXPECT_EQ(std::get<Conflict>(n1.Last<AppendReply>()->result), (Conflict{Index(4), {}, Index(2)}));
   EXPECT_EQ(n1.raft().commit_index(), Index(1));
@@ -81,7 +81,7 @@ TEST(TwoHistories, WhatIsNotCommittedIsReplaced) {
 }
 
 TEST(TwoHistories, ACommitNoticeOfTheOtherOneCommitsNothing) {
-  Played n1 = Committed(1);
+  NodeUnderTest n1 = Committed(1);
   n1.Hear(kN2, CommitNotice{Term(3), At(2, 4), LedOn(kOtherStamp).HashAt(Index(4))});
   EXPECT_EQ(n1.raft().commit_index(), Index(1));
   n1.Hear(kN2, CommitNotice{Term(3), At(2, 4), LedOn(kOwnStamp).HashAt(Index(4))});
@@ -90,7 +90,7 @@ TEST(TwoHistories, ACommitNoticeOfTheOtherOneCommitsNothing) {
 
 TEST(TwoHistories, AHeartbeatContradictsWhatIsCommitted) {
   for (const uint64_t committed : {2, 4}) {
-    Played n1 = Committed(committed);
+    NodeUnderTest n1 = Committed(committed);
     n1.Hear(kN2, Behind(LedOn(kOtherStamp), 4, 4));
     EXPECT_EQ(n1.last().contradicted, Index(committed));
     n1.Hear(kN2, Ping{Term(3), kBootId});
@@ -101,7 +101,7 @@ TEST(TwoHistories, AHeartbeatContradictsWhatIsCommitted) {
 TEST(TwoHistories, DifferBelowTheBaseToo) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
     for (const uint64_t prev : {1, 3}) {
-      Played n1(
+      NodeUnderTest n1(
           Restored{{Term(3), {}}, Taken(3, 6), At(3, 6), {}, {}, {}, HashesOfLedOn(kOwnStamp)});
       n1.Hear(kN2, Behind(LedOn(stamp), prev, 3));
       EXPECT_EQ(n1.last().contradicted.has_value(), stamp != kOwnStamp) << prev;
@@ -112,7 +112,7 @@ TEST(TwoHistories, DifferBelowTheBaseToo) {
 TEST(TwoHistories, AVoterRefusesWhoContradictsWhatItHasCommitted) {
   for (const Ballot ballot : {Ballot::kPreVote, Ballot::kElection, Ballot::kTransfer}) {
     const auto grants = [ballot](uint64_t committed, const Log& candidates) {
-      Played n1 = Committed(committed);
+      NodeUnderTest n1 = Committed(committed);
       n1.Hear(kN2, Candidacy(candidates, ballot));
       return n1.Last<Vote>()->granted;
     };
@@ -125,7 +125,7 @@ TEST(TwoHistories, AVoterRefusesWhoContradictsWhatItHasCommitted) {
 
 TEST(TwoHistories, ASnapshotOfTheOtherOneIsNotWrittenOverWhatIsCommitted) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
-    Played n1 = Committed(3);
+    NodeUnderTest n1 = Committed(3);
     n1.Hear(kN2, InstallSnapshot{Term(3), 1, PieceOf(Taken(3, 6), 0), kBootId,
                                  LedOn(stamp).RecentTermsAt(Index(6))});
     EXPECT_EQ(n1.last().contradicted.has_value(), stamp != kOwnStamp);
@@ -134,7 +134,7 @@ TEST(TwoHistories, ASnapshotOfTheOtherOneIsNotWrittenOverWhatIsCommitted) {
 }
 
 TEST(TwoHistories, AnInstalledSnapshotIsComparedToo) {
-  Played n1 = Committed(3);
+  NodeUnderTest n1 = Committed(3);
   n1.Do([](Raft* raft, Time now) {
     raft->SnapshotInstalled(now, Taken(3, 6), HashesOfLedOn(kOtherStamp));
   });
@@ -142,14 +142,14 @@ TEST(TwoHistories, AnInstalledSnapshotIsComparedToo) {
 }
 
 TEST(TwoHistories, ALogDoesNotContinueTheSnapshotOfTheOtherOne) {
-  Played installs = Committed(1);
+  NodeUnderTest installs = Committed(1);
   installs.Do([](Raft* raft, Time now) {
     raft->SnapshotInstalled(now, Taken(2, 3), HashesOfLedOn(kOtherStamp));
   });
   // It has crashed before the log's new base was on disk.
-  Played restarts(Restored{
+  NodeUnderTest restarts(Restored{
       {Term(2), {}}, Taken(2, 3), {}, History(kOwnStamp), {}, {}, HashesOfLedOn(kOtherStamp)});
-  for (Played* n1 : {&installs, &restarts}) {
+  for (NodeUnderTest* n1 : {&installs, &restarts}) {
     EXPECT_EQ(n1->raft().log().last(), At(2, 3));
     EXPECT_EQ(n1->raft().log().HashAt(Index(3)), LedOn(kOtherStamp).HashAt(Index(3)));
     EXPECT_TRUE(std::holds_alternative<LogBase>(n1->last().records.back()));
@@ -157,14 +157,14 @@ TEST(TwoHistories, ALogDoesNotContinueTheSnapshotOfTheOtherOne) {
 }
 
 TEST(TwoHistories, AnEntryOfTheOtherOneRefutesNoRollback) {
-  Played n1 = Committed(1);
+  NodeUnderTest n1 = Committed(1);
   n1.Hear(kN2, Rollback{Term(3), 1, At(2, 4), kBootId, LedOn(kOtherStamp).HashAt(Index(4))});
   EXPECT_EQ(n1.raft().lost_entry(), At(2, 4));
 }
 
 TEST(TwoHistories, ARemovalInTheOtherOneRemovesNobody) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
-    Played n1 = Committed(3);
+    NodeUnderTest n1 = Committed(3);
     n1.Hear(kN2, Removed{Index(6), LedOn(stamp).RecentTermsAt(Index(6))});
     EXPECT_EQ(n1.raft().removed_at(), Index(stamp == kOwnStamp ? 6 : 0));
   }

@@ -34,7 +34,7 @@ class HungDisk : public testing::Test {
   }
   bool leads() { return n1_.raft().leads(); }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(HungDisk, EndsALeadershipAfterThreeElectionTimeouts) {
@@ -122,8 +122,8 @@ TEST_F(HungDisk, KeepsANodeFromStanding) {
 
 // The candidate's own vote is being written. It stays a candidate, and asks for no pre-votes.
 TEST(HungDiskOfACandidate, LeavesItsOwnVoteAskedFor) {
-  Played n1(1, {Bootstrap()});
-  n1.Stand();
+  NodeUnderTest n1(1, {Bootstrap()});
+  n1.Campaign();
   ASSERT_EQ(n1.raft().term(), Term(2));
   n1.Forget();
   for (int i = 0; i < 10; ++i) n1.Advance(500);
@@ -141,7 +141,7 @@ EntryRef BootstrapOf(std::vector<ConfiguredMember> members) {
 
 // A sync takes longer than an election timeout. In a new term it would begin again.
 TEST(SlowDiskOfOne, IsWaitedForInOneTerm) {
-  Played n1(1, {BootstrapOf({kN1})});
+  NodeUnderTest n1(1, {BootstrapOf({kN1})});
   ASSERT_EQ(n1.raft().term(), Term(2));
   for (int i = 0; i < 10; ++i) n1.Advance(500);
   EXPECT_EQ(n1.raft().term(), Term(2));
@@ -150,8 +150,8 @@ TEST(SlowDiskOfOne, IsWaitedForInOneTerm) {
 }
 
 TEST(SlowDiskOfTwo, IsWaitedForInOneTerm) {
-  Played n1(1, {BootstrapOf({kN1, kN2})});
-  n1.Stand();
+  NodeUnderTest n1(1, {BootstrapOf({kN1, kN2})});
+  n1.Campaign();
   for (int i = 0; i < 10; ++i) n1.Advance(500);
   EXPECT_EQ(n1.raft().term(), Term(2));
   n1.Persist();
@@ -161,7 +161,7 @@ TEST(SlowDiskOfTwo, IsWaitedForInOneTerm) {
 
 // No other node could lead.
 TEST(HungDiskOfTwo, ChangesNothing) {
-  Played n1(1, {BootstrapOf({kN1, kN2})});
+  NodeUnderTest n1(1, {BootstrapOf({kN1, kN2})});
   n1.Elect();
   for (int i = 0; i < 200; ++i) {
     n1.Advance(50);
@@ -171,7 +171,7 @@ TEST(HungDiskOfTwo, ChangesNothing) {
 }
 
 TEST(AbandonedRead, IsNeitherConfirmedNorLost) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   const uint64_t first = n1.StartRead();
   const uint64_t second = n1.StartRead();

@@ -16,12 +16,12 @@ namespace {
 // --- A log that begins behind a base ------------------------------------------------------------
 
 // n1 follows n2, which leads in term 3. A snapshot replaces the committed entries up to index 5.
-Played WithBase(std::vector<EntryRef> log) {
-  return Played(Restored{{Term(3), {}}, Taken(), At(1, 5), std::move(log)}, Small());
+NodeUnderTest WithBase(std::vector<EntryRef> log) {
+  return NodeUnderTest(Restored{{Term(3), {}}, Taken(), At(1, 5), std::move(log)}, Small());
 }
 
 TEST(Base, IsCommittedAndPartOfTheCluster) {
-  Played n1 = WithBase({});
+  NodeUnderTest n1 = WithBase({});
   EXPECT_EQ(n1.raft().commit_index(), Index(5));
   EXPECT_EQ(n1.raft().durable_index(), Index(5));
   EXPECT_EQ(n1.raft().cluster(), kCluster);
@@ -35,13 +35,13 @@ TEST(Base, IsCommittedAndPartOfTheCluster) {
 }
 
 TEST(Base, OfANodeThatStandsGoesIntoItsRequest) {
-  Played n1 = WithBase({});
+  NodeUnderTest n1 = WithBase({});
   n1.Advance(1'000);
   EXPECT_EQ(n1.Last<RequestVote>()->last, At(1, 5));
 }
 
 TEST(Base, AppendEntriesThatOverlapItGoOnBehindIt) {
-  Played n1 = WithBase({});
+  NodeUnderTest n1 = WithBase({});
   n1.Hear(kN2, Append(3, At(1, 3), {Noop(1, 4), Noop(1, 5), Noop(1, 6)}, 6));
   EXPECT_EQ(n1.raft().log().last(), At(1, 6));
   EXPECT_EQ(n1.raft().commit_index(), Index(6));
@@ -50,7 +50,7 @@ TEST(Base, AppendEntriesThatOverlapItGoOnBehindIt) {
 }
 
 TEST(Base, AppendEntriesBelowItAreThereAlready) {
-  Played n1 = WithBase({Noop(1, 6)});
+  NodeUnderTest n1 = WithBase({Noop(1, 6)});
   n1.Hear(kN2, Append(3, {}, {Bootstrap(), Noop(1, 2)}, 6));
   EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(2));
   n1.Hear(kN2, Append(3, At(1, 3), {}, 6));
@@ -60,7 +60,7 @@ TEST(Base, AppendEntriesBelowItAreThereAlready) {
 }
 
 TEST(Base, AppendEntriesThatContradictItChangeNothing) {
-  Played n1 = WithBase({Noop(1, 6)});
+  NodeUnderTest n1 = WithBase({Noop(1, 6)});
   n1.Hear(kN2, Append(3, At(1, 4), {Noop(2, 5), Noop(2, 6)}, 6));
   EXPECT_EQ(n1.Count<AppendReply>(), 0u) << "what is committed gives way to nobody";
   EXPECT_EQ(n1.last().contradicted, Index(5));
@@ -68,14 +68,14 @@ TEST(Base, AppendEntriesThatContradictItChangeNothing) {
 }
 
 TEST(Base, ALeaderOfAnOlderTermIsRefusedBelowItToo) {
-  Played n1 = WithBase({});
+  NodeUnderTest n1 = WithBase({});
   n1.Hear(kN2, Append(2, At(1, 3), {Noop(1, 4)}));
   EXPECT_EQ(n1.Count<AppendReply>(), 0u);
   EXPECT_EQ(*n1.Last<NewerTerm>(), NewerTerm{Term(3)});
 }
 
 TEST(Base, AConflictBehindItDoesNotLookBelow) {
-  Played n1 = WithBase({Noop(1, 6), Noop(1, 7)});
+  NodeUnderTest n1 = WithBase({Noop(1, 6), Noop(1, 7)});
   n1.Hear(kN2, Append(3, At(2, 7), {}));
   EXPECT_EQ(std::get<Conflict>(n1.Last<AppendReply>()->result),
             (Conflict{Index(7), Term(1), Index(6)}));
@@ -111,7 +111,7 @@ class SnapshotFollower : public testing::Test {
   };
 
   const Snapshot kSnapshot = Taken(2, 9);
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(SnapshotFollower, TakesPiecesInTheirOrderAndAnswersWhenTheyAreWritten) {
@@ -385,7 +385,7 @@ TEST_F(TwoSnapshotsOfOneCluster, AreOverOnceBothAreRefused) {
 
 // Everybody else was emptied, and begins a new cluster.
 TEST(InstalledSnapshot, KeepsItsNodeOutOfANewCluster) {
-  Played n2(Restored{}, Small(), kN2);
+  NodeUnderTest n2(Restored{}, Small(), kN2);
   n2.Hear(kN3, InstallSnapshot{Term(3), 4, PieceOf(Taken(2, 9), 0, 100), kBootId});
   n2.Hear(kN1, RequestBootstrap{Term(4), {"n1", "n2", "n3"}});
   ASSERT_NE(n2.Last<Vote>(), nullptr);

@@ -32,7 +32,7 @@ class MangledAnswers : public testing::Test {
     return n1_.Count<AppendEntries>() - before;
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(MangledAnswers, AreNoConflictBehindWhatWasSent) {
@@ -54,7 +54,7 @@ class LateAnswersAboutASnapshot : public testing::Test {
     n1_.Hear(kN3, InstallReply{Term(3), echo, At(1, 5), 100, 7, offset, offset});
     return n1_.last().snapshot_reads.size();
   }
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(LateAnswersAboutASnapshot, OfAnOlderTermPlaceNothing) {
@@ -79,7 +79,7 @@ class LatePieces : public testing::Test {
     n1_.Do([&](Raft* raft, Time) { raft->PieceWritten(kState, 100, true); });
   }
   const Snapshot kState = StateAt(At(2, 9));
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(LatePieces, AreNotAcknowledgedUnderALaterTerm) {

@@ -26,7 +26,7 @@ void Raft::BeginLeading(Time now, Entry first) {
       .no_op_index = last.Next(),
       .rounds = Rounds(options_.election_timeout_max, Duration{options_.heartbeat.us / 8}),
       .heartbeat_deadline = now + options_.heartbeat,
-      .patience = timeouts_.ForSilence(now).max,
+      .timeout = timeouts_.ForSilence(now).max,
   };
   first.at = {hard_state_.term, last.Next()};
   AppendOwn(std::move(first));
@@ -83,9 +83,9 @@ Progress* Raft::FindPeer(const NodeId& id) {
 // Returns whether `peer` has followed this leader within an election timeout. Pongs alone are not
 // enough, since they come from a node whose disk hangs, too.
 bool Raft::Follows(Time now, const Progress& peer) const {
-  const Duration silence = std::max(std::get<Leader>(role_).patience, peer.pings().patience);
+  const Duration silence = std::max(std::get<Leader>(role_).timeout, peer.pings().ack_timeout);
   return peer.last_followed() + silence > now &&
-         peer.last_answered() + PatienceWith(now, peer) > now;
+         peer.last_answered() + AckTimeoutFor(now, peer) > now;
 }
 
 // Returns what the leader knows about another voter; null if that does not count, because the name
@@ -112,7 +112,7 @@ void Raft::UpdateIncarnation(Time now, const Member& peer) {
   auto& leader = std::get<Leader>(role_);
   leader.quorum_deadline.reset();
   // The former incarnation's answers prove nothing about this one. Two incarnations may take turns.
-  const bool had_vote = electorate().Has(progress->peer()) || progress->lost_entry();
+  const bool had_vote = voter_set().Has(progress->peer()) || progress->lost_entry();
   if (had_vote) leader.former.insert_or_assign(progress->peer(), progress->former());
   *progress = Progress(peer, log_.last_index(), Time(), now);
   const auto former = leader.former.find(peer);
@@ -152,8 +152,8 @@ void Raft::BeginHeartbeat(Time now) {
 // will be too old. A peer followed when the last round began that it has answered, however late the
 // answer arrived.
 Time Raft::QuorumDeadline() const {
-  const Duration timeout = std::get<Leader>(role_).patience;
-  const Time followed = electorate().Followed([&](const Member& voter) {
+  const Duration timeout = std::get<Leader>(role_).timeout;
+  const Time followed = voter_set().Followed([&](const Member& voter) {
     return ReachedBy(voter, Time::Never() - timeout, &Progress::last_followed);
   });
   return followed + timeout;
@@ -162,7 +162,7 @@ Time Raft::QuorumDeadline() const {
 void Raft::PassLeaderDeadlines(Time now) {
   auto& leader = std::get<Leader>(role_);
   TM_ASSERT(!leader.quorum_deadline || leader.quorum_deadline == QuorumDeadline());
-  AdaptPatience(now);
+  AdaptTimeout(now);
   if (QuorumDeadline() <= now) return StepDown(now, SteppedDown::Why::kNoMajority);
   if (leader.transfer && leader.transfer->deadline <= now) EndTransfer();
   if (leader.heartbeat_deadline > now) return;
@@ -179,7 +179,7 @@ void Raft::PassLeaderDeadlines(Time now) {
 // have followed within an election timeout. They can elect another leader. Zero if they are no
 // majority.
 Index Raft::HeldByOthers(Time now) const {
-  return electorate().Committed([&](const Member& voter) {
+  return voter_set().Committed([&](const Member& voter) {
     const Progress* peer = CountedPeer(voter);  // null for this node
     const bool current = peer != nullptr && Follows(now, *peer);
     return current ? peer->match_index() : Index();

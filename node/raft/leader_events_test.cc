@@ -14,7 +14,7 @@ AppendEntries Heartbeat(uint64_t term, uint64_t round = 1) {
 }
 
 TEST(LeaderEvents, ALeaderIsToldOnce) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n2", Term(2)}}));
   n1.Hear(kN2, Heartbeat(2, 2));
@@ -22,7 +22,7 @@ TEST(LeaderEvents, ALeaderIsToldOnce) {
 }
 
 TEST(LeaderEvents, ALeaderThatIsLostIsToldAndSoIsItsReturn) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   n1.Advance(1'000);
   EXPECT_EQ(n1.events(), (Events{LostLeader{"n2", std::nullopt}}));
@@ -33,7 +33,7 @@ TEST(LeaderEvents, ALeaderThatIsLostIsToldAndSoIsItsReturn) {
 }
 
 TEST(LeaderEvents, ATermThatEndsALeadershipIsTold) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   n1.Advance(260);  // no longer sticky, whether or not it stands yet
   n1.Hear(kN2, Heartbeat(2, 2));
@@ -44,14 +44,14 @@ TEST(LeaderEvents, ATermThatEndsALeadershipIsTold) {
 }
 
 TEST(LeaderEvents, OneThatIsElectedAnewIsNotFollowedTwice) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   n1.Hear(kN2, Heartbeat(4));
   EXPECT_EQ(n1.events(), (Events{LeaderReelected{"n2", Term(4)}}));
 }
 
 TEST(LeaderEvents, ItsOwnLeadershipIsNoLeaderLost) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   EXPECT_EQ(n1.events(), (Events{BecameLeader{Term(2), Index(2)}}));
   n1.Hear(kN3, NewerTerm{Term(3)});

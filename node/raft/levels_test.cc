@@ -42,7 +42,7 @@ class Levels : public ::testing::Test {
   }
   uint32_t level() { return n1_.raft().log().configuration()->level.value(); }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(Levels, AreRaisedOnceAllMembersKnowTheNext) {
@@ -110,7 +110,7 @@ TEST_F(Levels, AllowWhatTheyHaveReached) {
 uint32_t FoundedLevel(const std::string& address, const std::vector<PeerInfo>& hellos) {
   Options options = Knowing(3);
   options.peer_address = address;
-  Played n1(Restored{}, options);
+  NodeUnderTest n1(Restored{}, options);
   n1.Do([&](Raft* raft, Time now) {
     for (const PeerInfo& hello : hellos) raft->Connected(hello);
     raft->Bootstrap(now);
@@ -166,10 +166,10 @@ TEST_F(WithLearner, TheLevelWaitsForItToo) {
 }
 
 TEST(Learner, IsNotAskedForItsVoteAndDoesNotStand) {
-  Played n1(1, {WithALearner()});
+  NodeUnderTest n1(1, {WithALearner()});
   n1.Advance(1'000);
   EXPECT_EQ(n1.Count<RequestVote>(), 1u);
-  Played n3(HardState{Term(1), {}}, {WithALearner()}, kN3);
+  NodeUnderTest n3(HardState{Term(1), {}}, {WithALearner()}, kN3);
   n3.Advance(1'000);
   n3.Hear(kN1, Vote{Term(1), Ballot::kPreVote, Term(2), true});
   n3.Hear(kN2, Vote{Term(1), Ballot::kPreVote, Term(2), true});

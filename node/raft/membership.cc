@@ -12,7 +12,7 @@ namespace tidemark::raft {
 namespace {
 
 std::vector<Member> VotersOf(const Configuration& configuration) {
-  return Electorate(Electorate::Members(configuration.members)).Voters();
+  return VoterSet(VoterSet::Members(configuration.members)).Voters();
 }
 
 std::vector<NodeId> IdsOf(const std::vector<Member>& members) {
@@ -66,8 +66,8 @@ void AddRemoved(const std::vector<Member>& members, Configuration* configuration
   if (!configuration->removed) configuration->removed.emplace();
   std::vector<Member>& removed = configuration->removed->members;
   removed.insert(removed.end(), members.begin(), members.end());
-  if (removed.size() <= kMostRemoved) return;
-  removed.erase(removed.begin(), removed.end() - static_cast<std::ptrdiff_t>(kMostRemoved));
+  if (removed.size() <= kMaxRemoved) return;
+  removed.erase(removed.begin(), removed.end() - static_cast<std::ptrdiff_t>(kMaxRemoved));
 }
 
 }  // namespace
@@ -113,7 +113,7 @@ void Raft::ChangeMembers(Time now) {
   for (Progress& peer : leader.peers) {
     // An acknowledgement may take nearly as long as the longest election timeout.
     const size_t heartbeats = std::max<size_t>(
-        1, static_cast<size_t>(PatienceWith(now, peer).us / options_.heartbeat.us));
+        1, static_cast<size_t>(AckTimeoutFor(now, peer).us / options_.heartbeat.us));
     kept = std::max(kept, heartbeats);
     const Index earlier = lasts[lasts.size() - std::min(heartbeats, lasts.size())];
     const bool near = IsHeard(now, peer) && peer.match_index() >= earlier;
@@ -122,7 +122,7 @@ void Raft::ChangeMembers(Time now) {
   while (lasts.size() > kept) lasts.pop_front();
   ForgetRemovedPeers(now);
   if (!MayChangeConfiguration() || log_.configuration()->former) return;
-  if (!electorate().Has(self())) return LeaveOffice(now);
+  if (!voter_set().Has(self())) return ResignLeadership(now);
   if (!leader.wanted) return;
   const Configuration& current = *log_.configuration();
   Configuration next = NextConfiguration(now);
@@ -152,7 +152,7 @@ Configuration Raft::NextConfiguration(Time now) const {
   }
   if (HasEnoughVoters(next, wanted) && IsAnsweredByMajorityOf(now, next)) return next;
   KeepVotes(current.members, &next.members);
-  const bool possible = next.members.size() <= kMostMembers && IsAnsweredByMajorityOf(now, next);
+  const bool possible = next.members.size() <= kMaxMembers && IsAnsweredByMajorityOf(now, next);
   return possible ? next : current;
 }
 
@@ -193,11 +193,11 @@ std::optional<ConfiguredMember> Raft::Joining(Time now, const WantedMember& want
 // Returns whether the member that replaces this one has its role, or gets it in this change.
 bool Raft::HasTakenPlace(const WantedMember& wanted) const {
   if (wanted.replaced_by.empty()) return false;
-  const ConfiguredMember* heir = log_.configuration()->Find(wanted.replaced_by);
-  if (heir == nullptr) return false;
+  const ConfiguredMember* replacement = log_.configuration()->Find(wanted.replaced_by);
+  if (replacement == nullptr) return false;
   // The heir may have been promoted since it was named. It may also be this leader.
-  if (heir->votes() || heir->role == wanted.role) return true;
-  const Progress* peer = CountedPeer(heir->node);
+  if (replacement->votes() || replacement->role == wanted.role) return true;
+  const Progress* peer = CountedPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
 }
 
@@ -232,9 +232,10 @@ void Raft::DescribeAddresses(const WantedMember& wanted, ConfiguredMember* membe
   const bool spoke = info != peer_infos_.end() && info->second.node == member->node;
   const ConfiguredMember described =
       spoke || member->node == self() ? Described(member->node) : ConfiguredMember();
-  const auto choose = [](const std::string& own, const std::string& told, std::string* address) {
+  const auto choose = [](const std::string& own, const std::string& reported,
+                         std::string* address) {
     if (!own.empty()) *address = own;
-    if (address->empty()) *address = told;
+    if (address->empty()) *address = reported;
   };
   choose(described.peer_address, wanted.peer_address, &member->peer_address);
   choose(described.client_address, wanted.client_address, &member->client_address);
@@ -256,9 +257,9 @@ bool Raft::CanLose(Time now, const NodeId& voter) const {
 // Otherwise nothing could be committed after the change, not even another one.
 bool Raft::IsAnsweredByMajorityOf(Time now, const Configuration& configuration) const {
   // A voter gets no more patience than CheckQuorum has.
-  const Duration patience = std::get<Leader>(role_).patience;
+  const Duration timeout = std::get<Leader>(role_).timeout;
   return IsWonBy(configuration, [&](const Progress& peer) {
-    return IsHeard(now, peer) && peer.last_followed() + patience > now;
+    return IsHeard(now, peer) && peer.last_followed() + timeout > now;
   });
 }
 
@@ -270,7 +271,7 @@ bool Raft::IsWonBy(const Configuration& configuration,
   for (const Progress& peer : std::get<Leader>(role_).peers) {
     if (answers(peer) && !peer.lost_entry()) answering.push_back(peer.peer());
   }
-  return Electorate(Electorate::Members(configuration.members)).Won(answering);
+  return VoterSet(VoterSet::Members(configuration.members)).Won(answering);
 }
 
 void Raft::AppendConfiguration(Configuration next) {
@@ -326,18 +327,18 @@ void Raft::ForgetRemovedPeers(Time now) {
 
 // A voter is. So is a node whose vote ends with the latest configuration, until that is committed:
 // those that will vote may not have it yet, and then they cannot be elected. The node does not
-// count its own vote (dissertation §4.2.2). See also StandIfNeeded.
+// count its own vote (dissertation §4.2.2). See also CampaignIfNeeded.
 bool Raft::IsNeededInElections() const {
-  if (electorate().Has(self()) || blocks_election_) return true;
+  if (voter_set().Has(self()) || blocks_election_) return true;
   const Index latest = log_.configuration_index();
   if (latest <= commit_index_) return false;
   const Configuration* before = log_.ConfigurationAt(latest.Prev());
-  return before != nullptr && Electorate(*before).Has(self());
+  return before != nullptr && VoterSet(*before).Has(self());
 }
 
 // A leader that has no vote any more leads until the configuration that says so is committed, and
 // does not count itself (dissertation §4.2.2). Then it hands over.
-void Raft::LeaveOffice(Time now) {
+void Raft::ResignLeadership(Time now) {
   const auto& leader = std::get<Leader>(role_);
   TM_ASSERT(!leader.transfer);
   const bool hands_over = leader.did_not_take_over.id.empty() && TransferLeadership(now, NodeId());

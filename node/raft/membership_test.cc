@@ -72,7 +72,7 @@ class ChangingLeader : public testing::Test {
   uint64_t last() { return n1_.raft().log().last_index().value(); }
   uint64_t committed() { return n1_.raft().commit_index().value(); }
 
-  Played n1_;
+  NodeUnderTest n1_;
   uint64_t round_ = 0;
 };
 

@@ -10,7 +10,7 @@ namespace tidemark::raft {
 namespace {
 
 TEST(Figure2, AFollowerTruncatesOnlyWhereTermsConflict) {
-  Played node(2, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
+  NodeUnderTest node(2, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
   node.Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}));  // an older message that comes late
   EXPECT_EQ(node.raft().log().last_index(), Index(3));
   node.Hear(kN2, Append(3, At(2, 2), {Noop(3, 3)}));
@@ -18,13 +18,13 @@ TEST(Figure2, AFollowerTruncatesOnlyWhereTermsConflict) {
 }
 
 TEST(Figure2, CommitsNoFurtherThanTheMessageReaches) {
-  Played node(2, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
+  NodeUnderTest node(2, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
   node.Hear(kN2, Append(3, At(1, 1), {}, /*commit=*/3));
   EXPECT_EQ(node.raft().commit_index(), Index(1));
 }
 
 TEST(Figure2, RefusesWhatALeaderOfAnOlderTermSends) {
-  Played node(5, {Bootstrap()});
+  NodeUnderTest node(5, {Bootstrap()});
   node.Hear(kN2, Append(4, At(1, 1), {Noop(4, 2)}));
   EXPECT_EQ(node.raft().log().last_index(), Index(1));
   EXPECT_EQ(*node.Last<NewerTerm>(), NewerTerm{Term(5)});
@@ -32,7 +32,7 @@ TEST(Figure2, RefusesWhatALeaderOfAnOlderTermSends) {
 }
 
 TEST(Figure2, OneVoteATermAndItIsKeptForTheSameMemory) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
   node.Hear(kN3, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
@@ -44,7 +44,7 @@ TEST(Figure2, OneVoteATermAndItIsKeptForTheSameMemory) {
 }
 
 TEST(Figure2, AVoteWaitsForTheDisk) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
   ASSERT_EQ(node.last().send_durable.size(), 1u);
   EXPECT_TRUE(node.last().send_now.empty());
@@ -52,7 +52,7 @@ TEST(Figure2, AVoteWaitsForTheDisk) {
 }
 
 TEST(Section541, NoVoteForALogThatIsLessUpToDate) {
-  Played node(2, {Bootstrap(), Noop(2, 2)});
+  NodeUnderTest node(2, {Bootstrap(), Noop(2, 2)});
   node.Hear(kN2, RequestVote{Ballot::kElection, Term(3), At(1, 9)});
   EXPECT_FALSE(node.Last<Vote>()->granted);
   node.Hear(kN3, RequestVote{Ballot::kElection, Term(3), At(2, 2)});
@@ -60,7 +60,7 @@ TEST(Section541, NoVoteForALogThatIsLessUpToDate) {
 }
 
 TEST(Section542, OnlyEntriesOfItsOwnTermAreCommittedByCounting) {
-  Played node(2, {Bootstrap(), Noop(2, 2)});
+  NodeUnderTest node(2, {Bootstrap(), Noop(2, 2)});
   node.Elect();
   node.Persist();
   node.Hear(kN2, Replied(node.raft().term(), 1, Appended{Index(2)}));
@@ -70,7 +70,7 @@ TEST(Section542, OnlyEntriesOfItsOwnTermAreCommittedByCounting) {
 }
 
 TEST(Leader, CountsItselfOnlyAfterItsOwnDisk) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   node.Hear(kN2, Replied(node.raft().term(), 1, Appended{Index(2)}));
   EXPECT_EQ(node.raft().commit_index(), Index());
@@ -79,7 +79,7 @@ TEST(Leader, CountsItselfOnlyAfterItsOwnDisk) {
 }
 
 TEST(Leader, TakesNoAcknowledgementOfAnOlderTerm) {
-  Played node(3, {Bootstrap()});
+  NodeUnderTest node(3, {Bootstrap()});
   node.Elect();
   node.Persist();
   node.Hear(kN2, Replied(Term(3), 1, Appended{Index(2)}));
@@ -87,7 +87,7 @@ TEST(Leader, TakesNoAcknowledgementOfAnOlderTerm) {
 }
 
 TEST(Leader, TakesNoAcknowledgementOfAnUnnamedIncarnation) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   node.Persist();
   node.Hear({"n2", Incarnation(99)}, Replied(node.raft().term(), 1, Appended{Index(2)}));
@@ -95,7 +95,7 @@ TEST(Leader, TakesNoAcknowledgementOfAnUnnamedIncarnation) {
 }
 
 TEST(Leader, IsNotElectedByAnUnnamedIncarnation) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Advance(1'000);
   node.Hear({"n2", Incarnation(99)}, Vote{Term(1), Ballot::kPreVote, Term(2), true});
   EXPECT_EQ(node.raft().term(), Term(1));
@@ -107,14 +107,14 @@ TEST(Leader, IsNotElectedByAnUnnamedIncarnation) {
 }
 
 TEST(Leader, WithASilentMajorityStepsDown) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   for (int i = 0; i < 12 && node.raft().leads(); ++i) node.Advance(50);
   EXPECT_FALSE(node.raft().leads());
 }
 
 TEST(Leader, SendsNoMoreThanItsWindow) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   node.Forget();
   for (int i = 0; i < 100; ++i) node.Propose();
@@ -123,7 +123,7 @@ TEST(Leader, SendsNoMoreThanItsWindow) {
 }
 
 TEST(ReadIndex, IsNotConfirmedByAnAcknowledgementOfAnEarlierRound) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   node.Persist();
   const Term term = node.raft().term();
@@ -138,7 +138,7 @@ TEST(ReadIndex, IsNotConfirmedByAnAcknowledgementOfAnEarlierRound) {
 }
 
 TEST(ReadIndex, OfALeaderThatLosesItsTermIsLost) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   const uint64_t read = node.StartRead();
   node.Hear(kN2, Replied(Term(9), 1, Appended{Index(2)}));
@@ -147,7 +147,7 @@ TEST(ReadIndex, OfALeaderThatLosesItsTermIsLost) {
 }
 
 TEST(LeaderStickiness, WhoHearsALeaderNeitherVotesNorTakesTheTermOver) {
-  Played node(2, {Bootstrap()});
+  NodeUnderTest node(2, {Bootstrap()});
   node.Hear(kN2, Append(2, At(1, 1), {}));
   node.Hear(kN3, RequestVote{Ballot::kElection, Term(9), At(8, 8)});
   EXPECT_FALSE(node.Last<Vote>()->granted);
@@ -155,7 +155,7 @@ TEST(LeaderStickiness, WhoHearsALeaderNeitherVotesNorTakesTheTermOver) {
 }
 
 TEST(PreVote, ChangesNothingAtTheVoter) {
-  Played node(2, {Bootstrap()});
+  NodeUnderTest node(2, {Bootstrap()});
   node.Hear(kN3, RequestVote{Ballot::kPreVote, Term(9), At(8, 8)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
   EXPECT_EQ(node.raft().term(), Term(2));
@@ -163,14 +163,14 @@ TEST(PreVote, ChangesNothingAtTheVoter) {
 }
 
 TEST(Bootstrap, ANodeWithALogRefusesAndKeepsItsTerm) {
-  Played node(2, {Bootstrap()});
+  NodeUnderTest node(2, {Bootstrap()});
   node.Hear(kN2, RequestBootstrap{Term(9), {"n1", "n2", "n3"}});
   EXPECT_FALSE(node.Last<Vote>()->granted);
   EXPECT_EQ(node.raft().term(), Term(2));
 }
 
 TEST(Bootstrap, AMajorityDoesNotBootstrap) {
-  Played node(0, {});
+  NodeUnderTest node(0, {});
   node.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   node.Persist();
   node.Hear(kN2, Vote{Term(1), Ballot::kBootstrap, Term(1), true});
@@ -178,7 +178,7 @@ TEST(Bootstrap, AMajorityDoesNotBootstrap) {
 }
 
 TEST(Incarnation, WhatIsMeantForAFormerBootIsDroppedAndSaidSo) {
-  Played node(2, {Bootstrap()});
+  NodeUnderTest node(2, {Bootstrap()});
   const Header header{kN2, {"n1", Incarnation(10)}, kCluster};
   EXPECT_EQ(node.raft().Admit(Time(), header, nullptr), Admission::kRefused);
   node.Advance(0);
@@ -186,7 +186,7 @@ TEST(Incarnation, WhatIsMeantForAFormerBootIsDroppedAndSaidSo) {
 }
 
 TEST(Cluster, AStrangersMessageIsRefusedAndBothSaySo) {
-  Played node(2, {Bootstrap()});
+  NodeUnderTest node(2, {Bootstrap()});
   EXPECT_EQ(node.raft().Admit(Time(), {kN2, kN1, ClusterId(0xdef)}, nullptr), Admission::kRefused);
   node.Advance(0);
   EXPECT_NE(node.Last<WrongCluster>(), nullptr);
@@ -194,7 +194,7 @@ TEST(Cluster, AStrangersMessageIsRefusedAndBothSaySo) {
 }
 
 TEST(Conflict, BacksUpAWholeTermAtATime) {
-  Played node(4, {Bootstrap(), Noop(2, 2), Noop(2, 3), Noop(2, 4), Noop(4, 5)});
+  NodeUnderTest node(4, {Bootstrap(), Noop(2, 2), Noop(2, 3), Noop(2, 4), Noop(4, 5)});
   node.Hear(kN2, Append(9, At(8, 9), {}));
   const auto* shorter = std::get_if<Conflict>(&node.Last<AppendReply>()->result);
   ASSERT_NE(shorter, nullptr);

@@ -16,7 +16,7 @@ EntryRef ConfigurationWith(std::vector<ConfiguredMember> members) {
 }
 
 TEST(Peers, AreThoseOfTheConfigurationThoughTheStartWasNotToldOfThem) {
-  Played node(1, {ConfigurationWith({kN1, kN2, kN4})});
+  NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN4})});
   EXPECT_EQ(node.raft().peer_ids(), (std::vector<NodeId>{"n2", "n3", "n4"}));
   node.Elect();
   node.Persist();
@@ -25,7 +25,7 @@ TEST(Peers, AreThoseOfTheConfigurationThoughTheStartWasNotToldOfThem) {
 }
 
 TEST(Peers, ThatHaveNoVoteAreBroughtUpToDateAndCountForNothing) {
-  Played node(1, {ConfigurationWith({kN1, kN2, kN4})});
+  NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN4})});
   node.Elect();
   node.Persist();
   EXPECT_EQ(node.Count<AppendEntries>(), 3u);
@@ -34,7 +34,7 @@ TEST(Peers, ThatHaveNoVoteAreBroughtUpToDateAndCountForNothing) {
 }
 
 TEST(Peers, AreNoStrangers) {
-  Played node(1, {ConfigurationWith({kN1, kN2, kN3})});
+  NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN3})});
   node.Hear(kN4, Append(2, At(1, 1), {}), ClusterId(0xdef));
   EXPECT_EQ(node.raft().term(), Term(1));
   EXPECT_EQ(node.said(), 0u);
@@ -42,14 +42,14 @@ TEST(Peers, AreNoStrangers) {
 
 // n4 has become a member in an entry that this node does not have yet.
 TEST(Peers, AreNodesOfTheirCluster) {
-  Played node(1, {ConfigurationWith({kN1, kN2, kN3})});
+  NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN3})});
   node.Hear(kN4, Append(2, At(1, 1), {}));
   EXPECT_EQ(node.raft().leader(), "n4");
 }
 
 // It would ignore the leader of its own cluster otherwise.
 TEST(Peers, ThatLeadANodeWithoutALogMayBeOfAnyCluster) {
-  Played node(0, {});
+  NodeUnderTest node(0, {});
   node.Hear(kN2, NewerTerm{Term(1)}, ClusterId(0xdef));
   node.Hear(kN4, Append(2, At(0, 0), {Bootstrap()}));
   EXPECT_EQ(node.raft().leader(), "n4");

@@ -21,32 +21,32 @@ constexpr int64_t kFarQuicker = 10;
 // Called at each deadline of the leader. After an outage many Pongs arrive at once, and only the
 // last one says how fast the link is. So the latest one counts, and only if the next is not far
 // quicker.
-void Raft::AdaptPatience(Time now) {
+void Raft::AdaptTimeout(Time now) {
   auto& leader = std::get<Leader>(role_);
   for (Progress& peer : leader.peers) {
     const Duration next = std::exchange(peer.pings().round_trip, Duration());
     const Duration took = std::exchange(peer.pings().round_trip_before, next);
     const bool was_outage = next > Duration() && next * kFarQuicker < took;
-    if (!was_outage && SetsThePace(peer.peer())) timeouts_.RoundTripTook(now, took);
+    if (!was_outage && AffectsTimeouts(peer.peer())) timeouts_.RoundTripTook(now, took);
   }
-  leader.patience = timeouts_.ForSilence(now).max;
+  leader.timeout = timeouts_.ForSilence(now).max;
   leader.quorum_deadline.reset();
   ReportTimeouts(now);
 }
 
 // Elections wait for voters only, so a distant learner does not delay them. One that is to be
 // promoted counts already, or the leader could step down as soon as it needs its answers.
-bool Raft::SetsThePace(const Member& peer) const {
+bool Raft::AffectsTimeouts(const Member& peer) const {
   const auto* const leader = std::get_if<Leader>(&role_);
   const WantedMember* const wanted =
       leader != nullptr && leader->wanted ? leader->wanted->Find(peer.id) : nullptr;
   if (wanted != nullptr && wanted->role == MemberRole::kVoter) return true;
-  return log_.configuration() != nullptr && electorate().Has(peer);
+  return log_.configuration() != nullptr && voter_set().Has(peer);
 }
 
 // How long the leader waits for an acknowledgement before it takes `peer` for absent or behind.
-Duration Raft::PatienceWith(Time now, const Progress& peer) const {
-  return std::max(timeouts_.ForPromise(now).max, peer.pings().patience);
+Duration Raft::AckTimeoutFor(Time now, const Progress& peer) const {
+  return std::max(timeouts_.ForDurableReply(now).max, peer.pings().ack_timeout);
 }
 
 // Called with each heartbeat, before its round begins.
@@ -58,7 +58,7 @@ void Raft::PlanPings(Time now) {
   for (Progress& peer : leader.peers) {
     const Index has = std::max(peer.match_index(), log_.base().index);
     const bool late = peer.pings().answered_round < peer.pings().awaited_round;
-    if (!late) peer.pings().patience = Duration();
+    if (!late) peer.pings().ack_timeout = Duration();
     peer.pings().due = !peer.lost_entry() && (all || late || log_.BytesAfter(has) > kLongOnTheWire);
   }
 }
@@ -94,7 +94,7 @@ void Raft::HandlePing(Time now, const Header& header, const Ping& ping) {
 
 void Raft::HandlePong(Time now, const Header& header, const Pong& pong) {
   if (pong.boot_id != identity_.boot_id || pong.sent_at > now) return;
-  if (SetsThePace(header.from)) {
+  if (AffectsTimeouts(header.from)) {
     timeouts_.PeersSyncTook(now, pong.sync);
     // This node may have stepped down because the Pong took so long.
     if (leader().empty()) timeouts_.RoundTripTook(now, now - pong.sent_at);
@@ -103,7 +103,7 @@ void Raft::HandlePong(Time now, const Header& header, const Pong& pong) {
   Progress* const peer = FindPeer(header.from.id);
   if (peer == nullptr || peer->peer() != header.from) return;
   peer->pings().round_trip = now - pong.sent_at;
-  peer->pings().patience = timeouts_.ForPromiseOf(now - pong.sent_at, pong.sync);
+  peer->pings().ack_timeout = timeouts_.ForDurableReplyOf(now - pong.sent_at, pong.sync);
   if (now >= peer->last_answered() + kOnlyPongs) return;
   peer->Followed(pong.sent_at);
   std::get<Leader>(role_).quorum_deadline.reset();

@@ -33,7 +33,7 @@ struct Pings {
   bool due = false;             // until the next CollectReady
   Duration round_trip;          // of the last Pong since the last heartbeat
   Duration round_trip_before;   // the same, a heartbeat earlier
-  Duration patience;            // how long its acknowledgements may take, as of its last Pong
+  Duration ack_timeout;         // how long its acknowledgements may take, as of its last Pong
 };
 
 class Progress {
@@ -87,7 +87,7 @@ class Progress {
   void AwaitSnapshot();
   bool awaits_snapshot() const { return state_ == State::kSnapshot && !transfer_; }
   // From `now` on the peer counts as making progress, although it has not answered yet.
-  void WatchAnew(Time now) { receiver_watch_.emplace(now); }
+  void RestartWatch(Time now) { receiver_watch_.emplace(now); }
   // Not null from the peer's first answer about a snapshot until the peer lacks no more than the
   // log keeps anyway.
   const ReceiverWatch* receiver_watch() const {

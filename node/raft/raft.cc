@@ -69,7 +69,7 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
   TM_ASSERT(restored.committed <= log_.last_index());
   CommitUpTo(restored.committed);
   if (!removed_at_) BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
-  if (MayStand() && alone()) StandForElection(now);
+  if (MayCampaign() && alone()) StartElection(now);
   if (unbootstrapped() && identity_.node_ids.size() == 1) Bootstrap(now);
   ReportIfUnlisted();
   if (removed_at_) Report(WasRemoved{cluster(), removed_at_});
@@ -280,7 +280,7 @@ Time Raft::DrawDeadline(Time from, TimeoutRange range) {
 }
 
 // No node would believe a term beyond the highest one.
-bool Raft::MayStand() const {
+bool Raft::MayCampaign() const {
   return log_.configuration() != nullptr && IsNeededInElections() && !quarantined_ &&
          !removed_at_ && hard_state_.term < kHighestTerm;
 }

@@ -323,7 +323,7 @@ class Raft {
   // Whether it is counted, and as a voter.
   bool HasVote() const;
   // Returns whether another incarnation is known to run under the name of `member`.
-  bool HasBegunAnew(const Member& member) const;
+  bool HasResetIncarnation(const Member& member) const;
   // How long to wait for another node before asking it again.
   Duration RetryInterval(Time now) const { return timeouts_.ForSilence(now).min; }
   // Returns whether `id` is another node that this one talks to: one that the configuration in
@@ -373,12 +373,12 @@ class Raft {
   void BecomeFollower(Follower follower);
   Time DrawElectionDeadline(Time now);
   Time DrawDeadline(Time from, TimeoutRange range);
-  bool MayStand() const;
+  bool MayCampaign() const;
   bool HasRoomToLead() const;
   bool HasRoomToTakeOver() const;
   bool HasRoomToAccept(const Entry& entry) const;
   // Requires a configuration.
-  Electorate electorate() const { return Electorate(*log_.configuration()); }
+  VoterSet voter_set() const { return VoterSet(*log_.configuration()); }
   // The latest configuration that is committed; null if there is none.
   const Configuration* CommittedConfiguration() const;
   bool DiskIsBehind() const;
@@ -398,7 +398,7 @@ class Raft {
 
   // election.cc
   void PassElectionDeadline(Time now);
-  void StandForElection(Time now);
+  void StartElection(Time now);
   void AskWhetherRemoved(Time now);
   bool IsWritingItsVote() const;
   bool HasOwnVoteOnDisk() const;
@@ -408,9 +408,9 @@ class Raft {
   void CountVotes(Time now);
   void HandleRequestVote(Time now, const Header& header, const RequestVote& request);
   RequestVote RequestFor(Ballot ballot, Term term) const;
-  void StandIfNeeded(Time now, const Header& header, const RequestVote& request);
+  void CampaignIfNeeded(Time now, const Header& header, const RequestVote& request);
   bool RefusesHistory(const Header& header, const RequestVote& request);
-  void GiveWay(Time now, const NodeId& candidate, const RequestVote& request);
+  void YieldToCandidate(Time now, const NodeId& candidate, const RequestVote& request);
   void MeasureElection(Time now, const Vote& vote);
   bool GrantsPreVote(Time now, const RequestVote& request) const;
   bool GrantsVote(const Member& candidate, LogPosition last) const;
@@ -457,7 +457,7 @@ class Raft {
   void AppendConfiguration(Configuration next);
   void AddPeers(Time now);
   bool IsNeededInElections() const;
-  void LeaveOffice(Time now);
+  void ResignLeadership(Time now);
   void ForgetRemovedPeers(Time now);
   void HandleRemoved(const Header& header, const Removed& removed);
   bool IsRemovalCommitted() const;
@@ -488,9 +488,9 @@ class Raft {
   }
 
   // pings.cc
-  void AdaptPatience(Time now);
-  bool SetsThePace(const Member& peer) const;
-  Duration PatienceWith(Time now, const Progress& peer) const;
+  void AdaptTimeout(Time now);
+  bool AffectsTimeouts(const Member& peer) const;
+  Duration AckTimeoutFor(Time now, const Progress& peer) const;
   void PlanPings(Time now);
   void SendPing(const Progress& peer);
   void HandlePing(Time now, const Header& header, const Ping& ping);
@@ -530,7 +530,7 @@ class Raft {
   void SendCommitNotice(Progress* peer);
   void SendHeartbeat(const Progress& peer);
   void SendSnapshot(Progress* peer, bool must_send);
-  bool IsInVain(const Progress& peer) const;
+  bool IsTransferObsolete(const Progress& peer) const;
   void BeginTransferTo(Progress* peer);
   void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
 
@@ -566,7 +566,7 @@ class Raft {
   void CompactLog();
   Index Releasable() const;
   Index LastWithoutReserve() const;
-  bool Answers(const Progress& peer, int64_t patiences = 1) const;
+  bool Answers(const Progress& peer, int64_t timeout_count = 1) const;
   Index HeldByPeers() const;
   Index HeldForSnapshots() const;
   Index HeldByThoseCatchingUp() const;
@@ -626,7 +626,7 @@ class Raft {
 
   Timeouts timeouts_;
   OwnElection own_election_;
-  Term gave_way_in_;  // see GiveWay
+  Term yielded_in_;  // see YieldToCandidate
   // A candidate counts on this node's vote and cannot get it. Until there is a leader.
   bool blocks_election_ = false;
 

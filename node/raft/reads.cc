@@ -10,7 +10,7 @@ namespace tidemark::raft {
 
 // Returns the last round that a majority has answered.
 uint64_t Raft::ConfirmedRound() const {
-  return electorate().Confirmed([this](const Member& voter) {
+  return voter_set().Confirmed([this](const Member& voter) {
     return ReachedBy(voter, std::get<Leader>(role_).rounds.last(), &Progress::acked_round);
   });
 }
@@ -29,7 +29,7 @@ void Raft::BeginReadRound(Time now) {
     return a->acked_at() < b->acked_at();
   });
   leader.rounds.Begin(now);
-  Tally asked(electorate());
+  Tally asked(voter_set());
   asked.Add(self());
   for (Progress* peer : current) {
     if (asked.Add(peer->peer())) peer->SetRoundDue();

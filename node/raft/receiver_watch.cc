@@ -6,7 +6,7 @@ namespace tidemark::raft {
 
 void ReceiverWatch::Wrote(Time now, uint64_t bytes) {
   TM_ASSERT(now >= advanced_at_);
-  least_lacking_ = std::numeric_limits<uint64_t>::max();
+  min_lacking_ = std::numeric_limits<uint64_t>::max();
   if (bytes <= written_) return;
   written_ = bytes;
   advanced_at_ = now;
@@ -14,8 +14,8 @@ void ReceiverWatch::Wrote(Time now, uint64_t bytes) {
 
 void ReceiverWatch::Lacks(Time now, uint64_t bytes) {
   TM_ASSERT(now >= advanced_at_);
-  if (bytes >= least_lacking_) return;
-  least_lacking_ = bytes;
+  if (bytes >= min_lacking_) return;
+  min_lacking_ = bytes;
   advanced_at_ = now;
 }
 

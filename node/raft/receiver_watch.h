@@ -30,7 +30,7 @@ class ReceiverWatch {
 
   Time advanced_at_;
   uint64_t written_ = 0;
-  uint64_t least_lacking_ = std::numeric_limits<uint64_t>::max();
+  uint64_t min_lacking_ = std::numeric_limits<uint64_t>::max();
 };
 
 }  // namespace tidemark::raft

@@ -69,7 +69,7 @@ struct Leader {
   Index no_op_index;  // this term's first entry
   Rounds rounds;
   Time heartbeat_deadline;
-  Duration patience;  // the longest time-out for silence, as of the last deadline
+  Duration timeout;  // the longest time-out for silence, as of the last deadline
   // What QuorumDeadline has returned; absent if anything has changed since then that it depends on.
   std::optional<Time> quorum_deadline;
   std::vector<Progress> peers;    // sorted by id, without this node

@@ -41,7 +41,7 @@ class RollbackLeader : public testing::Test {
     ASSERT_TRUE(n3().lost_entry());
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(RollbackLeader, FindsOutByAnAnswerToARoundThatBeganLater) {
@@ -234,15 +234,15 @@ TEST_F(RollbackLeader, CountsAnHonestPeerWhereANameTakesTurns) {
 
 TEST_F(RollbackLeader, SendsEntriesAgainToOneThatHasTheEntryAndCountsItInItsNextTermOnly) {
   LacksAndIsFoundOut();
-  const uint64_t told = round();
-  n1_.Hear(kN3, Replied(Term(2), told, Appended{Index(3)}));
+  const uint64_t reported = round();
+  n1_.Hear(kN3, Replied(Term(2), reported, Appended{Index(3)}));
   EXPECT_TRUE(n3().is_sent_rollback()) << "that may have been said before";
   n1_.Advance(50);
-  n1_.Hear(kN3, Replied(Term(2), told + 1, Appended{Index(3)}));
+  n1_.Hear(kN3, Replied(Term(2), reported + 1, Appended{Index(3)}));
   EXPECT_FALSE(n3().is_sent_rollback());
   EXPECT_FALSE(n1_.raft().Counts(n3()));
   n1_.Forget();
-  n1_.Hear(kN3, Replied(Term(2), told + 1, Appended{Index(4)}));
+  n1_.Hear(kN3, Replied(Term(2), reported + 1, Appended{Index(4)}));
   EXPECT_EQ(n3().match_index(), Index(4));
   EXPECT_EQ(n1_.raft().commit_index(), Index(3));
   // The disk may be rolled back once more.
@@ -333,7 +333,7 @@ class RollbackTransfer : public testing::Test {
   uint64_t round() { return n1_.Last<AppendEntries>()->round; }
   const Progress& n3() { return n1_.raft().peers().back(); }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(RollbackTransfer, DoesNotHideIt) {
@@ -368,7 +368,7 @@ class RollbackFollower : public testing::Test {
     n1_.Forget();
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(RollbackFollower, GivesUpAndSaysNothingAnyMore) {
@@ -419,7 +419,7 @@ TEST_F(RollbackFollower, IsToldNothingThatIsNotOfThisIncarnation) {
 
 // n1 joined later. Its disk was rolled back to when its log did not name it yet.
 TEST(RollbackOfANewMember, IsAcceptedWhereItsLogDoesNotNameIt) {
-  Played n1(LogOfMembers({Configured(1, 1, "n2 n3")}));
+  NodeUnderTest n1(LogOfMembers({Configured(1, 1, "n2 n3")}));
   ASSERT_TRUE(n1.raft().unlisted());
   n1.Hear(kN2, Word(1, At(1, 4)));
   EXPECT_EQ(n1.raft().lost_entry(), At(1, 4));
@@ -430,7 +430,7 @@ TEST(RollbackOfANewMember, IsAcceptedWhereItsLogDoesNotNameIt) {
 // n1 has voted for nobody in term 4 and follows n2. Then n3 asks for its vote. To forget the vote
 // for its leader, n1 would have to forget the term, too.
 TEST(FollowedLeader, IsWrittenDownAsTheVoteOfItsTerm) {
-  Played n1(2, {Bootstrap(), Noop(1, 2)});
+  NodeUnderTest n1(2, {Bootstrap(), Noop(1, 2)});
   n1.Hear(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   ASSERT_EQ(n1.last().records.size(), 1u) << "with the term, in one record";
   EXPECT_EQ(std::get<HardState>(n1.last().records.front()), (HardState{Term(4), kN2}));
@@ -439,13 +439,13 @@ TEST(FollowedLeader, IsWrittenDownAsTheVoteOfItsTerm) {
 }
 
 TEST(FollowedLeader, IsWrittenDownWhereTheTermWasKnownBefore) {
-  Played n1(4, {Bootstrap(), Noop(1, 2)});
+  NodeUnderTest n1(4, {Bootstrap(), Noop(1, 2)});
   n1.Hear(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   EXPECT_EQ(n1.raft().hard_state(), (HardState{Term(4), kN2}));
 }
 
 TEST(FollowedLeader, DoesNotChangeAVote) {
-  Played n1(HardState{Term(4), kN3}, {Bootstrap(), Noop(1, 2)});
+  NodeUnderTest n1(HardState{Term(4), kN3}, {Bootstrap(), Noop(1, 2)});
   n1.Hear(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   EXPECT_EQ(n1.raft().hard_state(), (HardState{Term(4), kN3}));
 }

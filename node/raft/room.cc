@@ -12,15 +12,15 @@ void Room::Set(uint64_t sequence, uint64_t bytes, bool full) {
 }
 
 void Room::Use(uint64_t bytes) {
-  under_way_ += bytes;
+  in_flight_ += bytes;
   used_ += bytes;
 }
 
 void Room::EndStep(uint64_t sequence) {
-  if (under_way_ == 0) return;
+  if (in_flight_ == 0) return;
   if (steps_.empty() || steps_.back().sequence != sequence) steps_.push_back({sequence, 0});
-  steps_.back().bytes += under_way_;
-  under_way_ = 0;
+  steps_.back().bytes += in_flight_;
+  in_flight_ = 0;
 }
 
 void Room::Persisted(uint64_t sequence) {

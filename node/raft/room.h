@@ -42,7 +42,7 @@ class Room {
   bool full_ = false;
   uint64_t sequence_ = 0;
   uint64_t bytes_ = 0;
-  uint64_t under_way_ = 0;   // in the current step
+  uint64_t in_flight_ = 0;   // in the current step
   uint64_t used_ = 0;        // in steps_ and in the current step
   std::vector<Step> steps_;  // only a few
 };

@@ -12,16 +12,16 @@ namespace {
 
 const uint64_t kOne = RoomFor(*Noop(1, 1));
 
-void SetRoom(Played* node, uint64_t sequence, uint64_t bytes) {
+void SetRoom(NodeUnderTest* node, uint64_t sequence, uint64_t bytes) {
   node->Do([&](Raft* raft, Time) { raft->SetRoom(sequence, bytes); });
 }
 
-Index Acknowledged(const Played& node) {
+Index Acknowledged(const NodeUnderTest& node) {
   return std::get<Appended>(node.Last<AppendReply>()->result).match_index;
 }
 
 TEST(Room, CountsWhatWasAppendedBehindTheStepItSpeaksOf) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();  // steps 1 and 2: its vote, its term's first entry
   EXPECT_TRUE(n1.raft().HasRoomFor(uint64_t{1} << 60));
   SetRoom(&n1, 1, 3 * kOne);
@@ -36,7 +36,7 @@ TEST(Room, CountsWhatWasAppendedBehindTheStepItSpeaksOf) {
 }
 
 TEST(Room, AFollowerTakesAsManyEntriesAsFitAndAcknowledgesThose) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   SetRoom(&n1, 0, 2 * kOne);
   n1.Hear(kN2, Append(1, At(1, 1), {Noop(1, 2), Noop(1, 3), Noop(1, 4)}, 4));
   EXPECT_EQ(Acknowledged(n1), Index(3));
@@ -54,7 +54,7 @@ EntryRef CommandAt(uint64_t term, uint64_t index) {
 }
 
 TEST(Room, ThatIsReservedIsOnlyForTheFirstEntryOfATermAndThoseBeforeIt) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   SetRoom(&n1, 0, kReservedRoom + RoomFor(*CommandAt(1, 2)));
   n1.Hear(kN2, Append(1, At(1, 1), {CommandAt(1, 2), CommandAt(1, 3)}));
   EXPECT_EQ(Acknowledged(n1), Index(2));
@@ -63,7 +63,7 @@ TEST(Room, ThatIsReservedIsOnlyForTheFirstEntryOfATermAndThoseBeforeIt) {
 }
 
 TEST(Room, WithoutItNothingIsTruncatedEither) {
-  Played n1(1, {Bootstrap(), Noop(1, 2)});
+  NodeUnderTest n1(1, {Bootstrap(), Noop(1, 2)});
   SetRoom(&n1, 0, 0);
   n1.Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}));
   EXPECT_EQ(Acknowledged(n1), Index(1));
@@ -71,7 +71,7 @@ TEST(Room, WithoutItNothingIsTruncatedEither) {
 }
 
 TEST(Room, WithoutItANodeVotesAndDoesNotStand) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   SetRoom(&n1, 0, kOne - 1);
   n1.Advance(1'000);
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
@@ -85,8 +85,8 @@ TEST(Room, WithoutItANodeVotesAndDoesNotStand) {
 }
 
 TEST(Room, WithoutItAVoteMakesNoLeader) {
-  Played n1(1, {Bootstrap()});
-  n1.Stand();
+  NodeUnderTest n1(1, {Bootstrap()});
+  n1.Campaign();
   n1.Persist();
   SetRoom(&n1, 1, 0);
   n1.Hear(kN2, Vote{Term(2), Ballot::kElection, Term(2), true});
@@ -96,7 +96,7 @@ TEST(Room, WithoutItAVoteMakesNoLeader) {
 
 // n2's disk is full: it accepts no entries, whatever it is sent.
 TEST(Room, ALeaderSendsAPeerThatHasNoneOneMessageAHeartbeat) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   for (int i = 0; i < 10; ++i) n1.Propose();
   n1.Persist();
@@ -132,7 +132,7 @@ class FullDiskOfALeader : public testing::Test {
     }
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(FullDiskOfALeader, MakesItHandOver) {
@@ -189,11 +189,12 @@ TEST_F(FullDiskOfALeader, ThatMakesMoreRoomIsWaitedFor) {
 
 // n1 leads in term 2, and its term's first entry, at index 2, is committed. A command has 8 bytes,
 // and its entry 32.
-std::unique_ptr<Played> LeaderWith(uint64_t entries, uint64_t bytes) {
+std::unique_ptr<NodeUnderTest> LeaderWith(uint64_t entries, uint64_t bytes) {
   Options options;
   options.max_uncommitted_entries = entries;
   options.max_uncommitted_bytes = bytes;
-  auto n1 = std::make_unique<Played>(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options);
+  auto n1 =
+      std::make_unique<NodeUnderTest>(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options);
   n1->Elect();
   n1->Persist();
   n1->Hear(kN2, Replied(Term(2), 1, Appended{Index(2)}));
@@ -201,8 +202,8 @@ std::unique_ptr<Played> LeaderWith(uint64_t entries, uint64_t bytes) {
 }
 
 TEST(Tail, TakesAsManyCommandsAsItMay) {
-  const std::unique_ptr<Played> leader = LeaderWith(3, 1'000'000);
-  Played& n1 = *leader;
+  const std::unique_ptr<NodeUnderTest> leader = LeaderWith(3, 1'000'000);
+  NodeUnderTest& n1 = *leader;
   for (int i = 0; i < 3; ++i) {
     EXPECT_TRUE(n1.raft().TailHasRoomFor(8));
     n1.Propose();
@@ -217,8 +218,8 @@ TEST(Tail, TakesAsManyCommandsAsItMay) {
 }
 
 TEST(Tail, TakesAsManyBytesAsItMay) {
-  const std::unique_ptr<Played> leader = LeaderWith(1'000, 100);
-  Played& n1 = *leader;
+  const std::unique_ptr<NodeUnderTest> leader = LeaderWith(1'000, 100);
+  NodeUnderTest& n1 = *leader;
   n1.Propose();
   n1.Propose();
   EXPECT_TRUE(n1.raft().TailHasRoomFor(36));
@@ -226,8 +227,8 @@ TEST(Tail, TakesAsManyBytesAsItMay) {
 }
 
 TEST(Tail, TakesOneCommandHoweverLarge) {
-  const std::unique_ptr<Played> leader = LeaderWith(1'000, 100);
-  Played& n1 = *leader;
+  const std::unique_ptr<NodeUnderTest> leader = LeaderWith(1'000, 100);
+  NodeUnderTest& n1 = *leader;
   EXPECT_TRUE(n1.raft().TailHasRoomFor(1'000));
   n1.Propose();
   EXPECT_FALSE(n1.raft().TailHasRoomFor(1'000));
@@ -238,7 +239,7 @@ TEST(Tail, TakesOneCommandHoweverLarge) {
 TEST(Tail, HasWhatIsInheritedUntilTheTermHasBegun) {
   Options options;
   options.max_uncommitted_entries = 4;
-  Played n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap(), Noop(1, 2), Noop(1, 3)}}, options);
+  NodeUnderTest n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap(), Noop(1, 2), Noop(1, 3)}}, options);
   n1.Elect();
   EXPECT_TRUE(n1.raft().TailHasRoomFor(8));
   n1.Propose();
@@ -251,7 +252,7 @@ TEST(Tail, HasWhatIsInheritedUntilTheTermHasBegun) {
 }
 
 TEST(Quarantine, EndsALeadershipAndItsReads) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   const uint64_t read = n1.StartRead();
   n1.Do([](Raft* raft, Time now) { raft->Quarantine(now); });
@@ -261,8 +262,8 @@ TEST(Quarantine, EndsALeadershipAndItsReads) {
 }
 
 TEST(Quarantine, VotesAndAcknowledgesAndNeverStands) {
-  Played n1(1, {Bootstrap()});
-  n1.Stand();
+  NodeUnderTest n1(1, {Bootstrap()});
+  n1.Campaign();
   n1.Do([](Raft* raft, Time now) { raft->Quarantine(now); });
   n1.Persist();
   EXPECT_EQ(n1.raft().role(), Raft::Role::kFollower);
@@ -276,7 +277,7 @@ TEST(Quarantine, VotesAndAcknowledgesAndNeverStands) {
 }
 
 TEST(Unlisted, SaysOnceThatItWaitsToBeAdmitted) {
-  Played n1(HardState{}, {}, {"n1", Incarnation(99)});
+  NodeUnderTest n1(HardState{}, {}, {"n1", Incarnation(99)});
   EXPECT_EQ(n1.events(), Events{});
   n1.Hear(kN2, Append(1, {}, {Bootstrap()}));
   EXPECT_EQ(n1.events(),

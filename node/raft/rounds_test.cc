@@ -83,7 +83,7 @@ class Answers : public testing::Test {
     EXPECT_TRUE(n1_.raft().leads());
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
   uint64_t read_ = 0;
   uint64_t round_ = 0;
 };
@@ -131,9 +131,9 @@ TEST_F(Answers, ThatANewerTermHasBegunDepose) {
 // --- CheckQuorum --------------------------------------------------------------------------------
 
 // n1 leads, and a round begins each 50 ms.
-class Office : public testing::Test {
+class QuorumCheck : public testing::Test {
  protected:
-  Office() : n1_(1, {Bootstrap()}) {
+  QuorumCheck() : n1_(1, {Bootstrap()}) {
     n1_.Elect();
     n1_.Persist();
     for (int i = 0; i < 4; ++i) n1_.Advance(50);
@@ -148,23 +148,23 @@ class Office : public testing::Test {
     return ms;
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
   uint64_t round_ = 0;
 };
 
-TEST_F(Office, LastsForATimeOutFromTheBeginningOfTheLastRoundAnswered) {
+TEST_F(QuorumCheck, LastsForATimeOutFromTheBeginningOfTheLastRoundAnswered) {
   Hear(kN2, round_);
   EXPECT_EQ(MsUntilItStepsDown(), 500);
 }
 
-TEST_F(Office, IsNotProlongedByTheTimeThatAnAnswerTook) {
+TEST_F(QuorumCheck, IsNotProlongedByTheTimeThatAnAnswerTook) {
   const uint64_t answered = round_;
   for (int i = 0; i < 5; ++i) n1_.Advance(50);
   for (int i = 0; i < 10; ++i) Hear(kN2, answered);
   EXPECT_EQ(MsUntilItStepsDown(), 250) << "the round began 250 ms ago";
 }
 
-TEST_F(Office, IsNotProlongedByIncarnationsThatTakeTurns) {
+TEST_F(QuorumCheck, IsNotProlongedByIncarnationsThatTakeTurns) {
   for (int i = 0; i < 40 && n1_.raft().leads(); ++i) {
     n1_.Hear({"n2", Incarnation(99)}, BootstrapWanted{{"n1", "n2", "n3"}});
     n1_.Hear(kN2, BootstrapWanted{{"n1", "n2", "n3"}});
@@ -186,7 +186,7 @@ constexpr BootId kBootIdOfN2(0x2fe);
 constexpr BootId kBootIdOfN3(0x3fe);
 
 TEST(Echo, IsOfTheMessageThatIsAnswered) {
-  Played n1(2, {Bootstrap()});
+  NodeUnderTest n1(2, {Bootstrap()});
   n1.Hear(kN2, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(1), 41, kBootIdOfN2});
   EXPECT_EQ(n1.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 41}));
   n1.Hear(kN2, AppendEntries{Term(3), At(3, 7), {}, Index(1), 42, kBootIdOfN2});
@@ -196,7 +196,7 @@ TEST(Echo, IsOfTheMessageThatIsAnswered) {
 }
 
 TEST(Echo, IsNotGivenToALeaderOfAnOlderTerm) {
-  Played n1(3, {Bootstrap()});
+  NodeUnderTest n1(3, {Bootstrap()});
   n1.Hear(kN2, AppendEntries{Term(2), At(1, 1), {}, Index(1), 41, kBootIdOfN2});
   n1.Hear(kN2, Piece(2, 41, kBootIdOfN2, 0, 0));
   EXPECT_EQ(n1.said(), 2u);
@@ -217,7 +217,7 @@ class Later : public testing::Test {
     n1_.Do([&](Raft* raft, Time now) { raft->SnapshotInstalled(now, kFile); });
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(Later, TheLeaderThatAskedIsAnswered) {

@@ -128,10 +128,10 @@ void Raft::SendHeartbeat(const Progress& peer) {
 void Raft::SendSnapshot(Progress* peer, bool must_send) {
   // A transfer continues even if there is a newer snapshot. But if the peer already has all of it,
   // the log has been truncated beyond it meanwhile.
-  const SnapshotTransfer* under_way = peer->transfer();
-  if (under_way == nullptr || under_way->snapshot().last_included.index <= peer->match_index()) {
+  const SnapshotTransfer* in_flight = peer->transfer();
+  if (in_flight == nullptr || in_flight->snapshot().last_included.index <= peer->match_index()) {
     BeginTransferTo(peer);
-  } else if (IsInVain(*peer)) {
+  } else if (IsTransferObsolete(*peer)) {
     peer->AwaitSnapshot();
   }
   if (must_send) SendHeartbeat(*peer);
@@ -145,7 +145,7 @@ void Raft::SendSnapshot(Progress* peer, bool must_send) {
 
 // The log does not continue the snapshot any more, and its receiver is away. When it is back, it
 // would get the whole file only to need another one.
-bool Raft::IsInVain(const Progress& peer) const {
+bool Raft::IsTransferObsolete(const Progress& peer) const {
   return retention_.resident_bytes > 0 && !Answers(peer) &&
          peer.transfer()->snapshot().last_included.index < log_.base().index;
 }
@@ -157,7 +157,7 @@ void Raft::BeginTransferTo(Progress* peer) {
   if (snapshot_index() < log_.base().index) return peer->AwaitSnapshot();
   if (releases && !Answers(*peer)) return peer->AwaitSnapshot();
   peer->BeginTransfer(*snapshot_);
-  if (releases) peer->WatchAnew(LastHeartbeat());
+  if (releases) peer->RestartWatch(LastHeartbeat());
 }
 
 Index Raft::wanted_snapshot() const {

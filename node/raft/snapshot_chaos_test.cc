@@ -104,7 +104,7 @@ class Chaos {
   struct Unsynced {
     uint64_t sequence = 0;
     std::vector<Record> records;
-    std::vector<Message> promises;
+    std::vector<Message> durable_messages;
   };
   struct Node {
     std::unique_ptr<Raft> raft;
@@ -213,7 +213,7 @@ class Chaos {
     Unsynced step = std::move(node.unsynced.front());
     node.unsynced.pop_front();
     for (const auto& record : step.records) disks_[n].Write(record);
-    Move(&step.promises);
+    Move(&step.durable_messages);
     node.raft->Persisted(now_, step.sequence);
   }
 
@@ -288,8 +288,8 @@ class Chaos {
     if (node.unsynced.empty()) {
       Move(&ready.send_durable);
     } else {
-      auto& promises = node.unsynced.back().promises;
-      for (Message& message : ready.send_durable) promises.push_back(std::move(message));
+      auto& durable_messages = node.unsynced.back().durable_messages;
+      for (Message& message : ready.send_durable) durable_messages.push_back(std::move(message));
     }
     for (SnapshotPiece& piece : ready.snapshot_pieces) node.pieces.push_back(std::move(piece));
     for (SnapshotRead& read : ready.snapshot_reads) node.reads.push_back(std::move(read));

@@ -59,7 +59,7 @@ class SnapshotLeader : public testing::Test {
     for (int64_t passed = 0; passed < ms; passed += 50) Heartbeat();
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 using Offsets = std::vector<uint64_t>;
@@ -247,23 +247,23 @@ TEST_F(SnapshotLeader, GoesOnWithAnOlderFileAsLongAsItIsThere) {
 }
 
 // n3 was to be sent the state at index 5. That file is gone, so it is sent the one at index 7.
-class SnapshotLeaderThatBeganAnew : public SnapshotLeader {
+class SnapshotLeaderWithNewIncarnation : public SnapshotLeader {
  protected:
-  SnapshotLeaderThatBeganAnew() {
+  SnapshotLeaderWithNewIncarnation() {
     Answer(0, 0);
     n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
     n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes({Taken(), 0, ""}); });
   }
 };
 
-TEST_F(SnapshotLeaderThatBeganAnew, TakesNoAnswerAboutTheFileBefore) {
+TEST_F(SnapshotLeaderWithNewIncarnation, TakesNoAnswerAboutTheFileBefore) {
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(), 50, 50));
   EXPECT_EQ(Reads(), Offsets{});
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
 }
 
-TEST_F(SnapshotLeaderThatBeganAnew, SendsNothingOfTheFileBefore) {
+TEST_F(SnapshotLeaderWithNewIncarnation, SendsNothingOfTheFileBefore) {
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
   n1_.Forget();
   n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(PieceOf(Taken(), 10)); });
@@ -331,7 +331,7 @@ class Compaction : public testing::Test {
   }
   Index base() { return n1_.raft().log().base().index; }
 
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(Compaction, DropsWhatTheSnapshotStandsFor) {
@@ -393,7 +393,7 @@ TEST_F(CompactionOfMuch, KeepsNoMoreForASlowFollowerThanItsLimit) {
 TEST(CompactionOfALongLog, TakesManySteps) {
   std::vector<EntryRef> log{Bootstrap()};
   for (uint64_t i = 2; i <= 20'000; ++i) log.push_back(Noop(1, i));
-  Played n1(Restored{{Term(1), {}}, Taken(1, 19'900), {}, std::move(log)}, Small());
+  NodeUnderTest n1(Restored{{Term(1), {}}, Taken(1, 19'900), {}, std::move(log)}, Small());
   EXPECT_EQ(n1.raft().log().base(), At(1, 4'000));
   for (int i = 0; i < 3; ++i) n1.Advance(0);
   EXPECT_EQ(n1.raft().log().base(), At(1, 16'000));

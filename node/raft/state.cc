@@ -59,13 +59,13 @@ bool Raft::IsCounted() const {
 
 bool Raft::HasVote() const {
   if (!IsCounted() || removed_at_) return false;
-  if (log_.configuration() != nullptr) return electorate().Has(self());
+  if (log_.configuration() != nullptr) return voter_set().Has(self());
   return IsFounder() ||
          !std::binary_search(options_.learners.begin(), options_.learners.end(), self().id);
 }
 
 // A follower knows this only from an open connection. What it has heard otherwise may be old.
-bool Raft::HasBegunAnew(const Member& member) const {
+bool Raft::HasResetIncarnation(const Member& member) const {
   Member running = self();
   if (member.id != self().id) {
     const Progress* const peer = leads() ? FindPeer(member.id) : nullptr;
@@ -78,8 +78,8 @@ bool Raft::HasBegunAnew(const Member& member) const {
 
 bool Raft::IsPeer(const NodeId& id) const {
   if (id == self().id) return false;
-  const std::vector<NodeId>& told = identity_.node_ids;
-  if (std::binary_search(told.begin(), told.end(), id)) return true;
+  const std::vector<NodeId>& reported = identity_.node_ids;
+  if (std::binary_search(reported.begin(), reported.end(), id)) return true;
   const Configuration* configuration = log_.configuration();
   if (configuration != nullptr && configuration->Find(id) != nullptr) return true;
   const auto* leader = std::get_if<Leader>(&role_);
@@ -111,13 +111,13 @@ bool Raft::alone() const {
   // There is at least one voter. This is asked for each request.
   const bool one = configuration->members.size() == 1 && !configuration->former;
   if (one) return configuration->members.front().node == self();
-  return electorate().Won(absl::MakeConstSpan(&self(), 1));
+  return voter_set().Won(absl::MakeConstSpan(&self(), 1));
 }
 
 const std::vector<Progress>& Raft::peers() const { return std::get<Leader>(role_).peers; }
 
 bool Raft::Counts(const Progress& peer) const {
-  return !peer.lost_entry() && electorate().Has(peer.peer());
+  return !peer.lost_entry() && voter_set().Has(peer.peer());
 }
 
 bool Raft::transfers() const { return leads() && std::get<Leader>(role_).transfer.has_value(); }

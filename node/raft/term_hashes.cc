@@ -72,7 +72,7 @@ HistoryHash TermHashes::At(Index index) const {
 
 RecentTerms TermHashes::RecentAt(Index index) const {
   const absl::Span<const TermHash> begun = BegunBy(terms_, index);
-  const absl::Span<const TermHash> recent = begun.last(std::min(begun.size(), kMostRecentTerms));
+  const absl::Span<const TermHash> recent = begun.last(std::min(begun.size(), kMaxRecentTerms));
   return {{recent.begin(), recent.end()}};
 }
 

@@ -31,7 +31,7 @@ class TermHashes {
 
   // The hash of the entry at `index`. All logs have the same one at index zero.
   HistoryHash At(Index index) const;
-  // The last terms up to the entry at `index`, kMostRecentTerms at most.
+  // The last terms up to the entry at `index`, kMaxRecentTerms at most.
   RecentTerms RecentAt(Index index) const;
 
  private:

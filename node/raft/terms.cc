@@ -57,8 +57,8 @@ bool IsLeaders(const Body& body) { return ClassifyBody(body).kind == Kind::kOfLe
 
 bool IsRefusal(const Body& body) { return ClassifyBody(body).kind == Kind::kRefusal; }
 
-std::optional<RefusedTerm::Why> DoubtAbout(const Header& header, const Body& body, Term own,
-                                           bool has_log) {
+std::optional<RefusedTerm::Why> WarningAbout(const Header& header, const Body& body, Term own,
+                                             bool has_log) {
   const Term term = TermOf(body);
   if (term > kHighestTerm) return RefusedTerm::Why::kTooHigh;
   const bool far = term > own && term.value() - own.value() > kFarthestJump;
@@ -69,7 +69,7 @@ std::optional<RefusedTerm::Why> DoubtAbout(const Header& header, const Body& bod
 
 // Returns false if the message must be ignored.
 bool Raft::BelievesTerm(const Header& header, const Body& body) {
-  if (const auto doubt = DoubtAbout(header, body, hard_state_.term, !log_.empty())) {
+  if (const auto doubt = WarningAbout(header, body, hard_state_.term, !log_.empty())) {
     RefuseTerm(header, TermOf(body), *doubt);
   } else if (TermOf(body) <= hard_state_.term || header.cluster || MayRaiseTerm(header, body)) {
     return true;
@@ -83,7 +83,7 @@ bool Raft::BelievesTerm(const Header& header, const Body& body) {
 // of the configuration, or, before there is a configuration, in a bootstrap.
 bool Raft::MayRaiseTerm(const Header& header, const Body& body) const {
   if (log_.configuration() == nullptr) return IsOfBootstrap(body);
-  return electorate().Has(header.from) || std::holds_alternative<RequestBootstrap>(body);
+  return voter_set().Has(header.from) || std::holds_alternative<RequestBootstrap>(body);
 }
 
 void Raft::RefuseTerm(const Header& header, Term term, RefusedTerm::Why why) {
@@ -93,7 +93,7 @@ void Raft::RefuseTerm(const Header& header, Term term, RefusedTerm::Why why) {
 }
 
 void Raft::SendUnlisted(const Header& header) {
-  if (!leads() || electorate().Has(header.from)) return;
+  if (!leads() || voter_set().Has(header.from)) return;
   Send(header.from, Unlisted{hard_state_.term}, &ready_.send_now);
 }
 
@@ -114,7 +114,7 @@ void Raft::BecomeNewIncarnation(Time now) {
   hard_state_changed_ = false;
   last_checked_ = CheckedState();
   BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
-  Report(BeganAnew{before, self().incarnation});
+  Report(IncarnationReset{before, self().incarnation});
 }
 
 }  // namespace tidemark::raft

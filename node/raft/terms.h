@@ -27,8 +27,8 @@ bool IsLeaders(const Body& body);
 bool IsRefusal(const Body& body);
 
 // Returns why a node in term `own` must ignore this message; nullopt if it must not.
-std::optional<RefusedTerm::Why> DoubtAbout(const Header& header, const Body& body, Term own,
-                                           bool has_log);
+std::optional<RefusedTerm::Why> WarningAbout(const Header& header, const Body& body, Term own,
+                                             bool has_log);
 
 }  // namespace tidemark::raft
 

@@ -42,26 +42,26 @@ std::vector<Body> AllOf(Term term) {
 
 TEST(HighestTerm, IsBelievedAndNothingBeyondIt) {
   for (const Body& body : AllOf(kTooHigh)) {
-    Played node(kTooHigh.value() - 10, {Bootstrap()});
+    NodeUnderTest node(kTooHigh.value() - 10, {Bootstrap()});
     node.Hear(kN2, body);
     EXPECT_EQ(node.raft().term(), Term(kTooHigh.value() - 10)) << body.index();
     EXPECT_TRUE(node.last().records.empty()) << body.index();
     EXPECT_EQ(node.said(), 0u) << body.index();
     EXPECT_EQ(node.events().size(), 1u) << body.index();
   }
-  Played node(kTooHigh.value() - 10, {Bootstrap()});
+  NodeUnderTest node(kTooHigh.value() - 10, {Bootstrap()});
   node.Hear(kN2, Heartbeat(Term(kTooHigh.value() - 1)));
   EXPECT_EQ(node.raft().term(), kHighestTerm);
 }
 
 TEST(HighestTerm, IsNotPassedByOneThatHasNothingEither) {
-  Played node(0, {});
+  NodeUnderTest node(0, {});
   node.Hear(kN2, Heartbeat(kTooHigh));
   EXPECT_EQ(node.raft().term(), Term());
 }
 
 TEST(HighestTerm, IsToldOfOnce) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, NewerTerm{kTooHigh});
   EXPECT_EQ(node.events().size(), 1u);
   node.Hear(kN2, NewerTerm{kTooHigh});
@@ -69,17 +69,17 @@ TEST(HighestTerm, IsToldOfOnce) {
 }
 
 TEST(HighestTerm, IsTheLastThatIsStoodIn) {
-  Played node(kHighestTerm.value(), {Bootstrap()});
+  NodeUnderTest node(kHighestTerm.value(), {Bootstrap()});
   EXPECT_FALSE(node.events().empty());
   node.Advance(10'000);
   EXPECT_EQ(node.said(), 0u);
-  Played before(kHighestTerm.value() - 1, {Bootstrap()});
+  NodeUnderTest before(kHighestTerm.value() - 1, {Bootstrap()});
   before.Advance(10'000);
   EXPECT_EQ(before.Count<RequestVote>(), 2u);
 }
 
 TEST(HighestTerm, OnADiskThatIsBeyondItOpensAndSaysSo) {
-  Played node(uint64_t{1} << 62, {Bootstrap()});
+  NodeUnderTest node(uint64_t{1} << 62, {Bootstrap()});
   EXPECT_EQ(node.events().size(), 1u);
   node.Advance(10'000);
   node.Hear(kN2, Heartbeat(Term(3)));
@@ -88,7 +88,7 @@ TEST(HighestTerm, OnADiskThatIsBeyondItOpensAndSaysSo) {
 }
 
 TEST(HighestTerm, BootstrapsNothing) {
-  Played node(kHighestTerm.value(), {});
+  NodeUnderTest node(kHighestTerm.value(), {});
   node.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   EXPECT_EQ(node.said(), 0u);
   EXPECT_EQ(node.raft().term(), kHighestTerm);
@@ -98,19 +98,19 @@ constexpr uint64_t kFar = uint64_t{1} << 32;
 
 TEST(FarTerm, IsNotBelievedByOneThatHasALog) {
   for (const Body& body : AllOf(Term(kFar + 2))) {
-    Played node(1, {Bootstrap()});
+    NodeUnderTest node(1, {Bootstrap()});
     node.Hear(kN2, body);
     EXPECT_EQ(node.raft().term(), Term(1)) << body.index();
     EXPECT_EQ(node.said(), 0u) << body.index();
     EXPECT_EQ(node.events().size(), 1u) << body.index();
   }
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, Heartbeat(Term(kFar + 1)));
   EXPECT_EQ(node.raft().term(), Term(kFar + 1));
 }
 
 TEST(FarTerm, IsBelievedOfALeaderByOneThatHasNothing) {
-  Played node(0, {});
+  NodeUnderTest node(0, {});
   node.Hear(kN2, RequestVote{Ballot::kElection, Term(kFar + 1), At(1, 1)});
   EXPECT_EQ(node.raft().term(), Term());
   node.Hear(kN2, Heartbeat(Term(kFar + 1)));
@@ -120,7 +120,7 @@ TEST(FarTerm, IsBelievedOfALeaderByOneThatHasNothing) {
 // --- Terms of senders that name no cluster ------------------------------------------------------
 
 TEST(TermOfNoCluster, IsBelievedOfAnIncarnationThatIsNamed) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kStrangerAsN2, NewerTerm{Term(2)}, kNone);
   node.Hear(kStrangerAsN2, Vote{Term(2), Ballot::kPreVote, Term(2), false}, kNone);
   EXPECT_EQ(node.raft().term(), Term(1));
@@ -129,7 +129,7 @@ TEST(TermOfNoCluster, IsBelievedOfAnIncarnationThatIsNamed) {
 }
 
 TEST(TermOfNoCluster, IsTakenWithItsClusterFromAnybody) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kStrangerAsN2, NewerTerm{Term(2)});
   EXPECT_EQ(node.raft().term(), Term(2));
 }
@@ -137,7 +137,7 @@ TEST(TermOfNoCluster, IsTakenWithItsClusterFromAnybody) {
 // n1 has entry 1. n2 has bootstrapped the cluster and lost the entry. It was asked to bootstrap
 // again, so it is in term 2.
 TEST(TermOfNoCluster, OfAFounderThatLostItsEntryIsLearned) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Advance(1'000);
   EXPECT_EQ(node.Last<RequestVote>()->term, Term(2));
   node.Hear(kN2, Vote{Term(2), Ballot::kPreVote, Term(2), false}, kNone);
@@ -148,7 +148,7 @@ TEST(TermOfNoCluster, OfAFounderThatLostItsEntryIsLearned) {
 }
 
 TEST(TermOfNoCluster, IsBelievedInABootstrapOnly) {
-  Played founder(0, {});
+  NodeUnderTest founder(0, {});
   founder.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   founder.Hear(kN2, Vote{Term(5), Ballot::kElection, Term(1), false}, kNone);
   founder.Hear(kN2, NewerTerm{Term(5)}, kNone);
@@ -160,7 +160,7 @@ TEST(TermOfNoCluster, IsBelievedInABootstrapOnly) {
 // --- A node that nobody follows -----------------------------------------------------------------
 
 TEST(Unlisted, IsToldToOneThatHasNothing) {
-  Played leader(1, {Bootstrap()});
+  NodeUnderTest leader(1, {Bootstrap()});
   leader.Elect();
   leader.Hear(kStrangerAsN2, NewerTerm{Term(7)}, kNone);
   EXPECT_TRUE(leader.raft().leads());
@@ -174,7 +174,7 @@ TEST(Unlisted, IsToldToOneThatHasNothing) {
 }
 
 TEST(Unlisted, BeginsAnewWhereItHasNothing) {
-  Played node(7, {});
+  NodeUnderTest node(7, {});
   const Member before = node.raft().self();
   node.Hear(kN2, Unlisted{Term(2)});
   EXPECT_EQ(node.raft().term(), Term());
@@ -186,7 +186,7 @@ TEST(Unlisted, BeginsAnewWhereItHasNothing) {
 }
 
 TEST(Unlisted, FollowsThenAndAsTheOtherIncarnation) {
-  Played node(7, {});
+  NodeUnderTest node(7, {});
   node.Hear(kN2, Unlisted{Term(2)});
   node.Persist();
   node.Hear(kN2, Heartbeat(Term(2)));
@@ -195,20 +195,20 @@ TEST(Unlisted, FollowsThenAndAsTheOtherIncarnation) {
 }
 
 TEST(Unlisted, IsNothingToOneThatHasALog) {
-  Played node(7, {Bootstrap()});
+  NodeUnderTest node(7, {Bootstrap()});
   node.Hear(kN2, Unlisted{Term(2)});
   EXPECT_EQ(node.raft().term(), Term(7));
   EXPECT_EQ(node.raft().self(), kN1);
 }
 
 TEST(Unlisted, IsNothingToOneWhoseTermIsNotInTheWay) {
-  Played node(7, {});
+  NodeUnderTest node(7, {});
   node.Hear(kN2, Unlisted{Term(7)});
   EXPECT_EQ(node.raft().self(), kN1);
 }
 
 TEST(Unlisted, IsForTheIncarnationThatItNames) {
-  Played node(7, {});
+  NodeUnderTest node(7, {});
   const Header header{kN2, {"n1", Incarnation()}, kCluster};
   node.Do([&](Raft* raft, Time now) {
     const Body body = Unlisted{Term(2)};
@@ -221,7 +221,7 @@ TEST(Unlisted, IsForTheIncarnationThatItNames) {
 // --- Of another cluster -------------------------------------------------------------------------
 
 TEST(OtherCluster, OfALeaderIsTakenByOneThatHasNothing) {
-  Played node(0, {});
+  NodeUnderTest node(0, {});
   node.Hear(kN3, RequestVote{Ballot::kPreVote, Term(1), At(1, 1)}, kOther);
   EXPECT_EQ(node.raft().cluster(), kOther);
   node.Hear(kN2, RequestVote{Ballot::kPreVote, Term(1), At(1, 1)});
@@ -234,7 +234,7 @@ TEST(OtherCluster, OfALeaderIsTakenByOneThatHasNothing) {
 }
 
 TEST(OtherCluster, OfALeaderIsNotTakenByOneThatHasALog) {
-  Played node(1, {Bootstrap()});
+  NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, Heartbeat(Term(2)), kOther);
   EXPECT_EQ(node.raft().cluster(), kCluster);
   EXPECT_EQ(node.raft().term(), Term(1));

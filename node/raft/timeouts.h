@@ -13,7 +13,7 @@
 namespace tidemark::raft {
 
 // The longest of some recent durations. It fades to half within five seconds.
-class FadingPeak {
+class DecayingMax {
  public:
   void Add(Time now, Duration measured);
   Duration At(Time now) const;
@@ -32,8 +32,8 @@ struct TimeoutRange {
 
 class Timeouts {
  public:
-  // They are never below `least`, and always that unless it `adapts`.
-  Timeouts(TimeoutRange least, bool adapts) : least_(least), adapts_(adapts) {}
+  // They are never below `min`, and always that unless it `adapts`.
+  Timeouts(TimeoutRange min, bool adapts) : min_(min), adapts_(adapts) {}
 
   void RoundTripTook(Time now, Duration took) { Measure(now, took, &round_trip_); }
   void SyncTook(Time now, Duration took) { Measure(now, took, &sync_); }
@@ -49,27 +49,27 @@ class Timeouts {
   // pings do not wait for them.
   TimeoutRange ForSilence(Time now) const;
   // How long to wait for what two disks must write, one after the other: votes, or entries.
-  TimeoutRange ForPromise(Time now) const;
+  TimeoutRange ForDurableReply(Time now) const;
   // The longest time-out for a promise if the whole cluster were as slow as this.
-  Duration ForPromiseOf(Duration round_trip, Duration sync) const;
-  bool SilenceIsLengthened(Time now) const { return ForSilence(now) != least_; }
-  bool PromiseIsLengthened(Time now) const { return ForPromise(now) != least_; }
+  Duration ForDurableReplyOf(Duration round_trip, Duration sync) const;
+  bool SilenceIsLengthened(Time now) const { return ForSilence(now) != min_; }
+  bool DurableReplyIsLengthened(Time now) const { return ForDurableReply(now) != min_; }
 
   // Returns an event once when they have become longer, and once when there is no reason for that
   // any more.
   std::optional<Event> TakeEvent(Time now);
 
  private:
-  void Measure(Time now, Duration took, FadingPeak* peak) const;
+  void Measure(Time now, Duration took, DecayingMax* peak) const;
   Duration SlowestSync(Time now) const;
-  Duration NeededForPromise(Time now) const;
+  Duration NeededForDurableReply(Time now) const;
   TimeoutRange AtLeast(Duration needed) const;
 
-  TimeoutRange least_;
+  TimeoutRange min_;
   bool adapts_;
-  FadingPeak round_trip_;
-  FadingPeak sync_;
-  FadingPeak peers_sync_;
+  DecayingMax round_trip_;
+  DecayingMax sync_;
+  DecayingMax peers_sync_;
   uint32_t failed_elections_ = 0;  // since this node last knew a leader
   bool reported_ = false;
 };

@@ -20,17 +20,17 @@ TimeoutRange Between(int64_t min, int64_t max) {
 TEST(Timeouts, FollowWhatIsMeasuredAndComeDownAgain) {
   Timeouts timeouts(Between(250, 500), /*adapts=*/true);
   timeouts.RoundTripTook(Second(0), Duration::Millis(100));
-  EXPECT_EQ(timeouts.ForPromise(Second(0)), Between(250, 500));
+  EXPECT_EQ(timeouts.ForDurableReply(Second(0)), Between(250, 500));
   EXPECT_FALSE(timeouts.TakeEvent(Second(0)));
   timeouts.SyncTook(Second(0), Duration::Millis(400));
   EXPECT_EQ(timeouts.ForSilence(Second(0)), Between(250, 500));
-  EXPECT_EQ(timeouts.ForPromise(Second(0)), Between(1'150, 2'300));
+  EXPECT_EQ(timeouts.ForDurableReply(Second(0)), Between(1'150, 2'300));
   EXPECT_TRUE(std::holds_alternative<TimeoutsLengthened>(timeouts.TakeEvent(Second(0)).value()));
   timeouts.RoundTripTook(Second(1), Duration::Millis(60'000));
   EXPECT_EQ(timeouts.ForSilence(Second(1)), Between(2'250, 4'500));
   EXPECT_EQ(timeouts.ForSilence(Second(6)), Between(1'125, 2'250));
   EXPECT_FALSE(timeouts.TakeEvent(Second(6)));
-  EXPECT_EQ(timeouts.ForPromise(Second(30)), Between(250, 500));
+  EXPECT_EQ(timeouts.ForDurableReply(Second(30)), Between(250, 500));
   EXPECT_EQ(timeouts.TakeEvent(Second(30)), Event(TimeoutsRestored{}));
   EXPECT_FALSE(timeouts.TakeEvent(Second(31)));
 }
@@ -39,17 +39,17 @@ TEST(Timeouts, BackOffUntilThereIsALeader) {
   Timeouts timeouts(Between(250, 500), /*adapts=*/true);
   for (const int64_t min : {250, 500, 1'000, 2'000, 4'000, 5'000, 5'000}) {
     timeouts.ElectionFailed();
-    EXPECT_EQ(timeouts.ForPromise(Time()), Between(min, 2 * min));
+    EXPECT_EQ(timeouts.ForDurableReply(Time()), Between(min, 2 * min));
     EXPECT_EQ(timeouts.ForSilence(Time()), Between(250, 500));
   }
   timeouts.LeaderFound();
-  EXPECT_EQ(timeouts.ForPromise(Time()), Between(250, 500));
+  EXPECT_EQ(timeouts.ForDurableReply(Time()), Between(250, 500));
 }
 
 TEST(Timeouts, OfACandidateGrowWithEachElectionThatFails) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   for (int failed = 0; failed < 4; ++failed) {
-    n1.Stand();
+    n1.Campaign();
     n1.Persist();
     if (failed < 3) n1.Advance(2'000);
   }
@@ -60,7 +60,7 @@ TEST(Timeouts, OfACandidateGrowWithEachElectionThatFails) {
 
 TEST(Timeouts, OfASlowClusterLetOneCandidateGoFirstAndOnlyOnce) {
   const RequestVote request{Ballot::kPreVote, Term(2), At(1, 1)};
-  Played n2(HardState{Term(1), {}}, {Bootstrap()}, kN2);
+  NodeUnderTest n2(HardState{Term(1), {}}, {Bootstrap()}, kN2);
   n2.Do([](Raft* raft, Time now) { raft->SyncTook(now, Duration::Millis(1'000)); });
   n2.Advance(500);
   n2.Hear(kN3, request);
@@ -77,7 +77,7 @@ TEST(Timeouts, OfASlowClusterLetOneCandidateGoFirstAndOnlyOnce) {
 Pong PongFor(const Ping& ping) { return {ping.term, ping.boot_id, ping.sent_at, {}}; }
 
 TEST(Pings, AreAnsweredWithoutTheDiskAndPostponeTheElection) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}));
   for (int i = 0; i < 20; ++i) {
     n1.Advance(100);
@@ -91,7 +91,7 @@ TEST(Pings, AreAnsweredWithoutTheDiskAndPostponeTheElection) {
 }
 
 TEST(Pings, KeepALeaderInOfficeForAWhileAndConfirmNoRead) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   n1.Persist();
   n1.Hear(kN2, Replied(Term(2), 1, Appended{Index(2)}));
@@ -107,7 +107,7 @@ TEST(Pings, KeepALeaderInOfficeForAWhileAndConfirmNoRead) {
 }
 
 TEST(Pings, OfAnotherStartKeepNoLeaderInOffice) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   for (int i = 0; i < 11; ++i) {
     n1.Advance(50);
@@ -118,7 +118,7 @@ TEST(Pings, OfAnotherStartKeepNoLeaderInOffice) {
 
 TEST(Pings, ThatWereHeldUpByAnOutageLengthenNothing) {
   for (const int64_t next_ms : {2, 1'000}) {
-    Played n1(1, {Bootstrap()});
+    NodeUnderTest n1(1, {Bootstrap()});
     n1.Elect();
     for (const int64_t took_ms : {int64_t{1'000}, next_ms}) {
       n1.Do([&](Raft*, Time now) {
@@ -131,7 +131,7 @@ TEST(Pings, ThatWereHeldUpByAnOutageLengthenNothing) {
 }
 
 TEST(Pings, FollowALongEntryAtOnce) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   for (const Member& peer : {kN2, kN3}) n1.Hear(peer, Replied(Term(2), 1, Appended{Index(2)}));
   n1.Do([](Raft* raft, Time) { raft->Propose(Payload(std::string(100'000, 'x'))); });
@@ -140,7 +140,7 @@ TEST(Pings, FollowALongEntryAtOnce) {
 }
 
 TEST(SlowLinks, AreNotFilledWithCopiesOfAProbe) {
-  Played n1(1, {Bootstrap()});
+  NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   n1.Do([](Raft* raft, Time) { raft->Propose(Payload(std::string(100'000, 'x'))); });
   n1.Hear(kN3, Replied(Term(2), 1, Conflict{Index(3), Term(), Index(3)}));

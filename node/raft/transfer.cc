@@ -21,7 +21,7 @@ bool Raft::TransferLeadership(Time now, const NodeId& to) {
   if (leader.transfer) return true;
   const bool failed_just_now = successor->peer() == leader.did_not_take_over;
   if (failed_just_now && now < leader.may_ask_again_at) return true;
-  leader.transfer = {successor->peer(), now + timeouts_.ForPromise(now).max};
+  leader.transfer = {successor->peer(), now + timeouts_.ForDurableReply(now).max};
   leader.may_ask_again_at = now + kBetweenTransfers;
   Report(TransfersLeadership{successor->peer().id, hard_state_.term});
   return true;
@@ -90,7 +90,7 @@ void Raft::HandleTimeoutNow(Time now, const Header& header, const TimeoutNow& ti
   if (!AcceptLeader(now, header, timeout.term)) return;
   // If the logs differ, the leader has gone on meanwhile, or this node's disk was rolled back.
   if (log_.last() != timeout.last) return;
-  if (!MayStand() || !HasRoomToTakeOver() || OthersCanReplaceItsDisk()) return;
+  if (!MayCampaign() || !HasRoomToTakeOver() || OthersCanReplaceItsDisk()) return;
   Campaign(now, Ballot::kTransfer);
 }
 

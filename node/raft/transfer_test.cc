@@ -48,7 +48,7 @@ class TransferringLeader : public testing::Test {
     }
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
   uint64_t round_ = 0;
 };
 
@@ -162,7 +162,7 @@ class Successor : public testing::Test {
     EXPECT_EQ(n1_.raft().leader(), "n2");
     EXPECT_EQ(n1_.raft().term(), Term(2));
   }
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(Successor, StandsAtOnceAndWithoutAPreVote) {

@@ -47,7 +47,7 @@ struct RecentTerms {
   std::vector<TermHash> terms;
   bool operator==(const RecentTerms&) const = default;
 };
-inline constexpr size_t kMostRecentTerms = 64;
+inline constexpr size_t kMaxRecentTerms = 64;
 
 // A member as its configuration describes it. A member alone is a voter without addresses.
 struct ConfiguredMember {
@@ -94,7 +94,7 @@ struct RemovedMembers {
   bool operator==(const RemovedMembers&) const = default;
 };
 // How many of them a configuration remembers.
-inline constexpr size_t kMostRemoved = 64;
+inline constexpr size_t kMaxRemoved = 64;
 
 // The members of a cluster, sorted by id, each id once. A configuration is in force for votes and
 // commitment once it is appended; its limits apply once it is applied.

@@ -9,7 +9,7 @@
 namespace tidemark::raft {
 namespace {
 
-using Members = Electorate::Members;
+using Members = VoterSet::Members;
 
 size_t VotersIn(Members members) {
   return static_cast<size_t>(
@@ -51,27 +51,27 @@ T Reached(absl::Span<const Members> sets, absl::FunctionRef<T(const Member&)> of
 
 }  // namespace
 
-Electorate::Electorate(const Configuration& configuration) : Electorate(configuration.members) {
+VoterSet::VoterSet(const Configuration& configuration) : VoterSet(configuration.members) {
   if (!configuration.former) return;
   sets_[1] = configuration.former->members;
   joint_ = true;
   TM_ASSERT(VotersIn(sets_[1]) > 0);
 }
 
-Electorate::Electorate(Members members) : sets_({members}) { TM_ASSERT(VotersIn(members) > 0); }
+VoterSet::VoterSet(Members members) : sets_({members}) { TM_ASSERT(VotersIn(members) > 0); }
 
-Electorate::Electorate(Members old_members, Members new_members)
+VoterSet::VoterSet(Members old_members, Members new_members)
     : sets_({old_members, new_members}), joint_(true) {
   TM_ASSERT(VotersIn(old_members) > 0);
   TM_ASSERT(VotersIn(new_members) > 0);
 }
 
-bool Electorate::Has(const Member& member) const {
+bool VoterSet::Has(const Member& member) const {
   return std::any_of(sets().begin(), sets().end(),
                      [&](Members members) { return HasVoter(members, member); });
 }
 
-std::vector<Member> Electorate::Voters() const {
+std::vector<Member> VoterSet::Voters() const {
   std::vector<Member> voters;
   for (const Members members : sets()) {
     for (const ConfiguredMember& member : members) {
@@ -83,32 +83,32 @@ std::vector<Member> Electorate::Voters() const {
   return voters;
 }
 
-bool Electorate::Won(absl::Span<const Member> votes) const {
+bool VoterSet::Won(absl::Span<const Member> votes) const {
   Tally tally(*this);
   for (const Member& voter : votes) tally.Add(voter);
   return tally.is_majority();
 }
 
-bool Electorate::CanDoWithout(const Member& member) const {
+bool VoterSet::CanDoWithout(const Member& member) const {
   return std::all_of(sets().begin(), sets().end(), [&](Members members) {
     return VotersIn(members) - (HasVoter(members, member) ? 1 : 0) >= MajorityOf(members);
   });
 }
 
-Index Electorate::Committed(absl::FunctionRef<Index(const Member&)> of) const {
+Index VoterSet::Committed(absl::FunctionRef<Index(const Member&)> of) const {
   return Reached(sets(), of);
 }
 
-uint64_t Electorate::Confirmed(absl::FunctionRef<uint64_t(const Member&)> of) const {
+uint64_t VoterSet::Confirmed(absl::FunctionRef<uint64_t(const Member&)> of) const {
   return Reached(sets(), of);
 }
 
-Time Electorate::Followed(absl::FunctionRef<Time(const Member&)> of) const {
+Time VoterSet::Followed(absl::FunctionRef<Time(const Member&)> of) const {
   return Reached(sets(), of);
 }
 
-Tally::Tally(const Electorate& electorate) {
-  for (const Members members : electorate.sets()) counts_.push_back({members, MajorityOf(members)});
+Tally::Tally(const VoterSet& voter_set) {
+  for (const Members members : voter_set.sets()) counts_.push_back({members, MajorityOf(members)});
 }
 
 bool Tally::Add(const Member& member) {

@@ -17,16 +17,16 @@
 namespace tidemark::raft {
 
 // The voters of one configuration. A view: what it was made of outlives it.
-class Electorate {
+class VoterSet {
  public:
   // Sorted by id, each id once, at least one of them a voter. The learners among them do not count.
   using Members = absl::Span<const ConfiguredMember>;
 
-  explicit Electorate(const Configuration& configuration);
-  explicit Electorate(Members members);
+  explicit VoterSet(const Configuration& configuration);
+  explicit VoterSet(Members members);
   // Joint consensus (§6; dissertation §4.3): while a change from `old_members` to `new_members` is
   // under way, a majority is one of each, for elections, commitment and everything else.
-  Electorate(Members old_members, Members new_members);
+  VoterSet(Members old_members, Members new_members);
 
   // Whether `member`, this very incarnation, has a vote.
   bool Has(const Member& member) const;
@@ -59,7 +59,7 @@ class Electorate {
 // Counts members one after the other until they are a majority.
 class Tally {
  public:
-  explicit Tally(const Electorate& electorate);
+  explicit Tally(const VoterSet& voter_set);
 
   // Counts `member`, which was not counted before. False: that makes no difference, since it has no
   // vote, or a majority of those with whom it votes has been counted already.
@@ -68,7 +68,7 @@ class Tally {
 
  private:
   struct Count {
-    Electorate::Members members;
+    VoterSet::Members members;
     size_t missing = 0;  // so many more are a majority
   };
   absl::InlinedVector<Count, 2> counts_;

@@ -42,11 +42,11 @@ struct WonCase {
   bool won;
 };
 
-Electorate ElectorateOf(const Set& old_members, const Set& new_members) {
-  return new_members.empty() ? Electorate(old_members) : Electorate(old_members, new_members);
+VoterSet VoterSetOf(const Set& old_members, const Set& new_members) {
+  return new_members.empty() ? VoterSet(old_members) : VoterSet(old_members, new_members);
 }
 
-TEST(Electorate, IsWonByAMajorityOfEachSet) {
+TEST(VoterSet, IsWonByAMajorityOfEachSet) {
   const WonCase cases[] = {
       {"a", "", "", false},
       {"a", "", "a", true},
@@ -80,16 +80,16 @@ TEST(Electorate, IsWonByAMajorityOfEachSet) {
   for (const auto& [old_names, new_names, votes, won] : cases) {
     const Set old_members = SetOf(old_names);
     const Set new_members = SetOf(new_names);
-    EXPECT_EQ(ElectorateOf(old_members, new_members).Won(Nodes(votes)), won)
+    EXPECT_EQ(VoterSetOf(old_members, new_members).Won(Nodes(votes)), won)
         << old_names << " " << new_names << ": " << votes;
   }
 }
 
-TEST(Electorate, KnowsWhetherItCanDoWithoutAMember) {
+TEST(VoterSet, KnowsWhetherItCanDoWithoutAMember) {
   const auto can = [](const std::string& old_names, const std::string& new_names, char without) {
     const Set old_members = SetOf(old_names);
     const Set new_members = SetOf(new_names);
-    return ElectorateOf(old_members, new_members).CanDoWithout(NodeOf(without));
+    return VoterSetOf(old_members, new_members).CanDoWithout(NodeOf(without));
   };
   EXPECT_FALSE(can("a", "", 'a'));
   EXPECT_FALSE(can("ab", "", 'a'));
@@ -101,43 +101,43 @@ TEST(Electorate, KnowsWhetherItCanDoWithoutAMember) {
   EXPECT_TRUE(can("abC", "", 'c'));
 }
 
-TEST(Electorate, IsOfIncarnationsNotOfNames) {
+TEST(VoterSet, IsOfIncarnationsNotOfNames) {
   const Set members = SetOf("abc");
-  const Electorate electorate(members);
-  EXPECT_TRUE(electorate.Has(NodeOf('b')));
-  EXPECT_FALSE(electorate.Has(NodeOf('b', 2)));
-  EXPECT_FALSE(electorate.Won({NodeOf('a'), NodeOf('b', 2)}));
-  EXPECT_TRUE(electorate.Won({NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
+  const VoterSet voter_set(members);
+  EXPECT_TRUE(voter_set.Has(NodeOf('b')));
+  EXPECT_FALSE(voter_set.Has(NodeOf('b', 2)));
+  EXPECT_FALSE(voter_set.Won({NodeOf('a'), NodeOf('b', 2)}));
+  EXPECT_TRUE(voter_set.Won({NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
 }
 
-TEST(Electorate, CommitsWhatBothSetsHave) {
+TEST(VoterSet, CommitsWhatBothSetsHave) {
   const Set old_members = SetOf("abc");
   const Set new_members = SetOf("cde");
   std::map<std::string, uint64_t> match = {{"a", 9}, {"b", 7}, {"c", 8}, {"d", 3}, {"e", 5}};
   const auto of = [&](const Member& member) { return Index(match.at(member.id)); };
-  EXPECT_EQ(Electorate(old_members).Committed(of), Index(8));
-  EXPECT_EQ(Electorate(new_members).Committed(of), Index(5));
-  EXPECT_EQ(Electorate(old_members, new_members).Committed(of), Index(5));
+  EXPECT_EQ(VoterSet(old_members).Committed(of), Index(8));
+  EXPECT_EQ(VoterSet(new_members).Committed(of), Index(5));
+  EXPECT_EQ(VoterSet(old_members, new_members).Committed(of), Index(5));
   match["e"] = 9;
-  EXPECT_EQ(Electorate(old_members, new_members).Committed(of), Index(8));
+  EXPECT_EQ(VoterSet(old_members, new_members).Committed(of), Index(8));
 }
 
 // It receives entries and answers for itself only.
-TEST(Electorate, DoesNotWaitForALearnerAndIsNotConfirmedByOne) {
+TEST(VoterSet, DoesNotWaitForALearnerAndIsNotConfirmedByOne) {
   const Set members = SetOf("abcD");
-  const Electorate electorate(members);
-  EXPECT_FALSE(electorate.Has(NodeOf('d')));
+  const VoterSet voter_set(members);
+  EXPECT_FALSE(voter_set.Has(NodeOf('d')));
   std::map<std::string, uint64_t> match = {{"a", 9}, {"b", 7}, {"c", 3}, {"d", 9}};
   const auto of = [&](const Member& member) { return Index(match.at(member.id)); };
-  EXPECT_EQ(electorate.Committed(of), Index(7));
+  EXPECT_EQ(voter_set.Committed(of), Index(7));
   match["d"] = 0;
-  EXPECT_EQ(electorate.Committed(of), Index(7));
+  EXPECT_EQ(voter_set.Committed(of), Index(7));
 }
 
 TEST(Tally, SaysWhoMakesADifference) {
   const Set old_members = SetOf("abcF");
   const Set new_members = SetOf("cde");
-  Tally tally(Electorate(old_members, new_members));
+  Tally tally(VoterSet(old_members, new_members));
   EXPECT_FALSE(tally.Add(NodeOf('f')));
   EXPECT_TRUE(tally.Add(NodeOf('a')));
   EXPECT_TRUE(tally.Add(NodeOf('b')));
@@ -151,9 +151,9 @@ TEST(Tally, SaysWhoMakesADifference) {
 
 // --- Compared with a simple implementation, for random configurations ----------------------------
 
-class Twin {
+class Reference {
  public:
-  explicit Twin(std::vector<Set> sets) : sets_(std::move(sets)) {}
+  explicit Reference(std::vector<Set> sets) : sets_(std::move(sets)) {}
 
   bool IsMajority(const Members& members) const {
     return std::all_of(sets_.begin(), sets_.end(), [&](const Set& set) {
@@ -169,15 +169,15 @@ class Twin {
   }
   // The greatest of `values`, one for each of `all`, that a majority has reached.
   uint64_t Reached(const Members& all, const std::vector<uint64_t>& values) const {
-    uint64_t greatest = 0;
+    uint64_t highest = 0;
     for (const uint64_t value : values) {
       Members have;
       for (size_t i = 0; i < all.size(); ++i) {
         if (values[i] >= value) have.push_back(all[i]);
       }
-      if (IsMajority(have)) greatest = std::max(greatest, value);
+      if (IsMajority(have)) highest = std::max(highest, value);
     }
-    return greatest;
+    return highest;
   }
 
  private:
@@ -202,34 +202,34 @@ Set SomeSet(const Members& all, Random* random) {
   return std::any_of(set.begin(), set.end(), votes) ? set : Set{all[1]};
 }
 
-TEST(Electorate, AgreesWithItsTwin) {
+TEST(VoterSet, AgreesWithItsTwin) {
   const Members all = Nodes("abcdefghi");
   Random random(1);
   for (int round = 0; round < 20'000; ++round) {
     const Set old_members = SomeSet(all, &random);
     const Set new_members = round % 2 == 0 ? Set() : SomeSet(all, &random);
-    const Electorate electorate = ElectorateOf(old_members, new_members);
-    const Twin twin(new_members.empty() ? std::vector<Set>{old_members}
-                                        : std::vector<Set>{old_members, new_members});
+    const VoterSet voter_set = VoterSetOf(old_members, new_members);
+    const Reference reference(new_members.empty() ? std::vector<Set>{old_members}
+                                                  : std::vector<Set>{old_members, new_members});
     const Members votes = Some(all, random.Between(30, 90), &random);
-    EXPECT_EQ(electorate.Won(votes), twin.IsMajority(votes));
+    EXPECT_EQ(voter_set.Won(votes), reference.IsMajority(votes));
     Members others = all;
     const Member& without = all[static_cast<size_t>(random.Between(0, 8))];
     others.erase(std::find(others.begin(), others.end(), without));
-    EXPECT_EQ(electorate.CanDoWithout(without), twin.IsMajority(others));
+    EXPECT_EQ(voter_set.CanDoWithout(without), reference.IsMajority(others));
 
     std::vector<uint64_t> values;
     for (size_t i = 0; i < all.size(); ++i) {
       values.push_back(static_cast<uint64_t>(random.Between(1, 6)));
     }
-    const uint64_t reached = twin.Reached(all, values);
+    const uint64_t reached = reference.Reached(all, values);
     const auto of = [&](const Member& member) {
       return values[static_cast<size_t>(member.id[0] - 'a')];
     };
-    EXPECT_EQ(electorate.Confirmed(of), reached);
-    EXPECT_EQ(electorate.Committed([&](const Member& m) { return Index(of(m)); }), Index(reached));
+    EXPECT_EQ(voter_set.Confirmed(of), reached);
+    EXPECT_EQ(voter_set.Committed([&](const Member& m) { return Index(of(m)); }), Index(reached));
     const auto moment = [&](const Member& m) { return Time{static_cast<int64_t>(of(m))}; };
-    EXPECT_EQ(electorate.Followed(moment), Time{static_cast<int64_t>(reached)});
+    EXPECT_EQ(voter_set.Followed(moment), Time{static_cast<int64_t>(reached)});
   }
 }
 
@@ -240,8 +240,8 @@ TEST(Tally, AgreesWithTheTwinAfterEachMember) {
   for (int round = 0; round < 5'000; ++round) {
     const Set old_members = SomeSet(all, &random);
     const Set new_members = SomeSet(all, &random);
-    const Twin twin({old_members, new_members});
-    Tally tally(Electorate(old_members, new_members));
+    const Reference reference({old_members, new_members});
+    Tally tally(VoterSet(old_members, new_members));
     Members counted;
     Members needed;
     for (const Member& one : Some(all, 80, &random)) {
@@ -249,9 +249,9 @@ TEST(Tally, AgreesWithTheTwinAfterEachMember) {
       counted.push_back(one);
       if (tally.Add(one)) needed.push_back(one);
       EXPECT_FALSE(complete && !needed.empty() && needed.back() == one);
-      EXPECT_EQ(tally.is_majority(), twin.IsMajority(counted));
+      EXPECT_EQ(tally.is_majority(), reference.IsMajority(counted));
     }
-    EXPECT_EQ(twin.IsMajority(needed), twin.IsMajority(counted));
+    EXPECT_EQ(reference.IsMajority(needed), reference.IsMajority(counted));
   }
 }
 

@@ -25,7 +25,7 @@ class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
   void Object(std::string_view /*name*/, const Part& part) {
     Describe(*this, part);
   }
-  void BodyKind(const server::PeerBody& body) { out()->Tag(wire::WordOfBody(body).number); }
+  void BodyKind(const server::PeerBody& body) { out()->Tag(wire::LabelOfBody(body).number); }
 };
 
 class FieldReader : public wire::MessageByteReader {

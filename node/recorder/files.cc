@@ -54,11 +54,11 @@ absl::StatusOr<uint32_t> FormatOf(const std::string& path, const json::Json& lin
       by != nullptr ? by->Canonical() : "which it does not name"));
 }
 
-std::optional<Surroundings> SurroundingsIn(const json::Json& line) {
+std::optional<StdioContext> StdioContextIn(const json::Json& line) {
   const json::Json* const stock = line.Find("stock_replies");
   if (stock == nullptr || !stock->is_bool()) return std::nullopt;
   const json::Json* const id = line.Find("init_id");
-  return Surroundings{stock->bool_value(),
+  return StdioContext{stock->bool_value(),
                       id != nullptr && id->is_number() ? id->AsUint64() : std::nullopt};
 }
 
@@ -113,15 +113,15 @@ absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSys
   return found;
 }
 
-std::string FirstLine(const NodeId& node, int64_t unix_us, const Surroundings& surroundings) {
+std::string FirstLine(const NodeId& node, int64_t unix_us, const StdioContext& stdio_context) {
   std::string line;
   json::ObjectWriter object(&line);
   object.Integer("tidemark_recording", kFormatVersion);
   object.String("node", node);
   object.String("version", protocol::kVersion);
   object.Integer("unix_us", unix_us);
-  object.Bool("stock_replies", surroundings.stock_replies);
-  if (surroundings.init_id) object.Integer("init_id", *surroundings.init_id);
+  object.Bool("stock_replies", stdio_context.stock_replies);
+  if (stdio_context.init_id) object.Integer("init_id", *stdio_context.init_id);
   object.Close();
   return line + "\n";
 }
@@ -155,7 +155,7 @@ absl::StatusOr<std::unique_ptr<RecordedFile>> ReadRecordedFile(storage::FileSyst
   file->node = node->string_value();
   const json::Json* const unix_us = line->Find("unix_us");
   if (unix_us != nullptr && unix_us->is_number()) file->unix_us = unix_us->AsInt64().value_or(0);
-  file->surroundings = SurroundingsIn(*line);
+  file->stdio_context = StdioContextIn(*line);
   FindParts(end + 1, file.get());
   return file;
 }

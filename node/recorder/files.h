@@ -26,7 +26,7 @@ absl::StatusOr<std::map<uint64_t, std::string>> FindFiles(const storage::FileSys
                                                           const std::string& path);
 
 // Returns the line that each file of `node` begins with. `unix_us` is the time of day.
-std::string FirstLine(const NodeId& node, int64_t unix_us, const Surroundings& surroundings);
+std::string FirstLine(const NodeId& node, int64_t unix_us, const StdioContext& stdio_context);
 
 // Whether a file that begins with `bytes` can be a recording, of any format. So can an empty one:
 // its process ended, or its disk was full, before the first line was written.
@@ -36,10 +36,10 @@ bool CanBeRecording(std::string_view bytes);
 NodeId NodeOf(std::string_view first_line);
 
 struct RecordedFile {
-  NodeId node;                               // empty if the first line is incomplete
-  int64_t unix_us = 0;                       // when the file was begun, in microseconds since 1970
-  uint32_t format = 0;                       // zero if the first line is incomplete
-  std::optional<Surroundings> surroundings;  // older releases do not write them
+  NodeId node;                                // empty if the first line is incomplete
+  int64_t unix_us = 0;                        // when the file was begun, in microseconds since 1970
+  uint32_t format = 0;                        // zero if the first line is incomplete
+  std::optional<StdioContext> stdio_context;  // older releases do not write them
   std::string bytes;
   std::vector<std::string_view> parts;  // in `bytes`, without the end mark
   // Whether the file ends with its end mark. If not, the process was killed, or the file is cut or

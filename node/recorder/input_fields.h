@@ -14,7 +14,7 @@
 namespace tidemark::raft {
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Snapshot> snapshot) {
+void Describe(Visitor& visit, FieldRef<Visitor, Snapshot> snapshot) {
   auto& [last_included, configuration, bytes, checksum] = snapshot;
   DescribeEntryPosition(visit, "last_term", "last_index", last_included, kAnyTerm);
   visit.Object("configuration", configuration);
@@ -23,7 +23,7 @@ void Describe(Visitor& visit, Given<Visitor, Snapshot> snapshot) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SnapshotPiece> piece) {
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotPiece> piece) {
   auto& [snapshot, offset, bytes] = piece;
   visit.Object("snapshot", snapshot);
   visit.Count("offset", offset);
@@ -31,7 +31,7 @@ void Describe(Visitor& visit, Given<Visitor, SnapshotPiece> piece) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PeerInfo> peer) {
+void Describe(Visitor& visit, FieldRef<Visitor, PeerInfo> peer) {
   auto& [node, peer_address, client_address, newest_level] = peer;
   visit.Name("node_id", node.id);
   visit.IdentityIfKnown("incarnation", node.incarnation);
@@ -44,34 +44,34 @@ void Describe(Visitor& visit, Given<Visitor, PeerInfo> peer) {
 
 namespace tidemark::server {
 
-constexpr Word WordOf(const protocol::ClientRequest*) { return {1, "request"}; }
-constexpr Word WordOf(const PeerMessage*) { return {2, "message"}; }
-constexpr Word WordOf(const PeerConnected*) { return {3, "peer_connected"}; }
-constexpr Word WordOf(const PeerDisconnected*) { return {4, "peer_disconnected"}; }
-constexpr Word WordOf(const DeadlinePassed*) { return {5, "deadline_passed"}; }
-constexpr Word WordOf(const Persisted*) { return {6, "persisted"}; }
-constexpr Word WordOf(const Room*) { return {7, "room"}; }
-constexpr Word WordOf(const SliceAccepted*) { return {8, "slice_taken"}; }
-constexpr Word WordOf(const SnapshotTaken*) { return {9, "snapshot_taken"}; }
-constexpr Word WordOf(const SnapshotBytes*) { return {10, "snapshot_bytes"}; }
-constexpr Word WordOf(const PieceWritten*) { return {11, "piece_written"}; }
-constexpr Word WordOf(const SnapshotReceived*) { return {12, "snapshot_installed"}; }
-constexpr Word WordOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
-constexpr Word WordOf(const Stopping*) { return {14, "stopping"}; }
-constexpr Word WordOf(const Draining*) { return {15, "draining"}; }
-inline constexpr Alternatives<Input> kInputs([](const auto* input) { return WordOf(input); });
+constexpr CaseLabel LabelOf(const protocol::ClientRequest*) { return {1, "request"}; }
+constexpr CaseLabel LabelOf(const PeerMessage*) { return {2, "message"}; }
+constexpr CaseLabel LabelOf(const PeerConnected*) { return {3, "peer_connected"}; }
+constexpr CaseLabel LabelOf(const PeerDisconnected*) { return {4, "peer_disconnected"}; }
+constexpr CaseLabel LabelOf(const DeadlinePassed*) { return {5, "deadline_passed"}; }
+constexpr CaseLabel LabelOf(const Persisted*) { return {6, "persisted"}; }
+constexpr CaseLabel LabelOf(const Room*) { return {7, "room"}; }
+constexpr CaseLabel LabelOf(const SliceAccepted*) { return {8, "slice_taken"}; }
+constexpr CaseLabel LabelOf(const SnapshotTaken*) { return {9, "snapshot_taken"}; }
+constexpr CaseLabel LabelOf(const SnapshotBytes*) { return {10, "snapshot_bytes"}; }
+constexpr CaseLabel LabelOf(const PieceWritten*) { return {11, "piece_written"}; }
+constexpr CaseLabel LabelOf(const SnapshotReceived*) { return {12, "snapshot_installed"}; }
+constexpr CaseLabel LabelOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
+constexpr CaseLabel LabelOf(const Stopping*) { return {14, "stopping"}; }
+constexpr CaseLabel LabelOf(const Draining*) { return {15, "draining"}; }
+inline constexpr Alternatives<Input> kInputs([](const auto* input) { return LabelOf(input); });
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, DeadlinePassed> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, DeadlinePassed> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, SliceAccepted> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, SliceAccepted> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, Stopping> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, Stopping> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, Draining> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, Draining> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PeerMessage> message) {
+void Describe(Visitor& visit, FieldRef<Visitor, PeerMessage> message) {
   auto& [header, body] = message;
   Describe(visit, header);
   visit.BodyKind(body);
@@ -79,25 +79,25 @@ void Describe(Visitor& visit, Given<Visitor, PeerMessage> message) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PeerConnected> connected) {
+void Describe(Visitor& visit, FieldRef<Visitor, PeerConnected> connected) {
   auto& [peer] = connected;
   visit.Object("peer", peer);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PeerDisconnected> ended) {
+void Describe(Visitor& visit, FieldRef<Visitor, PeerDisconnected> ended) {
   auto& [peer] = ended;
   visit.Name("peer", peer);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Persisted> persisted) {
+void Describe(Visitor& visit, FieldRef<Visitor, Persisted> persisted) {
   auto& [sequence] = persisted;
   visit.Count("sequence", sequence);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Room> room) {
+void Describe(Visitor& visit, FieldRef<Visitor, Room> room) {
   auto& [sequence, bytes, full, scarce] = room;
   visit.Count("sequence", sequence);
   visit.Count("bytes", bytes, 0, kAnyNumber);
@@ -106,19 +106,19 @@ void Describe(Visitor& visit, Given<Visitor, Room> room) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SnapshotTaken> taken) {
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotTaken> taken) {
   auto& [snapshot] = taken;
   visit.OptionalObject("snapshot", snapshot);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SnapshotBytes> read) {
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotBytes> read) {
   auto& [piece] = read;
   visit.Object("piece", piece);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, PieceWritten> written) {
+void Describe(Visitor& visit, FieldRef<Visitor, PieceWritten> written) {
   auto& [snapshot, end, had_room] = written;
   visit.Object("snapshot", snapshot);
   visit.Count("end", end);
@@ -128,14 +128,14 @@ void Describe(Visitor& visit, Given<Visitor, PieceWritten> written) {
 // The state itself is not in the recording. Who replays it builds the state from the pieces that
 // the node was sent.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SnapshotReceived> installed) {
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotReceived> installed) {
   auto& [snapshot, machine, problem] = installed;
   visit.Object("snapshot", snapshot);
   visit.OptionalText("problem", problem);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TransferLeadership> transfer) {
+void Describe(Visitor& visit, FieldRef<Visitor, TransferLeadership> transfer) {
   auto& [to] = transfer;
   visit.OptionalText("to", to);
 }

@@ -17,7 +17,7 @@
 namespace tidemark::raft {
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Options> options) {
+void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   auto& [heartbeat, election_timeout_min, election_timeout_max, max_entries_per_message,
          max_bytes_per_message, max_inflight_messages, max_uncommitted_bytes,
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
@@ -52,7 +52,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Identity> identity) {
+void Describe(Visitor& visit, FieldRef<Visitor, Identity> identity) {
   auto& [self, node_ids, boot_id] = identity;
   visit.Object("self", self);
   protocol::DescribeTexts(visit, "node_ids", node_ids);
@@ -64,12 +64,12 @@ void Describe(Visitor& visit, Given<Visitor, Identity> identity) {
 namespace tidemark::server {
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Options> options) {
+void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   auto& [raft, bootstrap_delay, bootstrap_after, reads_in_order, follower_wait, request_timeout,
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
-         change_history_bytes, snapshot_log_bytes, audit_interval, proved_reads, request_catch_up,
-         snapshot_state_percent, counts_short_terms] = options;
+         change_history_bytes, snapshot_log_bytes, state_check_interval, proved_reads,
+         request_catch_up, snapshot_state_percent, counts_short_terms] = options;
   visit.Object("raft", raft);
   if constexpr (Visitor::kFills) counts_short_terms = false;
   DescribeAddedFlag(visit, "counts_short_terms", counts_short_terms);
@@ -86,7 +86,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
   visit.Bits("max_waiting_reads", max_waiting_reads);
   visit.Bits("max_waiting_bytes", max_waiting_bytes);
   visit.Bits("snapshot_log_bytes", snapshot_log_bytes);
-  AsMicros{}(visit, "audit_interval", audit_interval);
+  AsMicros{}(visit, "audit_interval", state_check_interval);
   visit.Bool("proved_reads", proved_reads);
   visit.Bool("request_catch_up", request_catch_up);
   if (!HasVersion(visit, 3)) return;
@@ -98,7 +98,7 @@ void Describe(Visitor& visit, Given<Visitor, Options> options) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, StartParameters> drawn) {
+void Describe(Visitor& visit, FieldRef<Visitor, StartParameters> drawn) {
   auto& [identity, seed, secret] = drawn;
   visit.Object("identity", identity);
   visit.Bits("seed", seed);

@@ -9,7 +9,7 @@
 namespace tidemark::recorder {
 
 // What only the front end on stdin knows. The first line of each file says it.
-struct Surroundings {
+struct StdioContext {
   bool stock_replies = false;
   // The number that Maelstrom gave to `init`. Each of its tests counts from the beginning.
   std::optional<uint64_t> init_id;
@@ -21,7 +21,7 @@ struct Options {
   std::string path;
   // All files together. The oldest are removed.
   uint64_t max_bytes = uint64_t{1} << 30;
-  Surroundings surroundings = {};
+  StdioContext stdio_context = {};
 };
 
 }  // namespace tidemark::recorder

@@ -56,7 +56,7 @@ std::string KeptText(const std::vector<raft::Snapshot>& kept) {
 std::vector<std::string> NotesOf(const NodeId& node, const server::Output& output) {
   std::vector<std::string> notes;
   for (const server::Event& event : output.events) {
-    notes.push_back(Concat("tells: ", log_messages::WordsFor(node, event).text));
+    notes.push_back(Concat("tells: ", log_messages::NoticeFor(node, event).text));
   }
   for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
     notes.push_back(PieceText(piece));
@@ -120,7 +120,7 @@ class LineReader {
     for (uint32_t i = 0; i < records && in_.ok(); ++i) Record();
     for (uint32_t i = 0; i < sent_now && in_.ok(); ++i) Message("sends ", &said_.messages);
     for (uint32_t i = 0; i < sent_durable && in_.ok(); ++i) {
-      Message("sends when its records are on disk ", &said_.promises);
+      Message("sends when its records are on disk ", &said_.durable_messages);
     }
     for (uint32_t i = 0; i < replies && in_.ok(); ++i) Reply();
     for (uint32_t i = 0; i < notes && in_.ok(); ++i) lines_.push_back(in_.String("note"));
@@ -132,7 +132,7 @@ class LineReader {
     return std::move(lines_);
   }
 
-  Said TakeSaid() { return std::move(said_); }
+  StepOutput TakeStepOutput() { return std::move(said_); }
 
  private:
   uint64_t Number(const char* name) {
@@ -178,7 +178,7 @@ class LineReader {
   ByteReader in_;
   FieldReader fields_;
   std::vector<std::string> lines_;
-  Said said_;
+  StepOutput said_;
 };
 
 }  // namespace
@@ -204,12 +204,12 @@ absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::st
   return lines.Finish();
 }
 
-absl::StatusOr<Said> ReadSaid(const NodeId& node, std::string_view bytes, uint32_t format,
-                              bool stock) {
+absl::StatusOr<StepOutput> ReadStepOutput(const NodeId& node, std::string_view bytes,
+                                          uint32_t format, bool stock) {
   LineReader lines(node, bytes, format, stock);
   lines.All();
   if (const auto read = lines.Finish(); !read.ok()) return read.status();
-  return lines.TakeSaid();
+  return lines.TakeStepOutput();
 }
 
 }  // namespace tidemark::recorder

@@ -24,17 +24,18 @@ absl::StatusOr<std::vector<std::string>> OutputLines(const NodeId& node, std::st
                                                      uint32_t format = kFormatVersion);
 
 // What a step gives to its front end. Messages are lines of JSON.
-struct Said {
+struct StepOutput {
   std::vector<std::string> messages;
-  std::vector<std::string> replies;   // with `msg_id` 0: the front end numbers them
-  std::vector<std::string> promises;  // they leave when the records up to `sequence` are on disk
+  std::vector<std::string> replies;  // with `msg_id` 0: the front end numbers them
+  std::vector<std::string>
+      durable_messages;  // they leave when the records up to `sequence` are on disk
   uint64_t sequence = 0;
   Time deadline;
 };
 
 // Reads the same bytes as OutputLines. For `stock`, see protocol::AppendReply.
-absl::StatusOr<Said> ReadSaid(const NodeId& node, std::string_view bytes, uint32_t format,
-                              bool stock);
+absl::StatusOr<StepOutput> ReadStepOutput(const NodeId& node, std::string_view bytes,
+                                          uint32_t format, bool stock);
 
 }  // namespace tidemark::recorder
 

@@ -148,7 +148,7 @@ void Recorder::BeginFile(uint64_t bytes) {
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
   buffer_ =
       FirstLine(node_, std::chrono::duration_cast<std::chrono::microseconds>(since_1970).count(),
-                options_.surroundings);
+                options_.stdio_context);
 }
 
 absl::Status Recorder::MakeRoom(uint64_t bytes) {

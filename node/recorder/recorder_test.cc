@@ -164,15 +164,15 @@ TEST_F(RecorderTest, TwoNodesWithOnePathDoNotOverwriteEachOther) {
   other.Started({}, {}, nullptr);
   EXPECT_THAT(std::string(other.status().message()), HasSubstr("--record DIR/"));
   // A node of the same name, in another cluster, counts on from the same file.
-  Recorder namesake(&files_, options_, "n1");
-  namesake.Started({}, {}, nullptr);
-  EXPECT_EQ(namesake.status(), absl::OkStatus());
+  Recorder same_name(&files_, options_, "n1");
+  same_name.Started({}, {}, nullptr);
+  EXPECT_EQ(same_name.status(), absl::OkStatus());
   for (int64_t us = 6; us <= 9; ++us) {
     Step(us, std::string(5'000, '1'));
     recorder_->Save();
   }
   EXPECT_THAT(std::string(recorder_->status().message()), HasSubstr("n1.2 is the recording of"));
-  namesake.Save();
+  same_name.Save();
   EXPECT_THAT(Times(*Read("n1.1")), ElementsAre(5, 6, 7));
   EXPECT_EQ(Read("n1.2")->node, "n1");
 }

@@ -128,12 +128,12 @@ TEST_F(OpenRequests, ThoseThatAreAnsweredMakeRoom) {
 }
 
 // The value of x has kLong bytes. A step may contain two of them at most.
-class SaidInPieces : public ::testing::Test {
+class RepliesInPieces : public ::testing::Test {
  protected:
   static constexpr size_t kPerStep = 1'500;
   static constexpr int kMany = 40;
 
-  explicit SaidInPieces(uint64_t applied_bytes_per_step = 0)
+  explicit RepliesInPieces(uint64_t applied_bytes_per_step = 0)
       : cluster_({.options = {.answer_bytes_per_step = kPerStep,
                               .applied_bytes_per_step = applied_bytes_per_step}}) {
     cluster_.Ask("n1", PutLong());
@@ -142,18 +142,18 @@ class SaidInPieces : public ::testing::Test {
   }
 
   void Look(const Output& out) {
-    size_t said = 0;
-    for (const Reply& reply : out.replies) said += AnswerBytes(reply.body);
+    size_t output = 0;
+    for (const Reply& reply : out.replies) output += AnswerBytes(reply.body);
     for (const PeerMessage& message : out.send_now) {
       const auto* answer = std::get_if<Answer>(&message.body);
       if (answer == nullptr) continue;
-      said += std::visit([](const auto& result) { return AnswerBytes(result); }, answer->result);
+      output += std::visit([](const auto& result) { return AnswerBytes(result); }, answer->result);
     }
-    longest_ = std::max(longest_, said);
+    longest_ = std::max(longest_, output);
     unfinished_ += out.unfinished ? 1 : 0;
   }
 
-  void ExpectAllTold(const std::vector<int64_t>& asked) {
+  void ExpectAllAnswered(const std::vector<int64_t>& asked) {
     for (const int64_t one : asked) {
       ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(one) != nullptr; }));
       EXPECT_EQ(ValueOf(*cluster_.Answer(one)), Long('v'));
@@ -191,38 +191,38 @@ class SaidInPieces : public ::testing::Test {
   std::vector<Input> kept_;
 };
 
-TEST_F(SaidInPieces, ReadsThatOneEntryReleasesAreAnsweredInPieces) {
+TEST_F(RepliesInPieces, ReadsThatOneEntryReleasesAreAnsweredInPieces) {
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
   const uint64_t index = IndexOf(cluster_.Ask("n1", PutLong()));
   const auto asked =
       AskMany("n3", RywReadRequest{"x", Index(index), true, Duration::Millis(10'000)});
   cluster_.lose = nullptr;
-  ExpectAllTold(asked);
+  ExpectAllAnswered(asked);
 }
 
-TEST_F(SaidInPieces, ReadsThatOneRoundConfirmsAreAnsweredInPieces) {
+TEST_F(RepliesInPieces, ReadsThatOneRoundConfirmsAreAnsweredInPieces) {
   ASSERT_TRUE(cluster_.node("n1").raft().leads());
-  ExpectAllTold(AskMany("n1", ReadRequest{"x"}));
+  ExpectAllAnswered(AskMany("n1", ReadRequest{"x"}));
 }
 
-TEST_F(SaidInPieces, ReadsThatAFollowerConfirmsAreAnsweredInPieces) {
+TEST_F(RepliesInPieces, ReadsThatAFollowerConfirmsAreAnsweredInPieces) {
   Keep<server::Answer>("n2");
   const auto asked = AskMany("n2", ReadRequest{"x"});
   cluster_.Advance(20);
   DeliverKept("n2");
   for (const int64_t one : asked) EXPECT_NE(cluster_.Answer(one), nullptr) << "at once";
-  ExpectAllTold(asked);
+  ExpectAllAnswered(asked);
 }
 
-TEST_F(SaidInPieces, ALeaderAnswersForwardedReadsInPieces) {
+TEST_F(RepliesInPieces, ALeaderAnswersForwardedReadsInPieces) {
   const uint64_t index = cluster_.node("n1").applied().value();
   Keep<Question>("n1");
   const auto asked = AskMany("n3", RywReadRequest{"x", Index(index), false, {}});
   DeliverKept("n1");
-  ExpectAllTold(asked);
+  ExpectAllAnswered(asked);
 }
 
-TEST_F(SaidInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) {
+TEST_F(RepliesInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) {
   const protocol::Txn reads{
       {{protocol::TxnOp::Kind::kRead, "\"x\"", ""}, {protocol::TxnOp::Kind::kRead, "x", ""}}};
   std::vector<int64_t> asked;
@@ -243,7 +243,7 @@ TEST_F(SaidInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) {
 }
 
 // n2 has not applied the transactions yet, and asks for their outcomes again and again.
-TEST_F(SaidInPieces, OutcomesThatAreAskedForAgainAreToldInPieces) {
+TEST_F(RepliesInPieces, OutcomesThatAreAskedForAgainAreToldInPieces) {
   std::vector<Input> again;
   cluster_.on_send = [&](const PeerMessage& message) {
     if (std::holds_alternative<Question>(message.body)) again.emplace_back(message);
@@ -262,7 +262,7 @@ TEST_F(SaidInPieces, OutcomesThatAreAskedForAgainAreToldInPieces) {
 }
 
 // A client sends the same transaction, under the same id, 40 times at once.
-TEST_F(SaidInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
+TEST_F(RepliesInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
   const protocol::Txn reads{{{protocol::TxnOp::Kind::kRead, "x", ""}}};
   for (const char* node : {"n1", "n2", "n3"}) {
     SCOPED_TRACE(node);
@@ -287,7 +287,7 @@ TEST_F(SaidInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
 }
 
 // The reads are suspended between two steps: the rest is refused, and none is lost.
-TEST_F(SaidInPieces, WhatIsLeftWhenTheLeaderIsDeposedIsAnswered) {
+TEST_F(RepliesInPieces, WhatIsLeftWhenTheLeaderIsDeposedIsAnswered) {
   const auto asked = AskMany("n1", ReadRequest{"x"});
   cluster_.Advance(1);
   Isolate(&cluster_);
@@ -300,7 +300,7 @@ TEST_F(SaidInPieces, WhatIsLeftWhenTheLeaderIsDeposedIsAnswered) {
 class Forwarded : public ::testing::Test {
  protected:
   static constexpr size_t kBytes = 100'000;
-  static constexpr size_t kMost = 1'000'000;
+  static constexpr size_t kMax = 1'000'000;
   static constexpr int kMany = 40;
 
   Forwarded() : cluster_(WithLittleUncommitted()) {
@@ -320,7 +320,7 @@ class Forwarded : public ::testing::Test {
   }
   static Cluster::Setup WithLittleUncommitted() {
     Cluster::Setup setup;
-    setup.options.raft.max_uncommitted_bytes = kMost;
+    setup.options.raft.max_uncommitted_bytes = kMax;
     return setup;
   }
 
@@ -338,11 +338,11 @@ class Forwarded : public ::testing::Test {
 };
 
 TEST_F(Forwarded, WritesAreNoMoreThanALeaderTakes) {
-  EXPECT_GE(forwarded_, kMost);
-  EXPECT_LE(forwarded_, kMost + 2 * kBytes);
+  EXPECT_GE(forwarded_, kMax);
+  EXPECT_LE(forwarded_, kMax + 2 * kBytes);
   loses_ = false;
   ExpectAllDone();
-  EXPECT_LE(forwarded_, kMost + (kMany + 2) * (kBytes + 100)) << "once each, but for the lost ones";
+  EXPECT_LE(forwarded_, kMax + (kMany + 2) * (kBytes + 100)) << "once each, but for the lost ones";
 }
 
 // n2 has accepted them all, and may itself have only 1 MB uncommitted.
@@ -354,9 +354,9 @@ TEST_F(Forwarded, WritesThatHaveWaitedAreNotRefusedByTheirNodeWhenItLeads) {
 
 TEST_F(Forwarded, LargeWritesAreRepeatedRarely) {
   cluster_.Advance(2'000);
-  EXPECT_LE(forwarded_, 2 * kMost);
+  EXPECT_LE(forwarded_, 2 * kMax);
   cluster_.Advance(1'000);
-  EXPECT_GE(forwarded_, 2 * kMost) << "they may have been lost";
+  EXPECT_GE(forwarded_, 2 * kMax) << "they may have been lost";
 }
 
 TEST_F(Forwarded, ShortWritesDoNotWaitForLargeOnes) {
@@ -369,13 +369,13 @@ TEST_F(Forwarded, ShortWritesDoNotWaitForLargeOnes) {
 }
 
 // With a limit for what a step applies, a node also takes other inputs between two pieces.
-class SaidWithPauses : public SaidInPieces {
+class RepliesWithPauses : public RepliesInPieces {
  protected:
-  SaidWithPauses() : SaidInPieces(/*applied_bytes_per_step=*/1) {}
+  RepliesWithPauses() : RepliesInPieces(/*applied_bytes_per_step=*/1) {}
   bool Answered(int64_t one) { return cluster_.Answer(one) != nullptr; }
 };
 
-TEST_F(SaidWithPauses, AnswersLeaveRoomForMessages) {
+TEST_F(RepliesWithPauses, AnswersLeaveRoomForMessages) {
   const auto asked = AskMany("n1", ReadRequest{"x"});
   // The first one has a round of its own.
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return Answered(asked[1]); }));
@@ -385,7 +385,7 @@ TEST_F(SaidWithPauses, AnswersLeaveRoomForMessages) {
 }
 
 // Otherwise a node whose clients always ask for more than a step may say would apply nothing.
-TEST_F(SaidWithPauses, AnswersLeaveRoomForEntries) {
+TEST_F(RepliesWithPauses, AnswersLeaveRoomForEntries) {
   constexpr int64_t kWrite = 1'000;
   constexpr int64_t kLast = kWrite + kMany;
   std::vector<Input> together;
@@ -493,15 +493,15 @@ TEST(AppliedWithOutcomes, ShortCommandsWithLongOutcomesAreAppliedInPieces) {
     for (int i = 0; i < 40; ++i) cluster.Ask("n1", WriteRequest{operation, {}});
     cluster.lose = nullptr;
     uint64_t applied = cluster.node("n3").applied().value();
-    uint64_t most = 0;
+    uint64_t max = 0;
     cluster.on_output = [&](const Output&) {
       const uint64_t before = std::exchange(applied, cluster.node("n3").applied().value());
-      most = std::max(most, applied - before);
+      max = std::max(max, applied - before);
     };
     EXPECT_TRUE(cluster.AdvanceUntil(
         [&] { return cluster.node("n3").applied() == cluster.node("n1").applied(); }));
-    EXPECT_GE(most, 1u);
-    EXPECT_LE(most, 2u);
+    EXPECT_GE(max, 1u);
+    EXPECT_LE(max, 2u);
     cluster.on_output = nullptr;
   }
 }

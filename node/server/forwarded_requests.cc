@@ -61,7 +61,7 @@ bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
   const protocol::WriteId id = kv::IdOf(command);
   const kv::WriterSet& writers = node.state().writers().Of(kv::HasClientsId(command));
   const kv::Writer* const writer = writers.Find(id.writer);
-  return writers.ToldBytes(*writer->outcomes.Find(id.seq), command.size()) <= kShort;
+  return writers.ResultBytes(*writer->outcomes.Find(id.seq), command.size()) <= kShort;
 }
 
 }  // namespace
@@ -78,20 +78,20 @@ ForwardedRequests::ForwardedRequests(const NodeView* node, PeerPort* peers, LogP
       budget_(*budget) {}
 
 void ForwardedRequests::Asked(const NodeId& from, const Question& question) {
-  const Asker asker{from, question.boot_id, question.number};
-  if (!node_.leads()) return Answer(asker, NotLeader{node_.leader()});
-  if (waiting_.contains(asker)) return;
-  std::visit(Overloaded{[&](const ForwardWrite& ask) { ProposeFor(asker, ask); },
-                        [&](const CatchUpRequest& ask) { AskedToCatchUp(asker, ask); },
-                        [&](const ForwardRead& ask) { AskedToServe(asker, ask); },
-                        [&](const ReadIndexRequest& ask) { StartRead(asker, ask); },
-                        [&](const ForwardTransfer& ask) { HandOver(asker, ask); }},
+  const Requester requester{from, question.boot_id, question.number};
+  if (!node_.leads()) return Answer(requester, NotLeader{node_.leader()});
+  if (waiting_.contains(requester)) return;
+  std::visit(Overloaded{[&](const ForwardWrite& ask) { ProposeFor(requester, ask); },
+                        [&](const CatchUpRequest& ask) { AskedToCatchUp(requester, ask); },
+                        [&](const ForwardRead& ask) { AskedToServe(requester, ask); },
+                        [&](const ReadIndexRequest& ask) { StartRead(requester, ask); },
+                        [&](const ForwardTransfer& ask) { HandOver(requester, ask); }},
              question.ask);
 }
 
-void ForwardedRequests::HandOver(const Asker& asker, const ForwardTransfer& ask) {
+void ForwardedRequests::HandOver(const Requester& requester, const ForwardTransfer& ask) {
   TM_ASSERT(node_.leads());
-  if (!log_.HandOver(ask.to)) Answer(asker, TransferRefused{});
+  if (!log_.HandOver(ask.to)) Answer(requester, TransferRefused{});
 }
 
 void ForwardedRequests::Decline(const NodeId& from, const Question& question) {
@@ -99,16 +99,17 @@ void ForwardedRequests::Decline(const NodeId& from, const Question& question) {
 }
 
 void ForwardedRequests::Suspend() {
-  reads_.ForEach([this](Unconfirmed* read) { Answer(reads_.Remove(read)->asker, NotLeader{}); });
+  reads_.ForEach(
+      [this](Unconfirmed* read) { Answer(reads_.Remove(read)->requester, NotLeader{}); });
   for (const auto& [need, read] : by_need_) Answer(read.first, NotLeader{});
   by_need_.clear();
   for (const RequestClass kind : kRequestClasses) {
     for (const Postponed& read : std::exchange(postponed_[kind], {}))
-      Answer(read.asker, NotLeader{});
+      Answer(read.requester, NotLeader{});
   }
   // Remember the writes in the log. Otherwise each would be appended again when a node repeats its
   // request.
-  for (auto& [name, write] : proposed_) write.askers.clear();
+  for (auto& [name, write] : proposed_) write.requesters.clear();
   ForgetWaitingForRoom();
   waiting_.clear();
 }
@@ -116,49 +117,50 @@ void ForwardedRequests::Suspend() {
 // A second copy would do no harm, because its id was used before and the first outcome is returned.
 // But while the first copy is in the log, none is added. Otherwise, if the followers are slow, all
 // nodes repeat their requests, and copies are appended faster than they are committed.
-void ForwardedRequests::ProposeFor(const Asker& asker, const ForwardWrite& ask) {
+void ForwardedRequests::ProposeFor(const Requester& requester, const ForwardWrite& ask) {
   TM_ASSERT(node_.leads());
   // No correct node forwards a tick: its time could overlap with that of this leader's ticks.
   if (kv::IsTick(ask.command)) return;
   // An opening gets no answer: its owner asks until it has applied the entry.
   if (IsKnownOpening(node_, ask.command)) return;
-  if (AnswersFromState(asker, ask.command)) return;
+  if (AnswersFromState(requester, ask.command)) return;
   const protocol::WriteId id = kv::IdOf(ask.command);
-  Write* write = UnderWay(ask.command);
+  Write* write = InFlight(ask.command);
   const bool to_append = write == nullptr || write->term != node_.raft().term();
-  if (to_append && !log_.CanAppend(ask.command)) return RefuseOrWaitForRoom(asker, ask);
+  if (to_append && !log_.CanAppend(ask.command)) return RefuseOrWaitForRoom(requester, ask);
   if (write == nullptr) write = &proposed_.emplace(id.name(), Write{ask.command, {}, {}})->second;
   if (to_append) log_.Propose(ask.command);
   write->term = node_.raft().term();
   // An opening gets no answer, because its owner must apply it before it can use it.
   if (id.writer == 0) return;
-  auto& askers = write->askers;
-  if (std::find(askers.begin(), askers.end(), asker) == askers.end()) askers.push_back(asker);
+  auto& requesters = write->requesters;
+  if (std::find(requesters.begin(), requesters.end(), requester) == requesters.end())
+    requesters.push_back(requester);
 }
 
 // The node has repeated its request because the first answer is late. If this step has said enough,
 // the node will ask once more, or apply the entry before that.
-bool ForwardedRequests::AnswersFromState(const Asker& asker, const raft::Payload& command) {
+bool ForwardedRequests::AnswersFromState(const Requester& requester, const raft::Payload& command) {
   if (!HasOutcome(node_, command)) return false;
   if (budget_.spent(RequestClass::kWrite) && !HasShortOutcome(node_, command)) return true;
   const protocol::Command decoded = kv::CommandIn(command);
   const std::optional<protocol::ApplyResult> known = node_.state().Known(decoded);
   // The outcome may be that of another operation with the same hash, which the node would refuse.
   if (!known || !CanComeOf(decoded.operation, known->outcome.result)) return false;
-  Answer(asker, *known, RequestClass::kWrite);
+  Answer(requester, *known, RequestClass::kWrite);
   return true;
 }
 
-void ForwardedRequests::RefuseOrWaitForRoom(const Asker& asker, const ForwardWrite& ask) {
+void ForwardedRequests::RefuseOrWaitForRoom(const Requester& requester, const ForwardWrite& ask) {
   if (const auto obstacle = log_.ObstacleTo(ask.command)) {
-    return Answer(asker, CannotAppend{*obstacle});
+    return Answer(requester, CannotAppend{*obstacle});
   }
   // Its node asks again.
   if (log_.AwaitsRemoval(ask.command)) return;
-  if (!MayWaitForRoom(ask)) return Answer(asker, CannotAppend{Obstacle::kTail});
-  waiting_for_room_.emplace_back(asker, ask);
+  if (!MayWaitForRoom(ask)) return Answer(requester, CannotAppend{Obstacle::kTail});
+  waiting_for_room_.emplace_back(requester, ask);
   waiting_bytes_ += ask.command.size();
-  waiting_.insert(asker);
+  waiting_.insert(requester);
 }
 
 // Writes that wait for room are limited like uncommitted entries, because a disk that hangs never
@@ -170,21 +172,21 @@ bool ForwardedRequests::MayWaitForRoom(const ForwardWrite& ask) const {
           waiting_bytes_ + ask.command.size() <= limits.max_uncommitted_bytes);
 }
 
-std::vector<std::pair<ForwardedRequests::Asker, ForwardWrite>>
+std::vector<std::pair<ForwardedRequests::Requester, ForwardWrite>>
 ForwardedRequests::TakeWaitingForRoom() {
   TM_ASSERT(waiting_for_room_.empty() == (waiting_bytes_ == 0));
   waiting_bytes_ = 0;
-  for (const auto& [asker, ask] : waiting_for_room_) waiting_.erase(asker);
+  for (const auto& [requester, ask] : waiting_for_room_) waiting_.erase(requester);
   return std::exchange(waiting_for_room_, {});
 }
 
 void ForwardedRequests::RetryAppending() {
   // The node may have been deposed in this step, before LeaderChanged is called.
   if (!node_.leads()) return;
-  for (const auto& [asker, ask] : TakeWaitingForRoom()) ProposeFor(asker, ask);
+  for (const auto& [requester, ask] : TakeWaitingForRoom()) ProposeFor(requester, ask);
 }
 
-ForwardedRequests::Write* ForwardedRequests::UnderWay(const raft::Payload& command) {
+ForwardedRequests::Write* ForwardedRequests::InFlight(const raft::Payload& command) {
   const auto [begin, end] = proposed_.equal_range(kv::IdOf(command).name());
   for (auto it = begin; it != end; ++it) {
     if (it->second.command == command) return &it->second;
@@ -193,33 +195,33 @@ ForwardedRequests::Write* ForwardedRequests::UnderWay(const raft::Payload& comma
 }
 
 // Sends the missing entries at once. The answer follows when it is known.
-void ForwardedRequests::AskedToCatchUp(const Asker& asker, const CatchUpRequest& ask) {
-  log_.SendCatchUp(asker.node);
+void ForwardedRequests::AskedToCatchUp(const Requester& requester, const CatchUpRequest& ask) {
+  log_.SendCatchUp(requester.node);
   const Index committed = node_.raft().commit_index();
-  if (ask.need > committed) return StartRead(asker, ask);
-  Answer(asker, CatchUpReply{committed, node_.cluster(), false});
+  if (ask.need > committed) return StartRead(requester, ask);
+  Answer(requester, CatchUpReply{committed, node_.cluster(), false});
 }
 
-void ForwardedRequests::AskedToServe(const Asker& asker, const ForwardRead& ask) {
+void ForwardedRequests::AskedToServe(const Requester& requester, const ForwardRead& ask) {
   const bool refused =
       VerdictOn(node_, Deciding(node_, ask.session, ask.watch)) != protocol::Verdict::kHolds;
-  if (!refused && !IsFreshFor(ask)) return StartRead(asker, ask);
-  if (refused || node_.applied() >= ask.need) return ServeOrRefuse(asker, ask);
-  StartRead(asker, ask);
+  if (!refused && !IsFreshFor(ask)) return StartRead(requester, ask);
+  if (refused || node_.applied() >= ask.need) return ServeOrRefuse(requester, ask);
+  StartRead(requester, ask);
 }
 
 // A leader that is cut off does not know that another one leads.
 bool ForwardedRequests::IsFreshFor(const ForwardRead& ask) {
   if (!ask.max_staleness) return true;
   freshness_.Expect(*ask.max_staleness);
-  return freshness_.IsFreshAsOf(freshness_.Demanded(*ask.max_staleness));
+  return freshness_.IsFreshAsOf(freshness_.RequiredFreshness(*ask.max_staleness));
 }
 
-void ForwardedRequests::StartRead(const Asker& asker, ReadAsk ask) {
+void ForwardedRequests::StartRead(const Requester& requester, ReadAsk ask) {
   TM_ASSERT(node_.leads());
   ForgetGivenUp();
-  waiting_.insert(asker);
-  reads_.Add(read_index_.Start(), node_.NewExpiry(), Unconfirmed{{}, asker, std::move(ask)});
+  waiting_.insert(requester);
+  reads_.Add(read_index_.Start(), node_.NewExpiry(), Unconfirmed{{}, requester, std::move(ask)});
 }
 
 // A leader that cannot commit the first entry of its term answers nothing. It must not keep
@@ -227,33 +229,34 @@ void ForwardedRequests::StartRead(const Asker& asker, ReadAsk ask) {
 void ForwardedRequests::ForgetGivenUp() {
   while (Unconfirmed* const read = reads_.NextExpired(node_.now())) {
     read_index_.Abandon(read->number);
-    waiting_.erase(reads_.Remove(read)->asker);
+    waiting_.erase(reads_.Remove(read)->requester);
   }
 }
 
-void ForwardedRequests::ServeOrRefuse(const Asker& asker, const ForwardRead& ask) {
+void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardRead& ask) {
   const protocol::Verdict verdict = VerdictOn(node_, Deciding(node_, ask.session, ask.watch));
   if (verdict != protocol::Verdict::kHolds) {
-    return Answer(asker, ReadRefused{verdict, node_.applied()});
+    return Answer(requester, ReadRefused{verdict, node_.applied()});
   }
   TM_ASSERT(node_.applied() >= ask.need);
   const RequestClass kind = budget_.Effective(ClassOf(ask.scan, ask.watch));
   if (budget_.spent(kind)) {
-    waiting_.insert(asker);
-    postponed_[kind].push_back({asker, ask, node_.NewExpiry()});
+    waiting_.insert(requester);
+    postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
     return;
   }
   // The entry that raises the level is not applied yet. The node asks again.
-  if (ask.needs_level_2() && !node_.has_versions()) return Answer(asker, NotLeader{node_.leader()});
-  if (ask.scan || ask.watch) return ServeListing(asker, ask, kind);
+  if (ask.needs_level_2() && !node_.has_versions())
+    return Answer(requester, NotLeader{node_.leader()});
+  if (ask.scan || ask.watch) return ServeListing(requester, ask, kind);
   ReadServed served;
   served.value = node_.state().Get(ask.key);
   served.session = node_.session();
   if (ask.meta) served.meta = node_.state().MetaOf(ask.key);
-  Answer(asker, std::move(served));
+  Answer(requester, std::move(served));
 }
 
-void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask,
+void ForwardedRequests::ServeListing(const Requester& requester, const ForwardRead& ask,
                                      RequestClass kind) {
   size_t work = 0;
   ReadServed served = ask.scan ? ListKeys(node_, *ask.scan, &work)
@@ -262,9 +265,9 @@ void ForwardedRequests::ServeListing(const Asker& asker, const ForwardRead& ask,
   // An entry is never split, and a page has at least one key, so either may be more than a message
   // can hold. The node answers itself when it has caught up.
   if (!FitIntoMessage(&served, node_.state().limits())) {
-    return Answer(asker, NotLeader{node_.leader()});
+    return Answer(requester, NotLeader{node_.leader()});
   }
-  Answer(asker, std::move(served), kind);
+  Answer(requester, std::move(served), kind);
 }
 
 void ForwardedRequests::Applied(const AppliedCommand& done) {
@@ -273,13 +276,13 @@ void ForwardedRequests::Applied(const AppliedCommand& done) {
   for (auto it = begin; it != end; ++it) {
     if (it->second.command != *done.payload) continue;
     bool answered = false;
-    for (const Asker& asker : it->second.askers) {
+    for (const Requester& requester : it->second.requesters) {
       // A node that has the entry gets the outcome by applying it, so a commit notice is enough. If
       // this leader was deposed in this step, before LeaderChanged is called, it cannot send one.
-      const bool sees = node_.leads() && log_.NotifyCommitted(asker.node, node_.applied());
+      const bool sees = node_.leads() && log_.NotifyCommitted(requester.node, node_.applied());
       // If a client has sent the write very often, its node asks again for the others.
       if (sees || (answered && budget_.spent(RequestClass::kWrite))) continue;
-      Answer(asker, done.applied, RequestClass::kWrite);
+      Answer(requester, done.applied, RequestClass::kWrite);
       answered = true;
     }
     proposed_.erase(it);
@@ -292,39 +295,42 @@ bool ForwardedRequests::Confirmed(uint64_t read_id, Index committed) {
   if (waiting == nullptr) return false;
   const std::unique_ptr<Unconfirmed> read = reads_.Remove(waiting);
   std::visit(
-      Overloaded{[&](const ReadIndexRequest&) {
-                   Answer(read->asker, ReadIndexReply{committed, node_.log().HashAt(committed)});
-                 },
-                 [&](const CatchUpRequest&) {
-                   Answer(read->asker, CatchUpReply{committed, node_.cluster(), true});
-                 },
-                 [&](const ForwardRead& serve) { ServeConfirmed(read->asker, serve, committed); }},
+      Overloaded{
+          [&](const ReadIndexRequest&) {
+            Answer(read->requester, ReadIndexReply{committed, node_.log().HashAt(committed)});
+          },
+          [&](const CatchUpRequest&) {
+            Answer(read->requester, CatchUpReply{committed, node_.cluster(), true});
+          },
+          [&](const ForwardRead& serve) { ServeConfirmed(read->requester, serve, committed); }},
       read->ask);
   return true;
 }
 
-void ForwardedRequests::ServeConfirmed(const Asker& asker, ForwardRead serve, Index committed) {
+void ForwardedRequests::ServeConfirmed(const Requester& requester, ForwardRead serve,
+                                       Index committed) {
   if (serve.need > committed) {
     const Token& token = Deciding(node_, serve.session, serve.watch);
-    return Answer(asker, ReadRefused{VerdictBeyond(committed, node_.cluster(), token), committed});
+    return Answer(requester,
+                  ReadRefused{VerdictBeyond(committed, node_.cluster(), token), committed});
   }
   if (serve.max_staleness) serve.need = committed;
-  if (node_.applied() >= serve.need) return ServeOrRefuse(asker, serve);
-  by_need_.emplace(serve.need, std::pair{asker, serve});
+  if (node_.applied() >= serve.need) return ServeOrRefuse(requester, serve);
+  by_need_.emplace(serve.need, std::pair{requester, serve});
 }
 
 bool ForwardedRequests::Lost(uint64_t read_id) {
   Unconfirmed* const read = reads_.Find(read_id);
   if (read == nullptr) return false;
-  Answer(reads_.Remove(read)->asker, NotLeader{node_.leader()});
+  Answer(reads_.Remove(read)->requester, NotLeader{node_.leader()});
   return true;
 }
 
 void ForwardedRequests::Advanced() {
   while (!by_need_.empty() && by_need_.begin()->first <= node_.applied()) {
-    const auto [asker, ask] = std::move(by_need_.begin()->second);
+    const auto [requester, ask] = std::move(by_need_.begin()->second);
     by_need_.erase(by_need_.begin());
-    ServeOrRefuse(asker, ask);
+    ServeOrRefuse(requester, ask);
   }
 }
 
@@ -332,8 +338,8 @@ void ForwardedRequests::AnswerPostponed(RequestClass kind) {
   while (HasPostponed(kind) && !budget_.spent(kind)) {
     const Postponed read = std::move(postponed_[kind].front());
     postponed_[kind].pop_front();
-    waiting_.erase(read.asker);
-    if (node_.now() < read.expires) ServeOrRefuse(read.asker, read.ask);
+    waiting_.erase(read.requester);
+    if (node_.now() < read.expires) ServeOrRefuse(read.requester, read.ask);
   }
 }
 

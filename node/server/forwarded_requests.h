@@ -59,55 +59,55 @@ class ForwardedRequests {
   void LeaderChanged();
 
  private:
-  struct Asker {
+  struct Requester {
     NodeId node;
     uint64_t boot_id = 0;
     uint64_t number = 0;
-    auto operator<=>(const Asker&) const = default;
+    auto operator<=>(const Requester&) const = default;
   };
   struct Write {
     raft::Payload command;
     Term term;  // in which this node last appended it
-    std::vector<Asker> askers;
+    std::vector<Requester> requesters;
   };
   using ReadAsk = std::variant<ForwardRead, ReadIndexRequest, CatchUpRequest>;
   // A read that waits for a quorum. Its number is raft's read id. When it expires, the asking node
   // has given up.
   struct Unconfirmed : OutstandingRequest {
-    Asker asker;
+    Requester requester;
     ReadAsk ask;
   };
   struct Postponed {
-    Asker asker;
+    Requester requester;
     ForwardRead ask;
     Time expires;  // by then the asking node has given up
   };
 
-  void ProposeFor(const Asker& asker, const ForwardWrite& ask);
+  void ProposeFor(const Requester& requester, const ForwardWrite& ask);
   // If the write was applied, answers with its outcome and returns true.
-  bool AnswersFromState(const Asker& asker, const raft::Payload& command);
-  void RefuseOrWaitForRoom(const Asker& asker, const ForwardWrite& ask);
+  bool AnswersFromState(const Requester& requester, const raft::Payload& command);
+  void RefuseOrWaitForRoom(const Requester& requester, const ForwardWrite& ask);
   bool MayWaitForRoom(const ForwardWrite& ask) const;
-  std::vector<std::pair<Asker, ForwardWrite>> TakeWaitingForRoom();
+  std::vector<std::pair<Requester, ForwardWrite>> TakeWaitingForRoom();
   // Their nodes will ask again.
   void ForgetWaitingForRoom() { TakeWaitingForRoom(); }
-  Write* UnderWay(const raft::Payload& command);
-  void AskedToServe(const Asker& asker, const ForwardRead& ask);
+  Write* InFlight(const raft::Payload& command);
+  void AskedToServe(const Requester& requester, const ForwardRead& ask);
   bool IsFreshFor(const ForwardRead& ask);
-  void AskedToCatchUp(const Asker& asker, const CatchUpRequest& ask);
-  void HandOver(const Asker& asker, const ForwardTransfer& ask);
-  void StartRead(const Asker& asker, ReadAsk ask);
+  void AskedToCatchUp(const Requester& requester, const CatchUpRequest& ask);
+  void HandOver(const Requester& requester, const ForwardTransfer& ask);
+  void StartRead(const Requester& requester, ReadAsk ask);
   void ForgetGivenUp();
   // Serves a read after a quorum has confirmed that this node leads and has committed `committed`.
-  void ServeConfirmed(const Asker& asker, ForwardRead serve, Index committed);
+  void ServeConfirmed(const Requester& requester, ForwardRead serve, Index committed);
   // Serves a read whose index is applied, or refuses its session.
-  void ServeOrRefuse(const Asker& asker, const ForwardRead& ask);
-  void ServeListing(const Asker& asker, const ForwardRead& ask, RequestClass kind);
+  void ServeOrRefuse(const Requester& requester, const ForwardRead& ask);
+  void ServeListing(const Requester& requester, const ForwardRead& ask, RequestClass kind);
   template <typename Result>
-  void Answer(const Asker& asker, Result result, RequestClass kind = RequestClass::kRead) {
-    waiting_.erase(asker);
+  void Answer(const Requester& requester, Result result, RequestClass kind = RequestClass::kRead) {
+    waiting_.erase(requester);
     budget_.Spend(kind, AnswerBytes(result));
-    peers_.Answer(asker.node, asker.boot_id, asker.number, std::move(result));
+    peers_.Answer(requester.node, requester.boot_id, requester.number, std::move(result));
   }
 
   const NodeView& node_;
@@ -124,13 +124,13 @@ class ForwardedRequests {
   std::multimap<protocol::WriteName, Write> proposed_;
   // Writes that wait for room, for this term's first entry to be committed, or for the end of a
   // transfer of the leadership.
-  std::vector<std::pair<Asker, ForwardWrite>> waiting_for_room_;
+  std::vector<std::pair<Requester, ForwardWrite>> waiting_for_room_;
   uint64_t waiting_bytes_ = 0;
   Outstanding<Unconfirmed> reads_;
   // Reads whose index is committed but not applied yet.
-  std::multimap<Index, std::pair<Asker, ForwardRead>> by_need_;
+  std::multimap<Index, std::pair<Requester, ForwardRead>> by_need_;
   PerClass<std::deque<Postponed>> postponed_;
-  std::set<Asker> waiting_;  // the askers in waiting_for_room_, reads_, by_need_ and postponed_
+  std::set<Requester> waiting_;  // the askers in waiting_for_room_, reads_, by_need_ and postponed_
 };
 
 }  // namespace tidemark::server

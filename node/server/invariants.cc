@@ -70,7 +70,7 @@ void CheckReply(const Reply& reply) {
   TM_ASSERT(error == nullptr || !error->reason || ComesOfState(*error->reason));
 }
 
-void CheckStep(const Server& server, Time now, const Output& out, const Standing& before) {
+void CheckStep(const Server& server, Time now, const Output& out, const CheckedValues& before) {
   TM_ASSERT(server.applied() >= before.applied);
   TM_ASSERT(out.sequence == before.sequence + (out.records.empty() ? 0 : 1));
   TM_ASSERT(out.deadline > now);
@@ -80,15 +80,15 @@ void CheckStep(const Server& server, Time now, const Output& out, const Standing
 
 }  // namespace
 
-Standing CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
-                         const Standing& before) {
+CheckedValues CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
+                              const CheckedValues& before) {
   const OpenRequests open = server.open_requests();
   CheckState(server, open);
   CheckStep(server, now, out, before);
   const uint64_t answered = before.answered + out.replies.size();
   // Each request is open or has been answered, and none has been answered twice.
   TM_ASSERT(taken == answered + open.all());
-  return Standing{server.applied(), out.sequence, answered};
+  return CheckedValues{server.applied(), out.sequence, answered};
 }
 
 }  // namespace tidemark::server

@@ -13,7 +13,7 @@ namespace tidemark::server {
 class Server;
 
 // What the next check compares its values with.
-struct Standing {
+struct CheckedValues {
   Index applied;
   uint64_t sequence = 0;
   uint64_t answered = 0;  // clients' requests since the start
@@ -22,8 +22,8 @@ struct Standing {
 // Asserts that the state of `server` is consistent, and that the step at `now` with the output
 // `out` may follow `before`. `taken` is how many requests clients have made since the start.
 // Returns the values for the next check.
-Standing CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
-                         const Standing& before);
+CheckedValues CheckInvariants(const Server& server, Time now, const Output& out, uint64_t taken,
+                              const CheckedValues& before);
 
 }  // namespace tidemark::server
 

@@ -51,7 +51,7 @@ struct Options {
   // cannot store snapshots.
   uint64_t snapshot_log_bytes = 0;
   // How often nodes compare their states, if these have changed.
-  Duration audit_interval = Duration::Millis(1'000);
+  Duration state_check_interval = Duration::Millis(1'000);
   // Turn these off only to measure their benefit: serving reads whose session proves that an entry
   // is committed, and asking the leader for missing entries.
   bool proved_reads = true;

@@ -17,7 +17,7 @@ using protocol::ReplyBody;
 namespace {
 
 // Every command needs at least this much room.
-constexpr uint64_t kLeastRoom = 512;
+constexpr uint64_t kMinRoom = 512;
 
 // REQUIRES: kv::ChangesMembers(command).
 protocol::ChangeMember ChangeIn(const raft::Payload& command) {
@@ -71,7 +71,7 @@ std::optional<Obstacle> LogPort::ObstacleTo(const raft::Payload& command) const 
 }
 
 std::optional<Obstacle> LogPort::ObstacleToAny() const {
-  const bool full = disk_full_ && !raft_->HasRoomForCommands(kLeastRoom);
+  const bool full = disk_full_ && !raft_->HasRoomForCommands(kMinRoom);
   if (full && !raft_->transfers()) return Obstacle::kDisk;
   const bool tail = !raft_->TailHasRoomFor(0) && raft_->term_has_begun();
   return tail ? std::optional(Obstacle::kTail) : std::nullopt;
@@ -116,7 +116,7 @@ bool LogPort::AwaitsRemoval(const raft::Payload& command) const {
   // A node may take another one's place as it is.
   const bool has_moved =
       !change.peer_address.empty() && change.peer_address != member->peer_address;
-  if (name == change.by && !has_moved && !raft_->HasBegunAnew(member->node)) return false;
+  if (name == change.by && !has_moved && !raft_->HasResetIncarnation(member->node)) return false;
   return node_->state().membership().Find(name) == nullptr || IsRemovedInTail(*node_, name);
 }
 

@@ -50,7 +50,7 @@ class ReplyPort {
     Spend(AnswerBytes(reply.body));
   }
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
-  bool said_enough() const { return budget_->spent(kind_); }
+  bool output_full() const { return budget_->spent(kind_); }
   // Counts work that the size of a reply does not show.
   void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
 

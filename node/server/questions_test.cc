@@ -86,18 +86,18 @@ TEST_F(RepeatedQuestion, ForAWriteThatIsAppliedAppendsNothing) {
   const Index last = Log("n1").last_index();
   const auto command = std::get<raft::Payload>(Log("n1").At(last)->body);
   ASSERT_TRUE(std::holds_alternative<protocol::Write>(kv::CommandIn(command).operation));
-  protocol::ApplyResult told;
+  protocol::ApplyResult reported;
   cluster_.on_send = [&](const PeerMessage& message) {
     const auto* answer = std::get_if<server::Answer>(&message.body);
     if (answer == nullptr || answer->boot_id != kBootId) return;
     ++answers_;
-    told = std::get<protocol::ApplyResult>(answer->result);
+    reported = std::get<protocol::ApplyResult>(answer->result);
   };
   for (int i = 0; i < kTimes; ++i) AskN1(ForwardWrite{command});
   EXPECT_EQ(Log("n1").last_index(), last);
   EXPECT_EQ(answers_, kTimes) << "each may be lost";
-  EXPECT_EQ(told.outcome.index, last.value());
-  EXPECT_TRUE(std::holds_alternative<protocol::Done>(told.outcome.result));
+  EXPECT_EQ(reported.outcome.index, last.value());
+  EXPECT_TRUE(std::holds_alternative<protocol::Done>(reported.outcome.result));
 }
 
 TEST_F(RepeatedQuestion, ForAWriteOfAClientThatIsAppliedAppendsNothing) {

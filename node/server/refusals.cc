@@ -166,7 +166,7 @@ Error WriteTimedOut(const NodeView& node, const protocol::Command& write) {
   }
   absl::StrAppend(&error.text,
                   "; it may have happened, or may still happen: ask for the fate of its write_id");
-  error.write_id = write.id.Told();
+  error.write_id = write.id.Tagged();
   return error;
 }
 
@@ -177,7 +177,7 @@ Error OutcomeMissed(const NodeView& node, const protocol::Command& write) {
                                "outcome of this write; it may have happened: read the key to find "
                                "out"),
           .leader = node.leader(),
-          .write_id = write.id.Told()};
+          .write_id = write.id.Tagged()};
 }
 
 Error TooManyOpen(const NodeView& node) {
@@ -190,9 +190,9 @@ Error TooManyOpen(const NodeView& node) {
       .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
 
-Error TooManyWithOneId(const NodeView& node, size_t most) {
+Error TooManyWithOneId(const NodeView& node, size_t max) {
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(node.self(), " has ", most,
+          .text = absl::StrCat(node.self(), " has ", max,
                                " open requests with this id already; nothing was done: wait for "
                                "their answers, and give each write its own seq"),
           .reason = Reason::kOverloaded,
@@ -219,7 +219,7 @@ Error QuorumDoubted(const NodeView& node, const protocol::Command& change) {
   error.code = ErrorCode::kIndefinite;
   error.text +=
       ". (A copy of this request that is still under way may be accepted: see the members)";
-  error.write_id = change.id.Told();
+  error.write_id = change.id.Tagged();
   return error;
 }
 
@@ -243,7 +243,7 @@ Error UntrustedAbout(const NodeView& node, const protocol::Command& write) {
   error.text = absl::StrCat(WhyUntrusted(node),
                             "; this write may have happened, or may still happen: ask another node "
                             "for the fate of its write_id");
-  error.write_id = write.id.Told();
+  error.write_id = write.id.Tagged();
   return error;
 }
 
@@ -428,7 +428,7 @@ Error RefusedChange(const protocol::ChangeMember& change, protocol::MemberRefuse
         return "the members were changed since then: see whether the change is still right, and "
                "name the present \"changed_at\"";
       case Why::kTooMany:
-        return absl::StrCat("the cluster has ", kMostMembers, " members, and cannot have more");
+        return absl::StrCat("the cluster has ", kMaxMembers, " members, and cannot have more");
     }
     return "";
   };
@@ -437,7 +437,7 @@ Error RefusedChange(const protocol::ChangeMember& change, protocol::MemberRefuse
           .reason = Reason::kMembershipRefused};
 }
 
-Error Forgotten(const protocol::ToldName& write) {
+Error Forgotten(const protocol::TaggedWriteName& write) {
   return {.code = ErrorCode::kIndefinite,
           .text =
               "the outcome of this write is no longer known, or its id belongs to another client; "
@@ -446,7 +446,7 @@ Error Forgotten(const protocol::ToldName& write) {
           .write_id = write};
 }
 
-Error ReadsForgotten(const protocol::ToldName& txn, Index index) {
+Error ReadsForgotten(const protocol::TaggedWriteName& txn, Index index) {
   return {.code = ErrorCode::kIndefinite,
           .text = absl::StrCat("this transaction was executed at index ", index.value(),
                                ", but what it has read then is no longer known; read the keys to "

@@ -25,8 +25,8 @@ protocol::Error WriteTimedOut(const NodeView& node, const protocol::Command& wri
 // forgotten.
 protocol::Error OutcomeMissed(const NodeView& node, const protocol::Command& write);
 protocol::Error TooManyOpen(const NodeView& node);
-// `most` requests with the id of this one are open.
-protocol::Error TooManyWithOneId(const NodeView& node, size_t most);
+// `max` requests with the id of this one are open.
+protocol::Error TooManyWithOneId(const NodeView& node, size_t max);
 // The leader cannot append the write.
 protocol::Error NotAppended(const NodeView& node, Obstacle obstacle);
 // The leader has refused `change`, of the members, because too few voters would answer after it.
@@ -78,9 +78,9 @@ protocol::Error RefusedChange(const protocol::ChangeMember& change,
 
 // The client's id cannot be used: its outcome is forgotten, another command used it, or the write
 // was cancelled.
-protocol::Error Forgotten(const protocol::ToldName& write);
+protocol::Error Forgotten(const protocol::TaggedWriteName& write);
 // The transaction was executed at `index`, but what it has read is no longer known.
-protocol::Error ReadsForgotten(const protocol::ToldName& txn, Index index);
+protocol::Error ReadsForgotten(const protocol::TaggedWriteName& txn, Index index);
 protocol::Error SeqReused(const protocol::WriteId& id);
 protocol::Error Cancelled(const protocol::WriteName& write);
 

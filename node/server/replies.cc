@@ -154,10 +154,10 @@ ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& 
             return RefusedWrite(refused.verdict);
           },
           [&](const protocol::OutcomeForgotten&) -> ReplyBody {
-            return Forgotten(command.id.Told());
+            return Forgotten(command.id.Tagged());
           },
           [&](const protocol::ReadsForgotten&) -> ReplyBody {
-            return ReadsForgotten(command.id.Told(), index);
+            return ReadsForgotten(command.id.Tagged(), index);
           },
           [&](const protocol::SeqReused&) -> ReplyBody { return SeqReused(command.id); },
           [&](const protocol::Cancelled&) -> ReplyBody { return Cancelled(command.id.name()); },

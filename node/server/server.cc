@@ -15,7 +15,7 @@ namespace tidemark::server {
 namespace {
 
 // No chain of changes is nearly as long. Beyond this, two parts cause work for each other for ever.
-constexpr int kMostRounds = 1'000;
+constexpr int kMaxRounds = 1'000;
 
 // Empties a vector. Its memory is used again unless that is much.
 template <typename T>
@@ -95,20 +95,20 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
       transfers_(&node_, &clients_, &others_, &log_),
       forwarded_(&node_, &others_, &log_, &read_index_, &freshness_, &history_, &budget_),
       snapshots_(&node_, &events_),
-      audit_(&node_, &others_, &storage_, &events_) {
+      state_check_(&node_, &others_, &storage_, &events_) {
   marked_ = static_cast<bool>(recovered.removal.index);
   if (recovered.quarantine.index) {
-    audit_.Remember(recovered.quarantine);
+    state_check_.Remember(recovered.quarantine);
     consensus_.Change()->Quarantine(now);
   }
   if (!recovered.applied()) return;
   node_.set_applied(recovered.applied());
   snapshots_.Replaced();
   snapshots_.Applied(recovered.applied_early.bytes);
-  audit_.Replaced(node_.applied(), state_->Hash());
+  state_check_.Replaced(node_.applied(), state_->Hash());
   history_.BeginAfter(node_.applied().value());
   if (const auto& changes = recovered.applied_early.changes) history_.TakeOver(changes.get());
-  last_standing_.applied = node_.applied();
+  last_checked_.applied = node_.applied();
 }
 
 Server::~Server() = default;
@@ -133,7 +133,7 @@ Output& Server::Step(Time now, absl::Span<Input> inputs) {
     out_.deadline = Deadline();
   }
   EndStep();
-  last_standing_ = CheckInvariants(*this, now, out_, requests_taken_, last_standing_);
+  last_checked_ = CheckInvariants(*this, now, out_, requests_taken_, last_checked_);
   return out_;
 }
 
@@ -161,7 +161,7 @@ void Server::EndStep() {
     TM_ASSERT(!out_.unfinished || spent);
   }
   if (HasUnapplied()) out_.deadline = node_.now() + Duration{1};
-  if (raft_.lost_entry()) SayNothingMore();
+  if (raft_.lost_entry()) StopSending();
   if (raft_.removed_at() && !std::exchange(marked_, true)) {
     out_.records.emplace_back(Removal{raft_.removed_at()});
   }
@@ -186,7 +186,7 @@ void Server::PassDeadlines() {
   if (transfers_.deadline() <= now) transfers_.PassDeadlines();
   if (backups_.deadline() <= now) backups_.Expire(now);
   if (gate_.deadline() <= now) gate_.Expire(now);
-  if (audit_.deadline() <= now) audit_.PassDeadlines();
+  if (state_check_.deadline() <= now) state_check_.PassDeadlines();
   PassBootstrapDeadline();
 }
 
@@ -221,7 +221,7 @@ void Server::RunUntilQuiet() {
   AnswerPostponed();
   bool progress = true;
   for (int rounds = 0; progress; ++rounds) {
-    TM_ASSERT(rounds < kMostRounds);
+    TM_ASSERT(rounds < kMaxRounds);
     CollectReady();
     // Consensus may have found that this node was removed.
     progress = UpdateServing();
@@ -236,7 +236,7 @@ void Server::RunUntilQuiet() {
     progress = TakeAdmitted() || progress;
     progress = backups_.Advance() || progress;
     snapshots_.Advanced(state_.get(), backups_.wanted());
-    audit_.Advanced();
+    state_check_.Advanced();
     progress = UpdateServing() || progress;
     // Another round is needed only if this one has given consensus something to do.
     progress = progress && consensus_.changed();
@@ -262,7 +262,7 @@ void Server::CollectReady() {
   MoveAppend(&snapshot_pieces, &out_.snapshot_pieces);
   MoveAppend(&snapshot_reads, &out_.snapshot_reads);
   if (kept_snapshots) out_.kept_snapshots = std::exchange(kept_snapshots, {});
-  if (contradicted) audit_.Contradicted(*std::exchange(contradicted, {}));
+  if (contradicted) state_check_.Contradicted(*std::exchange(contradicted, {}));
 }
 
 bool Server::FinishReads() {
@@ -278,7 +278,7 @@ bool Server::FinishReads() {
   for (const uint64_t id : lost) {
     reads_.Lost(id) || ryw_reads_.Lost(id) || forwarded_.Lost(id) || freshness_.Lost(id);
   }
-  ryw_reads_.Freshened();
+  ryw_reads_.BecameFresh();
   return true;
 }
 
@@ -322,7 +322,7 @@ bool Server::UpdateMembership() {
 }
 
 // The caller must also drop the promises of earlier steps that were not sent yet.
-void Server::SayNothingMore() {
+void Server::StopSending() {
   TM_ASSERT(!serving_);
   out_.send_now.clear();
   out_.send_durable.clear();
@@ -341,8 +341,8 @@ bool Server::UpdateServing() {
 Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
                   freshness_.deadline(), transfers_.deadline(), backups_.deadline(),
-                  gate_.deadline(), audit_.deadline(), ticker_.deadline(), snapshots_.deadline(),
-                  bootstrap_at_);
+                  gate_.deadline(), state_check_.deadline(), ticker_.deadline(),
+                  snapshots_.deadline(), bootstrap_at_);
 }
 
 }  // namespace tidemark::server

@@ -74,7 +74,7 @@ class Server {
 
   // Does a slice of the work of giving back memory, if machine().untidy(). No output depends on
   // that. It ends the validity of the last Output.
-  void Tidy() { state_->Tidy(); }
+  void Defragment() { state_->Defragment(); }
 
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return *state_; }
@@ -100,7 +100,8 @@ class Server {
   bool ready() const { return applied() > Index() && writes_.has_writer(); }
   // Whether this node may answer from its state, which is not known to differ from the others'.
   bool sound() const {
-    return audit_.finding() == Audit::Finding::kSound && !raft_.lost_entry() && !raft_.removed_at();
+    return state_check_.finding() == StateCheck::Finding::kSound && !raft_.lost_entry() &&
+           !raft_.removed_at();
   }
 
  private:
@@ -185,7 +186,7 @@ class Server {
   [[gnu::cold]] void RefuseAll();
   // This node's disk was rolled back: writes the mark once, and drops everything that was to be
   // sent.
-  void SayNothingMore();
+  void StopSending();
   Time Deadline() const;
 
   const Options options_;
@@ -215,7 +216,7 @@ class Server {
   PendingTransfers transfers_;
   ForwardedRequests forwarded_;
   SnapshotTaker snapshots_;
-  Audit audit_;
+  StateCheck state_check_;
   Ticker ticker_{&node_, &log_};
   PendingBackups backups_{&node_, &clients_, &freshness_, &out_};
   SessionGate gate_{&node_, &clients_, &freshness_};
@@ -239,7 +240,7 @@ class Server {
   std::vector<raft::ConfirmedRead> confirmed_reads_;
   std::vector<uint64_t> lost_reads_;
   std::optional<TimedSync> timed_sync_;
-  Standing last_standing_;
+  CheckedValues last_checked_;
 };
 
 }  // namespace tidemark::server

@@ -55,7 +55,7 @@ void Server::Apply(Index index) {
   TM_ASSERT(index == node_.applied());
   std::optional<AppliedCommand> done = ApplyAt(raft_.log(), index, state_.get());
   // A node without peers compares its state with nobody's.
-  if (!raft_.leads() || !raft_.peers().empty()) audit_.Applied(index, state_->Hash());
+  if (!raft_.leads() || !raft_.peers().empty()) state_check_.Applied(index, state_->Hash());
   const size_t bytes = raft_.log().At(index)->SizeBytes();
   applied_bytes_ += bytes;
   snapshots_.Applied(bytes);
@@ -104,7 +104,7 @@ void Server::Handle(SnapshotReceived& received) {
   out_.replaced_state = std::exchange(state_, std::move(received.machine));
   node_.set_state(state_.get());
   node_.set_applied(received.snapshot.last_included.index);
-  audit_.Replaced(node_.applied(), state_->Hash());
+  state_check_.Replaced(node_.applied(), state_->Hash());
   snapshots_.Replaced();
   writes_.Replaced();
   ServeApplied();

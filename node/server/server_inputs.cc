@@ -31,7 +31,7 @@ void Server::Receive(const raft::Header& header, Question& question) {
 }
 
 void Server::Receive(const raft::Header& header, StateHash& hash) {
-  audit_.Received(header.from, hash);
+  state_check_.Received(header.from, hash);
 }
 
 void Server::Receive(const raft::Header& header, Answer& answer) {
@@ -49,7 +49,7 @@ void Server::Receive(const raft::Header& header, Answer& answer) {
           [&](const ReadIndexReply& confirmed) {
             reads_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
             freshness_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
-            ryw_reads_.Freshened();
+            ryw_reads_.BecameFresh();
           },
           [&](const TransferRefused&) { transfers_.Refused(number); },
           // The request is repeated when it is due, or when there is another leader.

@@ -82,7 +82,7 @@ Error ParentsUnknown(const NodeView& node) {
 }  // namespace
 
 bool SessionGate::AdmitSlowly(ClientRequest* request) {
-  const Moment now = freshness_.Demanded(Duration());
+  const Moment now = freshness_.RequiredFreshness(Duration());
   const Decision decision = Judge(request, now);
   if (decision == Decision::kWaits) Wait({std::move(*request), now, node_.NewExpiry()});
   return decision == Decision::kAdmitted;

@@ -78,14 +78,14 @@ class PacedSnapshots : public ::testing::Test {
 
 TEST_F(PacedSnapshots, AreAsFarApartAsTheStateIsLarge) {
   std::set<Index> taken;
-  uint64_t most_in_memory = 0;
+  uint64_t max_in_memory = 0;
   for (int i = 0; i < 3 * kKeys; ++i) {
     Write(1);
     taken.insert(SnapshotAt("n1"));
-    most_in_memory = std::max({most_in_memory, LogAt("n1").bytes(), LogAt("n2").bytes()});
+    max_in_memory = std::max({max_in_memory, LogAt("n1").bytes(), LogAt("n2").bytes()});
   }
   EXPECT_EQ(taken.size(), 4u);
-  EXPECT_LT(most_in_memory, 2 * kResident);
+  EXPECT_LT(max_in_memory, 2 * kResident);
 }
 
 TEST_F(PacedSnapshots, LeaveTheLogOnDisk) {

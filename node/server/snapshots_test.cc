@@ -123,15 +123,15 @@ TEST_F(Snapshots, LetANodeSayNothingOfTheStateBefore) {
   ASSERT_TRUE(cluster_.AdvanceUntil(
       [&] { return cluster_.node("n3").applied() == cluster_.node("n1").applied(); }));
   ASSERT_GT(FirstOf("n3"), before);
-  int64_t said = 0;
+  int64_t output = 0;
   cluster_.on_send = [&](const PeerMessage& message) {
-    const auto* told = std::get_if<StateHash>(&message.body);
-    said += told != nullptr && message.header.from.id == "n3" && told->index == before;
+    const auto* reported = std::get_if<StateHash>(&message.body);
+    output += reported != nullptr && message.header.from.id == "n3" && reported->index == before;
   };
   const raft::Raft& raft = cluster_.node(cluster_.leader()).raft();
   const raft::Header header{raft.self(), cluster_.node("n3").raft().self(), raft.cluster()};
   cluster_.Deliver("n3", {header, StateHash{before, 0xbad}});
-  EXPECT_EQ(said, 0);
+  EXPECT_EQ(output, 0);
 }
 
 TEST_F(Snapshots, BringBackWhoIsTooFarBehind) {

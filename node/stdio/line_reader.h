@@ -13,9 +13,9 @@ namespace tidemark::stdio {
 class LineReader {
  public:
   // Reads from `fd` and leaves it open. Lines may have up to `max_line_bytes` bytes, or more if
-  // `exemption` allows it.
-  LineReader(int fd, size_t max_line_bytes, const LineSplitter::Exemption& exemption)
-      : fd_(fd), lines_(max_line_bytes, exemption) {}
+  // `limit_override` allows it.
+  LineReader(int fd, size_t max_line_bytes, const LineSplitter::LimitOverride& limit_override)
+      : fd_(fd), lines_(max_line_bytes, limit_override) {}
 
   // See LineSplitter::set_max_bytes.
   void set_max_line_bytes(size_t bytes) { lines_.set_max_bytes(bytes); }

@@ -33,7 +33,7 @@ constexpr size_t kFlushBytes = size_t{256} << 10;
 
 // The node takes at most so many requests in one step. A step takes much less time for each of them
 // than a step of its own would, but with more of them their memory no longer fits into the caches.
-constexpr size_t kMostInStep = 128;
+constexpr size_t kMaxInStep = 128;
 
 // Kinds of notices whose texts others determine (logging::Repetitions).
 constexpr std::string_view kRefused = "refused";
@@ -178,7 +178,7 @@ void StdioDriver::Take(const std::string& dest, protocol::ClientRequest& request
   if (NeedsFinishedWrites(request.body) || HoldsMany()) FinishWrites();
   write_pending_ = write_pending_ || std::holds_alternative<protocol::WriteRequest>(request.body);
   pending_.emplace_back(std::move(request));
-  if (pending_.size() >= kMostInStep) StepPending();
+  if (pending_.size() >= kMaxInStep) StepPending();
 }
 
 void StdioDriver::Take(const std::string& dest, server::PeerMessage& message) {
@@ -217,8 +217,8 @@ size_t StdioDriver::LimitFor(std::string_view beginning) const {
   // Messages before the first entry are short. That entry, or a snapshot, contains the cluster's
   // limits.
   const raft::Configuration* configuration = node_->server().raft().log().configuration();
-  return LongestPeerLine(configuration != nullptr ? configuration->limits
-                                                  : options_.server.raft.limits);
+  return MaxPeerLineBytes(configuration != nullptr ? configuration->limits
+                                                   : options_.server.raft.limits);
 }
 
 bool StdioDriver::Misdirected(const std::string& dest, const protocol::ClientRef* from) {
@@ -258,7 +258,7 @@ void StdioDriver::StartNode(const protocol::InitRequest& init) {
   if (!directory.ok()) return CannotStart(init, directory.status());
   host::StartOptions options = options_.start;
   options.directory = *std::move(directory);
-  options.recording.surroundings = {options_.stock_replies, incoming_id_};
+  options.recording.stdio_context = {options_.stock_replies, incoming_id_};
   const bool is_virtual = options_.gateway.virtual_clock;
   const bool threads = !is_virtual && !options.directory.empty();
   auto start = std::make_unique<host::NodeStart>(storage::PosixFileSystem(), std::move(options),
@@ -394,13 +394,13 @@ void StdioDriver::AdvanceTo(Time target) {
   log_->PassDeadline(virtual_now_);
 }
 
-void StdioDriver::Tell(const server::Event& event) {
-  log_->Tell(Now(), log_messages::WordsFor(node_->server().node_id(), event),
+void StdioDriver::Emit(const server::Event& event) {
+  log_->Emit(Now(), log_messages::NoticeFor(node_->server().node_id(), event),
              log_messages::KindOf(event));
 }
 
 void StdioDriver::Log(logging::Level level, std::string text, std::string_view kind) {
-  log_->Tell(Now(), {level, std::move(text)}, kind);
+  log_->Emit(Now(), {level, std::move(text)}, kind);
 }
 
 void StdioDriver::Flush() {

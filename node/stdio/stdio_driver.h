@@ -88,7 +88,7 @@ class StdioDriver : private host::FrontEnd {
   // Numbers the reply and prints it.
   void Reply(const NodeId& src, const protocol::Reply& reply);
 
-  void Tell(const server::Event& event) override;
+  void Emit(const server::Event& event) override;
   void Log(logging::Level level, std::string text) override { Log(level, text, {}); }
   void Send(server::PeerMessage message) override;
   void SendReply(protocol::Reply&& reply) override;
@@ -108,7 +108,7 @@ class StdioDriver : private host::FrontEnd {
   // Waits until everything received is on disk, and everything that needs no further input is
   // answered.
   void FinishAll();
-  void TellUnanswered();
+  void ReportUnanswered();
   void PassDeadline();
   void AdvanceTo(Time target);
   // For `kind` see logging::Repetitions::Take. It must be given if others determine the text.

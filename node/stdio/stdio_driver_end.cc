@@ -24,7 +24,7 @@ host::ExitStatus StdioDriver::EndOfInput(LineReader::State state) {
     drained_ = true;
     FinishAll();
   }
-  if (!stopped_) TellUnanswered();
+  if (!stopped_) ReportUnanswered();
   if (stopped_ || state == LineReader::State::kEnded) return stopped_.value_or(host::kExitOk);
   Log(logging::Level::kError,
       absl::StrCat("stdin cannot be read: ", std::strerror(why),
@@ -77,7 +77,7 @@ void StdioDriver::FinishAll() {
   }
 }
 
-void StdioDriver::TellUnanswered() {
+void StdioDriver::ReportUnanswered() {
   if (node_ == nullptr) return;
   const server::OpenRequests open = node_->server().open_requests();
   if (open.all() == 0) return;

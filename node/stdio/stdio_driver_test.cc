@@ -148,7 +148,7 @@ TEST_F(StdioDriverTest, AnswersComeInTheOrderOfTheirRequests) {
 // Clients wait for an answer before they say more. The write also has to wait for the disk's
 // thread.
 TEST_F(StdioDriverTest, AnswersWhileItWaitsForMoreInput) {
-  constexpr int kPatienceMs = 10'000;
+  constexpr int kTimeoutMs = 10'000;
   options_.start.directory = place_ + "/data";
   int in[2];
   int out[2];
@@ -164,7 +164,7 @@ TEST_F(StdioDriverTest, AnswersWhileItWaitsForMoreInput) {
     EXPECT_EQ(write(in[1], input_.data(), input_.size()), static_cast<ssize_t>(input_.size()));
     input_.clear();
     pollfd answer{out[0], POLLIN, 0};
-    EXPECT_EQ(poll(&answer, 1, kPatienceMs), 1) << body;
+    EXPECT_EQ(poll(&answer, 1, kTimeoutMs), 1) << body;
     char buffer[1000];
     if (answer.revents == 0 || read(out[0], buffer, sizeof buffer) <= 0) break;
   }

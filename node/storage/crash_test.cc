@@ -102,8 +102,8 @@ class NodeRun {
 
   Records SomeVotes() {
     const uint64_t term = model_.term + 1;
-    if (random_.Between(0, 1) == 0) return {Promise(term, "n2")};
-    return {Promise(term), Number(model_.number + 1)};
+    if (random_.Between(0, 1) == 0) return {HardStateOf(term, "n2")};
+    return {HardStateOf(term), Number(model_.number + 1)};
   }
 
   Records SomeEntries() {
@@ -111,7 +111,7 @@ class NodeRun {
     uint64_t index = model_.last() + 1;
     // A conflict replaces entries that are not committed and not in a snapshot.
     const bool conflict = !model_.log.empty() && random_.Between(0, 5) == 0;
-    if (conflict) index -= static_cast<uint64_t>(random_.Between(1, Least(model_.log.size(), 9)));
+    if (conflict) index -= static_cast<uint64_t>(random_.Between(1, Min(model_.log.size(), 9)));
     const uint64_t term = std::max(model_.term, model_.last_term());
     const int64_t count = random_.Between(1, 4);
     for (int64_t i = 0; i < count; ++i) {
@@ -120,12 +120,12 @@ class NodeRun {
     }
     return records;
   }
-  static int64_t Least(size_t a, size_t b) { return static_cast<int64_t>(std::min(a, b)); }
+  static int64_t Min(size_t a, size_t b) { return static_cast<int64_t>(std::min(a, b)); }
 
   // Takes a snapshot somewhere in the log, but keeps a few entries before it.
   absl::Status Compact() {
     if (model_.log.size() < 8) return absl::OkStatus();
-    const size_t at = static_cast<size_t>(random_.Between(4, Least(model_.log.size(), 1000))) - 1;
+    const size_t at = static_cast<size_t>(random_.Between(4, Min(model_.log.size(), 1000))) - 1;
     const raft::LogPosition included = std::get<raft::EntryRef>(model_.log[at])->at;
     absl::Status taken = TakeSnapshot(storage_.snapshots.get(), included, model_.terms);
     if (!taken.ok()) return taken;
@@ -154,25 +154,25 @@ class NodeRun {
 };
 
 // Checks that `found` is between what was acknowledged and what was attempted.
-void ExpectRecovered(const server::Recovered& found, const Model& least, const Model& most,
+void ExpectRecovered(const server::Recovered& found, const Model& min, const Model& max,
                      const std::string& where) {
-  ASSERT_GE(found.hard_state.term.value(), least.term) << where;
-  ASSERT_LE(found.hard_state.term.value(), most.term) << where;
-  ASSERT_GE(found.writer_number.number, least.number) << where;
-  ASSERT_LE(found.writer_number.number, most.number) << where;
+  ASSERT_GE(found.hard_state.term.value(), min.term) << where;
+  ASSERT_LE(found.hard_state.term.value(), max.term) << where;
+  ASSERT_GE(found.writer_number.number, min.number) << where;
+  ASSERT_LE(found.writer_number.number, max.number) << where;
   const raft::LogPosition included =
       found.snapshot ? found.snapshot->last_included : raft::LogPosition();
   ASSERT_LE(found.log_base.index, included.index) << where;
   uint64_t index = found.log_base.index.value();
   for (const raft::EntryRef& entry : found.log) ASSERT_EQ(entry->at.index.value(), ++index);
-  for (const server::Record& record : least.log) {
+  for (const server::Record& record : min.log) {
     const raft::EntryRef& wanted = std::get<raft::EntryRef>(record);
     const Index at = wanted->at.index;
     if (at <= included.index) continue;
     // An entry may be missing if a later operation was replacing it.
     const bool replaced =
-        at.value() > most.last() || most.base.index > least.base.index ||
-        Encoded(most.log[at.value() - most.base.index.value() - 1]) != Encoded(record);
+        at.value() > max.last() || max.base.index > min.base.index ||
+        Encoded(max.log[at.value() - max.base.index.value() - 1]) != Encoded(record);
     if (replaced) continue;
     ASSERT_LE(at.value(), index) << where << ": entry " << at.value() << " is missing";
     ASSERT_EQ(Encoded(found.log[at.value() - found.log_base.index.value() - 1]), Encoded(wanted))
@@ -181,7 +181,7 @@ void ExpectRecovered(const server::Recovered& found, const Model& least, const M
 }
 
 // Checks that the node starts, has everything that it must have, and can continue.
-void ExpectLives(SimulatedFileSystem* files, const Model& least, const Model& most,
+void ExpectLives(SimulatedFileSystem* files, const Model& min, const Model& max,
                  const std::string& where) {
   SimulatedNode node;
   node.files = *files;
@@ -189,14 +189,14 @@ void ExpectLives(SimulatedFileSystem* files, const Model& least, const Model& mo
   {
     absl::StatusOr<NodeStorage> opened = node.Open();
     ASSERT_TRUE(opened.ok()) << where << ": " << opened.status();
-    ExpectRecovered(opened->recovered, least, most, where);
+    ExpectRecovered(opened->recovered, min, max, where);
     const server::Recovered& found = opened->recovered;
     now.term = found.hard_state.term.value() + 1;
     now.number = found.writer_number.number;
     now.base = found.log_base;
     for (const raft::EntryRef& entry : found.log) now.log.push_back(entry);
     now.log.push_back(EntryOf(now.last() + 1, std::max<uint64_t>(1, now.last_term())));
-    opened->log->Append({Promise(now.term), now.log.back()});
+    opened->log->Append({HardStateOf(now.term), now.log.back()});
     ASSERT_EQ(opened->log->Sync(), absl::OkStatus()) << where;
   }
   absl::StatusOr<NodeStorage> again = node.Open();
@@ -212,8 +212,8 @@ TEST(CrashTest, WhatWasAcknowledgedIsThereWheneverTheMachineStops) {
   node.files.StartTrace();
   struct Moment {
     size_t trace;
-    Model least;
-    Model most;
+    Model min;
+    Model max;
   };
   std::vector<Moment> moments = {{0, {}, {}}};
   ASSERT_EQ(run.Start(), absl::OkStatus());
@@ -233,7 +233,7 @@ TEST(CrashTest, WhatWasAcknowledgedIsThereWheneverTheMachineStops) {
     while (next < moments.size() && moments[next].trace < point) ++next;
     const Moment& moment = moments[std::min(next, moments.size() - 1)];
     ++crashes;
-    ExpectLives(after, moment.least, moment.most, "point " + std::to_string(point));
+    ExpectLives(after, moment.min, moment.max, "point " + std::to_string(point));
   });
   RecordProperty("crashes", static_cast<int>(crashes));
 }
@@ -258,7 +258,7 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
     const bool of_log = !run.log()->MakeRoom().ok();
     if (of_log) {
       const uint64_t at = node.files.operations();
-      run.log()->Append({Promise(run.model().term + 9)});
+      run.log()->Append({HardStateOf(run.model().term + 9)});
       ASSERT_FALSE(run.log()->Sync().ok());
       ASSERT_FALSE(run.log()->DropBelow(Index(1'000'000)).ok());
       ASSERT_EQ(run.log()->room(), 0u);
@@ -272,29 +272,29 @@ TEST(CrashTest, AfterAFailureOfTheDiskNothingIsAcknowledgedAndNothingIsLost) {
 }
 
 // Lets the n-th operation of a node's life fail. Returns false if there are not so many.
-bool RunIntoFailure(SimulatedNode* node, uint64_t n, Random* random, Model* least, Model* most) {
+bool RunIntoFailure(SimulatedNode* node, uint64_t n, Random* random, Model* min, Model* max) {
   NodeRun run(node, 3);
   node->files.FailAt(n, random->Next());
   absl::Status status = run.Start();
   for (int steps = 0; steps < 120 && status.ok(); ++steps) status = run.Step();
-  *least = run.model();
-  *most = run.attempted();
+  *min = run.model();
+  *max = run.attempted();
   return !status.ok();
 }
 
 // The node starts, and acknowledges `entries` more. What it has found and what it has acknowledged
 // must be on the disk.
-void ExpectStartOnSolidGround(SimulatedNode* node, const Model& least, const Model& most,
-                              int entries, Random* random) {
+void ExpectStartOnSolidGround(SimulatedNode* node, const Model& min, const Model& max, int entries,
+                              Random* random) {
   server::Recovered believed;
   {
     absl::StatusOr<NodeStorage> opened = node->Open();
     ASSERT_EQ(opened.status(), absl::OkStatus());
     believed = opened->recovered;
-    ASSERT_NO_FATAL_FAILURE(ExpectRecovered(believed, least, most, "after the failure"));
+    ASSERT_NO_FATAL_FAILURE(ExpectRecovered(believed, min, max, "after the failure"));
     for (int i = 0; i < entries; ++i) {
       const server::Record entry =
-          EntryOf(LastOf(believed).index.value() + 1, most.term + 1, std::string(900, '8'));
+          EntryOf(LastOf(believed).index.value() + 1, max.term + 1, std::string(900, '8'));
       opened->log->Append({entry});
       ASSERT_EQ(opened->log->Sync(), absl::OkStatus());
       believed.log.push_back(std::get<raft::EntryRef>(entry));
@@ -315,15 +315,15 @@ TEST(CrashTest, AStartAfterAFailureOfTheDiskTrustsNothingThatIsOnlyInMemory) {
   for (;; ++n) {
     SimulatedNode failed;
     Random random(n);
-    Model least;
-    Model most;
-    if (!RunIntoFailure(&failed, n, &random, &least, &most)) break;
+    Model min;
+    Model max;
+    if (!RunIntoFailure(&failed, n, &random, &min, &max)) break;
     // Forty entries fill two segments.
     for (const int entries : {0, 1, 40}) {
       SCOPED_TRACE(Concat("operation ", n, ", then ", entries, " entries"));
       SimulatedNode node = failed;
       if (random.Between(0, 3) == 0) node.files.EvictCleanPages();
-      ASSERT_NO_FATAL_FAILURE(ExpectStartOnSolidGround(&node, least, most, entries, &random));
+      ASSERT_NO_FATAL_FAILURE(ExpectStartOnSolidGround(&node, min, max, entries, &random));
     }
   }
   EXPECT_GT(n, 200u);

@@ -124,7 +124,7 @@ class DamageTest : public testing::Test {
 
 // A segment was filled and synced before it got its name.
 TEST_F(DamageTest, ALogCutShortAtAnyByteIsDamage) {
-  std::vector<Batch> batches = {{Promise(1, "n1")}, {StartOf(1, 1)}};
+  std::vector<Batch> batches = {{HardStateOf(1, "n1")}, {StartOf(1, 1)}};
   for (uint64_t index = 2; index < 20; ++index) {
     batches.push_back({EntryOf(index, 1, std::string(index * 37 % 900, '7'))});
   }
@@ -144,7 +144,7 @@ TEST_F(DamageTest, ALogCutShortAtAnyByteIsDamage) {
 }
 
 TEST_F(DamageTest, ARecordThatWasNeverWrittenIsTheEnd) {
-  Write({{Promise(1, "n1")}, {StartOf(1, 1)}, {EntryOf(2, 1)}, {Number(3)}});
+  Write({{HardStateOf(1, "n1")}, {StartOf(1, 1)}, {EntryOf(2, 1)}, {Number(3)}});
   ExpectCut(Whole(ends_[4]), 4, ends_[4]);
   ExpectCut(Whole(ends_[3]), 3, ends_[3]);
 }
@@ -171,7 +171,7 @@ std::string NoticeOf(const absl::StatusOr<NodeStorage>& opened) {
 
 // Nothing is lost there. But the disk should be checked.
 TEST_F(DamageTest, AFlippedBitBehindTheRecordsIsSetBack) {
-  Write({{Promise(1, "n1")}, {StartOf(1, 1)}, {EntryOf(2, 1)}});
+  Write({{HardStateOf(1, "n1")}, {StartOf(1, 1)}, {EntryOf(2, 1)}});
   const uint64_t end = ends_.back();
   for (const uint64_t at : {end, end + 30, end + kSector, bytes_.size() - 17, bytes_.size() - 1}) {
     node_.files.SetContents(log_, Flipped(bytes_, at * 8 + 3));
@@ -185,7 +185,7 @@ TEST_F(DamageTest, AFlippedBitBehindTheRecordsIsSetBack) {
 }
 
 TEST_F(DamageTest, AFlippedBitBehindATornTailIsSetBackToo) {
-  Write({{Promise(1, "n1")}, {EntryOf(1, 1, std::string(3 * kSector, '7')), EntryOf(2, 1)}});
+  Write({{HardStateOf(1, "n1")}, {EntryOf(1, 1, std::string(3 * kSector, '7')), EntryOf(2, 1)}});
   const uint64_t torn = (ends_[1] / kSector + 1) * kSector;
   std::string bytes = WithZeros(torn, torn + kSector);
   bytes[bytes.size() - 5 * kSector] = 4;
@@ -201,8 +201,8 @@ TEST_F(DamageTest, AFlippedBitBehindATornTailIsSetBackToo) {
 
 TEST_F(DamageTest, EveryFlippedBitIsFound) {
   // The end of the last record should be almost alone in its sector.
-  const Batch small = {Promise(1, "n1"), StartOf(1, 1), EntryOf(2, 1), Number(1)};
-  Write({small, {EntryOf(3, 1, std::string(1800, '7'))}, {Promise(2, "n2")}, {EntryOf(4, 1)}});
+  const Batch small = {HardStateOf(1, "n1"), StartOf(1, 1), EntryOf(2, 1), Number(1)};
+  Write({small, {EntryOf(3, 1, std::string(1800, '7'))}, {HardStateOf(2, "n2")}, {EntryOf(4, 1)}});
   ASSERT_EQ(node_.Open()->notices.size(), 0u);
   for (size_t bit = 0; bit < bytes_.size() * 8; ++bit) {
     node_.files.SetContents(log_, Flipped(bytes_, bit));
@@ -220,7 +220,8 @@ TEST_F(DamageTest, EveryFlippedBitIsFound) {
 // begins in its sector.
 TEST_F(DamageTest, EveryFlippedBitOfTheLastRecordIsFoundWhereverItStands) {
   for (size_t value_bytes = 1; value_bytes <= kSector; value_bytes += 5) {
-    WriteAnew({{EntryOf(1, 1, std::string(value_bytes, '7'))}, {Promise(3, "n2"), Promise(4)}});
+    WriteAnew(
+        {{EntryOf(1, 1, std::string(value_bytes, '7'))}, {HardStateOf(3, "n2"), HardStateOf(4)}});
     for (size_t bit = ends_[1] * 8; bit < ends_[2] * 8; ++bit) {
       node_.files.SetContents(log_, Flipped(bytes_, bit));
       const absl::Status status = Read().status();
@@ -308,7 +309,7 @@ TEST_F(DamageTest, RecordsThatDoNotFollowFromEachOtherAreDamage) {
       {EntryOf(1, 1), Encoded(EntryOf(3, 1)), "entry 3 stands where at most entry 2 can stand"},
       {EntryOf(1, 1), EntryZero(), "expected the place of an entry"},
       {EntryOf(1, 2), Encoded(EntryOf(2, 1)), "entry 2 has term 1, below term 2"},
-      {Promise(2, "n1"), Encoded(Promise(1, "n1")), "the term goes back from 2 to 1"},
+      {HardStateOf(2, "n1"), Encoded(HardStateOf(1, "n1")), "the term goes back from 2 to 1"},
       {Number(2), Encoded(Number(1)), "the number of the node's writer goes back from 2 to 1"},
   };
   for (const auto& [first, second, what] : cases) {

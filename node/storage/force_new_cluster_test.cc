@@ -18,7 +18,7 @@ namespace tidemark::storage {
 namespace {
 
 // Records what is appended.
-class Notebook final : public LogStore {
+class RecordingLogStore final : public LogStore {
  public:
   void Append(const std::vector<server::Record>& records) override {
     appended.insert(appended.end(), records.begin(), records.end());
@@ -58,7 +58,7 @@ class ForcedNewCluster : public testing::Test {
  protected:
   ForcedNewCluster() {
     storage_.incarnation = Incarnation(22);
-    storage_.log = std::make_unique<Notebook>();
+    storage_.log = std::make_unique<RecordingLogStore>();
     storage_.recovered.hard_state = {Term(5), {"n3", Incarnation(33)}};
   }
 
@@ -69,7 +69,7 @@ class ForcedNewCluster : public testing::Test {
   absl::Status Force(uint32_t replaced = 0xc1) {
     return ForceNewCluster("n2", ClusterId(replaced), &random_, &storage_);
   }
-  Notebook& log() { return static_cast<Notebook&>(*storage_.log); }
+  RecordingLogStore& log() { return static_cast<RecordingLogStore&>(*storage_.log); }
   const raft::Entry& LastEntry() const { return *storage_.recovered.log.back(); }
   const raft::ConfigurationEntry& LastConfiguration() const {
     return *ConfigurationIn(LastEntry());
@@ -191,10 +191,10 @@ TEST_F(ForcedNewCluster, TellsWhatToDoNext) {
   ASSERT_TRUE(Force().ok());
   ASSERT_EQ(storage_.notices.size(), 1u);
   const std::string& notice = storage_.notices[0];
-  for (const char* said : {"in place of 000000c1", "up to entry 2",
-                           "--force-new-cluster=000000c1 has no effect here from now on",
-                           "Let n1, n3 join with empty directories"}) {
-    EXPECT_NE(notice.find(said), std::string::npos) << said << " is missing in: " << notice;
+  for (const char* output : {"in place of 000000c1", "up to entry 2",
+                             "--force-new-cluster=000000c1 has no effect here from now on",
+                             "Let n1, n3 join with empty directories"}) {
+    EXPECT_NE(notice.find(output), std::string::npos) << output << " is missing in: " << notice;
   }
 }
 
@@ -294,20 +294,20 @@ TEST_F(ForcedNewClusterOnDisk, IsThereAfterACrash) {
     EXPECT_TRUE(absl::IsFailedPrecondition(Force(&survivor)));
     StoreLog(&survivor);
   }
-  server::Recovered said;
+  server::Recovered output;
   {
     NodeStorage forced = Open(&files_);
     ASSERT_TRUE(Force(&forced).ok());
-    said = std::move(forced.recovered);
+    output = std::move(forced.recovered);
   }
   files_.Crash(&random_);
   const NodeStorage again = Open(&files_);
-  EXPECT_EQ(again.recovered.hard_state, said.hard_state);
-  EXPECT_EQ(again.recovered.new_incarnation, said.new_incarnation);
-  EXPECT_EQ(again.incarnation, said.hard_state.voted_for.incarnation);
+  EXPECT_EQ(again.recovered.hard_state, output.hard_state);
+  EXPECT_EQ(again.recovered.new_incarnation, output.new_incarnation);
+  EXPECT_EQ(again.incarnation, output.hard_state.voted_for.incarnation);
   ASSERT_EQ(again.recovered.log.size(), 3u);
-  EXPECT_EQ(*ConfigurationIn(*again.recovered.log.back()), *ConfigurationIn(*said.log.back()));
-  EXPECT_EQ(again.recovered.log.back()->at, said.log.back()->at);
+  EXPECT_EQ(*ConfigurationIn(*again.recovered.log.back()), *ConfigurationIn(*output.log.back()));
+  EXPECT_EQ(again.recovered.log.back()->at, output.log.back()->at);
 }
 
 // The operator starts the node once more with the same flags. Otherwise the node would belong to

@@ -92,7 +92,7 @@ TEST_F(FullDiskTest, EntriesThatFitGoVotesAlwaysGoAndServiceComesBack) {
     // The spare is prepared in parts; here it is prepared completely.
     ASSERT_GT(index_, ((free >> 14 << 14) + (8 << 10)) / 500);
     for (int vote = 0; vote < 250; ++vote) {
-      ASSERT_EQ(Store(Promise(++term_, "n2")), absl::OkStatus()) << "vote " << vote;
+      ASSERT_EQ(Store(HardStateOf(++term_, "n2")), absl::OkStatus()) << "vote " << vote;
       ASSERT_TRUE(storage_.log->MakeRoom().ok());
     }
     ASSERT_LE(node_.files.used_bytes(), used + free);
@@ -134,11 +134,11 @@ TEST_F(FullDiskTest, WhatWasPromisedRoomHasItThoughTheDiskIsFullByThen) {
     if (random.Between(0, 3) > 0) MakeAllRoom();
     uint64_t room = storage_.log->room();
     node_.files.set_capacity(0);
-    for (int vote = 0; vote < 8; ++vote) ASSERT_EQ(Store(Promise(++term_)), absl::OkStatus());
+    for (int vote = 0; vote < 8; ++vote) ASSERT_EQ(Store(HardStateOf(++term_)), absl::OkStatus());
     Records batch;
     while (true) {
-      const int64_t most = random.Between(1, 14'000);
-      batch.push_back(NextEntry(static_cast<size_t>(random.Between(1, most))));
+      const int64_t max = random.Between(1, 14'000);
+      batch.push_back(NextEntry(static_cast<size_t>(random.Between(1, max))));
       if (RoomFor(batch.back()) > room) break;
       room -= RoomFor(batch.back());
     }

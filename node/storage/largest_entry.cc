@@ -5,11 +5,11 @@
 namespace tidemark::storage {
 
 absl::Status HoldsEntriesOf(const Limits& limits, const Options& options) {
-  if (options.segment_bytes >= LeastSegmentBytes(limits)) return absl::OkStatus();
+  if (options.segment_bytes >= MinSegmentBytes(limits)) return absl::OkStatus();
   return absl::FailedPreconditionError(Concat(
       "its cluster takes messages of up to ", limits.line, " bytes (", NameOf(Limit::kLine),
       "), and an entry with such a message may not fit into the log's files of ",
-      options.segment_bytes, " bytes. Start it with --segment-bytes ", LeastSegmentBytes(limits)));
+      options.segment_bytes, " bytes. Start it with --segment-bytes ", MinSegmentBytes(limits)));
 }
 
 const raft::Configuration* LatestConfiguration(const server::Recovered& recovered) {

@@ -14,9 +14,9 @@ namespace tidemark::storage {
 
 // The size of the smallest segments that suffice. No record may be larger than half a segment, and
 // an entry takes at most twice as many bytes as the client's line that it came from.
-constexpr uint64_t LeastSegmentBytes(const Limits& limits) { return 4 * limits.line; }
+constexpr uint64_t MinSegmentBytes(const Limits& limits) { return 4 * limits.line; }
 // The longest line of clients for which the segments suffice.
-constexpr uint64_t LongestLineFor(const Options& options) { return options.segment_bytes / 4; }
+constexpr uint64_t MaxLineBytesFor(const Options& options) { return options.segment_bytes / 4; }
 
 // Returns FailedPrecondition, with the flag to start the node with, if the segments are too small.
 absl::Status HoldsEntriesOf(const Limits& limits, const Options& options);

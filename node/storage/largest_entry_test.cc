@@ -39,7 +39,7 @@ TEST(LargestEntry, OfALineTakesNoMoreThanHalfOfTheLeastSegment) {
   const std::string op = R"(["r",1,1],)";
   txn.ops.assign(limits.line / op.size(), {protocol::TxnOp::Kind::kWrite, "1", "1"});
   EXPECT_LT(raft::RoomFor(*EntryWith(3, kv::Encode({{2, 1, 1}, txn}))),
-            LeastSegmentBytes(limits) / 2);
+            MinSegmentBytes(limits) / 2);
 }
 
 TEST(LatestConfiguration, IsTheLogsLastOneOrTheSnapshots) {

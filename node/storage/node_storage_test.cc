@@ -56,9 +56,9 @@ TEST_F(NodeStorageTest, AFreshOneRemembersNothingAndIsTheGivenIncarnation) {
 }
 
 TEST_F(NodeStorageTest, AReopenedOneRemembersWhatWasSyncedAndWhoItIs) {
-  const std::vector<server::Record> first = {Promise(1, "n1"), StartOf(1, 1), EntryOf(2, 1),
+  const std::vector<server::Record> first = {HardStateOf(1, "n1"), StartOf(1, 1), EntryOf(2, 1),
                                              Number(1)};
-  const std::vector<server::Record> second = {EntryOf(3, 1), Promise(4, "n2"), EntryOf(4, 4),
+  const std::vector<server::Record> second = {EntryOf(3, 1), HardStateOf(4, "n2"), EntryOf(4, 4),
                                               Number(2)};
   Store(Open(), first);
   Store(Open("n1", kSecond), second);
@@ -111,7 +111,7 @@ TEST_F(NodeStorageTest, ALogOfManySegmentsAndLargeRecords) {
 
 TEST_F(NodeStorageTest, OneThatBeganAnewIsTheOtherIncarnationWithTermsOfItsOwn) {
   const raft::NewIncarnation new_incarnation{kSecond};
-  Store(Open(), {Promise(7, "n1"), new_incarnation, Promise(2, "n2")});
+  Store(Open(), {HardStateOf(7, "n1"), new_incarnation, HardStateOf(2, "n2")});
   NodeStorage storage = Open();
   EXPECT_EQ(storage.incarnation, kSecond);
   EXPECT_EQ(storage.recovered.new_incarnation, new_incarnation);
@@ -123,8 +123,8 @@ TEST_F(NodeStorageTest, OneThatBeganAnewIsTheOtherIncarnationWithTermsOfItsOwn) 
 TEST_F(NodeStorageTest, OneThatBeganAnewIsSoInEachSegment) {
   {
     const NodeStorage storage = Open();
-    Store(storage,
-          {Promise(7, "n1"), raft::NewIncarnation{kSecond}, Promise(2, "n2"), StartOf(1, 1)});
+    Store(storage, {HardStateOf(7, "n1"), raft::NewIncarnation{kSecond}, HardStateOf(2, "n2"),
+                    StartOf(1, 1)});
     for (uint64_t i = 2; i < 20; ++i) Store(storage, {EntryOf(i, 1, std::string(1 << 20, '7'))});
   }
   const NodeStorage storage = Open();

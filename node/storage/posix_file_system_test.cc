@@ -170,18 +170,18 @@ TEST_F(PosixFiles, ThatAreLinksToNothingAreRefused) {
 // A damaged file system may claim any length. Otherwise the node would need as much memory.
 TEST_F(PosixFiles, AreNotReadBehindTheEndOfTheirSegment) {
   constexpr int64_t kGiB = 1 << 30;
-  const auto most_memory = [] {
+  const auto max_memory = [] {
     struct rusage usage = {};
     EXPECT_EQ(getrusage(RUSAGE_SELF, &usage), 0);
     return int64_t{usage.ru_maxrss} * 1024;
   };
   MakeNode();
   fs::resize_file(PathOf("log-0000000000000001"), kGiB);
-  const int64_t before = most_memory();
+  const int64_t before = max_memory();
   const absl::StatusOr<NodeStorage> opened = OpenNode();
   ASSERT_TRUE(opened.ok()) << opened.status();
   EXPECT_EQ(opened->recovered.log.size(), 2u);
-  EXPECT_LT(most_memory(), before + kGiB / 2);
+  EXPECT_LT(max_memory(), before + kGiB / 2);
 }
 
 // `cp --sparse=always` and many backup programs store no zeros. A node that counted on this room

@@ -132,11 +132,11 @@ TEST_F(Segments, RestateWhatWasStoredBeforeTheLastStart) {
 // A segment is kept as long as its last entry may be needed.
 TEST_F(Segments, AreKeptForTheirLastEntry) {
   Fill(2);
-  const uint64_t greatest = last_ - 1;  // entry last_ has begun the second segment
-  Snapshot(1, greatest);
-  DropBelow(greatest);
+  const uint64_t highest = last_ - 1;  // entry last_ has begun the second segment
+  Snapshot(1, highest);
+  DropBelow(highest);
   EXPECT_EQ(node_.Segments(), (std::vector<uint64_t>{1, 2}));
-  DropBelow(greatest + 1);
+  DropBelow(highest + 1);
   EXPECT_EQ(node_.Segments(), std::vector<uint64_t>{2});
 }
 
@@ -275,7 +275,7 @@ TEST_F(Segments, MayFollowWithoutBeingAnnouncedAfterACrash) {
     if (segments == 2) ++(says ? announced : unannounced);
     absl::StatusOr<NodeStorage> opened = crashed.Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
-    opened->log->Append({Promise(9)});
+    opened->log->Append({HardStateOf(9)});
     ASSERT_EQ(opened->log->Sync(), absl::OkStatus());
   });
   EXPECT_GT(announced, 0u);

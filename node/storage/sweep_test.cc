@@ -39,7 +39,7 @@ struct Node {
     ASSERT_TRUE(opened.ok()) << opened.status();
     raft::ConfigurationEntry bootstrap{
         {ClusterId(cluster), {Member{"n1", Incarnation(11)}}}, raft::Stamp(kStamp), {}};
-    Store(&*opened, {Promise(1, "n1"),
+    Store(&*opened, {HardStateOf(1, "n1"),
                      std::make_shared<raft::Entry>(raft::Entry{{Term(1), Index(1)}, bootstrap})});
     ASSERT_EQ(TakeSnapshot(opened->snapshots.get(), {Term(1), Index(1)}), absl::OkStatus());
     for (uint64_t index = 2; index <= 36; ++index) {

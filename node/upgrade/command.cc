@@ -32,7 +32,7 @@ Command::Command(CLI::App* app)
         ->add_option(flag, *value,
                      "this limit of the new cluster, which never changes (default: that of the "
                      "node's --help, or more if the data needs it)")
-        ->check(CLI::Range(kLeastLimits.Of(limit), kMostLimits.Of(limit)));
+        ->check(CLI::Range(kMinLimits.Of(limit), kMaxLimits.Of(limit)));
   };
   add("--max-line-bytes", Limit::kLine, &options_.max_line_bytes);
   add("--max-key-bytes", Limit::kKey, &options_.max_key_bytes);

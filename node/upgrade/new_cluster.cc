@@ -70,10 +70,10 @@ absl::Status NewCluster::WriteSnapshot(storage::FileSystem* files, const std::st
 
 absl::Status NewCluster::WriteDirectory(storage::FileSystem* files, const std::string& path,
                                         const Member& member) {
-  const storage::LogPlace place{path,
-                                {member, names_, configuration().cluster},
-                                std::max(storage::Options().segment_bytes,
-                                         storage::LeastSegmentBytes(configuration().limits))};
+  const storage::LogPlace place{
+      path,
+      {member, names_, configuration().cluster},
+      std::max(storage::Options().segment_bytes, storage::MinSegmentBytes(configuration().limits))};
   if (absl::Status written = WriteSnapshot(files, path); !written.ok()) return written;
   if (absl::Status made = storage::MakeLog(files, place); !made.ok()) return made;
   // The log does not reach the snapshot, so opening it lets it begin behind that.

@@ -34,7 +34,7 @@ using storage::FileSystem;
 constexpr size_t kMagicBytes = 8;
 constexpr size_t kChecksumBytes = 8;
 constexpr size_t kHeaderBytes = 88;
-constexpr uint64_t kMostFileBytes = uint64_t{1} << 30;
+constexpr uint64_t kMaxFileBytes = uint64_t{1} << 30;
 // Snapshots had a number of their own.
 constexpr uint32_t kSnapshotVersion = 1;
 
@@ -43,7 +43,7 @@ absl::StatusOr<std::string> ReadFile(FileSystem* files, const std::string& path)
   if (!file.ok()) return file.status();
   const absl::StatusOr<uint64_t> size = (*file)->Size();
   if (!size.ok()) return size.status();
-  std::string bytes(std::min(*size, kMostFileBytes), '\0');
+  std::string bytes(std::min(*size, kMaxFileBytes), '\0');
   if (absl::Status read = (*file)->ReadAt(0, bytes.size(), bytes.data()); !read.ok()) return read;
   return bytes;
 }
@@ -97,7 +97,7 @@ absl::StatusOr<Segment> ReadSegment(FileSystem* files, const Node& node, uint64_
             .before = {Term(in.U64("term")), Index(in.U64("index"))},
             .incarnation = Incarnation(in.U64("incarnation"))};
   if (!in.Finish().ok() || version != storage::kUpgradableFormat ||
-      header.size < storage::kBlockBytes || header.size > kMostFileBytes ||
+      header.size < storage::kBlockBytes || header.size > kMaxFileBytes ||
       header.size % storage::kBlockBytes != 0) {
     return DamageAt(segment.path, 0, "its header is damaged");
   }
@@ -177,7 +177,7 @@ class LogReader {
                      node_->quarantined = quarantine.holds;
                      return absl::OkStatus();
                    },
-                   [](Promise&) { return absl::OkStatus(); }},
+                   [](IgnoredRecord&) { return absl::OkStatus(); }},
         *record);
   }
 

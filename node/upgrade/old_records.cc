@@ -60,9 +60,9 @@ Command ReadCommand(uint8_t claims, ByteReader* in) {
 }
 
 Configuration ReadConfiguration(ByteReader* in) {
-  constexpr size_t kLeastMemberBytes = 12;
+  constexpr size_t kMinMemberBytes = 12;
   Configuration configuration{in->U32("stamp"), in->U32("cluster"), {}};
-  configuration.voters.resize(in->Count("members", kLeastMemberBytes));
+  configuration.voters.resize(in->Count("members", kMinMemberBytes));
   for (Member& voter : configuration.voters) voter = ReadMember(in);
   return configuration;
 }
@@ -90,12 +90,12 @@ Record ReadRecord(ByteReader* in) {
     case RecordKind::kHardState:
       in->U64("term");
       ReadMember(in);
-      return Promise{};
+      return IgnoredRecord{};
     case RecordKind::kEntry:
       return ReadEntry(in);
     case RecordKind::kWriterNumber:
       in->U64("number");
-      return Promise{};
+      return IgnoredRecord{};
     case RecordKind::kLogBase:
       return LogBase{ReadPosition(in)};
     case RecordKind::kQuarantine:
@@ -108,8 +108,8 @@ Record ReadRecord(ByteReader* in) {
 }  // namespace
 
 Txn ReadTxn(ByteReader* in) {
-  constexpr size_t kLeastOpBytes = 9;
-  Txn txn{std::vector<TxnOp>(in->Count("txn", kLeastOpBytes))};
+  constexpr size_t kMinOpBytes = 9;
+  Txn txn{std::vector<TxnOp>(in->Count("txn", kMinOpBytes))};
   for (TxnOp& op : txn.ops) {
     op = {in->Tag<TxnOp::Kind>("txn"), in->String("key"), in->String("value")};
     if (op.kind < TxnOp::Kind::kRead || op.kind > TxnOp::Kind::kAppend) {

@@ -87,8 +87,8 @@ struct Quarantine {
   bool holds = false;
 };
 // A term, a vote or the number of a writer. A new cluster needs none of them.
-struct Promise {};
-using Record = std::variant<Entry, LogBase, Quarantine, Promise>;
+struct IgnoredRecord {};
+using Record = std::variant<Entry, LogBase, Quarantine, IgnoredRecord>;
 
 // Returns DataLoss, which names the field, if `bytes` are no record.
 absl::StatusOr<Record> DecodeRecord(std::string_view bytes);

@@ -7,8 +7,8 @@
 namespace tidemark::upgrade::old {
 namespace {
 
-constexpr size_t kMostOutcomes = 65'536;                 // of one writer
-constexpr size_t kMostOutcomeBytes = size_t{128} << 20;  // of all writers
+constexpr size_t kMaxOutcomes = 65'536;                 // of one writer
+constexpr size_t kMaxOutcomeBytes = size_t{128} << 20;  // of all writers
 
 size_t BytesOf(const Outcome& outcome) { return 160 + outcome.text_bytes; }
 
@@ -16,7 +16,7 @@ size_t BytesOf(const Outcome& outcome) { return 160 + outcome.text_bytes; }
 
 void Writers::Add(uint64_t name, Writer writer) {
   writers_.emplace(name, std::move(writer));
-  if (writers_.size() > most_writers_) ForgetOldest();
+  if (writers_.size() > max_writers_) ForgetOldest();
 }
 
 void Writers::OpenForNode(uint64_t name, const OpenWriter& opening) {
@@ -51,9 +51,9 @@ void Writers::Remember(uint64_t name, uint64_t seq, const Outcome& outcome) {
   Writer& writer = found->second;
   if (!writer.outcomes.emplace(seq, outcome).second) return;
   bytes_ += BytesOf(outcome);
-  if (writer.outcomes.size() > kMostOutcomes) DropUpTo(writer.outcomes.begin()->first, &writer);
-  while (bytes_ > kMostOutcomeBytes && writers_.begin() != found) ForgetOldest();
-  while (bytes_ > kMostOutcomeBytes && !writer.outcomes.empty()) {
+  if (writer.outcomes.size() > kMaxOutcomes) DropUpTo(writer.outcomes.begin()->first, &writer);
+  while (bytes_ > kMaxOutcomeBytes && writers_.begin() != found) ForgetOldest();
+  while (bytes_ > kMaxOutcomeBytes && !writer.outcomes.empty()) {
     DropUpTo(writer.outcomes.begin()->first, &writer);
   }
 }

@@ -30,7 +30,7 @@ struct Writer {
 // The writers of nodes, or those of clients. Each has the index of its opening as its name.
 class Writers {
  public:
-  explicit Writers(size_t most_writers) : most_writers_(most_writers) {}
+  explicit Writers(size_t max_writers) : max_writers_(max_writers) {}
 
   bool Has(uint64_t name) const { return writers_.contains(name); }
   // `writer` has no outcomes yet.
@@ -47,7 +47,7 @@ class Writers {
   void DropUpTo(uint64_t seq, Writer* writer);
   void ForgetOldest();
 
-  size_t most_writers_;
+  size_t max_writers_;
   std::map<uint64_t, Writer> writers_;
   size_t bytes_ = 0;  // of all outcomes
 };

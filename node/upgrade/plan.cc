@@ -55,7 +55,7 @@ absl::Status Exceeds(std::string_view key, uint64_t bytes, Limit limit, const Li
   return absl::FailedPreconditionError(Concat(
       "key ", OneLine(key, 100), " needs a ", NameOf(limit), " of ", bytes,
       ", and the new cluster would have ", limits.Of(limit), ". ",
-      bytes <= kMostLimits.Of(limit)
+      bytes <= kMaxLimits.Of(limit)
           ? "Give a higher limit, or none"
           : "No cluster can have more: delete or shorten it with the release that wrote it"));
 }
@@ -104,19 +104,19 @@ absl::StatusOr<Limits> ChooseLimits(const old::Node& source, const Keys& keys,
   }
   const Limits usual;
   // That release did not record its --max-line-bytes, but sized its segments by it.
-  const uint64_t old_line = storage::LongestLineFor({.segment_bytes = source.segment_bytes});
+  const uint64_t old_line = storage::MaxLineBytesFor({.segment_bytes = source.segment_bytes});
   Limits limits;
   limits.line = options.max_line_bytes.value_or(
-      longest_sent > usual.line ? std::clamp(old_line, usual.line, kMostLimits.line) : usual.line);
+      longest_sent > usual.line ? std::clamp(old_line, usual.line, kMaxLimits.line) : usual.line);
   limits.key = options.max_key_bytes.value_or(std::max(usual.key, limits.line));
   limits.value = std::max(usual.value, limits.line);
   // Lists had no limit. A long one can still grow.
   if (longest_value > limits.value) {
-    limits.value = std::min(std::bit_ceil(2 * longest_value), kMostLimits.value);
+    limits.value = std::min(std::bit_ceil(2 * longest_value), kMaxLimits.value);
   }
   limits.value = options.max_value_bytes.value_or(limits.value);
   limits.answer = options.max_answer_bytes.value_or(
-      std::clamp(2 * std::max(limits.line, limits.value), usual.answer, kMostLimits.answer));
+      std::clamp(2 * std::max(limits.line, limits.value), usual.answer, kMaxLimits.answer));
   for (const auto& [key, value] : keys) {
     if (key.size() > limits.key) return Exceeds(key, key.size(), Limit::kKey, limits);
     if (value.size() > limits.value) return Exceeds(key, value.size(), Limit::kValue, limits);

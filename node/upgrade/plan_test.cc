@@ -69,7 +69,7 @@ TEST(NewLimits, AreTheUsualOnesForUsualData) {
 }
 
 TEST(NewLimits, CannotHoldEveryList) {
-  const Keys keys = {{"\"list\"", std::string(kMostLimits.value + 1, '[')}};
+  const Keys keys = {{"\"list\"", std::string(kMaxLimits.value + 1, '[')}};
   EXPECT_THAT(std::string(ChooseLimits({}, keys, {}).status().message()),
               HasSubstr("key \"list\" needs a max_value_bytes of 67108865"));
 }

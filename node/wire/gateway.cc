@@ -36,8 +36,8 @@ using json::JsonView;
 using json::kByteOrderMark;
 using json::kNestedLimits;
 using json::ParseError;
-using json::ParseInWords;
 using json::ParseLimits;
+using json::ParseWithErrorMessage;
 using json::Problem;
 using json::ScanJson;
 using json::Shortened;
@@ -64,7 +64,7 @@ Source SourceOf(const GatewayOptions& options) {
 
 constexpr size_t kExcerptBytes = 120;
 // The slower parser, which finds better words for an error, reads no more than this.
-constexpr size_t kMostInWords = size_t{16} << 10;
+constexpr size_t kMaxDescribed = size_t{16} << 10;
 
 // The readable fields of a refused message, whose rest may be broken. `Value` is Json or JsonView.
 
@@ -221,7 +221,7 @@ void DropLastNumber(Json* partial) {
 // read.
 Incoming DecodeUncertain(std::string_view line, size_t number_end, const GatewayOptions& options) {
   ParseError error;
-  const absl::StatusOr<Json> json = ParseInWords(line, kClientLimits, &error);
+  const absl::StatusOr<Json> json = ParseWithErrorMessage(line, kClientLimits, &error);
   if (json.ok()) return DecodeMessage(ViewsOf(*json).root(), line, options);
   // If the error follows a number directly, the number may be incomplete: "01" and "0-" are not
   // message 0.
@@ -276,7 +276,7 @@ Incoming Decode(std::string_view line, bool truncated, const GatewayOptions& opt
   }
   if (truncated || (scan && is_long)) return Refuse(read, line, TooLong(options), options);
   if (IsBlank(line)) return Refuse(read, line, Malformed("the line is empty"), options);
-  if (is_long || BytesInWords(line, broken) > kMostInWords) {
+  if (is_long || BytesInWords(line, broken) > kMaxDescribed) {
     return Refuse(read, line, MalformedLate(broken, line.size(), options), options);
   }
   return DecodeUncertain(line, broken.number_end, options);

@@ -146,7 +146,7 @@ TEST(Request, OpensAClientAndAsksForAFate) {
 
 TEST(Fate, OfAClientsOwnMayCarryTheKeyFromWhichTheTagIsMade) {
   ExpectChange(R"("type": "fate", "write_id": {"writer": 9, "seq": 3, "key": "00000000000000ab"})",
-               protocol::Fate{protocol::WriteId{9, 3, 0, 0xab}.Told()});
+               protocol::Fate{protocol::WriteId{9, 3, 0, 0xab}.Tagged()});
 }
 
 TEST(Fate, NeedsATagOrAKey) {
@@ -238,8 +238,8 @@ TEST(Init, NamesAtMostAHundredNodes) {
     for (size_t i = 1; i < nodes; ++i) ConcatTo(&ids, R"(, "n)", i, "\"");
     return TextOf(Concat(R"("type": "init", "node_id": "n0", "node_ids": [)", ids, "]"));
   };
-  EXPECT_EQ(init(kMostMembers), "taken");
-  EXPECT_EQ(init(kMostMembers + 1), "body.node_ids: expected 1 to 100 items, got 101");
+  EXPECT_EQ(init(kMaxMembers), "taken");
+  EXPECT_EQ(init(kMaxMembers + 1), "body.node_ids: expected 1 to 100 items, got 101");
 }
 
 TEST(Advance, IsARequestUnderAVirtualClockOnly) {

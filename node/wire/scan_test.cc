@@ -32,8 +32,8 @@ using json::JsonView;
 using json::JsonViews;
 using json::kByteOrderMark;
 using json::ParseError;
-using json::ParseInWords;
 using json::ParseJson;
+using json::ParseWithErrorMessage;
 using json::ScanJson;
 using json::ViewsOf;
 
@@ -74,13 +74,13 @@ void ExpectSame(const JsonScan& scan, const Json& json) {
 // value or the error.
 bool IsTaken(std::string_view text, int max_depth = 128) {
   ParseError error;
-  const absl::StatusOr<Json> in_words = ParseInWords(text, {max_depth}, &error);
+  const absl::StatusOr<Json> in_words = ParseWithErrorMessage(text, {max_depth}, &error);
   const std::optional<JsonScan> scan = ScanJson(text, max_depth);
   EXPECT_EQ(scan.has_value(), in_words.ok()) << Escaped(text, 10000);
   if (scan && in_words.ok()) ExpectSame(*scan, *in_words);
-  ParseError told;
-  const absl::StatusOr<Json> json = ParseJson(text, {max_depth}, &told);
-  EXPECT_EQ(Told(json, told), Told(in_words, error)) << Escaped(text, 10000);
+  ParseError reported;
+  const absl::StatusOr<Json> json = ParseJson(text, {max_depth}, &reported);
+  EXPECT_EQ(Told(json, reported), Told(in_words, error)) << Escaped(text, 10000);
   if (testing::Test::HasFailure()) ADD_FAILURE() << Escaped(text, 10000);
   return in_words.ok();
 }
@@ -324,13 +324,13 @@ TEST(Scan, AgreesWithTheParseAboutAnyText) {
 // The line may have been cut within its last number, so it is parsed without that.
 std::optional<int64_t> ReadableId(std::string_view line) {
   ParseError error;
-  if (ParseInWords(line, {}, &error).ok()) return std::nullopt;
+  if (ParseWithErrorMessage(line, {}, &error).ok()) return std::nullopt;
   const std::string_view before = line.substr(0, error.offset);
   const size_t last = before.find_last_not_of("0123456789+-.eE");
   const std::string_view whole = before.substr(0, last + 1);
   Json readable = error.partial;
   if (whole.size() < before.size()) {
-    const absl::StatusOr<Json> json = ParseInWords(whole, {}, &error);
+    const absl::StatusOr<Json> json = ParseWithErrorMessage(whole, {}, &error);
     readable = json.ok() ? *json : error.partial;
   }
   const Json* src = readable.Find("src");
@@ -343,11 +343,11 @@ std::optional<int64_t> ReadableId(std::string_view line) {
 
 TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
   Texts texts(2);
-  int told = 0;
+  int reported = 0;
   int told_if_long = 0;
   for (int64_t i = 0; i < LinesToScan() / 4 && !HasFailure(); ++i) {
     const std::string line = texts.Broken(texts.Message());
-    if (ParseInWords(line, {}, nullptr).ok()) continue;
+    if (ParseWithErrorMessage(line, {}, nullptr).ok()) continue;
     const std::optional<int64_t> id = ReadableId(line);
     const Incoming in = Decode(line, false, {});
     const auto* refused = std::get_if<Refused>(&in.message);
@@ -355,11 +355,11 @@ TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
     const std::optional<int64_t> got =
         refused->from ? std::optional(refused->from->request) : std::nullopt;
     EXPECT_EQ(got, id) << Escaped(line, 1000);
-    told += id ? 1 : 0;
+    reported += id ? 1 : 0;
     // For a long line our scanner finds the sender. It sees a key that occurs twice only at the end
     // of its object, and does not look behind a byte-order mark.
     ParseError error;
-    (void)ParseInWords(line, {}, &error);
+    (void)ParseWithErrorMessage(line, {}, &error);
     if (error.what.starts_with("duplicate") || line.starts_with(kByteOrderMark)) continue;
     const Incoming cut = Decode(line, /*truncated=*/true, {});
     const std::optional<protocol::ClientRef>& from = std::get<Refused>(cut.message).from;
@@ -368,7 +368,7 @@ TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
     }
     told_if_long += from ? 1 : 0;
   }
-  EXPECT_GT(told, LinesToScan() / 20);
+  EXPECT_GT(reported, LinesToScan() / 20);
   EXPECT_GT(told_if_long, LinesToScan() / 25);
 }
 

@@ -31,7 +31,7 @@ class Connection(unittest.TestCase):
         self.cluster = stack.enter_context(nodes.Served(PROGRAM, folder, ["n1"], "--bootstrap"))
         self.cluster.start("n1", *(["--tokens", "tokens", "--insecure-network"] if access else []))
         host, port = self.cluster.address("n1").split(":")
-        self.socket = stack.enter_context(socket.create_connection((host, int(port)), nodes.PATIENCE_S))
+        self.socket = stack.enter_context(socket.create_connection((host, int(port)), nodes.TIMEOUT_S))
         self.lines = stack.enter_context(self.socket.makefile(encoding="utf-8"))
 
     @staticmethod

@@ -14,14 +14,14 @@ from typing import IO, Any, Self
 
 Body = dict[str, Any]
 
-PATIENCE_S = 60
+TIMEOUT_S = 60
 # Errors 0 and 13 leave the outcome open, and 11 says that nothing was done.
 TEMPORARY = (0, 11, 13)
 
 
 def wait_for(condition: Callable[[], Any], what: str) -> Any:
     """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + TIMEOUT_S
     while not (result := condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(what)
@@ -126,7 +126,7 @@ class Piped(Cluster):
         return json.dumps(message).encode() + b"\n"
 
     def _reply(self) -> Body:
-        while (reply := self._replies.get(timeout=PATIENCE_S))["in_reply_to"] != self._last_id:
+        while (reply := self._replies.get(timeout=TIMEOUT_S))["in_reply_to"] != self._last_id:
             pass
         return reply
 
@@ -192,7 +192,7 @@ class Served(Cluster):
     def stop(self, name: str) -> int:
         """Ends a node with SIGTERM, and returns its exit status."""
         self.processes[name].terminate()
-        status = self.processes[name].wait(PATIENCE_S)
+        status = self.processes[name].wait(TIMEOUT_S)
         del self.processes[name]
         return status
 
@@ -211,14 +211,14 @@ class Served(Cluster):
     def http(self, name: str, method: str, target: str, headers: dict[str, str] | None = None,
              body: str | None = None) -> Iterator[HTTPResponse]:
         """Sends a request over HTTP. The node must have answered another request before."""
-        connection = HTTPConnection(self.address(name, "http"), timeout=PATIENCE_S)
+        connection = HTTPConnection(self.address(name, "http"), timeout=TIMEOUT_S)
         with contextlib.closing(connection):
             connection.request(method, target, body, headers or {})
             with connection.getresponse() as reply:
                 yield reply
 
     def _connect(self, name: str) -> socket.socket:
-        return socket.create_connection(self._ports[name, "clients"].getsockname(), PATIENCE_S)
+        return socket.create_connection(self._ports[name, "clients"].getsockname(), TIMEOUT_S)
 
     def _listens(self, name: str) -> bool:
         if (status := self.processes[name].poll()) is not None:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from nodes import PATIENCE_S, Served
+from nodes import TIMEOUT_S, Served
 
 Facts = dict[str, list[str]]
 
@@ -128,7 +128,7 @@ def commands(node: Path, client: Path, folder: Path) -> Facts:
     with Served(node, folder, ["n1"]) as cluster:
         cluster.start_all("--bootstrap")
         cluster.call("n1", type="write", key="first", value=1)
-        connect = [client, "--connect", cluster.address("n1"), "--timeout-ms", str(PATIENCE_S * 1000)]
+        connect = [client, "--connect", cluster.address("n1"), "--timeout-ms", str(TIMEOUT_S * 1000)]
         return {command: [str(subprocess.run([*connect, *shlex.split(command)], cwd=folder, stdin=subprocess.DEVNULL,
                                              stdout=subprocess.DEVNULL, check=False).returncode)]
                 for command in COMMANDS}

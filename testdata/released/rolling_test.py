@@ -11,7 +11,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from nodes import PATIENCE_S, TEMPORARY, Served, wait_for
+from nodes import TIMEOUT_S, TEMPORARY, Served, wait_for
 from samples import NODE, THREE, InFolder
 
 RELEASE = sys.argv.pop(1)
@@ -184,7 +184,7 @@ class RollingUpgrade(InFolder):
             self.let_clients_work(clients)
             for client in clients:
                 client.stops.set()
-                client.join(PATIENCE_S)
+                client.join(TIMEOUT_S)
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
             self.assertEqual(cluster.stop("n1"), 0)

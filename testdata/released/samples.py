@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from nodes import PATIENCE_S, Body
+from nodes import TIMEOUT_S, Body
 
 HERE = Path(__file__).absolute().parent
 # Bazel starts a test in the folder that has the programs. Elsewhere, start it in bazel-bin.
@@ -38,7 +38,7 @@ class InFolder(unittest.TestCase):
     def run_program(self, *words: str | Path, status: int | None = 0, stdin: str = "") -> str:
         """Runs a program in the folder, and returns its stdout and stderr."""
         done = subprocess.run(words, cwd=self.folder, input=stdin, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S, check=False)
+                              stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False)
         if status is not None:
             self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout

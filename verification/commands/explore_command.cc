@@ -34,8 +34,8 @@ struct ExploreArguments {
   int jobs = 0;
 };
 
-void TellProgress(const explore::SoFar& so_far) {
-  Progress::Tell(Concat("depth ", so_far.depth, ", ", so_far.states, " states"));
+void PrintProgress(const explore::SoFar& so_far) {
+  Progress::Emit(Concat("depth ", so_far.depth, ", ", so_far.states, " states"));
 }
 
 std::vector<std::string> SearchNames() {
@@ -75,19 +75,19 @@ int Run(ExploreArguments arguments) {
     arguments.limits.depth = std::min(arguments.limits.depth, search.depth);
   }
   if (const std::string mistake = Mistake(arguments.world); !mistake.empty()) {
-    transcript::Complain("explore", mistake);
+    transcript::ReportError("explore", mistake);
     return kMistaken;
   }
   arguments.limits.jobs =
       arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
-  const explore::Report report = explore::Explore(arguments.world, arguments.limits, TellProgress);
+  const explore::Report report = explore::Explore(arguments.world, arguments.limits, PrintProgress);
   Progress::Hide();
   std::fputs(TextOf(report).c_str(), stdout);
   return report.end == explore::Report::End::kViolation ? 1 : 0;
 }
 
 void AddBudget(CLI::App* explore, ExploreArguments* arguments, const char* flag, Budget budget,
-               int standard, int most, const char* what) {
+               int standard, int max, const char* what) {
   arguments->world.budgets.Set(budget, static_cast<uint8_t>(standard));
   explore
       ->add_option_function<int>(
@@ -96,7 +96,7 @@ void AddBudget(CLI::App* explore, ExploreArguments* arguments, const char* flag,
             arguments->world.budgets.Set(budget, static_cast<uint8_t>(value));
           },
           what)
-      ->check(CLI::Range(0, most));
+      ->check(CLI::Range(0, max));
 }
 
 void AddBudgets(CLI::App* explore, ExploreArguments* arguments) {
@@ -154,11 +154,11 @@ void AddExploreCommand(CLI::App* app, int* exit_status) {
       ->transform([](const std::string& name) { return name == "founded" ? "bootstrapped" : name; })
       ->check(CLI::IsMember(explore::StartNames()));
   explore->add_option("--nodes", arguments->world.nodes, "How many nodes [3]")
-      ->check(CLI::Range(size_t{1}, explore::kMostNodes));
+      ->check(CLI::Range(size_t{1}, explore::kMaxNodes));
   explore
       ->add_option("--founders", arguments->world.founders,
                    "How many of the nodes found the cluster; the others can join it [all]")
-      ->check(CLI::Range(size_t{1}, explore::kMostNodes));
+      ->check(CLI::Range(size_t{1}, explore::kMaxNodes));
   explore->add_option_function<std::vector<std::string>>(
       "--change",
       [arguments](const std::vector<std::string>& texts) { TakeChanges(texts, arguments.get()); },

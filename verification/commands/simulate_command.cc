@@ -67,7 +67,7 @@ struct SimulateArguments {
 };
 
 int FailSimulate(int status, std::string_view what) {
-  transcript::Complain("simulate", what);
+  transcript::ReportError("simulate", what);
   return status;
 }
 
@@ -93,7 +93,7 @@ class Campaign {
     if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
     const double seconds = Seconds();
     PrintSums(seconds, batch.jobs);
-    status = TellReached();
+    status = PrintCoverage();
     if (!status.ok()) return FailSimulate(kCannotRun, MessageOf(status));
     if (!arguments_.history.empty()) {
       status = simulation::WriteHistory(arguments_.settings, arguments_.history);
@@ -110,7 +110,7 @@ class Campaign {
  private:
   void Take(const SeedRun& run) {
     ++(run.is_future ? futures_ : done_);
-    landscape_.Take(run.result.reached, run.is_future);
+    coverage_report_.Take(run.result.reached, run.is_future);
     ended_us_ += simulation::SimulatedUs(run);
     simulation::AddCounts(run.result, &sums_);
     if (arguments_.seeds == 1) last_ = run.result;
@@ -124,7 +124,7 @@ class Campaign {
     }
     const double rate = static_cast<double>(done_) / std::max(Seconds(), 1e-3);
     const double left = static_cast<double>(arguments_.seeds - done_) / std::max(rate, 1e-3);
-    Progress::Tell(absl::StrFormat("%d of %d seeds, %.0f a second, %.0f s left, %d failed", done_,
+    Progress::Emit(absl::StrFormat("%d of %d seeds, %.0f a second, %.0f s left, %d failed", done_,
                                    arguments_.seeds, rate, left, failed_.size()));
   }
 
@@ -132,18 +132,18 @@ class Campaign {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
   }
 
-  absl::Status TellReached() const {
+  absl::Status PrintCoverage() const {
     if (arguments_.reached || done_ >= kSeedsWithReached) {
-      std::printf("%s%s", landscape_.DescribeLandmarks().c_str(),
-                  landscape_.DescribeRest(arguments_.reached).c_str());
+      std::printf("%s%s", coverage_report_.DescribeCoveragePoints().c_str(),
+                  coverage_report_.DescribeRest(arguments_.reached).c_str());
     }
     if (arguments_.reached_json.empty()) return absl::OkStatus();
-    return landscape_.WriteJson(arguments_.reached_json);
+    return coverage_report_.WriteJson(arguments_.reached_json);
   }
 
   bool ReachedEnough() const {
     if (!simulation::MustReachAll(arguments_.settings, done_)) return true;
-    if (landscape_.MissingLandmarks().empty()) return true;
+    if (coverage_report_.MissingCoveragePoints().empty()) return true;
     std::printf(
         "\n"
         "Nothing failed, but not every landmark was reached, so bugs there would not have been "
@@ -199,7 +199,7 @@ class Campaign {
     settings.seed = seed;
     settings.reseeds = result.reseeds;
     std::printf("\nTo repeat it:\n  %s\n", simulation::RepeatCommand(settings).c_str());
-    Progress::Tell("");
+    Progress::Emit("");
     std::printf("looking for a smaller run that fails in the same way …\n");
     std::fflush(stdout);
     const Minimised small =
@@ -232,7 +232,7 @@ class Campaign {
 
   const SimulateArguments& arguments_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  simulation::Landscape landscape_;
+  simulation::CoverageReport coverage_report_;
   uint64_t done_ = 0;     // seeds
   uint64_t futures_ = 0;  // runs that branched off these seeds
   int64_t ended_us_ = 0;

@@ -11,7 +11,7 @@ namespace tidemark::crash {
 namespace {
 
 // A pre-vote is no promise, and it names a term that does not exist yet.
-bool Promises(const cluster::Envelope& message) {
+bool IsDurableMessage(const cluster::Envelope& message) {
   const std::string_view type = message.type();
   if (type == "append_reply") return true;
   return (type == "request_vote" || type == "vote") &&
@@ -20,11 +20,11 @@ bool Promises(const cluster::Envelope& message) {
 
 }  // namespace
 
-absl::Status PromisedTerms::See(const cluster::Line& message) {
+absl::Status DurableTerms::See(const cluster::Line& message) {
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(message.text);
-  if (!envelope || !Promises(*envelope)) return absl::OkStatus();
+  if (!envelope || !IsDurableMessage(*envelope)) return absl::OkStatus();
   const int64_t term = envelope->Integer("term").value_or(0);
-  int64_t& promised = promised_[message.node];
+  int64_t& promised = durable_[message.node];
   if (term < promised) {
     return absl::DataLossError(absl::StrCat(message.node, " has promised term ", promised,
                                             " but now sends term ", term, ": ", message.text));

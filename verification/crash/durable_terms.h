@@ -13,14 +13,14 @@
 
 namespace tidemark::crash {
 
-class PromisedTerms {
+class DurableTerms {
  public:
   // Checks a message and remembers what it promises. Errors: DataLoss if its term is lower than one
   // that its node has promised.
   absl::Status See(const cluster::Line& message);
 
  private:
-  std::map<std::string, int64_t> promised_;  // by node
+  std::map<std::string, int64_t> durable_;  // by node
 };
 
 }  // namespace tidemark::crash

@@ -25,7 +25,7 @@ namespace {
 constexpr int kOperations = 500;
 constexpr int kKeys = 40;
 constexpr size_t kValueBytes = 400;  // enough to fill segments and to cause snapshots
-constexpr Duration kPatience = Duration::Millis(60'000);
+constexpr Duration kTimeout = Duration::Millis(60'000);
 constexpr int kCannotOpen = 3;
 constexpr int kDiskFailed = 4;
 
@@ -53,7 +53,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
   }
   options.data_dir = dir;
   options.stderr_dir = dir;
-  options.patience = kPatience;
+  options.timeout = kTimeout;
   return options;
 }
 
@@ -72,20 +72,20 @@ struct Outcome {
 absl::StatusOr<Outcome> RunFailing(cluster::RealWorld* world, int window) {
   Outcome outcome;
   if (absl::Status started = world->Start("n1"); !started.ok()) return started;
-  Dialogue dialogue(world, kPatience);
+  TestClient dialogue(world, kTimeout);
   outcome.started = world->Init("n1").ok();
-  std::map<int64_t, int> under_way;  // operations by msg_id
+  std::map<int64_t, int> in_flight;  // operations by msg_id
   int next = 1;
-  while (outcome.started && world->Running("n1") && (next <= kOperations || !under_way.empty())) {
-    while (next <= kOperations && under_way.size() < static_cast<size_t>(window)) {
-      under_way[dialogue.Send("n1", Write(KeyOf(next), ValueOf(next)))] = next;
+  while (outcome.started && world->Running("n1") && (next <= kOperations || !in_flight.empty())) {
+    while (next <= kOperations && in_flight.size() < static_cast<size_t>(window)) {
+      in_flight[dialogue.Send("n1", Write(KeyOf(next), ValueOf(next)))] = next;
       ++next;
     }
-    dialogue.Listen(kPatience);
-    for (auto it = under_way.begin(); it != under_way.end();) {
+    dialogue.Listen(kTimeout);
+    for (auto it = in_flight.begin(); it != in_flight.end();) {
       const auto answer = dialogue.Answered(it->first);
       if (answer && TypeOf(*answer) == "write_ok") outcome.acknowledged[it->second] = true;
-      it = answer ? under_way.erase(it) : std::next(it);
+      it = answer ? in_flight.erase(it) : std::next(it);
     }
   }
   if (world->Running("n1")) {
@@ -94,7 +94,7 @@ absl::StatusOr<Outcome> RunFailing(cluster::RealWorld* world, int window) {
   absl::StatusOr<cluster::ExitStatus> end = dialogue.AwaitEnd("n1");
   if (!end.ok()) return end.status();
   outcome.end = *end;
-  for (const auto& [msg_id, operation] : under_way) {
+  for (const auto& [msg_id, operation] : in_flight) {
     const auto answer = dialogue.Answered(msg_id);
     if (answer && TypeOf(*answer) == "write_ok") outcome.acknowledged[operation] = true;
   }
@@ -105,7 +105,7 @@ absl::StatusOr<Outcome> RunFailing(cluster::RealWorld* world, int window) {
 // later.
 absl::Status CheckWhatIsThere(cluster::RealWorld* world, const Outcome& outcome) {
   if (absl::Status started = world->StartAndInit({"n1"}); !started.ok()) return started;
-  Dialogue dialogue(world, kPatience);
+  TestClient dialogue(world, kTimeout);
   std::map<std::string, int> last;
   for (const auto& [operation, yes] : outcome.acknowledged) last[KeyOf(operation)] = operation;
   for (const auto& [key, operation] : last) {
@@ -122,14 +122,14 @@ absl::Status CheckWhatIsThere(cluster::RealWorld* world, const Outcome& outcome)
 
 absl::Status JudgeEnd(const Outcome& outcome, const std::string& dir, int window) {
   const int expected = outcome.started ? kDiskFailed : kCannotOpen;
-  const std::string said = Contents(absl::StrCat(dir, "/n1.stderr"));
-  if (outcome.end != cluster::ExitStatus{expected, 0} || said.find(dir) == std::string::npos ||
-      said.find("Input/output error") == std::string::npos) {
-    return absl::InternalError(
-        absl::StrCat(outcome.end.ToString(), ", expected status ", expected, "; it said: ", said));
+  const std::string output = Contents(absl::StrCat(dir, "/n1.stderr"));
+  if (outcome.end != cluster::ExitStatus{expected, 0} || output.find(dir) == std::string::npos ||
+      output.find("Input/output error") == std::string::npos) {
+    return absl::InternalError(absl::StrCat(outcome.end.ToString(), ", expected status ", expected,
+                                            "; it said: ", output));
   }
   if (window > 1) return absl::OkStatus();  // answers to earlier requests may still be on their way
-  const std::string spoken = SpokenAfterFailedSync(Contents(StraceLog(dir)));
+  const std::string spoken = OutputAfterFailedSync(Contents(StraceLog(dir)));
   if (spoken.empty()) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat("it spoke after its disk had failed: ", spoken));
 }

@@ -28,7 +28,7 @@ constexpr uint64_t kDiskBytes = uint64_t{8} << 20;
 constexpr size_t kValueBytes = 2'000;
 constexpr int kKeys = 50;
 constexpr int64_t kUnavailable = 11;
-constexpr Duration kPatience = Duration::Millis(30'000);
+constexpr Duration kTimeout = Duration::Millis(30'000);
 const std::vector<std::string> kNames = {"n1", "n2", "n3"};
 
 cluster::WorldOptions HowToRun(const std::string& program, const std::string& dir) {
@@ -46,7 +46,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
   options.delay = Duration::Millis(0);
   options.data_dir = dir;
   options.stderr_dir = dir;
-  options.patience = kPatience;
+  options.timeout = kTimeout;
   return options;
 }
 
@@ -57,7 +57,7 @@ absl::Status Wrong(const std::string& what, const json::Json& body) {
 class FullDisks {
  public:
   FullDisks(const std::string& program, const std::string& dir)
-      : dir_(dir), world_(HowToRun(program, dir)), dialogue_(&world_, kPatience) {}
+      : dir_(dir), world_(HowToRun(program, dir)), dialogue_(&world_, kTimeout) {}
 
   absl::Status Run(int cycles) {
     for (const std::string& name : kNames) {
@@ -80,15 +80,15 @@ class FullDisks {
 
  private:
   std::string WhatNodesSay() {
-    std::string said;
+    std::string output;
     for (const std::string& name : kNames) {
       const absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
-      absl::StrAppend(&said, "\n", name, ": ",
+      absl::StrAppend(&output, "\n", name, ": ",
                       body.ok() ? body->Spaced() : std::string(body.status().message()));
       std::ifstream errors(absl::StrCat(dir_, "/", name, ".stderr"));
-      for (std::string line; std::getline(errors, line);) absl::StrAppend(&said, "\n  ", line);
+      for (std::string line; std::getline(errors, line);) absl::StrAppend(&output, "\n  ", line);
     }
-    return said;
+    return output;
   }
 
   absl::Status Cycle() {
@@ -176,7 +176,7 @@ class FullDisks {
   // first; then the leader it names is asked, which is further ahead, and so on. When there is
   // space, every node serves in the end.
   absl::StatusOr<json::Json> ReadSomewhere(const std::string& key) {
-    const Time limit = world_.Now() + kPatience;
+    const Time limit = world_.Now() + kTimeout;
     while (true) {
       const std::string node = next_reader_.empty() ? AnyNode() : next_reader_;
       absl::StatusOr<json::Json> body = dialogue_.Ask(node, Read(key));
@@ -220,7 +220,7 @@ class FullDisks {
     if (!before.ok()) return before.status();
     if (absl::Status space = disks_.at(others[0]).Empty(); !space.ok()) return space;
     world_.network().Partition({{leader}});
-    const Time limit = world_.Now() + kPatience;
+    const Time limit = world_.Now() + kTimeout;
     absl::StatusOr<int64_t> now = before;
     while (now.ok() && *now <= *before && world_.Now() < limit) now = TermOf(others[1]);
     world_.network().Heal();
@@ -238,7 +238,7 @@ class FullDisks {
     absl::StatusOr<bool> written = false;
     while (written.ok() && !*written) {
       written = WriteOnce();
-      if (world_.Now() - begin > kPatience) return absl::InternalError("service does not resume");
+      if (world_.Now() - begin > kTimeout) return absl::InternalError("service does not resume");
     }
     slowest_ = std::max(slowest_, world_.Now() - begin);
     return written.ok() ? CatchUp() : written.status();
@@ -246,17 +246,17 @@ class FullDisks {
 
   // Waits until all nodes have applied what was acknowledged.
   absl::Status CatchUp() {
-    const Time limit = world_.Now() + kPatience;
-    int64_t least = -1;
-    while (least < last_index_ && world_.Now() < limit) {
-      least = last_index_;
+    const Time limit = world_.Now() + kTimeout;
+    int64_t min = -1;
+    while (min < last_index_ && world_.Now() < limit) {
+      min = last_index_;
       for (const std::string& name : kNames) {
         absl::StatusOr<json::Json> body = dialogue_.Ask(name, Status());
         if (!body.ok()) return body.status();
-        least = std::min(least, Integer(*body, "applied_index"));
+        min = std::min(min, Integer(*body, "applied_index"));
       }
     }
-    if (least >= last_index_) return absl::OkStatus();
+    if (min >= last_index_) return absl::OkStatus();
     return absl::InternalError(
         absl::StrCat("there is space, and a node does not catch up to ", last_index_));
   }
@@ -266,7 +266,7 @@ class FullDisks {
   const std::string dir_;
   std::map<std::string, SmallDisk> disks_;  // by node
   cluster::RealWorld world_;
-  Dialogue dialogue_;
+  TestClient dialogue_;
   std::map<std::string, std::string> values_;             // the last acknowledged value, by key
   std::map<std::string, std::vector<std::string>> open_;  // later values that may have been written
   int last_write_ = 0;

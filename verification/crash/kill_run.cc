@@ -43,7 +43,7 @@ cluster::WorldOptions HowToRun(const KillOptions& options) {
   world.delay = Duration::Millis(0);
   world.data_dir = DataDir(options);
   world.stderr_dir = options.dir;
-  world.patience = options.patience;
+  world.timeout = options.timeout;
   return world;
 }
 
@@ -83,13 +83,13 @@ absl::Status KillRun::Cycle() {
 }
 
 absl::Status KillRun::ServeUntil(int64_t answers) {
-  Time limit = world_.Now() + options_.patience;
+  Time limit = world_.Now() + options_.timeout;
   while (answers_ < answers) {
     const int64_t before = answers_;
     AskAll();
     if (absl::Status polled = world_.Poll(limit - world_.Now()); !polled.ok()) return polled;
     if (absl::Status taken = TakeSeen(); !taken.ok()) return taken;
-    if (answers_ > before) limit = world_.Now() + options_.patience;
+    if (answers_ > before) limit = world_.Now() + options_.timeout;
     if (world_.Now() >= limit) {
       return absl::UnavailableError("the nodes no longer answer");
     }
@@ -108,7 +108,7 @@ void KillRun::AskAll() {
 absl::Status KillRun::ReadAllLists() {
   for (SessionClient& client : clients_) {
     while (true) {
-      const Time limit = world_.Now() + options_.patience;
+      const Time limit = world_.Now() + options_.timeout;
       while (client.waiting() && world_.Now() < limit) {
         if (absl::Status polled = world_.Poll(limit - world_.Now()); !polled.ok()) return polled;
         if (absl::Status taken = TakeSeen(); !taken.ok()) return taken;
@@ -131,13 +131,13 @@ absl::Status KillRun::CheckDisks() {
   }
   auto check = cluster::Process::Spawn({{options_.node_program, "check", DataDir(options_)}, ""});
   if (!check.ok()) return check.status();
-  std::string said;
-  while (!(*check)->output_ended() && (*check)->Await(options_.patience)) {
-    while (const auto line = (*check)->NextLine()) said.append(*line).push_back('\n');
+  std::string output;
+  while (!(*check)->output_ended() && (*check)->Await(options_.timeout)) {
+    while (const auto line = (*check)->NextLine()) output.append(*line).push_back('\n');
   }
-  const cluster::ExitStatus end = (*check)->Reap(options_.patience);
+  const cluster::ExitStatus end = (*check)->Reap(options_.timeout);
   if (end == cluster::ExitStatus{}) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("node check ", end.ToString(), ": ", said));
+  return absl::DataLossError(absl::StrCat("node check ", end.ToString(), ": ", output));
 }
 
 absl::Status KillRun::TakeSeen() {

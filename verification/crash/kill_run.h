@@ -25,7 +25,7 @@ struct KillOptions {
   int64_t cycles = 50;
   uint64_t seed = 1;
   // If no answer comes for this long, the cluster counts as stuck.
-  Duration patience = Duration::Millis(20'000);
+  Duration timeout = Duration::Millis(20'000);
 };
 
 struct KillReport {
@@ -64,7 +64,7 @@ class KillRun {
   std::vector<std::string> names_;
   cluster::RealWorld world_;
   std::vector<SessionClient> clients_;
-  PromisedTerms terms_;
+  DurableTerms terms_;
   int64_t answers_ = 0;
   KillReport report_;
 };

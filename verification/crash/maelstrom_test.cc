@@ -24,7 +24,7 @@
 namespace tidemark::crash {
 namespace {
 
-constexpr Duration kLaunchPatience = Duration::Millis(30'000);
+constexpr Duration kLaunchTimeout = Duration::Millis(30'000);
 
 std::string InitOf(const std::string& node, uint64_t id, const std::string& others) {
   return Concat(R"({"id": )", id, R"(, "src": "c0", "dest": ")", node,
@@ -173,7 +173,7 @@ class AutoData : public ::testing::Test {
                R"("key": 1, "value": 2}})",
                "\n"));
     uint64_t index = 0;
-    while (index == 0 && (*process)->Await(kLaunchPatience)) {
+    while (index == 0 && (*process)->Await(kLaunchTimeout)) {
       while (const auto line = (*process)->NextLine()) {
         const auto envelope = cluster::ParseEnvelope(*line);
         if (!envelope || envelope->type() != "write_ok") continue;

@@ -18,7 +18,7 @@ namespace {
 namespace fs = std::filesystem;
 using ::testing::HasSubstr;
 
-constexpr Duration kRollbackPatience = Duration::Millis(60'000);
+constexpr Duration kRollbackTimeout = Duration::Millis(60'000);
 
 class RolledBackTest : public ::testing::Test {
  protected:
@@ -26,7 +26,7 @@ class RolledBackTest : public ::testing::Test {
       : dir_(*cluster::TempDir::Create()),
         program_(*FindNodeProgram("")),
         world_(Options()),
-        dialogue_(&world_, kRollbackPatience) {}
+        dialogue_(&world_, kRollbackTimeout) {}
 
   std::string Data(const std::string& name) const { return dir_.path() + "/data/" + name; }
   cluster::WorldOptions Options() const {
@@ -68,7 +68,7 @@ class RolledBackTest : public ::testing::Test {
   cluster::TempDir dir_;
   std::string program_;
   cluster::RealWorld world_;
-  Dialogue dialogue_;
+  TestClient dialogue_;
 };
 
 TEST_F(RolledBackTest, StopsWithAStatusOfItsOwnAndStartsNoMore) {

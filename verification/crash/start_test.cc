@@ -32,7 +32,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::UnorderedElementsAre;
 
-constexpr Duration kPatience = Duration::Millis(30'000);
+constexpr Duration kTimeout = Duration::Millis(30'000);
 
 std::string Init(const std::string& ids) {
   return absl::StrCat(R"({"src": "c0", "dest": "n1", "body": {"type": "init", "msg_id": 1, )",
@@ -103,10 +103,10 @@ class StartTest : public ::testing::Test {
     process->Write(input);
     process->CloseStdin();
     Ended ended;
-    while (!process->output_ended() && process->Await(kPatience)) {
+    while (!process->output_ended() && process->Await(kTimeout)) {
       while (const auto line = process->NextLine()) ended.lines.emplace_back(*line);
     }
-    ended.status = process->Reap(kPatience);
+    ended.status = process->Reap(kTimeout);
     ended.errors = Errors();
     return ended;
   }
@@ -117,7 +117,7 @@ class StartTest : public ::testing::Test {
   std::string NextLine(cluster::Process* process) {
     while (!process->output_ended()) {
       if (const auto line = process->NextLine()) return std::string(*line);
-      if (!process->Await(kPatience)) break;
+      if (!process->Await(kTimeout)) break;
     }
     return "";
   }
@@ -214,7 +214,7 @@ TEST_F(StartTest, ANodeWhoseDirectoryIsTakenAwayStops) {
     EXPECT_THAT(NextLine(process.get()), HasSubstr("init_ok"));
     std::filesystem::rename(data_dir() + what, dir_.path() + "/elsewhere");
     EXPECT_EQ(NextLine(process.get()), "");
-    EXPECT_EQ(process->Reap(kPatience), (cluster::ExitStatus{4, 0}));
+    EXPECT_EQ(process->Reap(kTimeout), (cluster::ExitStatus{4, 0}));
     EXPECT_THAT(Errors(), HasSubstr("n1 stops: " + data_dir() + "/n1/lock is no longer there"));
     std::filesystem::remove_all(dir_.path() + "/elsewhere");
   }
@@ -245,7 +245,7 @@ TEST_F(StartTest, ANodeServesWhatItKnewToBeCommitted) {
   options.data_dir = data_dir();
   cluster::RealWorld world(options);
   ASSERT_TRUE(world.StartAndInit(options.names).ok());
-  Dialogue dialogue(&world, kPatience);
+  TestClient dialogue(&world, kTimeout);
   const json::Json written = *dialogue.Ask("n1", Write("x", "kept"));
   ASSERT_EQ(TypeOf(written), "write_ok");
   // There are no further writes, so the nodes must note on their own how far the log is committed.
@@ -256,7 +256,7 @@ TEST_F(StartTest, ANodeServesWhatItKnewToBeCommitted) {
     }
     return true;
   };
-  while (!all_have_noted() && world.Now().us < kPatience.us) dialogue.Listen(Duration::Millis(20));
+  while (!all_have_noted() && world.Now().us < kTimeout.us) dialogue.Listen(Duration::Millis(20));
   for (const std::string& name : options.names) ASSERT_TRUE(world.Kill(name).ok());
 
   for (const std::string& name : options.names) {
@@ -274,7 +274,7 @@ TEST_F(StartTest, OneSurvivorBecomesANewCluster) {
   options.data_dir = data_dir();
   cluster::RealWorld world(options);
   ASSERT_TRUE(world.StartAndInit(options.names).ok());
-  Dialogue dialogue(&world, kPatience);
+  TestClient dialogue(&world, kTimeout);
   EXPECT_EQ(TypeOf(*dialogue.Ask("n1", Write("x", "kept"))), "write_ok");
   for (const std::string& name : options.names) ASSERT_TRUE(world.Kill(name).ok());
 

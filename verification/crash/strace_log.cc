@@ -10,7 +10,7 @@ bool Has(const std::string& line, const char* part) { return line.find(part) != 
 
 }  // namespace
 
-std::string SpokenAfterFailedSync(const std::string& log) {
+std::string OutputAfterFailedSync(const std::string& log) {
   std::map<std::string, std::string> begun;  // calls that other threads have interrupted, by thread
   bool failed = false;
   std::istringstream lines(log);

@@ -9,7 +9,7 @@ namespace tidemark::crash {
 // `log` is the output of strace -f -y with fdatasync and write traced. Returns the first line in
 // which the node wrote to stdout after a sync of one of its log's segments had failed; empty if
 // there is none.
-std::string SpokenAfterFailedSync(const std::string& log);
+std::string OutputAfterFailedSync(const std::string& log);
 
 }  // namespace tidemark::crash
 

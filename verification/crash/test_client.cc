@@ -10,7 +10,7 @@ namespace tidemark::crash {
 
 using json::Json;
 
-int64_t Dialogue::Send(const std::string& node, std::vector<Json::Member> body) {
+int64_t TestClient::Send(const std::string& node, std::vector<Json::Member> body) {
   asked_[++last_msg_id_] = node;
   ended_.erase(node);
   body.emplace_back("msg_id", Json::Number(last_msg_id_));
@@ -21,7 +21,7 @@ int64_t Dialogue::Send(const std::string& node, std::vector<Json::Member> body) 
   return last_msg_id_;
 }
 
-void Dialogue::Listen(Duration span) {
+void TestClient::Listen(Duration span) {
   (void)world_->Poll(span);
   for (const cluster::Seen& seen : world_->TakeSeen()) {
     if (const auto* exit = std::get_if<cluster::Exit>(&seen)) {
@@ -34,7 +34,7 @@ void Dialogue::Listen(Duration span) {
   }
 }
 
-std::optional<Json> Dialogue::Answered(int64_t msg_id) {
+std::optional<Json> TestClient::Answered(int64_t msg_id) {
   const auto answer = answers_.find(msg_id);
   if (answer == answers_.end()) return std::nullopt;
   Json body = std::move(answer->second);
@@ -42,8 +42,8 @@ std::optional<Json> Dialogue::Answered(int64_t msg_id) {
   return body;
 }
 
-absl::StatusOr<Json> Dialogue::Await(int64_t msg_id) {
-  const Time limit = world_->Now() + patience_;
+absl::StatusOr<Json> TestClient::Await(int64_t msg_id) {
+  const Time limit = world_->Now() + timeout_;
   const std::string node = asked_[msg_id];
   while (true) {
     if (std::optional<Json> answer = Answered(msg_id)) return *std::move(answer);
@@ -58,8 +58,8 @@ absl::StatusOr<Json> Dialogue::Await(int64_t msg_id) {
   }
 }
 
-absl::StatusOr<cluster::ExitStatus> Dialogue::AwaitEnd(const std::string& node) {
-  const Time limit = world_->Now() + patience_;
+absl::StatusOr<cluster::ExitStatus> TestClient::AwaitEnd(const std::string& node) {
+  const Time limit = world_->Now() + timeout_;
   while (!ended_.contains(node)) {
     if (world_->Now() >= limit) return absl::UnavailableError(absl::StrCat(node, " has not ended"));
     Listen(limit - world_->Now());

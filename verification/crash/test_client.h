@@ -16,9 +16,9 @@
 namespace tidemark::crash {
 
 // A single client. Its answers may be awaited in any order.
-class Dialogue {
+class TestClient {
  public:
-  Dialogue(cluster::RealWorld* world, Duration patience) : world_(world), patience_(patience) {}
+  TestClient(cluster::RealWorld* world, Duration timeout) : world_(world), timeout_(timeout) {}
 
   // Sends a request. `body` includes the type, but not the msg_id, which is returned. A request to
   // a node that does not run gets no answer.
@@ -39,7 +39,7 @@ class Dialogue {
 
  private:
   cluster::RealWorld* const world_;
-  const Duration patience_;
+  const Duration timeout_;
   int64_t last_msg_id_ = 0;
   std::map<int64_t, std::string> asked_;  // the node that was asked, by msg_id
   std::map<int64_t, json::Json> answers_;

@@ -107,7 +107,7 @@ class HostedNode final : private host::Ports {
     return step;
   }
 
-  void Tell(const server::Event& /*event*/) override {}
+  void Emit(const server::Event& /*event*/) override {}
   void Submit(server::Output* out) override {
     if (out->records.empty()) return;
     server::Output& step = unsynced_.emplace_back();
@@ -137,13 +137,13 @@ std::string StateOf(const raft::Raft& raft) {
                 ", committed to ", raft.commit_index().value());
 }
 
-class Twins {
+class NodePair {
  public:
-  explicit Twins(uint64_t seed) : random_(seed) {
+  explicit NodePair(uint64_t seed) : random_(seed) {
     for (size_t n = 0; n < kNodes; ++n) {
       hosted_[n] = std::make_unique<HostedNode>(n);
       explored_[n] = std::make_unique<Node>(n, Options(), FirstDisk());
-      Departures out;
+      StepOutput out;
       explored_[n]->Start(&out);
       Compare(n, "starts", std::move(out));
     }
@@ -165,7 +165,7 @@ class Twins {
   uint64_t held() const { return held_; }
 
  private:
-  struct UnderWay {
+  struct InFlight {
     raft::Message explored;
     server::PeerMessage hosted;
   };
@@ -180,18 +180,18 @@ class Twins {
     if (roll < 4) return TimeOut(n);
     if (leads && roll < 20) return roll < 10 ? Heartbeat(n) : Propose(n);
     if (roll < 60 && explored_[n]->pending_steps() > 0) return Sync(n);
-    if (!under_way_.empty()) return Deliver();
+    if (!in_flight_.empty()) return Deliver();
     if (explored_[n]->pending_steps() == 0) TimeOut(n);
   }
 
   // It may stay under way, and arrive again.
   void Deliver() {
-    const auto which = static_cast<size_t>(Below(static_cast<int64_t>(under_way_.size())));
-    const UnderWay message = under_way_[which];
-    if (Below(10) > 0) under_way_.erase(under_way_.begin() + static_cast<ptrdiff_t>(which));
+    const auto which = static_cast<size_t>(Below(static_cast<int64_t>(in_flight_.size())));
+    const InFlight message = in_flight_[which];
+    if (Below(10) > 0) in_flight_.erase(in_flight_.begin() + static_cast<ptrdiff_t>(which));
     for (size_t n = 0; n < kNodes; ++n) {
       if (NameOf(n) != message.explored.header.to.id) continue;
-      Departures out;
+      StepOutput out;
       explored_[n]->Deliver(message.explored, &out);
       hosted_[n]->Give(message.hosted);
       Compare(n, "gets " + TextOf(message.explored), std::move(out));
@@ -199,7 +199,7 @@ class Twins {
   }
 
   void Sync(size_t n) {
-    Departures out;
+    StepOutput out;
     explored_[n]->Sync(&out);
     hosted_[n]->Sync();
     held_ += out.messages.size();
@@ -207,21 +207,21 @@ class Twins {
   }
 
   void TimeOut(size_t n) {
-    Departures out;
+    StepOutput out;
     explored_[n]->TimeOut(&out);
     hosted_[n]->TimeOut();
     Compare(n, "times out", std::move(out));
   }
 
   void Heartbeat(size_t n) {
-    Departures out;
+    StepOutput out;
     explored_[n]->Heartbeat(&out);
     hosted_[n]->Heartbeat();
     Compare(n, "sends a heartbeat", std::move(out));
   }
 
   void Propose(size_t n) {
-    Departures out;
+    StepOutput out;
     explored_[n]->Propose(WriteCommand(++writes_), &out);
     // A server takes commands from other servers. It sends them nothing more about an opening.
     const size_t other = (n + 1) % kNodes;
@@ -237,14 +237,15 @@ class Twins {
     const Node& node = *explored_[n];
     const bool all = Below(2) == 0;
     DurableState disk = node.AfterCrash(all ? node.pending_records() : 0);
-    explored_[n] = std::make_unique<Node>(n, Options(), std::move(disk), node.lives().Restarted());
+    explored_[n] =
+        std::make_unique<Node>(n, Options(), std::move(disk), node.start_counts().Restarted());
     hosted_[n]->Crash(all ? hosted_[n]->pending_steps() : 0);
-    Departures out;
+    StepOutput out;
     explored_[n]->Start(&out);
     Compare(n, all ? "crashes behind its records" : "crashes before its records", std::move(out));
   }
 
-  void Compare(size_t n, const std::string& event, Departures explored) {
+  void Compare(size_t n, const std::string& event, StepOutput explored) {
     std::vector<server::PeerMessage> hosted = hosted_[n]->TakeSent();
     std::string here, there;
     for (const raft::Message& message : explored.messages) here += "    " + TextOf(message) + '\n';
@@ -262,14 +263,14 @@ class Twins {
       return;
     }
     for (size_t i = 0; i < hosted.size(); ++i) {
-      under_way_.push_back({std::move(explored.messages[i]), std::move(hosted[i])});
+      in_flight_.push_back({std::move(explored.messages[i]), std::move(hosted[i])});
     }
   }
 
   Random random_;
   std::array<std::unique_ptr<Node>, kNodes> explored_;
   std::array<std::unique_ptr<HostedNode>, kNodes> hosted_;
-  std::vector<UnderWay> under_way_;
+  std::vector<InFlight> in_flight_;
   uint64_t writes_ = 0;
   uint64_t held_ = 0;  // messages that left when a disk had finished
   std::string story_;
@@ -282,10 +283,10 @@ TEST(CarriedOut, ByTheExplorerAsByTheHost) {
   uint64_t committed = 0;
   uint64_t held = 0;
   for (uint64_t seed = 1; seed <= runs; ++seed) {
-    Twins twins(seed);
-    ASSERT_EQ(twins.Run(), "") << "in run " << seed;
-    committed += twins.committed() > 2;
-    held += twins.held();
+    NodePair pair(seed);
+    ASSERT_EQ(pair.Run(), "") << "in run " << seed;
+    committed += pair.committed() > 2;
+    held += pair.held();
   }
   EXPECT_GT(committed, runs / 4) << "runs in which a leader committed entries of its own";
   EXPECT_GT(held, runs) << "messages that waited for a disk";

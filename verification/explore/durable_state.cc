@@ -46,7 +46,8 @@ void DurableState::Crash(DiskKind kind) {
   if (kind == DiskKind::kForgetsVote) hard_state.voted_for = {};
 }
 
-std::optional<std::string> BrokenPromise(const raft::Message& message, const DurableState& disk) {
+std::optional<std::string> DurabilityViolation(const raft::Message& message,
+                                               const DurableState& disk) {
   if (const auto* vote = std::get_if<raft::Vote>(&message.body)) {
     if (!vote->granted || vote->ballot == raft::Ballot::kPreVote) return std::nullopt;
     return BrokenVote(disk, vote->term, message.header.to);

@@ -32,7 +32,8 @@ struct DurableState {
 // Returns what `message` promises in its sender's name that would be broken if the sender crashed
 // now. Returns nullopt if the message promises nothing, or if the sender's disk has what it
 // promises.
-std::optional<std::string> BrokenPromise(const raft::Message& message, const DurableState& disk);
+std::optional<std::string> DurabilityViolation(const raft::Message& message,
+                                               const DurableState& disk);
 
 }  // namespace tidemark::explore
 

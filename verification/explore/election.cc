@@ -1,4 +1,4 @@
-// The parts of Universe that need steps of several nodes: electing a leader within one step, and
+// The parts of WorldStore that need steps of several nodes: electing a leader within one step, and
 // checking that a world recovers once nothing goes wrong any more.
 #include <algorithm>
 #include <optional>
@@ -14,7 +14,7 @@ namespace {
 
 // Each message is delivered once and causes at most a few others, and there is one heartbeat in
 // each turn. A leader that nobody answers steps down after ten.
-constexpr int kMostDeliveries = 500;
+constexpr int kMaxDeliveries = 500;
 constexpr int kTurns = 60;
 
 bool IsRequest(const raft::Message& message, const raft::Raft& candidate) {
@@ -33,7 +33,7 @@ bool IsVote(const raft::Message& message, const raft::Raft& voter, const raft::R
 
 // Removes the messages under way that `matches` accepts, and returns them.
 template <typename Matches>
-std::vector<uint32_t> Universe::TakeMessages(World* world, Matches matches) {
+std::vector<uint32_t> WorldStore::TakeMessages(World* world, Matches matches) {
   std::vector<uint32_t> taken;
   const auto take = [&](uint32_t id) {
     if (!matches(model_.message(id).message)) return false;
@@ -47,11 +47,11 @@ std::vector<uint32_t> Universe::TakeMessages(World* world, Matches matches) {
 
 // Returns false if the `voters` do not elect `candidate`, or not all of them are needed. Stops
 // early at a violation, and then returns true.
-bool Universe::Elect(size_t candidate, uint32_t voters, Successor* next) {
+bool WorldStore::Elect(size_t candidate, uint32_t voters, Successor* next) {
   const auto raft = [&]() -> const raft::Raft& {
     return model_.node(next->world.nodes[candidate]).node->raft();
   };
-  TakeStepAndSync(candidate, {Action::kStand}, next);
+  TakeStepAndSync(candidate, {Action::kCampaign}, next);
   if (next->violation) return true;
   const std::vector<uint32_t> requests = TakeMessages(
       &next->world, [&](const raft::Message& message) { return IsRequest(message, raft()); });
@@ -66,7 +66,7 @@ bool Universe::Elect(size_t candidate, uint32_t voters, Successor* next) {
 }
 
 // Returns false if `voter` does not answer `request`.
-bool Universe::Vote(size_t candidate, size_t voter, uint32_t request, Successor* next) {
+bool WorldStore::Vote(size_t candidate, size_t voter, uint32_t request, Successor* next) {
   TakeStepAndSync(voter, {Action::kDeliverAfterSilence, request}, next);
   if (next->violation) return true;
   const auto raft_of = [&](size_t n) -> const raft::Raft& {
@@ -80,7 +80,7 @@ bool Universe::Vote(size_t candidate, size_t voter, uint32_t request, Successor*
   return true;
 }
 
-std::optional<check::Violation> Universe::CheckRecovery(const World& world) {
+std::optional<check::Violation> WorldStore::CheckRecovery(const World& world) {
   const size_t nobody = model_.options().nodes;
   if (!model_.options().members_change) return CheckRecoveryWithout(nobody, world);
   for (size_t absent = 0; absent <= nobody; ++absent) {
@@ -92,7 +92,7 @@ std::optional<check::Violation> Universe::CheckRecovery(const World& world) {
 
 // Returns whether the others are a majority in each configuration that may be in force: the last
 // committed one, and those behind it in any log. A node that has lost its disk has no vote.
-bool Universe::CanDoWithout(size_t absent, const World& world) const {
+bool WorldStore::CanDoWithout(size_t absent, const World& world) const {
   const auto counts = [&](size_t n, Incarnation incarnation) {
     return n != absent && model_.node(world.nodes[n]).incarnation == incarnation;
   };
@@ -102,16 +102,17 @@ bool Universe::CanDoWithout(size_t absent, const World& world) const {
     const bool knows =
         committed.empty() || (node.log.size() >= committed.size() &&
                               node.log[committed.size() - 1].chain == committed.back().chain);
-    for (size_t i = 0; i < node.electors.size(); ++i) {
-      const bool is_last = i + 1 == node.electors.size();
-      const bool replaced = !is_last && node.electors[i + 1].index <= committed.size();
-      if (knows && !replaced && !IsMajority(node.electors[i], counts)) return false;
+    for (size_t i = 0; i < node.quorum_rule.size(); ++i) {
+      const bool is_last = i + 1 == node.quorum_rule.size();
+      const bool replaced = !is_last && node.quorum_rule[i + 1].index <= committed.size();
+      if (knows && !replaced && !IsMajority(node.quorum_rule[i], counts)) return false;
     }
   }
   return true;
 }
 
-std::optional<check::Violation> Universe::CheckRecoveryWithout(size_t absent, const World& world) {
+std::optional<check::Violation> WorldStore::CheckRecoveryWithout(size_t absent,
+                                                                 const World& world) {
   const size_t nodes = model_.options().nodes;
   Successor next{world, {}, {}};
   for (size_t n = 0; n < nodes; ++n) TakeStepAndSync(n, {Action::kSyncAll}, &next);
@@ -133,8 +134,8 @@ std::optional<check::Violation> Universe::CheckRecoveryWithout(size_t absent, co
       "Recovery", Concat("from here on no node can lead and commit, although nothing fails", but)};
 }
 
-bool Universe::DeliverAll(size_t absent, Successor* next) {
-  for (int i = 0; i < kMostDeliveries; ++i) {
+bool WorldStore::DeliverAll(size_t absent, Successor* next) {
+  for (int i = 0; i < kMaxDeliveries; ++i) {
     if (next->violation) return false;
     if (next->world.messages.empty()) return true;
     const uint32_t id = next->world.messages.front();
@@ -151,18 +152,18 @@ bool Universe::DeliverAll(size_t absent, Successor* next) {
 
 // If a node is absent, the members need not become those that operators want, but the change that
 // was under way must end.
-bool Universe::HasRecovered(size_t absent, const World& world) const {
+bool WorldStore::HasRecovered(size_t absent, const World& world) const {
   const std::optional<size_t> leader = LatestLeader(absent, world);
   if (!leader) return false;
   const KnownNode& node = model_.node(world.nodes[*leader]);
   if (node.commit < node.log.size()) return false;
   if (!model_.options().members_change) return true;
-  const Electors& electors = node.electors.back();
-  const bool votes = electors.voters[*leader] == node.incarnation;
-  return absent == model_.options().nodes ? node.settled : votes && !electors.former;
+  const QuorumRule& quorum_rule = node.quorum_rule.back();
+  const bool votes = quorum_rule.voters[*leader] == node.incarnation;
+  return absent == model_.options().nodes ? node.settled : votes && !quorum_rule.former;
 }
 
-std::optional<size_t> Universe::LatestLeader(size_t absent, const World& world) const {
+std::optional<size_t> WorldStore::LatestLeader(size_t absent, const World& world) const {
   std::optional<size_t> latest;
   for (size_t n = 0; n < model_.options().nodes; ++n) {
     const KnownNode& node = model_.node(world.nodes[n]);
@@ -173,7 +174,7 @@ std::optional<size_t> Universe::LatestLeader(size_t absent, const World& world) 
 }
 
 // Lets a node do what it does after waiting long enough.
-void Universe::TakeTurn(size_t n, Successor* next) {
+void WorldStore::TakeTurn(size_t n, Successor* next) {
   const KnownNode& node = model_.node(next->world.nodes[n]);
   if (node.log.empty()) return TakeStepAndSync(n, {Action::kBootstrap}, next);
   if (node.has_deadline) TakeStepAndSync(n, {Action::kTimeOut}, next);

@@ -22,9 +22,9 @@ enum class Action : uint8_t {
   kRead,
   kCrash,  // argument: how many of the records that wait for the disk survive
   kWipe,
-  kStand,  // stands for election, with every pre-vote granted at once
-  kElect,  // the same, with the whole election; argument: the nodes that vote for it, a bit for
-           // each
+  kCampaign,  // stands for election, with every pre-vote granted at once
+  kElect,     // the same, with the whole election; argument: the nodes that vote for it, a bit for
+              // each
   kBootstrap,
   kTransfer,  // hands its leadership over; argument: the node that is to take over
 };

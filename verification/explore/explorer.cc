@@ -36,7 +36,7 @@ class Explorer {
  public:
   Explorer(const WorldOptions& options, const SearchLimits& limits,
            const std::function<void(const SoFar&)>& progress)
-      : limits_(limits), progress_(progress), universe_(options) {}
+      : limits_(limits), progress_(progress), world_store_(options) {}
 
   Report Run();
 
@@ -50,18 +50,18 @@ class Explorer {
   void Get(size_t i, World* world) const;
   void Violate(size_t parent, const Successor& successor);
   bool OutOfLimits() const;
-  void Tell();
+  void Emit();
   double Seconds() const { return std::chrono::duration<double>(Clock::now() - begin_).count(); }
   Report::End End() const;
   Origin OriginOf(size_t depth, size_t i) const;
   std::vector<std::string> PathTo(size_t parent);
-  void ReportAbort(size_t parent, const Happening& trying);
-  size_t nodes() const { return universe_.model().options().nodes; }
+  void ReportAbort(size_t parent, const TraceEvent& trying);
+  size_t nodes() const { return world_store_.model().options().nodes; }
 
   const SearchLimits limits_;
   const std::function<void(const SoFar&)>& progress_;
   const Clock::time_point begin_ = Clock::now();
-  Universe universe_;
+  WorldStore world_store_;
   Visited visited_;
   std::atomic<uint64_t> states_ = 0;
   uint64_t transitions_ = 0;
@@ -85,8 +85,8 @@ class Explorer {
 };
 
 Report Explorer::Run() {
-  start_ = StartOf(&universe_);
-  visited_.Insert(universe_.Fingerprint(start_));
+  start_ = StartOf(&world_store_);
+  visited_.Insert(world_store_.Fingerprint(start_));
   states_ = 1;
   layer_.push_back(std::make_unique<Found>(nodes()));
   layer_[0]->worlds.Add(start_);
@@ -102,9 +102,9 @@ Report Explorer::Summary() const {
   report.states = states_;
   report.transitions = transitions_;
   report.seconds = Seconds();
-  report.distinct_nodes = universe_.model().distinct_nodes();
-  report.distinct_messages = universe_.model().distinct_messages();
-  report.core_steps = universe_.model().distinct_steps();
+  report.distinct_nodes = world_store_.model().distinct_nodes();
+  report.distinct_messages = world_store_.model().distinct_messages();
+  report.core_steps = world_store_.model().distinct_steps();
   report.violation = violation_;
   report.path = path_;
   return report;
@@ -143,7 +143,7 @@ void Explorer::Enter(std::vector<std::unique_ptr<Found>> layer) {
 void Explorer::Expand(Found* found, bool tells) {
   Successor next;
   size_t parent = 0;
-  const AbortReport report([&] { ReportAbort(parent, next.happening); });
+  const AbortReport report([&] { ReportAbort(parent, next.trace_event); });
   while (!stopped_) {
     const size_t begin = taken_.fetch_add(kChunk);
     if (begin >= layer_size_) return;
@@ -151,7 +151,7 @@ void Explorer::Expand(Found* found, bool tells) {
       ExpandOne(parent, &next, found);
     }
     if (OutOfLimits()) stopped_ = true;
-    if (tells) Tell();
+    if (tells) Emit();
   }
 }
 
@@ -159,14 +159,14 @@ void Explorer::ExpandOne(size_t parent, Successor* next, Found* found) {
   World world;
   Get(parent, &world);
   uint16_t choice = 0;
-  universe_.ForEachSuccessor(world, next, [&](const Successor& successor) {
+  world_store_.ForEachSuccessor(world, next, [&](const Successor& successor) {
     ++found->transitions;
     const uint16_t chosen = choice++;
     if (successor.violation) {
       Violate(parent, successor);
       return false;
     }
-    if (visited_.Insert(universe_.Fingerprint(successor.world))) {
+    if (visited_.Insert(world_store_.Fingerprint(successor.world))) {
       if (!Recovers(parent, successor)) return false;
       states_.fetch_add(1, std::memory_order_relaxed);
       if (goes_on_) found->worlds.Add(successor.world);
@@ -177,8 +177,8 @@ void Explorer::ExpandOne(size_t parent, Successor* next, Found* found) {
 }
 
 bool Explorer::Recovers(size_t parent, const Successor& successor) {
-  if (!universe_.model().options().must_recover) return true;
-  std::optional<check::Violation> broken = universe_.CheckRecovery(successor.world);
+  if (!world_store_.model().options().must_recover) return true;
+  std::optional<check::Violation> broken = world_store_.CheckRecovery(successor.world);
   if (!broken) return true;
   Successor stuck = successor;
   stuck.violation = std::move(broken);
@@ -198,14 +198,14 @@ void Explorer::Violate(size_t parent, const Successor& successor) {
   if (violation_) return;
   violation_ = successor.violation;
   path_ = PathTo(parent);
-  path_.push_back(universe_.TextOf(successor.happening));
+  path_.push_back(world_store_.TextOf(successor.trace_event));
 }
 
 bool Explorer::OutOfLimits() const {
   return states_ >= limits_.states || Seconds() >= limits_.seconds;
 }
 
-void Explorer::Tell() {
+void Explorer::Emit() {
   const double seconds = Seconds();
   if (progress_ == nullptr || seconds < last_told_ + 1) return;
   last_told_ = seconds;
@@ -241,16 +241,16 @@ std::vector<std::string> Explorer::PathTo(size_t parent) {
   for (const uint16_t choice : choices) {
     Successor next;
     uint16_t left = choice;
-    universe_.ForEachSuccessor(world, &next, [&](const Successor&) { return left-- > 0; });
-    path.push_back(universe_.TextOf(next.happening));
+    world_store_.ForEachSuccessor(world, &next, [&](const Successor&) { return left-- > 0; });
+    path.push_back(world_store_.TextOf(next.trace_event));
     world = next.world;
   }
   return path;
 }
 
-void Explorer::ReportAbort(size_t parent, const Happening& trying) {
+void Explorer::ReportAbort(size_t parent, const TraceEvent& trying) {
   std::vector<std::string> path = PathTo(parent);
-  path.push_back(universe_.TextOf(trying));
+  path.push_back(world_store_.TextOf(trying));
   std::fputs(Numbered(path).c_str(), stderr);
 }
 

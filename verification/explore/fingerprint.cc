@@ -59,7 +59,7 @@ void raft::StateView::Add(const Raft& raft) {
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
                kept_snapshots, incoming, installing, room, quarantined, contradicted, lost,
                removed_at, was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers,
-               refused_terms, refused_entry, refuted_term, timeouts, own_election, gave_way_in,
+               refused_terms, refused_entry, refuted_term, timeouts, own_election, yielded_in,
                blocks_election, next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
@@ -103,7 +103,7 @@ void raft::StateView::Add(const Log& log) const {
 }
 
 void raft::StateView::Add(const Room& room) const {
-  const auto& [known, full, sequence, bytes, under_way, used, steps] = room;
+  const auto& [known, full, sequence, bytes, in_flight, used, steps] = room;
   digest->Add(uint64_t{known}).Add(uint64_t{full});
   if (!known) return;
   digest->Add(sequence - persisted).Add(bytes).Add(uint64_t{steps.size()});
@@ -134,7 +134,7 @@ void raft::StateView::Add(const Candidate& role) const {
 
 // No disk is ever full here, so it does not matter when the leader may leave a full one.
 void raft::StateView::Add(const Leader& role) const {
-  const auto& [no_op_index, rounds, heartbeat_deadline, patience, quorum_deadline, peers, reads,
+  const auto& [no_op_index, rounds, heartbeat_deadline, timeout, quorum_deadline, peers, reads,
                own_disk, former, transfer, did_not_take_over, may_ask_again_at,
                may_leave_full_disk_at, wanted, last_at_heartbeats, readmitted] = role;
   if (members_change) AddChanges(role);
@@ -231,8 +231,8 @@ void raft::StateView::Add(const SnapshotTransfer& transfer) const {
 }
 
 void raft::StateView::Add(const ReceiverWatch& receiver_watch) const {
-  const auto& [advanced_at, written, least_lacking] = receiver_watch;
-  digest->Add(Distance(now, advanced_at)).Add(written).Add(least_lacking);
+  const auto& [advanced_at, written, min_lacking] = receiver_watch;
+  digest->Add(Distance(now, advanced_at)).Add(written).Add(min_lacking);
 }
 
 }  // namespace tidemark

@@ -51,7 +51,7 @@ class InternTable {
  private:
   static constexpr size_t kShards = 256;
   static constexpr size_t kChunk = 4096;
-  static constexpr size_t kMostChunks = 16384;
+  static constexpr size_t kMaxChunks = 16384;
 
   struct alignas(64) Shard {
     mutable std::mutex mutex;
@@ -65,7 +65,7 @@ class InternTable {
   uint32_t Keep(T value) {
     std::lock_guard lock(growth_);
     const size_t id = size_.load(std::memory_order_relaxed);
-    TM_ASSERT(id < kChunk * kMostChunks);
+    TM_ASSERT(id < kChunk * kMaxChunks);
     if (id % kChunk == 0) {
       owned_[id / kChunk] = std::make_unique<Slot[]>(kChunk);
       chunks_[id / kChunk].store(owned_[id / kChunk].get(), std::memory_order_release);
@@ -77,8 +77,8 @@ class InternTable {
 
   std::array<Shard, kShards> shards_;
   std::mutex growth_;
-  std::array<std::unique_ptr<Slot[]>, kMostChunks> owned_;
-  std::array<std::atomic<Slot*>, kMostChunks> chunks_ = {};
+  std::array<std::unique_ptr<Slot[]>, kMaxChunks> owned_;
+  std::array<std::atomic<Slot*>, kMaxChunks> chunks_ = {};
   std::atomic<size_t> size_ = 0;
 };
 

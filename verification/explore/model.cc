@@ -22,13 +22,13 @@ Marks MarksOf(size_t size, At at) {
   return marks;
 }
 
-std::vector<Electors> ElectorsOf(const raft::Log& log) {
-  std::vector<Electors> electors;
+std::vector<QuorumRule> QuorumRuleOf(const raft::Log& log) {
+  std::vector<QuorumRule> quorum_rule;
   for (Index i(1); i <= log.last_index(); i = i.Next()) {
     const raft::ConfigurationEntry* const entry = ConfigurationIn(*log.At(i));
-    if (entry != nullptr) electors.push_back(ElectorsIn(i, entry->configuration));
+    if (entry != nullptr) quorum_rule.push_back(QuorumRuleIn(i, entry->configuration));
   }
-  return electors;
+  return quorum_rule;
 }
 
 bool IsSettled(const raft::Raft& raft) {
@@ -54,7 +54,7 @@ KnownNode Know(std::unique_ptr<const Node> node, uint64_t fingerprint, bool memb
   known.log = MarksOf(raft.log().last_index().value(),
                       [&](size_t i) { return raft.log().At(Index(i + 1)); });
   known.disk = MarksOf(node->disk().log.size(), [&](size_t i) { return node->disk().log[i]; });
-  known.electors = ElectorsOf(raft.log());
+  known.quorum_rule = QuorumRuleOf(raft.log());
   known.incarnation = raft.self().incarnation;
   known.settled = members_change && IsSettled(raft);
   known.node = std::move(node);
@@ -75,7 +75,7 @@ bool Delivers(Action action) {
 // Applies `event` to `node`, for which `options` hold. Crashes, wipes and whole elections are
 // handled elsewhere, since they are more than one step of a node.
 void Happen(Event event, const WorldOptions& options, const InternTable<KnownMessage>& messages,
-            Node* node, Departures* out) {
+            Node* node, StepOutput* out) {
   switch (event.action) {
     case Action::kDeliver:
       return node->Deliver(messages[event.argument].message, out);
@@ -98,8 +98,8 @@ void Happen(Event event, const WorldOptions& options, const InternTable<KnownMes
       return node->Propose(ChangeCommand(event.argument, options.changes[event.argument]), out);
     case Action::kRead:
       return node->Read(out);
-    case Action::kStand:
-      return node->Stand(out);
+    case Action::kCampaign:
+      return node->Campaign(out);
     case Action::kBootstrap:
       return node->Bootstrap(out);
     case Action::kTransfer:
@@ -114,10 +114,11 @@ void Happen(Event event, const WorldOptions& options, const InternTable<KnownMes
 std::unique_ptr<Node> NextBootId(const Node& before, Event event, const WorldOptions& options) {
   if (event.action == Action::kCrash) {
     return std::make_unique<Node>(before.number(), options, before.AfterCrash(event.argument),
-                                  before.lives().Restarted());
+                                  before.start_counts().Restarted());
   }
   if (event.action != Action::kWipe) return nullptr;
-  return std::make_unique<Node>(before.number(), options, DurableState(), before.lives().Wiped());
+  return std::make_unique<Node>(before.number(), options, DurableState(),
+                                before.start_counts().Wiped());
 }
 
 }  // namespace
@@ -158,7 +159,7 @@ const raft::Message* Model::DeliveredBy(Event event) const {
 }
 
 Step Model::Run(const Node& before, Event event) {
-  Departures out;
+  StepOutput out;
   std::unique_ptr<Node> after = NextBootId(before, event, options_);
   if (after != nullptr) {
     after->Start(&out);

@@ -44,9 +44,9 @@ struct KnownNode {
   size_t pending_steps = 0;
   size_t pending_records = 0;
   size_t commit = 0;
-  Marks log;                       // in memory
-  Marks disk;                      // what a crash would leave
-  std::vector<Electors> electors;  // of each configuration in `log`
+  Marks log;                            // in memory
+  Marks disk;                           // what a crash would leave
+  std::vector<QuorumRule> quorum_rule;  // of each configuration in `log`
   Incarnation incarnation;
   // Leads, has a vote, and has no change of the members to make. Only if members change.
   bool settled = false;

@@ -26,13 +26,14 @@ raft::Options RaftOptions(size_t number, const WorldOptions& options) {
   return out;
 }
 
-uint64_t SeedOf(size_t number, Lives lives) {
-  return number + 1 + 16 * (lives.restarts + 16 * lives.wipes);
+uint64_t SeedOf(size_t number, StartCounts start_counts) {
+  return number + 1 + 16 * (start_counts.restarts + 16 * start_counts.wipes);
 }
 
-raft::Identity IdentityOf(size_t number, Lives lives, size_t founders,
+raft::Identity IdentityOf(size_t number, StartCounts start_counts, size_t founders,
                           const raft::NewIncarnation& new_incarnation) {
-  raft::Identity identity{MemberOf(number, lives.wipes), {}, raft::BootId(SeedOf(number, lives))};
+  raft::Identity identity{
+      MemberOf(number, start_counts.wipes), {}, raft::BootId(SeedOf(number, start_counts))};
   if (new_incarnation.incarnation) identity.self.incarnation = new_incarnation.incarnation;
   if (number >= founders) identity.node_ids.push_back(NameOf(number));
   for (size_t i = 0; number < founders && i < founders; ++i) {
@@ -53,8 +54,8 @@ void MoveAppend(std::vector<T>* from, std::vector<T>* to) {
 NodeId NameOf(size_t node) { return Concat("n", node + 1); }
 size_t NumberOf(const NodeId& name) {
   size_t node = 0;
-  while (node < kMostNodes && NameOf(node) != name) ++node;
-  TM_ASSERT(node < kMostNodes);
+  while (node < kMaxNodes && NameOf(node) != name) ++node;
+  TM_ASSERT(node < kMaxNodes);
   return node;
 }
 Member MemberOf(size_t node) { return MemberOf(node, 0); }
@@ -62,20 +63,20 @@ Member MemberOf(size_t node, size_t wipes) {
   return {NameOf(node), Incarnation(11 * (node + 1) + 100 * wipes)};
 }
 
-Node::Node(size_t number, const WorldOptions& options, DurableState disk, Lives lives)
+Node::Node(size_t number, const WorldOptions& options, DurableState disk, StartCounts start_counts)
     : number_(number),
-      lives_(lives),
+      start_counts_(start_counts),
       disk_kind_(options.disk),
       members_change_(options.members_change),
       options_(RaftOptions(number, options)),
-      random_(SeedOf(number, lives)),
-      raft_(IdentityOf(number, lives, options.Founders(), disk.new_incarnation), options_,
+      random_(SeedOf(number, start_counts)),
+      raft_(IdentityOf(number, start_counts, options.Founders(), disk.new_incarnation), options_,
             raft::Restored{disk.hard_state, {}, {}, disk.log, {}, disk.removed_at}, &random_, now_),
       disk_(std::move(disk)) {}
 
 Node::Node(const Node& other)
     : number_(other.number_),
-      lives_(other.lives_),
+      start_counts_(other.start_counts_),
       disk_kind_(other.disk_kind_),
       members_change_(other.members_change_),
       options_(other.options_),
@@ -87,15 +88,15 @@ Node::Node(const Node& other)
       told_(other.told_),
       told_in_(other.told_in_) {}
 
-void Node::Reseed() { random_ = Random(SeedOf(number_, lives_)); }
+void Node::Reseed() { random_ = Random(SeedOf(number_, start_counts_)); }
 
-void Node::Bootstrap(Departures* out) {
+void Node::Bootstrap(StepOutput* out) {
   Reseed();
   raft_.Bootstrap(now_);
   Finish(out);
 }
 
-void Node::Deliver(const raft::Message& message, Departures* out) {
+void Node::Deliver(const raft::Message& message, StepOutput* out) {
   Reseed();
   if (raft_.Admit(now_, message.header, &message.body) == raft::Admission::kAdmitted) {
     raft_.Receive(now_, message.header, message.body);
@@ -103,28 +104,28 @@ void Node::Deliver(const raft::Message& message, Departures* out) {
   Finish(out);
 }
 
-void Node::DeliverAfterSilence(const raft::Message& message, Departures* out) {
+void Node::DeliverAfterSilence(const raft::Message& message, StepOutput* out) {
   now_ = now_ + options_.election_timeout_min;
   Deliver(message, out);
 }
 
-void Node::DeliverTooLate(const raft::Message& message, Departures* out) {
+void Node::DeliverTooLate(const raft::Message& message, StepOutput* out) {
   now_ = now_ + options_.election_timeout_max;
   Deliver(message, out);
   raft_.PassDeadlines(now_);
   Finish(out);
 }
 
-void Node::TimeOut(Departures* out) {
+void Node::TimeOut(StepOutput* out) {
   Reseed();
   now_ = raft_.leads() ? now_ + options_.election_timeout_max : std::max(now_, raft_.deadline());
   raft_.PassDeadlines(now_);
   Finish(out);
 }
 
-void Node::Stand(Departures* out) {
+void Node::Campaign(StepOutput* out) {
   if (raft_.leads()) TimeOut(out);
-  Departures asked;
+  StepOutput asked;
   TimeOut(&asked);
   for (const raft::Message& message : asked.messages) GrantPreVote(message);
   Finish(out);
@@ -141,39 +142,39 @@ void Node::GrantPreVote(const raft::Message& request) {
   raft_.Receive(now_, header, vote);
 }
 
-void Node::Heartbeat(Departures* out) {
+void Node::Heartbeat(StepOutput* out) {
   Reseed();
   now_ = std::max(now_, raft_.deadline());
   raft_.PassDeadlines(now_);
   Finish(out);
 }
 
-void Node::Propose(raft::Payload command, Departures* out) {
+void Node::Propose(raft::Payload command, StepOutput* out) {
   Reseed();
   raft_.Propose(std::move(command));
   Finish(out);
 }
 
-void Node::Read(Departures* out) {
+void Node::Read(StepOutput* out) {
   Reseed();
   raft_.StartRead(now_);
   Finish(out);
 }
 
-void Node::Transfer(size_t to, Departures* out) {
+void Node::Transfer(size_t to, StepOutput* out) {
   Reseed();
   raft_.TransferLeadership(now_, NameOf(to));
   Finish(out);
 }
 
-void Node::Sync(Departures* out) {
+void Node::Sync(StepOutput* out) {
   TM_ASSERT(!pending_.empty());
   Reseed();
   Pending step = std::move(pending_.front());
   pending_.erase(pending_.begin());
   for (const Record& record : step.records) disk_.Write(record);
   if (disk_kind_ == DiskKind::kAnswersTooSoon) return;
-  Depart(&step.promises, out);
+  Depart(&step.durable_messages, out);
   raft_.Persisted(now_, raft_.persisted_sequence() + 1);
   Finish(out);
 }
@@ -204,10 +205,10 @@ uint64_t Node::Fingerprint() const {
   digest.Add(FingerprintOf(raft_, now_, members_change_));
   digest.Add(disk_.new_incarnation).Add(disk_.hard_state);
   digest.Add(disk_.log);
-  digest.Add(uint64_t{lives_.restarts}).Add(uint64_t{lives_.wipes});
+  digest.Add(uint64_t{start_counts_.restarts}).Add(uint64_t{start_counts_.wipes});
   digest.Add(uint64_t{pending_.size()});
   for (const Pending& step : pending_) {
-    digest.Add(uint64_t{step.records.size()}).Add(step.promises);
+    digest.Add(uint64_t{step.records.size()}).Add(step.durable_messages);
     for (const Record& record : step.records) {
       digest.Add(uint64_t{record.index()});
       std::visit([&digest](const auto& one) { digest.Add(one); }, record);
@@ -216,25 +217,25 @@ uint64_t Node::Fingerprint() const {
   return digest.value();
 }
 
-void Node::Finish(Departures* out) {
+void Node::Finish(StepOutput* out) {
   for (bool more = true; more;) {
     raft::Ready ready = std::exchange(
         *raft_.CollectReady(raft_.persisted_sequence() + pending_.size() + 1), raft::Ready());
     more = !ready.empty();
     Hold(std::move(ready), out);
-    if (members_change_ && TellMembership()) more = true;
+    if (members_change_ && AnnounceMembership()) more = true;
   }
   disk_.removed_at = raft_.removed_at();
 }
 
 const Membership* Node::wanted() const {
-  const bool told = raft_.leads() && told_in_ == raft_.term();
-  return told ? &told_ : nullptr;
+  const bool reported = raft_.leads() && told_in_ == raft_.term();
+  return reported ? &told_ : nullptr;
 }
 
 // Does what a server does once it has applied everything that is committed. Returns whether there
 // was anything new to tell.
-bool Node::TellMembership() {
+bool Node::AnnounceMembership() {
   if (!raft_.leads() || !raft_.term_has_begun()) return false;
   Membership membership = MembershipIn(raft_.log(), raft_.commit_index());
   if (told_in_ == raft_.term() && membership == told_) return false;
@@ -244,7 +245,7 @@ bool Node::TellMembership() {
   return true;
 }
 
-void Node::Hold(raft::Ready ready, Departures* out) {
+void Node::Hold(raft::Ready ready, StepOutput* out) {
   Depart(&ready.send_now, out);
   for (const raft::ConfirmedRead& read : ready.confirmed_reads) {
     out->confirmed_reads.push_back(read.read_index);
@@ -254,17 +255,18 @@ void Node::Hold(raft::Ready ready, Departures* out) {
   if (at_once) {
     Depart(&ready.send_durable, out);
   } else {
-    MoveAppend(&ready.send_durable, &pending_.back().promises);
+    MoveAppend(&ready.send_durable, &pending_.back().durable_messages);
   }
   if (disk_kind_ == DiskKind::kAnswersTooSoon && !pending_.empty()) {
     raft_.Persisted(now_, raft_.persisted_sequence() + pending_.size());
   }
 }
 
-void Node::Depart(std::vector<raft::Message>* messages, Departures* out) {
+void Node::Depart(std::vector<raft::Message>* messages, StepOutput* out) {
   if (disk_kind_ == DiskKind::kHonest) {
     for (const raft::Message& message : *messages) {
-      if (!out->broken_promise) out->broken_promise = BrokenPromise(message, disk_);
+      if (!out->durability_violation)
+        out->durability_violation = DurabilityViolation(message, disk_);
     }
   }
   MoveAppend(messages, &out->messages);

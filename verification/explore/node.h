@@ -27,51 +27,52 @@ Member MemberOf(size_t node);
 Member MemberOf(size_t node, size_t wipes);
 
 // What a node sends in one step, and the reads that it confirms.
-struct Departures {
+struct StepOutput {
   std::vector<raft::Message> messages;
   std::vector<Index> confirmed_reads;
-  std::optional<std::string> broken_promise;
+  std::optional<std::string> durability_violation;
 };
 
 // How often a node was restarted. Each start uses other random numbers than the one before it.
-struct Lives {
+struct StartCounts {
   uint8_t restarts = 0;
   uint8_t wipes = 0;
 
-  Lives Restarted() const { return {static_cast<uint8_t>(restarts + 1), wipes}; }
-  Lives Wiped() const { return {restarts, static_cast<uint8_t>(wipes + 1)}; }
+  StartCounts Restarted() const { return {static_cast<uint8_t>(restarts + 1), wipes}; }
+  StartCounts Wiped() const { return {restarts, static_cast<uint8_t>(wipes + 1)}; }
 };
 
 class Node {
  public:
   // Creates a node with what `disk` has. Start must be called first.
-  Node(size_t number, const WorldOptions& options, DurableState disk, Lives lives = {});
+  Node(size_t number, const WorldOptions& options, DurableState disk,
+       StartCounts start_counts = {});
   Node(const Node& other);
   Node& operator=(const Node&) = delete;
 
   // --- Events. Each is one step of the node; what it sends is added to `out` ---------------------
 
-  void Start(Departures* out) { Finish(out); }
-  void Bootstrap(Departures* out);
-  void Deliver(const raft::Message& message, Departures* out);
+  void Start(StepOutput* out) { Finish(out); }
+  void Bootstrap(StepOutput* out);
+  void Deliver(const raft::Message& message, StepOutput* out);
   // The same, after its leader has been silent for so long that the node would vote for another.
-  void DeliverAfterSilence(const raft::Message& message, Departures* out);
+  void DeliverAfterSilence(const raft::Message& message, StepOutput* out);
   // Delivers an answer to a message that the leader sent an election time-out ago, just before the
   // leader checks whether a majority has answered since then. REQUIRES: raft().leads().
-  void DeliverTooLate(const raft::Message& message, Departures* out);
+  void DeliverTooLate(const raft::Message& message, StepOutput* out);
   // Lets the next deadline pass. A leader that hears nothing from a majority steps down. REQUIRES:
   // has_deadline().
-  void TimeOut(Departures* out);
+  void TimeOut(StepOutput* out);
   // Times out, twice if the node leads, and is granted every pre-vote at once. Pre-votes promise
   // nothing, so no rule depends on who grants them.
-  void Stand(Departures* out);
+  void Campaign(StepOutput* out);
   // The next four require raft().leads(), and Propose that it does not hand its leadership over.
-  void Heartbeat(Departures* out);
-  void Propose(raft::Payload command, Departures* out);
-  void Read(Departures* out);
-  void Transfer(size_t to, Departures* out);
+  void Heartbeat(StepOutput* out);
+  void Propose(raft::Payload command, StepOutput* out);
+  void Read(StepOutput* out);
+  void Transfer(size_t to, StepOutput* out);
   // The disk finishes the oldest step that it has not stored yet. REQUIRES: pending_steps() > 0.
-  void Sync(Departures* out);
+  void Sync(StepOutput* out);
   // Returns the disk after a crash. Of the records that wait for the disk, the first `surviving`
   // were stored.
   DurableState AfterCrash(size_t surviving) const;
@@ -79,7 +80,7 @@ class Node {
   // --- State -------------------------------------------------------------------------------------
 
   size_t number() const { return number_; }
-  Lives lives() const { return lives_; }
+  StartCounts start_counts() const { return start_counts_; }
   const raft::Raft& raft() const { return raft_; }
   const DurableState& disk() const { return disk_; }
   size_t pending_steps() const { return pending_.size(); }
@@ -95,21 +96,21 @@ class Node {
   // A step that is not on disk yet, and the messages that may be sent once it is.
   struct Pending {
     std::vector<Record> records;
-    std::vector<raft::Message> promises;
+    std::vector<raft::Message> durable_messages;
   };
 
   // Restarts the random numbers. This is done in each step, so what a node draws depends only on
   // its name and on how often it was restarted.
   void Reseed();
   // Does what the owner of a core must do after each call.
-  void Finish(Departures* out);
+  void Finish(StepOutput* out);
   void GrantPreVote(const raft::Message& request);
-  bool TellMembership();
-  void Hold(raft::Ready ready, Departures* out);
-  void Depart(std::vector<raft::Message>* messages, Departures* out);
+  bool AnnounceMembership();
+  void Hold(raft::Ready ready, StepOutput* out);
+  void Depart(std::vector<raft::Message>* messages, StepOutput* out);
 
   size_t number_;
-  Lives lives_;
+  StartCounts start_counts_;
   DiskKind disk_kind_;
   bool members_change_;
   raft::Options options_;

@@ -103,7 +103,7 @@ std::optional<check::Violation> CheckMessage(const std::string& name, const raft
 }  // namespace
 
 std::optional<check::Violation> CheckStep(const Node& before, const Node& after,
-                                          const Happened& happened, const Departures& out) {
+                                          const Happened& happened, const StepOutput& out) {
   // Another incarnation is not bound by what the former one has said.
   if (before.raft().self() != after.raft().self()) return std::nullopt;
   const std::string name = NameOf(before.number());
@@ -124,8 +124,8 @@ std::optional<check::Violation> CheckStep(const Node& before, const Node& after,
                after.disk().hard_state.term.value(), " for ",
                after.disk().hard_state.voted_for.id)};
   }
-  if (out.broken_promise) {
-    return check::Violation{"Promises are durable", Concat(name, ": ", *out.broken_promise)};
+  if (out.durability_violation) {
+    return check::Violation{"Promises are durable", Concat(name, ": ", *out.durability_violation)};
   }
   if (WantsOthers(after)) {
     return check::Violation{"Wanted members",

@@ -32,16 +32,16 @@ enum class Budget : size_t {
   kChanges,      // a leader gets one of the requests of operators, perhaps again
 };
 constexpr size_t kBudgets = 13;
-constexpr uint8_t kMostOfABudget = 15;
+constexpr uint8_t kMaxBudget = 15;
 
 // Uses four bits for each budget, so that all of them fit into one word.
 class Budgets {
  public:
   uint8_t operator[](Budget budget) const {
-    return static_cast<uint8_t>((word_ >> ShiftOf(budget)) & kMostOfABudget);
+    return static_cast<uint8_t>((word_ >> ShiftOf(budget)) & kMaxBudget);
   }
   void Set(Budget budget, uint8_t left) {
-    word_ &= ~(uint64_t{kMostOfABudget} << ShiftOf(budget));
+    word_ &= ~(uint64_t{kMaxBudget} << ShiftOf(budget));
     word_ |= uint64_t{left} << ShiftOf(budget);
   }
   // REQUIRES: some of it is left.
@@ -68,7 +68,7 @@ enum class DiskKind {
   kAnswersTooSoon  // reports records as durable as soon as it gets them
 };
 
-constexpr size_t kMostNodes = 5;
+constexpr size_t kMaxNodes = 5;
 
 struct WorldOptions {
   size_t nodes = 3;

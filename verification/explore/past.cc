@@ -13,7 +13,7 @@ using Broken = std::optional<check::Violation>;
 
 // Returns the node with this number when it was this incarnation. What its disk had then still
 // counts, since nobody relies on the promises of another incarnation.
-const KnownNode& AsIncarnation(Standings nodes, const Past& past, size_t n,
+const KnownNode& AsIncarnation(NodeStates nodes, const Past& past, size_t n,
                                Incarnation incarnation) {
   for (const KnownNode* const former : past.former) {
     if (former->node->number() == n && former->incarnation == incarnation) return *former;
@@ -22,7 +22,7 @@ const KnownNode& AsIncarnation(Standings nodes, const Past& past, size_t n,
 }
 
 // A voter may be in a later term by now.
-Broken CheckVotes(Standings nodes, size_t stepped, const Past& past) {
+Broken CheckVotes(NodeStates nodes, size_t stepped, const Past& past) {
   const KnownNode& leader = *nodes[stepped];
   const auto voted = [&](size_t n, Incarnation incarnation) {
     const KnownNode& voter = AsIncarnation(nodes, past, n, incarnation);
@@ -31,13 +31,13 @@ Broken CheckVotes(Standings nodes, size_t stepped, const Past& past) {
            (disk.term > leader.term ||
             (disk.term == leader.term && disk.voted_for == leader.node->raft().self()));
   };
-  if (IsMajority(leader.electors.back(), voted)) return std::nullopt;
-  return check::Violation{"Durable votes",
-                          Concat(NameOf(stepped), " leads in term ", leader.term.value(),
-                                 " with the votes of ", TallyText(leader.electors.back(), voted))};
+  if (IsMajority(leader.quorum_rule.back(), voted)) return std::nullopt;
+  return check::Violation{
+      "Durable votes", Concat(NameOf(stepped), " leads in term ", leader.term.value(),
+                              " with the votes of ", TallyText(leader.quorum_rule.back(), voted))};
 }
 
-Broken CheckElection(Standings nodes, size_t stepped, Past* past) {
+Broken CheckElection(NodeStates nodes, size_t stepped, Past* past) {
   const KnownNode& node = *nodes[stepped];
   if (!node.leads) return std::nullopt;
   for (const auto& [term, leader] : past->leaders) {
@@ -53,15 +53,15 @@ Broken CheckElection(Standings nodes, size_t stepped, Past* past) {
 
 // Returns who decided what `after` has committed in its last step. A leader that commits a
 // configuration may append the next one in the same step, and that did not decide yet.
-const Electors* DecidersOf(const KnownNode& before, const KnownNode& after) {
-  const Electors& last = after.electors.back();
-  const bool is_new = before.electors.empty() || before.electors.back().index < last.index;
-  if (after.electors.size() == 1 || !is_new || last.index <= after.commit) return &last;
+const QuorumRule* DecidersOf(const KnownNode& before, const KnownNode& after) {
+  const QuorumRule& last = after.quorum_rule.back();
+  const bool is_new = before.quorum_rule.empty() || before.quorum_rule.back().index < last.index;
+  if (after.quorum_rule.size() == 1 || !is_new || last.index <= after.commit) return &last;
   return &last - 1;
 }
 
 // If a node takes more for committed than its log has, the core itself stops with an assertion.
-Broken CheckCommitted(Standings nodes, size_t stepped, const KnownNode& before, Past* past) {
+Broken CheckCommitted(NodeStates nodes, size_t stepped, const KnownNode& before, Past* past) {
   const KnownNode& node = *nodes[stepped];
   if (node.commit > past->committed.size()) past->deciders = DecidersOf(before, node);
   for (size_t i = 0; i < node.commit; ++i) {
@@ -78,7 +78,7 @@ bool Has(const Marks& log, size_t i, uint64_t chain) {
   return i < log.size() && log[i].chain == chain;
 }
 
-Broken CheckCompleteness(Standings nodes, const Past& past) {
+Broken CheckCompleteness(NodeStates nodes, const Past& past) {
   for (size_t n = 0; n < nodes.size(); ++n) {
     if (!nodes[n]->leads) continue;
     for (size_t i = 0; i < past.committed.size(); ++i) {
@@ -93,7 +93,7 @@ Broken CheckCompleteness(Standings nodes, const Past& past) {
   return std::nullopt;
 }
 
-Broken CheckMatching(Standings nodes, size_t stepped) {
+Broken CheckMatching(NodeStates nodes, size_t stepped) {
   const Marks& log = nodes[stepped]->log;
   for (size_t n = 0; n < nodes.size(); ++n) {
     const Marks& other = nodes[n]->log;
@@ -108,7 +108,7 @@ Broken CheckMatching(Standings nodes, size_t stepped) {
   return std::nullopt;
 }
 
-Broken CheckDurable(Standings nodes, const Past& past) {
+Broken CheckDurable(NodeStates nodes, const Past& past) {
   if (past.committed.empty()) return std::nullopt;
   const size_t last = past.committed.size() - 1;
   const auto keeps = [&](size_t n, Incarnation incarnation) {
@@ -151,8 +151,8 @@ bool Matters(const KnownNode& before, const KnownNode& after, const Step& step) 
          !step.confirmed_reads.empty();
 }
 
-Broken Settle(const WorldOptions& options, Standings nodes, size_t stepped, const KnownNode& before,
-              const Step& step, Past* past) {
+Broken Settle(const WorldOptions& options, NodeStates nodes, size_t stepped,
+              const KnownNode& before, const Step& step, Past* past) {
   if (before.incarnation != nodes[stepped]->incarnation) past->former.push_back(&before);
   // All are evaluated, even if an earlier one finds a violation, because the first two also update
   // `past`.

@@ -39,19 +39,20 @@ struct Past {
   std::vector<std::pair<Term, size_t>> leaders;
   size_t asked_at = 0;  // how much was committed when the last read began
   // These point to what the model knows for ever:
-  const Electors* deciders = nullptr;    // who decided that the last of `committed` is
+  const QuorumRule* deciders = nullptr;  // who decided that the last of `committed` is
   std::vector<const KnownNode*> former;  // nodes that have lost their disks, as they were before
 
   uint64_t Fingerprint() const;
 };
 
 // The nodes as they are now, in order.
-using Standings = absl::Span<const KnownNode* const>;
+using NodeStates = absl::Span<const KnownNode* const>;
 
 // Adds to `past` what the last step, which was one of `nodes[stepped]`, has decided. The node was
 // `before` until then. Returns the violation if it broke one of the rules that `options` check.
-std::optional<check::Violation> Settle(const WorldOptions& options, Standings nodes, size_t stepped,
-                                       const KnownNode& before, const Step& step, Past* past);
+std::optional<check::Violation> Settle(const WorldOptions& options, NodeStates nodes,
+                                       size_t stepped, const KnownNode& before, const Step& step,
+                                       Past* past);
 // Returns whether a step from `before` to `after` can decide or break anything.
 bool Matters(const KnownNode& before, const KnownNode& after, const Step& step);
 

@@ -36,23 +36,23 @@ Voters VotersAmong(const std::vector<raft::ConfiguredMember>& members) {
 
 }  // namespace
 
-Electors ElectorsIn(Index index, const raft::Configuration& configuration) {
-  Electors electors{
+QuorumRule QuorumRuleIn(Index index, const raft::Configuration& configuration) {
+  QuorumRule quorum_rule{
       index.value(), Digest().Add(configuration).value(), VotersAmong(configuration.members), {}};
-  if (configuration.former) electors.former = VotersAmong(configuration.former->members);
-  return electors;
+  if (configuration.former) quorum_rule.former = VotersAmong(configuration.former->members);
+  return quorum_rule;
 }
 
-bool IsMajority(const Electors& electors, Counts counts) {
-  return IsMost(Count(electors.voters, counts)) &&
-         (!electors.former || IsMost(Count(*electors.former, counts)));
+bool IsMajority(const QuorumRule& quorum_rule, Counts counts) {
+  return IsMost(Count(quorum_rule.voters, counts)) &&
+         (!quorum_rule.former || IsMost(Count(*quorum_rule.former, counts)));
 }
 
-std::string TallyText(const Electors& electors, Counts counts) {
-  const Tally now = Count(electors.voters, counts);
+std::string TallyText(const QuorumRule& quorum_rule, Counts counts) {
+  const Tally now = Count(quorum_rule.voters, counts);
   std::string text = Concat(now.counted, " of ", now.voters, " voters");
-  if (!electors.former) return text;
-  const Tally former = Count(*electors.former, counts);
+  if (!quorum_rule.former) return text;
+  const Tally former = Count(*quorum_rule.former, counts);
   return Concat(text, " and ", former.counted, " of ", former.voters, " former ones");
 }
 

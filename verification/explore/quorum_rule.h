@@ -16,24 +16,24 @@
 namespace tidemark::explore {
 
 // The incarnation of each node that has a vote, by the node's number; zero: it has none.
-using Voters = std::array<Incarnation, kMostNodes>;
+using Voters = std::array<Incarnation, kMaxNodes>;
 
-struct Electors {
+struct QuorumRule {
   size_t index = 0;  // of the configuration
   uint64_t fingerprint = 0;
   Voters voters = {};
   std::optional<Voters> former;  // while the voters are being changed
 };
 
-Electors ElectorsIn(Index index, const raft::Configuration& configuration);
+QuorumRule QuorumRuleIn(Index index, const raft::Configuration& configuration);
 
 using Counts = absl::FunctionRef<bool(size_t node, Incarnation incarnation)>;
 
 // Whether those that count are more than half of the voters, and also of the former ones if there
 // are any.
-bool IsMajority(const Electors& electors, Counts counts);
+bool IsMajority(const QuorumRule& quorum_rule, Counts counts);
 // Returns, for example, "2 of 4 voters and 1 of 3 former ones".
-std::string TallyText(const Electors& electors, Counts counts);
+std::string TallyText(const QuorumRule& quorum_rule, Counts counts);
 
 }  // namespace tidemark::explore
 

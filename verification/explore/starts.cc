@@ -25,13 +25,13 @@ class Calm {
   Calm(const WorldOptions& options, const std::vector<DurableState>& disks) {
     for (size_t n = 0; n < options.nodes; ++n) {
       nodes_.emplace_back(n, options, disks[n]);
-      Do(n, [](Node* node, Departures* out) { node->Start(out); });
+      Do(n, [](Node* node, StepOutput* out) { node->Start(out); });
     }
   }
 
   template <typename What>
   void Do(size_t n, What what) {
-    Departures out;
+    StepOutput out;
     what(&nodes_[n], &out);
     while (nodes_[n].pending_steps() > 0) nodes_[n].Sync(&out);
     for (raft::Message& message : out.messages) queue_.push_back(std::move(message));
@@ -44,7 +44,7 @@ class Calm {
     const bool asks = std::holds_alternative<raft::RequestVote>(message.body);
     for (size_t n = 0; n < nodes_.size(); ++n) {
       if (NameOf(n) != message.header.to.id) continue;
-      Do(n, [&](Node* node, Departures* out) {
+      Do(n, [&](Node* node, StepOutput* out) {
         asks ? node->DeliverAfterSilence(message, out) : node->Deliver(message, out);
       });
     }
@@ -59,17 +59,17 @@ class Calm {
 
   // Replaces the node's disk by this one and restarts the node.
   void PutBack(size_t n, const WorldOptions& options, const DurableState& disk) {
-    const Lives lives = nodes_[n].lives().Restarted();
+    const StartCounts start_counts = nodes_[n].start_counts().Restarted();
     std::vector<Node> nodes;
     for (size_t i = 0; i < nodes_.size(); ++i) {
       if (i == n) {
-        nodes.emplace_back(n, options, disk, lives);
+        nodes.emplace_back(n, options, disk, start_counts);
       } else {
         nodes.push_back(nodes_[i]);
       }
     }
     nodes_.swap(nodes);
-    Do(n, [](Node* node, Departures* out) { node->Start(out); });
+    Do(n, [](Node* node, StepOutput* out) { node->Start(out); });
   }
 
   const std::vector<Node>& nodes() const { return nodes_; }
@@ -82,7 +82,7 @@ class Calm {
 
 Calm Bootstrapped(const WorldOptions& options) {
   Calm calm(options, std::vector<DurableState>(options.nodes));
-  calm.Do(0, [](Node* node, Departures* out) { node->Bootstrap(out); });
+  calm.Do(0, [](Node* node, StepOutput* out) { node->Bootstrap(out); });
   calm.DeliverAll();
   TM_ASSERT(calm.nodes()[0].raft().leads());
   return calm;
@@ -99,7 +99,7 @@ raft::EntryRef EntryOf(uint64_t term, uint64_t index) {
       raft::Entry{{Term(term), Index(index)}, raft::NoOp{Stamp(static_cast<uint32_t>(term))}});
 }
 
-World Figure8(const WorldOptions& options, Universe* universe) {
+World Figure8(const WorldOptions& options, WorldStore* world_store) {
   TM_ASSERT(options.nodes == 3);
   std::vector<DurableState> disks = DisksOf(Bootstrapped(options));
   disks[0].log.push_back(EntryOf(2, 2));
@@ -107,48 +107,48 @@ World Figure8(const WorldOptions& options, Universe* universe) {
   for (DurableState& disk : disks) disk.hard_state = {Term(3), MemberOf(2)};
   disks[0].hard_state.voted_for = {};
   Calm calm(options, disks);
-  calm.Do(0, [](Node* node, Departures* out) { node->TimeOut(out); });
+  calm.Do(0, [](Node* node, StepOutput* out) { node->TimeOut(out); });
   while (!calm.nodes()[0].raft().leads()) calm.DeliverOne();
-  std::vector<raft::Message> under_way;
+  std::vector<raft::Message> in_flight;
   for (const raft::Message& message : calm.queue()) {
     const bool append = std::holds_alternative<raft::AppendEntries>(message.body);
-    if (append) under_way.push_back(message);
+    if (append) in_flight.push_back(message);
   }
-  return universe->Begin(calm.nodes(), under_way);
+  return world_store->Begin(calm.nodes(), in_flight);
 }
 
-World UnderWay(const Calm& calm, Universe* universe) {
-  return universe->Begin(calm.nodes(), {calm.queue().begin(), calm.queue().end()});
+World InFlight(const Calm& calm, WorldStore* world_store) {
+  return world_store->Begin(calm.nodes(), {calm.queue().begin(), calm.queue().end()});
 }
 
 // Lets n1, which leads, send heartbeats until one is under way to each other node. The first
 // heartbeat after entries that were acknowledged is omitted.
 void SendHeartbeats(Calm* calm) {
   while (calm->queue().empty()) {
-    calm->Do(0, [](Node* node, Departures* out) { node->Heartbeat(out); });
+    calm->Do(0, [](Node* node, StepOutput* out) { node->Heartbeat(out); });
   }
 }
 
-World Heartbeats(const WorldOptions& options, Universe* universe) {
+World Heartbeats(const WorldOptions& options, WorldStore* world_store) {
   Calm calm = Bootstrapped(options);
   SendHeartbeats(&calm);
-  return UnderWay(calm, universe);
+  return InFlight(calm, world_store);
 }
 
-World RestartedLeader(const WorldOptions& options, Universe* universe) {
+World RestartedLeader(const WorldOptions& options, WorldStore* world_store) {
   Calm calm = Bootstrapped(options);
   SendHeartbeats(&calm);
   calm.PutBack(0, options, calm.nodes()[0].disk());
-  return UnderWay(calm, universe);
+  return InFlight(calm, world_store);
 }
 
 // Lets n1 stand for election at once, and n2 elect it, with everything else still under way.
-World Reelected(const World& world, Universe* universe) {
+World Reelected(const World& world, WorldStore* world_store) {
   constexpr uint32_t kVotes = 1u << 1;
   std::optional<World> elected;
   Successor next;
-  universe->ForEachSuccessor(world, &next, [&](const Successor& one) {
-    const auto& [node, event, dropped, duplicated, synced] = one.happening;
+  world_store->ForEachSuccessor(world, &next, [&](const Successor& one) {
+    const auto& [node, event, dropped, duplicated, synced] = one.trace_event;
     const bool found = node == 0 && event.action == Action::kElect && event.argument == kVotes;
     if (found) elected = one.world;
     return !found;
@@ -157,18 +157,18 @@ World Reelected(const World& world, Universe* universe) {
   return *elected;
 }
 
-World ReelectedLeader(const WorldOptions& options, Universe* universe) {
-  return Reelected(Heartbeats(options, universe), universe);
+World ReelectedLeader(const WorldOptions& options, WorldStore* world_store) {
+  return Reelected(Heartbeats(options, world_store), world_store);
 }
 
-World RestartedAndReelected(const WorldOptions& options, Universe* universe) {
-  return Reelected(RestartedLeader(options, universe), universe);
+World RestartedAndReelected(const WorldOptions& options, WorldStore* world_store) {
+  return Reelected(RestartedLeader(options, world_store), world_store);
 }
 
-World PutBack(const WorldOptions& options, Universe* universe) {
+World PutBack(const WorldOptions& options, WorldStore* world_store) {
   Calm calm = Bootstrapped(options);
   const DurableState before = calm.nodes()[0].disk();
-  calm.Do(0, [](Node* node, Departures* out) { node->Stand(out); });
+  calm.Do(0, [](Node* node, StepOutput* out) { node->Campaign(out); });
   // All nodes vote before the new leader's first message is delivered.
   for (size_t n = 1; n < options.nodes; ++n) calm.DeliverOne();
   for (size_t n = 1; n < options.nodes; ++n) calm.DeliverOne();
@@ -176,17 +176,17 @@ World PutBack(const WorldOptions& options, Universe* universe) {
   calm.LoseAll();
   SendHeartbeats(&calm);
   calm.PutBack(0, options, before);
-  return UnderWay(calm, universe);
+  return InFlight(calm, world_store);
 }
 
-World Unbootstrapped(const WorldOptions& options, Universe* universe) {
-  return universe->Begin(Calm(options, std::vector<DurableState>(options.nodes)).nodes(), {});
+World Unbootstrapped(const WorldOptions& options, WorldStore* world_store) {
+  return world_store->Begin(Calm(options, std::vector<DurableState>(options.nodes)).nodes(), {});
 }
 
 void AddLearner(size_t n, Calm* calm) {
   const protocol::ChangeMember add{
       .kind = protocol::ChangeMember::Kind::kAdd, .node = NameOf(n), .role = MemberRole::kLearner};
-  calm->Do(0, [&](Node* node, Departures* out) {
+  calm->Do(0, [&](Node* node, StepOutput* out) {
     node->Propose(ChangeCommand(kFirstOfStart + n, add), out);
   });
   calm->DeliverAll();
@@ -196,7 +196,7 @@ void AddLearner(size_t n, Calm* calm) {
            calm->nodes()[n].raft().commit_index() == raft.log().last_index();
   };
   while (!joined()) {
-    calm->Do(0, [](Node* node, Departures* out) { node->Heartbeat(out); });
+    calm->Do(0, [](Node* node, StepOutput* out) { node->Heartbeat(out); });
     calm->DeliverAll();
   }
 }
@@ -204,38 +204,38 @@ void AddLearner(size_t n, Calm* calm) {
 Calm WithLearners(const WorldOptions& options) {
   TM_ASSERT(options.members_change);
   Calm calm = Bootstrapped(options);
-  calm.Do(0, [](Node* node, Departures* out) { node->Propose(Opening(), out); });
+  calm.Do(0, [](Node* node, StepOutput* out) { node->Propose(Opening(), out); });
   calm.DeliverAll();
   for (size_t n = options.Founders(); n < options.nodes; ++n) AddLearner(n, &calm);
   return calm;
 }
 
-World Members(const WorldOptions& options, Universe* universe) {
-  return universe->Begin(WithLearners(options).nodes(), {});
+World Members(const WorldOptions& options, WorldStore* world_store) {
+  return world_store->Begin(WithLearners(options).nodes(), {});
 }
 
-World Asked(const WorldOptions& options, Universe* universe) {
+World Asked(const WorldOptions& options, WorldStore* world_store) {
   Calm calm = WithLearners(options);
   for (size_t i = 0; i < options.changes.size(); ++i) {
-    calm.Do(0, [&](Node* node, Departures* out) {
+    calm.Do(0, [&](Node* node, StepOutput* out) {
       node->Propose(ChangeCommand(i, options.changes[i]), out);
     });
     calm.DeliverAll();
   }
-  return universe->Begin(calm.nodes(), {});
+  return world_store->Begin(calm.nodes(), {});
 }
 
-World BootstrappedWorld(const WorldOptions& options, Universe* universe) {
-  return universe->Begin(Bootstrapped(options).nodes(), {});
+World BootstrappedWorld(const WorldOptions& options, WorldStore* world_store) {
+  return world_store->Begin(Bootstrapped(options).nodes(), {});
 }
 
-World Restarted(const WorldOptions& options, Universe* universe) {
-  return universe->Begin(Calm(options, DisksOf(Bootstrapped(options))).nodes(), {});
+World Restarted(const WorldOptions& options, WorldStore* world_store) {
+  return world_store->Begin(Calm(options, DisksOf(Bootstrapped(options))).nodes(), {});
 }
 
 struct Start {
   const char* name;
-  World (*make)(const WorldOptions& options, Universe* universe);
+  World (*make)(const WorldOptions& options, WorldStore* world_store);
 };
 
 constexpr Start kStarts[] = {
@@ -260,13 +260,13 @@ std::vector<std::string> StartNames() {
   return names;
 }
 
-World StartOf(Universe* universe) {
-  const WorldOptions& options = universe->model().options();
-  TM_ASSERT(options.nodes >= 1 && options.nodes <= kMostNodes);
+World StartOf(WorldStore* world_store) {
+  const WorldOptions& options = world_store->model().options();
+  TM_ASSERT(options.nodes >= 1 && options.nodes <= kMaxNodes);
   const auto* start = std::find_if(std::begin(kStarts), std::end(kStarts),
                                    [&](const Start& one) { return options.start == one.name; });
   TM_ASSERT(start != std::end(kStarts));
-  return start->make(options, universe);
+  return start->make(options, world_store);
 }
 
 }  // namespace tidemark::explore

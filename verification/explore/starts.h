@@ -31,7 +31,7 @@ namespace tidemark::explore {
 std::vector<std::string> StartNames();
 
 // Returns the world in which an exploration with the universe's options begins.
-World StartOf(Universe* universe);
+World StartOf(WorldStore* world_store);
 
 }  // namespace tidemark::explore
 

@@ -8,8 +8,8 @@ namespace tidemark::explore {
 // Tries everything that can happen in one world. Each function returns whether to go on.
 class Branching {
  public:
-  Branching(Universe* universe, const World& world, Successor* next, Visit visit)
-      : universe_(*universe), world_(world), next_(*next), visit_(visit) {}
+  Branching(WorldStore* world_store, const World& world, Successor* next, Visit visit)
+      : world_store_(*world_store), world_(world), next_(*next), visit_(visit) {}
 
   void Run() {
     for (size_t i = 0; i < world_.messages.size(); ++i) {
@@ -17,7 +17,7 @@ class Branching {
       const bool repeated = i > 0 && world_.messages[i] == world_.messages[i - 1];
       if (!repeated && !Message(i)) return;
     }
-    for (size_t n = 0; n < universe_.model_.options().nodes; ++n) {
+    for (size_t n = 0; n < world_store_.model_.options().nodes; ++n) {
       if (!Node(n)) return;
     }
   }
@@ -27,10 +27,10 @@ class Branching {
 
   bool Message(size_t i) {
     const uint32_t id = world_.messages[i];
-    const KnownMessage& message = universe_.model_.message(id);
+    const KnownMessage& message = world_store_.model_.message(id);
     const Event deliver{Action::kDeliver, id};
     if (!Arrive(i, deliver)) return false;
-    const KnownNode& to = universe_.model_.node(world_.nodes[message.to]);
+    const KnownNode& to = world_store_.model_.node(world_.nodes[message.to]);
     if (message.asks_for_vote && to.sticky_follower &&
         !Arrive(i, {Action::kDeliverAfterSilence, id})) {
       return false;
@@ -46,7 +46,7 @@ class Branching {
   }
 
   bool Arrive(size_t i, Event event) {
-    const size_t to = universe_.model_.message(world_.messages[i]).to;
+    const size_t to = world_store_.model_.message(world_.messages[i]).to;
     Begin({.node = to, .event = event});
     Remove(i);
     return Step(to, event);
@@ -54,7 +54,7 @@ class Branching {
 
   bool ArriveTooLate(size_t i) {
     const Event event{Action::kDeliverTooLate, world_.messages[i]};
-    const size_t to = universe_.model_.message(world_.messages[i]).to;
+    const size_t to = world_store_.model_.message(world_.messages[i]).to;
     Begin({.node = to, .event = event});
     Remove(i);
     next_.world.budgets.Spend(Budget::kLateAnswers);
@@ -69,7 +69,7 @@ class Branching {
   }
 
   bool Node(size_t n) {
-    const KnownNode& node = universe_.model_.node(world_.nodes[n]);
+    const KnownNode& node = world_store_.model_.node(world_.nodes[n]);
     if (node.pending_steps > 0 && !Free(n, {Action::kSync})) return false;
     if (node.has_deadline && !Spend(n, Budget::kTimeouts, {Action::kTimeOut})) return false;
     if (node.has_deadline && Has(Budget::kElections) && !Elections(n)) return false;
@@ -84,21 +84,21 @@ class Branching {
 
   bool Lead(size_t n) {
     const Event propose{Action::kPropose, world_.budgets[Budget::kWrites]};
-    const bool transfers = universe_.model_.node(world_.nodes[n]).transfers;
+    const bool transfers = world_store_.model_.node(world_.nodes[n]).transfers;
     return Spend(n, Budget::kHeartbeats, {Action::kHeartbeat}) &&
            (transfers || Spend(n, Budget::kWrites, propose)) &&
            Spend(n, Budget::kReads, {Action::kRead}) && (transfers || (Transfers(n) && Changes(n)));
   }
 
   bool Changes(size_t n) {
-    for (uint32_t i = 0; i < universe_.model_.options().changes.size(); ++i) {
+    for (uint32_t i = 0; i < world_store_.model_.options().changes.size(); ++i) {
       if (!Spend(n, Budget::kChanges, {Action::kChange, i})) return false;
     }
     return true;
   }
 
   bool Transfers(size_t n) {
-    for (uint32_t to = 0; to < universe_.model_.options().nodes; ++to) {
+    for (uint32_t to = 0; to < world_store_.model_.options().nodes; ++to) {
       if (to != n && !Spend(n, Budget::kTransfers, {Action::kTransfer, to})) return false;
     }
     return true;
@@ -106,13 +106,13 @@ class Branching {
 
   // With each set of nodes that may elect it. More than half of the others are never needed.
   bool Elections(size_t n) {
-    const size_t nodes = universe_.model_.options().nodes;
+    const size_t nodes = world_store_.model_.options().nodes;
     for (uint32_t voters = 1; voters < 1u << nodes; ++voters) {
       const auto count = static_cast<size_t>(std::popcount(voters));
       if ((voters >> n & 1) != 0 || count > nodes / 2) continue;
       Begin({.node = n, .event = {Action::kElect, voters}});
       next_.world.budgets.Spend(Budget::kElections);
-      if (universe_.Elect(n, voters, &next_) && !visit_(next_)) return false;
+      if (world_store_.Elect(n, voters, &next_) && !visit_(next_)) return false;
     }
     return true;
   }
@@ -129,8 +129,8 @@ class Branching {
     return Step(n, event);
   }
 
-  void Begin(const Happening& happening) {
-    next_.happening = happening;
+  void Begin(const TraceEvent& trace_event) {
+    next_.trace_event = trace_event;
     next_.violation.reset();
     next_.world = world_;
   }
@@ -140,26 +140,26 @@ class Branching {
   // If the step waits for the disk, there are two choices: the disk may also finish within the same
   // step. With that choice a given depth reaches further.
   bool Step(size_t n, Event event) {
-    if (universe_.model_.options().instant_disks) {
-      universe_.TakeStepAndSync(n, event, &next_);
+    if (world_store_.model_.options().instant_disks) {
+      world_store_.TakeStepAndSync(n, event, &next_);
       return visit_(next_);
     }
-    universe_.TakeStep(n, event, &next_);
+    world_store_.TakeStep(n, event, &next_);
     if (!visit_(next_)) return false;
-    const bool waits = universe_.model_.node(next_.world.nodes[n]).pending_steps > 0;
+    const bool waits = world_store_.model_.node(next_.world.nodes[n]).pending_steps > 0;
     if (!waits || event.action == Action::kSync || next_.violation) return true;
-    next_.happening.synced = true;
-    universe_.TakeStep(n, {Action::kSyncAll}, &next_);
+    next_.trace_event.synced = true;
+    world_store_.TakeStep(n, {Action::kSyncAll}, &next_);
     return visit_(next_);
   }
 
-  Universe& universe_;
+  WorldStore& world_store_;
   const World& world_;
   Successor& next_;
   Visit visit_;
 };
 
-void Universe::ForEachSuccessor(const World& world, Successor* next, Visit visit) {
+void WorldStore::ForEachSuccessor(const World& world, Successor* next, Visit visit) {
   Branching(this, world, next, visit).Run();
 }
 

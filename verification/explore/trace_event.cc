@@ -28,14 +28,14 @@ std::string NamesOf(uint32_t nodes) {
 
 }  // namespace
 
-std::string Universe::TextOf(const Happening& happening) const {
-  const std::string name = NameOf(happening.node);
-  const char* then = happening.synced ? "; its disk finishes" : "";
-  switch (happening.event.action) {
+std::string WorldStore::TextOf(const TraceEvent& trace_event) const {
+  const std::string name = NameOf(trace_event.node);
+  const char* then = trace_event.synced ? "; its disk finishes" : "";
+  switch (trace_event.event.action) {
     case Action::kDeliver:
     case Action::kDeliverAfterSilence:
     case Action::kDeliverTooLate:
-      return Concat(MessageText(happening), then);
+      return Concat(MessageText(trace_event), then);
     case Action::kSync:
     case Action::kSyncAll:
       return Concat(name, "'s disk finishes a step");
@@ -47,31 +47,34 @@ std::string Universe::TextOf(const Happening& happening) const {
       return Concat(name, " gets a write", then);
     case Action::kChange:
       return Concat(name, " is asked to ",
-                    explore::TextOf(model_.options().changes[happening.event.argument]), then);
+                    explore::TextOf(model_.options().changes[trace_event.event.argument]), then);
     case Action::kRead:
       return Concat(name, " is asked for a read index", then);
     case Action::kCrash:
       return Concat(name, " crashes and restarts; of the records that its disk was storing, ",
-                    happening.event.argument, " survive", then);
+                    trace_event.event.argument, " survive", then);
     case Action::kWipe:
       return Concat(name, " crashes and comes back with an empty disk", then);
-    case Action::kStand:
+    case Action::kCampaign:
       return Concat(name, " stands for election", then);
     case Action::kElect:
       return Concat(name, " stands for election and is elected by ",
-                    NamesOf(happening.event.argument));
+                    NamesOf(trace_event.event.argument));
     case Action::kBootstrap:
       return Concat(name, " gets a request that needs a leader", then);
     case Action::kTransfer:
-      return Concat(name, " hands its leadership over to ", NameOf(happening.event.argument), then);
+      return Concat(name, " hands its leadership over to ", NameOf(trace_event.event.argument),
+                    then);
   }
   return "";
 }
 
-std::string Universe::MessageText(const Happening& happening) const {
-  const char* verb = happening.dropped ? "lose " : happening.duplicated ? "duplicate " : "deliver ";
-  return Concat(verb, explore::TextOf(model_.message(happening.event.argument).message),
-                WhenOf(happening.event.action));
+std::string WorldStore::MessageText(const TraceEvent& trace_event) const {
+  const char* verb = trace_event.dropped      ? "lose "
+                     : trace_event.duplicated ? "duplicate "
+                                              : "deliver ";
+  return Concat(verb, explore::TextOf(model_.message(trace_event.event.argument).message),
+                WhenOf(trace_event.event.action));
 }
 
 }  // namespace tidemark::explore

@@ -9,11 +9,12 @@
 
 namespace tidemark::explore {
 
-World Universe::Begin(const std::vector<Node>& nodes, const std::vector<raft::Message>& under_way) {
+World WorldStore::Begin(const std::vector<Node>& nodes,
+                        const std::vector<raft::Message>& in_flight) {
   World world;
   world.budgets = model_.options().budgets;
   for (size_t n = 0; n < nodes.size(); ++n) world.nodes[n] = model_.Add(nodes[n]);
-  for (const raft::Message& message : under_way) Send(model_.Add(message), &world);
+  for (const raft::Message& message : in_flight) Send(model_.Add(message), &world);
   world.past = Add(Past());
   std::optional<check::Violation> none;
   for (size_t n = 0; n < nodes.size(); ++n) {
@@ -23,7 +24,7 @@ World Universe::Begin(const std::vector<Node>& nodes, const std::vector<raft::Me
   return world;
 }
 
-void Universe::TakeStep(size_t node, Event event, Successor* next) {
+void WorldStore::TakeStep(size_t node, Event event, Successor* next) {
   World& world = next->world;
   const uint32_t before = world.nodes[node];
   const Step& step = model_.StepOf(before, event);
@@ -39,15 +40,15 @@ void Universe::TakeStep(size_t node, Event event, Successor* next) {
   }
 }
 
-void Universe::TakeStepAndSync(size_t node, Event event, Successor* next) {
+void WorldStore::TakeStepAndSync(size_t node, Event event, Successor* next) {
   TakeStep(node, event, next);
   if (next->violation || model_.node(next->world.nodes[node]).pending_steps == 0) return;
   TakeStep(node, {Action::kSyncAll}, next);
 }
 
-void Universe::Settle(size_t stepped, const KnownNode& before, const Step& step, bool asks,
-                      World* world, std::optional<check::Violation>* violation) {
-  std::array<const KnownNode*, kMostNodes> nodes = {};
+void WorldStore::Settle(size_t stepped, const KnownNode& before, const Step& step, bool asks,
+                        World* world, std::optional<check::Violation>* violation) {
+  std::array<const KnownNode*, kMaxNodes> nodes = {};
   for (size_t n = 0; n < model_.options().nodes; ++n) nodes[n] = &model_.node(world->nodes[n]);
   Past past = pasts_[world->past].past;
   if (asks) past.asked_at = past.committed.size();
@@ -56,12 +57,12 @@ void Universe::Settle(size_t stepped, const KnownNode& before, const Step& step,
   world->past = Add(std::move(past));
 }
 
-uint32_t Universe::Add(Past past) {
+uint32_t WorldStore::Add(Past past) {
   const uint64_t fingerprint = past.Fingerprint();
   return pasts_.Intern(fingerprint, [&] { return KnownPast{std::move(past), fingerprint}; });
 }
 
-void Universe::Send(uint32_t message, World* world) const {
+void WorldStore::Send(uint32_t message, World* world) const {
   const auto before = [this](uint32_t a, uint32_t b) {
     return model_.message(a).fingerprint < model_.message(b).fingerprint;
   };
@@ -69,7 +70,7 @@ void Universe::Send(uint32_t message, World* world) const {
   messages.insert(std::upper_bound(messages.begin(), messages.end(), message, before), message);
 }
 
-uint64_t Universe::Fingerprint(const World& world) const {
+uint64_t WorldStore::Fingerprint(const World& world) const {
   Digest digest;
   for (size_t n = 0; n < model_.options().nodes; ++n) {
     digest.Add(model_.node(world.nodes[n]).fingerprint);

@@ -20,16 +20,16 @@
 
 namespace tidemark::explore {
 
-// Consists of numbers, which refer to what the Universe below stores.
+// Consists of numbers, which refer to what the WorldStore below stores.
 struct World {
-  std::array<uint32_t, kMostNodes> nodes = {};
+  std::array<uint32_t, kMaxNodes> nodes = {};
   uint32_t past = 0;
   Budgets budgets;
   absl::InlinedVector<uint32_t, 16> messages;  // under way, in the order of their fingerprints
 };
 
 // One event in a world, for describing it.
-struct Happening {
+struct TraceEvent {
   size_t node = 0;
   Event event;
   bool dropped = false;     // the message of `event` was lost instead
@@ -39,7 +39,7 @@ struct Happening {
 
 struct Successor {
   World world;
-  Happening happening;
+  TraceEvent trace_event;
   std::optional<check::Violation> violation;  // if there is one, nothing follows
 };
 
@@ -47,16 +47,16 @@ struct Successor {
 using Visit = absl::FunctionRef<bool(const Successor&)>;
 
 // Stores worlds and everything that they consist of. Threads may use it at the same time.
-class Universe {
+class WorldStore {
  public:
-  explicit Universe(const WorldOptions& options) : model_(options) {}
+  explicit WorldStore(const WorldOptions& options) : model_(options) {}
 
   Model& model() { return model_; }
   const Model& model() const { return model_; }
 
   // Returns a world with these nodes and messages. Its past contains only what the nodes themselves
   // show.
-  World Begin(const std::vector<Node>& nodes, const std::vector<raft::Message>& under_way);
+  World Begin(const std::vector<Node>& nodes, const std::vector<raft::Message>& in_flight);
   // Visits everything that can happen in `world`, in an order that depends only on the world. Each
   // successor is built in `next`, so if the core aborts the program, next->happening says what was
   // being tried.
@@ -68,7 +68,7 @@ class Universe {
   // not needed.
   std::optional<check::Violation> CheckRecovery(const World& world);
   uint64_t Fingerprint(const World& world) const;
-  std::string TextOf(const Happening& happening) const;
+  std::string TextOf(const TraceEvent& trace_event) const;
 
  private:
   friend class Branching;
@@ -88,7 +88,7 @@ class Universe {
   void Settle(size_t stepped, const KnownNode& before, const Step& step, bool asks, World* world,
               std::optional<check::Violation>* violation);
   void Send(uint32_t message, World* world) const;
-  std::string MessageText(const Happening& happening) const;
+  std::string MessageText(const TraceEvent& trace_event) const;
   uint32_t Add(Past past);
 
   Model model_;

@@ -83,7 +83,7 @@ void CheckResponses(std::string_view output) {
 // Returns the requests that reach the node if the input comes in pieces of this size.
 std::vector<std::string> Converse(std::string_view input, size_t piece) {
   static const auto* const site = new http::Site{.node = "n1"};
-  http::PlayedChannel client(site);
+  http::FakeChannel client(site);
   client.max_body_bytes = 256;
   std::vector<std::string> lines;
   for (; !input.empty(); input.remove_prefix(std::min(piece, input.size()))) {

@@ -13,8 +13,8 @@ namespace tidemark::fuzz_peers {
 namespace {
 
 // If one step has more output than this, its work has no limit.
-constexpr size_t kMostOutput = 20'000;
-constexpr size_t kMostPost = 512;
+constexpr size_t kMaxOutput = 20'000;
+constexpr size_t kMaxPost = 512;
 
 bool CameInstalled(const server::Input& input) {
   const auto* installed = std::get_if<server::SnapshotReceived>(&input);
@@ -34,7 +34,7 @@ class Fuzzer::NodePorts final : public host::Ports {
 
   void BeforeStep(absl::Span<const server::Input> inputs) override { fuzzer_->BeforeStep(inputs); }
   void AfterStep(const server::Output& out) override { fuzzer_->AfterStep(out); }
-  void Tell(const server::Event& /*event*/) override {}
+  void Emit(const server::Event& /*event*/) override {}
   void Submit(server::Output* out) override {
     for (server::Input& news : fuzzer_->disk_.Perform(*out)) {
       fuzzer_->news_.push_back(std::move(news));
@@ -76,7 +76,7 @@ void Fuzzer::BeginCluster() {
   log_ = std::make_unique<PeersLog>();
   term_ = lead_term_ = {};
   transfer_.reset();
-  askers_.clear();
+  requesters_.clear();
   writer_ = 0;
   post_.clear();
   requests_.Forget();
@@ -91,7 +91,7 @@ void Fuzzer::BeginCluster() {
   options_.max_open_bytes = static_cast<size_t>(random_.Between(1'000, 1'000'000));
   options_.answer_bytes_per_step = static_cast<size_t>(random_.Between(1, 100'000));
   options_.snapshot_log_bytes = Chance(20) ? 0 : static_cast<uint64_t>(random_.Between(1, 10'000));
-  options_.audit_interval = Duration::Millis(random_.Between(20, 1'000));
+  options_.state_check_interval = Duration::Millis(random_.Between(20, 1'000));
   options_.raft.keep_log_bytes = Chance(50) ? 0 : static_cast<uint64_t>(random_.Between(1, 5'000));
   options_.raft.max_log_bytes = static_cast<uint64_t>(random_.Between(5'000, 100'000));
   options_.raft.max_entries_per_message = static_cast<size_t>(random_.Between(1, 64));
@@ -154,10 +154,10 @@ void Fuzzer::BeforeStep(absl::Span<const server::Input> inputs) {
 
 void Fuzzer::AfterStep(const server::Output& out) {
   self_ = node_->raft().self();  // a node without a log may have become another incarnation
-  const size_t said = out.send_now.size() + out.send_durable.size() + out.records.size() +
-                      out.replies.size() + out.events.size();
-  TM_ASSERT(said <= kMostOutput);
-  counts_.longest_output = std::max<uint64_t>(counts_.longest_output, said);
+  const size_t output = out.send_now.size() + out.send_durable.size() + out.records.size() +
+                        out.replies.size() + out.events.size();
+  TM_ASSERT(output <= kMaxOutput);
+  counts_.longest_output = std::max<uint64_t>(counts_.longest_output, output);
   const raft::Raft& raft = node_->raft();
   counts_.led += !before_.led && raft.leads();
   counts_.bootstrapped += !before_.led && raft.leads() && raft.log().last_index() == Index(1);
@@ -231,7 +231,7 @@ void Fuzzer::Step() {
   }
   if (counts_.steps >= cluster_ends_) return BeginCluster();
   if (counts_.steps >= phase_ends_) DrawPhase();
-  while (post_.size() > kMostPost) post_.erase(post_.begin());
+  while (post_.size() > kMaxPost) post_.erase(post_.begin());
   const int64_t roll = Below(1'000);
   if (roll < 1) return Restart(Chance(5));
   if (roll < 60) return Feed(requests_.Next(node_->applied().value()));

@@ -169,7 +169,7 @@ class Fuzzer {
   Index match_;
   uint64_t round_ = 0;
   std::optional<Transfer> transfer_;
-  std::map<Index, std::pair<size_t, server::Question>> askers_;
+  std::map<Index, std::pair<size_t, server::Question>> requesters_;
   std::array<uint64_t, 2> written_{};  // of the snapshot that the node sends
   bool lacks_ = false;                 // the second peer has an empty log
   std::array<uint64_t, 2> boot_id_{};

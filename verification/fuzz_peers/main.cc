@@ -20,14 +20,14 @@ namespace {
 uint64_t running_seed = 0;
 uint64_t running_step = 0;
 
-constexpr unsigned kLongestSteps = 60;    // seconds for a thousand steps
+constexpr unsigned kMaxSteps = 60;        // seconds for a thousand steps
 constexpr uint64_t kLongRun = 1'000'000;  // after this many steps everything must have been reached
 
 // A sanitizer keeps freed memory for a while, and notes of its own.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr uint64_t kMostMebibytes = 1'024;
+constexpr uint64_t kMaxMebibytes = 1'024;
 #else
-constexpr uint64_t kMostMebibytes = 256;
+constexpr uint64_t kMaxMebibytes = 256;
 #endif
 
 void Died(int signal) {
@@ -93,7 +93,7 @@ int Run(uint64_t seed, uint64_t steps) {
   signal(SIGALRM, Died);
   Fuzzer fuzzer(seed);
   for (uint64_t i = 0; i < steps; ++i) {
-    if (i % 1'000 == 0) alarm(kLongestSteps);
+    if (i % 1'000 == 0) alarm(kMaxSteps);
     running_step = i + 1;
     fuzzer.Step();
   }
@@ -102,10 +102,10 @@ int Run(uint64_t seed, uint64_t steps) {
   const uint64_t kilobytes = PeakKilobytes();
   std::printf("%-24s %llu KiB\nseed %llu\n", "memory, at most",
               static_cast<unsigned long long>(kilobytes), static_cast<unsigned long long>(seed));
-  const bool modest = kilobytes <= kMostMebibytes << 10;
+  const bool modest = kilobytes <= kMaxMebibytes << 10;
   if (!modest) {
     std::printf("The memory exceeds the limit of %llu MiB.\n",
-                static_cast<unsigned long long>(kMostMebibytes));
+                static_cast<unsigned long long>(kMaxMebibytes));
   }
   return reached && modest ? 0 : 1;
 }

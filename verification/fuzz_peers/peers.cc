@@ -95,7 +95,7 @@ void Fuzzer::BecomeLeader() {
   leader_ = AnyPeer();
   round_ = 0;
   transfer_.reset();
-  askers_.clear();
+  requesters_.clear();
   if (log_->empty()) {
     FoundByPeer();
   } else {
@@ -120,7 +120,7 @@ raft::Payload Fuzzer::PeersCommand() {
   if (Chance(5)) {
     return kv::Encode(
         {{},
-         protocol::Tick{Chance(2) ? protocol::kMostTtlMs : static_cast<uint64_t>(Below(1'000))}});
+         protocol::Tick{Chance(2) ? protocol::kMaxTtlMs : static_cast<uint64_t>(Below(1'000))}});
   }
   const uint64_t seq = Chance(95) ? next_seq_++ : std::max<uint64_t>(1, next_seq_ - 1);
   const uint64_t first = seq - std::min<uint64_t>(seq, static_cast<uint64_t>(Below(10)));
@@ -134,10 +134,10 @@ void Fuzzer::Propose() {
 
 void Fuzzer::Commit(Index index) {
   for (const PeersLog::Done& done : log_->Commit(index)) {
-    auto it = askers_.find(done.index);
-    if (it == askers_.end()) continue;
+    auto it = requesters_.find(done.index);
+    if (it == requesters_.end()) continue;
     const auto [peer, question] = it->second;
-    askers_.erase(it);
+    requesters_.erase(it);
     if (done.applied && Chance(90)) {
       Post(peer, server::Answer{question.boot_id, question.number, *done.applied});
     }

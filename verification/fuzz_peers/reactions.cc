@@ -185,7 +185,7 @@ void Fuzzer::Hear(size_t peer, const server::Question& question) {
     }
     const raft::LogPosition at{lead_term_, log_->last().index.Next()};
     log_->Append(std::make_shared<const raft::Entry>(raft::Entry{at, ask->command}));
-    askers_[at.index] = {peer, question};
+    requesters_[at.index] = {peer, question};
     return;
   }
   if (std::holds_alternative<server::ReadIndexRequest>(question.ask)) {
@@ -223,9 +223,9 @@ server::ReadServed Fuzzer::Serve(const server::ForwardRead& read) {
 
 void Fuzzer::Hear(size_t /*peer*/, const server::Answer& /*answer*/) {}
 
-void Fuzzer::Hear(size_t peer, const server::StateHash& told) {
+void Fuzzer::Hear(size_t peer, const server::StateHash& reported) {
   if (phase_ == Phase::kDeaf || Chance(10)) return;
-  server::StateHash word = told;
+  server::StateHash word = reported;
   switch (words_) {
     case Words::kHonest:
       break;

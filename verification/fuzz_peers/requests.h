@@ -43,7 +43,7 @@ class Requests {
   Random* const random_;
   int64_t next_msg_id_ = 1;
   std::deque<protocol::Session> sessions_;
-  std::deque<protocol::ToldName> open_;
+  std::deque<protocol::TaggedWriteName> open_;
   std::deque<protocol::WriteRequest> once_;
   protocol::LogIndex client_ = 0;
   uint64_t key_ = 0;

@@ -45,7 +45,7 @@ uint64_t HashOf(const State& state, bool swap) {
   hash = Mix(hash,
              state.writes | state.restarts << 8 | state.acknowledged << 16 | state.committed << 24);
   uint64_t sum = 0;
-  for (Message message : state.under_way) {
+  for (Message message : state.in_flight) {
     message.from = name(message.from);
     message.to = name(message.to);
     sum += HashOf(2, message);

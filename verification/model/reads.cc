@@ -12,7 +12,7 @@ constexpr size_t kQuorum = 2;
 bool Before(const Message& a, const Message& b) { return std::memcmp(&a, &b, sizeof a) < 0; }
 
 void Send(State* state, const Message& message) {
-  auto& all = state->under_way;
+  auto& all = state->in_flight;
   const auto at = std::lower_bound(all.begin(), all.end(), message, Before);
   const bool known = at != all.end() && !Before(message, *at);
   if (!known) all.insert(at, message);
@@ -37,7 +37,7 @@ class Rules {
     const bool may_vote = other.term < term ||
                           (other.term == term && (other.voted_for == 0 || other.voted_for == vote));
     if (!may_vote || !node.log.AtLeastAsUpToDate(other.log)) return false;
-    if (node.log.size == kMostEntries) return false;
+    if (node.log.size == kMaxEntries) return false;
     Follow(candidate, term);
     Follow(voter, term);
     node.voted_for = other.voted_for = vote;
@@ -126,7 +126,7 @@ class Rules {
                        .boot_id = append.boot_id,
                        .term = append.term,
                        .round = append.round};
-    if (append.term < node.term) return TellNewerTerm(append, echo);
+    if (append.term < node.term) return SendNewerTerm(append, echo);
     if (append.term > node.term) Follow(append.to, append.term);
     const bool has = node.log.BeginsWith(append.log);
     if (!has && append.kind == Message::kEntries) node.log = append.log;
@@ -142,7 +142,7 @@ class Rules {
   // A node in a later term answers only with that term, without a round. That alone would keep the
   // old round from counting, even with one of the rules of TakeAnswer left out. To show what those
   // two rules prevent, the round is echoed when one of them is left out.
-  void TellNewerTerm(const Message& append, const Message& echo) {
+  void SendNewerTerm(const Message& append, const Message& echo) {
     const bool echoes = without_ == Without::kAnswererTerm || without_ == Without::kMessageTerm;
     Message answer{.kind = Message::kAnswer, .from = append.to, .to = append.from};
     if (echoes) answer = echo;
@@ -240,8 +240,8 @@ bool ChangesNothing(const State& state, const Message& message) {
 // no execution, because an answer that is under way may still arrive at any time or never.
 void AnswerWhatChangesNothing(State* state, Asks asks, Without without) {
   // Answers are sorted after all other messages, and only answers are added here.
-  for (size_t m = 0; m < state->under_way.size(); ++m) {
-    const Message message = state->under_way[m];
+  for (size_t m = 0; m < state->in_flight.size(); ++m) {
+    const Message message = state->in_flight[m];
     if (message.kind == Message::kAnswer) return;
     if (ChangesNothing(*state, message)) Rules(state, asks, without).Deliver(message);
   }
@@ -256,7 +256,7 @@ void ForgetWhatNeverCounts(State* state, Without without) {
            (message.boot_id < to.boot_id && without != Without::kBootId) ||
            (message.answerer_term < to.term && without != Without::kAnswererTerm);
   };
-  auto& all = state->under_way;
+  auto& all = state->in_flight;
   all.erase(std::remove_if(all.begin(), all.end(), never), all.end());
 }
 
@@ -325,9 +325,9 @@ void ForEachStep(const State& state, const Bounds& bounds, Without without, cons
       return true;
     };
   };
-  for (size_t m = 0; m < state.under_way.size(); ++m) {
-    if (ChangesNothing(state, state.under_way[m])) continue;
-    take({Step::kDeliver, m}, always([&](Rules* r) { r->Deliver(state.under_way[m]); }));
+  for (size_t m = 0; m < state.in_flight.size(); ++m) {
+    if (ChangesNothing(state, state.in_flight[m])) continue;
+    take({Step::kDeliver, m}, always([&](Rules* r) { r->Deliver(state.in_flight[m]); }));
   }
   for (size_t n = 0; n < kNodes; ++n) {
     const Node& node = state.nodes[n];
@@ -342,7 +342,7 @@ void ForEachStep(const State& state, const Bounds& bounds, Without without, cons
     if (node.round < bounds.rounds) {
       take({Step::kHeartbeat, n}, always([&](Rules* r) { r->BeginRound(n); }));
     }
-    if (state.writes < bounds.writes && node.log.size < kMostEntries) {
+    if (state.writes < bounds.writes && node.log.size < kMaxEntries) {
       take({Step::kWrite, n}, always([&](Rules* r) { r->Write(n); }));
     }
     const bool may_ask = without == Without::kNewRound || node.round < bounds.rounds;

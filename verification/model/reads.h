@@ -21,7 +21,7 @@
 namespace tidemark::model {
 
 constexpr size_t kNodes = 3;
-constexpr size_t kMostEntries = 4;
+constexpr size_t kMaxEntries = 4;
 
 // The rule that is left out, to show that it is needed.
 enum class Without {
@@ -54,7 +54,7 @@ struct Entry {
 
 struct Log {
   uint8_t size = 0;
-  std::array<Entry, kMostEntries> entries = {};
+  std::array<Entry, kMaxEntries> entries = {};
 
   bool BeginsWith(const Log& prefix) const;
   bool AtLeastAsUpToDate(const Log& other) const;  // §5.4.1 of the paper
@@ -114,7 +114,7 @@ struct State {
   uint8_t restarts = 0;
   uint8_t acknowledged = 0;  // the write's index; 0: not yet acknowledged
   uint8_t committed = 0;     // the greatest index that any node has ever taken for committed
-  std::vector<Message> under_way = {};  // without duplicates, sorted
+  std::vector<Message> in_flight = {};  // without duplicates, sorted
 };
 
 struct Step {
@@ -124,7 +124,7 @@ struct Step {
     kWrite,      // at leader a
     kAsk,        // at leader a
     kRestart,    // node a
-    kDeliver,    // the message at position a of `under_way`
+    kDeliver,    // the message at position a of `in_flight`
   } kind = kElect;
   size_t a = 0;
   size_t b = 0;

@@ -33,7 +33,7 @@ std::string TextOf(const State& before, const Step& step) {
     case Step::kRestart:
       return Name(step.a) + " restarts";
     case Step::kDeliver:
-      return "deliver " + TextOf(before.under_way[step.a]);
+      return "deliver " + TextOf(before.in_flight[step.a]);
   }
   return "";
 }

@@ -150,11 +150,11 @@ std::string Say(const std::string& name, const Found& found, int64_t ms) {
 Found Find(const Mutant& mutant, const Flags& flags) {
   if (!mutant.script.empty() && !flags.by_seeds) return PlayScript(mutant.script);
   if (!mutant.search.empty() && !flags.by_seeds) return FindBySearch(mutant.search);
-  return HuntThroughSeeds(BatchFor(mutant, flags), flags.transcript);
+  return SearchSeeds(BatchFor(mutant, flags), flags.transcript);
 }
 
 // Activates `mutant` and tries to catch it.
-Caught Hunt(const Mutant& mutant, const Flags& flags) {
+Caught SearchFor(const Mutant& mutant, const Flags& flags) {
   const auto began = std::chrono::steady_clock::now();
   active = mutant.number;
   Caught caught{mutant, Find(mutant, flags)};
@@ -173,9 +173,9 @@ bool Controls(const Flags& flags) {
   bool sound = true;
   for (const std::string& script : scripts) {
     const std::string name = absl::StrCat("control of ", script);
-    sound &= Hunt({.name = name, .script = script}, flags).found.by.empty();
+    sound &= SearchFor({.name = name, .script = script}, flags).found.by.empty();
   }
-  return Hunt({.name = "control"}, flags).found.by.empty() && sound;
+  return SearchFor({.name = "control"}, flags).found.by.empty() && sound;
 }
 
 // Returns whether this process has to run the mutant with this number. Bazel may have divided them
@@ -191,7 +191,7 @@ bool Ours(size_t number) {
 }
 
 // By creating this file, a test tells Bazel that it supports shards.
-void TellBazel() {
+void ReportToBazel() {
   if (const char* const file = getenv("TEST_SHARD_STATUS_FILE")) std::ofstream(file).flush();
 }
 
@@ -221,7 +221,7 @@ bool HasCatcher(const Mutant& mutant) {
   return mutant.search.empty() || HasSearch(mutant.search);
 }
 
-bool HuntAll(const Flags& flags) {
+bool SearchForAll(const Flags& flags) {
   std::vector<Caught> all;
   const std::vector<Mutant> chosen = Chosen(flags);
   if (chosen.empty()) throw CLI::ValidationError("--area", "no table has such a mutant");
@@ -234,7 +234,7 @@ bool HuntAll(const Flags& flags) {
       sound = false;
       continue;
     }
-    all.push_back(Hunt(mutant, flags));
+    all.push_back(SearchFor(mutant, flags));
     all.back().expected = Expected(mutant, all.back().found);
     if (all.back().expected) continue;
     std::cout << mutant.name << ": expected: " << Expectation(mutant) << std::endl;
@@ -255,10 +255,10 @@ int main(int argc, char** argv) {
   mutants::Define(&app, &flags);
   int gtest_argc = 1;
   testing::InitGoogleTest(&gtest_argc, argv);
-  mutants::TellBazel();
+  mutants::ReportToBazel();
   try {
     app.parse(argc, argv);
-    return (flags.control ? mutants::Controls(flags) : mutants::HuntAll(flags)) ? 0 : 1;
+    return (flags.control ? mutants::Controls(flags) : mutants::SearchForAll(flags)) ? 0 : 1;
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : kUsage;
   }

@@ -18,7 +18,7 @@
 namespace tidemark::mutants {
 namespace {
 
-constexpr unsigned kLongestSearch = 300;
+constexpr unsigned kMaxSearch = 300;
 constexpr int kBroken = 1;
 
 // Prints the rule that is broken and how it was broken, each on a line.
@@ -39,7 +39,7 @@ bool HasSearch(const std::string& name) { return explore::SearchNamed(name).has_
 Found FindBySearch(const std::string& name) {
   const auto search = explore::SearchNamed(name);
   TM_ASSERT(search.has_value());
-  const Ended ended = RunInChild(kLongestSearch, [&] { return Explore(*search); });
+  const Ended ended = RunInChild(kMaxSearch, [&] { return Explore(*search); });
   if (WIFEXITED(ended.status) && WEXITSTATUS(ended.status) == 0) return {};
   if (WIFSIGNALED(ended.status) && WTERMSIG(ended.status) == SIGABRT) {
     return {"assertion", ended.said, 0, 0};

@@ -18,7 +18,7 @@
 namespace tidemark::mutants {
 namespace {
 
-constexpr unsigned kLongestScript = 60;
+constexpr unsigned kMaxScript = 60;
 
 // By these variables Bazel tells gtest to run a part of the tests and to write a report. This
 // program does both itself.
@@ -74,12 +74,12 @@ bool HasScript(const std::string& name) {
 
 Found PlayScript(const std::string& name) {
   TM_ASSERT(HasScript(name));
-  const auto [status, said] = RunInChild(kLongestScript, [&] { return Play(name); });
+  const auto [status, printed] = RunInChild(kMaxScript, [&] { return Play(name); });
   if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return {};
   const bool failed = (WIFEXITED(status) && WEXITSTATUS(status) == 1) ||
                       (WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
-  if (failed) return {name, WhatItSays(said), 0, 0};
-  return {"no script", absl::StrCat(name, " ended with status ", status, ": ", said), 0, 0};
+  if (failed) return {name, WhatItSays(printed), 0, 0};
+  return {"no script", absl::StrCat(name, " ended with status ", status, ": ", printed), 0, 0};
 }
 
 }  // namespace tidemark::mutants

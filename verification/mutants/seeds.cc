@@ -21,7 +21,7 @@ absl::Status WriteSmallRun(simulation::Settings settings, const simulation::Seed
 
 }  // namespace
 
-Found HuntThroughSeeds(const simulation::Batch& batch, const std::string& transcript) {
+Found SearchSeeds(const simulation::Batch& batch, const std::string& transcript) {
   Found found;
   simulation::SeedRun caught;
   absl::Status status = RunBatch(batch, [&](const simulation::SeedRun& run) {

@@ -12,7 +12,7 @@ namespace tidemark::mutants {
 // Tries the seeds of `batch` one after the other until something is found. If the seeds cannot be
 // run, Found::by is "no hunt". If `transcript` is not empty, makes the run that found it smaller,
 // and writes what happened in it to this file (docs/transcripts.md).
-Found HuntThroughSeeds(const simulation::Batch& batch, const std::string& transcript);
+Found SearchSeeds(const simulation::Batch& batch, const std::string& transcript);
 
 }  // namespace tidemark::mutants
 

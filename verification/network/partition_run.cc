@@ -27,7 +27,7 @@ namespace {
 constexpr int kNodes = 3;
 constexpr uint32_t kClients = 9;
 // Nothing that this run does to the cluster may keep it from accepting writes for so long.
-constexpr Duration kPatience = Duration::Millis(30'000);
+constexpr Duration kTimeout = Duration::Millis(30'000);
 
 std::string HostOf(int node) { return Concat("10.7.0.", node); }
 
@@ -129,7 +129,7 @@ absl::StatusOr<int> InjectFaults(const Options& options, Cluster* cluster, Recor
   const Time end = net::Now() + Duration::Millis(options.seconds * 1'000);
   int faults = 0;
   std::string fault = "the start";
-  while (recorder->AwaitWrites(static_cast<uint64_t>(random.Between(20, 400)), kPatience)) {
+  while (recorder->AwaitWrites(static_cast<uint64_t>(random.Between(20, 400)), kTimeout)) {
     if (net::Now() >= end) return faults;
     std::vector<int> killed;
     fault = Inject(&random, cluster, &killed);
@@ -137,7 +137,7 @@ absl::StatusOr<int> InjectFaults(const Options& options, Cluster* cluster, Recor
     ++faults;
     const bool majority = killed.size() <= 1;
     const auto writes = static_cast<uint64_t>(random.Between(20, 400));
-    if (majority && !recorder->AwaitWrites(writes, kPatience)) break;
+    if (majority && !recorder->AwaitWrites(writes, kTimeout)) break;
     Heal(cluster, killed);
     recorder->SetFault(Concat("after this fault: ", fault));
   }

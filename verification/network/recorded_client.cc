@@ -102,10 +102,10 @@ void Recorder::AddProblem(const std::string& problem) {
   problems_.push_back(problem);
 }
 
-bool Recorder::AwaitWrites(uint64_t writes, Duration patience) {
+bool Recorder::AwaitWrites(uint64_t writes, Duration timeout) {
   std::unique_lock lock(mutex_);
   const uint64_t enough = writes_ + writes;
-  return written_.wait_for(lock, std::chrono::microseconds(patience.us),
+  return written_.wait_for(lock, std::chrono::microseconds(timeout.us),
                            [this, enough] { return writes_ >= enough; });
 }
 

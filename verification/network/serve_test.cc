@@ -272,7 +272,7 @@ TEST(ServeTest, ANodeBesideDataOfItsClusterBootstrapsNone) {
       const auto identity = storage::ReadIdentity(storage::PosixFileSystem(), directory);
       return identity.ok() && identity->has_value() && (*identity)->cluster;
     };
-    ASSERT_TRUE(net::Await(names_its_cluster, ServedCluster::kPatience));
+    ASSERT_TRUE(net::Await(names_its_cluster, ServedCluster::kTimeout));
   }
   for (const char* name : {"n1", "n2"}) cluster.process(name).Kill();
   cluster.Start("n1", {"--bootstrap", "--data-dir", second, "--request-timeout-ms", "1000"});

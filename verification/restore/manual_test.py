@@ -18,13 +18,13 @@ import urllib.request
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(os.environ.get("NODE_PROGRAM", "node/node"))
 TAKE, PIPED, OVER_HTTP, CHECK, RESTORE, SERVICE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
-PATIENCE = 120  # seconds; only a test that fails waits so long
+TIMEOUT = 120  # seconds; only a test that fails waits so long
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
 
 
 def wait_for(condition):
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not condition():
         assert time.monotonic() < deadline, "the condition did not come true"
         time.sleep(0.02)
@@ -60,7 +60,7 @@ class Node:
             self.process.wait()
 
     def connect(self):
-        return socket.create_connection(("127.0.0.1", int(self.client.split(":")[1])), timeout=PATIENCE)
+        return socket.create_connection(("127.0.0.1", int(self.client.split(":")[1])), timeout=TIMEOUT)
 
     def ask(self, **body):
         with self.connect() as connection, connection.makefile() as answers:
@@ -71,7 +71,7 @@ class Node:
         """Returns the status, the headers and the body."""
         request = urllib.request.Request(f"http://{self.http}{path}", headers={k.replace("_", "-"): v for k, v in headers.items()})
         try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=PATIENCE) as response:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=TIMEOUT) as response:
                 return response.status, response.headers, response.read()
         except urllib.error.HTTPError as error:
             with error:
@@ -91,7 +91,7 @@ class Manual(unittest.TestCase):
 
     def sh(self, script, status=0):
         """Returns stdout, and after a failure stderr too."""
-        done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=PATIENCE, check=False, **self.options)
+        done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=TIMEOUT, check=False, **self.options)
         self.assertEqual(done.returncode, status, f"{script}\n{done.stdout}{done.stderr}")
         return (done.stdout + (done.stderr if status else "")).strip()
 
@@ -151,7 +151,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(b.get("/v1/keys/x")[1]["ETag"], etag)
         self.assertEqual(b.ask(type="status")["max_data_bytes"], 123456789)
         self.assertEqual([member["node"] for member in b.ask(type="members")["members"]], ["a", "b"])
-        self.assertAlmostEqual(lifetimes[0][0], lifetimes[1][0], delta=PATIENCE * 1000)
+        self.assertAlmostEqual(lifetimes[0][0], lifetimes[1][0], delta=TIMEOUT * 1000)
 
         # The session goes on with one token, of the new cluster.
         self.sh(f"tidemark --connect {a.client} --session-file session write x new")

@@ -45,7 +45,7 @@ class Backups : public testing::Test {
     EXPECT_TRUE(site_->Settle()) << site_->log();
   }
   void Prepare(const std::vector<NodeId>& names, const std::string& backup) {
-    site_ = std::make_unique<Site>(names, ++sites_);
+    site_ = std::make_unique<TestCluster>(names, ++sites_);
     if (backup.empty()) return;
     for (const NodeId& name : names) EXPECT_EQ(site_->Restore(name, backup), absl::OkStatus());
   }
@@ -80,7 +80,7 @@ class Backups : public testing::Test {
     return site_->node(name)->server().machine();
   }
 
-  std::unique_ptr<Site> site_;
+  std::unique_ptr<TestCluster> site_;
   uint64_t sites_ = 0;
 };
 
@@ -259,7 +259,7 @@ TEST_F(Restores, AcceptADirectoryExactlyIfItsLogHasNoEntry) {
   const protocol::Session token = Write("7");
   const std::string file = Backup("n1");
   const auto crash_at = [this](uint64_t operation) {
-    site_ = std::make_unique<Site>(std::vector<NodeId>{"a"}, operation);
+    site_ = std::make_unique<TestCluster>(std::vector<NodeId>{"a"}, operation);
     site_->disk("a")->FailAt(operation);
     const bool ran = site_->Start("a").ok() && site_->Settle() && site_->node("a") != nullptr;
     site_->Crash("a");
@@ -348,7 +348,7 @@ TEST_F(Restores, KeepVersionsLifetimesAndLimits) {
   const protocol::KeyMeta before = Open(file)->state->MetaOf("7").value();
   ASSERT_LT(before.ttl_ms.value(), 45'000u);
   Prepare({"a", "b"}, file);
-  site_->options()->raft.limits = kLeastLimits;
+  site_->options()->raft.limits = kMinLimits;
   for (const char* name : {"a", "b"}) ASSERT_EQ(site_->Start(name), absl::OkStatus());
   ASSERT_TRUE(site_->RunUntil([this] { return State("b").size() > 0; }));
   EXPECT_EQ(State("b").MetaOf("7"), before);

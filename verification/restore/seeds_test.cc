@@ -72,7 +72,7 @@ class Generations {
     std::vector<NodeId> names;
     for (int64_t i = Draw(1, 5); i > 0; --i)
       names.insert(names.begin(), Concat("g", generation_, "n", i));
-    site_ = std::make_unique<Site>(names, random_.Next());
+    site_ = std::make_unique<TestCluster>(names, random_.Next());
     site_->options()->snapshot_log_bytes = static_cast<uint64_t>(Draw(0, 1) * Draw(500, 5'000));
     site_->options()->raft.keep_log_bytes = static_cast<uint64_t>(Draw(0, 2'000));
     site_->options()->raft.snapshot_piece_bytes = static_cast<uint64_t>(Draw(200, 2'000));
@@ -241,7 +241,7 @@ class Generations {
   std::map<uint32_t, int> generation_of_;  // by cluster
 
   int generation_ = 0;
-  std::unique_ptr<Site> site_;
+  std::unique_ptr<TestCluster> site_;
   std::optional<Taken> origin_;
   uint32_t cluster_ = 0;
   bool founder_is_to_fail_ = false;

@@ -29,11 +29,11 @@ absl::StatusOr<backup::Backup> Open(const std::string& bytes) {
   return backup::ReadBackup(&disk, kBackupPath);
 }
 
-class Site::Machine final : public host::FrontEnd {
+class TestCluster::Machine final : public host::FrontEnd {
  public:
-  explicit Machine(Site* site) : site_(site) {}
+  explicit Machine(TestCluster* site) : site_(site) {}
 
-  void Tell(const server::Event& /*event*/) override {}
+  void Emit(const server::Event& /*event*/) override {}
   void Log(logging::Level /*level*/, std::string text) override { site_->log_ += text + '\n'; }
   void Send(server::PeerMessage message) override { site_->Post(std::move(message)); }
   void SendReply(protocol::Reply&& reply) override { replies.push_back(std::move(reply)); }
@@ -52,29 +52,34 @@ class Site::Machine final : public host::FrontEnd {
   std::vector<protocol::Reply> replies;
 
  private:
-  Site* const site_;
+  TestCluster* const site_;
 };
 
-Site::Site(std::vector<NodeId> names, uint64_t seed) : names_(std::move(names)), random_(seed) {
+TestCluster::TestCluster(std::vector<NodeId> names, uint64_t seed)
+    : names_(std::move(names)), random_(seed) {
   options_.bootstrap_after = Duration();
   options_.request_timeout = Duration::Millis(2'000);
   options_.raft.limits = kLimits;
   for (const NodeId& name : names_) machines_[name] = std::make_unique<Machine>(this);
 }
 
-Site::~Site() = default;
+TestCluster::~TestCluster() = default;
 
-storage::SimulatedFileSystem* Site::disk(const NodeId& name) { return &machines_.at(name)->disk; }
+storage::SimulatedFileSystem* TestCluster::disk(const NodeId& name) {
+  return &machines_.at(name)->disk;
+}
 
-const host::LocalNode* Site::node(const NodeId& name) { return machines_.at(name)->node.get(); }
+const host::LocalNode* TestCluster::node(const NodeId& name) {
+  return machines_.at(name)->node.get();
+}
 
-absl::Status Site::Restore(const NodeId& name, const std::string& backup) {
+absl::Status TestCluster::Restore(const NodeId& name, const std::string& backup) {
   if (!disk(name)->Exists(kBackupPath) || disk(name)->Contents(kBackupPath) != backup)
     Put(backup, disk(name));
   return backup::Restore(disk(name), kBackupPath, kDataDir, name).status();
 }
 
-absl::Status Site::Start(const NodeId& name) {
+absl::Status TestCluster::Start(const NodeId& name) {
   Machine* const machine = machines_.at(name).get();
   TM_ASSERT(machine->node == nullptr);
   const host::StartOptions options{.directory = kDataDir,
@@ -95,21 +100,21 @@ absl::Status Site::Start(const NodeId& name) {
   return status;
 }
 
-void Site::Crash(const NodeId& name) { machines_.at(name)->Crash(&random_); }
+void TestCluster::Crash(const NodeId& name) { machines_.at(name)->Crash(&random_); }
 
-void Site::Wipe(const NodeId& name) { machines_.at(name) = std::make_unique<Machine>(this); }
+void TestCluster::Wipe(const NodeId& name) { machines_.at(name) = std::make_unique<Machine>(this); }
 
-void Site::set_filter(std::function<bool(const server::PeerMessage&)> drops) {
+void TestCluster::set_filter(std::function<bool(const server::PeerMessage&)> drops) {
   drops_ = std::move(drops);
 }
 
-void Site::Isolate(const NodeId& name) {
+void TestCluster::Isolate(const NodeId& name) {
   set_filter([name](const server::PeerMessage& message) {
     return message.header.from.id == name || message.header.to.id == name;
   });
 }
 
-void Site::Post(server::PeerMessage message) {
+void TestCluster::Post(server::PeerMessage message) {
   const auto happens = [this] { return random_.Between(0, 999) < loss_permille_; };
   const auto delay = [&] { return Duration{random_.Between(100, happens() ? 300'000 : 3'000)}; };
   if ((drops_ && drops_(message)) || happens()) return;
@@ -117,7 +122,7 @@ void Site::Post(server::PeerMessage message) {
   messages_.emplace(now_ + delay(), std::move(message));
 }
 
-void Site::Send(const NodeId& name, protocol::ClientRequest request, OnReply then) {
+void TestCluster::Send(const NodeId& name, protocol::ClientRequest request, OnReply then) {
   Machine* const machine = machines_.at(name).get();
   if (machine->node == nullptr) return;
   request.from.client = "c1";
@@ -126,7 +131,7 @@ void Site::Send(const NodeId& name, protocol::ClientRequest request, OnReply the
   Step(machine, std::move(request));
 }
 
-void Site::Step(Machine* machine, server::Input input) {
+void TestCluster::Step(Machine* machine, server::Input input) {
   if (machine->node == nullptr) return;
   machine->node->Step(now_, absl::MakeSpan(&input, 1));
   while (machine->node->status().ok() && machine->node->disk_ready()) {
@@ -142,7 +147,7 @@ void Site::Step(Machine* machine, server::Input input) {
   for (const auto& [then, reply] : answered) then(reply);
 }
 
-bool Site::Advance(Time end) {
+bool TestCluster::Advance(Time end) {
   Machine* due = nullptr;
   Time next = messages_.empty() ? Time::Never() : messages_.begin()->first;
   for (const auto& [name, machine] : machines_) {
@@ -162,7 +167,7 @@ bool Site::Advance(Time end) {
   return true;
 }
 
-bool Site::RunUntil(const std::function<bool()>& done, Duration at_most) {
+bool TestCluster::RunUntil(const std::function<bool()>& done, Duration at_most) {
   const Time end = now_ + at_most;
   while (!done()) {
     if (!Advance(end)) return false;
@@ -170,18 +175,19 @@ bool Site::RunUntil(const std::function<bool()>& done, Duration at_most) {
   return true;
 }
 
-void Site::Run(Duration span) {
+void TestCluster::Run(Duration span) {
   RunUntil([] { return false; }, span);
 }
 
-std::optional<protocol::Reply> Site::Ask(const NodeId& name, protocol::ClientRequest request) {
+std::optional<protocol::Reply> TestCluster::Ask(const NodeId& name,
+                                                protocol::ClientRequest request) {
   const auto answer = std::make_shared<std::optional<protocol::Reply>>();
   Send(name, std::move(request), [answer](const protocol::Reply& reply) { *answer = reply; });
   RunUntil([&] { return answer->has_value() || node(name) == nullptr; });
   return *answer;
 }
 
-absl::StatusOr<std::string> Site::Backup(const NodeId& name) {
+absl::StatusOr<std::string> TestCluster::Backup(const NodeId& name) {
   protocol::BackupPieces pieces;
   std::string file;
   while (!pieces.complete()) {
@@ -198,7 +204,7 @@ absl::StatusOr<std::string> Site::Backup(const NodeId& name) {
   return file;
 }
 
-bool Site::Settle() {
+bool TestCluster::Settle() {
   return RunUntil([this] {
     std::optional<Index> applied;
     return std::ranges::all_of(names_, [&](const NodeId& name) {

@@ -25,13 +25,13 @@ namespace tidemark::restore {
 // Reads a backup from its bytes.
 absl::StatusOr<backup::Backup> Open(const std::string& bytes);
 
-class Site {
+class TestCluster {
  public:
   using OnReply = std::function<void(const protocol::Reply&)>;
 
   // No node runs yet. `names` are sorted.
-  Site(std::vector<NodeId> names, uint64_t seed);
-  ~Site();
+  TestCluster(std::vector<NodeId> names, uint64_t seed);
+  ~TestCluster();
 
   const std::vector<NodeId>& names() const { return names_; }
   // Of the nodes that are started from now on.

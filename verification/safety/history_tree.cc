@@ -50,18 +50,19 @@ bool HistoryTree::Continues(Place history, Place part) const {
   return part.index <= history.index && Shortened(history, part.index) == part;
 }
 
-const Ledger& HistoryTree::Execute(Place history) {
+const ReferenceExecutor& HistoryTree::Execute(Place history) {
   auto found = std::find_if(executed_.begin(), executed_.end(), [&](const Executed& executed) {
     return Continues(executed.last, history) || Continues(history, executed.last);
   });
-  Executed& executed =
-      found != executed_.end() ? *found : executed_.emplace_back(Executed{{}, Ledger(limits_)});
+  Executed& executed = found != executed_.end()
+                           ? *found
+                           : executed_.emplace_back(Executed{{}, ReferenceExecutor(limits_)});
   while (executed.last.index < history.index) {
     executed.last = Shortened(history, executed.last.index + 1);
     const Branch& branch = branches_[executed.last.branch];
-    executed.ledger.Commit(branch.entries[executed.last.index - branch.after.index - 1]);
+    executed.reference.Commit(branch.entries[executed.last.index - branch.after.index - 1]);
   }
-  return executed.ledger;
+  return executed.reference;
 }
 
 }  // namespace tidemark::safety

@@ -42,7 +42,7 @@ class HistoryTree {
   // Returns whether `history` is `part` or continues it.
   bool Continues(Place history, Place part) const;
   // Returns a ledger that has executed `history`, and perhaps entries after it.
-  const Ledger& Execute(Place history);
+  const ReferenceExecutor& Execute(Place history);
 
  private:
   // The entries that one leader has written in one term.
@@ -53,7 +53,7 @@ class HistoryTree {
   };
   struct Executed {
     Place last;
-    Ledger ledger;
+    ReferenceExecutor reference;
   };
 
   // REQUIRES: index <= history.index.

@@ -58,13 +58,13 @@ TEST(IsMajority, IsOneOfEachSetWhileTheVotersChange) {
 
 // Commits the configurations one after the other and returns what is wrong with them.
 std::string Judge(const std::vector<raft::Configuration>& configurations) {
-  RaftLaws laws;
+  SafetyChecker safety_checker;
   for (size_t i = 0; i < configurations.size(); ++i) {
     const raft::LogPosition at{Term(1), Index(i + 1)};
-    laws.Commit("a", std::make_shared<const raft::Entry>(
-                         raft::Entry{at, raft::ConfigurationEntry{configurations[i], {}, {}}}));
+    safety_checker.Commit("a", std::make_shared<const raft::Entry>(raft::Entry{
+                                   at, raft::ConfigurationEntry{configurations[i], {}, {}}}));
   }
-  return laws.violation() ? laws.violation()->check : "";
+  return safety_checker.violation() ? safety_checker.violation()->check : "";
 }
 
 TEST(JointConsensus, ChangesTheVotersInTwoSteps) {

@@ -25,7 +25,7 @@ std::string WithElement(const std::optional<std::string>& list, const std::strin
 
 }  // namespace
 
-const Ledger::Entry& Ledger::Commit(const raft::EntryRef& entry) {
+const ReferenceExecutor::Entry& ReferenceExecutor::Commit(const raft::EntryRef& entry) {
   past_.Add(*entry);
   const uint64_t clock_ms = entries_.empty() ? 0 : entries_.back().clock_ms;
   entries_.emplace_back().clock_ms = clock_ms;
@@ -50,7 +50,7 @@ const Ledger::Entry& Ledger::Commit(const raft::EntryRef& entry) {
   return entries_.back();
 }
 
-void Ledger::Open(uint64_t index, const protocol::OpenWriter& opening) {
+void ReferenceExecutor::Open(uint64_t index, const protocol::OpenWriter& opening) {
   for (auto& [name, writer] : writers_) {
     const bool same = !writer.forgotten && writer.node == opening.node &&
                       writer.incarnation == opening.incarnation;
@@ -69,7 +69,7 @@ void Ledger::Open(uint64_t index, const protocol::OpenWriter& opening) {
   writer.bits = opening.bits;
 }
 
-bool Ledger::IsFirst(const protocol::Command& command) {
+bool ReferenceExecutor::IsFirst(const protocol::Command& command) {
   const protocol::WriteId& id = command.id;
   auto at = writers_.find(id.writer);
   if (at == writers_.end() || at->second.of_client != command.has_clients_id) return false;
@@ -82,9 +82,9 @@ bool Ledger::IsFirst(const protocol::Command& command) {
 }
 
 // A node remembers a limited number of writers of each kind and forgets the oldest first.
-void Ledger::ForgetOldest(bool of_client) {
-  const size_t most = of_client ? limits_.max_clients : limits_.max_writers;
-  if (writers_.size() <= most) return;
+void ReferenceExecutor::ForgetOldest(bool of_client) {
+  const size_t max = of_client ? limits_.max_clients : limits_.max_writers;
+  if (writers_.size() <= max) return;
   size_t kept = 0;
   Writer* oldest = nullptr;
   for (auto& [index, writer] : writers_) {
@@ -92,12 +92,12 @@ void Ledger::ForgetOldest(bool of_client) {
     if (oldest == nullptr) oldest = &writer;
     ++kept;
   }
-  if (kept > most) oldest->forgotten = true;
+  if (kept > max) oldest->forgotten = true;
 }
 
 // Returns false if there is an outcome already; the first one counts. A limited number of outcomes
 // is kept for each writer. The lowest seq is dropped first, and with it everything below.
-bool Ledger::Settle(Writer* writer, uint64_t seq, const Settled& settled) {
+bool ReferenceExecutor::Settle(Writer* writer, uint64_t seq, const Settled& settled) {
   if (!writer->settled.emplace(seq, settled).second) return false;
   if (limits_.max_outcomes >= kv::WriterLimits().max_outcomes) return true;
   writer->kept.insert(seq);
@@ -108,7 +108,7 @@ bool Ledger::Settle(Writer* writer, uint64_t seq, const Settled& settled) {
   return true;
 }
 
-void Ledger::Execute(const protocol::Command& command, Entry* entry) {
+void ReferenceExecutor::Execute(const protocol::Command& command, Entry* entry) {
   if (command.session) entry->refusal = RefusedFor(*command.session);
   if (entry->refusal != protocol::Fated::Refusal::kNone) return;
   entry->executed = true;
@@ -116,7 +116,7 @@ void Ledger::Execute(const protocol::Command& command, Entry* entry) {
   entry->took_effect = entry->refusal == protocol::Fated::Refusal::kNone;
 }
 
-protocol::Fated::Refusal Ledger::RefusedFor(const protocol::Session& session) const {
+protocol::Fated::Refusal ReferenceExecutor::RefusedFor(const protocol::Session& session) const {
   using Refusal = protocol::Fated::Refusal;
   switch (past_.Judge(session, entries_.size() - 1)) {
     case protocol::Verdict::kHolds:
@@ -131,7 +131,7 @@ protocol::Fated::Refusal Ledger::RefusedFor(const protocol::Session& session) co
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal Ledger::Do(const protocol::Operation& operation, Entry* entry) {
+protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Operation& operation, Entry* entry) {
   using Refusal = protocol::Fated::Refusal;
   return std::visit(
       Overloaded{[&](const protocol::Write& write) { return Do(write); },
@@ -165,14 +165,14 @@ protocol::Fated::Refusal Ledger::Do(const protocol::Operation& operation, Entry*
       operation);
 }
 
-void Ledger::OpenClient(const protocol::OpenClient& opening) {
+void ReferenceExecutor::OpenClient(const protocol::OpenClient& opening) {
   Writer& writer = writers_[entries_.size()];
   writer.of_client = true;
   writer.bits = opening.bits;
   ForgetOldest(/*of_client=*/true);
 }
 
-protocol::Fated::Refusal Ledger::Do(const protocol::Write& write) {
+protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Write& write) {
   using Refusal = protocol::Fated::Refusal;
   if (TooLarge(write.key, write.value)) return Refusal::kTooLarge;
   if (!Holds(write.condition, VersionsOf(write.key).back())) return Refusal::kIndexMismatch;
@@ -180,7 +180,7 @@ protocol::Fated::Refusal Ledger::Do(const protocol::Write& write) {
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal Ledger::Do(const protocol::Delete& deletion) {
+protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Delete& deletion) {
   using Refusal = protocol::Fated::Refusal;
   if (!Holds(deletion.condition, VersionsOf(deletion.key).back())) return Refusal::kIndexMismatch;
   if (!Current(deletion.key)) return Refusal::kKeyMissing;
@@ -188,7 +188,7 @@ protocol::Fated::Refusal Ledger::Do(const protocol::Delete& deletion) {
   return Refusal::kNone;
 }
 
-protocol::Fated::Refusal Ledger::Do(const protocol::Cas& cas) {
+protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Cas& cas) {
   using Refusal = protocol::Fated::Refusal;
   if (TooLarge(cas.key, cas.to)) return Refusal::kTooLarge;
   const std::optional<std::string>& current = Current(cas.key);
@@ -200,7 +200,7 @@ protocol::Fated::Refusal Ledger::Do(const protocol::Cas& cas) {
 
 // If the fate of an unknown write is asked for, that write will never happen, provided that the
 // client was told its name.
-void Ledger::Decide(const protocol::ToldName& told) {
+void ReferenceExecutor::Decide(const protocol::TaggedWriteName& told) {
   auto at = writers_.find(told.writer);
   if (at == writers_.end() || told.seq < at->second.first_unanswered) return;
   if (told.tag != protocol::TagOf(at->second.bits, told.writer, told.seq)) return;
@@ -208,20 +208,21 @@ void Ledger::Decide(const protocol::ToldName& told) {
   Settle(&at->second, told.seq, Settled{entries_.size(), true});
 }
 
-bool Ledger::IsNameHere(const protocol::ToldName& told) const {
+bool ReferenceExecutor::IsNameHere(const protocol::TaggedWriteName& told) const {
   auto at = writers_.find(told.writer);
   return at != writers_.end() &&
          told.tag == protocol::TagOf(at->second.bits, told.writer, told.seq);
 }
 
-const Ledger::Settled* Ledger::Find(const protocol::ToldName& told) const {
+const ReferenceExecutor::Settled* ReferenceExecutor::Find(
+    const protocol::TaggedWriteName& told) const {
   if (!IsNameHere(told)) return nullptr;
   auto at = writers_.find(told.writer);
   auto settled = at->second.settled.find(told.seq);
   return settled == at->second.settled.end() ? nullptr : &settled->second;
 }
 
-bool Ledger::MayBeForgotten(const protocol::ToldName& told) const {
+bool ReferenceExecutor::MayBeForgotten(const protocol::TaggedWriteName& told) const {
   constexpr size_t kKept = 65'536;  // the most that is kept for each writer
   if (!IsNameHere(told)) return true;
   auto at = writers_.find(told.writer);
@@ -229,12 +230,12 @@ bool Ledger::MayBeForgotten(const protocol::ToldName& told) const {
   return told.seq < at->second.first_unanswered || at->second.settled.size() >= kKept;
 }
 
-bool Ledger::TooLarge(const std::string& key, const std::string& value) const {
+bool ReferenceExecutor::TooLarge(const std::string& key, const std::string& value) const {
   return key.size() > sizes_.key || value.size() > sizes_.value;
 }
 
-protocol::Fated::Refusal Ledger::ExecuteTxn(const protocol::Txn& txn,
-                                            std::vector<protocol::TxnOp>* read) {
+protocol::Fated::Refusal ReferenceExecutor::ExecuteTxn(const protocol::Txn& txn,
+                                                       std::vector<protocol::TxnOp>* read) {
   using Refusal = protocol::Fated::Refusal;
   for (const protocol::TxnOp& op : txn.ops) {
     if (op.kind != protocol::TxnOp::Kind::kIfIndex) continue;
@@ -266,11 +267,12 @@ protocol::Fated::Refusal Ledger::ExecuteTxn(const protocol::Txn& txn,
   return Refusal::kNone;
 }
 
-const std::optional<std::string>& Ledger::Current(const std::string& key) const {
+const std::optional<std::string>& ReferenceExecutor::Current(const std::string& key) const {
   return VersionsOf(key).back().value;
 }
 
-void Ledger::Put(const std::string& key, std::optional<std::string> value, uint64_t ttl_ms) {
+void ReferenceExecutor::Put(const std::string& key, std::optional<std::string> value,
+                            uint64_t ttl_ms) {
   std::vector<Version>& versions = versions_[key];
   if (versions.empty()) {
     versions.emplace_back();
@@ -283,13 +285,15 @@ void Ledger::Put(const std::string& key, std::optional<std::string> value, uint6
   if (ttl_ms != 0) expiring_.insert(key);
 }
 
-const std::vector<Ledger::Version>& Ledger::VersionsOf(const std::string& key) const {
+const std::vector<ReferenceExecutor::Version>& ReferenceExecutor::VersionsOf(
+    const std::string& key) const {
   static const std::vector<Version>* const kNever = new std::vector<Version>(1);
   auto found = versions_.find(key);
   return found == versions_.end() ? *kNever : found->second;
 }
 
-const Ledger::Version& Ledger::VersionAt(const std::string& key, uint64_t index) const {
+const ReferenceExecutor::Version& ReferenceExecutor::VersionAt(const std::string& key,
+                                                               uint64_t index) const {
   const std::vector<Version>& versions = VersionsOf(key);
   auto after = std::upper_bound(versions.begin(), versions.end(), index,
                                 [](uint64_t i, const Version& v) { return i < v.since; });

@@ -27,9 +27,9 @@
 
 namespace tidemark::safety {
 
-class Ledger {
+class ReferenceExecutor {
  public:
-  explicit Ledger(const kv::WriterLimits& limits = {}) : limits_(limits) {}
+  explicit ReferenceExecutor(const kv::WriterLimits& limits = {}) : limits_(limits) {}
 
   struct Changed {
     std::string key;
@@ -88,12 +88,12 @@ class Ledger {
 
   // Returns nullptr if the log does not have that name, or if the tag belongs to a writer of
   // another history.
-  const Settled* Find(const protocol::ToldName& told) const;
+  const Settled* Find(const protocol::TaggedWriteName& told) const;
   // Returns whether a node may have forgotten the outcome, because the writer may have dropped it
   // or belongs to another history.
-  bool MayBeForgotten(const protocol::ToldName& told) const;
+  bool MayBeForgotten(const protocol::TaggedWriteName& told) const;
   // Returns whether a writer of this log was given that name.
-  bool IsNameHere(const protocol::ToldName& told) const;
+  bool IsNameHere(const protocol::TaggedWriteName& told) const;
 
  private:
   struct Writer {
@@ -121,7 +121,7 @@ class Ledger {
   protocol::Fated::Refusal Do(const protocol::Delete& deletion);
   void Pass(const protocol::Tick& tick);
   void OpenClient(const protocol::OpenClient& opening);
-  void Decide(const protocol::ToldName& told);
+  void Decide(const protocol::TaggedWriteName& told);
   protocol::Fated::Refusal ExecuteTxn(const protocol::Txn& txn, std::vector<protocol::TxnOp>* read);
   bool TooLarge(const std::string& key, const std::string& value) const;
   const std::optional<std::string>& Current(const std::string& key) const;

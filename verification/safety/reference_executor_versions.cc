@@ -9,18 +9,18 @@ namespace tidemark::safety {
 using check::KeyRange;
 using check::RankOf;
 
-uint64_t Ledger::ModIndexOf(const Version& version) const {
+uint64_t ReferenceExecutor::ModIndexOf(const Version& version) const {
   return version.value ? std::max(version.since, versions_from_) : 0;
 }
 
-bool Ledger::Holds(const protocol::Condition& condition, const Version& version) const {
+bool ReferenceExecutor::Holds(const protocol::Condition& condition, const Version& version) const {
   const uint64_t mod_index = ModIndexOf(version);
   if (condition.index && *condition.index != mod_index) return false;
   if (mod_index == 0) return !condition.exists;
   return !condition.stamp || *condition.stamp == past_.At(mod_index).stamp;
 }
 
-protocol::KeyMeta Ledger::MetaAt(const Version& version, uint64_t index) const {
+protocol::KeyMeta ReferenceExecutor::MetaAt(const Version& version, uint64_t index) const {
   protocol::KeyMeta meta{ModIndexOf(version), past_.At(ModIndexOf(version)).stamp, {}};
   if (version.ttl_ms == 0) return meta;
   meta.ttl_ms = version.ttl_ms;
@@ -30,7 +30,7 @@ protocol::KeyMeta Ledger::MetaAt(const Version& version, uint64_t index) const {
   return meta;
 }
 
-std::vector<std::string> Ledger::KeysAt(const KeyRange& range, uint64_t index) const {
+std::vector<std::string> ReferenceExecutor::KeysAt(const KeyRange& range, uint64_t index) const {
   std::vector<std::string> keys;
   auto next = by_rank_.lower_bound(range.low());
   for (; next != by_rank_.end() && range.HasRank(next->first); ++next) {
@@ -41,7 +41,7 @@ std::vector<std::string> Ledger::KeysAt(const KeyRange& range, uint64_t index) c
 
 // No run has so many keys that a tick's own limit of a thousand matters. The limit of answers does,
 // since the changes of one entry are never split.
-void Ledger::Pass(const protocol::Tick& tick) {
+void ReferenceExecutor::Pass(const protocol::Tick& tick) {
   constexpr uint64_t kAroundChange = 160;
   const uint64_t clock_ms = entries_.back().clock_ms += tick.elapsed_ms;
   std::vector<std::tuple<uint64_t, std::string, std::string>> due;  // deadline, rank, key

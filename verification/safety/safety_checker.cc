@@ -70,11 +70,11 @@ std::string TallyText(const raft::Configuration& configuration, Counts counts) {
   return text;
 }
 
-void RaftLaws::Fail(std::string check, std::string text) {
+void SafetyChecker::Fail(std::string check, std::string text) {
   if (!violation_) violation_ = Violation{std::move(check), std::move(text)};
 }
 
-RaftLaws::Seen* RaftLaws::Find(raft::LogPosition at) {
+SafetyChecker::Seen* SafetyChecker::Find(raft::LogPosition at) {
   for (Seen& seen : seen_[at.index.value()]) {
     if (seen.entry->at.term == at.term) return &seen;
   }
@@ -83,7 +83,7 @@ RaftLaws::Seen* RaftLaws::Find(raft::LogPosition at) {
 
 // By induction over the index: if there is only one entry for each (index, term), and only one term
 // before it, then two logs that agree at a position agree in everything before it.
-void RaftLaws::Append(const NodeId& node, const raft::EntryRef& entry, Term prev_term) {
+void SafetyChecker::Append(const NodeId& node, const raft::EntryRef& entry, Term prev_term) {
   const raft::LogPosition at = entry->at;
   if (seen_.size() <= at.index.value()) seen_.resize(at.index.value() + 1);
   const Seen* seen = Find(at);
@@ -104,13 +104,13 @@ void RaftLaws::Append(const NodeId& node, const raft::EntryRef& entry, Term prev
        absl::StrCat("the entry of ", node, " at ", At(at), " differs from another log's"));
 }
 
-void RaftLaws::AppendAsLeader(const NodeId& node, Index index, Index last) {
+void SafetyChecker::AppendAsLeader(const NodeId& node, Index index, Index last) {
   if (index == last.Next()) return;
   Fail("Leader Append-Only", absl::StrCat(node, " leads with a log up to index ", last.value(),
                                           " but wrote index ", index.value()));
 }
 
-void RaftLaws::Lead(const Member& node, Term term, const raft::Log& log) {
+void SafetyChecker::Lead(const Member& node, Term term, const raft::Log& log) {
   const auto [known, is_new] = leaders_.emplace(term, node);
   if (!is_new && known->second != node) {
     return Fail("Election Safety", absl::StrCat("both ", known->second.id, " and ", node.id,
@@ -124,7 +124,7 @@ void RaftLaws::Lead(const Member& node, Term term, const raft::Log& log) {
                                            At(last), ", which is committed"));
 }
 
-bool RaftLaws::Commit(const NodeId& node, const raft::EntryRef& entry) {
+bool SafetyChecker::Commit(const NodeId& node, const raft::EntryRef& entry) {
   const uint64_t index = entry->at.index.value();
   if (index <= committed_.size()) {
     const raft::EntryRef& known = committed_[index - 1];
@@ -152,7 +152,8 @@ bool RaftLaws::Commit(const NodeId& node, const raft::EntryRef& entry) {
 // The voters change in two steps: first both sets decide together, then the new one alone (§6). And
 // who has left does not come back under the same identity, since it may have been told to forget
 // its promises.
-void RaftLaws::CheckChange(const raft::Configuration& before, const raft::Configuration& after) {
+void SafetyChecker::CheckChange(const raft::Configuration& before,
+                                const raft::Configuration& after) {
   if (after.cluster != before.cluster) {  // a forced cluster begins anew
     removed_.clear();
     return;
@@ -174,28 +175,28 @@ void RaftLaws::CheckChange(const raft::Configuration& before, const raft::Config
   }
 }
 
-void RaftLaws::CommitBySnapshot(const NodeId& node, Index index) {
+void SafetyChecker::CommitBySnapshot(const NodeId& node, Index index) {
   if (index.value() <= committed_.size()) return;
   Fail("State Machine Safety",
        absl::StrCat(node, " has a snapshot up to index ", index.value(), ", but only ",
                     committed_.size(), " entries were ever committed"));
 }
 
-void RaftLaws::State(const NodeId& node, Index applied, uint64_t hash) {
+void SafetyChecker::State(const NodeId& node, Index applied, uint64_t hash) {
   const auto [known, is_new] = states_.emplace(applied, hash);
   if (is_new || known->second == hash) return;
   Fail("State Machine Safety", absl::StrCat("the state of ", node, " at index ", applied.value(),
                                             " differs from another node's state at this index"));
 }
 
-protocol::Session RaftLaws::SessionOf(const raft::Entry& entry) const {
+protocol::Session SafetyChecker::SessionOf(const raft::Entry& entry) const {
   const raft::Configuration* configuration = this->configuration();
   const auto stamp = stamps_.find(entry.at.term);
   return {configuration == nullptr ? 0 : configuration->cluster.value(), entry.at.index.value(),
           entry.at.term.value(), stamp == stamps_.end() ? 0 : stamp->second.value()};
 }
 
-bool RaftLaws::EverHeld(const protocol::Session& session) const {
+bool SafetyChecker::EverHeld(const protocol::Session& session) const {
   if (session.index >= seen_.size()) return false;
   for (const Seen& seen : seen_[session.index]) {
     if (SessionOf(*seen.entry) == session) return true;
@@ -203,26 +204,26 @@ bool RaftLaws::EverHeld(const protocol::Session& session) const {
   return false;
 }
 
-std::optional<protocol::Session> RaftLaws::NotCommitted(uint64_t index) const {
+std::optional<protocol::Session> SafetyChecker::NotCommitted(uint64_t index) const {
   if (index <= committed_.size() || index >= seen_.size() || seen_[index].empty()) {
     return std::nullopt;
   }
   return SessionOf(*seen_[index].back().entry);
 }
 
-const raft::Configuration* RaftLaws::configuration() const {
+const raft::Configuration* SafetyChecker::configuration() const {
   if (configurations_.empty()) return nullptr;
   return &ConfigurationIn(*committed_[configurations_.back()])->configuration;
 }
 
-bool RaftLaws::WasMajorityAlone(const Member& member) const {
+bool SafetyChecker::WasMajorityAlone(const Member& member) const {
   return std::any_of(configurations_.begin(), configurations_.end(), [&](size_t at) {
     return IsMajority(ConfigurationIn(*committed_[at])->configuration,
                       [&](const Member& one) { return one == member; });
   });
 }
 
-std::vector<const raft::Configuration*> RaftLaws::PerhapsInForce() const {
+std::vector<const raft::Configuration*> SafetyChecker::PerhapsInForce() const {
   std::vector<const raft::Configuration*> all;
   if (const raft::Configuration* committed = configuration()) all.push_back(committed);
   for (size_t index = committed_.size() + 1; index < seen_.size(); ++index) {

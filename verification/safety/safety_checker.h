@@ -24,7 +24,7 @@
 
 namespace tidemark::safety {
 
-class RaftLaws {
+class SafetyChecker {
  public:
   // An entry was appended to `node`'s log after one of `prev_term` (zero: it is the first). Checks
   // Log Matching: entries of the same index and term are equal, and so are all those before them.

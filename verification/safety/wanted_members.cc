@@ -82,7 +82,7 @@ bool WantedMembers::AgreeWith(const raft::Configuration& configuration) const {
 
 bool WantedMembers::Add(const std::string& node, bool votes) {
   TM_ASSERT(!node.empty());
-  if (members_.size() == kMostMembers) return false;
+  if (members_.size() == kMaxMembers) return false;
   return members_.emplace(node, Member{votes, {}}).second;
 }
 

@@ -22,7 +22,7 @@ inline bool Roll(Random* random, int permille) {
 }
 
 // The same in percent, for what is drawn only once in a run.
-inline bool Toss(Random* random, int percent) { return random->Between(0, 99) < percent; }
+inline bool ChancePercent(Random* random, int percent) { return random->Between(0, 99) < percent; }
 
 }  // namespace tidemark::simulation
 

@@ -20,7 +20,7 @@ enum class EventKind : uint8_t {
   kRequest,     // the next client operation begins
   kArrival,     // the request of operation `what` arrives at `node`
   kReply,       // the reply of operation `what` arrives at its client
-  kAct,         // the next fault begins
+  kInjection,   // the next fault begins
   kUndo,        // fault `what` ends
   kDirect,      // the next step of the directed fault `what`
   kLook,        // `node` checks whether its disk has room again

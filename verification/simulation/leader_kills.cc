@@ -24,7 +24,7 @@ constexpr int64_t kKillEveryMs = 2'000;
 struct Written {
   int64_t request = 0;
   std::optional<protocol::WriteId> once;
-  std::optional<protocol::ToldName> name;
+  std::optional<protocol::TaggedWriteName> name;
   std::optional<protocol::ReplyBody> answer;
   std::optional<protocol::Fated> fate;
 };
@@ -110,7 +110,7 @@ class Run {
       // the end.
       write.once = protocol::WriteId{clients_[client].client, static_cast<uint64_t>(number) + 1, 0,
                                      clients_[client].key};
-      write.name = write.once->Told();
+      write.name = write.once->Tagged();
     }
     const std::string key = absl::StrCat(random_.Between(1, 100));
     protocol::Operation operation = protocol::Write{key, absl::StrCat(number)};
@@ -183,9 +183,10 @@ class Run {
   void Judge() {
     cluster_.Advance(5'000);
     const auto& server = cluster_.node(cluster_.leader());
-    safety::Ledger ledger;
+    safety::ReferenceExecutor reference;
     for (uint64_t i = 1; i <= server.raft().commit_index().value(); ++i) {
-      const safety::Ledger::Entry& entry = ledger.Commit(server.raft().log().At(Index(i)));
+      const safety::ReferenceExecutor::Entry& entry =
+          reference.Commit(server.raft().log().At(Index(i)));
       if (entry.took_effect) NoteEffect(i, entry.command->operation);
     }
     for (size_t i = 0; i < written_.size(); ++i) JudgeOne(written_[i], effects_[i]);
@@ -199,17 +200,17 @@ class Run {
 
   void JudgeOne(const Written& write, const std::vector<uint64_t>& effects) {
     if (effects.size() > 1) Wrong(write, "took effect twice");
-    std::optional<uint64_t> told;
-    if (write.answer) told = CommitIndexIn(*write.answer);
+    std::optional<uint64_t> reported;
+    if (write.answer) reported = CommitIndexIn(*write.answer);
     if (write.fate && write.fate->kind == protocol::Fated::Kind::kCommitted) {
-      told = write.fate->commit_index;
+      reported = write.fate->commit_index;
     }
     const bool anywhere = !effects.empty();
-    if (told && (!anywhere || effects[0] != *told)) {
-      Wrong(write, absl::StrCat("was reported at index ", *told, " but is not there"));
+    if (reported && (!anywhere || effects[0] != *reported)) {
+      Wrong(write, absl::StrCat("was reported at index ", *reported, " but is not there"));
     }
     const bool open = IsOpen(write) && !write.fate;
-    if (!told && !open && anywhere) {
+    if (!reported && !open && anywhere) {
       Wrong(write, absl::StrCat("was reported as not done but is at index ", effects[0]));
     }
   }

@@ -45,7 +45,7 @@ TEST(Bandwidth, IsSharedByTheConnectionsThatAreBusy) {
 
 TEST(Holds, KeepWhatTheRuleNamesAndLetTheRestPass) {
   Holds holds;
-  holds.Hold({.star = 0, .others = {false, true}, .from_star = true, .kinds = kAppends});
+  holds.Hold({.target = 0, .others = {false, true}, .from_target = true, .kinds = kAppends});
   server::PeerMessage append = Said(raft::AppendEntries{});
   server::PeerMessage vote = Said(raft::Vote{});
   EXPECT_FALSE(holds.Pass(0, 1, &append));
@@ -56,36 +56,36 @@ TEST(Holds, KeepWhatTheRuleNamesAndLetTheRestPass) {
   EXPECT_FALSE(holds.Pass(0, 2, &vote));
   holds.Reconnect();
   EXPECT_TRUE(holds.Pass(0, 2, &vote));
-  EXPECT_TRUE(holds.Release(/*from_star=*/false).empty());
-  EXPECT_EQ(holds.Release(/*from_star=*/true).size(), 1u);
+  EXPECT_TRUE(holds.Release(/*from_target=*/false).empty());
+  EXPECT_EQ(holds.Release(/*from_target=*/true).size(), 1u);
   EXPECT_TRUE(holds.Pass(0, 1, &append));
 }
 
 TEST(Holds, CopiesPassAndCandidaciesOfOthersDoNot) {
   Holds holds;
   holds.Hold(
-      {.star = 2, .others = {true}, .from_star = false, .kinds = kAllMessages, .copies = true});
-  holds.set_may_stand({false, true, true});
+      {.target = 2, .others = {true}, .from_target = false, .kinds = kAllMessages, .copies = true});
+  holds.set_may_campaign({false, true, true});
   server::PeerMessage stands = Said(raft::RequestVote{});
   server::PeerMessage reply = Said(raft::AppendReply{});
   EXPECT_FALSE(holds.Pass(0, 2, &stands));
   EXPECT_TRUE(holds.Pass(1, 2, &stands));
   EXPECT_TRUE(holds.Pass(0, 2, &reply));
-  EXPECT_EQ(holds.Release(/*from_star=*/false).size(), 1u);
+  EXPECT_EQ(holds.Release(/*from_target=*/false).size(), 1u);
 }
 
 // The purpose of directed faults: a leader is deposed and leads again while its earlier messages
 // are held.
-TEST(Direction, HalfOfThemMakeOneNodeLeadTwice) {
+TEST(FaultScript, HalfOfThemMakeOneNodeLeadTwice) {
   int twice = 0;
   for (uint64_t seed = 0; seed < 200; ++seed) {
     Random random(seed);
-    const Direction direction = DrawDirection(3, 1, &random);
+    const FaultScript script = DrawFaultScript(3, 1, &random);
     const auto elections =
-        std::count_if(direction.stages.begin(), direction.stages.end(),
-                      [](const Stage& stage) { return stage.kind == Stage::Kind::kElectStar; });
+        std::count_if(script.stages.begin(), script.stages.end(),
+                      [](const Stage& stage) { return stage.kind == Stage::Kind::kElectTarget; });
     if (elections >= 2) ++twice;
-    EXPECT_FALSE(direction.slow[static_cast<size_t>(direction.star)]);
+    EXPECT_FALSE(script.slow[static_cast<size_t>(script.target)]);
   }
   EXPECT_GT(twice, 80);
 }

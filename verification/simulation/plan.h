@@ -35,10 +35,10 @@ struct DiskPlan {
 struct ProgramPlan {
   int percent = 0;  // of the operations are theirs
   size_t count = 0;
-  size_t sessions = 0;      // of each
-  Duration patience;        // until the next node is asked as well
-  int late_permille = 0;    // of the replies hold their connection up
-  int change_permille = 0;  // of the calls promote or demote a member
+  size_t sessions = 0;       // of each
+  Duration attempt_timeout;  // until the next node is asked as well
+  int late_permille = 0;     // of the replies hold their connection up
+  int change_permille = 0;   // of the calls promote or demote a member
 };
 
 // The requests of Workload::kStore.
@@ -73,7 +73,7 @@ struct SlowPlan {
 };
 
 // The kinds of faults that begin at some moment and last for some time.
-enum class ActKind : uint8_t {
+enum class InjectionKind : uint8_t {
   kPartition,
   kClog,
   kCrash,
@@ -115,14 +115,14 @@ struct Plan {
   kv::WriterLimits writers;  // the same at all nodes
   NetworkPlan network;
   DiskPlan disk;
-  bool search = false;        // the search judges the history too
-  bool codec = false;         // messages are also converted to JSON and back
-  Duration batch;             // a node takes what arrives within it in one step; zero: none
-  Duration client_patience;   // how long a client waits before it gives up
-  int64_t keys = 1;           // how many are in use at a time
-  std::vector<ActKind> acts;  // the kinds that occur, with equal probabilities
-  Duration act_interval;      // on average
-  Duration act_span;          // the longest that a fault lasts
+  bool search = false;      // the search judges the history too
+  bool codec = false;       // messages are also converted to JSON and back
+  Duration batch;           // a node takes what arrives within it in one step; zero: none
+  Duration client_timeout;  // how long a client waits before it gives up
+  int64_t keys = 1;         // how many are in use at a time
+  std::vector<InjectionKind> injections;  // the kinds that occur, with equal probabilities
+  Duration injection_interval;            // on average
+  Duration injection_span;                // the longest that a fault lasts
   // Of the log on disk: a run fills many. The cluster's longest line is as short as that demands.
   uint64_t segment_bytes = uint64_t{64} << 10;
   int doubling_permille = 0;  // of clients' requests
@@ -141,7 +141,9 @@ struct Plan {
   std::optional<StorePlan> store;
   std::optional<GreedyPlan> greedy;
 
-  bool Has(ActKind kind) const { return std::find(acts.begin(), acts.end(), kind) != acts.end(); }
+  bool Has(InjectionKind kind) const {
+    return std::find(injections.begin(), injections.end(), kind) != injections.end();
+  }
 };
 
 // Draws the plan for the seed of `settings`.

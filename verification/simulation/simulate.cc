@@ -35,8 +35,8 @@ void Judge(const check::History& history, bool search, uint64_t search_steps, Re
   }
 }
 
-Result Simulate(const Settings& settings, Crossroads* crossroads) {
-  Simulation simulation(settings, nullptr, crossroads);
+Result Simulate(const Settings& settings, ForkPolicy* fork_policy) {
+  Simulation simulation(settings, nullptr, fork_policy);
   Result result = simulation.Run();
   if (!result.violation) {
     Judge(simulation.history(), simulation.plan().search, check::CheckOptions().steps, &result);

@@ -27,16 +27,16 @@ constexpr uint32_t kFaultsEnd = 1;
 
 }  // namespace
 
-Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads* crossroads)
+Simulation::Simulation(const Settings& settings, Recorder* recorder, ForkPolicy* fork_policy)
     : settings_(settings),
       plan_(DrawPlan(settings_)),
       recorder_(recorder),
-      crossroads_(crossroads),
+      fork_policy_(fork_policy),
       chance_(Chance(settings_.seed, 5, 0)),
       network_(plan_.network, plan_.nodes + plan_.spares, settings_.seed),
-      ledger_(plan_.writers),
-      clients_(settings_, plan_, &ledger_, &laws_, &true_time_),
-      onlooker_({machines_, events_, post_, network_, clients_, now_us_}),
+      reference_(plan_.writers),
+      clients_(settings_, plan_, &reference_, &safety_checker_, &true_time_),
+      coverage_observer_({machines_, events_, post_, network_, clients_, now_us_}),
       histories_(plan_.writers) {
   TM_ASSERT(plan_.nodes + plan_.spares <= kMaxNodes);
   machines_.reserve(kMaxNodes);
@@ -51,11 +51,11 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, Crossroads*
   if (plan_.addresses) {
     connections_ = std::make_unique<Connections>(
         Connections::World{machines_, network_, now_us_, &chance_, &events_});
-    for (int i = 0; i < plan_.founders; ++i) TellHosts(&machines_[static_cast<size_t>(i)]);
+    for (int i = 0; i < plan_.founders; ++i) NotifyHosts(&machines_[static_cast<size_t>(i)]);
   }
   if (plan_.programs.percent == 0) return;
-  programs_ = std::make_unique<Programs>(Programs::World{plan_, machines_, network_, now_us_,
-                                                         &chance_, &events_, &histories_, &laws_});
+  programs_ = std::make_unique<Programs>(Programs::World{
+      plan_, machines_, network_, now_us_, &chance_, &events_, &histories_, &safety_checker_});
 }
 
 Simulation::~Simulation() = default;
@@ -63,8 +63,8 @@ Simulation::~Simulation() = default;
 Result Simulation::Run() {
   const int64_t launched_us = Launch();
   events_.Push(0, EventKind::kRequest, 0, 0);
-  if (!plan_.acts.empty()) {
-    events_.Push(std::max(plan_.act_interval.us, launched_us), EventKind::kAct, 0, 0);
+  if (!plan_.injections.empty()) {
+    events_.Push(std::max(plan_.injection_interval.us, launched_us), EventKind::kInjection, 0, 0);
   }
   if (plan_.slow) events_.Push(plan_.slow->from_us, EventKind::kSlowDown, 0, 0);
   if (plan_.store && plan_.store->upgrade_us) {
@@ -87,8 +87,8 @@ Result Simulation::Run() {
   for (const Machine& machine : machines_) {
     if (machine.up()) Mix(machine.server->machine().Hash());
   }
-  if (!laws_.violation()) clients_.Close();
-  result_.violation = laws_.violation();
+  if (!safety_checker_.violation()) clients_.Close();
+  result_.violation = safety_checker_.violation();
   result_.ended_us = now_us_;
   result_.clients = clients_.counters();
   if (programs_ != nullptr) result_.programs = programs_->counters();
@@ -96,9 +96,9 @@ Result Simulation::Run() {
   result_.played[Place(kSharing)] = result_.clients.together + result_.programs.together;
   result_.played[Place(kLargeValues)] = result_.clients.large;
   result_.played[Place(kGuessing)] = result_.clients.guesses;
-  result_.committed = laws_.committed().size();
+  result_.committed = safety_checker_.committed().size();
   result_.operations = next_operation_;
-  result_.reached = onlooker_.reached();
+  result_.reached = coverage_observer_.reached();
   result_.reseeds = settings_.reseeds;
   return result_;
 }
@@ -130,10 +130,10 @@ void Simulation::EndMoment() {
     if (settings_.reseeds[next_reseed_].at_us > now_us_) return;
     return TakeCourse(settings_.reseeds[next_reseed_++].number);
   }
-  if (crossroads_ == nullptr || phase_ != Phase::kFaults) return;
-  const LandmarkSet news = onlooker_.TakeNews();
+  if (fork_policy_ == nullptr || phase_ != Phase::kFaults) return;
+  const CoveragePointSet news = coverage_observer_.TakeNodeEvents();
   if (news.none()) return;
-  const std::optional<uint64_t> number = crossroads_->At(settings_, now_us_, news);
+  const std::optional<uint64_t> number = fork_policy_->At(settings_, now_us_, news);
   if (!number) return;
   settings_.reseeds.push_back({now_us_, *number});
   ++next_reseed_;
@@ -155,9 +155,9 @@ void Simulation::TakeCourse(uint64_t number) {
 }
 
 void Simulation::FailLivelock() {
-  laws_.Fail("livelock",
-             absl::StrCat(result_.events, " events happened within ", now_us_ / kSecondUs,
-                          " simulated seconds, far more than a correct run needs"));
+  safety_checker_.Fail("livelock",
+                       absl::StrCat(result_.events, " events happened within ", now_us_ / kSecondUs,
+                                    " simulated seconds, far more than a correct run needs"));
 }
 
 void Simulation::Mix(uint64_t word) { result_.trace_hash = HashStep(result_.trace_hash, word); }
@@ -182,8 +182,8 @@ void Simulation::Dispatch(const Event& event) {
       return Arrive(&clients_.attempt(event.what));
     case EventKind::kReply:
       return TakeAnswer(answers_.Take(event.what));
-    case EventKind::kAct:
-      return BeginAct();
+    case EventKind::kInjection:
+      return BeginInjection();
     case EventKind::kUndo:
       return Undo(event.what);
     case EventKind::kDirect:
@@ -199,7 +199,7 @@ void Simulation::Dispatch(const Event& event) {
       return;
     case EventKind::kConnection:
       connections_->Pass(event);
-      return TellOfConnections(machine);
+      return NotifyOfConnections(machine);
     case EventKind::kProgram:
       return PassProgram(event);
     case EventKind::kSlowDown:
@@ -273,7 +273,7 @@ void Simulation::BeginRequest() {
   events_.Push(now_us_ + random.Between(1, gap_us), EventKind::kRequest, 0, 0);
   const auto& left_out = settings_.without_operations;
   if (ordinal < left_out.size() && left_out[ordinal]) return;
-  if (programs_ != nullptr && Toss(&random, plan_.programs.percent)) {
+  if (programs_ != nullptr && ChancePercent(&random, plan_.programs.percent)) {
     return programs_->Invoke(ordinal, &random);
   }
   Attempt* const attempt = clients_.Invoke(ordinal, now_us_);

@@ -58,26 +58,26 @@ struct Result {
   uint64_t lost = 0;  // runs in which no quorum that could recover was left
   std::array<uint64_t, kFaultKinds> played{};  // faults and what clients do, by their bits
   uint32_t operations = 0;                     // how many numbers were drawn so far
-  Reached reached;
+  RunCoverage reached;
   std::vector<Reseed> reseeds;  // of the settings and of the futures that it took
 };
 
 // Decides where a run continues in more than one future.
-class Crossroads {
+class ForkPolicy {
  public:
-  virtual ~Crossroads() = default;
-  // To be called when the run has just reached `landmarks`. Returns nullopt if the run continues as
-  // before, or a number if this is another future, which uses different random numbers from here
-  // on.
+  virtual ~ForkPolicy() = default;
+  // To be called when the run has just reached `coverage_points`. Returns nullopt if the run
+  // continues as before, or a number if this is another future, which uses different random numbers
+  // from here on.
   virtual std::optional<uint64_t> At(const Settings& settings, int64_t now_us,
-                                     const LandmarkSet& landmarks) = 0;
+                                     const CoveragePointSet& coverage_points) = 0;
 };
 
 class Simulation {
  public:
-  // `recorder` and `crossroads` may be null; otherwise they must outlive this object.
+  // `recorder` and `fork_policy` may be null; otherwise they must outlive this object.
   explicit Simulation(const Settings& settings, Recorder* recorder = nullptr,
-                      Crossroads* crossroads = nullptr);
+                      ForkPolicy* fork_policy = nullptr);
   ~Simulation();
 
   // Must be called only once. Stops at the first violation.
@@ -92,8 +92,8 @@ class Simulation {
     int64_t sent_us = 0;
     protocol::Reply reply;
   };
-  struct Act {
-    ActKind kind = ActKind::kPartition;
+  struct Injection {
+    InjectionKind kind = InjectionKind::kPartition;
     int node = 0;
     uint64_t generation = 0;
     uint32_t nodes = 0;  // a bit for each node whose disk it filled
@@ -102,9 +102,9 @@ class Simulation {
     server::WriterNumber writer_number;  // of the copy that replaced the disk
   };
   // The current directed fault.
-  struct Playing {
-    uint32_t act = 0;
-    Direction direction;
+  struct ActiveFault {
+    uint32_t injection = 0;
+    FaultScript script;
     Random random{0};
     Holds holds;
     size_t stage = 0;
@@ -123,7 +123,7 @@ class Simulation {
   };
   // The current fault that interrupts a change of the members.
   struct Interruption {
-    uint32_t act = 0;
+    uint32_t injection = 0;
     Random random{0};
     bool only_joint = false;  // it waits for a change of the voters
     int first = -1;           // the leaders that it has cut off
@@ -144,7 +144,7 @@ class Simulation {
   void SendRequest(Attempt* attempt, Random* random);
   void Arrive(Attempt* attempt);
   void PassProgram(const Event& event);
-  bool Over() const { return laws_.violation().has_value() || done_; }
+  bool Over() const { return safety_checker_.violation().has_value() || done_; }
   void FailLivelock();
   void EndMoment();
   void TakeCourse(uint64_t number);
@@ -157,7 +157,7 @@ class Simulation {
   void Feed(Machine* machine, server::Input&& input);
   void PlanInbox(Machine* machine, int64_t at_us);
   void TakeInbox(Machine* machine);
-  void TellOfConnections(Machine* machine);
+  void NotifyOfConnections(Machine* machine);
   class MachinePorts;
 
   void Step(Machine* machine, absl::Span<server::Input> inputs);
@@ -202,10 +202,10 @@ class Simulation {
                    const protocol::StatusOk& status);
 
   // faults.cc: faults of machines and links
-  void BeginAct();
-  void Do(uint32_t ordinal, ActKind kind, Random* random);
+  void BeginInjection();
+  void Do(uint32_t ordinal, InjectionKind kind, Random* random);
   void Undo(uint32_t ordinal);
-  int64_t DrawActSpan(Random* random, int64_t max_ms) const;
+  int64_t DrawInjectionSpan(Random* random, int64_t max_ms) const;
   void UndoAfter(int64_t span_us, uint32_t ordinal);
   void Crash(Machine* machine);
   void StartAgain(Machine* machine);
@@ -215,13 +215,13 @@ class Simulation {
   void DoWipe(Machine* machine, uint32_t ordinal, int64_t span_us);
   void DoClog(Machine* machine, Random* random);
   void DoPause(Machine* machine, int64_t span_us);
-  void DoClock(Machine* machine, ActKind kind, Random* random);
+  void DoClock(Machine* machine, InjectionKind kind, Random* random);
   void DoSlowDisk(Machine* machine, int64_t span_us);
   void DoCatchUp(Machine* machine, uint32_t ordinal, int64_t span_us);
   void DoTransfer(Machine* successor, int leader, Random* random);
   void CountPlayed(Fault fault) { ++result_.played[Place(fault)]; }
   int Leader() const;
-  void Tell(const std::string& text, const std::string& directive = "");
+  void Emit(const std::string& text, const std::string& directive = "");
 
   // directed.cc: faults that know the protocol
   void DoDirect(uint32_t ordinal, Random* random);
@@ -229,11 +229,11 @@ class Simulation {
   void BeginStage();
   bool StageIsOver() const;
   void EndStage();
-  void EndDirection();
+  void EndFaultScript();
   void Depose(Stage::How how);
-  void LetStand(bool star_only);
-  void BarStar(Stage::How how);
-  void ReleaseHeld(bool from_star, bool in_order, int64_t span_us);
+  void LetCampaign(bool target_only);
+  void BlockTarget(Stage::How how);
+  void ReleaseHeld(bool from_target, bool in_order, int64_t span_us);
   void AskDirected();
   bool Leads(int node) const;
 
@@ -247,7 +247,7 @@ class Simulation {
   void DoSlowSyncs(int64_t span_us, Random* random);
   void DoFullTail(uint32_t ordinal, int64_t span_us, Random* random);
   void DeposeBehindFullDisks(uint32_t ordinal);
-  void EndFullTail(const Act& act);
+  void EndFullTail(const Injection& injection);
 
   // members.cc: changes of the members, and what the cluster can bear
   bool IsAble(const Member& member) const;
@@ -266,13 +266,13 @@ class Simulation {
   bool MembersMustChange() const;
   bool MembersMayChange() const;
   void EmptyRolledBack();
-  void TendMembers();
+  void ReconcileMembers();
 
   // interruptions.cc: a change of the members loses two leaders
   void DoInterruption(uint32_t ordinal, Random* random);
   void AwaitInInterruption(int64_t span_us);
   void WatchInterruption(const Machine& machine, const server::Output& out);
-  void CutFromMost(const Machine& leader, int voters_percent, int learners_percent);
+  void CutFromMajority(const Machine& leader, int voters_percent, int learners_percent);
   void EndInterruption(uint32_t ordinal);
 
   // rewinds.cc: any disks go back
@@ -285,13 +285,13 @@ class Simulation {
   // moves.cc: processes at other addresses, and two under one name
   void DoMove(Machine* machine, Random* random);
   void ReplaceMachine(Machine* machine, int64_t span_us, Random* random);
-  void StartTwin(const Machine& machine, Random* random);
+  void StartDuplicate(const Machine& machine, Random* random);
   Machine* KeepFormer(Machine* machine, Random* random);
   Machine* TakeSpare(Random* random);
   void Retire(Machine* spare);
   void GiveHost(Machine* machine, bool knows_all, Random* random);
-  void TellHosts(Machine* machine) const;
-  void TendSpares();
+  void NotifyHosts(Machine* machine) const;
+  void ReconcileSpares();
   void JudgeSpares();
 
   // upgrade.cc: a cluster that begins at level 1
@@ -342,7 +342,8 @@ class Simulation {
   void DoForce(Machine* survivor);
   bool MayReplaceHistory() const;
   void StopAll();
-  void ReplaceHistory(safety::RaftLaws&& laws, safety::Ledger&& ledger, uint64_t common);
+  void ReplaceHistory(safety::SafetyChecker&& safety_checker, safety::ReferenceExecutor&& reference,
+                      uint64_t common);
 
   // healing.cc: who recovers after the faults
   // With `heals_last`, the majority is as small as possible, and does without that machine if it
@@ -373,7 +374,7 @@ class Simulation {
   Settings settings_;
   const Plan plan_;
   Recorder* const recorder_;
-  Crossroads* const crossroads_;
+  ForkPolicy* const fork_policy_;
   int64_t now_us_ = 0;
   TrueTime true_time_{now_us_};
   bool done_ = false;
@@ -391,18 +392,18 @@ class Simulation {
   Slots<server::PeerMessage> post_;
   Slots<Answer> answers_;
 
-  safety::RaftLaws laws_;
-  safety::Ledger ledger_;
+  safety::SafetyChecker safety_checker_;
+  safety::ReferenceExecutor reference_;
   Clients clients_;
-  Onlooker onlooker_;
+  CoverageObserver coverage_observer_;
   safety::HistoryTree histories_;
   std::unique_ptr<Programs> programs_;  // null if the run has none
   size_t next_reseed_ = 0;
   uint32_t next_operation_ = 1;
-  uint32_t next_act_ = 0;
-  std::vector<Act> acts_;
+  uint32_t next_injection_ = 0;
+  std::vector<Injection> injections_;
   uint64_t partition_generation_ = 0;
-  std::unique_ptr<Playing> playing_;
+  std::unique_ptr<ActiveFault> active_fault_;
   std::unique_ptr<Interruption> interruption_;
   std::unique_ptr<Rewind> rewind_;
   bool rewound_ = false;  // disks have gone back, so Raft's laws do not hold
@@ -411,8 +412,8 @@ class Simulation {
     std::vector<SimulatedDisk> disks;
     std::vector<bool> was_odd;
     size_t lost_disks = 0;
-    safety::RaftLaws laws;
-    safety::Ledger ledger;
+    safety::SafetyChecker safety_checker;
+    safety::ReferenceExecutor reference;
   };
   std::unique_ptr<Copy> copy_;
   std::optional<check::History> former_;
@@ -439,9 +440,9 @@ class Simulation {
 void Judge(const check::History& history, bool search, uint64_t search_steps, Result* result);
 
 // Runs `settings` once and judges the history too. Every hundredth seed is run twice, because it is
-// a violation if the two runs differ. With `crossroads`, the returned result may be that of another
-// future, which its reseeds identify.
-Result Simulate(const Settings& settings, Crossroads* crossroads = nullptr);
+// a violation if the two runs differ. With `fork_policy`, the returned result may be that of
+// another future, which its reseeds identify.
+Result Simulate(const Settings& settings, ForkPolicy* fork_policy = nullptr);
 
 }  // namespace tidemark::simulation
 

@@ -149,7 +149,8 @@ TEST(Simulation, SessionsAreServedOrRefusedWhereDisksGoBack) {
 
 TEST(Simulation, AMajorityGoesOnWithAChangeThatWasInterrupted) {
   const Result sums = RunSome({.sim_seconds = 10}, 10, [](const Plan& plan) {
-    return std::count(plan.acts.begin(), plan.acts.end(), ActKind::kInterruption) > 0;
+    return std::count(plan.injections.begin(), plan.injections.end(),
+                      InjectionKind::kInterruption) > 0;
   });
   EXPECT_GT(sums.played[Place(kMembers)], 10u);
   EXPECT_GT(sums.elections, 20u);

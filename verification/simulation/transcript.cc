@@ -98,7 +98,7 @@ void TranscriptRecorder::Stepped(int64_t now_us, int node, const NodeState& stat
 void TranscriptRecorder::Noticed(int64_t now_us, int node, const server::Event& event) {
   Advance(now_us);
   const NodeId id = Concat("n", node + 1);
-  Note(Concat(id, " logs: ", log_messages::WordsFor(id, event).text));
+  Note(Concat(id, " logs: ", log_messages::NoticeFor(id, event).text));
 }
 
 void TranscriptRecorder::Happened(int64_t now_us, const std::string& text,

@@ -23,9 +23,9 @@ void Fail(const std::string& why) {
 Link::Link(int port, bool tls, int epoll, void* tag)
     : fd_(socket(AF_INET, SOCK_STREAM, 0)), epoll_(epoll), tag_(tag) {
   const int on = 1;
-  const timeval patience = {.tv_sec = 30};
+  const timeval timeout = {.tv_sec = 30};
   setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+  setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   const sockaddr_in address = {.sin_family = AF_INET,
                                .sin_port = htons(static_cast<uint16_t>(port)),
                                .sin_addr = {htonl(INADDR_LOOPBACK)}};

@@ -9,7 +9,7 @@
 namespace tidemark::generator {
 namespace {
 
-constexpr double kPatienceSeconds = 60;
+constexpr double kTimeoutSeconds = 60;
 
 void AppendHex(uint64_t number, std::string& to) {
   for (int shift = 28; shift >= 0; shift -= 4) to += "0123456789abcdef"[number >> shift & 15];
@@ -67,7 +67,7 @@ Times Load::Run(double seconds) {
   const double end = last_success_ + seconds;
   while (open_ > 0 && (HasEnd() || Now() < end ||
                        times_.writes.size() + times_.reads.size() < 2 * clients_.size())) {
-    if (Now() > last_success_ + kPatienceSeconds) Fail("no request succeeds: " + faults_.first);
+    if (Now() > last_success_ + kTimeoutSeconds) Fail("no request succeeds: " + faults_.first);
     Poll();
   }
   times_.longest_gap = std::max(times_.longest_gap, Now() - last_success_);
@@ -81,7 +81,7 @@ Faults Load::Finish() {
 }
 
 void Load::Drain() {
-  for (const double end = Now() + kPatienceSeconds; open_ > 0 && Now() < end;) Poll();
+  for (const double end = Now() + kTimeoutSeconds; open_ > 0 && Now() < end;) Poll();
   faults_.errors += open_;
   if (open_ > 0 && faults_.first.empty()) faults_.first = "no reply";
 }

@@ -12,9 +12,9 @@ namespace {
 
 constexpr std::string_view kChangeKinds[] = {"write", "delete", "expire"};
 
-std::optional<int64_t> Optional(JsonFields* fields, std::string_view name, int64_t least = 0) {
+std::optional<int64_t> Optional(JsonFields* fields, std::string_view name, int64_t min = 0) {
   if (!fields->Has(name)) return std::nullopt;
-  return fields->Integer(name, least, INT64_MAX);
+  return fields->Integer(name, min, INT64_MAX);
 }
 
 Item ParseItem(JsonFields* fields, Function function) {

@@ -182,11 +182,11 @@ TEST(Changes, OnlyCompleteOnesMustReachTheSession) {
 }
 
 TEST(Changes, EveryWatcherIsToldOfAnExpiry) {
-  const std::string told = Changes(8, 10, {Change(10, "expire", "t")});
+  const std::string reported = Changes(8, 10, {Change(10, "expire", "t")});
   const std::string gone = At(150, R"("f": "ryw_read", "key": "t", "index": 10)");
-  ExpectKept(told + gone);
+  ExpectKept(reported + gone);
   ExpectKept(gone + Changes(9, 10, {}));
-  ExpectBroken(told + Changes(9, 11, {}, 210), "changes", R"(lacks the expiry of key "t")");
+  ExpectBroken(reported + Changes(9, 11, {}, 210), "changes", R"(lacks the expiry of key "t")");
   ExpectBroken(gone + Changes(8, 10, {}), "changes", R"(lacks the expiry of key "t")");
 }
 

@@ -162,9 +162,9 @@ TEST(Edn, ACasTellsWhetherItFoundTheKey) {
       {:type :fail, :f :cas, :value ["x" [1 2]], :process 0, :error 22})");
   ASSERT_TRUE(history.ok()) << history.status();
   const std::vector<Operation>& ops = history->operations();
-  EXPECT_EQ(ToldValue(ops[0]), kMissing);
+  EXPECT_EQ(ReportedValue(ops[0]), kMissing);
   EXPECT_TRUE(ops[1].observed);
-  EXPECT_EQ(ToldValue(ops[1]), std::nullopt);
+  EXPECT_EQ(ReportedValue(ops[1]), std::nullopt);
 }
 
 // Whoever reads with nil, and not with [key nil], has only one register.

@@ -10,19 +10,18 @@ namespace tidemark::check {
 
 using json::Json;
 
-int64_t JsonFields::Integer(std::string_view name, int64_t least, int64_t most) {
+int64_t JsonFields::Integer(std::string_view name, int64_t min, int64_t max) {
   const Json* json = Take(name);
   if (json != nullptr && json->is_number()) {
     const std::optional<int64_t> number = json->AsInt64();
-    if (number && *number >= least && *number <= most) return *number;
+    if (number && *number >= min && *number <= max) return *number;
   }
-  Wrong(name, Concat("an integer from ", least, " to ", most), json);
+  Wrong(name, Concat("an integer from ", min, " to ", max), json);
   return 0;
 }
 
-int64_t JsonFields::IntegerOr(std::string_view name, int64_t least, int64_t most,
-                              int64_t otherwise) {
-  return Has(name) ? Integer(name, least, most) : otherwise;
+int64_t JsonFields::IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t otherwise) {
+  return Has(name) ? Integer(name, min, max) : otherwise;
 }
 
 bool JsonFields::BoolOr(std::string_view name, bool otherwise) {

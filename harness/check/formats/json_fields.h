@@ -23,9 +23,9 @@ class JsonFields {
   const json::Json* Peek(std::string_view name) const { return object_.Find(name); }
   bool Has(std::string_view name) const { return Peek(name) != nullptr; }
 
-  int64_t Integer(std::string_view name, int64_t least, int64_t most);
+  int64_t Integer(std::string_view name, int64_t min, int64_t max);
   // Returns `otherwise` if the member is missing.
-  int64_t IntegerOr(std::string_view name, int64_t least, int64_t most, int64_t otherwise);
+  int64_t IntegerOr(std::string_view name, int64_t min, int64_t max, int64_t otherwise);
   bool BoolOr(std::string_view name, bool otherwise);
   // Returns the position in `names` of the member's value.
   size_t OneOf(std::string_view name, const std::vector<std::string_view>& names);

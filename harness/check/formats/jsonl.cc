@@ -60,11 +60,11 @@ void ParseView(JsonFields* fields, Operation* op) {
   op->observed = !IsListing(*op) && fields->BoolOr("observed", false);
   op->found_nothing = fields->BoolOr("found_nothing", false);
   const bool possible = ObservedFailure(*op) && op->function == Function::kCas;
-  const Json came = Json::Bool(true);
+  const Json received = Json::Bool(true);
   if (op->found_nothing && !possible) {
-    fields->Wrong("found_nothing", "left out, except of a failed cas with \"observed\"", &came);
+    fields->Wrong("found_nothing", "left out, except of a failed cas with \"observed\"", &received);
   } else if (op->found_nothing && op->value != kMissing) {
-    fields->Wrong("found_nothing", "left out of an operation that found a value", &came);
+    fields->Wrong("found_nothing", "left out of an operation that found a value", &received);
   }
 }
 
@@ -74,13 +74,13 @@ void ParseTimes(JsonFields* fields, Operation* op) {
   if (op->outcome != Outcome::kIndeterminate) {
     op->returned = fields->Integer("returned", op->invoked, kNever - 1);
   } else if (fields->Has("returned")) {
-    const Json came = Json::Number(fields->Integer("returned", INT64_MIN, INT64_MAX));
-    fields->Wrong("returned", "left out of an indeterminate operation", &came);
+    const Json received = Json::Number(fields->Integer("returned", INT64_MIN, INT64_MAX));
+    fields->Wrong("returned", "left out of an indeterminate operation", &received);
   }
 }
 
 absl::Status ParseOperation(const Json& object, History* history) {
-  constexpr int64_t kMostIndex = INT64_MAX;
+  constexpr int64_t kMaxIndex = INT64_MAX;
   if (!object.is_object()) return absl::InvalidArgumentError("expected an object");
   JsonFields fields(object, history);
   Operation op;
@@ -90,8 +90,8 @@ absl::Status ParseOperation(const Json& object, History* history) {
   op.outcome = static_cast<Outcome>(fields.OneOf("outcome", OutcomeNames()));
   Details details;
   ParseSubject(&fields, history, &op, &details);
-  op.index = fields.IntegerOr("index", 0, kMostIndex, 0);
-  op.need = fields.IntegerOr("need", 0, kMostIndex, 0);
+  op.index = fields.IntegerOr("index", 0, kMaxIndex, 0);
+  op.need = fields.IntegerOr("need", 0, kMaxIndex, 0);
   ParseView(&fields, &op);
   ParseTimes(&fields, &op);
   ParseDetails(&fields, history, &op, &details);

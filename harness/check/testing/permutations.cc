@@ -87,8 +87,8 @@ class Permutations {
       if (there) return value != Text(op.from) && !op.found_nothing;
       return op.found_nothing ? !op.create_if_not_exists : !MayCreate(op);
     }
-    const bool told = op.function == Function::kCas || op.outcome == Outcome::kOk;
-    const TextId met = told ? op.value : kMissing;
+    const bool reported = op.function == Function::kCas || op.outcome == Outcome::kOk;
+    const TextId met = reported ? op.value : kMissing;
     return there ? met != kMissing && value == Text(met) : met == kMissing;
   }
 

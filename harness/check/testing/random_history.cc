@@ -84,16 +84,16 @@ class Player {
     const uint32_t number = static_cast<uint32_t>(history_.operations().size());
     history_.Add(op);
     const bool update = op.function >= Function::kWrite;
-    const int64_t patience = random_.Between(2, 40);
+    const int64_t timeout = random_.Between(2, 40);
     if (update && Chance(options_.indeterminate_percent)) {
-      if (Chance(50)) Push(now_ + random_.Between(1, 3 * patience), Kind::kTakeEffect, number);
-      Push(now_ + patience + 1, Kind::kInvoke, session);
+      if (Chance(50)) Push(now_ + random_.Between(1, 3 * timeout), Kind::kTakeEffect, number);
+      Push(now_ + timeout + 1, Kind::kInvoke, session);
       return;
     }
-    Push(now_ + random_.Between(1, patience - 1), Kind::kTakeEffect, number);
+    Push(now_ + random_.Between(1, timeout - 1), Kind::kTakeEffect, number);
     history_.operations()[number].outcome = Outcome::kOk;
-    history_.operations()[number].returned = now_ + patience;
-    Push(now_ + patience, Kind::kReturn, number);
+    history_.operations()[number].returned = now_ + timeout;
+    Push(now_ + timeout, Kind::kReturn, number);
   }
 
   Function Draw() {
@@ -140,10 +140,10 @@ class Player {
   void TakeEffect(Operation* op) {
     const bool reads = op->function == Function::kRead || op->function == Function::kRywRead;
     if (!reads) ++index_;
-    const bool told = op->outcome == Outcome::kOk ? !reads || options_.tell_read_index
-                                                  : options_.tell_indeterminate;
-    if (told) op->index = index_;
-    op->carried = told || op->function == Function::kRywRead;
+    const bool reported = op->outcome == Outcome::kOk ? !reads || options_.tell_read_index
+                                                      : options_.tell_indeterminate;
+    if (reported) op->index = index_;
+    op->carried = reported || op->function == Function::kRywRead;
     const TextId now = op->function == Function::kTxn ? kMissing : Now(KeyNumber(op->key));
     switch (op->function) {
       case Function::kRead:

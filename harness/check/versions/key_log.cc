@@ -13,13 +13,13 @@ namespace {
 bool MayBeEqual(TextId a, TextId b) { return a == kMissing || b == kMissing || a == b; }
 
 // Returns whether `reader` may see this in the state that `update` leaves, or after its expiry.
-bool Leaves(const KeyUpdate& update, const Sight& sight, const Operation& reader) {
-  if (!sight.present) {
+bool Leaves(const KeyUpdate& update, const Observation& observation, const Operation& reader) {
+  if (!observation.present) {
     return update.kind == Item::Kind::kDelete ||
            (update.lives_until != kNever && reader.returned >= update.lives_until);
   }
-  return update.kind == Item::Kind::kWrite && MayBeEqual(update.value, sight.value) &&
-         (sight.mod_index == 0 || update.index == 0 || sight.mod_index == update.index);
+  return update.kind == Item::Kind::kWrite && MayBeEqual(update.value, observation.value) &&
+         (observation.mod_index == 0 || update.index == 0 || observation.mod_index == update.index);
 }
 
 }  // namespace
@@ -124,38 +124,39 @@ Fit KeyLog::LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* up
   return watcher.returned < placed.lives_until ? Fit{Fit::Kind::kExpiredEarly, &placed} : Fit();
 }
 
-Fit KeyLog::Judge(uint32_t operation, TextId key, const Sight& sight, uint64_t low,
+Fit KeyLog::Judge(uint32_t operation, TextId key, const Observation& observation, uint64_t low,
                   uint64_t high) const {
   const Operation& reader = history_.operations()[operation];
   const auto found = by_key_.find(key);
   const KeyUpdates& updates = found == by_key_.end() ? unwritten_ : *found->second;
   const auto first = std::prev(updates.placed.upper_bound(low));
-  Fit misfit = {Fit::Kind::kWrong, &first->second};
+  Fit inconsistency = {Fit::Kind::kWrong, &first->second};
   for (auto at = first; at != updates.placed.end() && at->first <= high; ++at) {
     const KeyUpdate& update = at->second;
     if (at != first && Before(history_, operation, update.operation)) break;
-    if (Leaves(update, sight, reader) && sight.mod_index <= update.index) return {};
-    if (!sight.present && update.lives_until != kNever) {
-      misfit = {Fit::Kind::kExpiredEarly, &update};
+    if (Leaves(update, observation, reader) && observation.mod_index <= update.index) return {};
+    if (!observation.present && update.lives_until != kNever) {
+      inconsistency = {Fit::Kind::kExpiredEarly, &update};
     }
   }
-  if (sight.mod_index != 0 && (sight.mod_index <= first->first || sight.mod_index > high)) {
-    return misfit;
+  if (observation.mod_index != 0 &&
+      (observation.mod_index <= first->first || observation.mod_index > high)) {
+    return inconsistency;
   }
   const bool explained =
       std::any_of(updates.open.begin(), updates.open.end(), [&](const KeyUpdate& open) {
-        return MayLie(open, first->first, high, reader) && Leaves(open, sight, reader);
+        return MayLie(open, first->first, high, reader) && Leaves(open, observation, reader);
       });
-  return explained ? Fit() : misfit;
+  return explained ? Fit() : inconsistency;
 }
 
-Fit KeyLog::See(uint32_t operation, TextId key, const Sight& sight, uint64_t index) {
-  const Fit fit = Judge(operation, key, sight, index, index);
+Fit KeyLog::See(uint32_t operation, TextId key, const Observation& observation, uint64_t index) {
+  const Fit fit = Judge(operation, key, observation, index, index);
   const auto found = by_key_.find(key);
   if (!fit.fits() || found == by_key_.end() || !found->second->open.empty()) return fit;
   KeyUpdate& update = std::prev(found->second->placed.upper_bound(index))->second;
   if (update.kind != Item::Kind::kWrite) return fit;
-  if (sight.present) {
+  if (observation.present) {
     if (index > update.last_seen.index) update.last_seen = {index, operation};
   } else if (!update.first_missed || index < update.first_missed->index) {
     update.first_missed = {index, operation};

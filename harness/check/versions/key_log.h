@@ -40,7 +40,7 @@ struct KeyUpdates {
 };
 
 // What an answer says about a key.
-struct Sight {
+struct Observation {
   bool present = false;
   TextId value = kMissing;  // kMissing: not told
   uint64_t mod_index = 0;   // 0: not told
@@ -62,9 +62,10 @@ class KeyLog {
   Fit Learn(uint32_t operation, const Item& change);
 
   // Returns whether `operation` can have seen this at some index from `low` to `high`.
-  Fit Judge(uint32_t operation, TextId key, const Sight& sight, uint64_t low, uint64_t high) const;
+  Fit Judge(uint32_t operation, TextId key, const Observation& observation, uint64_t low,
+            uint64_t high) const;
   // The same at one index. Remembers what that shows about an expiry.
-  Fit See(uint32_t operation, TextId key, const Sight& sight, uint64_t index);
+  Fit See(uint32_t operation, TextId key, const Observation& observation, uint64_t index);
 
   // Returns the keys in `range` that some update names, in their order.
   std::vector<const KeyUpdates*> In(const KeyRange& range) const;

@@ -40,21 +40,21 @@ std::string ChangeText(const History& history, const Item& change) {
 
 void CheckCount(const History& history, uint32_t operation, const KeyLog& log, Findings* findings) {
   const Operation& op = history.operations()[operation];
-  uint64_t least = 0;
-  uint64_t most = 0;
+  uint64_t min = 0;
+  uint64_t max = 0;
   for (const KeyUpdates* updates : log.In(RangeOf(history, op))) {
     const auto may_be = [&](bool present) {
       return log.Judge(operation, updates->key, {.present = present}, op.index, op.index).fits();
     };
-    least += may_be(false) ? 0 : 1;
-    most += may_be(true) ? 1 : 0;
+    min += may_be(false) ? 0 : 1;
+    max += may_be(true) ? 1 : 0;
   }
   const uint64_t count = *history.details(op).count;
-  if (count >= least && count <= most) return;
+  if (count >= min && count <= max) return;
   findings->Add("scans", [&] {
     return Concat(Describe(history, operation), " counted ", count,
-                  ", but at its index there were ", count < least ? "at least " : "at most ",
-                  count < least ? least : most);
+                  ", but at its index there were ", count < min ? "at least " : "at most ",
+                  count < min ? min : max);
   });
 }
 
@@ -67,15 +67,15 @@ bool ExpiredWithin(const KeyUpdate& write, uint64_t since, uint64_t until) {
 }  // namespace
 
 void LearnChanges(const History& history, KeyLog* log, Findings* findings) {
-  std::vector<std::pair<const Item*, uint32_t>> told;
+  std::vector<std::pair<const Item*, uint32_t>> reported;
   for (uint32_t i = 0; i < history.operations().size(); ++i) {
     const Operation& op = history.operations()[i];
     if (op.function != Function::kChanges || !Ok(op)) continue;
-    for (const Item& change : history.details(op).items) told.emplace_back(&change, i);
+    for (const Item& change : history.details(op).items) reported.emplace_back(&change, i);
   }
-  std::stable_sort(told.begin(), told.end(),
+  std::stable_sort(reported.begin(), reported.end(),
                    [](const auto& a, const auto& b) { return a.first->index < b.first->index; });
-  for (const auto& one : told) {
+  for (const auto& one : reported) {
     const Item& change = *one.first;
     const Fit fit = log->Learn(one.second, change);
     if (fit.fits()) continue;

@@ -18,7 +18,9 @@
 namespace tidemark::check {
 namespace {
 
-Sight SightOf(const KeyIndex& version) { return {version.index != 0, kMissing, version.index}; }
+Observation ObservationOf(const KeyIndex& version) {
+  return {version.index != 0, kMissing, version.index};
+}
 
 class VersionChecker {
  public:
@@ -58,7 +60,7 @@ class VersionChecker {
     }
     if (op.index != 0 && ShowsState(history_, op)) CheckAge(i, op);
     if (op.function == Function::kScan && Ok(op)) CheckPage(history_, i, &log_, &findings_);
-    if (const std::optional<TextId> told = ToldValue(op)) CheckRead(i, op, *told);
+    if (const std::optional<TextId> reported = ReportedValue(op)) CheckRead(i, op, *reported);
   }
 
   // Returns the highest index of the updates that were acknowledged more than `age` before `op`.
@@ -80,20 +82,20 @@ class VersionChecker {
 
   void CheckRead(uint32_t i, const Operation& op, TextId value) {
     const std::optional<KeyIndex>& found = history_.details(op).found;
-    const Sight sight = {value != kMissing, value, found ? found->index : 0};
-    if (found && sight.present != (found->index != 0)) {
+    const Observation observation = {value != kMissing, value, found ? found->index : 0};
+    if (found && observation.present != (found->index != 0)) {
       return Report("versions", i, " has a mod_index that contradicts its value: 0 means missing");
     }
     const Shown due = MustInclude(op);
-    const Fit fit = op.index != 0
-                        ? log_.See(i, op.key, sight, op.index)
-                        : log_.Judge(i, op.key, sight, std::max(op.need, due.index), kAnyIndex);
+    const Fit fit =
+        op.index != 0 ? log_.See(i, op.key, observation, op.index)
+                      : log_.Judge(i, op.key, observation, std::max(op.need, due.index), kAnyIndex);
     if (fit.fits()) return;
     if (fit.kind == Fit::Kind::kExpiredEarly) {
       return Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     }
     const bool bounded = op.index == 0 && history_.details(op).max_staleness;
-    if (bounded && log_.Judge(i, op.key, sight, op.need, kAnyIndex).fits()) {
+    if (bounded && log_.Judge(i, op.key, observation, op.need, kAnyIndex).fits()) {
       return ReportStale(i, due);
     }
     // Any other wrong value is for the witness and the search.
@@ -107,7 +109,7 @@ class VersionChecker {
 
   void CheckConditions(uint32_t i, const Operation& op) {
     for (const KeyIndex& condition : history_.details(op).conditions) {
-      const Fit fit = log_.See(i, condition.key, SightOf(condition), op.index - 1);
+      const Fit fit = log_.See(i, condition.key, ObservationOf(condition), op.index - 1);
       if (fit.kind == Fit::Kind::kExpiredEarly) {
         Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
       } else if (!fit.fits()) {
@@ -126,7 +128,7 @@ class VersionChecker {
         });
     if (!justified) return Report("versions", i, " was refused although its condition held");
     const Fit fit =
-        log_.Judge(i, found.key, SightOf(found), AcknowledgedBefore(op, 0).index, kAnyIndex);
+        log_.Judge(i, found.key, ObservationOf(found), AcknowledgedBefore(op, 0).index, kAnyIndex);
     if (fit.kind == Fit::Kind::kExpiredEarly) {
       Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     } else if (!fit.fits()) {

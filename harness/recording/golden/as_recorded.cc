@@ -18,8 +18,8 @@ namespace {
 using json::Json;
 
 // An election may end so much later than the recorded one.
-constexpr Duration kAnswerPatience = Duration::Millis(1'000);
-constexpr Duration kHandOverPatience = Duration::Millis(100);
+constexpr Duration kAnswerTimeout = Duration::Millis(1'000);
+constexpr Duration kHandOverTimeout = Duration::Millis(100);
 
 // Plays the schedule once, and writes down what it does and what comes.
 class Take {
@@ -44,8 +44,9 @@ class Take {
       const Json* const answer = stage_.answer(index);
       if (answer == nullptr && request.msg_id) Write(UnansweredLine(request));
       if (!request.answer) continue;
-      const bool same = answer != nullptr &&
-                        Reproduces(transcript::Literally(*answer->Find("body")), *request.answer);
+      const bool same =
+          answer != nullptr &&
+          Reproduces(transcript::EscapeLiteral(*answer->Find("body")), *request.answer);
       golden_.reproduced += same ? 1 : 0;
       if (!same) differ->push_back(index);
     }
@@ -61,14 +62,14 @@ class Take {
   void Do(const Action& action, Time due) {
     switch (action.kind) {
       case Action::Kind::kRequest:
-        Progress::TellPart(
+        Progress::ReportPart(
             Concat("request ", action.request + 1, " of ", schedule_.requests.size()));
         return Send(action.request, schedule_.requests[action.request],
                     stage_.BodyOf(action.request));
       case Action::Kind::kAnswer:
         // What followed an answer in the recorded run follows it here, too.
         if (stage_.Running(schedule_.requests[action.request].node)) {
-          stage_.Await(action.request, due + kAnswerPatience - stage_.Now());
+          stage_.Await(action.request, due + kAnswerTimeout - stage_.Now());
         }
         return;
       case Action::Kind::kFault:
@@ -97,7 +98,7 @@ class Take {
     CatchUp();
     Write(NoteLine(Concat(leader, " led the recorded run at this point.")));
     Send(index, {"operator", now, body, id}, body);
-    stage_.Await(index, kHandOverPatience);
+    stage_.Await(index, kHandOverTimeout);
   }
 
   void Fault(const std::string& line) {
@@ -115,7 +116,7 @@ class Take {
     if (!caught_up_ || stage_.Now() > stated_)
       Write(AdvanceLine((stage_.Now() - stated_).ToMillis()));
     stated_ = stage_.Now();
-    for (const Json& message : heard) Write(transcript::Literally(message).Spaced());
+    for (const Json& message : heard) Write(transcript::EscapeLiteral(message).Spaced());
     caught_up_ = true;
   }
 
@@ -144,7 +145,7 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
   std::set<size_t> moved;
   int64_t seed = 1;
   for (int tried = 0; tried < tries && (!best || best->reproduced < recorded); ++tried) {
-    Progress::Tell(Concat("try ", tried + 1, " of ", tries,
+    Progress::Emit(Concat("try ", tried + 1, " of ", tries,
                           best ? Concat(", best ", best->reproduced, " of ", recorded) : ""));
     std::vector<size_t> differ;
     absl::StatusOr<Golden> golden =
@@ -159,14 +160,14 @@ absl::StatusOr<Golden> AsRecorded(const Schedule& schedule, const transcript::Pl
     for (const size_t request : differ) order.AddRivalsOf(request, &moved);
     if (moved.size() == count) ++seed;
   }
-  Progress::Tell("replays the transcript");
+  Progress::Emit("replays the transcript");
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(best->text);
   if (!script.ok()) return script.status();
   const transcript::Played played = transcript::Play(*script, options);
   if (!played.run.ok()) return played.run;
   if (!played.mismatch) return *std::move(best);
   return absl::UnavailableError(Concat(
-      "the nodes do not answer in the same way twice in virtual time: ", played.mismatch->came));
+      "the nodes do not answer in the same way twice in virtual time: ", played.mismatch->actual));
 }
 
 }  // namespace tidemark::recording

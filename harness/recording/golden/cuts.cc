@@ -20,7 +20,7 @@ using Groups = std::vector<Group>;
 constexpr int64_t kNeverUs = std::numeric_limits<int64_t>::max() / 2;
 // Beyond the usual delays: how long a message may be under way when its node is killed, and after
 // how long it has waited for a node that was paused.
-constexpr int64_t kUnderWayUs = 20'000;
+constexpr int64_t kInFlightUs = 20'000;
 constexpr int64_t kLateUs = 200'000;
 // How long after a start nodes may take to connect.
 constexpr int64_t kConnectingUs = 1'000'000;
@@ -109,13 +109,13 @@ Signs SignsIn(const Timeline& timeline, const Uptimes& uptimes) {
     const bool passed = event.kind == Event::Kind::kPassed;
     if ((!passed && event.kind != Event::Kind::kLost) || event.node == event.dest) continue;
     const int64_t sent_us = passed ? event.sent_us : event.us;
-    const int64_t due_us = sent_us + delays_us + kUnderWayUs;
+    const int64_t due_us = sent_us + delays_us + kInFlightUs;
     if (passed && event.us < due_us + kLateUs) {
       signs[{event.node, event.dest}].push_back({sent_us, event.us});
       worked_us[{event.node, event.dest}] = event.us;
     } else if (!connecting({event.node, event.dest}, sent_us) &&
                uptimes.Covers(event.dest, sent_us, due_us) &&
-               uptimes.Covers(event.node, sent_us, sent_us + kUnderWayUs)) {
+               uptimes.Covers(event.node, sent_us, sent_us + kInFlightUs)) {
       signs[{event.node, event.dest}].push_back({sent_us});
     }
   }

@@ -12,8 +12,8 @@ namespace {
 
 constexpr int64_t kNoSuchKey = 20, kOtherValue = 22;
 // Bound the search. Writes whose outcome is unknown would stay candidates for ever.
-constexpr size_t kMostWorlds = 256;
-constexpr size_t kMostUnknown = 6;
+constexpr size_t kMaxWorlds = 256;
+constexpr size_t kMaxUnknown = 6;
 
 // What a request and its answer say about a key. Values are canonical texts; empty: no such key.
 struct Access {
@@ -70,7 +70,7 @@ class ChangeSearch {
   void Ask(const Access* access) {
     open_.push_back(access);
     const auto unknown = [](const Access* one) { return !one->answered; };
-    if (static_cast<size_t>(std::ranges::count_if(open_, unknown)) > kMostUnknown) {
+    if (static_cast<size_t>(std::ranges::count_if(open_, unknown)) > kMaxUnknown) {
       Close(*std::ranges::find_if(open_, unknown));
     }
     for (World& world : worlds_) Look(&world);
@@ -80,7 +80,7 @@ class ChangeSearch {
     std::vector<World> queue = worlds_, fitting;
     std::set<std::pair<std::string, std::set<size_t>>> known;
     for (const World& world : queue) known.emplace(world.value, world.done);
-    for (size_t i = 0; i < queue.size() && fitting.size() < kMostWorlds; ++i) {
+    for (size_t i = 0; i < queue.size() && fitting.size() < kMaxWorlds; ++i) {
       const World world = queue[i];
       if (world.done.contains(access->request)) {
         fitting.push_back(world);
@@ -88,7 +88,7 @@ class ChangeSearch {
       }
       for (const Access* const change : open_) {
         if (!change->wrote || world.done.contains(change->request)) continue;
-        if (!change->Fits(world.value) || queue.size() >= 4 * kMostWorlds) continue;
+        if (!change->Fits(world.value) || queue.size() >= 4 * kMaxWorlds) continue;
         World next{*change->wrote, world.done, steps_.size()};
         next.done.insert(change->request);
         Look(&next);

@@ -29,9 +29,9 @@ constexpr int64_t kTimedOut = 0, kNotReady = 11, kCrashed = 13;
 constexpr Duration kAskAgainAfter = Duration::Millis(50);
 constexpr Duration kRetryFor = Duration::Millis(10'000);
 // Many nodes send again after a second what was not acknowledged.
-constexpr Duration kLeastRecovery = Duration::Millis(1'200);
+constexpr Duration kMinRecovery = Duration::Millis(1'200);
 constexpr int kRehearsals = 2;
-constexpr int kMostSetbacks = 5;
+constexpr int kMaxBacktracks = 5;
 
 std::optional<int64_t> ErrorCodeOf(const Json& body) {
   return TextAt(body, "type") == "error" ? IntegerAt(body, "code") : std::nullopt;
@@ -91,16 +91,16 @@ class Serializer {
 
   absl::StatusOr<Golden> Run(int confirmations) {
     for (int done = 0; done < kRehearsals; ++done) {
-      Progress::Tell(Concat("run ", ++runs_, ", to learn the answers"));
+      Progress::Emit(Concat("run ", ++runs_, ", to learn the answers"));
       const absl::StatusOr<bool> fits = Rehearse();
       if (!fits.ok()) return fits.status();
       if (*fits) continue;
-      if (++setbacks_ > kMostSetbacks) return Unstable("other requests were answered each time");
+      if (++backtracks_ > kMaxBacktracks) return Unstable("other requests were answered each time");
       for (Learned& one : learned_) one = {.left_out = one.left_out};
       done = -1;
     }
     for (int passed = 0; passed < confirmations; ++passed) {
-      Progress::Tell(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
+      Progress::Emit(Concat("run ", ++runs_, ", ", passed, " of ", confirmations, " have passed"));
       const absl::StatusOr<bool> passes = Confirm();
       if (!passes.ok()) return passes.status();
       if (!*passes) passed = -1;
@@ -112,7 +112,7 @@ class Serializer {
   // How long the nodes are left alone after a fault.
   Duration RecoveryFrom(const Action& fault) const {
     const bool kills = fault.lines.back().starts_with(R"({"kill")");
-    return schedule_.lone || kills ? Duration() : std::max(quiet_ * 2, kLeastRecovery);
+    return schedule_.lone || kills ? Duration() : std::max(quiet_ * 2, kMinRecovery);
   }
 
   // Plays all requests. Returns false if further ones must be left out, which changes what follows.
@@ -120,7 +120,7 @@ class Serializer {
     Stage stage(schedule_, options_, 1);
     std::set<size_t> open, unfit;
     bool spreads = false;  // what a request has changed may not have reached all nodes
-    Duration patience = options_.wait;
+    Duration timeout = options_.wait;
     for (const Action& action : order_) {
       const bool fault = action.kind == Action::Kind::kFault;
       const size_t index = action.request;
@@ -131,9 +131,9 @@ class Serializer {
       if (fault) {
         for (const std::string& line : action.lines) stage.Do(line);
         stage.Pass(RecoveryFrom(action));
-      } else if (!Ask(index, patience, &stage)) {
+      } else if (!Ask(index, timeout, &stage)) {
         open.insert(index);
-        if (schedule_.requests[index].answer) patience = Duration{options_.wait.us / 10};
+        if (schedule_.requests[index].answer) timeout = Duration{options_.wait.us / 10};
       } else if (SaysWhenNotWhat(*stage.answer(index)->Find("body"))) {
         unfit.insert(index);
       } else {
@@ -153,8 +153,8 @@ class Serializer {
   }
 
   // Returns whether an answer came.
-  bool Ask(size_t index, Duration patience, Stage* stage) {
-    Progress::TellPart(Concat("request ", index + 1, " of ", learned_.size()));
+  bool Ask(size_t index, Duration timeout, Stage* stage) {
+    Progress::ReportPart(Concat("request ", index + 1, " of ", learned_.size()));
     const Asked& request = schedule_.requests[index];
     for (const Copied& copied : request.copied) {
       const std::optional<size_t> source = stage->SourceOf(index, copied);
@@ -162,10 +162,10 @@ class Serializer {
       name = source ? Concat("$", copied.source_field, "_", *source + 1) : "";
       if (source) learned_[*source].gives[copied.source_field] = name;
     }
-    const Time limit = stage->Now() + patience;
+    const Time limit = stage->Now() + timeout;
     while (true) {
       stage->Send(index, request, stage->BodyOf(index));
-      if (!stage->Await(index, request.answer ? patience : kAskAgainAfter * 4)) return false;
+      if (!stage->Await(index, request.answer ? timeout : kAskAgainAfter * 4)) return false;
       const bool refused = ErrorCodeOf(*stage->answer(index)->Find("body")) == kNotReady;
       may_refuse_ |= refused;
       if (!refused || !request.answer || stage->Now() >= limit) return true;
@@ -177,8 +177,8 @@ class Serializer {
     const Asked& request = schedule_.requests[index];
     passes_on_ |= TextAt(message, "src") != request.node;
     std::optional<Json>& known = learned_[index].answer;
-    const Json came = transcript::Literally(message);
-    known = known ? transcript::CommonValue(*known, came) : came;
+    const Json actual = transcript::EscapeLiteral(message);
+    known = known ? transcript::CommonValue(*known, actual) : actual;
     // A list that has had another order once is a set, also where the runs agree by chance.
     const Json& body = *known->Find("body");
     const Json common = request.answer ? transcript::CommonValue(body, *request.answer) : body;
@@ -263,15 +263,15 @@ class Serializer {
     if (!played.mismatch) return true;
     const transcript::Mismatch& mismatch = *played.mismatch;
     const auto index = expecting.find(mismatch.line);
-    const absl::StatusOr<Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
-    const bool replaces = index != expecting.end() && came.ok() && came->Find("body") != nullptr &&
-                          came->Find("body")->is_object() &&
-                          transcript::SameOccasion(Expected(index->second), *came);
-    if (!replaces || ++setbacks_ > kMostSetbacks) {
-      const std::string what = mismatch.came.empty() ? "an answer did not come" : mismatch.came;
+    const absl::StatusOr<Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
+    const bool replaces = index != expecting.end() && actual.ok() &&
+                          actual->Find("body") != nullptr && actual->Find("body")->is_object() &&
+                          transcript::SameExchange(Expected(index->second), *actual);
+    if (!replaces || ++backtracks_ > kMaxBacktracks) {
+      const std::string what = mismatch.actual.empty() ? "an answer did not come" : mismatch.actual;
       return Unstable(Concat("the last time: ", transcript::Shortened(what, 300)));
     }
-    Learn(index->second, *came);
+    Learn(index->second, *actual);
     return false;
   }
 
@@ -315,7 +315,7 @@ class Serializer {
   bool may_refuse_ = false;       // some node has said that it is not ready
   bool passes_on_ = false;        // another node has answered than the one that was asked
   int runs_ = 0;
-  int setbacks_ = 0;
+  int backtracks_ = 0;
 };
 
 }  // namespace

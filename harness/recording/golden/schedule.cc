@@ -48,19 +48,19 @@ Json BodyOf(const Event& event) {
 }
 
 // When each node was at work on something that it had heard.
-class Occupation {
+class BusyPeriods {
  public:
-  explicit Occupation(const Timeline& timeline) {
-    Askers askers;
+  explicit BusyPeriods(const Timeline& timeline) {
+    Requesters requesters;
     for (size_t i = 0; i < timeline.events.size(); ++i) {
       const Event& event = timeline.events[i];
       if (event.kind == Event::Kind::kPassed) Add(event.dest, event.us, event.us);
       if (event.kind == Event::Kind::kHeard) {
         Add(event.node, event.us, event.us);
-        askers.Add({event.src, event.node, Json(), IntegerAt(BodyOf(event), "msg_id")}, i);
+        requesters.Add({event.src, event.node, Json(), IntegerAt(BodyOf(event), "msg_id")}, i);
       }
       if (event.kind != Event::Kind::kSaid) continue;
-      if (const auto asked = askers.Take(event.node, event.dest, BodyOf(event))) {
+      if (const auto asked = requesters.Take(event.node, event.dest, BodyOf(event))) {
         Add(timeline.events[*asked].node, timeline.events[*asked].us, event.us);
       }
     }
@@ -99,14 +99,14 @@ int64_t UsualSilenceUs(const Timeline& timeline) {
     std::vector<int64_t> times;
     size_t unprompted = 0;
   };
-  const Occupation occupation(timeline);
+  const BusyPeriods busy_periods(timeline);
   std::map<std::pair<std::string, std::string>, Traffic> links;
   for (const Event& event : timeline.events) {
     if (event.kind != Event::Kind::kPassed || BodyOf(event).Find("in_reply_to") != nullptr)
       continue;
     Traffic& traffic = links[{event.node, event.dest}];
     traffic.times.push_back(event.us);
-    traffic.unprompted += occupation.Busy(event.node, event.sent_us) ? 0 : 1;
+    traffic.unprompted += busy_periods.Busy(event.node, event.sent_us) ? 0 : 1;
   }
   int64_t longest = 0;
   for (auto& [link, traffic] : links) {
@@ -190,7 +190,7 @@ class Scheduler {
       }
     }
     const size_t index = schedule_.requests.size();
-    askers_.Add(request, index);
+    requesters_.Add(request, index);
     schedule_.requests.push_back(std::move(request));
     schedule_.actions.push_back({Action::Kind::kRequest, event.us, index});
   }
@@ -198,7 +198,7 @@ class Scheduler {
   void Say(const Event& event) {
     if (cluster::IsServiceName(event.dest)) schedule_.services.insert(event.dest);
     Json body = BodyOf(event);
-    const std::optional<size_t> index = askers_.Take(event.node, event.dest, body);
+    const std::optional<size_t> index = requesters_.Take(event.node, event.dest, body);
     if (!index) return;
     for (const char* const field : kGiven) {
       const Json* const value = body.Find(field);
@@ -219,7 +219,7 @@ class Scheduler {
   const Timeline& timeline_;
   Schedule schedule_;
   std::set<std::string> started_;
-  Askers askers_;
+  Requesters requesters_;
   LeaderWatch leaders_;
   std::map<std::string, std::pair<size_t, std::string>> given_;  // by value: request and field
 };
@@ -283,12 +283,12 @@ std::string InputsOnly(const Timeline& timeline) {
   return Concat(StartLine(schedule, timeline.recorded, 1, schedule.services), "\n", text);
 }
 
-void Askers::Add(const Asked& request, size_t index) {
+void Requesters::Add(const Asked& request, size_t index) {
   if (request.msg_id) open_.insert({{request.client, *request.msg_id, request.node}, index});
 }
 
-std::optional<size_t> Askers::Take(const std::string& node, const std::string& client,
-                                   const Json& body) {
+std::optional<size_t> Requesters::Take(const std::string& node, const std::string& client,
+                                       const Json& body) {
   const std::optional<int64_t> id = IntegerAt(body, "in_reply_to");
   if (!id) return std::nullopt;
   for (const std::string& asked : {node, std::string()}) {

@@ -65,7 +65,7 @@ std::string RequestsOnly(const Schedule& schedule);
 std::string InputsOnly(const Timeline& timeline);
 
 // Finds the request to which an answer belongs. Another node than the asked one may give it.
-class Askers {
+class Requesters {
  public:
   void Add(const Asked& request, size_t index);
   // Each request is found only once.

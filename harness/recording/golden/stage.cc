@@ -24,7 +24,7 @@ constexpr std::array<std::string_view, 11> kOfOneRun = {
     "index",  "since",   "served_by",    "waited_ms", "proved_index",
     "reason"};
 
-Json Essence(Json body) {
+Json Signature(Json body) {
   if (!body.is_object()) return body;
   const bool error = TextAt(body, "type") == "error";
   std::erase_if(body.mutable_members(), [&](const Json::Member& member) {
@@ -89,7 +89,7 @@ void Stage::Send(size_t index, const Asked& request, const Json& body) {
   if (!status_.ok()) return;
   answers_.resize(std::max(answers_.size(), index + 1));
   answers_[index].reset();
-  askers_.Add(request, index);
+  requesters_.Add(request, index);
   status_ = world_->Send(request.node, InputLine(request, body));
   Listen();
 }
@@ -154,7 +154,7 @@ void Stage::Listen() {
                                                    transcript::Shortened(line.text, kShownBytes))));
       continue;
     }
-    if (const auto index = askers_.Take(line.node, line.to, *body)) answers_[*index] = *message;
+    if (const auto index = requesters_.Take(line.node, line.to, *body)) answers_[*index] = *message;
     heard_.push_back(*std::move(message));
   }
 }
@@ -178,7 +178,7 @@ std::string UnansweredLine(const Asked& request) {
 }
 
 bool Reproduces(const Json& expected, const Json& recorded) {
-  return transcript::SameJson(Essence(expected), Essence(recorded), nullptr);
+  return transcript::SameJson(Signature(expected), Signature(recorded), nullptr);
 }
 
 }  // namespace tidemark::recording

@@ -63,7 +63,7 @@ class Stage final : private cluster::Network::Observer {
   const transcript::PlayOptions& options_;
   std::unique_ptr<cluster::World> world_;
   absl::Status status_;
-  Askers askers_;
+  Requesters requesters_;
   LeaderWatch leaders_;
   std::vector<std::optional<json::Json>> answers_;
   std::vector<json::Json> heard_;

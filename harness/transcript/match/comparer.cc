@@ -16,47 +16,48 @@ const Json& Comparer::JsonOf(size_t line) const {
   return std::get<Expected>(script_.lines[line].step).json;
 }
 
-bool Comparer::Compare(size_t line, const std::string& came, Captures* captures) const {
-  return Matches(ExpectedText(script_.lines[line]), JsonOf(line), came, mode_, captures);
+bool Comparer::Compare(size_t line, const std::string& actual, Captures* captures) const {
+  return Matches(ExpectedText(script_.lines[line]), JsonOf(line), actual, mode_, captures);
 }
 
-bool Comparer::Same(size_t line, const std::string& came) {
+bool Comparer::Same(size_t line, const std::string& actual) {
   if (!captures_.empty()) known_[line] = captures_;
   Captures captures = captures_;
-  if (!Compare(line, came, &captures)) return false;
+  if (!Compare(line, actual, &captures)) return false;
   captures_ = std::move(captures);
   return true;
 }
 
-bool Comparer::IsForbidden(size_t line, const std::string& came) const {
-  const absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
+bool Comparer::IsForbidden(size_t line, const std::string& actual) const {
+  const absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
   Captures captures = captures_;
   return json.ok() && SameJson(std::get<Never>(script_.lines[line].step).json, *json, &captures);
 }
 
 std::vector<size_t> Comparer::PairUp(const std::vector<size_t>& lines,
-                                     const std::vector<std::string>& came) const {
+                                     const std::vector<std::string>& actual) const {
   // Each message is compared with many lines.
   std::vector<absl::StatusOr<Json>> jsons;
-  for (const std::string& text : came) jsons.push_back(json::ParseJson(text, json::kNestedLimits));
+  for (const std::string& text : actual)
+    jsons.push_back(json::ParseJson(text, json::kNestedLimits));
   const auto matches = [&](size_t line, size_t message) {
     Captures captures = captures_;
-    if (mode_ == MatchMode::kBytes) return Compare(lines[line], came[message], &captures);
+    if (mode_ == MatchMode::kBytes) return Compare(lines[line], actual[message], &captures);
     return jsons[message].ok() && SameJson(JsonOf(lines[line]), *jsons[message], &captures);
   };
   const auto may_replace = [&](size_t line, size_t message) {
-    return jsons[message].ok() && SameOccasion(JsonOf(lines[line]), *jsons[message]);
+    return jsons[message].ok() && SameExchange(JsonOf(lines[line]), *jsons[message]);
   };
-  std::vector<size_t> partners = Assign(lines.size(), came.size(), matches);
-  AssignRest(came.size(), may_replace, &partners);
+  std::vector<size_t> partners = Assign(lines.size(), actual.size(), matches);
+  AssignRest(actual.size(), may_replace, &partners);
   AssignRest(
-      came.size(), [](size_t, size_t) { return true; }, &partners);
+      actual.size(), [](size_t, size_t) { return true; }, &partners);
   return partners;
 }
 
-void Comparer::Learn(size_t line, const std::string& came) {
-  const absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
-  if (json.ok() && SameOccasion(JsonOf(line), *json)) WithPatterns(JsonOf(line), *json, &captures_);
+void Comparer::Learn(size_t line, const std::string& actual) {
+  const absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
+  if (json.ok() && SameExchange(JsonOf(line), *json)) WithPatterns(JsonOf(line), *json, &captures_);
 }
 
 absl::StatusOr<std::string> Comparer::NodeNamed(const std::string& name) const {

@@ -22,16 +22,16 @@ class Comparer {
   Comparer(const Script& script, MatchMode mode) : script_(script), mode_(mode) {}
 
   // Compares a message with the expected line. If they match, captures take their values.
-  bool Same(size_t line, const std::string& came);
+  bool Same(size_t line, const std::string& actual);
   // Returns true if the message matches the `never` at this line.
-  bool IsForbidden(size_t line, const std::string& came) const;
+  bool IsForbidden(size_t line, const std::string& actual) const;
   // Returns the message for each of these lines (assign.h): one that matches, or else, if possible,
   // another answer to the same request.
   std::vector<size_t> PairUp(const std::vector<size_t>& lines,
-                             const std::vector<std::string>& came) const;
+                             const std::vector<std::string>& actual) const;
 
-  // Takes the values of the line's captures from a message that may replace it (SameOccasion).
-  void Learn(size_t line, const std::string& came);
+  // Takes the values of the line's captures from a message that may replace it (SameExchange).
+  void Learn(size_t line, const std::string& actual);
   // Returns the node that `name` names, directly or as a capture. Errors: NotFound if that has no
   // value or no string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
@@ -41,7 +41,7 @@ class Comparer {
 
  private:
   const json::Json& JsonOf(size_t line) const;
-  bool Compare(size_t line, const std::string& came, Captures* captures) const;
+  bool Compare(size_t line, const std::string& actual, Captures* captures) const;
 
   const Script& script_;
   const MatchMode mode_;

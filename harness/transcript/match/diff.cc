@@ -12,10 +12,10 @@ namespace {
 
 using json::Json;
 
-constexpr size_t kLongestValue = 60;
+constexpr size_t kMaxValue = 60;
 
 std::string Described(const Json* value) {
-  return value == nullptr ? "nothing" : json::Shortened(value->Spaced(), kLongestValue);
+  return value == nullptr ? "nothing" : json::Shortened(value->Spaced(), kMaxValue);
 }
 
 // How two values are compared.
@@ -23,18 +23,18 @@ class Comparison {
  public:
   explicit Comparison(bool with_patterns) : with_patterns_(with_patterns) {}
 
-  bool Same(const Json& expected, const Json& came) const {
-    return with_patterns_ ? SameJson(expected, came, nullptr) : expected == came;
+  bool Same(const Json& expected, const Json& actual) const {
+    return with_patterns_ ? SameJson(expected, actual, nullptr) : expected == actual;
   }
   // Returns whether the member of `expected` says only that there may be further ones.
   bool IsFurther(const Json& expected, std::string_view key) const {
     return key == "..." && with_patterns_ && IsOpen(expected);
   }
   // Returns whether both are lists whose items belong together one by one.
-  bool ByItem(const Json& expected, const Json& came) const {
-    return expected.is_array() && came.is_array() && !(with_patterns_ && IsInAnyOrder(expected));
+  bool ByItem(const Json& expected, const Json& actual) const {
+    return expected.is_array() && actual.is_array() && !(with_patterns_ && IsInAnyOrder(expected));
   }
-  // Returns whether `came` may have members that `expected` does not have.
+  // Returns whether `actual` may have members that `expected` does not have.
   bool MayHaveMore(const Json& expected) const { return with_patterns_ && IsOpen(expected); }
 
  private:
@@ -120,35 +120,36 @@ class Lister {
  public:
   explicit Lister(const Comparison& comparison) : comparison_(comparison) {}
 
-  std::vector<std::string> List(const Json& expected, const Json& came) {
-    Value("", &expected, &came);
+  std::vector<std::string> List(const Json& expected, const Json& actual) {
+    Value("", &expected, &actual);
     return std::move(fields_);
   }
 
  private:
-  void Value(const std::string& path, const Json* expected, const Json* came) {
-    if (expected != nullptr && came != nullptr) {
-      if (comparison_.Same(*expected, *came)) return;
-      if (expected->is_object() && came->is_object()) return Members(path, *expected, *came);
-      if (comparison_.ByItem(*expected, *came)) return Items(path, *expected, *came);
+  void Value(const std::string& path, const Json* expected, const Json* actual) {
+    if (expected != nullptr && actual != nullptr) {
+      if (comparison_.Same(*expected, *actual)) return;
+      if (expected->is_object() && actual->is_object()) return Members(path, *expected, *actual);
+      if (comparison_.ByItem(*expected, *actual)) return Items(path, *expected, *actual);
     }
-    fields_.push_back(Concat(path, ": expected ", Described(expected), ", got ", Described(came)));
+    fields_.push_back(
+        Concat(path, ": expected ", Described(expected), ", got ", Described(actual)));
   }
 
-  void Members(const std::string& path, const Json& expected, const Json& came) {
+  void Members(const std::string& path, const Json& expected, const Json& actual) {
     auto inner = [&path](const std::string& key) { return path.empty() ? key : path + "." + key; };
     for (const auto& [key, value] : expected.members()) {
-      if (!comparison_.IsFurther(expected, key)) Value(inner(key), &value, came.Find(key));
+      if (!comparison_.IsFurther(expected, key)) Value(inner(key), &value, actual.Find(key));
     }
     if (comparison_.MayHaveMore(expected)) return;
-    for (const auto& [key, value] : came.members()) {
+    for (const auto& [key, value] : actual.members()) {
       if (expected.Find(key) == nullptr) Value(inner(key), nullptr, &value);
     }
   }
 
-  void Items(const std::string& path, const Json& expected, const Json& came) {
+  void Items(const std::string& path, const Json& expected, const Json& actual) {
     const auto& left = expected.items();
-    const auto& right = came.items();
+    const auto& right = actual.items();
     for (size_t i = 0; i < std::max(left.size(), right.size()); ++i) {
       Value(Concat(path, "[", i, "]"), i < left.size() ? &left[i] : nullptr,
             i < right.size() ? &right[i] : nullptr);
@@ -159,9 +160,10 @@ class Lister {
   std::vector<std::string> fields_;
 };
 
-Difference Diff(const Comparison& comparison, const Json& expected, const Json& came) {
-  return {Marker(comparison, true).Mark(expected, came),
-          Marker(comparison, false).Mark(came, expected), Lister(comparison).List(expected, came)};
+Difference Diff(const Comparison& comparison, const Json& expected, const Json& actual) {
+  return {Marker(comparison, true).Mark(expected, actual),
+          Marker(comparison, false).Mark(actual, expected),
+          Lister(comparison).List(expected, actual)};
 }
 
 Marked MarkedFrom(std::string_view text, size_t begin) {
@@ -172,19 +174,19 @@ Marked MarkedFrom(std::string_view text, size_t begin) {
 
 }  // namespace
 
-Difference DiffJson(const Json& expected, const Json& came) {
-  return Diff(Comparison(true), expected, came);
+Difference DiffJson(const Json& expected, const Json& actual) {
+  return Diff(Comparison(true), expected, actual);
 }
 
 Difference DiffPlain(const Json& before, const Json& after) {
   return Diff(Comparison(false), before, after);
 }
 
-Difference DiffBytes(std::string_view expected, std::string_view came) {
-  const auto first = std::mismatch(expected.begin(), expected.end(), came.begin(), came.end());
+Difference DiffBytes(std::string_view expected, std::string_view actual) {
+  const auto first = std::mismatch(expected.begin(), expected.end(), actual.begin(), actual.end());
   const size_t begin = static_cast<size_t>(first.first - expected.begin());
   return {MarkedFrom(expected, begin),
-          MarkedFrom(came, begin),
+          MarkedFrom(actual, begin),
           {Concat("the texts differ from byte ", begin + 1, " on")}};
 }
 

@@ -19,18 +19,18 @@ struct Marked {
 
 struct Difference {
   Marked expected;
-  Marked came;
+  Marked actual;
   // One line for each difference: "body.waited_ms: expected 50, got 40".
   std::vector<std::string> fields;
 };
 
 // Compares member by member. Patterns in `expected` equal what they fit.
-Difference DiffJson(const json::Json& expected, const json::Json& came);
+Difference DiffJson(const json::Json& expected, const json::Json& actual);
 // Compares two lines of transcripts, in which patterns are texts like any other.
 Difference DiffPlain(const json::Json& before, const json::Json& after);
 // Marks everything from the first byte that differs. For texts that are equal as JSON, or are not
 // JSON.
-Difference DiffBytes(std::string_view expected, std::string_view came);
+Difference DiffBytes(std::string_view expected, std::string_view actual);
 
 }  // namespace tidemark::transcript
 

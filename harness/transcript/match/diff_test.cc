@@ -11,8 +11,8 @@ namespace {
 
 using Strings = std::vector<std::string>;
 
-Difference Diff(std::string_view expected, std::string_view came) {
-  return DiffJson(*json::ParseJson(expected), *json::ParseJson(came));
+Difference Diff(std::string_view expected, std::string_view actual) {
+  return DiffJson(*json::ParseJson(expected), *json::ParseJson(actual));
 }
 
 Strings Parts(const Marked& marked) {
@@ -27,27 +27,27 @@ TEST(Diff, MarksTheValuesThatDiffer) {
   Difference diff = Diff(R"({"a":1,"b":{"c":[1,2]}})", R"({"a": 1, "b": {"c": [1, 3]}})");
   EXPECT_EQ(diff.expected.text, R"({"a": 1, "b": {"c": [1, 2]}})");
   EXPECT_EQ(Parts(diff.expected), Strings{"2"});
-  EXPECT_EQ(Parts(diff.came), Strings{"3"});
+  EXPECT_EQ(Parts(diff.actual), Strings{"3"});
   EXPECT_EQ(diff.fields, Strings{"b.c[1]: expected 2, got 3"});
 }
 
 TEST(Diff, MarksWhatOnlyOneHas) {
   Difference diff = Diff(R"({"a": 1, "b": 2})", R"({"a": 1, "c": [3]})");
   EXPECT_EQ(Parts(diff.expected), Strings{R"("b": 2)"});
-  EXPECT_EQ(Parts(diff.came), Strings{R"("c": [3])"});
+  EXPECT_EQ(Parts(diff.actual), Strings{R"("c": [3])"});
   EXPECT_EQ(diff.fields, (Strings{"b: expected 2, got nothing", "c: expected nothing, got [3]"}));
 }
 
 TEST(Diff, AnyDiffersFromNothing) {
   Difference diff = Diff(R"({"a": "<any>", "b": 2})", R"({"a": {"x": 1}, "b": 3})");
   EXPECT_EQ(Parts(diff.expected), Strings{"2"});
-  EXPECT_EQ(Parts(diff.came), Strings{"3"});
+  EXPECT_EQ(Parts(diff.actual), Strings{"3"});
   EXPECT_EQ(diff.fields.size(), 1u);
 }
 
 TEST(Diff, AListInAnyOrderIsShownAsAWhole) {
   Difference diff = Diff(R"({"a": ["<any_order>", 1, 2]})", R"({"a": [2, 3]})");
-  EXPECT_EQ(Parts(diff.came), Strings{"[2, 3]"});
+  EXPECT_EQ(Parts(diff.actual), Strings{"[2, 3]"});
   EXPECT_EQ(diff.fields, Strings{R"(a: expected ["<any_order>", 1, 2], got [2, 3])"});
   EXPECT_EQ(Diff(R"(["<any_order>", 1, 2])", "[2, 1]").fields, Strings{});
 }
@@ -64,7 +64,7 @@ TEST(Diff, LongValuesAreCutBetweenCharacters) {
 TEST(Diff, InBytesFromTheFirstThatDiffers) {
   Difference diff = DiffBytes(R"({"a":1})", R"({"a": 1})");
   EXPECT_EQ(Parts(diff.expected), Strings{"1}"});
-  EXPECT_EQ(Parts(diff.came), Strings{" 1}"});
+  EXPECT_EQ(Parts(diff.actual), Strings{" 1}"});
   EXPECT_EQ(diff.fields, Strings{"the texts differ from byte 6 on"});
 }
 

@@ -10,8 +10,8 @@
 namespace tidemark::transcript {
 namespace {
 
-constexpr size_t kLongestLine = 2000;
-constexpr size_t kMostFields = 12;
+constexpr size_t kMaxLine = 2000;
+constexpr size_t kMaxFields = 12;
 
 // Returns how many columns UTF-8 text takes in a terminal: one for each character, ignoring wide
 // ones.
@@ -23,7 +23,7 @@ size_t Columns(std::string_view text) {
 
 std::string MarkedLine(std::string_view label, std::string_view colour, const Marked& marked,
                        bool coloured) {
-  if (marked.text.size() > kLongestLine) return Concat(label, Shortened(marked.text), "\n");
+  if (marked.text.size() > kMaxLine) return Concat(label, Shortened(marked.text), "\n");
   std::string line(label);
   std::string under(label.size(), ' ');
   size_t at = 0;
@@ -58,12 +58,12 @@ std::string WithoutColours(std::string_view report) {
   return plain;
 }
 
-std::string Shortened(std::string_view text) { return Shortened(text, kLongestLine); }
+std::string Shortened(std::string_view text) { return Shortened(text, kMaxLine); }
 
 std::string DifferenceText(const Difference& difference, bool colour) {
   std::string text = Concat(MarkedLine("  expected  ", "31", difference.expected, colour),
-                            MarkedLine("  actual    ", "32", difference.came, colour));
-  const size_t shown = std::min(difference.fields.size(), kMostFields);
+                            MarkedLine("  actual    ", "32", difference.actual, colour));
+  const size_t shown = std::min(difference.fields.size(), kMaxFields);
   for (size_t i = 0; i < shown; ++i)
     ConcatTo(&text, "  differs   ", OneLine(difference.fields[i]), "\n");
   if (shown < difference.fields.size()) {

@@ -32,63 +32,64 @@ bool HasPattern(const Json& expected) {
 }
 
 // Compares the items behind "<any_order>" with a list.
-bool SameItemsInAnyOrder(const Json& expected, const Json& came, Captures* captures) {
+bool SameItemsInAnyOrder(const Json& expected, const Json& actual, Captures* captures) {
   const std::span items = std::span(expected.items()).subspan(1);
-  if (items.size() != came.items().size()) return false;
+  if (items.size() != actual.items().size()) return false;
   const std::vector<size_t> partners =
       Assign(items.size(), items.size(), [&](size_t item, size_t other) {
         Captures tried = captures == nullptr ? Captures() : *captures;
-        return SameJson(items[item], came.items()[other], captures == nullptr ? nullptr : &tried);
+        return SameJson(items[item], actual.items()[other], captures == nullptr ? nullptr : &tried);
       });
   for (size_t i = 0; i < items.size(); ++i) {
     if (partners[i] == kNoPartner) return false;
-    if (!SameJson(items[i], came.items()[partners[i]], captures)) return false;
+    if (!SameJson(items[i], actual.items()[partners[i]], captures)) return false;
   }
   return true;
 }
 
-// Returns `came` as a list that may be in any order.
-Json InAnyOrder(const Json& mark, Json came) {
-  came = Literally(std::move(came));
-  came.mutable_items().insert(came.mutable_items().begin(), mark);
-  return came;
+// Returns `actual` as a list that may be in any order.
+Json InAnyOrder(const Json& mark, Json actual) {
+  actual = EscapeLiteral(std::move(actual));
+  actual.mutable_items().insert(actual.mutable_items().begin(), mark);
+  return actual;
 }
 
-bool SameMembers(const Json& expected, const Json& came, Captures* captures) {
+bool SameMembers(const Json& expected, const Json& actual, Captures* captures) {
   const bool open = IsOpen(expected);
   const size_t named = expected.members().size() - (open ? 1 : 0);
-  if (open ? came.members().size() < named : came.members().size() != named) return false;
+  if (open ? actual.members().size() < named : actual.members().size() != named) return false;
   for (const auto& [key, value] : expected.members()) {
     if (open && key == kFurther) continue;
-    const Json* other = came.Find(key);
+    const Json* other = actual.Find(key);
     if (other == nullptr || !SameJson(value, *other, captures)) return false;
   }
   return true;
 }
 
 // Returns true if both have the same value for the member, or neither has it.
-bool SameMember(const Json* expected, const Json* came, std::string_view member) {
+bool SameMember(const Json* expected, const Json* actual, std::string_view member) {
   const Json* one = expected == nullptr ? nullptr : expected->Find(member);
-  const Json* other = came == nullptr ? nullptr : came->Find(member);
+  const Json* other = actual == nullptr ? nullptr : actual->Find(member);
   if (one == nullptr && expected != nullptr && IsOpen(*expected)) return true;
   if (one == nullptr || other == nullptr) return one == other;
   return SameJson(*one, *other, nullptr);
 }
 
-bool MatchesBytes(std::string_view expected, const Json& json, std::string_view came,
+bool MatchesBytes(std::string_view expected, const Json& json, std::string_view actual,
                   Captures* captures) {
   const bool may_have_patterns = expected.find("\"<") != std::string_view::npos ||
                                  expected.find("\"$") != std::string_view::npos;
-  if (!may_have_patterns || !HasPattern(json)) return expected == came;
-  absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);
-  if (!parsed.ok() || parsed->Spaced() != came || !SameJson(json, *parsed, captures)) return false;
+  if (!may_have_patterns || !HasPattern(json)) return expected == actual;
+  absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
+  if (!parsed.ok() || parsed->Spaced() != actual || !SameJson(json, *parsed, captures))
+    return false;
   return WithPatterns(json, *std::move(parsed), captures).Spaced() == expected;
 }
 
-// Returns the members of `came` that an open object names, followed by the rest of that object.
-Json OpenWithPatterns(const Json& expected, Json came, Captures* captures) {
+// Returns the members of `actual` that an open object names, followed by the rest of that object.
+Json OpenWithPatterns(const Json& expected, Json actual, Captures* captures) {
   std::vector<Json::Member> members;
-  for (auto& [key, value] : came.mutable_members()) {
+  for (auto& [key, value] : actual.mutable_members()) {
     const Json* other = key == kFurther ? nullptr : expected.Find(key);
     if (other == nullptr) continue;
     members.emplace_back(key, WithPatterns(*other, std::move(value), captures));
@@ -108,33 +109,35 @@ bool IsOpen(const Json& expected) {
   return further != nullptr && IsAny(*further);
 }
 
-bool SameJson(const Json& expected, const Json& came, Captures* captures) {
+bool SameJson(const Json& expected, const Json& actual, Captures* captures) {
   if (expected.is_string() && IsPattern(expected.string_value())) {
-    return Fits(expected.string_value(), came, captures);
+    return Fits(expected.string_value(), actual, captures);
   }
-  if (expected.type() != came.type()) return false;
-  if (expected.is_object()) return SameMembers(expected, came, captures);
-  if (!expected.is_array()) return expected == came;
-  if (IsInAnyOrder(expected)) return SameItemsInAnyOrder(expected, came, captures);
-  return std::equal(
-      expected.items().begin(), expected.items().end(), came.items().begin(), came.items().end(),
-      [captures](const Json& one, const Json& other) { return SameJson(one, other, captures); });
+  if (expected.type() != actual.type()) return false;
+  if (expected.is_object()) return SameMembers(expected, actual, captures);
+  if (!expected.is_array()) return expected == actual;
+  if (IsInAnyOrder(expected)) return SameItemsInAnyOrder(expected, actual, captures);
+  return std::equal(expected.items().begin(), expected.items().end(), actual.items().begin(),
+                    actual.items().end(), [captures](const Json& one, const Json& other) {
+                      return SameJson(one, other, captures);
+                    });
 }
 
-bool Matches(std::string_view expected, const Json& json, std::string_view came, MatchMode mode,
+bool Matches(std::string_view expected, const Json& json, std::string_view actual, MatchMode mode,
              Captures* captures) {
-  came = WithoutLastBlanks(came);  // no line of a transcript has them
-  if (mode == MatchMode::kBytes) return MatchesBytes(expected, json, came, captures);
-  absl::StatusOr<Json> parsed = json::ParseJson(came, json::kNestedLimits);
+  actual = WithoutLastBlanks(actual);  // no line of a transcript has them
+  if (mode == MatchMode::kBytes) return MatchesBytes(expected, json, actual, captures);
+  absl::StatusOr<Json> parsed = json::ParseJson(actual, json::kNestedLimits);
   return parsed.ok() && SameJson(json, *parsed, captures);
 }
 
-bool SameOccasion(const Json& expected, const Json& came) {
-  if (!SameMember(&expected, &came, "src") || !SameMember(&expected, &came, "dest")) return false;
+bool SameExchange(const Json& expected, const Json& actual) {
+  if (!SameMember(&expected, &actual, "src") || !SameMember(&expected, &actual, "dest"))
+    return false;
   const Json* body = expected.Find("body");
-  const Json* other = came.Find("body");
+  const Json* other = actual.Find("body");
   if (body == nullptr && other == nullptr) {
-    return SameMember(expected.Find("exit"), came.Find("exit"), "node");
+    return SameMember(expected.Find("exit"), actual.Find("exit"), "node");
   }
   if (body == nullptr || other == nullptr) return false;
   if (IsAny(*body)) return true;
@@ -142,40 +145,40 @@ bool SameOccasion(const Json& expected, const Json& came) {
   return body->Find("in_reply_to") != nullptr || SameMember(body, other, "type");
 }
 
-Json WithPatterns(const Json& expected, Json came, Captures* captures) {
+Json WithPatterns(const Json& expected, Json actual, Captures* captures) {
   if (expected.is_string() && IsPattern(expected.string_value()) &&
-      Fits(expected.string_value(), came, captures)) {
+      Fits(expected.string_value(), actual, captures)) {
     return expected;
   }
-  if (expected.is_object() && came.is_object()) {
-    if (IsOpen(expected)) return OpenWithPatterns(expected, std::move(came), captures);
-    for (auto& [key, value] : came.mutable_members()) {
+  if (expected.is_object() && actual.is_object()) {
+    if (IsOpen(expected)) return OpenWithPatterns(expected, std::move(actual), captures);
+    for (auto& [key, value] : actual.mutable_members()) {
       const Json* other = expected.Find(key);
-      value = other == nullptr ? Literally(std::move(value))
+      value = other == nullptr ? EscapeLiteral(std::move(value))
                                : WithPatterns(*other, std::move(value), captures);
     }
-    return came;
+    return actual;
   }
-  if (!expected.is_array() || !came.is_array()) return Literally(std::move(came));
+  if (!expected.is_array() || !actual.is_array()) return EscapeLiteral(std::move(actual));
   if (IsInAnyOrder(expected)) {
-    return SameItemsInAnyOrder(expected, came, captures)
+    return SameItemsInAnyOrder(expected, actual, captures)
                ? expected
-               : InAnyOrder(expected.items()[0], std::move(came));
+               : InAnyOrder(expected.items()[0], std::move(actual));
   }
-  for (size_t i = 0; i < came.items().size(); ++i) {
-    Json& item = came.mutable_items()[i];
+  for (size_t i = 0; i < actual.items().size(); ++i) {
+    Json& item = actual.mutable_items()[i];
     item = i < expected.items().size()
                ? WithPatterns(expected.items()[i], std::move(item), captures)
-               : Literally(std::move(item));
+               : EscapeLiteral(std::move(item));
   }
-  return came;
+  return actual;
 }
 
 Json WithValues(Json expected, const Captures& captures) {
   if (expected.is_string()) {
     if (CaptureName(expected.string_value()).empty()) return expected;
     const std::optional<Json> value = ValueOf(expected.string_value(), captures);
-    return value ? Literally(*value) : expected;
+    return value ? EscapeLiteral(*value) : expected;
   }
   if (expected.is_array()) {
     for (Json& item : expected.mutable_items()) item = WithValues(std::move(item), captures);

@@ -22,19 +22,19 @@ enum class MatchMode { kJson, kBytes };
 bool IsOpen(const json::Json& expected);
 
 // Compares two values as JSON. Captures get their values as in Fits, also if the values differ.
-bool SameJson(const json::Json& expected, const json::Json& came, Captures* captures);
+bool SameJson(const json::Json& expected, const json::Json& actual, Captures* captures);
 
 // `json` is `expected`, parsed. A line that came and is no JSON never matches.
-bool Matches(std::string_view expected, const json::Json& json, std::string_view came,
+bool Matches(std::string_view expected, const json::Json& json, std::string_view actual,
              MatchMode mode, Captures* captures);
 
-// Returns true if `came` may replace `expected` in a transcript. It must be the answer of the same
-// node to the same request of the same client, or, if it is no answer, a message of the same type
-// between the same two, or the end of the same node.
-bool SameOccasion(const json::Json& expected, const json::Json& came);
+// Returns true if `actual` may replace `expected` in a transcript. It must be the answer of the
+// same node to the same request of the same client, or, if it is no answer, a message of the same
+// type between the same two, or the end of the same node.
+bool SameExchange(const json::Json& expected, const json::Json& actual);
 
-// Returns `came` as a transcript expects it, with the patterns of `expected` wherever they fit.
-json::Json WithPatterns(const json::Json& expected, json::Json came, Captures* captures);
+// Returns `actual` as a transcript expects it, with the patterns of `expected` wherever they fit.
+json::Json WithPatterns(const json::Json& expected, json::Json actual, Captures* captures);
 
 // Returns `expected` with the values of the captures that have one, for a report.
 json::Json WithValues(json::Json expected, const Captures& captures);

@@ -14,13 +14,13 @@ json::Json Parsed(std::string_view text) {
   return *std::move(json);
 }
 
-bool AsJson(std::string_view expected, std::string_view came) {
+bool AsJson(std::string_view expected, std::string_view actual) {
   Captures captures;
-  return Matches(expected, Parsed(expected), came, MatchMode::kJson, &captures);
+  return Matches(expected, Parsed(expected), actual, MatchMode::kJson, &captures);
 }
-bool AsBytes(std::string_view expected, std::string_view came) {
+bool AsBytes(std::string_view expected, std::string_view actual) {
   Captures captures;
-  return Matches(expected, Parsed(expected), came, MatchMode::kBytes, &captures);
+  return Matches(expected, Parsed(expected), actual, MatchMode::kBytes, &captures);
 }
 
 TEST(Match, InJsonOrderAndSpaceDoNotCount) {
@@ -48,9 +48,9 @@ TEST(Match, InBytesEachCounts) {
 
 TEST(Match, AnyStandsForAnyValue) {
   for (const char* value : {"1", "\"x\"", "null", "[1, 2]", R"({"b": 3})"}) {
-    const std::string came = std::string(R"({"a": )") + value + R"(, "c": 4})";
-    EXPECT_TRUE(AsJson(R"({"c":4,"a":"<any>"})", came)) << came;
-    EXPECT_TRUE(AsBytes(R"({"a": "<any>", "c": 4})", came)) << came;
+    const std::string actual = std::string(R"({"a": )") + value + R"(, "c": 4})";
+    EXPECT_TRUE(AsJson(R"({"c":4,"a":"<any>"})", actual)) << actual;
+    EXPECT_TRUE(AsBytes(R"({"a": "<any>", "c": 4})", actual)) << actual;
   }
 }
 
@@ -63,9 +63,9 @@ TEST(Match, AnyIsAValueAndNoMore) {
   EXPECT_FALSE(AsJson(R"({"a": "<any> "})", R"({"a": 1})"));
 }
 
-void ExpectBoth(bool same, std::string_view expected, std::string_view came) {
-  EXPECT_EQ(AsJson(expected, came), same) << expected << " " << came;
-  EXPECT_EQ(AsBytes(expected, came), same) << expected << " " << came;
+void ExpectBoth(bool same, std::string_view expected, std::string_view actual) {
+  EXPECT_EQ(AsJson(expected, actual), same) << expected << " " << actual;
+  EXPECT_EQ(AsBytes(expected, actual), same) << expected << " " << actual;
 }
 
 TEST(Match, PatternsCountInBothModes) {
@@ -105,9 +105,9 @@ TEST(Match, AListMayBeInAnyOrder) {
 }
 
 TEST(Match, WhatReplacesALineKeepsThePatternsThatFit) {
-  const auto kept = [](std::string_view expected, std::string_view came) {
+  const auto kept = [](std::string_view expected, std::string_view actual) {
     Captures captures = {{"t", Parsed("7")}};
-    return WithPatterns(Parsed(expected), Parsed(came), &captures).Spaced();
+    return WithPatterns(Parsed(expected), Parsed(actual), &captures).Spaced();
   };
   EXPECT_EQ(kept(R"({"a": "<1..5>", "b": "$t", "c": 1})", R"({"a": 4, "b": 7, "c": 2})"),
             R"({"a": "<1..5>", "b": "$t", "c": 2})");
@@ -127,8 +127,8 @@ TEST(Match, AReportShowsTheValuesOfCaptures) {
       R"({"a": ["<<any>", "$u", "$$t"]})");
 }
 
-bool Occasion(std::string_view expected, std::string_view came) {
-  return SameOccasion(*json::ParseJson(expected), *json::ParseJson(came));
+bool Occasion(std::string_view expected, std::string_view actual) {
+  return SameExchange(*json::ParseJson(expected), *json::ParseJson(actual));
 }
 
 TEST(Match, OnlyTheSameRequestOfTheSameClientToTheSameNodeIsTheSameOccasion) {

@@ -132,7 +132,7 @@ absl::StatusOr<Step> ParseRawHex(Fields& fields) {
 }
 
 absl::StatusOr<Step> ParseRawRepeat(Fields& fields) {
-  constexpr int64_t kMostBytes = int64_t{1} << 28;
+  constexpr int64_t kMaxBytes = int64_t{1} << 28;
   Input input{fields.String("to"), ""};
   Fields repeat(fields.Object("raw_repeat"));
   const std::string text = repeat.String("text");
@@ -140,7 +140,7 @@ absl::StatusOr<Step> ParseRawRepeat(Fields& fields) {
   if (repeat.Has("before")) input.bytes = repeat.String("before");
   const std::string after = repeat.Has("after") ? repeat.String("after") : "";
   if (absl::Status status = repeat.Finish(); !status.ok()) return status;
-  if (count * static_cast<int64_t>(text.size() + 1) > kMostBytes) {
+  if (count * static_cast<int64_t>(text.size() + 1) > kMaxBytes) {
     return absl::InvalidArgumentError("\"raw_repeat\" is more than 256 MiB");
   }
   for (int64_t i = 0; i < count; ++i) input.bytes += text;

@@ -15,10 +15,10 @@ const Json* Fields::Take(std::string_view key, std::string_view expected) {
   return value;
 }
 
-void Fields::Wrong(std::string_view key, std::string_view expected, const Json* came) {
+void Fields::Wrong(std::string_view key, std::string_view expected, const Json* actual) {
   if (!status_.ok()) return;
   status_ = absl::InvalidArgumentError(Concat("\"", key, "\" must be ", expected, ", not ",
-                                              came == nullptr ? "missing" : came->Spaced()));
+                                              actual == nullptr ? "missing" : actual->Spaced()));
 }
 
 std::string Fields::String(std::string_view key) {
@@ -29,11 +29,11 @@ std::string Fields::String(std::string_view key) {
 }
 
 int64_t Fields::Natural(std::string_view key) {
-  constexpr int64_t kMost = int64_t{1} << 40;  // 34 years in milliseconds
+  constexpr int64_t kMax = int64_t{1} << 40;  // 34 years in milliseconds
   const Json* value = Take(key, "a whole number from 0");
   std::optional<int64_t> number;
   if (value != nullptr && value->is_number()) number = value->AsInt64();
-  if (number && *number >= 0 && *number <= kMost) return *number;
+  if (number && *number >= 0 && *number <= kMax) return *number;
   Wrong(key, "a whole number from 0", value);
   return 0;
 }

@@ -37,7 +37,7 @@ class Fields {
 
  private:
   const json::Json* Take(std::string_view key, std::string_view expected);
-  void Wrong(std::string_view key, std::string_view expected, const json::Json* came);
+  void Wrong(std::string_view key, std::string_view expected, const json::Json* actual);
   bool TakeStrings(const json::Json& array, std::vector<std::string>* out);
 
   const json::Json& object_;

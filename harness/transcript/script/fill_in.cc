@@ -62,7 +62,7 @@ absl::StatusOr<std::string> FillIn(std::string_view text, const Captures& captur
 
 std::string KeepFromFilling(std::string_view text) {
   return CopyWith(text, [](std::string_view string, std::string* out) {
-    ConcatTo(out, "\"", Literally(std::string(string)), "\"");
+    ConcatTo(out, "\"", EscapeLiteral(std::string(string)), "\"");
   });
 }
 

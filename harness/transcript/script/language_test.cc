@@ -41,9 +41,10 @@ class LanguageTest : public ::testing::Test {
   void ExpectPass(const std::string& lines) {
     EXPECT_EQ(Play(lines), Verdict::kPassed) << lines << replayed_.text;
   }
-  void ExpectFailure(const std::string& lines, const std::string& told) {
+  void ExpectFailure(const std::string& lines, const std::string& reported) {
     EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines << replayed_.text;
-    EXPECT_NE(replayed_.text.find(told), std::string::npos) << told << "\n" << replayed_.text;
+    EXPECT_NE(replayed_.text.find(reported), std::string::npos) << reported << "\n"
+                                                                << replayed_.text;
   }
   // Updates the lines and returns the new ones, which must pass.
   std::string Updated(const std::string& lines) {

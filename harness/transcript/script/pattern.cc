@@ -71,9 +71,9 @@ Sum SumIn(std::string_view text) {
 bool IsCapture(std::string_view text) {
   if (text.size() < 2 || text[0] != '$' || IsDigit(text[1])) return false;
   const auto [name, added] = SumIn(text);
-  constexpr size_t kLongest = 10;  // so that it fits into 64 bits
+  constexpr size_t kMax = 10;  // so that it fits into 64 bits
   return !name.empty() && std::all_of(name.begin(), name.end(), IsNameCharacter) &&
-         added.size() != 1 && added.size() <= kLongest &&
+         added.size() != 1 && added.size() <= kMax &&
          (added.empty() || std::all_of(added.begin() + 1, added.end(), IsDigit));
 }
 
@@ -97,18 +97,18 @@ Form FormOf(std::string_view text) {
   return form != Form::kLiteral && other > 1 ? Form::kEscaped : form;
 }
 
-bool InRange(const Range& range, const Json& came) {
-  if (!came.is_number()) return false;
-  const long double number = NumberOf(came.number_text());
+bool InRange(const Range& range, const Json& actual) {
+  if (!actual.is_number()) return false;
+  const long double number = NumberOf(actual.number_text());
   return (range.from.empty() || NumberOf(range.from) <= number) &&
          (range.to.empty() || number <= NumberOf(range.to));
 }
 
-bool Capture(std::string_view text, const Json& came, Captures* captures) {
+bool Capture(std::string_view text, const Json& actual, Captures* captures) {
   if (captures == nullptr) return true;
   const auto [name, added] = SumIn(text);
-  if (!added.empty()) return ValueOf(text, *captures) == came;
-  return captures->emplace(name, came).first->second == came;
+  if (!added.empty()) return ValueOf(text, *captures) == actual;
+  return captures->emplace(name, actual).first->second == actual;
 }
 
 }  // namespace
@@ -163,37 +163,37 @@ std::optional<Json> ValueOf(std::string_view capture, const Captures& captures) 
   return Json::Number(sum);
 }
 
-bool Fits(std::string_view pattern, const Json& came, Captures* captures) {
+bool Fits(std::string_view pattern, const Json& actual, Captures* captures) {
   switch (FormOf(pattern)) {
     case Form::kAny:
       return true;
     case Form::kRange:
-      return InRange(SidesOf(pattern), came);
+      return InRange(SidesOf(pattern), actual);
     case Form::kRegex:
       return Regex(RegexIn(pattern))
-          .Matches(came.is_string() ? came.string_value() : came.Spaced());
+          .Matches(actual.is_string() ? actual.string_value() : actual.Spaced());
     case Form::kCapture:
-      return Capture(pattern, came, captures);
+      return Capture(pattern, actual, captures);
     case Form::kAnyOrder:
       return false;  // SameJson compares such lists as a whole
     case Form::kEscaped:
     case Form::kLiteral:
-      return came.is_string() && came.string_value() == TextOf(pattern);
+      return actual.is_string() && actual.string_value() == TextOf(pattern);
   }
   return false;
 }
 
-std::string Literally(std::string text) {
+std::string EscapeLiteral(std::string text) {
   if (IsPattern(text)) text.insert(0, 1, text[0]);
   return text;
 }
 
-Json Literally(Json value) {
-  if (value.is_string()) return Json::String(Literally(value.string_value()));
+Json EscapeLiteral(Json value) {
+  if (value.is_string()) return Json::String(EscapeLiteral(value.string_value()));
   if (value.is_array()) {
-    for (Json& item : value.mutable_items()) item = Literally(std::move(item));
+    for (Json& item : value.mutable_items()) item = EscapeLiteral(std::move(item));
   } else if (value.is_object()) {
-    for (auto& [key, member] : value.mutable_members()) member = Literally(std::move(member));
+    for (auto& [key, member] : value.mutable_members()) member = EscapeLiteral(std::move(member));
   }
   return value;
 }

@@ -42,15 +42,15 @@ std::string_view CaptureName(std::string_view text);
 // or no integer to which something can be added.
 std::optional<json::Json> ValueOf(std::string_view capture, const Captures& captures);
 
-// Returns whether `came` is what the pattern stands for. A capture without a value takes `came` as
-// its value. If `captures` is null, captures match any value.
-bool Fits(std::string_view pattern, const json::Json& came, Captures* captures);
+// Returns whether `actual` is what the pattern stands for. A capture without a value takes `actual`
+// as its value. If `captures` is null, captures match any value.
+bool Fits(std::string_view pattern, const json::Json& actual, Captures* captures);
 
 // Returns how the string `text` is written if it stands for itself.
-std::string Literally(std::string text);
+std::string EscapeLiteral(std::string text);
 // The same for each string in `value`.
-json::Json Literally(json::Json value);
-// Returns the text that a string stands for if it stands for itself: the inverse of Literally.
+json::Json EscapeLiteral(json::Json value);
+// Returns the text that a string stands for if it stands for itself: the inverse of EscapeLiteral.
 std::string_view TextOf(std::string_view literal);
 
 }  // namespace tidemark::transcript

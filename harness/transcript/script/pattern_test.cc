@@ -11,9 +11,9 @@ namespace {
 
 json::Json JsonOf(std::string_view text) { return *json::ParseJson(text); }
 
-bool FitsText(std::string_view pattern, std::string_view came) {
+bool FitsText(std::string_view pattern, std::string_view actual) {
   Captures captures;
-  return Fits(pattern, JsonOf(came), &captures);
+  return Fits(pattern, JsonOf(actual), &captures);
 }
 
 TEST(Pattern, ARangeContainsItsLimits) {
@@ -62,7 +62,7 @@ TEST(Pattern, OrdinaryStringsStandForThemselves) {
   for (const char* text : {"", "<", "$", "$$", "<b>", "<any> ", "any", "$5", "$a b", "</b>", "</>",
                            "<<any", "a..b", "<..>", "<a..b>", "cost: $term"}) {
     EXPECT_FALSE(IsPattern(text)) << text;
-    EXPECT_EQ(Literally(std::string(text)), text);
+    EXPECT_EQ(EscapeLiteral(std::string(text)), text);
     EXPECT_EQ(CheckPattern(text), absl::OkStatus()) << text;
   }
 }
@@ -70,13 +70,13 @@ TEST(Pattern, OrdinaryStringsStandForThemselves) {
 TEST(Pattern, ADoubledFirstCharacterMakesItAnOrdinaryString) {
   for (const char* text : {"<any>", "<1..50>", "</x/>", "$term", "<<any>", "$$$term", "<1..x>",
                            "$term+1", "<any_order>"}) {
-    const std::string literal = Literally(std::string(text));
+    const std::string literal = EscapeLiteral(std::string(text));
     EXPECT_EQ(literal, text[0] + std::string(text));
     EXPECT_EQ(TextOf(literal), text);
     EXPECT_TRUE(Fits(literal, json::Json::String(text), nullptr)) << literal;
     EXPECT_FALSE(Fits(literal, json::Json::String("x"), nullptr)) << literal;
   }
-  EXPECT_EQ(Literally(JsonOf(R"({"a": ["<any>", 1, "b"]})")).Spaced(),
+  EXPECT_EQ(EscapeLiteral(JsonOf(R"({"a": ["<any>", 1, "b"]})")).Spaced(),
             R"({"a": ["<<any>", 1, "b"]})");
 }
 

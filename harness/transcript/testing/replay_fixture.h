@@ -50,7 +50,7 @@ class ReplayTest : public ::testing::Test {
     replayed_ = ReplayFile(path_, options_);
     return replayed_.verdict;
   }
-  bool Told(const std::string& part) const {
+  bool Printed(const std::string& part) const {
     return replayed_.text.find(part) != std::string::npos;
   }
 

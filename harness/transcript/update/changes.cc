@@ -44,7 +44,7 @@ class Finder {
     if (i == i_end && j == j_end) return;
     const std::vector<Json> olds = Parsed(before_, i, i_end), news = Parsed(after_, j, j_end);
     const Pairs replaced = LongestCommon(olds.size(), news.size(), [&](size_t one, size_t other) {
-      return olds[one].Find("src") != nullptr && SameOccasion(olds[one], news[other]);
+      return olds[one].Find("src") != nullptr && SameExchange(olds[one], news[other]);
     });
     size_t from = i, from_after = j;
     for (const auto& [one, other] : replaced) {

@@ -20,7 +20,7 @@ struct Change {
 };
 
 // Returns the changes in the order of the lines. A line counts as replaced by the answer to the
-// same request (SameOccasion), and otherwise as removed.
+// same request (SameExchange), and otherwise as removed.
 std::vector<Change> FindChanges(std::string_view before, std::string_view after);
 
 // Returns `before` with these changes, which must be in the order of FindChanges.

@@ -30,10 +30,10 @@ std::string WithoutNumber(const std::string& message) {
 std::string FieldsThatDiffer(const Script& script, const Mismatch& mismatch) {
   const Json& line = std::get<Expected>(script.lines[mismatch.line].step).json;
   const Json expected = WithValues(line, mismatch.captures);
-  const absl::StatusOr<Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
-  if (!came.ok()) return mismatch.came;
+  const absl::StatusOr<Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
+  if (!actual.ok()) return mismatch.actual;
   std::string fields;
-  for (const std::string& field : DiffJson(expected, *came).fields) {
+  for (const std::string& field : DiffJson(expected, *actual).fields) {
     if (field.substr(0, kOwnNumber.size()) != kOwnNumber) ConcatTo(&fields, field, "\n");
   }
   return fields;
@@ -47,9 +47,9 @@ std::string WhatIsWrong(const Script& script, const Mismatch& mismatch) {
       return WithoutNumber(script.lines[mismatch.line].text);
     case Mismatch::Kind::kUnexpected:
     case Mismatch::Kind::kForbidden:
-      return WithoutNumber(mismatch.came);
+      return WithoutNumber(mismatch.actual);
     case Mismatch::Kind::kCannot:
-      return mismatch.came;
+      return mismatch.actual;
     case Mismatch::Kind::kUnanswered:
       return script.lines[mismatch.line].text;
   }

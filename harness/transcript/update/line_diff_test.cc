@@ -20,17 +20,17 @@ TEST(LineDiff, NoDifferenceIsNoText) {
 }
 
 TEST(LineDiff, CutsLongLines) {
-  const std::string told = DiffLines("", std::string(1000, 'x'), false);
-  EXPECT_LT(told.size(), 400u);
-  EXPECT_NE(told.find("... (1000 bytes)"), std::string::npos) << told;
+  const std::string reported = DiffLines("", std::string(1000, 'x'), false);
+  EXPECT_LT(reported.size(), 400u);
+  EXPECT_NE(reported.find("... (1000 bytes)"), std::string::npos) << reported;
 }
 
 TEST(LineDiff, HugeDifferencesAreToldInOnePiece) {
   std::string before, after;
   for (int i = 0; i < 3000; ++i) before += "b\n", after += "a\n";
-  const std::string told = DiffLines(before, after, false);
-  EXPECT_EQ(told.substr(0, 8), "  -1  b\n");
-  EXPECT_NE(told.find("  -3000  b\n  +1  a\n"), std::string::npos);
+  const std::string reported = DiffLines(before, after, false);
+  EXPECT_EQ(reported.substr(0, 8), "  -1  b\n");
+  EXPECT_NE(reported.find("  -3000  b\n  +1  a\n"), std::string::npos);
 }
 
 TEST(LineDiff, Colours) { EXPECT_EQ(DiffLines("a\n", "", true), "  \033[31m-1  a\033[0m\n"); }

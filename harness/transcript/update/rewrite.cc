@@ -26,14 +26,14 @@ class Editor {
   void Edit(const Block& block) {
     at_ = last_;  // what came first may have come before the block's anchor
     anchor_ = AnchorOf(block);
-    size_t expected = 0, came = 0;
-    for (const auto& [same_expected, same_came] : CommonLines(block)) {
-      EditGap(block, expected, same_expected, came, same_came);
+    size_t expected = 0, actual = 0;
+    for (const auto& [same_expected, same_actual] : CommonLines(block)) {
+      EditGap(block, expected, same_expected, actual, same_actual);
       at_ = block.expected[same_expected];
       expected = same_expected + 1;
-      came = same_came + 1;
+      actual = same_actual + 1;
     }
-    EditGap(block, expected, block.expected.size(), came, block.came.size());
+    EditGap(block, expected, block.expected.size(), actual, block.actual.size());
     last_ = std::max(at_, block.expected.empty() ? block.anchor : block.expected.back());
   }
 
@@ -55,10 +55,10 @@ class Editor {
 
   // Returns the expected lines that match what came.
   Pairs CommonLines(const Block& block) const {
-    return LongestCommon(block.expected.size(), block.came.size(), [&](size_t i, size_t j) {
+    return LongestCommon(block.expected.size(), block.actual.size(), [&](size_t i, size_t j) {
       const size_t line = block.expected[i];
       Captures captures = CapturesAt(line);
-      return Matches(ExpectedText(script_.lines[line]), JsonOf(line), block.came[j].text, mode_,
+      return Matches(ExpectedText(script_.lines[line]), JsonOf(line), block.actual[j].text, mode_,
                      &captures);
     });
   }
@@ -66,35 +66,36 @@ class Editor {
   // Edits the range between two lines that stay: puts what came in the place of what was expected.
   // A line is replaced, and passes on its patterns, only if another answer to the same request
   // came.
-  void EditGap(const Block& block, size_t expected, size_t expected_end, size_t came,
-               size_t came_end) {
+  void EditGap(const Block& block, size_t expected, size_t expected_end, size_t actual,
+               size_t actual_end) {
     std::vector<std::optional<Json>> jsons;
-    for (size_t i = came; i < came_end; ++i) {
-      absl::StatusOr<Json> json = json::ParseJson(block.came[i].text, json::kNestedLimits);
+    for (size_t i = actual; i < actual_end; ++i) {
+      absl::StatusOr<Json> json = json::ParseJson(block.actual[i].text, json::kNestedLimits);
       jsons.push_back(json.ok() ? std::optional(*std::move(json)) : std::nullopt);
     }
     const Pairs pairs =
         LongestCommon(expected_end - expected, jsons.size(), [&](size_t i, size_t j) {
-          return jsons[j] && SameOccasion(JsonOf(block.expected[expected + i]), *jsons[j]);
+          return jsons[j] && SameExchange(JsonOf(block.expected[expected + i]), *jsons[j]);
         });
-    size_t from_expected = expected, from_came = came;
-    for (const auto& [same_expected, same_came] : pairs) {
-      RemoveAndInsert(block, from_expected, expected + same_expected, from_came, came + same_came);
+    size_t from_expected = expected, from_actual = actual;
+    for (const auto& [same_expected, same_actual] : pairs) {
+      RemoveAndInsert(block, from_expected, expected + same_expected, from_actual,
+                      actual + same_actual);
       const size_t line = block.expected[expected + same_expected];
-      replaced_[line] = Replacement(line, block.came[came + same_came].text);
+      replaced_[line] = Replacement(line, block.actual[actual + same_actual].text);
       at_ = line;
       from_expected = expected + same_expected + 1;
-      from_came = came + same_came + 1;
+      from_actual = actual + same_actual + 1;
     }
-    RemoveAndInsert(block, from_expected, expected_end, from_came, came_end);
+    RemoveAndInsert(block, from_expected, expected_end, from_actual, actual_end);
   }
 
-  void RemoveAndInsert(const Block& block, size_t expected, size_t expected_end, size_t came,
-                       size_t came_end) {
+  void RemoveAndInsert(const Block& block, size_t expected, size_t expected_end, size_t actual,
+                       size_t actual_end) {
     for (; expected < expected_end; ++expected) removed_.insert(block.expected[expected]);
-    for (; came < came_end; ++came) {
-      at_ = std::max(at_, CauseOf(block, block.came[came].arrived));
-      inserted_[at_].push_back(Insertion(block.came[came].text));
+    for (; actual < actual_end; ++actual) {
+      at_ = std::max(at_, CauseOf(block, block.actual[actual].arrived));
+      inserted_[at_].push_back(Insertion(block.actual[actual].text));
     }
   }
 
@@ -126,22 +127,22 @@ class Editor {
     return true;
   }
 
-  std::string Replacement(size_t line, const std::string& came) const {
-    absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
-    if (!json.ok()) return came;
+  std::string Replacement(size_t line, const std::string& actual) const {
+    absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
+    if (!json.ok()) return actual;
     Captures captures = CapturesAt(line);
-    return Written(came, WithPatterns(JsonOf(line), *json, &captures), *json);
+    return Written(actual, WithPatterns(JsonOf(line), *json, &captures), *json);
   }
 
-  std::string Insertion(const std::string& came) const {
-    absl::StatusOr<Json> json = json::ParseJson(came, json::kNestedLimits);
-    return json.ok() ? Written(came, Literally(*json), *json) : came;
+  std::string Insertion(const std::string& actual) const {
+    absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
+    return json.ok() ? Written(actual, EscapeLiteral(*json), *json) : actual;
   }
 
-  // Returns the line that expects `came`: byte for byte the same if it has no patterns.
-  std::string Written(const std::string& came, Json expected, const Json& json) const {
+  // Returns the line that expects `actual`: byte for byte the same if it has no patterns.
+  std::string Written(const std::string& actual, Json expected, const Json& json) const {
     expected = Redacted(std::move(expected), script_.redactions);
-    const Lines lines = SplitLines(came);  // JSON allows a CR between its tokens
+    const Lines lines = SplitLines(actual);  // JSON allows a CR between its tokens
     return expected == json && lines.size() == 1 ? std::string(lines[0]) : expected.Spaced();
   }
 

@@ -19,7 +19,7 @@ struct Rewritten {
 
 // Within each block, as many expected lines as possible that match what came, in order, stay as
 // they are. Of the others, a line is replaced by another answer to the same request (see
-// SameOccasion) if there is one, and removed otherwise. Whatever else came is inserted after the
+// SameExchange) if there is one, and removed otherwise. Whatever else came is inserted after the
 // line that caused it. A line that is replaced keeps its patterns where they fit the new values,
 // and new lines have the file's redactions. `captures` are those with which the lines were
 // compared.

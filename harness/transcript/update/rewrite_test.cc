@@ -19,21 +19,22 @@ class RewriteTest : public ::testing::Test {
   static constexpr char kInput[] = R"({"src": "c1", "dest": "n1", "body": {}})";
 
   Rewritten Rewriting(const std::vector<std::string>& expected,
-                      const std::vector<std::string>& came) {
+                      const std::vector<std::string>& actual) {
     std::string text = std::string(kInput) + "\n";
     for (const std::string& line : expected) text += line + "\n";
     auto script = ParseScript(text);
     EXPECT_TRUE(script.ok()) << script.status();
     Block block{0, {}, {}};
-    for (const std::string& line : came) block.came.push_back({line, 0});
+    for (const std::string& line : actual) block.actual.push_back({line, 0});
     for (size_t i = 1; i < script->lines.size(); ++i) {
       if (std::holds_alternative<Expected>(script->lines[i].step)) block.expected.push_back(i);
     }
     return Rewrite(*script, {block}, MatchMode::kJson);
   }
   // Returns the new text without the input.
-  std::string Text(const std::vector<std::string>& expected, const std::vector<std::string>& came) {
-    const std::string text = Rewriting(expected, came).text;
+  std::string Text(const std::vector<std::string>& expected,
+                   const std::vector<std::string>& actual) {
+    const std::string text = Rewriting(expected, actual).text;
     EXPECT_EQ(text.substr(0, sizeof kInput), std::string(kInput) + "\n");
     return text.substr(sizeof kInput);
   }

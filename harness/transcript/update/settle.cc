@@ -34,7 +34,7 @@ constexpr int kRoundsInRealTime = 6;
 constexpr size_t kFlood = 1000;
 
 // Every round but one removes a line.
-int MostRounds(const std::string& text, const PlayOptions& options) {
+int MaxRounds(const std::string& text, const PlayOptions& options) {
   const int lines = static_cast<int>(SplitLines(text).size());
   return options.real_clock ? std::min(lines + 3, kRoundsInRealTime) : lines + 3;
 }
@@ -75,7 +75,7 @@ absl::Status Unsettled(std::string_view before, std::string_view after, bool rea
 // none.
 std::optional<size_t> Flooded(const Script& script, const std::vector<Block>& blocks) {
   for (const Block& block : blocks) {
-    if (block.came.size() <= script.lines.size() + kFlood) continue;
+    if (block.actual.size() <= script.lines.size() + kFlood) continue;
     return script.lines[std::min(block.anchor, script.lines.size() - 1)].number;
   }
   return std::nullopt;
@@ -87,7 +87,7 @@ absl::StatusOr<Settled> Settle(std::string text, PlayOptions options, int confir
   options.tolerant = true;
   bool seen = false;
   std::string last;
-  for (int rounds = MostRounds(text, options), passed = 0; rounds >= 0;) {
+  for (int rounds = MaxRounds(text, options), passed = 0; rounds >= 0;) {
     absl::StatusOr<Script> script = ParseScript(text);
     if (!script.ok()) return script.status();
     Played played = Play(*script, options);

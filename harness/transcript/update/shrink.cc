@@ -120,8 +120,8 @@ class Shrinker {
 
   // Keeps only those fields of the failing line that differ.
   void WeakenFailing(const std::vector<Unit>& units, const Mismatch& mismatch) {
-    const absl::StatusOr<Json> came = json::ParseJson(mismatch.came, json::kNestedLimits);
-    const Json* body = came.ok() ? came->Find("body") : nullptr;
+    const absl::StatusOr<Json> actual = json::ParseJson(mismatch.actual, json::kNestedLimits);
+    const Json* body = actual.ok() ? actual->Find("body") : nullptr;
     if (body == nullptr) return;
     std::string text =
         Weakened(std::get<Expected>(script_.lines[mismatch.line].step).json,
@@ -182,7 +182,7 @@ class Shrinker {
     const absl::StatusOr<Script> script = ParseScript(TextOf(units));
     if (!script.ok()) return false;
     ++replays_;
-    Progress::Tell(Concat("replay ", replays_));
+    Progress::Emit(Concat("replay ", replays_));
     return FailureOf(*script, Play(*script, options_)) == failure_;
   }
 

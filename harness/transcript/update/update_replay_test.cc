@@ -17,7 +17,7 @@ TEST_F(ReplayTest, ATranscriptThatExpectsNothingFails) {
   const std::string start = R"({"note": "to be written"})";
   for (const Lines& lines : {Lines{}, Lines{start}, Lines{kThree}, Lines{kThree, kAdvance50}}) {
     EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines.size();
-    EXPECT_TRUE(Told("the transcript expects no message")) << replayed_.text;
+    EXPECT_TRUE(Printed("the transcript expects no message")) << replayed_.text;
     options_.update = true;
     EXPECT_EQ(Play(lines), Verdict::kMismatch) << lines.size();
     options_.update = false;
@@ -71,7 +71,7 @@ TEST_F(ReplayTest, AFloodIsNotWrittenDown) {
   for (const bool real : {false, true}) {
     options_.play.real_clock = real;
     EXPECT_EQ(Play({kThree, flood}), Verdict::kMismatch);
-    EXPECT_TRUE(Told("messages that no line expects came after line 2")) << replayed_.text;
+    EXPECT_TRUE(Printed("messages that no line expects came after line 2")) << replayed_.text;
     EXPECT_EQ(Split(*ReadWholeFile(path_)).size(), 2u);
   }
 }
@@ -107,7 +107,8 @@ TEST_F(ReplayTest, ARequestIsSentAgainUntilItsAnswerIsTheExpectedOne) {
   Lines impatient = lines;
   impatient[3] = R"({"retry_ms": 100})";
   EXPECT_EQ(Play(impatient), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":7: a different message came (at 1") && Told("body.gossip: expected 2, got 0"))
+  EXPECT_TRUE(Printed(":7: a different message came (at 1") &&
+              Printed("body.gossip: expected 2, got 0"))
       << replayed_.text;
 }
 
@@ -143,8 +144,8 @@ TEST_F(ReplayTest, AnUpdateSaysWhatIsNotAnsweredAndWritesTheRest) {
   const std::string nobody =
       R"({"src": "c1", "dest": "n1", "body": {"type": "ask", "msg_id": 2, "peer": "n9", "echo": "q"}})";
   EXPECT_EQ(Play({kThree, nobody, kEcho}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":2: this request is not answered") && Told("updated ")) << replayed_.text;
-  EXPECT_FALSE(Told("To let time pass")) << "an update has done that: " << replayed_.text;
+  EXPECT_TRUE(Printed(":2: this request is not answered") && Printed("updated ")) << replayed_.text;
+  EXPECT_FALSE(Printed("To let time pass")) << "an update has done that: " << replayed_.text;
   options_.update = false;
   EXPECT_EQ(
       Play(
@@ -160,7 +161,7 @@ TEST_F(ReplayTest, AnUpdateSaysWhatIsNotAnsweredAndWritesTheRest) {
 TEST_F(ReplayTest, WhatTheDeadWereAskedIsNotWaitedFor) {
   options_.update = true;
   EXPECT_EQ(Play({kThree, kEcho, kEchoOk, kRemind, R"({"kill": "n1"})"}), Verdict::kMismatch);
-  EXPECT_TRUE(Told(":4: this request is not answered by the end of the transcript (at 0 ms)"))
+  EXPECT_TRUE(Printed(":4: this request is not answered by the end of the transcript (at 0 ms)"))
       << replayed_.text;
 }
 
@@ -169,7 +170,7 @@ TEST_F(ReplayTest, TimeDoesNotRunOnWhereAPeerThatIsPlayedWasSpokenTo) {
   options_.update = true;
   const std::string one = R"({"start": ["n1"], "nodes": ["n1", "n2"]})";
   EXPECT_EQ(Play({one, kAsk, kRemind}), Verdict::kMismatch);
-  EXPECT_TRUE(Told("This transcript plays n2.")) << replayed_.text;
+  EXPECT_TRUE(Printed("This transcript plays n2.")) << replayed_.text;
   EXPECT_EQ(
       Split(*ReadWholeFile(path_)),
       (Lines{
@@ -202,7 +203,7 @@ TEST_F(ReplayTest, WhatNoTranscriptCanExpectIsNotWritten) {
                        R"({"src": "c1", "dest": "n1", "body": {"type": "say", "line": "oops"}})"};
   options_.update = true;
   EXPECT_EQ(Play(lines), Verdict::kMismatch);
-  EXPECT_TRUE(Told("oops")) << replayed_.text;
+  EXPECT_TRUE(Printed("oops")) << replayed_.text;
   EXPECT_EQ(Split(*ReadWholeFile(path_)), lines);
 }
 

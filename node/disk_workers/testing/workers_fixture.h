@@ -27,7 +27,7 @@
 namespace tidemark::disk_workers {
 
 // A test that has to wait longer than this fails.
-inline constexpr std::chrono::seconds kPatience(10);
+inline constexpr std::chrono::seconds kTimeout(10);
 
 // A gate that blocks threads while it is closed.
 class Gate {
@@ -48,12 +48,12 @@ class Gate {
     ++tickets_;
     changed_.notify_all();
     EXPECT_TRUE(
-        changed_.wait_for(lock, kPatience, [this] { return tickets_ == 0 && passing_ > 0; }));
+        changed_.wait_for(lock, kTimeout, [this] { return tickets_ == 0 && passing_ > 0; }));
   }
   // Waits until a thread is blocked.
   void AwaitSomebody() {
     std::unique_lock lock(mutex_);
-    EXPECT_TRUE(changed_.wait_for(lock, kPatience, [this] { return passing_ > 0; }));
+    EXPECT_TRUE(changed_.wait_for(lock, kTimeout, [this] { return passing_ > 0; }));
   }
 
  private:
@@ -71,7 +71,7 @@ class Gate {
 };
 
 // The test reads the members only after the worker has answered or ended.
-class PlayedLog final : public storage::LogStore {
+class FakeLog final : public storage::LogStore {
  public:
   void Append(const std::vector<server::Record>& records) override { appended += records.size(); }
   absl::Status Sync() override {
@@ -89,7 +89,7 @@ class PlayedLog final : public storage::LogStore {
   void AwaitHint(uint64_t committed) {
     std::unique_lock lock(mutex_);
     const auto written = [&] { return !hints.empty() && hints.back() == committed; };
-    EXPECT_TRUE(changed_.wait_for(lock, kPatience, written)) << committed;
+    EXPECT_TRUE(changed_.wait_for(lock, kTimeout, written)) << committed;
   }
   uint64_t room() const override { return free; }
   bool full() const override { return disk_full; }
@@ -107,7 +107,7 @@ class PlayedLog final : public storage::LogStore {
   void AwaitLook() {
     std::unique_lock lock(mutex_);
     const int before = looks_;
-    EXPECT_TRUE(changed_.wait_for(lock, kPatience, [&] { return looks_ > before; }));
+    EXPECT_TRUE(changed_.wait_for(lock, kTimeout, [&] { return looks_ > before; }));
   }
   absl::Status DropBelow(Index first) override {
     dropped_below.push_back(first.value());
@@ -132,7 +132,7 @@ class PlayedLog final : public storage::LogStore {
 };
 
 // A lock that the test can make lost.
-class PlayedLock final : public storage::Lock {
+class FakeLock final : public storage::Lock {
  public:
   absl::Status Check() const override {
     return lost ? absl::FailedPreconditionError("the lock is gone") : absl::OkStatus();
@@ -141,7 +141,7 @@ class PlayedLock final : public storage::Lock {
   std::atomic<bool> lost = false;
 };
 
-class PlayedSnapshots final : public storage::SnapshotStore {
+class FakeSnapshots final : public storage::SnapshotStore {
  public:
   absl::Status Begin(const raft::Snapshot& snapshot) override {
     gate.Pass();
@@ -270,10 +270,10 @@ class WorkersTest : public ::testing::Test {
   }
   // Collects what the workers wake this thread for, until `done`.
   void CollectUntil(absl::FunctionRef<bool(const std::vector<std::string>&)> done) {
-    const auto give_up = std::chrono::steady_clock::now() + kPatience;
+    const auto give_up = std::chrono::steady_clock::now() + kTimeout;
     for (std::vector<std::string> words; !done(words); words = Collect()) {
       pollfd fd{workers_->wake_fd(), POLLIN, 0};
-      ASSERT_TRUE(workers_->ready() || poll(&fd, 1, kPatience / std::chrono::milliseconds(1)) == 1);
+      ASSERT_TRUE(workers_->ready() || poll(&fd, 1, kTimeout / std::chrono::milliseconds(1)) == 1);
       ASSERT_LT(std::chrono::steady_clock::now(), give_up);
     }
   }
@@ -288,9 +288,9 @@ class WorkersTest : public ::testing::Test {
     CollectUntil([&](const auto&) { return !workers_->status().ok(); });
   }
 
-  PlayedLog log_;
-  PlayedSnapshots snapshots_;
-  PlayedLock lock_;
+  FakeLog log_;
+  FakeSnapshots snapshots_;
+  FakeLock lock_;
   std::unique_ptr<Workers> workers_;
 };
 

@@ -14,20 +14,20 @@ using protocol::OpenWriter;
 using protocol::Operation;
 using protocol::Session;
 using protocol::SetLimit;
+using protocol::TaggedWriteName;
 using protocol::Tick;
-using protocol::ToldName;
 using protocol::Txn;
 using protocol::TxnOp;
 using protocol::Write;
 using protocol::WriteId;
 using protocol::WriteName;
 
-Drawer::Drawer(uint64_t seed) : random_(seed) {
+CommandGenerator::CommandGenerator(uint64_t seed) : random_(seed) {
   keys_ = Below(6) + 1;
   spread_ = Below(30) + 2;
 }
 
-WriterLimits Drawer::SmallLimits() {
+WriterLimits CommandGenerator::SmallLimits() {
   WriterLimits limits;
   limits.max_writers = Below(8) + 1;
   limits.max_clients = Below(8) + 1;
@@ -36,7 +36,7 @@ WriterLimits Drawer::SmallLimits() {
   return limits;
 }
 
-Step Drawer::Draw(LogIndex index) {
+Step CommandGenerator::Draw(LogIndex index) {
   terms_.push_back(terms_.back());
   if (OneIn(25)) {
     terms_.back() = {terms_.back().term + 1 + Below(2), static_cast<uint32_t>(Below(4))};
@@ -53,13 +53,13 @@ Step Drawer::Draw(LogIndex index) {
   return sent_.back();
 }
 
-std::vector<std::string> Drawer::keys() const {
+std::vector<std::string> CommandGenerator::keys() const {
   std::vector<std::string> keys;
   for (uint64_t key = 0; key < keys_; ++key) keys.push_back(std::to_string(key));
   return keys;
 }
 
-Command Drawer::ACommand(LogIndex index) {
+Command CommandGenerator::ACommand(LogIndex index) {
   Command command;
   if (OneIn(15)) {
     // Numbers usually rise.
@@ -77,7 +77,7 @@ Command Drawer::ACommand(LogIndex index) {
   return command;
 }
 
-Command Drawer::Again(LogIndex index) {
+Command CommandGenerator::Again(LogIndex index) {
   Command command = sent_[sent_.size() - 1 - Below(sent_.size()) % (OneIn(2) ? 8 : sent_.size())];
   if (OneIn(4)) command.session = ASession(index);
   if (OneIn(8)) command.operation = OnData();
@@ -86,7 +86,7 @@ Command Drawer::Again(LogIndex index) {
   return command;
 }
 
-Operation Drawer::AnOperation(LogIndex index, const WriteId& own) {
+Operation CommandGenerator::AnOperation(LogIndex index, const WriteId& own) {
   if (OneIn(10)) return OpenClient{Bits(index)};
   if (OneIn(4)) return Fate{AName(own)};
   if (OneIn(12)) return AMemberChange(index);
@@ -95,7 +95,7 @@ Operation Drawer::AnOperation(LogIndex index, const WriteId& own) {
   return level_ == 2 && OneIn(2) ? OnVersions(index) : OnData();
 }
 
-Operation Drawer::OnVersions(LogIndex index) {
+Operation CommandGenerator::OnVersions(LogIndex index) {
   const std::string key = Key();
   if (OneIn(6)) return Delete{key, ACondition(key)};
   if (OneIn(5)) {
@@ -111,7 +111,7 @@ Operation Drawer::OnVersions(LogIndex index) {
   return write;
 }
 
-Condition Drawer::ACondition(const std::string& key) {
+Condition CommandGenerator::ACondition(const std::string& key) {
   if (OneIn(4)) return {.exists = true};
   Condition condition{.index = OneIn(3) ? 0 : written_[key]};
   if (condition.index != 0 && OneIn(2))
@@ -119,7 +119,7 @@ Condition Drawer::ACondition(const std::string& key) {
   return condition;
 }
 
-Operation Drawer::OnData() {
+Operation CommandGenerator::OnData() {
   switch (Below(8)) {
     case 0:
       return Delete{Key()};
@@ -134,7 +134,7 @@ Operation Drawer::OnData() {
   }
 }
 
-WriteId Drawer::Id(LogIndex index, const std::vector<LogIndex>& writers) {
+WriteId CommandGenerator::Id(LogIndex index, const std::vector<LogIndex>& writers) {
   const LogIndex writer = writers.empty() || OneIn(20)
                               ? Below(index + 3)
                               : writers[writers.size() - 1 - Below(writers.size()) % 3];
@@ -143,14 +143,14 @@ WriteId Drawer::Id(LogIndex index, const std::vector<LogIndex>& writers) {
   return WriteId{writer, seq, OneIn(10) ? base + Below(spread_) / 2 : base / 2, Bits(writer)};
 }
 
-uint64_t Drawer::Bits(LogIndex writer) { return OneIn(20) ? Below(9) : writer % 8; }
+uint64_t CommandGenerator::Bits(LogIndex writer) { return OneIn(20) ? Below(9) : writer % 8; }
 
-ToldName Drawer::AName(const WriteId& own) {
+TaggedWriteName CommandGenerator::AName(const WriteId& own) {
   const WriteName name = APlainName(own);
-  return WriteId{name.writer, name.seq, 0, Bits(name.writer)}.Told();
+  return WriteId{name.writer, name.seq, 0, Bits(name.writer)}.Tagged();
 }
 
-WriteName Drawer::APlainName(const WriteId& own) {
+WriteName CommandGenerator::APlainName(const WriteId& own) {
   if (OneIn(8)) return own.name();
   if (!sent_.empty() && !OneIn(3)) {
     const WriteName sent = sent_[sent_.size() - 1 - Below(sent_.size()) % 8].id.name();
@@ -161,7 +161,7 @@ WriteName Drawer::APlainName(const WriteId& own) {
   return {writers[writers.size() - 1 - Below(writers.size()) % 4], own.seq + Below(spread_)};
 }
 
-Limits Drawer::SomeLimits() {
+Limits CommandGenerator::SomeLimits() {
   Limits limits;
   if (OneIn(8)) limits.key = Below(2);
   if (OneIn(2)) limits.value = 2 + Below(12);
@@ -169,7 +169,7 @@ Limits Drawer::SomeLimits() {
   return limits;
 }
 
-std::vector<WantedMember> Drawer::SomeMembers() {
+std::vector<WantedMember> CommandGenerator::SomeMembers() {
   std::vector<WantedMember> members;
   for (const char* const node : {"n0", "n1", "n2", "n3", "n4"}) {
     const MemberRole role = OneIn(4) ? MemberRole::kLearner : MemberRole::kVoter;
@@ -178,7 +178,7 @@ std::vector<WantedMember> Drawer::SomeMembers() {
   return members;
 }
 
-ChangeMember Drawer::AMemberChange(LogIndex index) {
+ChangeMember CommandGenerator::AMemberChange(LogIndex index) {
   ChangeMember change;
   change.kind = static_cast<ChangeMember::Kind>(Below(5));
   change.node = ANode();
@@ -189,7 +189,7 @@ ChangeMember Drawer::AMemberChange(LogIndex index) {
   return change;
 }
 
-Session Drawer::ASession(LogIndex index) {
+Session CommandGenerator::ASession(LogIndex index) {
   Session session{cluster_, Below(index), 0, 0};
   session.term = terms_[session.index].term;
   session.stamp = terms_[session.index].stamp;
@@ -212,12 +212,12 @@ Session Drawer::ASession(LogIndex index) {
   return session;
 }
 
-std::string Drawer::AValue() {
+std::string CommandGenerator::AValue() {
   static const char* const kValues[] = {"null", "1", "\"1\"", "[]", "[1]", "[1,2]", "{}"};
   return kValues[Below(7)];
 }
 
-Txn Drawer::ATxn() {
+Txn CommandGenerator::ATxn() {
   Txn txn;
   for (uint64_t n = Below(6); n > 0; --n) {
     TxnOp op;

@@ -31,9 +31,9 @@ struct Configured {
 };
 using Step = std::variant<protocol::Command, TermBegins, Configured>;
 
-class Drawer {
+class CommandGenerator {
  public:
-  explicit Drawer(uint64_t seed);
+  explicit CommandGenerator(uint64_t seed);
 
   uint64_t Below(uint64_t n) { return random_.Next() % n; }
   bool OneIn(uint64_t n) { return Below(n) == 0; }
@@ -52,7 +52,7 @@ class Drawer {
   protocol::Command Again(protocol::LogIndex index);
   protocol::Operation AnOperation(protocol::LogIndex index, const protocol::WriteId& own);
   protocol::WriteId Id(protocol::LogIndex index, const std::vector<protocol::LogIndex>& writers);
-  protocol::ToldName AName(const protocol::WriteId& own);
+  protocol::TaggedWriteName AName(const protocol::WriteId& own);
   protocol::WriteName APlainName(const protocol::WriteId& own);
   // The bits of the writer that was opened at `writer`, but sometimes wrong ones.
   uint64_t Bits(protocol::LogIndex writer);
@@ -86,8 +86,8 @@ class Drawer {
       written_;  // where OnVersions has drawn a write of each key last
 };
 
-// Applies `step` to `machine`, a StateMachine or its Twin. Returns an empty ApplyResult if `step`
-// is not a command.
+// Applies `step` to `machine`, a StateMachine or its ReferenceModel. Returns an empty ApplyResult
+// if `step` is not a command.
 template <typename Machine>
 protocol::ApplyResult Take(protocol::LogIndex index, const Step& step, Machine* machine) {
   return std::visit(

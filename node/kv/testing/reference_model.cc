@@ -44,9 +44,9 @@ using protocol::SeqReused;
 using protocol::Session;
 using protocol::SessionRefused;
 using protocol::SetLimit;
+using protocol::TaggedWriteName;
 using protocol::TagOf;
 using protocol::Tick;
-using protocol::ToldName;
 using protocol::TooLarge;
 using protocol::Txn;
 using protocol::TxnDone;
@@ -166,7 +166,7 @@ Fated::Refusal WhyRefused(Verdict verdict) {
   return Fated::Refusal::kNone;
 }
 
-Fated Tell(const Outcome& outcome) {
+Fated Emit(const Outcome& outcome) {
   const Fated committed{Fated::Kind::kCommitted, outcome.index};
   const auto refused = [](Fated::Refusal why) { return Fated{Fated::Kind::kRefused, 0, why}; };
   const auto never = [&] {
@@ -195,7 +195,7 @@ Fated Tell(const Outcome& outcome) {
 
 }  // namespace
 
-ApplyResult Twin::Apply(LogIndex index, const Command& command) {
+ApplyResult ReferenceModel::Apply(LogIndex index, const Command& command) {
   Reach(index);
   const Verdict verdict =
       command.session.has_value() ? Judge(*command.session, index - 1) : Verdict::kHolds;
@@ -207,18 +207,19 @@ ApplyResult Twin::Apply(LogIndex index, const Command& command) {
   return applied;
 }
 
-void Twin::BeginTerm(LogIndex index, uint64_t term, uint32_t stamp) {
+void ReferenceModel::BeginTerm(LogIndex index, uint64_t term, uint32_t stamp) {
   Reach(index);
   places_[index] = Place{term, stamp};
 }
 
-void Twin::Configure(LogIndex index, uint32_t cluster, const Limits& limits) {
+void ReferenceModel::Configure(LogIndex index, uint32_t cluster, const Limits& limits) {
   Reach(index);
   cluster_ = cluster;
   cluster_limits_ = limits;
 }
 
-void Twin::ConfigureMembers(LogIndex index, const std::vector<WantedMember>& members, bool founds) {
+void ReferenceModel::ConfigureMembers(LogIndex index, const std::vector<WantedMember>& members,
+                                      bool founds) {
   std::map<std::string, WantedMember> configured;
   for (const WantedMember& member : members) configured[member.node] = member;
   if (founds) {
@@ -234,13 +235,13 @@ void Twin::ConfigureMembers(LogIndex index, const std::vector<WantedMember>& mem
   }
 }
 
-void Twin::ReachLevel(uint32_t level) {
+void ReferenceModel::ReachLevel(uint32_t level) {
   if (level < 2 || has_versions_) return;
   has_versions_ = true;
   for (const auto& [key, value] : data_) versions_[key] = {places_.size() - 1, {}, {}};
 }
 
-std::optional<KeyMeta> Twin::MetaOf(const std::string& key) const {
+std::optional<KeyMeta> ReferenceModel::MetaOf(const std::string& key) const {
   if (versions_.count(key) == 0) return std::nullopt;
   const Version& version = versions_.at(key);
   KeyMeta meta{version.mod_index, places_[version.mod_index].stamp, version.ttl_ms};
@@ -251,7 +252,7 @@ std::optional<KeyMeta> Twin::MetaOf(const std::string& key) const {
   return meta;
 }
 
-std::optional<IndexMismatch> Twin::Mismatch(const Operation& operation) const {
+std::optional<IndexMismatch> ReferenceModel::Mismatch(const Operation& operation) const {
   std::vector<std::pair<std::string, Condition>> conditions;
   if (const auto* one = std::get_if<Write>(&operation)) conditions = {{one->key, one->condition}};
   if (const auto* one = std::get_if<Delete>(&operation)) conditions = {{one->key, one->condition}};
@@ -272,7 +273,7 @@ std::optional<IndexMismatch> Twin::Mismatch(const Operation& operation) const {
   return std::nullopt;
 }
 
-Result Twin::ChangeKeys(LogIndex index, const Operation& operation) {
+Result ReferenceModel::ChangeKeys(LogIndex index, const Operation& operation) {
   const auto* write = std::get_if<Write>(&operation);
   const bool too_large =
       write != nullptr && TooLargeToPut(write->key, write->value, cluster_limits_);
@@ -292,7 +293,7 @@ Result Twin::ChangeKeys(LogIndex index, const Operation& operation) {
   return result;
 }
 
-void Twin::Changed(const std::string& key, Change::Kind kind, const Version& version) {
+void ReferenceModel::Changed(const std::string& key, Change::Kind kind, const Version& version) {
   if (!has_versions_) return;
   versions_[key] = version;
   if (kind != Change::Kind::kWrite) versions_.erase(key);
@@ -301,7 +302,7 @@ void Twin::Changed(const std::string& key, Change::Kind kind, const Version& ver
 }
 
 // For keys that are digits, and fewer than a tick may deal with.
-void Twin::Pass(uint64_t ms) {
+void ReferenceModel::Pass(uint64_t ms) {
   if (has_versions_) clock_ms_ += ms;
   std::vector<std::pair<uint64_t, std::string>> due;
   for (auto& [key, version] : versions_) {
@@ -318,14 +319,14 @@ void Twin::Pass(uint64_t ms) {
   }
 }
 
-Membership Twin::membership() const {
+Membership ReferenceModel::membership() const {
   Membership membership{membership_changed_at_, {}};
   for (const auto& [node, member] : members_) membership.members.push_back(member);
   return membership;
 }
 
 // Makes the change, and takes it back if that has led to something impossible.
-Result Twin::ChangeMembers(LogIndex index, const ChangeMember& change) {
+Result ReferenceModel::ChangeMembers(LogIndex index, const ChangeMember& change) {
   using Kind = ChangeMember::Kind;
   using Why = MemberRefused::Why;
   if (change.of != 0 && change.of != membership_changed_at_) {
@@ -338,7 +339,7 @@ Result Twin::ChangeMembers(LogIndex index, const ChangeMember& change) {
     const bool replaces = change.kind == Kind::kReplace;
     const std::string& added = replaces ? change.by : change.node;
     if (members.count(added) > 0) return MemberRefused{Why::kIsMember};
-    if (members.size() == kMostMembers) return MemberRefused{Why::kTooMany};
+    if (members.size() == kMaxMembers) return MemberRefused{Why::kTooMany};
     const MemberRole role = replaces ? members[change.node].role : change.role;
     members[added] = WantedMember{added, role, change.peer_address, change.client_address, ""};
     for (auto& [node, member] : members) {
@@ -365,13 +366,13 @@ Result Twin::ChangeMembers(LogIndex index, const ChangeMember& change) {
   return Done{};
 }
 
-void Twin::Reach(LogIndex index) {
+void ReferenceModel::Reach(LogIndex index) {
   changed_.clear();
   if (places_.empty()) places_.emplace_back();
   while (places_.size() <= index) places_.push_back(places_.back());
 }
 
-Verdict Twin::Judge(const Session& session, LogIndex end) const {
+Verdict ReferenceModel::Judge(const Session& session, LogIndex end) const {
   if (session.cluster != cluster_) return Verdict::kOtherCluster;
   if (session.index > end) return Verdict::kFromFuture;
   const Place& place = places_[session.index];
@@ -380,7 +381,7 @@ Verdict Twin::Judge(const Session& session, LogIndex end) const {
   return Verdict::kHolds;
 }
 
-Outcome Twin::Answer(LogIndex index, const Command& command, Verdict verdict) {
+Outcome ReferenceModel::Answer(LogIndex index, const Command& command, Verdict verdict) {
   if (const auto* opening = std::get_if<OpenWriter>(&command.operation)) {
     return Outcome{index, Open(index, *opening)};
   }
@@ -396,8 +397,8 @@ Outcome Twin::Answer(LogIndex index, const Command& command, Verdict verdict) {
   return outcome;
 }
 
-Result Twin::Open(LogIndex index, const OpenWriter& opening) {
-  for (TwinWriter& writer : writers_) {
+Result ReferenceModel::Open(LogIndex index, const OpenWriter& opening) {
+  for (ModelWriter& writer : writers_) {
     const bool same = !writer.is_client && writer.opened_as.node == opening.node &&
                       writer.opened_as.incarnation == opening.incarnation;
     if (same && writer.opened_as.number >= opening.number) return OpeningVoid{};
@@ -411,19 +412,19 @@ Result Twin::Open(LogIndex index, const OpenWriter& opening) {
   return Opened{};
 }
 
-void Twin::Add(LogIndex index, bool is_client, const OpenWriter& opened_as) {
-  TwinWriter writer;
+void ReferenceModel::Add(LogIndex index, bool is_client, const OpenWriter& opened_as) {
+  ModelWriter writer;
   writer.index = index;
   writer.is_client = is_client;
   writer.opened_as = opened_as;
   writers_.push_back(writer);
-  const size_t most = is_client ? limits_.max_clients : limits_.max_writers;
-  if (Count(is_client) > most) Forget(Oldest(is_client)->index);
+  const size_t max = is_client ? limits_.max_clients : limits_.max_writers;
+  if (Count(is_client) > max) Forget(Oldest(is_client)->index);
 }
 
-std::optional<Outcome> Twin::Known(LogIndex index, const Command& command) {
+std::optional<Outcome> ReferenceModel::Known(LogIndex index, const Command& command) {
   const WriteId& id = command.id;
-  TwinWriter* writer = Find(id.writer);
+  ModelWriter* writer = Find(id.writer);
   if (writer == nullptr || writer->is_client != command.has_clients_id ||
       writer->opened_as.bits != id.key) {
     return Outcome{index, OutcomeForgotten{}};
@@ -441,7 +442,7 @@ std::optional<Outcome> Twin::Known(LogIndex index, const Command& command) {
   return std::nullopt;
 }
 
-Result Twin::Execute(LogIndex index, const Command& command) {
+Result ReferenceModel::Execute(LogIndex index, const Command& command) {
   if (const auto* opening = std::get_if<OpenClient>(&command.operation)) {
     Add(index, true, OpenWriter{.bits = opening->bits});
     return Opened{};
@@ -459,33 +460,33 @@ Result Twin::Execute(LogIndex index, const Command& command) {
   return ChangeKeys(index, command.operation);
 }
 
-Fated Twin::Decide(LogIndex index, const WriteName& own, const ToldName& told) {
+Fated ReferenceModel::Decide(LogIndex index, const WriteName& own, const TaggedWriteName& told) {
   const WriteName of = told.name();
-  TwinWriter* writer = Find(of.writer);
+  ModelWriter* writer = Find(of.writer);
   if (writer == nullptr) return {Fated::Kind::kUnknown};
   if (told.tag != TagOf(writer->opened_as.bits, of.writer, of.seq)) return {Fated::Kind::kUnknown};
   if (writer->Gone(of.seq) || own == of) return {Fated::Kind::kUnknown};
-  if (writer->kept.count(of.seq) > 0) return Tell(writer->kept.at(of.seq).outcome);
+  if (writer->kept.count(of.seq) > 0) return Emit(writer->kept.at(of.seq).outcome);
   if (!writer->closed) Keep(of, Kept{std::nullopt, Outcome{index, Cancelled{}}});
   return {Fated::Kind::kCancelled};
 }
 
-void Twin::Keep(const WriteName& name, const Kept& kept) {
-  TwinWriter* writer = Find(name.writer);
+void ReferenceModel::Keep(const WriteName& name, const Kept& kept) {
+  ModelWriter* writer = Find(name.writer);
   if (writer == nullptr || writer->Gone(name.seq)) return;
   writer->kept[name.seq] = kept;
   if (writer->kept.size() > limits_.max_outcomes) writer->DropLowest();
   MakeRoom(name);
 }
 
-void Twin::MakeRoom(const WriteName& name) {
+void ReferenceModel::MakeRoom(const WriteName& name) {
   const bool is_client = Find(name.writer)->is_client;
   while (Bytes(is_client) > limits_.max_outcome_bytes) {
     if (Kept* reader = OldestReader(is_client)) {
       reader->outcome.result = ReadsForgotten{};
       continue;
     }
-    TwinWriter* oldest = Oldest(is_client);
+    ModelWriter* oldest = Oldest(is_client);
     if (oldest->index == name.writer) {
       oldest->DropLowest();
     } else {
@@ -494,24 +495,24 @@ void Twin::MakeRoom(const WriteName& name) {
   }
 }
 
-Twin::TwinWriter* Twin::Find(LogIndex index) {
-  for (TwinWriter& writer : writers_) {
+ReferenceModel::ModelWriter* ReferenceModel::Find(LogIndex index) {
+  for (ModelWriter& writer : writers_) {
     if (writer.index == index) return &writer;
   }
   return nullptr;
 }
 
-Twin::TwinWriter* Twin::Oldest(bool is_client) {
-  for (TwinWriter& writer : writers_) {
+ReferenceModel::ModelWriter* ReferenceModel::Oldest(bool is_client) {
+  for (ModelWriter& writer : writers_) {
     if (writer.is_client == is_client) return &writer;
   }
   TM_ASSERT(false && "there is none");
   return nullptr;
 }
 
-Twin::Kept* Twin::OldestReader(bool is_client) {
+ReferenceModel::Kept* ReferenceModel::OldestReader(bool is_client) {
   Kept* oldest = nullptr;
-  for (TwinWriter& writer : writers_) {
+  for (ModelWriter& writer : writers_) {
     if (writer.is_client != is_client) continue;
     for (auto& [seq, kept] : writer.kept) {
       if (!HasRead(kept)) continue;
@@ -521,15 +522,15 @@ Twin::Kept* Twin::OldestReader(bool is_client) {
   return oldest;
 }
 
-size_t Twin::Count(bool is_client) const {
+size_t ReferenceModel::Count(bool is_client) const {
   size_t count = 0;
-  for (const TwinWriter& writer : writers_) count += writer.is_client == is_client ? 1 : 0;
+  for (const ModelWriter& writer : writers_) count += writer.is_client == is_client ? 1 : 0;
   return count;
 }
 
-size_t Twin::Bytes(bool is_client) const {
+size_t ReferenceModel::Bytes(bool is_client) const {
   size_t sum = 0;
-  for (const TwinWriter& writer : writers_) {
+  for (const ModelWriter& writer : writers_) {
     if (writer.is_client != is_client) continue;
     for (const auto& [seq, kept] : writer.kept) {
       // What a transaction has done is in the command. Only what it has read needs room.
@@ -540,23 +541,23 @@ size_t Twin::Bytes(bool is_client) const {
   return sum;
 }
 
-void Twin::Forget(LogIndex index) {
-  std::erase_if(writers_, [index](const TwinWriter& writer) { return writer.index == index; });
+void ReferenceModel::Forget(LogIndex index) {
+  std::erase_if(writers_, [index](const ModelWriter& writer) { return writer.index == index; });
 }
 
-bool Twin::HasRead(const Kept& kept) {
+bool ReferenceModel::HasRead(const Kept& kept) {
   const auto* txn = std::get_if<TxnDone>(&kept.outcome.result);
   if (txn == nullptr) return false;
   return std::any_of(txn->ops.begin(), txn->ops.end(),
                      [](const TxnOp& op) { return op.kind == TxnOp::Kind::kRead; });
 }
 
-bool Twin::TwinWriter::Gone(uint64_t seq) const {
+bool ReferenceModel::ModelWriter::Gone(uint64_t seq) const {
   return std::any_of(claims.begin(), claims.end(), [seq](uint64_t c) { return seq < c; }) ||
          std::any_of(dropped.begin(), dropped.end(), [seq](uint64_t d) { return seq <= d; });
 }
 
-void Twin::TwinWriter::DropLowest() {
+void ReferenceModel::ModelWriter::DropLowest() {
   dropped.push_back(kept.begin()->first);
   kept.erase(kept.begin());
 }

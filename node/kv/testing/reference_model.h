@@ -20,9 +20,9 @@
 
 namespace tidemark::kv {
 
-class Twin {
+class ReferenceModel {
  public:
-  explicit Twin(const WriterLimits& limits) : limits_(limits) {}
+  explicit ReferenceModel(const WriterLimits& limits) : limits_(limits) {}
 
   // These work as in StateMachine.
   protocol::ApplyResult Apply(protocol::LogIndex index, const protocol::Command& command);
@@ -45,7 +45,7 @@ class Twin {
     std::optional<protocol::Operation> operation;  // nullopt: any operation
     protocol::Outcome outcome;
   };
-  struct TwinWriter {
+  struct ModelWriter {
     protocol::LogIndex index = 0;
     bool is_client = false;
     protocol::OpenWriter opened_as;
@@ -84,11 +84,11 @@ class Twin {
   void Changed(const std::string& key, protocol::Change::Kind kind, const Version& version);
   void Pass(uint64_t ms);
   protocol::Fated Decide(protocol::LogIndex index, const protocol::WriteName& own,
-                         const protocol::ToldName& told);
+                         const protocol::TaggedWriteName& told);
   void Keep(const protocol::WriteName& name, const Kept& kept);
   void MakeRoom(const protocol::WriteName& name);
-  TwinWriter* Find(protocol::LogIndex index);
-  TwinWriter* Oldest(bool is_client);
+  ModelWriter* Find(protocol::LogIndex index);
+  ModelWriter* Oldest(bool is_client);
   // Whether the outcome says what a transaction has read.
   static bool HasRead(const Kept& kept);
   // The outcome of the oldest transaction for which that is so, or nullptr.
@@ -104,8 +104,8 @@ class Twin {
   uint64_t clock_ms_ = 0;
   uint64_t max_data_bytes_ = 0;
   std::vector<std::pair<std::string, protocol::Change::Kind>> changed_;
-  std::vector<TwinWriter> writers_;  // of both kinds, in the order of their openings
-  std::vector<Place> places_;        // by index
+  std::vector<ModelWriter> writers_;  // of both kinds, in the order of their openings
+  std::vector<Place> places_;         // by index
   uint32_t cluster_ = 0;
   Limits cluster_limits_;
   protocol::LogIndex membership_changed_at_ = 0;

@@ -18,14 +18,14 @@ from typing import Any
 
 NODE = os.environ.get("NODE_PROGRAM", "node/node")
 HAPROXY = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
-PATIENCE = 120  # seconds; only a test that fails waits so long
+TIMEOUT = 120  # seconds; only a test that fails waits so long
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 # Nothing but its own process sees this disk.
 ON_A_SMALL_DISK = ["unshare", "-Urm", "sh", "-c", 'mount -t tmpfs -o size=16m disk "$0" && exec "$@"']
 
 
 def wait_for(condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not (result := condition()):
         assert time.monotonic() < deadline, "the condition did not come true"
         time.sleep(0.05)
@@ -41,7 +41,7 @@ def ask(url: str, method: str = "GET", value: Any = None, headers: dict[str, str
     """Returns the status, the body and the headers. The status is 0 if nobody listens."""
     body = None if value is None else json.dumps(value).encode()
     try:
-        response = DIRECT.open(urllib.request.Request(url, body, headers or {}, method=method), timeout=PATIENCE)
+        response = DIRECT.open(urllib.request.Request(url, body, headers or {}, method=method), timeout=TIMEOUT)
     except urllib.error.HTTPError as error:
         response = error
     except OSError:
@@ -114,7 +114,7 @@ class Node:
         return ask(f"{self.url}/v1/keys/{key}", "PUT", value, self.headers)
 
     def send(self, request: dict) -> dict:
-        with socket.create_connection((self.address, 7411), PATIENCE) as connection, connection.makefile() as lines:
+        with socket.create_connection((self.address, 7411), TIMEOUT) as connection, connection.makefile() as lines:
             connection.sendall(json.dumps(request | {"msg_id": 1}).encode() + b"\n")
             return json.loads(lines.readline())
 

@@ -71,10 +71,10 @@ void ClientConnection::OnBytes(std::string_view bytes) {
   if (disconnects()) return;
   TM_ASSERT(waiting_lines_.empty());
   if (!std::exchange(has_sent_, true)) {
-    const Stranger stranger = StrangerWith(bytes, owner()->options().node);
-    if (!stranger.text.empty()) {
-      return Disconnect(ErrorOf(protocol::ErrorCode::kNotSupported, stranger.text),
-                        stranger.header);
+    const WrongProtocol wrong_protocol = DetectWrongProtocol(bytes, owner()->options().node);
+    if (!wrong_protocol.text.empty()) {
+      return Disconnect(ErrorOf(protocol::ErrorCode::kNotSupported, wrong_protocol.text),
+                        wrong_protocol.header);
     }
   }
   HandleLines(bytes);
@@ -228,8 +228,8 @@ void ClientConnection::OnEndOfInput() {
 void ClientConnection::CloseIfDone() {
   const bool answered = requests_.count() == 0 && waiting_lines_.empty();
   if (!answered || !(input_ended_ || disconnects() || owner()->finishing())) return;
-  if (const auto last = std::exchange(last_words_, std::nullopt)) {
-    AppendLastWords(last->first, last->second);
+  if (const auto last = std::exchange(fatal_message_, std::nullopt)) {
+    AppendFatalMessage(last->first, last->second);
   }
   CloseWhenSent();
 }
@@ -254,7 +254,7 @@ void ClientConnection::CheckTimeouts(Time now) {
 void ClientConnection::Disconnect(const protocol::Error& error, std::string_view header) {
   if (!open() || disconnects()) return;
   NoteDisconnecting(error.text);
-  last_words_.emplace(error, header);
+  fatal_message_.emplace(error, header);
   waiting_lines_.clear();
   CloseIfDone();
   ResumeReading();
@@ -262,12 +262,12 @@ void ClientConnection::Disconnect(const protocol::Error& error, std::string_view
 
 void ClientConnection::Drop(const protocol::Error& error) {
   if (!open()) return;
-  if (handshake_done() && unsent_bytes() == 0) AppendLastWords(error, "");
+  if (handshake_done() && unsent_bytes() == 0) AppendFatalMessage(error, "");
   Close(error.text);
   if (!disconnects()) owner()->CountDisconnected();
 }
 
-void ClientConnection::AppendLastWords(const protocol::Error& error, std::string_view header) {
+void ClientConnection::AppendFatalMessage(const protocol::Error& error, std::string_view header) {
   out()->append(header);
   protocol::AppendRefusal(TakeMsgId(bare_), error, out());
   out()->push_back('\n');

@@ -59,7 +59,7 @@ class ClientConnection final : public ServedConnection {
   // nothing must not get a thousand answers prepared.
   size_t MaxRequests() const;
   void CloseIfDone();
-  void AppendLastWords(const protocol::Error& error, std::string_view header);
+  void AppendFatalMessage(const protocol::Error& error, std::string_view header);
   // Handles the next lines after the thread has served others, unless they have to wait.
   void ContinueLater();
 
@@ -77,7 +77,7 @@ class ClientConnection final : public ServedConnection {
   int failed_authentications_ = 0;
   bool waits_after_failure_ = false;  // until the next CheckTimeouts
   std::optional<std::pair<protocol::Error, std::string>>
-      last_words_;  // to be sent, with the header
+      fatal_message_;  // to be sent, with the header
 };
 
 Protocol LineProtocol();

@@ -32,9 +32,9 @@ constexpr char kBegin[] = R"({"body": {"type": "echo", "msg_id": 1, "echo": ")";
 constexpr char kEnd[] = "\"}}\n";
 
 // One client, and the thread that serves it.
-class PatienceTest : public ::testing::Test {
+class TimeoutTest : public ::testing::Test {
  protected:
-  ~PatienceTest() override { thread_.Stop(); }
+  ~TimeoutTest() override { thread_.Stop(); }
 
   void Begin() {
     connections_.emplace(thread_.io(), ThreadNumber{}, options_, &limits_, &core_, &counts_);
@@ -82,7 +82,7 @@ class PatienceTest : public ::testing::Test {
 };
 
 // This one gets 13 s more.
-TEST_F(PatienceTest, ALongLineMayTakeLonger) {
+TEST_F(TimeoutTest, ALongLineMayTakeLonger) {
   options_.line_timeout = Duration();
   Connect();
   client_->Send(Concat(kBegin, std::string(900'000, 'x')));
@@ -93,7 +93,7 @@ TEST_F(PatienceTest, ALongLineMayTakeLonger) {
   EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
 }
 
-TEST_F(PatienceTest, ALongAnswerMayStillBeOnItsWayOnce) {
+TEST_F(TimeoutTest, ALongAnswerMayStillBeOnItsWayOnce) {
   Connect();
   client_->Send(Concat(kBegin, kEnd));
   AnswerWith(std::string(30'000'000, 'x'));
@@ -101,7 +101,7 @@ TEST_F(PatienceTest, ALongAnswerMayStillBeOnItsWayOnce) {
   EXPECT_THAT(client_->Line(), Optional(HasSubstr("echo_ok")));
 }
 
-TEST_F(PatienceTest, AClientWithMuchToReadStaysAsLongAsItReads) {
+TEST_F(TimeoutTest, AClientWithMuchToReadStaysAsLongAsItReads) {
   Connect();
   client_->Send(Concat(kBegin, kEnd));
   AnswerWith(std::string(30'000'000, 'x'));
@@ -113,7 +113,7 @@ TEST_F(PatienceTest, AClientWithMuchToReadStaysAsLongAsItReads) {
 }
 
 // One thread accepts a connection, and another one may get it after it was told to finish.
-TEST_F(PatienceTest, ANodeThatStopsDoesNotWaitForAClientThatWasJustAccepted) {
+TEST_F(TimeoutTest, ANodeThatStopsDoesNotWaitForAClientThatWasJustAccepted) {
   Begin();
   Run([this] { connections_->Finish(); });
   Connect();

@@ -43,8 +43,8 @@ void ClientPort::ListenOn(int listening_fd) {
 }
 
 void ClientPort::ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol) {
-  const auto entrance =
-      std::make_shared<const Entrance>(Entrance{std::move(new_transport), std::move(protocol)});
+  const auto acceptor =
+      std::make_shared<const Acceptor>(Acceptor{std::move(new_transport), std::move(protocol)});
   const auto failed = [this](const std::string& reason) {
     core_->Put(LogMessage{
         {logging::Level::kError, Concat("no client's connection can be accepted: ", reason,
@@ -54,27 +54,27 @@ void ClientPort::ListenOn(int listening_fd, TransportFactory new_transport, Prot
   };
   listeners_.push_back(std::make_shared<Listener>(
       threads_[0]->loop(), listening_fd,
-      Listener::Callbacks{.accepted = [this, entrance](int fd) { Accept(fd, entrance); },
+      Listener::Callbacks{.accepted = [this, acceptor](int fd) { Accept(fd, acceptor); },
                           .failed = failed}));
   threads_[0]->loop()->Post([listener = listeners_.back()] { listener->Start(); });
 }
 
-void ClientPort::Accept(int fd, const std::shared_ptr<const Entrance>& entrance) {
+void ClientPort::Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor) {
   if (counts_.sockets() >= options_.max_connections) {
-    return RefuseConnection(fd, *entrance);
+    return RefuseConnection(fd, *acceptor);
   }
   ++counts_.connections;
   ConfigureSocket(fd, kClientLiveness);
   const size_t index = next_thread_++ % threads_.size();
-  threads_[index]->loop()->Post([this, index, fd, entrance] {
-    connections_[index]->Add(fd, entrance->new_transport(fd), entrance->protocol);
+  threads_[index]->loop()->Post([this, index, fd, acceptor] {
+    connections_[index]->Add(fd, acceptor->new_transport(fd), acceptor->protocol);
   });
 }
 
-void ClientPort::RefuseConnection(int fd, const Entrance& entrance) {
+void ClientPort::RefuseConnection(int fd, const Acceptor& acceptor) {
   ClientConnections* const of_this_thread = connections_[0].get();
   const protocol::Error error = of_this_thread->TooManyConnections();
-  const bool is_spare = entrance.protocol.refusal == nullptr;
+  const bool is_spare = acceptor.protocol.refusal == nullptr;
   core_->Put(LogMessage{
       {logging::Level::kWarning,
        Concat("refused a connection of ", RemoteEndpoint(fd).ToString(),
@@ -82,10 +82,10 @@ void ClientPort::RefuseConnection(int fd, const Entrance& entrance) {
       "too many connections"});
   if (is_spare) {
     ConfigureSocket(fd, kClientLiveness);
-    return of_this_thread->AddSpare(fd, entrance.new_transport(fd), entrance.protocol);
+    return of_this_thread->AddSpare(fd, acceptor.new_transport(fd), acceptor.protocol);
   }
   // Clients that use TLS see a failed handshake. To tell them more would cost a handshake.
-  const std::string refusal = entrance.protocol.refusal(error);
+  const std::string refusal = acceptor.protocol.refusal(error);
   (void)send(fd, refusal.data(), refusal.size(), MSG_NOSIGNAL);
   DiscardInput(fd);
   close(fd);

@@ -64,13 +64,13 @@ class ClientPort {
     std::vector<protocol::Reply> replies;
     size_t bytes = 0;
   };
-  struct Entrance {
+  struct Acceptor {
     TransportFactory new_transport;
     Protocol protocol;
   };
 
-  void Accept(int fd, const std::shared_ptr<const Entrance>& entrance);
-  void RefuseConnection(int fd, const Entrance& entrance);
+  void Accept(int fd, const std::shared_ptr<const Acceptor>& acceptor);
+  void RefuseConnection(int fd, const Acceptor& acceptor);
   // Runs `task` in each thread with its connections.
   void RunInEachThread(const std::function<void(ClientConnections*)>& task);
 

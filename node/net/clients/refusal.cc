@@ -32,7 +32,7 @@ std::string RefusalLine(std::string text) {
 }
 
 // No JSON object begins with any of these bytes.
-Stranger StrangerWith(std::string_view bytes, std::string_view node) {
+WrongProtocol DetectWrongProtocol(std::string_view bytes, std::string_view node) {
   TM_ASSERT(!bytes.empty());
   const char first = bytes.front();
   if (first == '\x16') {

@@ -12,7 +12,7 @@ namespace tidemark::net {
 std::string RefusalLine(std::string text);
 
 // Somebody who has connected to the port for clients and is none.
-struct Stranger {
+struct WrongProtocol {
   std::string text;         // what is wrong; empty if the connection may be that of a client
   std::string_view header;  // must be sent before the error message
 };
@@ -21,7 +21,7 @@ struct Stranger {
 // HTTP must end the connection, and not only its lines that are no JSON. Otherwise: somebody on
 // this machine opens a malicious web page. It lets the browser send a POST request to a node on the
 // loopback interface, and the lines of its body are writes.
-Stranger StrangerWith(std::string_view bytes, std::string_view node);
+WrongProtocol DetectWrongProtocol(std::string_view bytes, std::string_view node);
 
 }  // namespace tidemark::net
 

@@ -34,7 +34,7 @@ class RequestQueue {
   // Appends the requests for the next step to `*inputs`.
   void TakeNext(std::vector<server::Input>* inputs) {
     size_t bytes = 0;
-    for (taken_ = 0; taken_ < limit_ && bytes < kMostBytes && !empty(); ++taken_) {
+    for (taken_ = 0; taken_ < limit_ && bytes < kMaxBytes && !empty(); ++taken_) {
       server::Input& input = requests_[next_++];
       const auto* request = std::get_if<protocol::ClientRequest>(&input);
       if (request != nullptr) bytes += server::HeldBytes(*request);
@@ -49,15 +49,15 @@ class RequestQueue {
     if (time > kLong) {
       limit_ = std::max(limit_ / 2, kFewest);
     } else if (time * 2 < kLong && taken_ == limit_) {
-      limit_ = std::min(limit_ * 2, kMost);
+      limit_ = std::min(limit_ * 2, kMax);
     }
   }
 
  private:
   static constexpr size_t kFewest = 16;
-  static constexpr size_t kMost = 1'024;
+  static constexpr size_t kMax = 1'024;
   // A step takes no further request once it has so many bytes, each of which it copies and hashes.
-  static constexpr size_t kMostBytes = size_t{512} << 10;
+  static constexpr size_t kMaxBytes = size_t{512} << 10;
 
   std::vector<server::Input> requests_;
   size_t next_ = 0;  // the number of requests that were taken from `requests_`

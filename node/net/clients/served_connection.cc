@@ -52,11 +52,11 @@ bool ServedConnection::AwaitsHandshake(Time now) {
 // A client that has asked for a lot needs some time to read it, above all on a slow link. It has to
 // be as fast as a long line must be.
 bool ServedConnection::CloseIfItStaysSlow() {
-  constexpr size_t kLeastBytesPerSecond = size_t{64} << 10;
+  constexpr size_t kMinBytesPerSecond = size_t{64} << 10;
   const bool too_much = unsent_bytes() > owner_->limits().max_unread_bytes();
   const size_t unread = too_much ? unsent_bytes() + UndeliveredBytes(fd()) : 0;
   const size_t before = std::exchange(too_much_unread_, unread);
-  if (!too_much || before == 0 || unread + kLeastBytesPerSecond <= before) return false;
+  if (!too_much || before == 0 || unread + kMinBytesPerSecond <= before) return false;
   Close(Concat("it does not read its answers, and ", unsent_bytes(), " bytes wait for it"));
   if (!disconnects_) owner_->CountDisconnected();
   return true;

@@ -10,7 +10,7 @@ import subprocess
 import time
 import unittest
 
-from nodes import NODE, PATIENCE, Cluster, Events, free_ports, wait_for
+from nodes import NODE, TIMEOUT, Cluster, Events, free_ports, wait_for
 
 HOST = b" HTTP/1.1\r\nHost: localhost\r\n"
 PUT = b"PUT /v1/keys/never" + HOST
@@ -199,7 +199,7 @@ class Framing(WithCluster):
         self.assertIsNone(stream.next())
         self.assertIn(statuses(rest(poll)), ([503], [200]))
         self.assertEqual(idle.sock.recv(1), b"")
-        self.assertEqual(self.node.process.wait(PATIENCE), 0)
+        self.assertEqual(self.node.process.wait(TIMEOUT), 0)
 
     def test_a_stream_that_nobody_reads_holds_up_nobody_and_loses_nothing(self):
         stream = self.events("prefix=big")
@@ -273,7 +273,7 @@ class Limits(WithCluster):
             ended = subprocess.run(
                 [NODE, "serve", "--id", "n1", "--cluster", f"n1=127.0.0.1:{peer}", "--in-memory", "--peer-listen",
                  f"127.0.0.1:{peer}", "--client-listen", f"127.0.0.1:{client}", "--http-listen", *flags],
-                capture_output=True, text=True, timeout=PATIENCE, check=False)
+                capture_output=True, text=True, timeout=TIMEOUT, check=False)
             self.assertEqual(ended.returncode, status, ended.stderr)
             self.assertIn(text, ended.stderr)
 

@@ -43,7 +43,7 @@ class ConversationTest : public ::testing::Test {
   }
 
   Site site_{.node = "n1"};
-  PlayedChannel client_{&site_};
+  FakeChannel client_{&site_};
 };
 
 TEST_F(ConversationTest, HeadersThatTrickleGet408) {
@@ -88,7 +88,7 @@ TEST_F(ConversationTest, OnlyAConnectionWithoutARequestIsIdle) {
 }
 
 TEST_F(ConversationTest, AStreamPausesWhileItsClientDoesNotRead) {
-  client_.most_unsent = 1;
+  client_.max_unsent = 1;
   Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
   AnswerWithAChange(13);
   EXPECT_EQ(client_.asked.size(), 1u);
@@ -111,7 +111,7 @@ TEST_F(ConversationTest, AStreamThatFallsBehindEndsWithItsProblem) {
 }
 
 TEST_F(ConversationTest, PipelinedRequestsWaitForAClientThatDoesNotRead) {
-  client_.most_unsent = 1;
+  client_.max_unsent = 1;
   Ask("GET /v1/openapi.json");
   Put();
   EXPECT_TRUE(client_.asked.empty());
@@ -270,7 +270,7 @@ TEST_F(ConversationTest, ARevokedLongPollGetsAChallenge) {
 }
 
 TEST_F(ConversationTest, AClientThatReadsSlowlyIsNotIdle) {
-  client_.most_unsent = 1;
+  client_.max_unsent = 1;
   Ask("GET /v1/openapi.json");
   EXPECT_TRUE(CheckAt(0));
   client_.conversation.NoteSent();

@@ -25,7 +25,7 @@ struct Version {
   std::optional<uint32_t> stamp;
 };
 
-void TellVersion(const Version& version, Exchange* exchange) {
+void SetVersionHeaders(const Version& version, Exchange* exchange) {
   std::string* const headers = exchange->headers();
   ConcatTo(headers, "ETag: \"", version.index, version.stamp ? "-" : "");
   if (version.stamp) AppendHex(*version.stamp, 8, headers);
@@ -107,7 +107,7 @@ std::optional<Problem> ReadCondition(const Request& request, protocol::Condition
 
 void RespondWithValue(std::string value, const std::optional<protocol::KeyMeta>& meta,
                       Exchange* exchange) {
-  if (meta) TellVersion({meta->mod_index, meta->mod_stamp}, exchange);
+  if (meta) SetVersionHeaders({meta->mod_index, meta->mod_stamp}, exchange);
   if (meta && meta->ttl_ms) {
     ConcatTo(exchange->headers(), "Tidemark-Ttl-Ms: ", *meta->ttl_ms, "\r\n");
   }
@@ -128,9 +128,9 @@ void ReadAtLevel1(Exchange* exchange) {
       Translate(exchange, "read", {{"key", TextView(exchange->key())}});
   if (!request) return;
   exchange->Ask(*std::move(request), [](Reply&& reply, Exchange* again) {
-    if (reply.session) TellServed(protocol::ServedByFollower{again->site().node}, again);
+    if (reply.session) SetServedHeaders(protocol::ServedByFollower{again->site().node}, again);
     if (RespondIfError(&reply, again)) return;
-    TellSession(reply, again);
+    SetSessionHeader(reply, again);
     RespondWithValue(std::move(std::get<protocol::ReadOk>(reply.body).value), std::nullopt, again);
   });
 }
@@ -143,8 +143,8 @@ void AnswerRead(Reply&& reply, Exchange* exchange) {
   }
   if (RespondIfError(&reply, exchange)) return;
   auto& ok = std::get<protocol::RywReadOk>(reply.body);
-  TellSession(reply, exchange);
-  TellServed(ok.served, exchange);
+  SetSessionHeader(reply, exchange);
+  SetServedHeaders(ok.served, exchange);
   RespondWithValue(std::move(ok.value), ok.meta, exchange);
 }
 
@@ -155,12 +155,12 @@ void AnswerWrite(Reply&& reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
   const Ok& ok = std::get<Ok>(reply.body);
   const protocol::LogIndex index = ok.commit_index.value();
-  TellSession(reply, exchange, index);
+  SetSessionHeader(reply, exchange, index);
   if constexpr (std::is_same_v<Ok, protocol::WriteOk>) {
     // The token of a retry names a later entry, perhaps of another term.
     const bool names_write = reply.session && reply.session->index == index;
-    TellVersion({index, names_write ? std::optional(reply.session->stamp) : std::nullopt},
-                exchange);
+    SetVersionHeaders({index, names_write ? std::optional(reply.session->stamp) : std::nullopt},
+                      exchange);
   }
   const auto write = [&ok](ReplyJson& fields) {
     if constexpr (std::is_same_v<Ok, protocol::TxnOk>) fields.Rows("txn", ok.ops);

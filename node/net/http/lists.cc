@@ -21,7 +21,7 @@ namespace tidemark::http {
 namespace {
 
 // Proxies and clients refuse a response with long headers.
-constexpr size_t kLongestLink = 2'000;
+constexpr size_t kMaxLink = 2'000;
 constexpr Duration kDefaultKeepAlive = Duration::Millis(5'000);
 constexpr Duration kShortestKeepAlive = Duration::Millis(100);
 
@@ -60,7 +60,7 @@ struct NextPage {
 NextPage PageAfter(const std::string& key, const Exchange& exchange) {
   if (key.empty()) return {};
   std::string url = UrlAfter(key, exchange);
-  if (url.size() <= kLongestLink) return {std::move(url), ""};
+  if (url.size() <= kMaxLink) return {std::move(url), ""};
   const std::string* const prefix = exchange.Find("prefix");
   const std::optional<std::string> cursor = CursorFor(key, prefix == nullptr ? "" : *prefix);
   if (!cursor) return {std::move(url), ""};
@@ -70,11 +70,11 @@ NextPage PageAfter(const std::string& key, const Exchange& exchange) {
 void AnswerScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
   const auto& ok = std::get<protocol::ScanOk>(reply.body);
-  TellSession(reply, exchange, ok.since.index);
-  TellServed(ok.served, exchange);
+  SetSessionHeader(reply, exchange, ok.since.index);
+  SetServedHeaders(ok.served, exchange);
   const NextPage next = PageAfter(ok.page.next, *exchange);
   const std::string& url = next.url;
-  if (!url.empty() && url.size() <= kLongestLink) {
+  if (!url.empty() && url.size() <= kMaxLink) {
     ConcatTo(exchange->headers(), "Link: <", url, ">; rel=\"next\"\r\n");
   }
   const auto write = [&](ReplyJson& fields) {
@@ -96,8 +96,8 @@ void AnswerScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
 void AnswerPoll(protocol::Reply&& reply, Exchange* exchange) {
   if (RespondIfError(&reply, exchange)) return;
   const auto& ok = std::get<protocol::ChangesOk>(reply.body);
-  TellSession(reply, exchange, ok.page.since.index);
-  TellServed(ok.served, exchange);
+  SetSessionHeader(reply, exchange, ok.page.since.index);
+  SetServedHeaders(ok.served, exchange);
   const auto write = [&ok](ReplyJson& fields) {
     Describe(fields, ok.page);
     fields.Name("served_by", NodeOf(ok.served));
@@ -131,8 +131,8 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     if (RespondIfError(&reply, exchange)) return;
     auto& ok = std::get<protocol::ChangesOk>(reply.body);
     if (!exchange->in_body()) {
-      TellSession(reply, exchange, ok.page.since.index);
-      TellServed(ok.served, exchange);
+      SetSessionHeader(reply, exchange, ok.page.since.index);
+      SetServedHeaders(ok.served, exchange);
       if (!exchange->BeginEvents()) return;
     }
     exchange->MayWaitSilently();

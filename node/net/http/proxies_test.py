@@ -13,7 +13,7 @@ import unittest
 import urllib.parse
 import zlib
 
-from nodes import PATIENCE, Cluster, Events, Server, free_ports, wait_for
+from nodes import TIMEOUT, Cluster, Events, Server, free_ports, wait_for
 
 NGINX, HAPROXY = (shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("nginx", "haproxy"))
 SHIPPED = pathlib.Path("packaging/nginx.conf").read_text()
@@ -87,7 +87,7 @@ class ShippedNginx(WithProxy):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.cluster.dir / "certs/n1-client.pem", self.cluster.dir / "certs/n1-client.key")
         server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        server.settimeout(PATIENCE)
+        server.settimeout(TIMEOUT)
 
         def relay():
             with context.wrap_socket(server.accept()[0], server_side=True) as near, near.makefile("rb") as file:

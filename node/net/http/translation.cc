@@ -22,7 +22,7 @@ namespace {
 using json::JsonView;
 
 // Proxies give up after 60 s (nginx) or 50 s (Debian's haproxy.cfg), and take the node for failed.
-constexpr Duration kLongestWait = Duration::Millis(45'000);
+constexpr Duration kMaxWait = Duration::Millis(45'000);
 
 // What is no number stays a text, so that the decoder says what it has expected.
 JsonView NumberView(std::string_view text) {
@@ -63,13 +63,13 @@ bool FitsIntoALine(Exchange* exchange) {
   size_t bytes = exchange->request().body.size();
   if (!exchange->key().empty()) bytes += QuotedBytes(exchange->key());
   for (const Parameter& parameter : exchange->parameters()) bytes += QuotedBytes(parameter.value);
-  const uint64_t most = exchange->max_line_bytes();
-  if (bytes <= most) return true;
-  Problem problem = Malformed(Concat("key, parameters and body together are longer than ", most,
+  const uint64_t max = exchange->max_line_bytes();
+  if (bytes <= max) return true;
+  Problem problem = Malformed(Concat("key, parameters and body together are longer than ", max,
                                      " bytes, the limit (", NameOf(Limit::kLine), ")"),
                               413);
   problem.error.reason = protocol::Reason::kTooLarge;
-  problem.error.limit = {Limit::kLine, most};
+  problem.error.limit = {Limit::kLine, max};
   exchange->Fail(problem);
   return false;
 }
@@ -144,7 +144,7 @@ void SetSession(const Seen& seen, bool linearizable, const Site& site,
 void LimitWait(protocol::ClientRequest* request) {
   const auto limit = [](auto& read) {
     if constexpr (requires { read.max_wait; }) {
-      if (read.max_wait > kLongestWait) read.max_wait = kLongestWait;
+      if (read.max_wait > kMaxWait) read.max_wait = kMaxWait;
     }
   };
   std::visit(limit, request->body);
@@ -237,8 +237,8 @@ std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what
   return std::nullopt;
 }
 
-void TellSession(const protocol::Reply& reply, Exchange* exchange,
-                 std::optional<protocol::LogIndex> index) {
+void SetSessionHeader(const protocol::Reply& reply, Exchange* exchange,
+                      std::optional<protocol::LogIndex> index) {
   std::string* const headers = exchange->headers();
   if (reply.session) {
     headers->append("Tidemark-Session: ");
@@ -253,7 +253,7 @@ const NodeId& NodeOf(const protocol::Served& served) {
   return std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
 }
 
-void TellServed(const protocol::Served& served, Exchange* exchange) {
+void SetServedHeaders(const protocol::Served& served, Exchange* exchange) {
   std::string* const headers = exchange->headers();
   headers->append("Tidemark-Served-By: ");
   AppendEscaped(NodeOf(served), headers);
@@ -265,8 +265,8 @@ void TellServed(const protocol::Served& served, Exchange* exchange) {
 bool RespondIfError(protocol::Reply* reply, Exchange* exchange) {
   auto* const error = std::get_if<protocol::Error>(&reply->body);
   if (error == nullptr) return false;
-  TellSession(*reply, exchange);
-  if (error->served) TellServed(*error->served, exchange);
+  SetSessionHeader(*reply, exchange);
+  if (error->served) SetServedHeaders(*error->served, exchange);
   exchange->Fail(ProblemOf(std::move(*error)));
   return true;
 }

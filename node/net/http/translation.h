@@ -37,9 +37,9 @@ std::optional<json::JsonScan> ReadJson(Exchange* exchange, std::string_view what
 bool IsPrintable(std::string_view text);
 
 // Adds the headers that tell the session and the index; by default that is the session's.
-void TellSession(const protocol::Reply& reply, Exchange* exchange,
-                 std::optional<protocol::LogIndex> index = std::nullopt);
-void TellServed(const protocol::Served& served, Exchange* exchange);
+void SetSessionHeader(const protocol::Reply& reply, Exchange* exchange,
+                      std::optional<protocol::LogIndex> index = std::nullopt);
+void SetServedHeaders(const protocol::Served& served, Exchange* exchange);
 const NodeId& NodeOf(const protocol::Served& served);
 // If the reply is an error, responds with it and returns true.
 bool RespondIfError(protocol::Reply* reply, Exchange* exchange);

@@ -22,7 +22,7 @@ constexpr size_t kMaxFieldBytes = size_t{128} << 10;
 constexpr size_t kMaxRefusalBytes = 4'096;
 constexpr size_t kMaxMemberBytes = size_t{16} << 10;
 // As names in a membership.
-constexpr size_t kMostNameBytes = 255;
+constexpr size_t kMaxNameBytes = 255;
 
 std::string NamesOf(const std::vector<NodeId>& ids) {
   std::string names;
@@ -81,11 +81,11 @@ std::string ProblemWithBootstrap(const Hello& own, const Hello& theirs) {
                   ": start it with its own name and --cluster");
   }
   if (own.learners == theirs.learners) return "";
-  const auto told = [](const Hello& hello) {
+  const auto reported = [](const Hello& hello) {
     return hello.learners.empty() ? std::string("none") : NamesOf(hello.learners);
   };
-  return Concat(peer, " was started with the learners ", told(theirs), ", and ", self, " with ",
-                told(own), ": give all nodes the same --learners");
+  return Concat(peer, " was started with the learners ", reported(theirs), ", and ", self, " with ",
+                reported(own), ": give all nodes the same --learners");
 }
 
 // A node without a log may name a cluster that it has heard of, and still vote in a bootstrap.
@@ -173,8 +173,8 @@ Hello ReadFields(ByteReader* in) {
 
 std::string ProblemWithName(std::string_view name) {
   if (name.empty()) return "is empty";
-  if (name.size() > kMostNameBytes) {
-    return Concat("has ", name.size(), " bytes, and may have ", kMostNameBytes, " at most");
+  if (name.size() > kMaxNameBytes) {
+    return Concat("has ", name.size(), " bytes, and may have ", kMaxNameBytes, " at most");
   }
   return OneLine(name) == name ? "" : "contains control characters or invalid UTF-8";
 }

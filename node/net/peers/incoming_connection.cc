@@ -126,9 +126,9 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
 
 // The mailbox has no limit for errands, and a note may be lost.
 void IncomingConnection::PassOn(std::string_view note) {
-  constexpr size_t kLongestNote = size_t{64} << 10;
-  constexpr int kMostNotesPerSecond = 16;
-  if (!context_->on_note || note.size() > kLongestNote || notes_ == kMostNotesPerSecond) return;
+  constexpr size_t kMaxNote = size_t{64} << 10;
+  constexpr int kMaxNotesPerSecond = 16;
+  if (!context_->on_note || note.size() > kMaxNote || notes_ == kMaxNotesPerSecond) return;
   ++notes_;
   context_->core->Put([context = context_, from = peer_->id, text = std::string(note)] {
     context->on_note(from, text);

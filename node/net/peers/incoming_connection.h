@@ -26,7 +26,7 @@ class IncomingConnection final : public Connection {
                      int fd, std::unique_ptr<Transport> transport, std::string received);
 
   Time opened_at() const { return opened_at_; }
-  bool said_hello() const { return peer_.has_value(); }
+  bool sent_hello() const { return peer_.has_value(); }
   // Sends the answer to its hello, and reads on unless that is a refusal.
   void Answer(const Greeting& greeting);
   // To be called once a second.

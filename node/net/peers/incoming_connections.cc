@@ -52,7 +52,7 @@ void IncomingConnections::Remove(IncomingConnection* connection) {
 bool IncomingConnections::CloseOldestSilent() {
   std::shared_ptr<IncomingConnection> oldest;
   for (const auto& [address, connection] : connections_) {
-    if (connection->said_hello()) continue;
+    if (connection->sent_hello()) continue;
     if (oldest == nullptr || connection->opened_at() < oldest->opened_at()) oldest = connection;
   }
   if (oldest == nullptr) return false;

@@ -24,7 +24,7 @@
 namespace tidemark::net {
 namespace {
 
-constexpr Duration kPatience = Duration::Millis(30'000);
+constexpr Duration kTimeout = Duration::Millis(30'000);
 
 Hello HelloFrom(const NodeId& node) {
   Hello hello;
@@ -66,11 +66,11 @@ class OutgoingTest : public ::testing::Test {
 
   // Returns the next connection of n1, which is blocking; -1 if none comes.
   int Accept() {
-    if (!AwaitReadable(listening_.fd, Now() + kPatience)) return -1;
+    if (!AwaitReadable(listening_.fd, Now() + kTimeout)) return -1;
     return accepted_.emplace_back(accept(listening_.fd, nullptr, nullptr));
   }
   // The same, after both have said hello.
-  int AcceptAndSayHello(Purpose purpose) {
+  int AcceptAndSendHello(Purpose purpose) {
     const int fd = Accept();
     std::string theirs;
     while (!ParseHello(theirs)->has_value()) {
@@ -88,14 +88,14 @@ class OutgoingTest : public ::testing::Test {
   // Starts n1, and returns its connection for messages once it uses that.
   int Connect() {
     n1_.Start();
-    const int fd = AcceptAndSayHello(Purpose::kMessages);
+    const int fd = AcceptAndSendHello(Purpose::kMessages);
     EXPECT_TRUE(n1_.AwaitInput<server::PeerConnected>());
     return fd;
   }
   // The same for snapshots, of which a few bytes have been sent then.
   int ConnectForSnapshots() {
     Connect();
-    const int fd = AcceptAndSayHello(Purpose::kSnapshots);
+    const int fd = AcceptAndSendHello(Purpose::kSnapshots);
     EXPECT_TRUE(Await([&] {
       n1_.Send({PieceOf(1)});
       return AwaitReadable(fd, Now() + Duration::Millis(10));
@@ -132,7 +132,7 @@ TEST_F(OutgoingTest, CallsThatWaitForTheSameNameAllGetItsAddresses) {
 TEST_F(OutgoingTest, EndsWhenItsHelloBecomesWrong) {
   const int fd = Connect();
   n1_.BecomeAnotherIncarnation();
-  ASSERT_TRUE(AwaitReadable(fd, Now() + kPatience));
+  ASSERT_TRUE(AwaitReadable(fd, Now() + kTimeout));
   char byte = 0;
   EXPECT_EQ(recv(fd, &byte, 1, 0), 0) << "the end of the connection";
 }
@@ -140,7 +140,7 @@ TEST_F(OutgoingTest, EndsWhenItsHelloBecomesWrong) {
 TEST_F(OutgoingTest, RefusesAPeerWithoutItsCertificate) {
   n1_.context.certificates = true;
   n1_.Start();
-  ASSERT_GE(AcceptAndSayHello(Purpose::kMessages), 0);
+  ASSERT_GE(AcceptAndSendHello(Purpose::kMessages), 0);
   EXPECT_TRUE(n1_.AwaitLog("certificate of n2 does not contain"));
 }
 
@@ -152,7 +152,7 @@ TEST_F(OutgoingTest, GivesUpWhoDoesNotSayHello) {
 
 TEST_F(OutgoingTest, DropsWhatAPeerDoesNotRead) {
   n1_.context.options.max_unsent_bytes = size_t{1} << 20;
-  n1_.context.options.liveness = kPatience;
+  n1_.context.options.liveness = kTimeout;
   ASSERT_GE(ConnectForSnapshots(), 0);
   // The system buffers some MiB for the two sockets.
   for (int i = 0; i < 100; ++i) n1_.Send({PieceOf(size_t{1} << 20)});
@@ -204,7 +204,7 @@ class Reader {
 // A follower forwards many large requests, and repeats them, over a slow link.
 TEST_F(OutgoingTest, LargeQuestionsWaitWhileThePeerHasMuchToRead) {
   constexpr size_t kQuestions = 24;
-  n1_.context.options.liveness = kPatience;
+  n1_.context.options.liveness = kTimeout;
   const int fd = Connect();
   ASSERT_GE(fd, 0);
   std::vector<server::PeerMessage> questions;

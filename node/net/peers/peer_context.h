@@ -49,7 +49,7 @@ struct FrameCodec {
 };
 
 // An incoming connection, as other threads than its own know it.
-struct Greeter {
+struct IncomingHandle {
   EventLoop* loop = nullptr;
   std::weak_ptr<IncomingConnection> connection;
 };
@@ -58,8 +58,8 @@ struct Greeter {
 class PeerEvents {
  public:
   virtual ~PeerEvents() = default;
-  virtual void Greeted(Greeter greeter, Hello theirs, std::string objection) = 0;
-  virtual void Answered(ConnectionId id, Hello theirs, std::string objection) = 0;
+  virtual void Greeted(IncomingHandle handle, Hello theirs, std::string refusal_text) = 0;
+  virtual void Answered(ConnectionId id, Hello theirs, std::string refusal_text) = 0;
   virtual void Closed(ConnectionId id, std::string reason) = 0;
 };
 

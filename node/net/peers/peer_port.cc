@@ -50,8 +50,8 @@ PeerPort::~PeerPort() = default;
 // If all places are taken, the connection may still get that of a silent one, once its thread comes
 // to it. Only a few may wait for that.
 void PeerPort::Accept(int fd) {
-  constexpr size_t kMostBeyond = 16;
-  if (open_incoming_ + new_incoming_ >= context_.options.max_incoming + kMostBeyond) {
+  constexpr size_t kMaxBeyond = 16;
+  if (open_incoming_ + new_incoming_ >= context_.options.max_incoming + kMaxBeyond) {
     close(fd);
     return LogTooManyIncoming(context_);
   }
@@ -63,12 +63,12 @@ void PeerPort::Accept(int fd) {
   });
 }
 
-void PeerPort::Greeted(Greeter greeter, Hello theirs, std::string objection) {
-  context_.core->Put([this, greeter = std::move(greeter), theirs = std::move(theirs),
-                      objection = std::move(objection)] {
-    Greeting greeting = links_->Greeted(Now(), theirs, objection);
-    if (greeting.id) greeters_.emplace(greeting.id, greeter);
-    greeter.loop->Post([this, weak = greeter.connection, greeting = std::move(greeting)] {
+void PeerPort::Greeted(IncomingHandle handle, Hello theirs, std::string refusal_text) {
+  context_.core->Put([this, handle = std::move(handle), theirs = std::move(theirs),
+                      refusal_text = std::move(refusal_text)] {
+    Greeting greeting = links_->Greeted(Now(), theirs, refusal_text);
+    if (greeting.id) greeters_.emplace(greeting.id, handle);
+    handle.loop->Post([this, weak = handle.connection, greeting = std::move(greeting)] {
       const std::shared_ptr<IncomingConnection> connection = weak.lock();
       if (connection != nullptr && connection->open()) return connection->Answer(greeting);
       if (greeting.id) Closed(greeting.id, "");
@@ -76,10 +76,11 @@ void PeerPort::Greeted(Greeter greeter, Hello theirs, std::string objection) {
   });
 }
 
-void PeerPort::Answered(ConnectionId id, Hello theirs, std::string objection) {
-  context_.core->Put([this, id, theirs = std::move(theirs), objection = std::move(objection)] {
-    links_->Answered(Now(), id, theirs, objection);
-  });
+void PeerPort::Answered(ConnectionId id, Hello theirs, std::string refusal_text) {
+  context_.core->Put(
+      [this, id, theirs = std::move(theirs), refusal_text = std::move(refusal_text)] {
+        links_->Answered(Now(), id, theirs, refusal_text);
+      });
 }
 
 void PeerPort::Closed(ConnectionId id, std::string reason) {
@@ -96,7 +97,7 @@ void PeerPort::Update(const View& view) {
 }
 
 void PeerPort::Handle(MailboxContents* contents) {
-  for (const Errand& errand : std::exchange(contents->errands, {})) errand();
+  for (const Task& task : std::exchange(contents->tasks, {})) task();
   if (links_->deadline() != Time::Never()) links_->PassDeadline(Now());
   CarryOut();
   LinkOutput* const out = links_->output();
@@ -131,8 +132,8 @@ void PeerPort::End(ConnectionId id) {
   if (const auto outbox = outboxes_.extract(id)) {
     outbox.mapped().thread->loop()->Post([dialer = outbox.mapped().dialer] { dialer->End(); });
   }
-  if (const auto greeter = greeters_.extract(id)) {
-    greeter.mapped().loop->Post([weak = greeter.mapped().connection] {
+  if (const auto handle = greeters_.extract(id)) {
+    handle.mapped().loop->Post([weak = handle.mapped().connection] {
       if (const auto connection = weak.lock()) connection->Close("");
     });
   }

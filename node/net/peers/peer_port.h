@@ -69,8 +69,8 @@ class PeerPort final : private PeerEvents {
   };
 
   // PeerEvents
-  void Greeted(Greeter greeter, Hello theirs, std::string objection) override;
-  void Answered(ConnectionId id, Hello theirs, std::string objection) override;
+  void Greeted(IncomingHandle handle, Hello theirs, std::string refusal_text) override;
+  void Answered(ConnectionId id, Hello theirs, std::string refusal_text) override;
   void Closed(ConnectionId id, std::string reason) override;
 
   void Accept(int fd);
@@ -86,7 +86,7 @@ class PeerPort final : private PeerEvents {
   std::atomic<size_t> open_incoming_ = 0;                       // of all threads
   std::atomic<size_t> new_incoming_ = 0;  // accepted, but their threads do not know them yet
   std::map<ConnectionId, Outbox> outboxes_;
-  std::map<ConnectionId, Greeter> greeters_;
+  std::map<ConnectionId, IncomingHandle> greeters_;
   size_t next_dialing_thread_ = 0;
   std::vector<std::shared_ptr<Listener>> listeners_;  // they run in the last shared thread
   size_t next_thread_ = 0;  // for the next incoming connection; belongs to that thread

@@ -21,7 +21,7 @@ class PeerPortTest : public ::testing::Test {
  protected:
   void Listen() { n1_.Start(); }
   // Says hello as n2, and returns whether n1 answers.
-  static bool SayHello(Client* n2, Purpose purpose = Purpose::kMessages) {
+  static bool SendHello(Client* n2, Purpose purpose = Purpose::kMessages) {
     std::string hello;
     AppendHello({.purpose = purpose, .node = kN2, .node_ids = {"n1", "n2"}}, &hello);
     n2->Send(hello);
@@ -61,7 +61,7 @@ TEST_F(PeerPortTest, ACallerThatNamesAWildcardIsCalledBackWhereItCameFrom) {
 TEST_F(PeerPortTest, AMessageMayArriveInParts) {
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SayHello(&n2));
+  ASSERT_TRUE(SendHello(&n2));
   std::string frames;
   for (int i = 0; i < 10; ++i) frames += FrameOf(kN2);
   const size_t part = frames.size() / 20 + 1;  // a bit more than half a frame
@@ -74,7 +74,7 @@ TEST_F(PeerPortTest, AMessageOfAnotherClusterThanTheOneToJoinEndsTheConnection) 
   n1_.links.join = ClusterId(0xc);
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SayHello(&n2));
+  ASSERT_TRUE(SendHello(&n2));
   n2.Send(FrameOf(kN2) + FrameOf(kN2, ClusterId(0xc)));
   EXPECT_TRUE(AwaitMessages(2));
   n2.Send(FrameOf(kN2, ClusterId(0xb)));
@@ -87,7 +87,7 @@ TEST_F(PeerPortTest, AMessageInTheNameOfAnotherNodeEndsTheConnection) {
   Listen();
   for (const Member& other : {Member{"n3", kSame}, {"n2", Incarnation(6)}}) {
     Client n2(at_);
-    ASSERT_TRUE(SayHello(&n2));
+    ASSERT_TRUE(SendHello(&n2));
     n2.Send(FrameOf(other));
     EXPECT_EQ(n2.Line(), std::nullopt);
     EXPECT_TRUE(AwaitLog("it sends messages of another node than n2"));
@@ -99,7 +99,7 @@ TEST_F(PeerPortTest, WhoDoesNotSayHelloIsDisconnected) {
   n1_.links.handshake_timeout = Duration::Millis(50);
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SayHello(&n2));
+  ASSERT_TRUE(SendHello(&n2));
   Client silent(at_);
   EXPECT_EQ(silent.Line(), std::nullopt);
   EXPECT_TRUE(AwaitLog("it has not said hello in time"));
@@ -112,7 +112,7 @@ TEST_F(PeerPortTest, ConnectionsBeyondTheLimitAreClosed) {
   Listen();
   {
     Client first(at_);
-    ASSERT_TRUE(SayHello(&first));
+    ASSERT_TRUE(SendHello(&first));
     Client second(at_);
     EXPECT_EQ(second.Line(), std::nullopt);
     EXPECT_TRUE(AwaitLog("there are too many"));
@@ -121,7 +121,7 @@ TEST_F(PeerPortTest, ConnectionsBeyondTheLimitAreClosed) {
   }
   EXPECT_TRUE(Await([&] {
     Client next(at_);
-    return SayHello(&next);
+    return SendHello(&next);
   }));
 }
 
@@ -130,10 +130,10 @@ TEST_F(PeerPortTest, SilentConnectionsDoNotTakeTheLastPlaces) {
   n1_.context.options.max_incoming = 3;
   Listen();
   Client member(at_);
-  ASSERT_TRUE(SayHello(&member));
+  ASSERT_TRUE(SendHello(&member));
   const Client silent[] = {Client(at_), Client(at_)};
   Client n2(at_);
-  EXPECT_TRUE(SayHello(&n2));
+  EXPECT_TRUE(SendHello(&n2));
   EXPECT_TRUE(AwaitLog("there are too many connections to the port for nodes, and it has not"));
   for (Client* client : {&member, &n2}) client->Send(FrameOf(kN2));
   EXPECT_TRUE(AwaitMessages(2));
@@ -142,7 +142,7 @@ TEST_F(PeerPortTest, SilentConnectionsDoNotTakeTheLastPlaces) {
 TEST_F(PeerPortTest, AConnectionEndsWhenTheHelloThatAnsweredItBecomesWrong) {
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SayHello(&n2));
+  ASSERT_TRUE(SendHello(&n2));
   n1_.BecomeAnotherIncarnation();
   EXPECT_TRUE(Await([&] { return !n2.Send(FrameOf(kN2)); }));
 }
@@ -150,7 +150,7 @@ TEST_F(PeerPortTest, AConnectionEndsWhenTheHelloThatAnsweredItBecomesWrong) {
 TEST_F(PeerPortTest, UrgentMessagesAreReadWhileTheOtherThreadsAreBusy) {
   Listen();
   Client n2(at_);
-  ASSERT_TRUE(SayHello(&n2, Purpose::kUrgent));
+  ASSERT_TRUE(SendHello(&n2, Purpose::kUrgent));
   std::promise<void> goes_on;
   n1_.shared_thread()->loop()->Post([done = goes_on.get_future().share()] { done.wait(); });
   n2.Send(FrameOf(kN2));

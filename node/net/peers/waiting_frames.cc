@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kShort = size_t{4} << 10;
 // So many bytes of short frames may overtake a long one.
-constexpr size_t kMostOvertaking = size_t{64} << 10;
+constexpr size_t kMaxOvertaking = size_t{64} << 10;
 
 }  // namespace
 
@@ -36,7 +36,7 @@ void WaitingFrames::MoveNext(std::string* out) {
 
 WaitingFrames::Lane* WaitingFrames::NextLane() {
   if (short_.frames.empty()) return &long_;
-  const bool long_is_due = !long_.frames.empty() && overtaken_by_ >= kMostOvertaking;
+  const bool long_is_due = !long_.frames.empty() && overtaken_by_ >= kMaxOvertaking;
   return long_is_due ? &long_ : &short_;
 }
 

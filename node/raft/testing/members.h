@@ -94,9 +94,9 @@ inline Membership WantedOf(const std::string& text) {
   Membership wanted{1, {}};
   std::istringstream words(text);
   for (std::string word; words >> word;) {
-    const size_t heir = std::min(word.find('>'), word.size());
-    const ConfiguredMember member = MemberNamed(word.substr(0, heir));
-    const std::string replaced_by = heir < word.size() ? word.substr(heir + 1) : "";
+    const size_t replacement = std::min(word.find('>'), word.size());
+    const ConfiguredMember member = MemberNamed(word.substr(0, replacement));
+    const std::string replaced_by = replacement < word.size() ? word.substr(replacement + 1) : "";
     wanted.members.push_back({member.node.id, member.role, "", "", replaced_by});
   }
   return wanted;

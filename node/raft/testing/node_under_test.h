@@ -44,15 +44,15 @@ inline AppendEntries Append(uint64_t term, LogPosition prev, const std::vector<E
 
 using Events = std::vector<Event>;
 
-class Played {
+class NodeUnderTest {
  public:
   // n1, with this log and in this term.
-  Played(uint64_t term, std::vector<EntryRef> log)
-      : Played(HardState{Term(term), {}}, std::move(log)) {}
-  Played(HardState hard_state, std::vector<EntryRef> log, Member self = kN1)
-      : Played(Restored{std::move(hard_state), {}, {}, std::move(log)}, Options(),
-               std::move(self)) {}
-  explicit Played(Restored restored, const Options& options = {}, Member self = kN1)
+  NodeUnderTest(uint64_t term, std::vector<EntryRef> log)
+      : NodeUnderTest(HardState{Term(term), {}}, std::move(log)) {}
+  NodeUnderTest(HardState hard_state, std::vector<EntryRef> log, Member self = kN1)
+      : NodeUnderTest(Restored{std::move(hard_state), {}, {}, std::move(log)}, Options(),
+                      std::move(self)) {}
+  explicit NodeUnderTest(Restored restored, const Options& options = {}, Member self = kN1)
       : self_(std::move(self)),
         random_(1),
         raft_({self_, {"n1", "n2", "n3"}, kBootId}, options, std::move(restored), &random_, now_) {
@@ -98,14 +98,14 @@ class Played {
     return id;
   }
   // Makes the node stand for election in the next term, with n2's pre-vote.
-  void Stand() {
+  void Campaign() {
     Advance(1'000);
     Hear(kN2, Vote{raft_.term(), Ballot::kPreVote, raft_.term().Next(), true});
   }
   // Makes the node leader in the next term, with n2's vote. The term's first entry is not on disk
   // yet.
   void Elect() {
-    Stand();
+    Campaign();
     Persist();
     Hear(kN2, Vote{raft_.term(), Ballot::kElection, raft_.term(), true});
     TM_ASSERT(raft_.leads());

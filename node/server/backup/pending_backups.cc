@@ -21,7 +21,7 @@ namespace {
 
 Error TooManyBackups(const NodeView& node) {
   return {.code = ErrorCode::kUnavailable,
-          .text = Concat(node.self(), " has ", PendingBackups::kMostOpen,
+          .text = Concat(node.self(), " has ", PendingBackups::kMaxOpen,
                          " open requests for backups: try later"),
           .reason = Reason::kOverloaded};
 }
@@ -49,9 +49,10 @@ PendingBackups::PendingBackups(const NodeView* node, ReplyPort* clients, Freshne
 PendingBackups::~PendingBackups() = default;
 
 void PendingBackups::Add(ClientRef&& from, const BackupRequest& request) {
-  if (size() >= kMostOpen) return clients_.Reply(std::move(from), TooManyBackups(node_));
+  if (size() >= kMaxOpen) return clients_.Reply(std::move(from), TooManyBackups(node_));
   if (!request.checksum) {
-    beginning_.push_back({std::move(from), freshness_.Demanded(Duration()), node_.NewExpiry()});
+    beginning_.push_back(
+        {std::move(from), freshness_.RequiredFreshness(Duration()), node_.NewExpiry()});
     return;
   }
   File* const file = FindFile(*request.checksum);
@@ -101,7 +102,7 @@ PendingBackups::File* PendingBackups::FindFile(uint64_t checksum) {
 // Receivers that have gone away must not prevent further backups, so the idlest file makes room.
 PendingBackups::File* PendingBackups::Keep(const raft::Snapshot& snapshot) {
   if (File* const file = FindFile(snapshot.checksum)) return file;
-  if (files_.size() == kMostFiles) files_.erase(std::ranges::min_element(files_, {}, &File::until));
+  if (files_.size() == kMaxFiles) files_.erase(std::ranges::min_element(files_, {}, &File::until));
   files_changed_ = true;
   protocol::Session covers = node_.state().history().At(snapshot.last_included.index.value());
   covers.cluster = snapshot.configuration.cluster.value();

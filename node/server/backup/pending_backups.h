@@ -23,8 +23,8 @@ class PendingBackups {
   static constexpr uint64_t kPieceBytes = uint64_t{192} << 10;
   // A file is given up when nobody has asked for a piece of it for so long.
   static constexpr Duration kKeptFor = Duration::Millis(300'000);
-  static constexpr size_t kMostFiles = 8;
-  static constexpr size_t kMostOpen = 64;
+  static constexpr size_t kMaxFiles = 8;
+  static constexpr size_t kMaxOpen = 64;
 
   PendingBackups(const NodeView* node, ReplyPort* clients, Freshness* freshness, Output* out);
   ~PendingBackups();

@@ -25,7 +25,7 @@ MembersOk ListMembers(const NodeView& node) {
     const bool stays = asked != nullptr && asked->replaced_by.empty();
     const auto role = stays ? std::optional(asked->role) : std::nullopt;
     // A node that has come back without its data is no member until it has taken its former place.
-    const bool returns = stays && node.raft().HasBegunAnew(one.node);
+    const bool returns = stays && node.raft().HasResetIncarnation(one.node);
     const auto has = returns ? std::nullopt : std::optional(one.role);
     members.members.push_back({one.node.id, has, role, one.peer_address, one.client_address});
   };

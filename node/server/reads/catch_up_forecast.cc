@@ -19,7 +19,7 @@ void CatchUpForecast::RoundTrip(Duration took) {
   round_trip_ = Duration{round_trip_ ? Smoothed(round_trip_->us, took.us) : took.us};
 }
 
-void CatchUpForecast::Told(Index committed) { told_ = std::max(told_, committed); }
+void CatchUpForecast::NoteLeaderCommit(Index committed) { told_ = std::max(told_, committed); }
 
 void CatchUpForecast::Advanced(Time now, Index applied) {
   TM_ASSERT(!behind_since_ || behind_since_->at <= now);
@@ -38,20 +38,20 @@ void CatchUpForecast::Advanced(Time now, Index applied) {
   }
 }
 
-Prospect CatchUpForecast::Predict(Index applied, Index need) const {
+Prediction CatchUpForecast::Predict(Index applied, Index need) const {
   TM_ASSERT(need > applied);
-  Prospect prospect;
-  if (!round_trip_) return prospect;
-  prospect.redirect = round_trip_;
-  prospect.wait = Duration{round_trip_->us / 2};
+  Prediction prediction;
+  if (!round_trip_) return prediction;
+  prediction.redirect = round_trip_;
+  prediction.wait = Duration{round_trip_->us / 2};
   if (entries_per_second_) {
     // The first of them arrives after half a round trip.
     const uint64_t missing = need.value() - applied.value() - 1;
-    const auto most = static_cast<uint64_t>(int64_t{1} << 40);
-    const int64_t behind_it = static_cast<int64_t>(std::min(missing, most));
-    prospect.wait->us += behind_it * kSecondUs / *entries_per_second_;
+    const auto max = static_cast<uint64_t>(int64_t{1} << 40);
+    const int64_t behind_it = static_cast<int64_t>(std::min(missing, max));
+    prediction.wait->us += behind_it * kSecondUs / *entries_per_second_;
   }
-  return prospect;
+  return prediction;
 }
 
 }  // namespace tidemark::server

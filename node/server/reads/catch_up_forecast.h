@@ -12,7 +12,7 @@
 namespace tidemark::server {
 
 // A prediction; each value is nullopt if nothing was measured for it yet.
-struct Prospect {
+struct Prediction {
   std::optional<Duration> wait;
   std::optional<Duration> redirect;
 
@@ -27,7 +27,7 @@ class CatchUpForecast {
   // The leader took this long for a question that it answers at once.
   void RoundTrip(Duration took);
   // The leader has said that it has committed `committed`.
-  void Told(Index committed);
+  void NoteLeaderCommit(Index committed);
   // applied() has risen to `applied`. The rate is measured only between two moments at which this
   // node knew of more committed entries, because an idle node is not a slow one.
   void Advanced(Time now, Index applied);
@@ -37,7 +37,7 @@ class CatchUpForecast {
   // Returns the prediction for a read that needs `need`, which is higher than `applied`. The
   // missing entries are on their way or will be requested, so the first of them is expected after
   // half a round trip, and the others at the measured rate.
-  Prospect Predict(Index applied, Index need) const;
+  Prediction Predict(Index applied, Index need) const;
 
   std::optional<Duration> round_trip() const { return round_trip_; }
   std::optional<int64_t> entries_per_second() const { return entries_per_second_; }

@@ -10,25 +10,25 @@ Index I(uint64_t index) { return Index(index); }
 
 TEST(CatchUpForecast, KnowsNothingAtFirstAndHasItTried) {
   const CatchUpForecast forecast;
-  const Prospect prospect = forecast.Predict(I(1), I(1000));
-  EXPECT_FALSE(prospect.wait);
-  EXPECT_FALSE(prospect.redirect);
-  EXPECT_TRUE(prospect.waiting_helps());
+  const Prediction prediction = forecast.Predict(I(1), I(1000));
+  EXPECT_FALSE(prediction.wait);
+  EXPECT_FALSE(prediction.redirect);
+  EXPECT_TRUE(prediction.waiting_helps());
 }
 
 TEST(CatchUpForecast, WhatIsOnItsWayIsHalfARoundTripAway) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
-  const Prospect prospect = forecast.Predict(I(9), I(10));
-  EXPECT_EQ(prospect.wait, Duration::Millis(2));
-  EXPECT_EQ(prospect.redirect, Duration::Millis(4));
-  EXPECT_TRUE(prospect.waiting_helps());
+  const Prediction prediction = forecast.Predict(I(9), I(10));
+  EXPECT_EQ(prediction.wait, Duration::Millis(2));
+  EXPECT_EQ(prediction.redirect, Duration::Millis(4));
+  EXPECT_TRUE(prediction.waiting_helps());
 }
 
 TEST(CatchUpForecast, FarBehindTheLeaderIsFaster) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
-  forecast.Told(I(10'000));
+  forecast.NoteLeaderCommit(I(10'000));
   forecast.Advanced(AtMs(0), I(100));
   forecast.Advanced(AtMs(100), I(200));  // 1,000 a second
   EXPECT_EQ(forecast.entries_per_second(), 1000);
@@ -41,7 +41,7 @@ TEST(CatchUpForecast, AnIdleNodeIsNotASlowOne) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
   for (int i = 1; i < 10; ++i) {
-    forecast.Told(I(static_cast<uint64_t>(i)));
+    forecast.NoteLeaderCommit(I(static_cast<uint64_t>(i)));
     forecast.Advanced(AtMs(i * 1000), I(static_cast<uint64_t>(i)));
   }
   EXPECT_FALSE(forecast.entries_per_second());
@@ -49,7 +49,7 @@ TEST(CatchUpForecast, AnIdleNodeIsNotASlowOne) {
 
 TEST(CatchUpForecast, StepsOfOneMomentAreOne) {
   CatchUpForecast forecast;
-  forecast.Told(I(1000));
+  forecast.NoteLeaderCommit(I(1000));
   forecast.Advanced(AtMs(0), I(100));
   forecast.Advanced(AtMs(0), I(200));
   forecast.Advanced(AtMs(100), I(300));
@@ -69,7 +69,7 @@ TEST(CatchUpForecast, IsSmoothedAndForgetsTheWayToAFormerLeader) {
 TEST(CatchUpForecast, TheFarthestNeedIsFar) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
-  forecast.Told(I(10));
+  forecast.NoteLeaderCommit(I(10));
   forecast.Advanced(AtMs(0), I(1));
   forecast.Advanced(AtMs(100'000), I(2));
   EXPECT_EQ(forecast.entries_per_second(), 1);

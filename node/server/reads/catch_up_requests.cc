@@ -23,18 +23,18 @@ void CatchUpRequests::Ask() {
   const NodeId leader = node_.leader();
   wanted_ = wanted_ && !leader.empty() && !node_.leads();
   if (!wanted_) return;
-  while (Asked* const lost = under_way_.NextExpired(node_.now())) under_way_.Remove(lost);
+  while (Asked* const lost = in_flight_.NextExpired(node_.now())) in_flight_.Remove(lost);
   const uint64_t number = peers_.NewNumber();
-  under_way_.Add(number, node_.NextRetry(), Asked{{}, node_.now()});
+  in_flight_.Add(number, node_.NextRetry(), Asked{{}, node_.now()});
   may_ask_at_ = node_.now() + interval_;
   wanted_ = false;
   peers_.Ask(leader, number, CatchUpRequest{std::exchange(need_, Index())});
 }
 
 std::optional<Time> CatchUpRequests::Answered(uint64_t number) {
-  Asked* const asked = under_way_.Find(number);
+  Asked* const asked = in_flight_.Find(number);
   if (asked == nullptr) return std::nullopt;
-  const Time asked_at = under_way_.Remove(asked)->at;
+  const Time asked_at = in_flight_.Remove(asked)->at;
   // A round trip is over.
   may_ask_at_ = std::min(may_ask_at_, node_.now());
   if (wanted_) Ask();
@@ -42,7 +42,7 @@ std::optional<Time> CatchUpRequests::Answered(uint64_t number) {
 }
 
 void CatchUpRequests::LeaderChanged() {
-  under_way_ = {};
+  in_flight_ = {};
   wanted_ = false;
   need_ = Index();
   may_ask_at_ = Time();

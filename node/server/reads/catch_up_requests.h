@@ -39,7 +39,7 @@ class CatchUpRequests {
   const NodeView& node_;
   PeerPort& peers_;
 
-  Outstanding<Asked> under_way_;  // requests without an answer, until they count as lost
+  Outstanding<Asked> in_flight_;  // requests without an answer, until they count as lost
   bool wanted_ = false;
   Index need_;
   // The shortest known time for an answer.

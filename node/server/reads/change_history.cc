@@ -15,7 +15,7 @@ constexpr size_t kLargestChunk = size_t{64} << 10;
 constexpr size_t kLongList = 1'024;
 constexpr size_t kLongValue = kLargestChunk;
 // So many changes are looked at for one page, in about a millisecond.
-constexpr size_t kMostVisited = 100'000;
+constexpr size_t kMaxVisited = 100'000;
 
 bool OnlyAppends(const protocol::Operation& operation) {
   const auto* const txn = std::get_if<protocol::Txn>(&operation);
@@ -36,8 +36,8 @@ size_t ChangeBytes(size_t key_bytes, size_t value_bytes, bool meta) {
   return key_bytes + value_bytes + (meta ? 168 : 64);
 }
 
-ChangeHistory::ChangeHistory(size_t most_bytes)
-    : most_bytes_(most_bytes), chunk_bytes_(std::min(kLargestChunk, most_bytes / 8)) {}
+ChangeHistory::ChangeHistory(size_t max_bytes)
+    : max_bytes_(max_bytes), chunk_bytes_(std::min(kLargestChunk, max_bytes / 8)) {}
 
 ChangeHistory::~ChangeHistory() = default;
 
@@ -70,7 +70,7 @@ void ChangeHistory::Append(protocol::LogIndex index, protocol::Change::Kind kind
   const bool shares = appended && value.size() >= kLongList;
   const size_t bytes = sizeof(Record) + key.size() + (shares ? 0 : value.size());
   if (chunks_.empty() || chunks_.back().bytes() + bytes > chunk_bytes_ ||
-      chunks_.back().list_bytes > most_bytes_ / 4) {
+      chunks_.back().list_bytes > max_bytes_ / 4) {
     BeginChunk();
   }
   if (!shares && !growing_.empty()) {
@@ -173,7 +173,7 @@ protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol:
     page.complete = index == applied;
     return std::move(page);
   };
-  const size_t most_visited = *visited + kMostVisited;
+  const size_t max_visited = *visited + kMaxVisited;
   size_t bytes = 0;
   protocol::LogIndex index = after;  // of `entry`
   std::vector<Found> entry;
@@ -185,7 +185,7 @@ protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol:
     for (auto it = std::partition_point(chunk->records.begin(), end, is_past); it != end; ++it) {
       if (it->index != index) {
         if (!AddEntry(entry, watch, state, &page, &bytes)) return end_at(index - 1);
-        if (*visited >= most_visited) return end_at(index);
+        if (*visited >= max_visited) return end_at(index);
         entry.clear();
         index = it->index;
       }

@@ -23,7 +23,7 @@ size_t ChangeBytes(size_t key_bytes, size_t value_bytes, bool meta);
 
 class ChangeHistory {
  public:
-  explicit ChangeHistory(size_t most_bytes);
+  explicit ChangeHistory(size_t max_bytes);
   ~ChangeHistory();
 
   // Records the changes of `operation`, which `state` has just applied. It keeps the memory of a
@@ -33,7 +33,7 @@ class ChangeHistory {
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  bool overfull() const { return bytes_ > most_bytes_; }
+  bool overfull() const { return bytes_ > max_bytes_; }
   // Forgets the oldest changes until it is not overfull, but never those of the last entry.
   void Trim();
 
@@ -85,7 +85,7 @@ class ChangeHistory {
   static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                        const kv::StateMachine& state, protocol::ChangePage* page, size_t* bytes);
 
-  const size_t most_bytes_;
+  const size_t max_bytes_;
   const size_t chunk_bytes_;
   protocol::LogIndex horizon_ = 0;
   std::deque<Chunk> chunks_;  // none is empty

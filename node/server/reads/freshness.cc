@@ -18,7 +18,7 @@ Freshness::Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_
 
 Freshness::~Freshness() = default;
 
-Moment Freshness::Demanded(Duration bound) const {
+Moment Freshness::RequiredFreshness(Duration bound) const {
   if (bound == Duration()) return {node_.now(), step_};
   return {node_.now() - OnOwnClock(bound), 0};
 }
@@ -34,9 +34,9 @@ bool Freshness::DecidesAlone() const {
 }
 
 void Freshness::Want(Moment moment) {
-  const bool under_way = last_asked_ && *last_asked_ >= moment &&
+  const bool in_flight = last_asked_ && *last_asked_ >= moment &&
                          node_.now() < last_asked_->at + node_.retry_interval();
-  if (!under_way && !node_.leader().empty()) Ask();
+  if (!in_flight && !node_.leader().empty()) Ask();
 }
 
 void Freshness::Expect(Duration bound) {

@@ -35,7 +35,7 @@ class Freshness {
   void BeginStep() { ++step_; }
 
   // Returns as of when the node must be fresh for a read with this bound that arrives now.
-  Moment Demanded(Duration bound) const;
+  Moment RequiredFreshness(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
   // The read index by which it is fresh, which is applied.
   Index read_index() const { return read_index_applied_; }

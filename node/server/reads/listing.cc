@@ -31,7 +31,7 @@ RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
 
 // A page counts as its JSON does. In memory, small items take several times as much.
 bool FitIntoMessage(ReadServed* served, const Limits& limits) {
-  const size_t max_bytes = LongestPeerLine(limits) / 3 * 2;
+  const size_t max_bytes = MaxPeerLineBytes(limits) / 3 * 2;
   if (!served->page) return AnswerBytes(*served) <= max_bytes;
   protocol::Page& page = *served->page;
   const auto bytes_of = [](const protocol::PageItem& item) {

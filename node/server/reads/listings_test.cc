@@ -127,10 +127,10 @@ TEST_F(Listings, CountsAndWokenWatchersShareTheStepsBudget) {
   protocol::Txn txn;
   for (int i = 0; i < 200; ++i) txn.ops.push_back({TxnKind::kWrite, Concat(i), "1"});
   cluster_.Ask("n1", WriteRequest{txn});
-  size_t most = 0;
+  size_t max = 0;
   size_t all = 0;
   cluster_.on_output = [&](const Output& out) {
-    most = std::max(most, out.replies.size());
+    max = std::max(max, out.replies.size());
     all += out.replies.size();
   };
   std::vector<Input> counts;
@@ -138,11 +138,11 @@ TEST_F(Listings, CountsAndWokenWatchersShareTheStepsBudget) {
     counts.emplace_back(ClientRequest{{"c", 1'000 + i}, ScanRequest{{.count_only = true}}});
   }
   cluster_.DeliverTogether("n1", counts);
-  EXPECT_EQ(most, 1u);
+  EXPECT_EQ(max, 1u);
   for (int i = 0; i < 20; ++i) cluster_.Send("n2", ChangesOf("a", {}, 5'000));
   Set("a", Text(std::string(2'000, 'a')));
   cluster_.Advance(100);
-  EXPECT_EQ(most, 1u);
+  EXPECT_EQ(max, 1u);
   EXPECT_EQ(all, 25u);
 }
 

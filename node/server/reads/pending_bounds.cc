@@ -14,12 +14,12 @@ using protocol::IfBehind;
 void PendingRywReads::Bound(Read* read) {
   const std::optional<Duration>& bound = read->request.bounds.max_staleness;
   if (!bound) return;
-  read->fresh_as_of = freshness_.Demanded(*bound);
+  read->fresh_as_of = freshness_.RequiredFreshness(*bound);
   if (read->request.prefer_follower || node_.leads()) freshness_.Expect(*bound);
   const std::optional<Duration>& max_wait = read->request.max_wait;
   if (*bound == Duration() && !max_wait && read->request.bounds.if_behind != IfBehind::kFail)
     return;
-  read->patient_until = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
+  read->fresh_deadline = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
 }
 
 bool PendingRywReads::IsFreshFor(const Read& read) const {
@@ -34,7 +34,7 @@ void PendingRywReads::AwaitFreshness(Pending* read) {
   if (read->retry_at == Time::Never()) pending_.ScheduleRetry(read, node_.NextRetry());
 }
 
-void PendingRywReads::Freshened() {
+void PendingRywReads::BecameFresh() {
   while (!by_freshness_.empty() && freshness_.IsFreshAsOf(by_freshness_.begin()->first)) {
     DecideAgain(pending_.Find(by_freshness_.extract(by_freshness_.begin()).value().second));
   }

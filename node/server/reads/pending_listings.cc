@@ -19,7 +19,7 @@ using protocol::ScanRequest;
 
 namespace {
 
-constexpr Duration kLongestWaitForChanges = Duration::Millis(60'000);
+constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
 // A watcher with a bound is decided again once in that time, within these limits. This keeps the
 // node renewing its freshness, and tells the watcher of a node that is cut off.
 constexpr Duration kSoonestCheck = Duration::Millis(500);
@@ -42,7 +42,7 @@ void PendingRywReads::Add(ClientRef&& from, ChangesRequest&& request, const Toke
   rules.bounds = bounds;
   if (bounds.if_behind == IfBehind::kWait && max_wait > Duration()) rules.max_wait = max_wait;
   if (!watch.since) rules.last_write_index = std::max(last_write_index, node_.applied());
-  const Time until = node_.now() + std::min(max_wait, kLongestWaitForChanges);
+  const Time until = node_.now() + std::min(max_wait, kMaxWaitForChanges);
   Add(std::move(from), std::move(rules), token,
       std::make_unique<Listing>(Listing{.watch = std::move(watch), .until = until}));
 }
@@ -56,7 +56,7 @@ void PendingRywReads::ServeListing(Read* read, protocol::Served&& served) {
                                   : ListChanges(node_, history_, *listing.watch, now, &work);
   PortFor(*read).Spend(work);
   const bool is_fresh = bound.value_or(Duration()) == Duration() ||
-                        freshness_.IsFreshAsOf(freshness_.Demanded(*bound));
+                        freshness_.IsFreshAsOf(freshness_.RequiredFreshness(*bound));
   ReplyListing(read, std::move(found), std::move(served), is_fresh);
 }
 
@@ -102,7 +102,7 @@ bool PendingRywReads::MayWatch(const Read& read) const {
 
 void PendingRywReads::DecideWoken() {
   ReplyPort port = clients_.For(RequestClass::kChanges);
-  while (watchers_.HasWoken() && !port.said_enough()) {
+  while (watchers_.HasWoken() && !port.output_full()) {
     port.Spend(kWorkPerWoken);
     Watcher woken = watchers_.TakeWoken();
     Add(std::move(woken.from), std::move(woken.request), woken.token, std::move(woken.listing));

@@ -107,7 +107,7 @@ void PendingReads::ReadIndexKnown(uint64_t number, Index read_index, raft::Histo
 
 void PendingReads::ServeWhenApplied(Pending* read) {
   const Index read_index = *read->read_index;
-  if (node_.applied() >= read_index && !clients_.said_enough()) return ServeOrRefuse(read);
+  if (node_.applied() >= read_index && !clients_.output_full()) return ServeOrRefuse(read);
   by_read_index_.emplace(read_index, read->number);
 }
 
@@ -119,7 +119,7 @@ void PendingReads::LeaderChanged() {
 }
 
 void PendingReads::Advanced() {
-  while (HasPostponed() && !clients_.said_enough()) {
+  while (HasPostponed() && !clients_.output_full()) {
     const uint64_t number = by_read_index_.begin()->second;
     by_read_index_.erase(by_read_index_.begin());
     if (Pending* const read = pending_.Find(number)) ServeOrRefuse(read);

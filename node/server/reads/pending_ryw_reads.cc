@@ -57,14 +57,14 @@ void PendingRywReads::Add(ClientRef&& from, RywReadRequest&& request, const Toke
     Bound(&read);
   }
   const RywDecision decision = Decide(read);
-  if (AnsweredAtOnce(decision) && !PortFor(read).said_enough()) {
+  if (AnsweredAtOnce(decision) && !PortFor(read).output_full()) {
     Explain(decision, &read);
     return Answer(decision, &read);
   }
   if (read.watches() && !MayWatch(read)) return Reply(&read, TooManyWatchers(node_));
   if (!read.watches() && Full() && !AnsweredAtOnce(decision)) {
     return clients_.Reply(std::move(read.from),
-                          TooManyWaiting(node_, read.need, ProspectOf(read).wait));
+                          TooManyWaiting(node_, read.need, PredictionOf(read).wait));
   }
   if (!AnsweredAtOnce(decision) && !read.listing) read.mod_index_before = ModIndexOf(read);
   DecideAgain(Enter(number, &read));
@@ -85,7 +85,7 @@ PendingRywReads::Pending::Pending(Read* read)
            read->explanation,
            std::move(read->listing),
            read->fresh_as_of,
-           read->patient_until,
+           read->fresh_deadline,
            read->mod_index_before} {}
 
 PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming) {
@@ -97,7 +97,7 @@ PendingRywReads::Pending* PendingRywReads::Enter(uint64_t number, Read* incoming
   }
   // A woken watcher arrives after the step has passed its deadlines.
   if (read->wait_until > node_.now()) by_wait_.emplace(read->wait_until, number);
-  if (read->patient_until != Time::Never()) by_wait_.emplace(read->patient_until, number);
+  if (read->fresh_deadline != Time::Never()) by_wait_.emplace(read->fresh_deadline, number);
   (read->watches() ? watch_bytes_ : bytes_) += read->SizeBytes();
   if (read->watches()) ++watches_;
   if (read->NeedsCluster()) ++need_cluster_;
@@ -108,10 +108,10 @@ std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read)
   const uint64_t number = read->number;
   by_need_.erase({read->need, number});
   if (read->token) by_token_.erase({Index(read->token->index), number});
-  hopeful_.erase({read->need, number});
+  awaiting_entries_.erase({read->need, number});
   postponed_[PortFor(*read).kind()].erase(number);
   by_wait_.erase({read->wait_until, number});
-  by_wait_.erase({read->patient_until, number});
+  by_wait_.erase({read->fresh_deadline, number});
   by_freshness_.erase({read->fresh_as_of, number});
   if (by_read_id_.erase(read->read_id) > 0) read_index_.Abandon(read->read_id);
   size_t& bytes = read->watches() ? watch_bytes_ : bytes_;
@@ -134,8 +134,8 @@ bool PendingRywReads::Full() const {
   return size() >= node_.options().max_waiting_reads || bytes_ >= node_.options().max_waiting_bytes;
 }
 
-Prospect PendingRywReads::ProspectOf(const Read& read) const {
-  if (read.need <= node_.applied()) return Prospect();
+Prediction PendingRywReads::PredictionOf(const Read& read) const {
+  if (read.need <= node_.applied()) return Prediction();
   return forecast_.Predict(node_.applied(), read.need);
 }
 
@@ -151,7 +151,7 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
   const bool token_says_all = read.token && read.token->index == read.need.value();
   situation.proved = token_says_all && read.need > node_.applied() &&
                      node_.options().proved_reads && Proves(node_, *read.token);
-  situation.waiting_helps = ProspectOf(read).waiting_helps();
+  situation.waiting_helps = PredictionOf(read).waiting_helps();
   if (!read.NeedsLevel2()) return situation;
   // The log says what may be sent to the leader, and the state what can be answered here.
   const bool allowed = node_.raft().Allows(kQueryLevel);
@@ -163,7 +163,7 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
   situation.if_behind = read.request.bounds.if_behind;
   situation.max_wait_over = read.request.max_wait && situation.wait_over;
   situation.fresh = IsFreshFor(read);
-  situation.patience_over = node_.now() >= read.patient_until;
+  situation.wait_expired = node_.now() >= read.fresh_deadline;
   return situation;
 }
 
@@ -173,7 +173,7 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
 RywDecision PendingRywReads::Decide(const Read& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
-  if (decision != RywDecision::kServeProved || clients_.said_enough()) return decision;
+  if (decision != RywDecision::kServeProved || clients_.output_full()) return decision;
   situation.proved = proved_.Reach(*read.token);
   return DecideRyw(situation);
 }
@@ -182,14 +182,14 @@ void PendingRywReads::DecideAgain(Pending* read) {
   TM_ASSERT(read != nullptr);
   const RywDecision decision = Decide(*read);
   Explain(decision, read);
-  if (decision != RywDecision::kWaitForEntries) hopeful_.erase({read->need, read->number});
+  if (decision != RywDecision::kWaitForEntries) awaiting_entries_.erase({read->need, read->number});
   const ReplyPort port = PortFor(*read);
   postponed_[port.kind()].erase(read->number);
   if (!AnsweredAtOnce(decision)) {
     AwaitWhatIsMissing(decision, read);
     return AwaitFreshness(read);
   }
-  if (port.said_enough()) {
+  if (port.output_full()) {
     postponed_[port.kind()].insert(read->number);
     return;
   }
@@ -197,7 +197,7 @@ void PendingRywReads::DecideAgain(Pending* read) {
 }
 
 void PendingRywReads::AnswerPostponed(RequestClass kind) {
-  while (HasPostponed(kind) && !clients_.For(kind).said_enough()) {
+  while (HasPostponed(kind) && !clients_.For(kind).output_full()) {
     DecideAgain(pending_.Find(*postponed_[kind].begin()));
   }
 }
@@ -265,7 +265,7 @@ void PendingRywReads::Explain(RywDecision decision, Read* read) const {
   // If the read has waited, the reason for that is the explanation, not that it is served now.
   const bool serves = AnsweredAtOnce(decision);
   if (serves && read->explanation) return;
-  const Prospect prospect = ProspectOf(*read);
+  const Prediction prediction = PredictionOf(*read);
   const Index last = node_.log().last_index();
   read->explanation = Explanation{.decision = *Explained(decision),
                                   .applied_index = node_.applied(),
@@ -274,8 +274,8 @@ void PendingRywReads::Explain(RywDecision decision, Read* read) const {
                                   .entry_in_log = last >= read->need,
                                   .round_trip = forecast_.round_trip(),
                                   .entries_per_second = forecast_.entries_per_second(),
-                                  .expected_wait = prospect.wait,
-                                  .expected_redirect = prospect.redirect};
+                                  .expected_wait = prediction.wait,
+                                  .expected_redirect = prediction.redirect};
 }
 
 ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
@@ -359,7 +359,7 @@ void PendingRywReads::SetAsked(Pending* read, Pending::Asked what) {
 
 void PendingRywReads::AwaitEntries(Pending* read) {
   TM_ASSERT(!node_.leads());
-  hopeful_.emplace(read->need, read->number);
+  awaiting_entries_.emplace(read->need, read->number);
   LimitWait(read);
   if (!MayAsk(*read, Pending::Asked::kCatchUpRequest)) return;
   SetAsked(read, Pending::Asked::kCatchUpRequest);
@@ -370,8 +370,8 @@ void PendingRywReads::AwaitEntries(Pending* read) {
 // no longer expected.
 void PendingRywReads::LimitWait(Pending* read) {
   const std::optional<Duration> round_trip = forecast_.round_trip();
-  if (read->patience_set || !round_trip || read->request.bounds != ReadBounds()) return;
-  read->patience_set = true;
+  if (read->wait_deadline_set || !round_trip || read->request.bounds != ReadBounds()) return;
+  read->wait_deadline_set = true;
   const Time limit = node_.now() + *round_trip * 4 + Duration::Millis(1);
   if (limit >= read->wait_until) return;
   by_wait_.erase({read->wait_until, read->number});
@@ -446,9 +446,9 @@ void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
   const Duration took = node_.now() - *asked_at;
   // The leader has used another round trip to confirm its leadership.
   forecast_.RoundTrip(reply.confirmed ? Duration{took.us / 2} : took);
-  forecast_.Told(reply.committed);
+  forecast_.NoteLeaderCommit(reply.committed);
   std::vector<uint64_t> asked_for;
-  for (const auto& [need, read] : hopeful_) {
+  for (const auto& [need, read] : awaiting_entries_) {
     if (read < number) asked_for.push_back(read);
   }
   for (const uint64_t one : asked_for) {
@@ -498,8 +498,8 @@ void PendingRywReads::Advanced() {
   forecast_.Advanced(node_.now(), node_.applied());
   DecideReached(&by_need_);
   DecideReached(&by_token_);
-  DecideHopeful();
-  Freshened();
+  DecideAwaitingEntries();
+  BecameFresh();
   if (watchers_.HasWoken()) DecideWoken();
 }
 
@@ -516,11 +516,11 @@ void PendingRywReads::DecideReached(ByIndex* reads) {
 // The higher its index, the longer a read has to wait here. So if the leader would answer some of
 // them sooner, it is those with the highest indexes: this begins there, and ends at the first one
 // that goes on waiting.
-void PendingRywReads::DecideHopeful() {
-  while (!hopeful_.empty()) {
-    const auto last = *hopeful_.rbegin();
+void PendingRywReads::DecideAwaitingEntries() {
+  while (!awaiting_entries_.empty()) {
+    const auto last = *awaiting_entries_.rbegin();
     DecideAgain(pending_.Find(last.second));
-    if (!hopeful_.empty() && *hopeful_.rbegin() == last) return;
+    if (!awaiting_entries_.empty() && *awaiting_entries_.rbegin() == last) return;
   }
 }
 

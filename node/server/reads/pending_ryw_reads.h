@@ -60,7 +60,7 @@ class PendingRywReads {
   // Answers the reads whose index is applied now.
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
-  void Freshened();
+  void BecameFresh();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
   void AnswerPostponed(RequestClass kind);
   bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
@@ -100,8 +100,8 @@ class PendingRywReads {
     Time wait_until;
     std::optional<protocol::Explanation> explanation;
     std::unique_ptr<Listing> listing;
-    Moment fresh_as_of;                  // what its bound demands, if it has one
-    Time patient_until = Time::Never();  // so long it waits for that
+    Moment fresh_as_of;                   // what its bound demands, if it has one
+    Time fresh_deadline = Time::Never();  // so long it waits for that
     // If it had to wait: the version that its key had here when it arrived.
     std::optional<protocol::LogIndex> mod_index_before;
 
@@ -131,7 +131,7 @@ class PendingRywReads {
     enum class Asked { kNothing, kCatchUpRequest, kServe } asked = Asked::kNothing;
     uint64_t read_id = 0;  // raft's id, if this node leads; otherwise zero
     protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why it was forwarded
-    bool patience_set = false;
+    bool wait_deadline_set = false;
     Time first_forwarded = Time::Never();
 
     size_t SizeBytes() const;
@@ -152,11 +152,11 @@ class PendingRywReads {
   const Token& Judged(const Read& read) const;
   RywSituation SituationOf(const Read& read) const;
   RywDecision Decide(const Read& read);
-  Prospect ProspectOf(const Read& read) const;
+  Prediction PredictionOf(const Read& read) const;
   // Decides about a pending read again.
   void DecideAgain(Pending* read);
   void DecideReached(ByIndex* reads);
-  void DecideHopeful();
+  void DecideAwaitingEntries();
   void Explain(RywDecision decision, Read* read) const;
 
   // Answers a read that is not, or no longer, in the table. REQUIRES: AnsweredAtOnce(decision).
@@ -206,11 +206,11 @@ class PendingRywReads {
   Outstanding<Pending> pending_;
   size_t bytes_ = 0;
   size_t need_cluster_ = 0;
-  size_t watches_ = 0;      // how many of them ask for changes
-  size_t watch_bytes_ = 0;  // of their texts
-  ByIndex by_need_;         // reads whose `need` is not applied yet
-  ByIndex by_token_;        // reads whose session's index is not applied yet
-  ByIndex hopeful_;         // by need: reads that wait for entries, not for the leader's answer
+  size_t watches_ = 0;        // how many of them ask for changes
+  size_t watch_bytes_ = 0;    // of their texts
+  ByIndex by_need_;           // reads whose `need` is not applied yet
+  ByIndex by_token_;          // reads whose session's index is not applied yet
+  ByIndex awaiting_entries_;  // by need: reads that wait for entries, not for the leader's answer
   std::set<std::pair<Time, uint64_t>> by_wait_;
   std::set<std::pair<Moment, uint64_t>> by_freshness_;
   PerClass<std::set<uint64_t>> postponed_;  // wait only for a step that has room for their answer

@@ -56,7 +56,7 @@ RywDecision DecideAsFollower(const RywSituation& s) {
 }
 
 bool GivesUp(const RywSituation& s) {
-  return !s.fresh && (s.patience_over || (s.max_wait_over && !s.leader_known));
+  return !s.fresh && (s.wait_expired || (s.max_wait_over && !s.leader_known));
 }
 
 }  // namespace

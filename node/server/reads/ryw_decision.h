@@ -26,7 +26,7 @@ struct RywSituation {
   std::optional<protocol::IfBehind> if_behind;
   bool max_wait_over = false;  // the read has a `max_wait` of its own, and that has passed
   bool fresh = true;           // the node is as fresh as the read's bound demands
-  bool patience_over = false;  // the read has waited as long as it may for that
+  bool wait_expired = false;   // the read has waited as long as it may for that
 };
 
 // The rows of the table.

@@ -62,15 +62,15 @@ TEST_F(Waiting, NewsRefusesThoseWhoWereThereWhenTheLeaderWasAsked) {
 
 TEST_F(Waiting, ACutOffLeaderHasNoNewsOfWhatItLacks) {
   CutOffLeader();
-  bool told = false;
+  bool reported = false;
   cluster_.on_send = [&](const PeerMessage& message) {
-    told = told || std::holds_alternative<server::Answer>(message.body);
+    reported = reported || std::holds_alternative<server::Answer>(message.body);
   };
   cluster_.Deliver("n1", PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
                                      Question{7, 8, CatchUpRequest{Index(1000)}}});
   ASSERT_TRUE(cluster_.node("n1").raft().leads());
   cluster_.Advance(20);
-  EXPECT_FALSE(told);
+  EXPECT_FALSE(reported);
 }
 
 TEST(WaitingReads, GoToTheLeaderInTimeThoughTheLogGrows) {

@@ -8,12 +8,11 @@ namespace tidemark::server {
 namespace {
 
 // Returns whether a majority has the same hash and it is not `own`.
-bool IsOutvoted(uint64_t own, absl::Span<const MemberWord> words,
-                const raft::Electorate& electorate) {
+bool IsOutvoted(uint64_t own, absl::Span<const MemberHash> words, const raft::VoterSet& voter_set) {
   std::map<uint64_t, raft::Tally> equals;
-  for (const MemberWord& word : words) {
+  for (const MemberHash& word : words) {
     if (!word.hash || *word.hash == own) continue;
-    raft::Tally& tally = equals.try_emplace(*word.hash, electorate).first->second;
+    raft::Tally& tally = equals.try_emplace(*word.hash, voter_set).first->second;
     tally.Add(word.member);
     if (tally.is_majority()) return true;
   }
@@ -22,14 +21,14 @@ bool IsOutvoted(uint64_t own, absl::Span<const MemberWord> words,
 
 }  // namespace
 
-RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberWord> words,
-                            const raft::Electorate& electorate) {
+RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberHash> words,
+                            const raft::VoterSet& voter_set) {
   TM_ASSERT(!words.empty());
-  if (IsOutvoted(own, words, electorate)) return RoundVerdict::kOutvoted;
-  raft::Tally agree(electorate);
-  raft::Tally may_agree(electorate);
+  if (IsOutvoted(own, words, voter_set)) return RoundVerdict::kOutvoted;
+  raft::Tally agree(voter_set);
+  raft::Tally may_agree(voter_set);
   bool differ = false;
-  for (const MemberWord& word : words) {
+  for (const MemberHash& word : words) {
     if (word.odd) continue;
     if (word.hash && *word.hash != own) {
       differ = true;

@@ -12,7 +12,7 @@
 namespace tidemark::server {
 
 // The hash that a member of the configuration has sent for the round's index.
-struct MemberWord {
+struct MemberHash {
   Member member;
   std::optional<uint64_t> hash;  // nullopt if it has sent none yet
   // A majority has found earlier that its state differs, so its hash does not count.
@@ -28,9 +28,9 @@ enum class RoundVerdict {
 };
 
 // `own` is this node's hash, which is also among `words` if this node is a member. `words` has one
-// element for each member of the configuration, whose voters are `electorate`.
-RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberWord> words,
-                            const raft::Electorate& electorate);
+// element for each member of the configuration, whose voters are `voter_set`.
+RoundVerdict VerdictOfRound(uint64_t own, absl::Span<const MemberHash> words,
+                            const raft::VoterSet& voter_set);
 
 }  // namespace tidemark::server
 

@@ -14,18 +14,18 @@ constexpr uint64_t kOwn = 0xa;
 constexpr uint64_t kOther = 0xb;
 constexpr uint64_t kThird = 0xc;
 
-MemberWord Says(uint64_t hash) { return {{}, hash, false}; }
-MemberWord Silent() { return {{}, std::nullopt, false}; }
-MemberWord Odd(std::optional<uint64_t> hash) { return {{}, hash, true}; }
+MemberHash Says(uint64_t hash) { return {{}, hash, false}; }
+MemberHash Silent() { return {{}, std::nullopt, false}; }
+MemberHash Odd(std::optional<uint64_t> hash) { return {{}, hash, true}; }
 
 // Each hash comes from another voter.
-RoundVerdict Of(std::vector<MemberWord> words) {
+RoundVerdict Of(std::vector<MemberHash> words) {
   std::vector<raft::ConfiguredMember> voters;
-  for (MemberWord& word : words) {
+  for (MemberHash& word : words) {
     word.member = {Concat("n", voters.size() + 1), Incarnation(voters.size() + 1)};
     voters.push_back(word.member);
   }
-  return VerdictOfRound(kOwn, words, raft::Electorate(voters));
+  return VerdictOfRound(kOwn, words, raft::VoterSet(voters));
 }
 
 TEST(RoundVerdict, OfThree) {

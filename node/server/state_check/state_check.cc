@@ -20,10 +20,11 @@ constexpr int64_t kIntervalsToDecide = 2;
 
 }  // namespace
 
-Audit::Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events)
+StateCheck::StateCheck(const NodeView* node, PeerPort* others, StoragePort* storage,
+                       EventPort* events)
     : node_(*node), others_(*others), storage_(*storage), events_(*events) {}
 
-void Audit::Applied(Index index, uint64_t hash) {
+void StateCheck::Applied(Index index, uint64_t hash) {
   TM_ASSERT(index);
   if (own_.size() < kOwnHashes && (own_.empty() || own_[index.value() % own_.size()].index)) {
     std::vector<Known> longer(own_.empty() ? kFewHashes : 2 * own_.size());
@@ -35,14 +36,14 @@ void Audit::Applied(Index index, uint64_t hash) {
   own_[index.value() % own_.size()] = {index, hash};
 }
 
-std::optional<uint64_t> Audit::OwnAt(Index index) const {
+std::optional<uint64_t> StateCheck::OwnAt(Index index) const {
   if (own_.empty() || !index) return std::nullopt;
   const Known& known = own_[index.value() % own_.size()];
   if (known.index != index) return std::nullopt;
   return known.hash;
 }
 
-void Audit::Replaced(Index index, uint64_t hash) {
+void StateCheck::Replaced(Index index, uint64_t hash) {
   own_.clear();
   rounds_.clear();
   Applied(index, hash);
@@ -50,27 +51,27 @@ void Audit::Replaced(Index index, uint64_t hash) {
 
 // While there is a difference, the leader asks again for the same index, because the answers that
 // decide may have been lost, here or at another node.
-bool Audit::TimeToAsk() const {
+bool StateCheck::TimeToAsk() const {
   if (!node_.leads() || node_.now() < next_ask_) return false;
   return node_.applied() > asked_ || finding_ == Finding::kDoubt || SomeOpen() || !odd_.empty() ||
          ask_again_;
 }
 
-bool Audit::SomeOpen() const {
+bool StateCheck::SomeOpen() const {
   return std::any_of(rounds_.begin(), rounds_.end(), [this](const Round& round) {
     return round.own.index >= agreed_ && round.decide_by != Time::Never();
   });
 }
 
-void Audit::Advanced() {
+void StateCheck::Advanced() {
   if (finding_ == Finding::kDiffers) return;
   if (TimeToAsk() && OwnAt(node_.applied())) {
     // A new leader waits for one interval, too.
     const bool first = next_ask_ == Time();
-    next_ask_ = node_.now() + node_.options().audit_interval;
+    next_ask_ = node_.now() + node_.options().state_check_interval;
     if (!first) Name(node_.applied());
   }
-  if (finding_ == Finding::kDoubt) TellLeaderOfDoubt();
+  if (finding_ == Finding::kDoubt) NotifyLeaderOfDoubt();
   const Index before = std::exchange(seen_, node_.applied());
   if (seen_ <= before) return;
   auto leader = peers_.find(node_.leader());
@@ -80,7 +81,7 @@ void Audit::Advanced() {
   }
 }
 
-void Audit::Name(Index index) {
+void StateCheck::Name(Index index) {
   asked_ = index;
   ask_again_ = false;
   for (auto& [id, peer] : peers_) peer.answered = false;
@@ -88,28 +89,28 @@ void Audit::Name(Index index) {
 }
 
 // The leader may have seen a majority. Then it would name no index before the next entry.
-void Audit::TellLeaderOfDoubt() {
+void StateCheck::NotifyLeaderOfDoubt() {
   const std::optional<uint64_t> own = OwnAt(node_.applied());
   if (node_.leads() || node_.leader().empty() || !own) return;
-  const Duration silence{node_.options().audit_interval.us * kIntervalsToDecide};
-  if (node_.now() < told_leader_ + silence) return;
-  told_leader_ = node_.now();
+  const Duration silence{node_.options().state_check_interval.us * kIntervalsToDecide};
+  if (node_.now() < notified_leader_ + silence) return;
+  notified_leader_ = node_.now();
   others_.Send(node_.leader(), StateHash{node_.applied(), *own});
 }
 
-void Audit::Received(const Member& peer, const StateHash& hash) {
+void StateCheck::Received(const Member& peer, const StateHash& hash) {
   if (finding_ == Finding::kDiffers) return;
   Keep(peer, hash);
   // A node that answers twice is in doubt.
   if (hash.index == asked_) ask_again_ |= std::exchange(peers_[peer.id].answered, true);
   if (peer.id == node_.leader()) {
-    told_leader_ = node_.now();
+    notified_leader_ = node_.now();
     SendIfNamed(hash.index);
   }
   JudgeAt(hash.index);
 }
 
-void Audit::Keep(const Member& peer, const StateHash& hash) {
+void StateCheck::Keep(const Member& peer, const StateHash& hash) {
   Peer& known = peers_[peer.id];
   if (known.incarnation != peer.incarnation) known = {peer.incarnation, {}};
   if (!IsOdd(peer)) odd_.erase(peer.id);  // it has come back as another incarnation
@@ -122,13 +123,13 @@ void Audit::Keep(const Member& peer, const StateHash& hash) {
 
 // Does not answer for earlier rounds, or late copies would be answered by copies. If an answer to
 // the last round was lost, the leader asks for it again.
-void Audit::SendIfNamed(Index index) {
+void StateCheck::SendIfNamed(Index index) {
   if (finding_ == Finding::kDiffers || index < last_sent_) return;
   if (index > node_.applied() || !OwnAt(index)) return;
   SendToAll(index);
 }
 
-void Audit::SendToAll(Index index) {
+void StateCheck::SendToAll(Index index) {
   TM_ASSERT(finding_ != Finding::kDiffers);
   TM_ASSERT(index <= node_.applied());
   const std::optional<uint64_t> own = OwnAt(index);
@@ -144,12 +145,12 @@ void Audit::SendToAll(Index index) {
   JudgeAt(index);
 }
 
-bool Audit::IsOdd(const Member& member) const {
+bool StateCheck::IsOdd(const Member& member) const {
   auto it = odd_.find(member.id);
   return it != odd_.end() && it->second == member.incarnation;
 }
 
-std::optional<uint64_t> Audit::WordOf(const Member& member, const Round& round) const {
+std::optional<uint64_t> StateCheck::MemberHashOf(const Member& member, const Round& round) const {
   if (member == node_.raft().self()) return round.own.hash;
   auto it = peers_.find(member.id);
   if (it == peers_.end() || it->second.incarnation != member.incarnation) return std::nullopt;
@@ -159,29 +160,29 @@ std::optional<uint64_t> Audit::WordOf(const Member& member, const Round& round) 
   return std::nullopt;
 }
 
-std::vector<MemberWord> Audit::Words(const raft::Configuration& configuration,
-                                     const Round& round) const {
-  std::vector<MemberWord> words;
+std::vector<MemberHash> StateCheck::MemberHashes(const raft::Configuration& configuration,
+                                                 const Round& round) const {
+  std::vector<MemberHash> words;
   // A learner casts no doubt on others.
-  for (const Member& voter : raft::Electorate(configuration).Voters()) {
-    words.push_back({voter, WordOf(voter, round), IsOdd(voter)});
+  for (const Member& voter : raft::VoterSet(configuration).Voters()) {
+    words.push_back({voter, MemberHashOf(voter, round), IsOdd(voter)});
   }
   return words;
 }
 
-void Audit::JudgeAt(Index index) {
+void StateCheck::JudgeAt(Index index) {
   for (Round& round : rounds_) {
     if (round.own.index == index) return Judge(&round);
   }
 }
 
 // A difference no longer matters when a majority has agreed at a later index.
-void Audit::Judge(Round* round) {
+void StateCheck::Judge(Round* round) {
   const Index index = round->own.index;
   const raft::Configuration* configuration = node_.log().ConfigurationAt(index);
   if (configuration == nullptr) return;
-  switch (VerdictOfRound(round->own.hash, Words(*configuration, *round),
-                         raft::Electorate(*configuration))) {
+  switch (VerdictOfRound(round->own.hash, MemberHashes(*configuration, *round),
+                         raft::VoterSet(*configuration))) {
     case RoundVerdict::kNoDifference:
       return;
     case RoundVerdict::kAgreed:
@@ -190,9 +191,9 @@ void Audit::Judge(Round* round) {
       return Conclude(index, Finding::kDiffers);
     case RoundVerdict::kOpen:
       if (index < agreed_) return;
-      round->decide_by =
-          std::min(round->decide_by,
-                   node_.now() + Duration{node_.options().audit_interval.us * kIntervalsToDecide});
+      round->decide_by = std::min(
+          round->decide_by,
+          node_.now() + Duration{node_.options().state_check_interval.us * kIntervalsToDecide});
       if (node_.now() >= round->decide_by) Conclude(index, Finding::kDoubt);
       return;
     case RoundVerdict::kHopeless:
@@ -201,13 +202,13 @@ void Audit::Judge(Round* round) {
   }
 }
 
-void Audit::Agreed(const raft::Configuration& configuration, Round* round) {
+void StateCheck::Agreed(const raft::Configuration& configuration, Round* round) {
   TM_ASSERT(round->own.index <= node_.applied());
   agreed_ = std::max(agreed_, round->own.index);
   round->decide_by = Time::Never();
   for (const raft::ConfiguredMember& configured : configuration.members) {
     const Member& member = configured.node;
-    const std::optional<uint64_t> word = WordOf(member, *round);
+    const std::optional<uint64_t> word = MemberHashOf(member, *round);
     if (!word || *word == round->own.hash || IsOdd(member)) continue;
     odd_[member.id] = member.incarnation;
     events_.Report(PeerStateDiffers{member.id, round->own.index});
@@ -215,7 +216,7 @@ void Audit::Agreed(const raft::Configuration& configuration, Round* round) {
   Conclude(round->own.index, Finding::kSound);
 }
 
-void Audit::PassDeadlines() {
+void StateCheck::PassDeadlines() {
   for (Round& round : rounds_) {
     if (round.decide_by > node_.now()) continue;
     Judge(&round);
@@ -223,13 +224,13 @@ void Audit::PassDeadlines() {
   }
 }
 
-Time Audit::deadline() const {
+Time StateCheck::deadline() const {
   Time first = Time::Never();
   for (const Round& round : rounds_) first = std::min(first, round.decide_by);
   return first;
 }
 
-void Audit::Conclude(Index index, Finding finding) {
+void StateCheck::Conclude(Index index, Finding finding) {
   if (finding_ == Finding::kDiffers) return;
   if (finding == Finding::kSound && index < doubt_at_) return;
   if (finding == Finding::kDoubt) doubt_at_ = std::max(doubt_at_, index);
@@ -246,20 +247,20 @@ void Audit::Conclude(Index index, Finding finding) {
 }
 
 // Consensus has reported this to the operator already.
-void Audit::Contradicted(Index index) {
+void StateCheck::Contradicted(Index index) {
   if (finding_ == Finding::kDiffers) return;
   finding_ = Finding::kDiffers;
   BeginQuarantine(index);
 }
 
 // From now on this node sends no hashes, because the others know enough.
-void Audit::BeginQuarantine(Index index) {
+void StateCheck::BeginQuarantine(Index index) {
   TM_ASSERT(finding_ == Finding::kDiffers);
   for (Round& round : rounds_) round.decide_by = Time::Never();
   storage_.Quarantine(index);
 }
 
-void Audit::EnterQuarantine(Index index) {
+void StateCheck::EnterQuarantine(Index index) {
   BeginQuarantine(index);
   events_.Report(StateDiffers{index});
 }

@@ -22,7 +22,7 @@
 
 namespace tidemark::server {
 
-class Audit {
+class StateCheck {
  public:
   enum class Finding {
     kSound,  // no difference is known, or only another node differs
@@ -31,7 +31,7 @@ class Audit {
     kDiffers,
   };
 
-  Audit(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events);
+  StateCheck(const NodeView* node, PeerPort* others, StoragePort* storage, EventPort* events);
 
   // Restores what an earlier start of this node has found.
   void Remember(const Quarantine& quarantine) {
@@ -77,13 +77,14 @@ class Audit {
   // Whether a round is open and no later round has ended with an agreement.
   bool SomeOpen() const;
   void Name(Index index);
-  void TellLeaderOfDoubt();
+  void NotifyLeaderOfDoubt();
   void Keep(const Member& peer, const StateHash& hash);
   // Sends this node's hash if `index` is the one that the leader has named.
   void SendIfNamed(Index index);
   void SendToAll(Index index);
-  std::optional<uint64_t> WordOf(const Member& member, const Round& round) const;
-  std::vector<MemberWord> Words(const raft::Configuration& configuration, const Round& round) const;
+  std::optional<uint64_t> MemberHashOf(const Member& member, const Round& round) const;
+  std::vector<MemberHash> MemberHashes(const raft::Configuration& configuration,
+                                       const Round& round) const;
   void JudgeAt(Index index);
   void Judge(Round* round);
   void Agreed(const raft::Configuration& configuration, Round* round);
@@ -110,7 +111,7 @@ class Audit {
   bool ask_again_ = false;  // a node has repeated its hash for that index
   Time next_ask_;           // when this node may name the next one
   Index doubt_at_;          // the last index at which there was doubt
-  Time told_leader_;        // when the leader last sent a hash, or was told of a doubt
+  Time notified_leader_;    // when the leader last sent a hash, or was told of a doubt
   Finding finding_ = Finding::kSound;
 };
 

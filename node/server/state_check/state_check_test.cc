@@ -23,9 +23,9 @@ using testing::AsError;
 using testing::Cluster;
 using testing::ValueOf;
 
-class Audits : public ::testing::Test {
+class StateChecks : public ::testing::Test {
  protected:
-  Audits() : cluster_({}) {
+  StateChecks() : cluster_({}) {
     cluster_.Write("n1", "x", "0");
     for (int i = 0; i < 10; ++i) cluster_.Write("n1", "x", std::to_string(i));
     cluster_.Advance(2'500);
@@ -52,12 +52,12 @@ class Audits : public ::testing::Test {
   Cluster cluster_;
 };
 
-TEST_F(Audits, FindNothingWhereAllIsWell) {
+TEST_F(StateChecks, FindNothingWhereAllIsWell) {
   Compare();
   for (const char* node : {"n1", "n2", "n3"}) EXPECT_TRUE(cluster_.node(node).sound()) << node;
 }
 
-TEST_F(Audits, PutAFollowerThatDiffersUnderQuarantine) {
+TEST_F(StateChecks, PutAFollowerThatDiffersUnderQuarantine) {
   Tamper("n3", "666");
   Compare();
   EXPECT_FALSE(Serves("n3"));
@@ -75,7 +75,7 @@ TEST_F(Audits, PutAFollowerThatDiffersUnderQuarantine) {
   EXPECT_FALSE(cluster_.node("n3").raft().leads());
 }
 
-TEST_F(Audits, MakeALeaderThatDiffersStepDown) {
+TEST_F(StateChecks, MakeALeaderThatDiffersStepDown) {
   const std::string leader = cluster_.leader();
   // All nodes come back, and the one that differs leads again, because no other one can be heard.
   Tamper(leader.c_str(), "666");
@@ -90,7 +90,7 @@ TEST_F(Audits, MakeALeaderThatDiffersStepDown) {
   EXPECT_NE(ValueOf(cluster_.Read(cluster_.leader(), "x")), "666");
 }
 
-TEST_F(Audits, StopAllWhereNoMajorityAgrees) {
+TEST_F(StateChecks, StopAllWhereNoMajorityAgrees) {
   Tamper("n2", "666");
   Tamper("n3", "777");
   Compare();
@@ -98,7 +98,7 @@ TEST_F(Audits, StopAllWhereNoMajorityAgrees) {
 }
 
 // Two nodes differ while the third one is down, so either may be wrong.
-TEST_F(Audits, StopTwoThatDifferUntilAThirdDecides) {
+TEST_F(StateChecks, StopTwoThatDifferUntilAThirdDecides) {
   cluster_.Kill("n2");
   Tamper("n3", "666");
   Compare();
@@ -113,23 +113,23 @@ TEST_F(Audits, StopTwoThatDifferUntilAThirdDecides) {
 
 // Messages arrive late and twice. An answer for a finished round must not begin it again, or copies
 // are answered by more copies.
-TEST_F(Audits, SayNothingMoreOfWhatIsOver) {
+TEST_F(StateChecks, SayNothingMoreOfWhatIsOver) {
   std::optional<PeerMessage> early;
   cluster_.on_send = [&](const PeerMessage& message) {
     if (!early && std::holds_alternative<StateHash>(message.body)) early = message;
   };
   for (int i = 0; i < 7; ++i) Compare();
   ASSERT_TRUE(early);
-  int64_t said = 0;
+  int64_t output = 0;
   cluster_.on_send = [&](const PeerMessage& message) {
-    said += std::holds_alternative<StateHash>(message.body);
+    output += std::holds_alternative<StateHash>(message.body);
   };
   cluster_.Deliver(early->header.to.id, *early);
   cluster_.Advance(10);
-  EXPECT_EQ(said, 0);
+  EXPECT_EQ(output, 0);
 }
 
-TEST_F(Audits, AnswerThoseWhoWaitWithNothingFromTheState) {
+TEST_F(StateChecks, AnswerThoseWhoWaitWithNothingFromTheState) {
   Tamper("n3", "666");
   // Reads wait at n3 for an index that does not exist yet, when n3 finds out that its state is
   // wrong.
@@ -143,7 +143,7 @@ TEST_F(Audits, AnswerThoseWhoWaitWithNothingFromTheState) {
 
 // n3 is under quarantine when n2 fails. n1 and n3 are a quorum for the log, and n1's state is
 // right.
-TEST_F(Audits, GoOnWithOneThatIsKnownToDifferWhereOneMoreIsDown) {
+TEST_F(StateChecks, GoOnWithOneThatIsKnownToDifferWhereOneMoreIsDown) {
   Tamper("n3", "666");
   Compare();
   ASSERT_TRUE(cluster_.node("n3").raft().quarantined());
@@ -160,22 +160,22 @@ TEST_F(Audits, GoOnWithOneThatIsKnownToDifferWhereOneMoreIsDown) {
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "z")), "2");
 }
 
-TEST_F(Audits, AreDoneWithOneThatIsUnderQuarantine) {
+TEST_F(StateChecks, AreDoneWithOneThatIsUnderQuarantine) {
   Tamper("n3", "666");
   Compare();
-  int64_t said = 0;
+  int64_t output = 0;
   cluster_.on_send = [&](const PeerMessage& message) {
-    said += message.header.from.id == "n3" && std::holds_alternative<StateHash>(message.body);
+    output += message.header.from.id == "n3" && std::holds_alternative<StateHash>(message.body);
   };
   Compare();
   cluster_.Restart("n3");
   Compare();
-  EXPECT_EQ(said, 0);
+  EXPECT_EQ(output, 0);
 }
 
 // n5's state differs. The leader does not hear that, and sees a majority. Another node hears it,
 // but not the majority. Then nothing is written any more.
-TEST(AuditsOfFive, EndADoubtThatTheLeaderDoesNotHave) {
+TEST(StateChecksOfFive, EndADoubtThatTheLeaderDoesNotHave) {
   Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
   for (int i = 0; i < 10; ++i) cluster.Write("n1", "x", std::to_string(i));
   cluster.Advance(2'500);
@@ -199,9 +199,9 @@ TEST(AuditsOfFive, EndADoubtThatTheLeaderDoesNotHave) {
 }
 
 // A leader whose peers' hashes come from the test.
-class TestifiedAudits : public Audits {
+class TestifiedStateChecks : public StateChecks {
  protected:
-  TestifiedAudits() {
+  TestifiedStateChecks() {
     leader_ = cluster_.leader();
     for (const char* node : {"n1", "n2", "n3"}) {
       if (node != leader_) (right_.empty() ? right_ : odd_) = node;
@@ -210,8 +210,8 @@ class TestifiedAudits : public Audits {
       return std::holds_alternative<StateHash>(message.body);
     };
     cluster_.on_send = [this](const PeerMessage& message) {
-      const auto* told = std::get_if<StateHash>(&message.body);
-      if (told != nullptr && message.header.from.id == leader_) named_ = *told;
+      const auto* reported = std::get_if<StateHash>(&message.body);
+      if (reported != nullptr && message.header.from.id == leader_) named_ = *reported;
     };
     Name();
   }
@@ -240,7 +240,7 @@ class TestifiedAudits : public Audits {
 };
 
 // In each round, the wrong hash arrives first.
-TEST_F(TestifiedAudits, DoNotHangOnTheOrderOfWords) {
+TEST_F(TestifiedStateChecks, DoNotHangOnTheOrderOfWords) {
   for (int round = 0; round < 3; ++round) {
     const int64_t read = cluster_.Send(leader_, ReadRequest{"x"});
     Say(odd_, 0xbad);
@@ -254,7 +254,7 @@ TEST_F(TestifiedAudits, DoNotHangOnTheOrderOfWords) {
   }
 }
 
-TEST_F(TestifiedAudits, HearNoMoreOfWhomAMajorityHasJudged) {
+TEST_F(TestifiedStateChecks, HearNoMoreOfWhomAMajorityHasJudged) {
   Say(odd_, 0xbad);
   Say(right_, named_.hash);
   Name();
@@ -266,7 +266,7 @@ TEST_F(TestifiedAudits, HearNoMoreOfWhomAMajorityHasJudged) {
   }
 }
 
-TEST_F(TestifiedAudits, DoubtOnceTheRestHasBeenSilentForLong) {
+TEST_F(TestifiedStateChecks, DoubtOnceTheRestHasBeenSilentForLong) {
   Say(odd_, 0xbad);
   cluster_.Advance(1'900);
   EXPECT_TRUE(Sound());
@@ -278,7 +278,7 @@ TEST_F(TestifiedAudits, DoubtOnceTheRestHasBeenSilentForLong) {
   EXPECT_TRUE(Sound());
 }
 
-TEST_F(TestifiedAudits, DoubtAtOnceWhereNobodyIsLeftToAgree) {
+TEST_F(TestifiedStateChecks, DoubtAtOnceWhereNobodyIsLeftToAgree) {
   Say(odd_, 0xbad);
   Say(right_, 0xbed);
   EXPECT_FALSE(Sound());
@@ -286,7 +286,7 @@ TEST_F(TestifiedAudits, DoubtAtOnceWhereNobodyIsLeftToAgree) {
 
 // The node whose hash differs is right. One of the others came back empty, so the two equal hashes
 // are not a majority.
-TEST_F(TestifiedAudits, CountNobodyWhoIsNotNamed) {
+TEST_F(TestifiedStateChecks, CountNobodyWhoIsNotNamed) {
   Say(right_, 0xbad);
   SayAs({odd_, Incarnation(0x99)}, 0xbad);
   EXPECT_FALSE(cluster_.node(leader_).raft().quarantined());
@@ -295,7 +295,7 @@ TEST_F(TestifiedAudits, CountNobodyWhoIsNotNamed) {
 }
 
 // An older round does not let a node serve again.
-TEST_F(TestifiedAudits, DoubtWhatCameLast) {
+TEST_F(TestifiedStateChecks, DoubtWhatCameLast) {
   const StateHash before = named_;
   Name();
   Say(odd_, 0xbad);
@@ -305,7 +305,7 @@ TEST_F(TestifiedAudits, DoubtWhatCameLast) {
 }
 
 // One peer sends hashes for many indexes that do not exist, and each peer is still heard.
-TEST_F(TestifiedAudits, SurviveWordsFromFarAway) {
+TEST_F(TestifiedStateChecks, SurviveWordsFromFarAway) {
   for (uint64_t i = 0; i < 1'000; ++i) Say(odd_, 0xbad, Index((uint64_t{1} << 53) - 1 - i));
   Name();
   Say(odd_, 0xbad);
@@ -313,9 +313,9 @@ TEST_F(TestifiedAudits, SurviveWordsFromFarAway) {
   EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
 }
 
-TEST_F(TestifiedAudits, AreAnsweredAfterWordsFromFarAway) {
+TEST_F(TestifiedStateChecks, AreAnsweredAfterWordsFromFarAway) {
   std::string follower = right_;
-  int64_t said = 0;
+  int64_t output = 0;
   cluster_.lose = nullptr;
   const raft::Raft& raft = cluster_.node(leader_).raft();
   const raft::Header header{{odd_, cluster_.disk(odd_).incarnation()},
@@ -323,32 +323,32 @@ TEST_F(TestifiedAudits, AreAnsweredAfterWordsFromFarAway) {
                             raft.cluster()};
   cluster_.Deliver(follower, {header, StateHash{Index((uint64_t{1} << 53) - 1), 0xbad}});
   cluster_.on_send = [&](const PeerMessage& message) {
-    said += message.header.from.id == follower && std::holds_alternative<StateHash>(message.body);
+    output += message.header.from.id == follower && std::holds_alternative<StateHash>(message.body);
   };
   cluster_.Send(leader_, WriteRequest{protocol::Write{"y", "2"}, {}});
   cluster_.Advance(1'500);
-  EXPECT_GT(said, 0);
+  EXPECT_GT(output, 0);
 }
 
-TEST_F(TestifiedAudits, AreAnsweredThousandsOfEntriesLater) {
+TEST_F(TestifiedStateChecks, AreAnsweredThousandsOfEntriesLater) {
   const StateHash asked = named_;
   for (int i = 0; i < 8'000; ++i)
     cluster_.Send(leader_, WriteRequest{protocol::Write{"y", "2"}, {}});
   const Index last(asked.index.value() + 8'000);
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node(right_).applied() >= last; }));
-  std::optional<uint64_t> said;
+  std::optional<uint64_t> output;
   cluster_.on_send = [&](const PeerMessage& message) {
-    const auto* told = std::get_if<StateHash>(&message.body);
-    if (told != nullptr && told->index == asked.index) said = told->hash;
+    const auto* reported = std::get_if<StateHash>(&message.body);
+    if (reported != nullptr && reported->index == asked.index) output = reported->hash;
   };
   const raft::Raft& raft = cluster_.node(leader_).raft();
   const Member follower{right_, cluster_.disk(right_).incarnation()};
   cluster_.Deliver(right_, {{raft.self(), follower, raft.cluster()}, asked});
-  EXPECT_EQ(said, asked.hash);
+  EXPECT_EQ(output, asked.hash);
 }
 
 // The opening of the node's own writer is applied while it serves nothing.
-TEST_F(TestifiedAudits, OpenAWriterInDoubt) {
+TEST_F(TestifiedStateChecks, OpenAWriterInDoubt) {
   // Another node leads. It has not written anything yet, so it has no writer.
   const std::string former = leader_;
   cluster_.Kill(former);

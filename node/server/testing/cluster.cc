@@ -27,7 +27,7 @@ class Cluster::NodePorts final : public host::Ports {
   void AfterStep(const Output& out) override {
     if (cluster_->on_output) cluster_->on_output(out);
   }
-  void Tell(const Event& /*event*/) override {}
+  void Emit(const Event& /*event*/) override {}
   void Submit(Output* out) override {
     Node& node = cluster_->nodes_.at(id_);
     for (Input& news : node.disk.Perform(*out)) node.settled.push_back(std::move(news));

@@ -143,8 +143,8 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
   committed_ = std::max(committed_, out.committed);
   std::vector<Input> news = std::exchange(late_, {});
   if (!out.records.empty()) Write(out, &news);
-  if (room && !hangs && (room != told_room_ || !out.records.empty())) {
-    told_room_ = room;
+  if (room && !hangs && (room != reported_room_ || !out.records.empty())) {
+    reported_room_ = room;
     news.emplace_back(Room{out.sequence, *room, full && *room == 0});
   }
   log_first_ = std::max(log_first_, out.log_first);

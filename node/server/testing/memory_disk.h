@@ -84,7 +84,7 @@ class MemoryDisk {
   std::string snapshot_bytes_;
   // The snapshots that are being sent, with their contents. A crash deletes them.
   std::vector<std::pair<raft::Snapshot, std::string>> kept_;
-  std::optional<uint64_t> told_room_;
+  std::optional<uint64_t> reported_room_;
   std::string taking_;
   std::vector<Input> late_;
   Arriving arriving_;

@@ -27,7 +27,7 @@ inline protocol::RequestBody Get() { return protocol::ReadRequest{"x"}; }
 inline protocol::RequestBody GetOwn(uint64_t index = 0, bool prefer_follower = true) {
   return protocol::RywReadRequest{"x", Index(index), prefer_follower, {}};
 }
-inline protocol::RequestBody FateOf(const protocol::ToldName& name) {
+inline protocol::RequestBody FateOf(const protocol::TaggedWriteName& name) {
   return protocol::WriteRequest{protocol::Fate{name}, {}};
 }
 
@@ -38,7 +38,7 @@ struct Client {
   protocol::WriteId Id(uint64_t seq, uint64_t first_unanswered = 0) const {
     return {index, seq, first_unanswered, key};
   }
-  protocol::ToldName Name(uint64_t seq) const { return Id(seq).Told(); }
+  protocol::TaggedWriteName Name(uint64_t seq) const { return Id(seq).Tagged(); }
 };
 inline Client OpenAt(Cluster* cluster, const NodeId& node) {
   const auto ok = std::get<protocol::OpenOk>(

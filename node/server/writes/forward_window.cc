@@ -49,15 +49,15 @@ std::optional<uint64_t> ForwardWindow::Next() const {
 
 Time ForwardWindow::NextRetry(size_t bytes) const {
   // So many intervals pass before a full window is repeated.
-  constexpr uint64_t kMostIntervals = 8;
+  constexpr uint64_t kMaxIntervals = 8;
   const uint64_t limit = node_.options().raft.max_uncommitted_bytes;
   const Lane& lane = IsShort(bytes) ? short_ : long_;
   // Otherwise a long write is repeated faster than a slow link carries it, and this node's
   // acknowledgements wait behind the copies.
   constexpr uint64_t kBytesPerInterval = uint64_t{16} << 10;
   const uint64_t more =
-      std::min(kMostIntervals, std::max(lane.bytes * kMostIntervals / std::max<uint64_t>(limit, 1),
-                                        bytes / kBytesPerInterval));
+      std::min(kMaxIntervals, std::max(lane.bytes * kMaxIntervals / std::max<uint64_t>(limit, 1),
+                                       bytes / kBytesPerInterval));
   // Only the first interval grows with the round trip, or a request could expire before its retry.
   return node_.NextRetry() + node_.options().raft.election_timeout_min * static_cast<int64_t>(more);
 }

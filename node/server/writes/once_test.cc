@@ -136,8 +136,8 @@ TEST_F(Once, AGuessedNameCancelsNothing) {
   CutOffLeader();
   const int64_t asked = cluster_.Send("n1", Put("1"));
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
-  const protocol::ToldName told = AsError(*cluster_.Answer(asked)).write_id.value();
-  protocol::ToldName guess = told;
+  const protocol::TaggedWriteName reported = AsError(*cluster_.Answer(asked)).write_id.value();
+  protocol::TaggedWriteName guess = reported;
   for (int i = 0; i < 5; ++i) {
     ++guess.seq;
     EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(guess))).kind, protocol::Fated::Kind::kUnknown);
@@ -146,8 +146,8 @@ TEST_F(Once, AGuessedNameCancelsNothing) {
   cluster_.Advance(2000);
   EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
   cluster_.Advance(200);
-  EXPECT_EQ(LastWriteOfN1().name(), (protocol::WriteName{told.writer, told.seq + 1}));
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(told))).kind, protocol::Fated::Kind::kCancelled)
+  EXPECT_EQ(LastWriteOfN1().name(), (protocol::WriteName{reported.writer, reported.seq + 1}));
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(reported))).kind, protocol::Fated::Kind::kCancelled)
       << "who was told the name settles it";
 }
 
@@ -230,14 +230,14 @@ TEST_F(Once, FateOfWhatItsWriterCannotDoAnyMore) {
   cluster_.Restart("n1");
   cluster_.Write("n1", "x", "1");
   ASSERT_NE(LastWriteOfN1().writer, next.writer);
-  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(next.Told()))).kind,
+  EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(next.Tagged()))).kind,
             protocol::Fated::Kind::kCancelled);
 }
 
 TEST_F(Once, AFateThatAsksForItselfLearnsNothing) {
   protocol::WriteId own = LastWriteOfN1();
   ++own.seq;
-  const protocol::Fated fate = FateIn(cluster_.Ask("n1", FateOf(own.Told())));
+  const protocol::Fated fate = FateIn(cluster_.Ask("n1", FateOf(own.Tagged())));
   ASSERT_EQ(LastWriteOfN1().name(), own.name());
   EXPECT_EQ(fate.kind, protocol::Fated::Kind::kUnknown);
 }
@@ -245,7 +245,7 @@ TEST_F(Once, AFateThatAsksForItselfLearnsNothing) {
 TEST_F(Once, ACutOffLeaderTellsNoFate) {
   CutOffLeader();
   cluster_.Send("n1", Put("1"));
-  const int64_t asked = cluster_.Send("n1", FateOf(LastWriteOfN1().Told()));
+  const int64_t asked = cluster_.Send("n1", FateOf(LastWriteOfN1().Tagged()));
   cluster_.Advance(2000);
   EXPECT_EQ(cluster_.Answer(asked), nullptr);
 }
@@ -338,7 +338,7 @@ class OnceWithSnapshots : public Sessions {
     EXPECT_GT(Log("n1").base().index, Log("n3").last_index());
   }
   // Sends a write to n3, which then receives a snapshot in place of its entry.
-  ReplyBody AnswerBehindASnapshot(const Client& client, uint64_t first_unanswered) {
+  ReplyBody AnswerAfterASnapshot(const Client& client, uint64_t first_unanswered) {
     cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
     const int64_t asked = cluster_.Send("n3", PutOnce("1", client.Id(1, 1)));
     cluster_.Advance(100);
@@ -354,12 +354,12 @@ class OnceWithSnapshots : public Sessions {
 };
 
 TEST_F(OnceWithSnapshots, TheStateTellsWhatHappened) {
-  EXPECT_NE(IndexOf(AnswerBehindASnapshot(Open("n1"), 1)), 0u);
+  EXPECT_NE(IndexOf(AnswerAfterASnapshot(Open("n1"), 1)), 0u);
 }
 
 // A client would conclude from "forgotten" that its only attempt had no effect.
 TEST_F(OnceWithSnapshots, WhatTheStateHasForgottenIsOpen) {
-  const Error open = AsError(AnswerBehindASnapshot(Open("n1"), 2));
+  const Error open = AsError(AnswerAfterASnapshot(Open("n1"), 2));
   EXPECT_EQ(open.code, ErrorCode::kIndefinite) << open.text;
   EXPECT_FALSE(open.reason);
   EXPECT_NE(open.text.find("may have happened"), std::string::npos) << open.text;
@@ -436,7 +436,7 @@ class OpenOutcomes : public Sessions {
   OpenOutcomes() = default;
   explicit OpenOutcomes(Cluster::Setup setup) : Sessions(std::move(setup)) {}
   // Sends a write that only n1 gets, so its outcome stays open. Returns its name.
-  protocol::ToldName WriteThatStaysOpen() {
+  protocol::TaggedWriteName WriteThatStaysOpen() {
     CutOffLeader();
     const int64_t asked = cluster_.Send("n1", Put("1"));
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.Answer(asked) != nullptr; }));
@@ -444,7 +444,7 @@ class OpenOutcomes : public Sessions {
     EXPECT_EQ(open.code, ErrorCode::kIndefinite);
     cluster_.Heal();
     cluster_.Advance(2'000);
-    return open.write_id.value_or(protocol::ToldName());
+    return open.write_id.value_or(protocol::TaggedWriteName());
   }
   // Returns first_unanswered in n1's next write.
   uint64_t FirstUnanswered() {
@@ -457,7 +457,7 @@ class OpenOutcomes : public Sessions {
 };
 
 TEST_F(OpenOutcomes, AreKeptForAWhileAndThenLetGoOf) {
-  const protocol::ToldName open = WriteThatStaysOpen();
+  const protocol::TaggedWriteName open = WriteThatStaysOpen();
   cluster_.Advance(500'000);
   EXPECT_EQ(FirstUnanswered(), open.seq);
   EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, protocol::Fated::Kind::kCancelled);
@@ -468,7 +468,7 @@ TEST_F(OpenOutcomes, AreKeptForAWhileAndThenLetGoOf) {
 
 // The outcome was released before the client asks. The answer must not be that it never happened.
 TEST_F(OpenOutcomes, AreNotGuessedOnceTheyAreLetGoOf) {
-  const protocol::ToldName open = WriteThatStaysOpen();
+  const protocol::TaggedWriteName open = WriteThatStaysOpen();
   cluster_.Advance(600'000);
   FirstUnanswered();
   EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(open))).kind, protocol::Fated::Kind::kUnknown);
@@ -548,9 +548,9 @@ TEST_F(OpenOutcomesOfReads, WhatTheLeaderHasForgottenTheLogStillTells) {
 }
 
 // The same, but n3 is sent a snapshot in place of the entry.
-class ReadsBehindASnapshot : public OnceWithSnapshots {
+class ReadsAfterASnapshot : public OnceWithSnapshots {
  protected:
-  ReadsBehindASnapshot() : OnceWithSnapshots(WithLittleMemory()) {}
+  ReadsAfterASnapshot() : OnceWithSnapshots(WithLittleMemory()) {}
   static Cluster::Setup WithLittleMemory() {
     Cluster::Setup setup = OftenTakingSnapshots();
     setup.writers = {.max_outcome_bytes = 20'000};
@@ -558,7 +558,7 @@ class ReadsBehindASnapshot : public OnceWithSnapshots {
   }
 };
 
-TEST_F(ReadsBehindASnapshot, AreCalledForgottenAndNotTheTransaction) {
+TEST_F(ReadsAfterASnapshot, AreCalledForgottenAndNotTheTransaction) {
   cluster_.Write("n3", "y", "1");  // so that it has a writer
   cluster_.Write("n1", "z", std::string(25'000, '1'));
   cluster_.Advance(1'000);

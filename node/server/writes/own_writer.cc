@@ -131,7 +131,7 @@ protocol::WriteId OwnWriter::NewId() {
   return {writer_, seq, open_seqs_.front(), bits_};
 }
 
-bool OwnWriter::Gave(const protocol::Command& command) const {
+bool OwnWriter::Issued(const protocol::Command& command) const {
   return !command.has_clients_id && command.id.writer == writer_;
 }
 

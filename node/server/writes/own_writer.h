@@ -54,7 +54,7 @@ class OwnWriter {
   // REQUIRES: usable().
   protocol::WriteId NewId();
   // Whether `command` has an id of this writer.
-  bool Gave(const protocol::Command& command) const;
+  bool Issued(const protocol::Command& command) const;
   // The outcome of this write, whose id this writer gave, will never be asked for again.
   void Release(const protocol::WriteId& id) { Release(id.seq); }
   // Releases the id after Options::open_outcome_kept.

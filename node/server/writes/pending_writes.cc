@@ -30,7 +30,7 @@ namespace {
 constexpr size_t kMaxOpenIds = 65'536;
 
 // How many open requests may have the same id. Each entry with it is compared with all of them.
-constexpr size_t kMostWithOneId = 64;
+constexpr size_t kMaxWithOneId = 64;
 
 // Returns whether the answer quotes the command, or the command must be sent again. For all other
 // results the outline of the command is enough.
@@ -112,7 +112,7 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
   }
   if (has_clients_id && HasManyOpen(*request.once)) {
     return clients_.Reply(std::move(from),
-                          OfThisTry(TooManyWithOneId(node_, kMostWithOneId), has_clients_id));
+                          OfThisTry(TooManyWithOneId(node_, kMaxWithOneId), has_clients_id));
   }
   const std::optional<Obstacle> obstacle = KnownObstacle();
   if (obstacle && !(has_clients_id && MayBeInALog(*request.once))) {
@@ -155,7 +155,7 @@ std::unique_ptr<PendingWrites::Pending> PendingWrites::Remove(Pending* write) {
 
 bool PendingWrites::HasManyOpen(const protocol::WriteId& id) const {
   const auto same = by_id_.find(id.name());
-  return same != by_id_.end() && same->second.size() >= kMostWithOneId;
+  return same != by_id_.end() && same->second.size() >= kMaxWithOneId;
 }
 
 void PendingWrites::ForgetId(const Pending& write) {
@@ -220,8 +220,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
     return;
   }
   write->bytes_in_window = size;
-  if (node_.now() < no_room_until_ && MayRefuse(*write, told_obstacle_)) {
-    return Refuse(write, told_obstacle_);
+  if (node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
+    return Refuse(write, reported_obstacle_);
   }
   SetMayBeInALog(write);
   pending_.ScheduleRetry(write, window_.NextRetry(size));
@@ -242,7 +242,7 @@ void PendingWrites::Retry(Pending* write) {
 void PendingWrites::ForwardNext() {
   if (node_.leads() || node_.leader().empty()) return;
   // The leader would refuse them.
-  if (node_.now() < no_room_until_ && told_obstacle_ == Obstacle::kTail) return;
+  if (node_.now() < no_room_until_ && reported_obstacle_ == Obstacle::kTail) return;
   while (const std::optional<uint64_t> next = window_.Next()) {
     ProposeOrForward(pending_.Find(*next));
   }
@@ -272,7 +272,7 @@ void PendingWrites::SetMayBeInALog(Pending* write) {
 
 std::optional<Obstacle> PendingWrites::KnownObstacle() const {
   if (node_.leads()) return log_.ObstacleToAny();
-  return node_.now() < no_room_until_ ? std::optional(told_obstacle_) : std::nullopt;
+  return node_.now() < no_room_until_ ? std::optional(reported_obstacle_) : std::nullopt;
 }
 
 bool PendingWrites::MayBeInALog(const protocol::WriteId& id) {
@@ -302,7 +302,7 @@ void PendingWrites::CannotAppend(uint64_t number, Obstacle obstacle) {
   if (obstacle == Obstacle::kQuorum) return RefusedByLeader(number);
   if (obstacle == Obstacle::kLevel) return;  // says nothing of other writes
   no_room_until_ = node_.NextRetry();
-  told_obstacle_ = obstacle;
+  reported_obstacle_ = obstacle;
   if (writer_.asked_as(number)) RefuseWithoutId(obstacle);
 }
 
@@ -342,7 +342,7 @@ void PendingWrites::Applied(const AppliedCommand& done) {
   for (const uint64_t number : numbers) {
     // A client may have sent it very often. The others are proposed again, and the next copy in the
     // log answers them.
-    if (answered && clients_.said_enough()) return;
+    if (answered && clients_.output_full()) return;
     Pending* const write = pending_.Find(number);
     TM_ASSERT(write != nullptr);
     // Another command with the same id has its own outcome.
@@ -367,7 +367,7 @@ void PendingWrites::Replaced() {
       return GiveUp(write, OutcomeMissed(node_, command));
     }
     if (node_.state().Keeps(command.id, /*of_client=*/true)) write->is_in_a_snapshot = true;
-    if (clients_.said_enough()) return;
+    if (clients_.output_full()) return;
     if (const auto known = node_.state().Known(command)) Finish(write, command, *known);
   });
 }
@@ -406,7 +406,7 @@ void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
   const std::unique_ptr<Pending> write = Remove(pending);
   if (command.has_clients_id) open_ids_.erase(command.id.name());
   const bool closed = std::holds_alternative<protocol::WriterClosed>(result);
-  const bool own = writer_.Gave(command);
+  const bool own = writer_.Issued(command);
   if (own) Release(command.id, result);
   if (own && (forgotten || closed)) writer_.Abandon();
   // A closed writer executes nothing more, so the write can be sent again under another id.
@@ -460,7 +460,7 @@ void PendingWrites::GiveUp(Pending* pending, Error error) {
   const std::unique_ptr<Pending> write = Remove(pending);
   const protocol::Command command =
       write->has_id() ? kv::OutlineOf(write->payload) : protocol::Command();
-  const bool own = write->has_id() && writer_.Gave(command);
+  const bool own = write->has_id() && writer_.Issued(command);
   if (!write->may_be_in_a_log) {
     if (own) writer_.Release(command.id);
     return clients_.Reply(std::move(write->from),

@@ -163,7 +163,7 @@ class PendingWrites {
   absl::flat_hash_map<protocol::WriteName, absl::InlinedVector<uint64_t, 1>> by_id_;
   // The leader has just said that it has no room. Until this time it is not asked again.
   Time no_room_until_;
-  Obstacle told_obstacle_ = Obstacle::kDisk;
+  Obstacle reported_obstacle_ = Obstacle::kDisk;
   // Clients' ids that were proposed here and have no known outcome. Together with the ids in the
   // log they say which writes may still be executed, whatever becomes of a repeated request.
   std::set<protocol::WriteName> open_ids_;

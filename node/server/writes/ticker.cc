@@ -11,15 +11,15 @@ namespace tidemark::server {
 namespace {
 
 // Each tick costs every node a sync. A key is late by up to twice the first of these.
-constexpr Duration kLeastTickGap = Duration::Millis(20);
+constexpr Duration kMinTickGap = Duration::Millis(20);
 // What has passed since the last tick is lost with the leader.
-constexpr uint64_t kMostTickGapMs = 1'000;
+constexpr uint64_t kMaxTickGapMs = 1'000;
 // So that leaders which last less than that also count their time, a leader that has inherited keys
 // lets at most this part of its time in office pass between two ticks.
 constexpr uint64_t kGapsPerTimeInOffice = 8;
 // While ticks leave work undone, they come faster, and do not wait for each other.
-constexpr Duration kHurriedTickGap = Duration::Millis(1);
-constexpr size_t kMostHurriedTicks = 16;
+constexpr Duration kCatchUpTickGap = Duration::Millis(1);
+constexpr size_t kMaxCatchUpTicks = 16;
 
 }  // namespace
 
@@ -40,7 +40,7 @@ bool Ticker::Advance() {
   if (deadline_ > node_.now()) return false;
   const bool appended = Append();
   // If the log has no room, the next tick carries this one's time too.
-  deadline_ = appended ? NextTick() : node_.now() + kLeastTickGap;
+  deadline_ = appended ? NextTick() : node_.now() + kMinTickGap;
   return appended;
 }
 
@@ -48,19 +48,19 @@ Time Ticker::NextTick() const {
   const protocol::LogIndex unfixed = node_.state().first_without_deadline();
   const std::optional<uint64_t> until_due = node_.state().ms_until_due();
   const bool work_is_left = until_due == 0 || (unfixed != 0 && unfixed < last_applied_.value());
-  if (work_is_left && unapplied_.size() < kMostHurriedTicks) return appended_at_ + kHurriedTickGap;
+  if (work_is_left && unapplied_.size() < kMaxCatchUpTicks) return appended_at_ + kCatchUpTickGap;
   // So a leader that is cut off does not fill its log, and the state's clock is that of
   // counted_to_.
   if (!unapplied_.empty()) return Time::Never();
   const uint64_t wait_ms = unfixed != 0 ? 0 : std::min(until_due.value_or(0), MaxGapMs());
   return std::max(counted_to_ + Duration::Millis(static_cast<int64_t>(wait_ms)),
-                  appended_at_ + kLeastTickGap);
+                  appended_at_ + kMinTickGap);
 }
 
 uint64_t Ticker::MaxGapMs() const {
-  if (!inherited_at_) return kMostTickGapMs;
+  if (!inherited_at_) return kMaxTickGapMs;
   const auto in_office_ms = static_cast<uint64_t>((counted_to_ - *inherited_at_).ToMillis());
-  return std::min(in_office_ms / kGapsPerTimeInOffice, kMostTickGapMs);
+  return std::min(in_office_ms / kGapsPerTimeInOffice, kMaxTickGapMs);
 }
 
 // A term's first tick carries nothing: other leaders may have counted the time before it.
@@ -68,7 +68,7 @@ bool Ticker::Append() {
   const bool is_first = term_ != node_.raft().term();
   const Time from = is_first ? node_.now() : counted_to_;
   const int64_t elapsed_ms = (node_.now() - from).ToMillis();
-  const protocol::Tick tick{std::min(static_cast<uint64_t>(elapsed_ms), protocol::kMostTtlMs)};
+  const protocol::Tick tick{std::min(static_cast<uint64_t>(elapsed_ms), protocol::kMaxTtlMs)};
   raft::Payload command = kv::Encode({.operation = tick});
   if (!log_.CanAppend(command)) return false;
   if (is_first) BeginTerm();
@@ -92,7 +92,7 @@ void Ticker::BeginTerm() {
 void Ticker::BeforeHandOver() {
   const bool ticks = node_.state().expiring() > 0 && term_ == node_.raft().term();
   if (!ticks || !node_.options().counts_short_terms) return;
-  if (unapplied_.empty() && node_.now() >= appended_at_ + kLeastTickGap) Append();
+  if (unapplied_.empty() && node_.now() >= appended_at_ + kMinTickGap) Append();
 }
 
 }  // namespace tidemark::server

@@ -161,7 +161,7 @@ void Image::Apply(const Operation& operation) {
   }
 }
 
-void Image::Tidy() {
+void Image::Defragment() {
   std::map<uint64_t, std::shared_ptr<const Contents>> named;
   for (const auto& [path, file] : names) {
     if (file == 0) continue;
@@ -261,7 +261,7 @@ Image CrashableDisk::AfterCrash(const Keep& keep) const {
     }
     if (after.At(operation.file).size() < end && keep()) after.Own(operation.file).set_size(end);
   }
-  after.Tidy();
+  after.Defragment();
   return after;
 }
 

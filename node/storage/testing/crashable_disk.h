@@ -87,7 +87,7 @@ struct Image {
   const Contents& At(uint64_t file) const;
   Contents& Own(uint64_t file);
   // Removes files without a name, and what lies behind the end of files.
-  void Tidy();
+  void Defragment();
 };
 
 class CrashableDisk {

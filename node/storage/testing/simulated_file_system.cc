@@ -24,7 +24,7 @@ constexpr uint64_t kBlockBytes = 4096;
 constexpr int kMaxParts = 8;  // up to this many parts, all subsets are tried
 constexpr uint64_t kMaxSubsets = uint64_t{1} << kMaxParts;
 
-uint64_t Blocks(uint64_t bytes) { return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes; }
+uint64_t BlockPool(uint64_t bytes) { return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes; }
 
 bool IsZero(std::string_view bytes) {
   return !bytes.empty() && bytes[0] == 0 && bytes.substr(1) == bytes.substr(0, bytes.size() - 1);
@@ -98,7 +98,7 @@ struct SimulatedFileSystem::State {
     unwritten.clear();
     completed = syncs;
     used = 0;
-    for (const auto& [file, contents] : live.files) used += Blocks(contents->size());
+    for (const auto& [file, contents] : live.files) used += BlockPool(contents->size());
   }
 
   bool IsDirectory(const std::string& path) const {
@@ -109,7 +109,7 @@ struct SimulatedFileSystem::State {
 
   uint64_t UsedBy(const std::string& path) const {
     const auto found = live.names.find(path);
-    return found == live.names.end() ? 0 : Blocks(live.At(found->second).size());
+    return found == live.names.end() ? 0 : BlockPool(live.At(found->second).size());
   }
 
   bool FailsNow() {
@@ -200,13 +200,13 @@ struct SimulatedFileSystem::State {
     const bool broken = FailsNow();
     if (broken) bytes = bytes.substr(0, HalfOf(offset, bytes.size()));
     const uint64_t before = live.At(file).size();
-    const uint64_t room = Blocks(before) + (capacity - std::min(capacity, used));
-    const bool full = Blocks(offset + bytes.size()) > std::max(room, Blocks(before));
+    const uint64_t room = BlockPool(before) + (capacity - std::min(capacity, used));
+    const bool full = BlockPool(offset + bytes.size()) > std::max(room, BlockPool(before));
     if (full) bytes = bytes.substr(0, room / kBlockBytes * kBlockBytes - std::min(offset, room));
     if (!bytes.empty() && offset < room) {
       Do(WriteOf(file, offset, bytes));
       Touch(file, offset, offset + bytes.size());
-      used += Blocks(live.At(file).size()) - Blocks(before);
+      used += BlockPool(live.At(file).size()) - BlockPool(before);
     }
     if (broken) return SystemError(EIO, "write to", path);
     return full ? SystemError(ENOSPC, "write to", path) : absl::OkStatus();
@@ -214,12 +214,13 @@ struct SimulatedFileSystem::State {
 
   absl::Status Truncate(uint64_t file, const std::string& path, uint64_t size) {
     if (FailsNow()) return SystemError(EIO, "change the length of", path);
-    const uint64_t before = Blocks(live.At(file).size());
-    if (Blocks(size) > before && Blocks(size) - before > capacity - std::min(capacity, used)) {
+    const uint64_t before = BlockPool(live.At(file).size());
+    if (BlockPool(size) > before &&
+        BlockPool(size) - before > capacity - std::min(capacity, used)) {
       return SystemError(ENOSPC, "change the length of", path);
     }
     Do({.kind = Kind::kTruncate, .file = file, .size = size});
-    used = used - before + Blocks(size);
+    used = used - before + BlockPool(size);
     return absl::OkStatus();
   }
 };

@@ -31,7 +31,7 @@ namespace tidemark::storage {
 inline constexpr uint32_t kStamp = 0xabcd;
 
 // A term, and the vote in it if there was one.
-inline server::Record Promise(uint64_t term, const std::string& voted_for = "") {
+inline server::Record HardStateOf(uint64_t term, const std::string& voted_for = "") {
   const Incarnation incarnation(voted_for.empty() ? 0 : 0x1122334455667788u);
   return raft::HardState{Term(term), Member{voted_for, incarnation}};
 }

@@ -31,17 +31,17 @@ inline const raft::EntryRef* EntryIn(const server::Record& record) {
                     record);
 }
 
-// Notes that `record` was appended to the last of `segments`. `greatest` is the index of the last
+// Notes that `record` was appended to the last of `segments`. `highest` is the index of the last
 // entry in a segment that may still be needed. A log base empties the log, so no earlier entry is
 // needed after it.
 template <typename Segments>
-void NoteGreatest(const server::Record& record, Segments* segments) {
+void NoteHighest(const server::Record& record, Segments* segments) {
   TM_ASSERT(!segments->empty());
   if (std::holds_alternative<raft::LogBase>(record)) {
-    for (auto& segment : *segments) segment.greatest = Index();
+    for (auto& segment : *segments) segment.highest = Index();
   } else if (const raft::EntryRef* entry = EntryIn(record)) {
-    Index& greatest = segments->back().greatest;
-    greatest = std::max(greatest, (*entry)->at.index);
+    Index& highest = segments->back().highest;
+    highest = std::max(highest, (*entry)->at.index);
   }
 }
 

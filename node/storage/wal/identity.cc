@@ -81,10 +81,10 @@ std::string DirectoryName(const NodeId& node_id) {
     }
   }
   // Names of files have 255 bytes at most, and those of some begin with this one.
-  constexpr size_t kLongest = 200;
-  if (name.size() <= kLongest) return name;
+  constexpr size_t kMax = 200;
+  if (name.size() <= kMax) return name;
   constexpr int kHashDigits = 16;
-  name.resize(kLongest - 1 - kHashDigits);
+  name.resize(kMax - 1 - kHashDigits);
   name += '~';
   AppendHex(Checksum(node_id), kHashDigits, &name);
   return name;

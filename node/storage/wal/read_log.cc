@@ -50,7 +50,7 @@ struct InHugePages {
 };
 
 // A damaged file system may claim any length.
-constexpr uint64_t kMostDamagedBytes = uint64_t{1} << 30;
+constexpr uint64_t kMaxDamagedBytes = uint64_t{1} << 30;
 
 // A segment's file in memory. One object reads several files, to reuse its buffer.
 class SegmentFile {
@@ -76,7 +76,7 @@ class SegmentFile {
     absl::StatusOr<std::unique_ptr<File>> file = file_system->Open(path, FileSystem::Mode::kRead);
     // What another release has written is not damaged.
     if (!file.ok() || absl::IsFailedPrecondition(damage)) return damage;
-    const uint64_t size = std::min((*file)->Size().value_or(0), kMostDamagedBytes);
+    const uint64_t size = std::min((*file)->Size().value_or(0), kMaxDamagedBytes);
     bytes_.assign(size + kBlockBytes, '\0');
     for (uint64_t at = 0; at < size; at += kBlockBytes) {
       (*file)->ReadAt(at, std::min(kBlockBytes, size - at), &bytes_[at]).IgnoreError();
@@ -101,9 +101,9 @@ class SegmentFile {
   // Whether its trailer says that another segment follows.
   absl::StatusOr<bool> Announces() const {
     if (FlippedIn(trailer())) return false;
-    absl::StatusOr<bool> said = DecodeTrailer(header_, trailer());
-    if (said.ok()) return said;
-    return Damaged(path_, header_.TrailerAt(), std::string(said.status().message()));
+    absl::StatusOr<bool> output = DecodeTrailer(header_, trailer());
+    if (output.ok()) return output;
+    return Damaged(path_, header_.TrailerAt(), std::string(output.status().message()));
   }
   std::string_view trailer() const {
     return std::string_view(bytes_).substr(header_.TrailerAt(), kSegmentTrailerBytes);
@@ -186,7 +186,7 @@ class LogSum {
   absl::Status Add(std::string_view payload) {
     absl::StatusOr<server::Record> record = wire::DecodeRecord(payload);
     if (!record.ok()) return record.status();
-    NoteGreatest(*record, &found_.segments);
+    NoteHighest(*record, &found_.segments);
     return recovery_.Add(*record);
   }
 

@@ -20,7 +20,7 @@ namespace tidemark::storage {
 
 struct FoundSegment {
   SegmentHeader header;
-  Index greatest;  // the highest entry in the segment that may still be needed
+  Index highest;  // the highest entry in the segment that may still be needed
   // Offsets of bytes that were not in use and have changed, which does no harm (README.md).
   std::vector<uint64_t> flipped;
 };

@@ -24,24 +24,24 @@ namespace {
 constexpr size_t kKeptBufferBytes = size_t{8} << 20;
 // The next batch waits while segments are removed, and a snapshot may replace hundreds.
 constexpr uint64_t kDroppedAtOnceBytes = uint64_t{32} << 20;
-constexpr uint64_t kLeastSegmentBytes = uint64_t{16} << 10;
-constexpr uint64_t kLeastReserveBytes = uint64_t{16} << 10;
-constexpr uint64_t kMostReserveBytes = uint64_t{256} << 10;
-constexpr uint64_t kMostMarginBytes = uint64_t{64} << 10;
+constexpr uint64_t kMinSegmentBytes = uint64_t{16} << 10;
+constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;
+constexpr uint64_t kMaxReserveBytes = uint64_t{256} << 10;
+constexpr uint64_t kMaxMarginBytes = uint64_t{64} << 10;
 
 uint64_t SegmentBytes(const LogPlace& place) {
-  const uint64_t bytes = std::max(place.segment_bytes, kLeastSegmentBytes);
+  const uint64_t bytes = std::max(place.segment_bytes, kMinSegmentBytes);
   return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
 }
 
 uint64_t ReserveBytes(const LogPlace& place) {
   const uint64_t blocks = SegmentBytes(place) / 16 / kBlockBytes * kBlockBytes;
-  return std::clamp(blocks, kLeastReserveBytes, kMostReserveBytes);
+  return std::clamp(blocks, kMinReserveBytes, kMaxReserveBytes);
 }
 
 // The part of the room for entries that is kept for terms and votes.
 uint64_t MarginBytes(const LogPlace& place) {
-  return std::min(SegmentBytes(place) / 16, kMostMarginBytes);
+  return std::min(SegmentBytes(place) / 16, kMaxMarginBytes);
 }
 
 std::string PathOf(const LogPlace& place, std::string_view name) {
@@ -72,7 +72,7 @@ uint64_t RoomFor(const server::Record& record) {
 
 // The current values that each segment repeats at its beginning, so that earlier segments can be
 // removed.
-class Standing {
+class SegmentPreamble {
  public:
   void Note(const server::Record& record) {
     if (!IsEntry(record) && !IsHint(record)) rare_bytes_.reset();
@@ -158,7 +158,7 @@ class SegmentedLog final : public LogStore {
   // Continues after a start. REQUIRES: everything in `found` is on disk, and zeros follow it.
   absl::Status Continue(std::unique_ptr<File> active, const FoundLog& found) {
     for (const FoundSegment& segment : found.segments) {
-      segments_.push_back({segment.header.number, segment.greatest});
+      segments_.push_back({segment.header.number, segment.highest});
     }
     active_ = std::move(active);
     header_ = found.segments.back().header;
@@ -166,14 +166,14 @@ class SegmentedLog final : public LogStore {
     written_ = found.end;
     synced_ = header_.start + written_;
     const server::Recovered& recovered = found.result.recovered;
-    standing_.Note(recovered.new_incarnation);
-    standing_.Note(recovered.hard_state);
-    standing_.Note(recovered.writer_number);
-    standing_.Note(recovered.quarantine);
-    standing_.Note(recovered.rolled_back);
-    standing_.Note(recovered.removal);
-    standing_.Note(raft::LogBase{found.last, found.result.cluster});
-    standing_.Note(server::CommitHint{found.noted_commit});
+    preamble_.Note(recovered.new_incarnation);
+    preamble_.Note(recovered.hard_state);
+    preamble_.Note(recovered.writer_number);
+    preamble_.Note(recovered.quarantine);
+    preamble_.Note(recovered.rolled_back);
+    preamble_.Note(recovered.removal);
+    preamble_.Note(raft::LogBase{found.last, found.result.cluster});
+    preamble_.Note(server::CommitHint{found.noted_commit});
     if (!found.result.reset) return absl::OkStatus();
     Append({raft::LogBase{recovered.log_base, found.result.cluster}});
     return Sync();
@@ -272,10 +272,10 @@ class SegmentedLog final : public LogStore {
  private:
   struct Segment {
     uint64_t number = 0;
-    Index greatest;  // the highest of its entries that may still be needed
+    Index highest;  // the highest of its entries that may still be needed
   };
 
-  bool MayDrop() const { return segments_.size() > 1 && segments_.front().greatest < needed_; }
+  bool MayDrop() const { return segments_.size() > 1 && segments_.front().highest < needed_; }
 
   absl::Status FindPrepared(const std::string& path, uint64_t size,
                             std::optional<PreparedFile>* file) {
@@ -306,9 +306,9 @@ class SegmentedLog final : public LogStore {
   // Until this is done the identity names no cluster, or a predecessor, which a start accepts.
   absl::Status NameCluster() {
     Identity& identity = place_.identity;
-    if (identity.cluster == standing_.cluster()) return absl::OkStatus();
+    if (identity.cluster == preamble_.cluster()) return absl::OkStatus();
     Identity named = identity;
-    named.cluster = standing_.cluster();
+    named.cluster = preamble_.cluster();
     absl::Status written = WriteIdentity(file_system_, place_.node_dir, named);
     if (written.ok()) identity = std::move(named);
     return written;
@@ -353,13 +353,13 @@ class SegmentedLog final : public LogStore {
   // Returns false if there is nothing new to write, or no room in this segment. A hint alone does
   // not begin a new segment.
   bool PlaceHint() {
-    TM_ASSERT(committed_ <= standing_.last().index);
-    return committed_ > standing_.hint().index && Place(server::CommitHint{committed_});
+    TM_ASSERT(committed_ <= preamble_.last().index);
+    return committed_ > preamble_.hint().index && Place(server::CommitHint{committed_});
   }
 
   void Note(const server::Record& record) {
-    standing_.Note(record);
-    NoteGreatest(record, &segments_);
+    preamble_.Note(record);
+    NoteHighest(record, &segments_);
   }
 
   // Everything that was placed is on disk when this returns.
@@ -416,15 +416,15 @@ class SegmentedLog final : public LogStore {
                .start = header_.start + header_.size,
                .size = size,
                .previous_end = synced_,
-               .before = standing_.last(),
+               .before = preamble_.last(),
                .incarnation = place_.identity.owner.incarnation,
-               .cluster = standing_.cluster()};
+               .cluster = preamble_.cluster()};
     active_ = std::move(*next).Take();
     segments_.push_back({header_.number, Index()});
     written_ = 0;
     named_ = false;
     out_.assign(kSegmentHeaderBytes, '\0');
-    for (const server::Record& restated : standing_.Restated()) TM_ASSERT(Place(restated));
+    for (const server::Record& restated : preamble_.Restated()) TM_ASSERT(Place(restated));
     return absl::OkStatus();
   }
 
@@ -447,7 +447,7 @@ class SegmentedLog final : public LogStore {
 
   // An upper bound for the header, the records repeated behind it, and the trailer.
   uint64_t HeadBytes() const {
-    return kSegmentHeaderBytes + standing_.RestatedBytes() + kSegmentTrailerBytes;
+    return kSegmentHeaderBytes + preamble_.RestatedBytes() + kSegmentTrailerBytes;
   }
 
   FileSystem* file_system_;
@@ -457,12 +457,12 @@ class SegmentedLog final : public LogStore {
   SegmentHeader header_;          // of the active segment
   std::unique_ptr<File> former_;  // the previous segment, until the active one has its final name
   SegmentHeader former_header_;
-  bool named_ = false;    // the active segment has its final name
-  uint64_t written_ = 0;  // bytes in the active segment; out_ goes behind them
-  uint64_t synced_ = 0;   // the position of the log's end on disk
-  Standing standing_;     // includes the records in out_
-  Index committed_;       // from NoteCommitted
-  Index needed_;          // from DropBelow, until all segments before it are gone
+  bool named_ = false;        // the active segment has its final name
+  uint64_t written_ = 0;      // bytes in the active segment; out_ goes behind them
+  uint64_t synced_ = 0;       // the position of the log's end on disk
+  SegmentPreamble preamble_;  // includes the records in out_
+  Index committed_;           // from NoteCommitted
+  Index needed_;              // from DropBelow, until all segments before it are gone
   std::vector<server::Record> pending_;
   std::string out_;
   std::optional<PreparedFile> spare_;
@@ -564,7 +564,7 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(FileSystem* file_system, const
     if (absl::Status gone = file_system->Remove(PathOf(place, name)); !gone.ok()) return gone;
   }
   if (absl::Status named = file_system->SyncDirectory(place.node_dir); !named.ok()) return named;
-  if (absl::Status said = AnnounceLast(file_system, place, found); !said.ok()) return said;
+  if (absl::Status output = AnnounceLast(file_system, place, found); !output.ok()) return output;
   auto log = std::make_unique<SegmentedLog>(file_system, place);
   if (absl::Status prepared = log->FindPrepared(); !prepared.ok()) return prepared;
   if (absl::Status went_on = log->Continue(*std::move(active), found); !went_on.ok()) {

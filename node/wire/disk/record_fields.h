@@ -15,20 +15,20 @@
 
 namespace tidemark::raft {
 
-constexpr Word WordOf(const HardState*) { return {1, "hard_state"}; }
-constexpr Word WordOf(const EntryRef*) { return {2, "entry"}; }
-constexpr Word WordOf(const LogBase*) { return {4, "log_base"}; }
-constexpr Word WordOf(const NewIncarnation*) { return {6, "new_incarnation"}; }
+constexpr CaseLabel LabelOf(const HardState*) { return {1, "hard_state"}; }
+constexpr CaseLabel LabelOf(const EntryRef*) { return {2, "entry"}; }
+constexpr CaseLabel LabelOf(const LogBase*) { return {4, "log_base"}; }
+constexpr CaseLabel LabelOf(const NewIncarnation*) { return {6, "new_incarnation"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, HardState> hard_state) {
+void Describe(Visitor& visit, FieldRef<Visitor, HardState> hard_state) {
   auto& [term, voted_for] = hard_state;
   visit.Count("term", term);
   visit.MemberOrNull("voted_for", voted_for);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, EntryRef> entry) {
+void Describe(Visitor& visit, FieldRef<Visitor, EntryRef> entry) {
   if constexpr (Visitor::kFills) {
     auto filled = std::make_shared<Entry>();
     DescribeEntry(visit, *filled, nullptr);
@@ -40,7 +40,7 @@ void Describe(Visitor& visit, Given<Visitor, EntryRef> entry) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, LogBase> base) {
+void Describe(Visitor& visit, FieldRef<Visitor, LogBase> base) {
   auto& [position, cluster] = base;
   auto& [term, index] = position;
   visit.Count("term", term);
@@ -49,7 +49,7 @@ void Describe(Visitor& visit, Given<Visitor, LogBase> base) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, NewIncarnation> new_incarnation) {
+void Describe(Visitor& visit, FieldRef<Visitor, NewIncarnation> new_incarnation) {
   auto& [incarnation] = new_incarnation;
   visit.Bits("incarnation", incarnation);
 }
@@ -58,34 +58,34 @@ void Describe(Visitor& visit, Given<Visitor, NewIncarnation> new_incarnation) {
 
 namespace tidemark::server {
 
-constexpr Word WordOf(const WriterNumber*) { return {3, "writer_number"}; }
-constexpr Word WordOf(const Quarantine*) { return {5, "quarantine"}; }
-constexpr Word WordOf(const CommitHint*) { return {7, "committed_up_to"}; }
-constexpr Word WordOf(const RolledBack*) { return {8, "rolled_back"}; }
-constexpr Word WordOf(const Removal*) { return {9, "removal"}; }
-inline constexpr Alternatives<Record> kRecords([](const auto* record) { return WordOf(record); });
+constexpr CaseLabel LabelOf(const WriterNumber*) { return {3, "writer_number"}; }
+constexpr CaseLabel LabelOf(const Quarantine*) { return {5, "quarantine"}; }
+constexpr CaseLabel LabelOf(const CommitHint*) { return {7, "committed_up_to"}; }
+constexpr CaseLabel LabelOf(const RolledBack*) { return {8, "rolled_back"}; }
+constexpr CaseLabel LabelOf(const Removal*) { return {9, "removal"}; }
+inline constexpr Alternatives<Record> kRecords([](const auto* record) { return LabelOf(record); });
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, WriterNumber> writer_number) {
+void Describe(Visitor& visit, FieldRef<Visitor, WriterNumber> writer_number) {
   auto& [number, bits] = writer_number;
   visit.Count("writer_number", number, 0, kAnyNumber);
   visit.Bits("bits", bits);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Quarantine> quarantine) {
+void Describe(Visitor& visit, FieldRef<Visitor, Quarantine> quarantine) {
   auto& [index] = quarantine;
   visit.Count("index", index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CommitHint> hint) {
+void Describe(Visitor& visit, FieldRef<Visitor, CommitHint> hint) {
   auto& [index] = hint;
   visit.Count("committed_up_to", index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RolledBack> rolled_back) {
+void Describe(Visitor& visit, FieldRef<Visitor, RolledBack> rolled_back) {
   auto& [lost] = rolled_back;
   auto& [term, index] = lost;
   visit.Count("lost_term", term);
@@ -93,7 +93,7 @@ void Describe(Visitor& visit, Given<Visitor, RolledBack> rolled_back) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Removal> removal) {
+void Describe(Visitor& visit, FieldRef<Visitor, Removal> removal) {
   auto& [index] = removal;
   visit.Count("index", index);
 }

@@ -33,14 +33,14 @@ class RecordTextWriter : public JsonFieldWriter {
 void AppendRecordText(const server::Record& record, ObjectWriter* object) {
   RecordTextWriter fields(object);
   const auto named = [object](const auto& part) {
-    ObjectWriter inner(object->Begin(WordOf(&part).name));
+    ObjectWriter inner(object->Begin(LabelOf(&part).name));
     RecordTextWriter inner_fields(&inner);
     Describe(inner_fields, part);
     inner.Close();
   };
   std::visit(Overloaded{[&](const raft::EntryRef& entry) {
                           TM_ASSERT(entry != nullptr);
-                          AppendEntry(*entry, object->Begin(WordOf(&entry).name));
+                          AppendEntry(*entry, object->Begin(LabelOf(&entry).name));
                         },
                         [&](const server::WriterNumber& number) { Describe(fields, number); },
                         [&](const server::CommitHint& hint) { Describe(fields, hint); },

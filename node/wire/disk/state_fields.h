@@ -14,14 +14,16 @@
 
 namespace tidemark::kv {
 
-constexpr Word WordOf(const StateHead*) { return {1, "head"}; }
-constexpr Word WordOf(const WriterPart*) { return {2, "writer"}; }
-constexpr Word WordOf(const OutcomePart*) { return {3, "outcome"}; }
-constexpr Word WordOf(const KeyPart*) { return {4, "key"}; }
-inline constexpr Alternatives<StatePart> kStateParts([](const auto* part) { return WordOf(part); });
+constexpr CaseLabel LabelOf(const StateHead*) { return {1, "head"}; }
+constexpr CaseLabel LabelOf(const WriterPart*) { return {2, "writer"}; }
+constexpr CaseLabel LabelOf(const OutcomePart*) { return {3, "outcome"}; }
+constexpr CaseLabel LabelOf(const KeyPart*) { return {4, "key"}; }
+inline constexpr Alternatives<StatePart> kStateParts([](const auto* part) {
+  return LabelOf(part);
+});
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TermRun> run) {
+void Describe(Visitor& visit, FieldRef<Visitor, TermRun> run) {
   auto& [first, term, stamp] = run;
   visit.Count("term", term, 0, kAnyNumber);
   visit.Count("first", first, 0, kAnyNumber);
@@ -29,14 +31,14 @@ void Describe(Visitor& visit, Given<Visitor, TermRun> run) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Parent> parent) {
+void Describe(Visitor& visit, FieldRef<Visitor, Parent> parent) {
   auto& [cluster, last] = parent;
   visit.Identity("cluster", cluster);
   visit.Count("last", last, 1);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Versions> versions) {
+void Describe(Visitor& visit, FieldRef<Visitor, Versions> versions) {
   auto& [from, clock_ms, max_data_bytes] = versions;
   visit.Count("from", from, 0, kAnyNumber);
   visit.Count("clock_ms", clock_ms, 0, kAnyNumber);
@@ -47,7 +49,7 @@ void Describe(Visitor& visit, Given<Visitor, Versions> versions) {
 
 // What is added here may be present only from level 2 on, since older releases read the others.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
+void Describe(Visitor& visit, FieldRef<Visitor, StateHead> head) {
   auto& [last_applied, cluster, limits, membership, terms, writers, outcomes, keys, hash, versions,
          parents] = head;
   visit.Count("last_applied", last_applied, 0, kAnyNumber);
@@ -64,7 +66,7 @@ void Describe(Visitor& visit, Given<Visitor, StateHead> head) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, WriterPart> writer) {
+void Describe(Visitor& visit, FieldRef<Visitor, WriterPart> writer) {
   auto& [client, index, opened_as, closed, last_dropped] = writer;
   visit.Bool("client", client);
   visit.Count("index", index, 0, kAnyNumber);
@@ -74,7 +76,7 @@ void Describe(Visitor& visit, Given<Visitor, WriterPart> writer) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, OutcomePart> part) {
+void Describe(Visitor& visit, FieldRef<Visitor, OutcomePart> part) {
   auto& [seq, operation_hash, outcome] = part;
   auto& [index, result] = outcome;
   visit.Count("seq", seq, 0, kAnyNumber);
@@ -84,7 +86,7 @@ void Describe(Visitor& visit, Given<Visitor, OutcomePart> part) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, KeyPart> part) {
+void Describe(Visitor& visit, FieldRef<Visitor, KeyPart> part) {
   auto& [key, value, version] = part;
   auto& [mod_index, ttl_ms, deadline_ms] = version;
   visit.View("key", key);

@@ -78,7 +78,7 @@ std::vector<protocol::Result> AllResults() {
       protocol::TooLarge{Limit::kLine, 1},
       protocol::TooLarge{Limit::kKey, 2},
       protocol::TooLarge{Limit::kValue, 3},
-      protocol::TooLarge{Limit::kAnswer, kMostLimits.answer},
+      protocol::TooLarge{Limit::kAnswer, kMaxLimits.answer},
   };
   for (int verdict = 1; verdict < 4; ++verdict) {
     results.emplace_back(protocol::SessionRefused{static_cast<protocol::Verdict>(verdict)});
@@ -243,8 +243,8 @@ std::string StateBytes() {
       protocol::OpenClient{0xad},
       protocol::Delete{"nothing"},
       protocol::Cas{"a", "2", "3"},
-      protocol::Fate{id(99).Told()},
-      protocol::Fate{id(2).Told()},
+      protocol::Fate{id(99).Tagged()},
+      protocol::Fate{id(2).Tagged()},
       protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "b", "5"}}},
       protocol::Txn{{{protocol::TxnOp::Kind::kAppend, "a", "5"}}}};
   for (uint64_t i = 0; i < operations.size(); ++i) {

@@ -45,9 +45,9 @@ class CommandReader : public JsonFieldReader {
   void Rows(std::string_view name, std::vector<protocol::TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
   }
-  void Object(std::string_view name, protocol::ToldName& told) {
+  void Object(std::string_view name, protocol::TaggedWriteName& reported) {
     object().Field(name).Object();
-    JsonFieldReader::Object(name, told);
+    JsonFieldReader::Object(name, reported);
   }
 };
 

@@ -25,7 +25,7 @@ namespace tidemark::raft {
 
 // --- Cases --------------------------------------------------------------------------------------
 
-constexpr Word WordOf(Ballot ballot) {
+constexpr CaseLabel LabelOf(Ballot ballot) {
   switch (ballot) {
     case Ballot::kPreVote:
       return {1, "pre_vote"};
@@ -38,8 +38,8 @@ constexpr Word WordOf(Ballot ballot) {
   }
   return {};
 }
-inline constexpr Cases<Ballot> kBallots(WordOf);
-inline constexpr Cases<Ballot> kElectionBallots(WordOf, Ballot::kBootstrap);
+inline constexpr Cases<Ballot> kBallots(LabelOf);
+inline constexpr Cases<Ballot> kElectionBallots(LabelOf, Ballot::kBootstrap);
 
 // --- Parts --------------------------------------------------------------------------------------
 
@@ -47,7 +47,7 @@ inline constexpr Cases<Ballot> kElectionBallots(WordOf, Ballot::kBootstrap);
 // highest term that it may have.
 template <typename Visitor>
 void DescribePosition(Visitor& visit, std::string_view term_name, std::string_view index_name,
-                      Given<Visitor, LogPosition> position, Term latest) {
+                      FieldRef<Visitor, LogPosition> position, Term latest) {
   auto& [term, index] = position;
   visit.Count(term_name, term);
   visit.Count(index_name, index);
@@ -62,7 +62,7 @@ void DescribePosition(Visitor& visit, std::string_view term_name, std::string_vi
 // The position of an entry.
 template <typename Visitor>
 void DescribeEntryPosition(Visitor& visit, std::string_view term_name, std::string_view index_name,
-                           Given<Visitor, LogPosition> position, Term latest) {
+                           FieldRef<Visitor, LogPosition> position, Term latest) {
   auto& [term, index] = position;
   visit.Count(term_name, term, 1);
   visit.Count(index_name, index, 1);
@@ -73,21 +73,21 @@ void DescribeEntryPosition(Visitor& visit, std::string_view term_name, std::stri
 inline constexpr Term kAnyTerm{kMaxCount};
 
 template <typename Visitor>
-void DescribeHash(Visitor& visit, std::string_view name, Given<Visitor, HistoryHash> hash) {
+void DescribeHash(Visitor& visit, std::string_view name, FieldRef<Visitor, HistoryHash> hash) {
   if (HasVersion(visit, 2)) visit.IdentityIfKnown(name, hash);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TermHash> term) {
+void Describe(Visitor& visit, FieldRef<Visitor, TermHash> term) {
   auto& [first, hash] = term;
   visit.Count("first_index", first, 1);
   visit.Bits("hash", hash);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RecentTerms> recent) {
+void Describe(Visitor& visit, FieldRef<Visitor, RecentTerms> recent) {
   auto& [terms] = recent;
-  visit.List("terms", terms, 0, kMostRecentTerms);
+  visit.List("terms", terms, 0, kMaxRecentTerms);
   constexpr auto kNotBefore = [](const TermHash& a, const TermHash& b) {
     return a.first >= b.first;
   };
@@ -98,14 +98,14 @@ void Describe(Visitor& visit, Given<Visitor, RecentTerms> recent) {
 
 // A time or a duration.
 template <typename Visitor>
-void DescribeMicroseconds(Visitor& visit, std::string_view name, Given<Visitor, int64_t> us) {
+void DescribeMicroseconds(Visitor& visit, std::string_view name, FieldRef<Visitor, int64_t> us) {
   auto count = static_cast<uint64_t>(us);
   visit.Count(name, count);
   if constexpr (Visitor::kFills) us = static_cast<int64_t>(count);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ConfiguredMember> member) {
+void Describe(Visitor& visit, FieldRef<Visitor, ConfiguredMember> member) {
   auto& [node, role, peer_address, client_address] = member;
   Describe(visit, node);
   DescribeCase(visit, "role", role, kMemberRoles);
@@ -114,9 +114,9 @@ void Describe(Visitor& visit, Given<Visitor, ConfiguredMember> member) {
 }
 
 template <typename Visitor>
-void DescribeMembers(Visitor& visit, Given<Visitor, std::vector<ConfiguredMember>> members) {
+void DescribeMembers(Visitor& visit, FieldRef<Visitor, std::vector<ConfiguredMember>> members) {
   TM_ASSERT(Visitor::kFills || !members.empty());
-  visit.List("members", members, 1, kMostMembers);
+  visit.List("members", members, 1, kMaxMembers);
   constexpr auto kNotBefore = [](const ConfiguredMember& a, const ConfiguredMember& b) {
     return a.node.id >= b.node.id;
   };
@@ -129,18 +129,18 @@ void DescribeMembers(Visitor& visit, Given<Visitor, std::vector<ConfiguredMember
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, FormerMembers> former) {
+void Describe(Visitor& visit, FieldRef<Visitor, FormerMembers> former) {
   DescribeMembers(visit, former.members);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RemovedMembers> removed) {
-  visit.List("members", removed.members, 1, kMostRemoved);
+void Describe(Visitor& visit, FieldRef<Visitor, RemovedMembers> removed) {
+  visit.List("members", removed.members, 1, kMaxRemoved);
 }
 
 // All fields of a configuration except its cluster.
 template <typename Visitor>
-void DescribeRest(Visitor& visit, Given<Visitor, Configuration> configuration) {
+void DescribeRest(Visitor& visit, FieldRef<Visitor, Configuration> configuration) {
   constexpr uint64_t kHighestLevel = 1'000'000;
   auto& [cluster, members, limits, level, former, removed] = configuration;
   visit.Count("level", level, kFirstLevel.value(), kHighestLevel);
@@ -151,13 +151,13 @@ void DescribeRest(Visitor& visit, Given<Visitor, Configuration> configuration) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Configuration> configuration) {
+void Describe(Visitor& visit, FieldRef<Visitor, Configuration> configuration) {
   visit.Identity("cluster", configuration.cluster);
   DescribeRest(visit, configuration);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RoundEcho> echo) {
+void Describe(Visitor& visit, FieldRef<Visitor, RoundEcho> echo) {
   auto& [boot_id, term, round] = echo;
   visit.Bits("boot_id", boot_id);
   visit.Count("message_term", term);
@@ -165,7 +165,7 @@ void Describe(Visitor& visit, Given<Visitor, RoundEcho> echo) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ProbeEcho> echo) {
+void Describe(Visitor& visit, FieldRef<Visitor, ProbeEcho> echo) {
   auto& [boot_id, term, probe] = echo;
   visit.Bits("boot_id", boot_id);
   visit.Count("message_term", term);
@@ -175,20 +175,20 @@ void Describe(Visitor& visit, Given<Visitor, ProbeEcho> echo) {
 // --- Entries ------------------------------------------------------------------------------------
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, NoOp> no_op) {
+void Describe(Visitor& visit, FieldRef<Visitor, NoOp> no_op) {
   auto& [stamp] = no_op;
   visit.Bits("stamp", stamp);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Predecessor> predecessor) {
+void Describe(Visitor& visit, FieldRef<Visitor, Predecessor> predecessor) {
   auto& [cluster, last] = predecessor;
   visit.Identity("cluster", cluster);
   DescribeEntryPosition(visit, "term", "index", last, kAnyTerm);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ConfigurationEntry> entry) {
+void Describe(Visitor& visit, FieldRef<Visitor, ConfigurationEntry> entry) {
   auto& [configuration, stamp, predecessor] = entry;
   visit.Identity("cluster", configuration.cluster);
   visit.Bits("stamp", stamp);
@@ -197,7 +197,7 @@ void Describe(Visitor& visit, Given<Visitor, ConfigurationEntry> entry) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, SharedValue<ConfigurationEntry>> entry) {
+void Describe(Visitor& visit, FieldRef<Visitor, SharedValue<ConfigurationEntry>> entry) {
   if constexpr (Visitor::kFills) {
     ConfigurationEntry filled;
     Describe(visit, filled);
@@ -207,15 +207,15 @@ void Describe(Visitor& visit, Given<Visitor, SharedValue<ConfigurationEntry>> en
   }
 }
 
-constexpr Word WordOf(const NoOp*) { return {1, "no_op"}; }
-constexpr Word WordOf(const SharedValue<ConfigurationEntry>*) { return {2, "configuration"}; }
-constexpr Word WordOf(const Payload*) { return {3, "command"}; }
+constexpr CaseLabel LabelOf(const NoOp*) { return {1, "no_op"}; }
+constexpr CaseLabel LabelOf(const SharedValue<ConfigurationEntry>*) { return {2, "configuration"}; }
+constexpr CaseLabel LabelOf(const Payload*) { return {3, "command"}; }
 inline constexpr Alternatives<decltype(Entry::body)> kEntryBodies([](const auto* body) {
-  return WordOf(body);
+  return LabelOf(body);
 });
 
 // The most entries in one message.
-inline constexpr size_t kMostEntries = 100000;
+inline constexpr size_t kMaxEntries = 100000;
 
 // What the position of a received entry is checked against: the entry before it, and the term of
 // the leader that sent it.
@@ -236,7 +236,7 @@ void CheckPlace(Visitor& visit, LogPosition at, const EntryPlace& place) {
 
 // `place` may be null.
 template <typename Visitor>
-void DescribeEntry(Visitor& visit, Given<Visitor, Entry> entry, const EntryPlace* place) {
+void DescribeEntry(Visitor& visit, FieldRef<Visitor, Entry> entry, const EntryPlace* place) {
   auto& [at, body] = entry;
   auto& [term, index] = at;
   visit.Count("term", term);
@@ -249,7 +249,7 @@ void DescribeEntry(Visitor& visit, Given<Visitor, Entry> entry, const EntryPlace
 // --- The header of every message ----------------------------------------------------------------
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Header> header) {
+void Describe(Visitor& visit, FieldRef<Visitor, Header> header) {
   auto& [from, to, cluster] = header;
   auto& [from_id, from_incarnation] = from;
   auto& [to_id, to_incarnation] = to;
@@ -261,27 +261,27 @@ void Describe(Visitor& visit, Given<Visitor, Header> header) {
 
 // --- Messages -----------------------------------------------------------------------------------
 
-constexpr Word WordOf(const RequestVote*) { return {1, "request_vote"}; }
-constexpr Word WordOf(const RequestBootstrap*) { return {2, "request_bootstrap"}; }
-constexpr Word WordOf(const Vote*) { return {3, "vote"}; }
-constexpr Word WordOf(const AppendEntries*) { return {4, "append_entries"}; }
-constexpr Word WordOf(const AppendReply*) { return {5, "append_reply"}; }
-constexpr Word WordOf(const BootstrapWanted*) { return {6, "bootstrap_wanted"}; }
-constexpr Word WordOf(const WrongIncarnation*) { return {7, "wrong_incarnation"}; }
-constexpr Word WordOf(const WrongCluster*) { return {8, "wrong_cluster"}; }
-constexpr Word WordOf(const InstallSnapshot*) { return {9, "install_snapshot"}; }
-constexpr Word WordOf(const InstallReply*) { return {10, "install_snapshot_reply"}; }
-constexpr Word WordOf(const NewerTerm*) { return {11, "newer_term"}; }
-constexpr Word WordOf(const Unlisted*) { return {12, "unlisted"}; }
-constexpr Word WordOf(const CommitNotice*) { return {13, "commit_notice"}; }
-constexpr Word WordOf(const Rollback*) { return {14, "rollback"}; }
-constexpr Word WordOf(const TimeoutNow*) { return {15, "timeout_now"}; }
-constexpr Word WordOf(const Removed*) { return {16, "removed"}; }
-constexpr Word WordOf(const Ping*) { return {17, "leader_ping"}; }
-constexpr Word WordOf(const Pong*) { return {18, "leader_pong"}; }
+constexpr CaseLabel LabelOf(const RequestVote*) { return {1, "request_vote"}; }
+constexpr CaseLabel LabelOf(const RequestBootstrap*) { return {2, "request_bootstrap"}; }
+constexpr CaseLabel LabelOf(const Vote*) { return {3, "vote"}; }
+constexpr CaseLabel LabelOf(const AppendEntries*) { return {4, "append_entries"}; }
+constexpr CaseLabel LabelOf(const AppendReply*) { return {5, "append_reply"}; }
+constexpr CaseLabel LabelOf(const BootstrapWanted*) { return {6, "bootstrap_wanted"}; }
+constexpr CaseLabel LabelOf(const WrongIncarnation*) { return {7, "wrong_incarnation"}; }
+constexpr CaseLabel LabelOf(const WrongCluster*) { return {8, "wrong_cluster"}; }
+constexpr CaseLabel LabelOf(const InstallSnapshot*) { return {9, "install_snapshot"}; }
+constexpr CaseLabel LabelOf(const InstallReply*) { return {10, "install_snapshot_reply"}; }
+constexpr CaseLabel LabelOf(const NewerTerm*) { return {11, "newer_term"}; }
+constexpr CaseLabel LabelOf(const Unlisted*) { return {12, "unlisted"}; }
+constexpr CaseLabel LabelOf(const CommitNotice*) { return {13, "commit_notice"}; }
+constexpr CaseLabel LabelOf(const Rollback*) { return {14, "rollback"}; }
+constexpr CaseLabel LabelOf(const TimeoutNow*) { return {15, "timeout_now"}; }
+constexpr CaseLabel LabelOf(const Removed*) { return {16, "removed"}; }
+constexpr CaseLabel LabelOf(const Ping*) { return {17, "leader_ping"}; }
+constexpr CaseLabel LabelOf(const Pong*) { return {18, "leader_pong"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RequestVote> request) {
+void Describe(Visitor& visit, FieldRef<Visitor, RequestVote> request) {
   auto& [ballot, term, last, history] = request;
   DescribeCase(visit, "ballot", ballot, kElectionBallots);
   visit.Count("term", term);
@@ -290,14 +290,14 @@ void Describe(Visitor& visit, Given<Visitor, RequestVote> request) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, RequestBootstrap> request) {
+void Describe(Visitor& visit, FieldRef<Visitor, RequestBootstrap> request) {
   auto& [term, node_ids] = request;
   visit.Count("term", term);
   visit.Names("node_ids", node_ids);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Vote> vote) {
+void Describe(Visitor& visit, FieldRef<Visitor, Vote> vote) {
   auto& [term, ballot, asked_term, granted] = vote;
   DescribeCase(visit, "ballot", ballot, kBallots);
   visit.Count("term", term);
@@ -315,7 +315,7 @@ inline bool Follow(const SentEntries& entries, Index prev) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, AppendEntries> append) {
+void Describe(Visitor& visit, FieldRef<Visitor, AppendEntries> append) {
   auto& [term, prev, entries, commit_index, round, boot_id, prev_hash] = append;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
@@ -328,13 +328,13 @@ void Describe(Visitor& visit, Given<Visitor, AppendEntries> append) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Appended> appended) {
+void Describe(Visitor& visit, FieldRef<Visitor, Appended> appended) {
   auto& [match_index] = appended;
   visit.Count("match_index", match_index);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Conflict> conflict) {
+void Describe(Visitor& visit, FieldRef<Visitor, Conflict> conflict) {
   auto& [prev_index, term, first_index] = conflict;
   visit.Count("prev_index", prev_index);
   visit.Count("term", term);
@@ -342,7 +342,7 @@ void Describe(Visitor& visit, Given<Visitor, Conflict> conflict) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, AppendReply> reply) {
+void Describe(Visitor& visit, FieldRef<Visitor, AppendReply> reply) {
   auto& [term, echo, result] = reply;
   visit.Count("term", term);
   Describe(visit, echo);
@@ -350,18 +350,18 @@ void Describe(Visitor& visit, Given<Visitor, AppendReply> reply) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, BootstrapWanted> wanted) {
+void Describe(Visitor& visit, FieldRef<Visitor, BootstrapWanted> wanted) {
   auto& [node_ids] = wanted;
   visit.Names("node_ids", node_ids);
 }
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, WrongIncarnation> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, WrongIncarnation> /*no fields*/) {}
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, WrongCluster> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, WrongCluster> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, InstallSnapshot> install) {
+void Describe(Visitor& visit, FieldRef<Visitor, InstallSnapshot> install) {
   auto& [term, probe, piece, boot_id, history] = install;
   auto& [snapshot, offset, bytes] = piece;
   auto& [last_included, configuration, file_bytes, checksum] = snapshot;
@@ -379,7 +379,7 @@ void Describe(Visitor& visit, Given<Visitor, InstallSnapshot> install) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, InstallReply> reply) {
+void Describe(Visitor& visit, FieldRef<Visitor, InstallReply> reply) {
   auto& [term, echo, last_included, bytes, checksum, offset, written] = reply;
   visit.Count("term", term);
   Describe(visit, echo);
@@ -392,7 +392,7 @@ void Describe(Visitor& visit, Given<Visitor, InstallReply> reply) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CommitNotice> notice) {
+void Describe(Visitor& visit, FieldRef<Visitor, CommitNotice> notice) {
   auto& [term, committed, committed_hash] = notice;
   visit.Count("term", term);
   DescribePosition(visit, "committed_term", "committed_index", committed, term);
@@ -400,19 +400,19 @@ void Describe(Visitor& visit, Given<Visitor, CommitNotice> notice) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, NewerTerm> newer) {
+void Describe(Visitor& visit, FieldRef<Visitor, NewerTerm> newer) {
   auto& [term] = newer;
   visit.Count("term", term);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Unlisted> unlisted) {
+void Describe(Visitor& visit, FieldRef<Visitor, Unlisted> unlisted) {
   auto& [term] = unlisted;
   visit.Count("term", term);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Rollback> rollback) {
+void Describe(Visitor& visit, FieldRef<Visitor, Rollback> rollback) {
   auto& [term, round, lost, boot_id, lost_hash] = rollback;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
@@ -422,21 +422,21 @@ void Describe(Visitor& visit, Given<Visitor, Rollback> rollback) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, TimeoutNow> timeout) {
+void Describe(Visitor& visit, FieldRef<Visitor, TimeoutNow> timeout) {
   auto& [term, last] = timeout;
   visit.Count("term", term);
   DescribeEntryPosition(visit, "last_term", "last_index", last, term);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Removed> removed) {
+void Describe(Visitor& visit, FieldRef<Visitor, Removed> removed) {
   auto& [index, history] = removed;
   visit.Count("index", index, 1);
   if (HasVersion(visit, 2)) visit.OptionalObject("history", history);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Ping> ping) {
+void Describe(Visitor& visit, FieldRef<Visitor, Ping> ping) {
   auto& [term, boot_id, sent_at, round_trip] = ping;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
@@ -445,7 +445,7 @@ void Describe(Visitor& visit, Given<Visitor, Ping> ping) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Pong> pong) {
+void Describe(Visitor& visit, FieldRef<Visitor, Pong> pong) {
   auto& [term, boot_id, sent_at, sync] = pong;
   visit.Count("term", term);
   visit.Bits("boot_id", boot_id);
@@ -454,12 +454,12 @@ void Describe(Visitor& visit, Given<Visitor, Pong> pong) {
 }
 
 inline constexpr Alternatives<Body> kConsensusMessages([](const auto* message) {
-  return WordOf(message);
+  return LabelOf(message);
 });
 
 // The whole message. The explorer hashes messages with this.
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Message> message) {
+void Describe(Visitor& visit, FieldRef<Visitor, Message> message) {
   auto& [header, body] = message;
   Describe(visit, header);
   DescribeAlternative(visit, "type", body, kConsensusMessages);

@@ -30,8 +30,8 @@ bool IsSpoken(uint8_t version) {
 }
 
 uint8_t FirstVersionOfKind(uint8_t number) {
-  const bool is_new = number == WordOf(static_cast<const raft::Ping*>(nullptr)).number ||
-                      number == WordOf(static_cast<const raft::Pong*>(nullptr)).number;
+  const bool is_new = number == LabelOf(static_cast<const raft::Ping*>(nullptr)).number ||
+                      number == LabelOf(static_cast<const raft::Pong*>(nullptr)).number;
   return is_new ? 2 : 1;
 }
 
@@ -46,7 +46,7 @@ bool NeedsLevel2(const server::PeerBody& body) {
   return served != nullptr && served->needs_level_2();
 }
 
-uint64_t Little(std::string_view bytes) {
+uint64_t LittleEndian(std::string_view bytes) {
   TM_ASSERT(bytes.size() <= sizeof(uint64_t));
   uint64_t number = 0;
   for (size_t i = bytes.size(); i > 0; --i)
@@ -62,7 +62,7 @@ void SetLittle(uint64_t number, char* to, size_t size) {
 uint64_t ChecksumOf(std::string_view frame) {
   TM_ASSERT(frame.size() >= kBodyAt);
   return XXH3_64bits_withSeed(frame.data() + kBodyAt, frame.size() - kBodyAt,
-                              Little(frame.substr(0, kChecksumAt)));
+                              LittleEndian(frame.substr(0, kChecksumAt)));
 }
 
 // Fills in the head of the frame that is at the end of `out`.
@@ -96,7 +96,7 @@ absl::StatusOr<server::PeerMessage> DecodeBody(const PeerKind& kind, uint8_t ver
 }  // namespace
 
 uint8_t FirstVersionOf(const server::PeerBody& body) {
-  return NeedsLevel2(body) ? 3 : FirstVersionOfKind(WordOfBody(body).number);
+  return NeedsLevel2(body) ? 3 : FirstVersionOfKind(LabelOfBody(body).number);
 }
 
 void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* out) {
@@ -110,7 +110,7 @@ void AppendFrame(const server::PeerMessage& message, uint8_t version, std::strin
   MessageByteWriter<std::string> fields(&body, version);
   Describe(fields, message.header);
   DescribeBody(fields, message.body);
-  Seal(begin, WordOfBody(message.body).number, version, out);
+  Seal(begin, LabelOfBody(message.body).number, version, out);
 }
 
 void AppendNote(std::string_view text, uint8_t version, std::string* out) {
@@ -123,14 +123,14 @@ std::optional<std::string_view> NoteIn(std::string_view frame) {
   const bool is_note =
       frame.size() >= kBodyAt && static_cast<uint8_t>(frame[kLengthBytes]) == kKindOfNotes &&
       static_cast<uint8_t>(frame[kLengthBytes + 1]) >= kFirstVersionWithNotes &&
-      Little(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) == ChecksumOf(frame);
+      LittleEndian(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) == ChecksumOf(frame);
   return is_note ? std::optional(frame.substr(kBodyAt)) : std::nullopt;
 }
 
 absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes) {
   TM_ASSERT(max_bytes >= kBodyAt);
   if (bytes.size() < kLengthBytes) return size_t{0};
-  const uint64_t length = Little(bytes.substr(0, kLengthBytes));
+  const uint64_t length = LittleEndian(bytes.substr(0, kLengthBytes));
   if (length >= kBodyAt && length <= max_bytes) return static_cast<size_t>(length);
   return Wrong("length", Concat(kBodyAt, " to ", max_bytes, " bytes"), length);
 }
@@ -139,13 +139,13 @@ absl::StatusOr<server::PeerMessage> DecodeFrame(std::string_view frame) {
   if (frame.size() < kBodyAt) {
     return Wrong("frame", Concat(kBodyAt, " bytes or more"), frame.size());
   }
-  const uint64_t length = Little(frame.substr(0, kLengthBytes));
+  const uint64_t length = LittleEndian(frame.substr(0, kLengthBytes));
   if (length != frame.size()) return Wrong("length", Concat(frame.size()), length);
   const auto version = static_cast<uint8_t>(frame[kLengthBytes + 1]);
   if (!IsSpoken(version)) {
     return Wrong("version", Concat(kOldestPeerVersion, " to ", kNewestPeerVersion), version);
   }
-  const uint64_t checksum = Little(frame.substr(kChecksumAt, kBodyAt - kChecksumAt));
+  const uint64_t checksum = LittleEndian(frame.substr(kChecksumAt, kBodyAt - kChecksumAt));
   const uint64_t of_bytes = ChecksumOf(frame);
   if (checksum != of_bytes) {
     return absl::DataLossError(Concat("checksum: expected ", of_bytes, ", got ", checksum));

@@ -29,7 +29,7 @@
 namespace tidemark::wire {
 namespace {
 
-constexpr size_t kMost = size_t{1} << 30;
+constexpr size_t kMax = size_t{1} << 30;
 
 std::string FrameOf(const server::PeerMessage& message) {
   std::string frame;
@@ -65,11 +65,11 @@ TEST(Frame, ComesBackAsItWasSent) {
     const std::string frame = stream;
     AppendFrame(message, kNewestPeerVersion, &stream);
     ASSERT_EQ(stream, frame + frame);
-    ASSERT_EQ(FrameLength(stream, kMost).value_or(0), frame.size());
+    ASSERT_EQ(FrameLength(stream, kMax).value_or(0), frame.size());
     ASSERT_EQ(Sealed(frame), frame);
     const absl::StatusOr<server::PeerMessage> decoded = DecodeFrame(frame);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
-    ASSERT_TRUE(Same(message, *decoded)) << WordOfBody(message.body).name;
+    ASSERT_TRUE(Same(message, *decoded)) << LabelOfBody(message.body).name;
     ASSERT_EQ(FrameOf(*decoded), frame);
     kinds.insert(static_cast<uint8_t>(frame[4]));
   }
@@ -80,7 +80,7 @@ TEST(Frame, TellsItsLengthFromFourBytes) {
   Random random(2);
   const std::string frame = FrameOf(RandomPeerMessage(&random));
   for (size_t size = 0; size < frame.size(); ++size) {
-    const absl::StatusOr<size_t> length = FrameLength(frame.substr(0, size), kMost);
+    const absl::StatusOr<size_t> length = FrameLength(frame.substr(0, size), kMax);
     EXPECT_EQ(length.value_or(1), size < 4 ? 0 : frame.size());
   }
   EXPECT_EQ(FrameLength(frame, frame.size()).value_or(0), frame.size());
@@ -162,7 +162,7 @@ TEST(Frame, ChangedAndSealedAgainIsRefusedOrMeansWhatItSays) {
     const absl::StatusOr<server::PeerMessage> decoded = DecodeFrame(frame);
     if (!decoded.ok()) continue;
     ++taken;
-    EXPECT_EQ(FrameOf(*decoded), frame) << WordOfBody(decoded->body).name;
+    EXPECT_EQ(FrameOf(*decoded), frame) << LabelOfBody(decoded->body).name;
   }
   // There were enough valid and invalid frames.
   EXPECT_GT(taken, to_change / 10);
@@ -173,7 +173,7 @@ TEST(Frame, ChangedAndSealedAgainIsRefusedOrMeansWhatItSays) {
 
 template <typename Cases>
 std::string NumbersOf(const Cases& cases) {
-  const Words words = cases.words();
+  const CaseLabels words = cases.words();
   std::string text;
   for (size_t i = 0; i < words.names.size(); ++i) {
     ConcatTo(&text, i == 0 ? "" : ", ", words.numbers[i], " ", words.names[i]);

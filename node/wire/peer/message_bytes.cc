@@ -16,7 +16,7 @@ namespace tidemark::wire {
 void MessageByteReader::Entries(std::string_view name, raft::SentEntries& entries,
                                 raft::EntryPlace place) {
   TM_ASSERT(entries.empty());
-  const size_t size = Size(name, 0, raft::kMostEntries);
+  const size_t size = Size(name, 0, raft::kMaxEntries);
   for (size_t i = 0; i < size && in()->ok(); ++i) {
     auto entry = std::make_shared<raft::Entry>();
     Within(name, [&] { DescribeEntry(*this, *entry, &place); });

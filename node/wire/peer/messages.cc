@@ -25,7 +25,7 @@ server::PeerBody Carrying(server::StateHash state) { return state; }
 
 template <typename Message>
 constexpr PeerKind KindOf() {
-  return {WordOf(static_cast<const Message*>(nullptr)),
+  return {LabelOf(static_cast<const Message*>(nullptr)),
           [](server::PeerBody* body) { *body = Carrying(Message()); }};
 }
 
@@ -44,8 +44,8 @@ constexpr auto kKinds =
 constexpr bool AllDiffer() {
   for (size_t i = 0; i < kKinds.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {
-      const Word& one = kKinds[i].word;
-      const Word& other = kKinds[j].word;
+      const CaseLabel& one = kKinds[i].word;
+      const CaseLabel& other = kKinds[j].word;
       if (one.number == other.number || one.name == other.name) return false;
     }
   }
@@ -71,8 +71,8 @@ const PeerKind* FindPeerKind(uint8_t number) {
   return nullptr;
 }
 
-Word WordOfBody(const server::PeerBody& body) {
-  constexpr auto kWordOf = [](const auto& message) { return WordOf(&message); };
+CaseLabel LabelOfBody(const server::PeerBody& body) {
+  constexpr auto kWordOf = [](const auto& message) { return LabelOf(&message); };
   return std::visit(
       Overloaded{
           [&](const raft::Body& consensus) { return std::visit(kWordOf, consensus); },

@@ -17,7 +17,7 @@
 namespace tidemark::wire {
 
 struct PeerKind {
-  Word word;
+  CaseLabel word;
   // Sets `body` to a default message of this kind.
   void (*begin)(server::PeerBody* body);
 };
@@ -27,17 +27,17 @@ std::span<const PeerKind> PeerKinds();
 const PeerKind* FindPeerKind(std::string_view name);
 const PeerKind* FindPeerKind(uint8_t number);
 
-Word WordOfBody(const server::PeerBody& body);
+CaseLabel LabelOfBody(const server::PeerBody& body);
 
 // Describes a message without its header and kind.
 template <typename Visitor>
-void DescribeBody(Visitor& visit, Given<Visitor, server::PeerBody> body) {
+void DescribeBody(Visitor& visit, FieldRef<Visitor, server::PeerBody> body) {
   const auto describe = [&visit](auto& part) { Describe(visit, part); };
   std::visit(
-      Overloaded{[&](Given<Visitor, raft::Body> consensus) { std::visit(describe, consensus); },
-                 [&](Given<Visitor, server::Question> question) { describe(question); },
-                 [&](Given<Visitor, server::Answer> answer) { describe(answer); },
-                 [&](Given<Visitor, server::StateHash> state) { describe(state); }},
+      Overloaded{[&](FieldRef<Visitor, raft::Body> consensus) { std::visit(describe, consensus); },
+                 [&](FieldRef<Visitor, server::Question> question) { describe(question); },
+                 [&](FieldRef<Visitor, server::Answer> answer) { describe(answer); },
+                 [&](FieldRef<Visitor, server::StateHash> state) { describe(state); }},
       body);
 }
 

@@ -58,7 +58,7 @@ class Writer : public JsonFieldWriter {
   // Writes an object whose name is the kind of the entry.
   void EntryBody(const EntryBodies& body) {
     std::visit(Overloaded{[this](const raft::Payload& command) { Command("command", command); },
-                          [this](const auto& part) { Object(WordOf(&part).name, part); }},
+                          [this](const auto& part) { Object(LabelOf(&part).name, part); }},
                body);
   }
   void Command(std::string_view name, const raft::Payload& command) {
@@ -80,7 +80,7 @@ class Reader : public JsonFieldReader {
   void Entries(std::string_view name, raft::SentEntries& entries, raft::EntryPlace place) {
     TM_ASSERT(entries.empty());
     const Checked list = object().Field(name);
-    const size_t size = list.Items(0, raft::kMostEntries);
+    const size_t size = list.Items(0, raft::kMaxEntries);
     entries.reserve(size);
     for (size_t i = 0; i < size && list.ok(); ++i) {
       const Checked item = list.Item(i);
@@ -101,7 +101,7 @@ class Reader : public JsonFieldReader {
     }
     if (there != 1) return object().Refuse("exactly one of no_op, configuration and command");
     std::visit(Overloaded{[this](raft::Payload& command) { Command("command", command); },
-                          [this](auto& part) { Object(WordOf(&part).name, part); }},
+                          [this](auto& part) { Object(LabelOf(&part).name, part); }},
                body);
   }
   void Command(std::string_view name, raft::Payload& command) {
@@ -140,7 +140,7 @@ void AppendPeerMessage(const server::PeerMessage& message, std::string* out) {
   body.String("src", message.header.from.id);
   body.String("dest", message.header.to.id);
   body.Open("body");
-  body.Word("type", WordOfBody(message.body).name);
+  body.CaseLabel("type", LabelOfBody(message.body).name);
   Writer fields(&body);
   Describe(fields, message.header);
   DescribeBody(fields, message.body);

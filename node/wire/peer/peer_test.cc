@@ -529,7 +529,7 @@ TEST(PeerMessage, WithTheLargestValueFitsIntoALine) {
       raft::Entry{{Term(1), Index(1)}, kv::Encode({{1, 1, 1}, protocol::Write{"1", value}})})};
   const std::string line = Encoded({kFriends, raft::Body(std::move(append))});
   EXPECT_GT(line.size(), kBytes + kBytes / 4) << "it has spaces";
-  EXPECT_LE(line.size(), LongestPeerLine({kBytes, kBytes, kBytes, kBytes}));
+  EXPECT_LE(line.size(), MaxPeerLineBytes({kBytes, kBytes, kBytes, kBytes}));
 }
 
 TEST(PeerMessage, MayBeWrittenByHand) {

@@ -17,20 +17,20 @@ namespace tidemark::server {
 
 // --- Questions ----------------------------------------------------------------------------------
 
-constexpr Word WordOf(const ForwardWrite*) { return {32, "forward_write"}; }
-constexpr Word WordOf(const ForwardRead*) { return {33, "forward_read"}; }
-constexpr Word WordOf(const ReadIndexRequest*) { return {34, "read_index_request"}; }
-constexpr Word WordOf(const CatchUpRequest*) { return {35, "catch_up"}; }
-constexpr Word WordOf(const ForwardTransfer*) { return {36, "forward_transfer"}; }
+constexpr CaseLabel LabelOf(const ForwardWrite*) { return {32, "forward_write"}; }
+constexpr CaseLabel LabelOf(const ForwardRead*) { return {33, "forward_read"}; }
+constexpr CaseLabel LabelOf(const ReadIndexRequest*) { return {34, "read_index_request"}; }
+constexpr CaseLabel LabelOf(const CatchUpRequest*) { return {35, "catch_up"}; }
+constexpr CaseLabel LabelOf(const ForwardTransfer*) { return {36, "forward_transfer"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ForwardWrite> write) {
+void Describe(Visitor& visit, FieldRef<Visitor, ForwardWrite> write) {
   auto& [command] = write;
   visit.Command("command", command);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ForwardRead> read) {
+void Describe(Visitor& visit, FieldRef<Visitor, ForwardRead> read) {
   auto& [key, need, session, meta, max_staleness, scan, watch] = read;
   if (HasVersion(visit, 3)) {
     DescribeAdded(visit, "scan", scan, AsObject{});
@@ -53,29 +53,29 @@ void Describe(Visitor& visit, Given<Visitor, ForwardRead> read) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, ReadIndexRequest> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, ReadIndexRequest> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CatchUpRequest> request) {
+void Describe(Visitor& visit, FieldRef<Visitor, CatchUpRequest> request) {
   auto& [need] = request;
   visit.Count("need", need);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ForwardTransfer> transfer) {
+void Describe(Visitor& visit, FieldRef<Visitor, ForwardTransfer> transfer) {
   auto& [to] = transfer;
   visit.OptionalText("to", to);
 }
 
 template <typename Visitor>
-void DescribeNumber(Visitor& visit, Given<Visitor, uint64_t> boot_id,
-                    Given<Visitor, uint64_t> number) {
+void DescribeNumber(Visitor& visit, FieldRef<Visitor, uint64_t> boot_id,
+                    FieldRef<Visitor, uint64_t> number) {
   visit.Bits("boot_id", boot_id);
   visit.Count("number", number, 0, kAnyNumber);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Question> question) {
+void Describe(Visitor& visit, FieldRef<Visitor, Question> question) {
   auto& [boot_id, number, ask] = question;
   DescribeNumber(visit, boot_id, number);
   std::visit([&visit](auto& one) { Describe(visit, one); }, ask);
@@ -84,7 +84,7 @@ void Describe(Visitor& visit, Given<Visitor, Question> question) {
 // --- Answers ------------------------------------------------------------------------------------
 
 // These texts are the reasons that clients get.
-constexpr Word WordOf(Obstacle obstacle) {
+constexpr CaseLabel LabelOf(Obstacle obstacle) {
   switch (obstacle) {
     case Obstacle::kDisk:
       return {1, "no_room"};
@@ -97,18 +97,18 @@ constexpr Word WordOf(Obstacle obstacle) {
   }
   return {};
 }
-inline constexpr Cases<Obstacle> kObstacles(WordOf);
+inline constexpr Cases<Obstacle> kObstacles(LabelOf);
 
-constexpr Word WordOf(const ReadServed*) { return {65, "read_served"}; }
-constexpr Word WordOf(const ReadRefused*) { return {66, "read_refused"}; }
-constexpr Word WordOf(const ReadIndexReply*) { return {67, "read_index_reply"}; }
-constexpr Word WordOf(const CatchUpReply*) { return {68, "catch_up_reply"}; }
-constexpr Word WordOf(const NotLeader*) { return {69, "not_leader"}; }
-constexpr Word WordOf(const CannotAppend*) { return {70, "no_room"}; }
-constexpr Word WordOf(const TransferRefused*) { return {71, "transfer_refused"}; }
+constexpr CaseLabel LabelOf(const ReadServed*) { return {65, "read_served"}; }
+constexpr CaseLabel LabelOf(const ReadRefused*) { return {66, "read_refused"}; }
+constexpr CaseLabel LabelOf(const ReadIndexReply*) { return {67, "read_index_reply"}; }
+constexpr CaseLabel LabelOf(const CatchUpReply*) { return {68, "catch_up_reply"}; }
+constexpr CaseLabel LabelOf(const NotLeader*) { return {69, "not_leader"}; }
+constexpr CaseLabel LabelOf(const CannotAppend*) { return {70, "no_room"}; }
+constexpr CaseLabel LabelOf(const TransferRefused*) { return {71, "transfer_refused"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ReadServed> served) {
+void Describe(Visitor& visit, FieldRef<Visitor, ReadServed> served) {
   auto& [value, session, meta, page, changes, compacted] = served;
   visit.OptionalValue("value", value);
   visit.OptionalSession("session", session);
@@ -120,21 +120,21 @@ void Describe(Visitor& visit, Given<Visitor, ReadServed> served) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ReadRefused> refused) {
+void Describe(Visitor& visit, FieldRef<Visitor, ReadRefused> refused) {
   auto& [verdict, committed] = refused;
   DescribeCase(visit, "verdict", verdict, protocol::kVerdicts);
   visit.Count("committed", committed);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, ReadIndexReply> reply) {
+void Describe(Visitor& visit, FieldRef<Visitor, ReadIndexReply> reply) {
   auto& [read_index, read_hash] = reply;
   visit.Count("read_index", read_index);
   raft::DescribeHash(visit, "read_hash", read_hash);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CatchUpReply> reply) {
+void Describe(Visitor& visit, FieldRef<Visitor, CatchUpReply> reply) {
   auto& [committed, cluster, confirmed] = reply;
   visit.Count("committed", committed);
   visit.IdentityOrNull("of_cluster", cluster);
@@ -142,22 +142,22 @@ void Describe(Visitor& visit, Given<Visitor, CatchUpReply> reply) {
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, NotLeader> not_leader) {
+void Describe(Visitor& visit, FieldRef<Visitor, NotLeader> not_leader) {
   auto& [leader] = not_leader;
   visit.NameOrNull("leader", leader);
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, CannotAppend> refused) {
+void Describe(Visitor& visit, FieldRef<Visitor, CannotAppend> refused) {
   auto& [obstacle] = refused;
   DescribeCase(visit, "reason", obstacle, kObstacles);
 }
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, Given<Visitor, TransferRefused> /*no fields*/) {}
+void Describe(Visitor& /*visit*/, FieldRef<Visitor, TransferRefused> /*no fields*/) {}
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, Answer> answer) {
+void Describe(Visitor& visit, FieldRef<Visitor, Answer> answer) {
   auto& [boot_id, number, result] = answer;
   DescribeNumber(visit, boot_id, number);
   std::visit([&visit](auto& one) { Describe(visit, one); }, result);
@@ -165,10 +165,10 @@ void Describe(Visitor& visit, Given<Visitor, Answer> answer) {
 
 // --- Audits -------------------------------------------------------------------------------------
 
-constexpr Word WordOf(const StateHash*) { return {96, "state_hash"}; }
+constexpr CaseLabel LabelOf(const StateHash*) { return {96, "state_hash"}; }
 
 template <typename Visitor>
-void Describe(Visitor& visit, Given<Visitor, StateHash> state) {
+void Describe(Visitor& visit, FieldRef<Visitor, StateHash> state) {
   auto& [index, hash] = state;
   visit.Count("index", index);
   visit.Bits("state_hash", hash);

@@ -71,7 +71,7 @@ TEST_P(RecordedFrames, MeanWhatTheyMeant) {
     ASSERT_TRUE(message.ok()) << message.status() << "\n" << line;
     EXPECT_EQ(JsonOf(*message), line.substr(space + 1));
     EXPECT_EQ(LineOf(*message, version()), line);
-    kinds.insert(WordOfBody(message->body).number);
+    kinds.insert(LabelOfBody(message->body).number);
   }
   for (const PeerKind& kind : PeerKinds()) {
     server::PeerBody body;

@@ -45,8 +45,8 @@ void MessageMaker::Value(std::string_view /*name*/, std::string& canonical) {
   canonical = which < kValues->size() ? (*kValues)[which] : std::to_string(Below(100));
 }
 
-void MessageMaker::Bytes(std::string_view /*name*/, std::string& bytes, uint64_t most) {
-  for (size_t i = std::min<uint64_t>(most, Below(8)); i > 0; --i) {
+void MessageMaker::Bytes(std::string_view /*name*/, std::string& bytes, uint64_t max) {
+  for (size_t i = std::min<uint64_t>(max, Below(8)); i > 0; --i) {
     bytes.push_back(static_cast<char>(Below(256)));
   }
 }

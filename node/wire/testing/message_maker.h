@@ -72,7 +72,7 @@ class MessageMaker {
     IdentityIfKnown(name, identity);
   }
   void Bool(std::string_view /*name*/, bool& value) { value = Coin(); }
-  void Choice(std::string_view /*name*/, size_t& chosen, const Words& words) {
+  void Choice(std::string_view /*name*/, size_t& chosen, const CaseLabels& words) {
     chosen = Below(words.names.size());
   }
   void Name(std::string_view name, std::string& node);
@@ -89,7 +89,7 @@ class MessageMaker {
   void OptionalValue(std::string_view name, std::optional<std::string>& canonical) {
     if (Coin()) Value(name, canonical.emplace());
   }
-  void Bytes(std::string_view name, std::string& bytes, uint64_t most);
+  void Bytes(std::string_view name, std::string& bytes, uint64_t max);
   template <typename Part>
   void Object(std::string_view /*name*/, Part& part) {
     Draw(part, [this](Part& one) { Describe(*this, one); });

@@ -21,7 +21,7 @@
 namespace tidemark::wire {
 
 using protocol::AppendReply;
-using protocol::Spelled;
+using protocol::EnumName;
 
 namespace {
 
@@ -97,7 +97,7 @@ std::vector<std::string> PeerMessages() {
 std::vector<std::string> Reasons() {
   std::vector<std::string> reasons;
   for (int i = 0;; ++i) {
-    const std::string reason(Spelled(static_cast<protocol::Reason>(i)));
+    const std::string reason(EnumName(static_cast<protocol::Reason>(i)));
     if (reason.empty()) return reasons;
     reasons.push_back(reason);
   }
@@ -110,7 +110,7 @@ std::vector<std::string> ReplyFields() {
   }
   for (const auto limit : Enumerators<Limit>()) fields.push_back(Field("limit", NameOf(limit)));
   for (const auto fate : Enumerators<protocol::Fated::Kind>()) {
-    fields.push_back(Field("outcome", protocol::WordOf(fate).name));
+    fields.push_back(Field("outcome", protocol::LabelOf(fate).name));
   }
   for (const auto role : Enumerators<protocol::Role>()) {
     fields.push_back(FieldIn("role", {.to = {}, .body = protocol::StatusOk{.role = role}}));

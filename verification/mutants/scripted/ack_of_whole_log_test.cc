@@ -12,13 +12,13 @@ using raft::AppendReply;
 using raft::At;
 using raft::Bootstrap;
 using raft::kN3;
+using raft::NodeUnderTest;
 using raft::Noop;
-using raft::Played;
 
 namespace {
 
 TEST(Acknowledgement, SpeaksOfWhatWasSent) {
-  Played n1({Term(2), {}}, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
+  NodeUnderTest n1({Term(2), {}}, {Bootstrap(), Noop(2, 2), Noop(2, 3)});
   n1.Hear(kN3, AppendEntries{Term(3), At(1, 1), {}, Index(1), 1});
   n1.Persist();
   const auto* reply = n1.Sent<AppendReply>();

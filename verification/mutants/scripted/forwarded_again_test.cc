@@ -21,19 +21,19 @@ TEST(Forwarding, EndsAtTheFirstNode) {
   cluster.Write("n1", "x", "1");
   ASSERT_EQ(cluster.leader(), "n1");
   cluster.Advance(1'000);
-  bool told = false;
+  bool reported = false;
   int asked = 0;
   cluster.on_send = [&](const PeerMessage& message) {
     if (std::holds_alternative<Question>(message.body)) ++asked;
     const auto* answer = std::get_if<server::Answer>(&message.body);
     const auto* not_leader = answer == nullptr ? nullptr : std::get_if<NotLeader>(&answer->result);
-    told = told || (not_leader != nullptr && not_leader->leader == "n1");
+    reported = reported || (not_leader != nullptr && not_leader->leader == "n1");
   };
   PeerMessage question{cluster.node("n3").raft().HeaderFor("n2"),
                        Question{7, 8, ReadIndexRequest{}}};
   cluster.Deliver("n2", question);
   cluster.Advance(10);
-  EXPECT_TRUE(told) << "n2 has not said who leads";
+  EXPECT_TRUE(reported) << "n2 has not said who leads";
   EXPECT_EQ(asked, 0) << "n2 has passed the question on";
 }
 

@@ -14,14 +14,14 @@ using raft::HardState;
 using raft::kCluster;
 using raft::kN1;
 using raft::kN2;
-using raft::Played;
+using raft::NodeUnderTest;
 using raft::RequestBootstrap;
 using raft::Vote;
 
 namespace {
 
 TEST(Bootstrap, GivesUpTheNameOfAClusterThatNeverWas) {
-  Played n2(HardState{}, {}, kN2);
+  NodeUnderTest n2(HardState{}, {}, kN2);
   n2.Hear(kN1, AppendEntries{Term(1), At(1, 1), {}, Index(0), 1});
   ASSERT_EQ(n2.raft().cluster(), kCluster);
   n2.Hear(kN1, RequestBootstrap{Term(2), {"n1", "n2", "n3"}});

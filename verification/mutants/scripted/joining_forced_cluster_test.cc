@@ -15,15 +15,15 @@ using raft::Bootstrap;
 using raft::HardState;
 using raft::kN2;
 using raft::LogPosition;
+using raft::NodeUnderTest;
 using raft::Noop;
-using raft::Played;
 using raft::SentEntries;
 
 namespace {
 
 TEST(JoiningAForcedCluster, TakesTheOldLogFirst) {
   const ClusterId forced(0xdef);
-  Played node(HardState{}, {}, Member{"n1", Incarnation(99)});
+  NodeUnderTest node(HardState{}, {}, Member{"n1", Incarnation(99)});
   const auto append = [&](LogPosition prev, SentEntries entries) {
     node.Hear(kN2, AppendEntries{Term(3), prev, std::move(entries), Index(), 1, BootId(5)}, forced);
     node.Persist();

@@ -6,7 +6,7 @@ namespace tidemark::mutants {
 
 using raft::Bootstrap;
 using raft::kN2;
-using raft::Played;
+using raft::NodeUnderTest;
 using raft::RequestBootstrap;
 using raft::Vote;
 
@@ -14,7 +14,7 @@ namespace {
 
 TEST(Bootstrap, IsRefusedByANodeWithALog) {
   const Member emptied{"n1", Incarnation(99)};
-  Played n2({Term(1), {}}, {Bootstrap()}, kN2);
+  NodeUnderTest n2({Term(1), {}}, {Bootstrap()}, kN2);
   n2.Hear(emptied, RequestBootstrap{Term(2), {"n1", "n2", "n3"}});
   n2.Persist();
   ASSERT_NE(n2.Sent<Vote>(), nullptr);

@@ -18,8 +18,8 @@ using raft::Configured;
 using raft::kN2;
 using raft::kN3;
 using raft::kN4;
+using raft::NodeUnderTest;
 using raft::Options;
-using raft::Played;
 using raft::Raft;
 using raft::Replied;
 using raft::Restored;
@@ -57,7 +57,7 @@ class LeaderOfMembers : public testing::Test {
     for (const Member& peer : {kN2, kN3}) Answer(peer, beats_.back());
   }
 
-  Played n1_;
+  NodeUnderTest n1_;
   std::vector<Heartbeat> beats_;
 };
 
@@ -85,7 +85,7 @@ TEST_F(LeaderOfMembers, PromotesANodeThatIsFarAway) {
 TEST(Learners, FoundAClusterWithAVoter) {
   Options options;
   options.learners = {"n1", "n2", "n3"};
-  Played n1(Restored(), options);
+  NodeUnderTest n1(Restored(), options);
   n1.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   n1.Persist();
   for (const Member& peer : {kN2, kN3}) {

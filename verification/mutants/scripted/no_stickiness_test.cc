@@ -11,7 +11,7 @@ using raft::Ballot;
 using raft::Bootstrap;
 using raft::kN2;
 using raft::kN3;
-using raft::Played;
+using raft::NodeUnderTest;
 using raft::RequestVote;
 using raft::Vote;
 
@@ -22,7 +22,7 @@ class Stickiness : public testing::Test {
   Stickiness() : n1_({Term(2), {}}, {Bootstrap()}) {
     n1_.Hear(kN2, AppendEntries{Term(2), At(1, 1), {}, Index(1), 1});
   }
-  Played n1_;
+  NodeUnderTest n1_;
 };
 
 TEST_F(Stickiness, RefusesAVote) {

@@ -13,14 +13,14 @@ using raft::At;
 using raft::Bootstrap;
 using raft::kN2;
 using raft::kN3;
+using raft::NodeUnderTest;
 using raft::Noop;
-using raft::Played;
 using raft::Replied;
 
 namespace {
 
 TEST(AppendReply, OfAnOlderTermCountsForNothing) {
-  Played n1({Term(1), {}}, {Bootstrap()});
+  NodeUnderTest n1({Term(1), {}}, {Bootstrap()});
   n1.Elect();
   n1.Persist();
   for (int i = 0; i < 3; ++i) n1.Propose();

@@ -9,15 +9,15 @@ using raft::At;
 using raft::Ballot;
 using raft::Bootstrap;
 using raft::kN3;
+using raft::NodeUnderTest;
 using raft::Noop;
-using raft::Played;
 using raft::RequestVote;
 using raft::Vote;
 
 namespace {
 
 TEST(PreVote, ChangesNothing) {
-  Played n1({Term(2), {}}, {Bootstrap(), Noop(2, 2)});
+  NodeUnderTest n1({Term(2), {}}, {Bootstrap(), Noop(2, 2)});
   n1.Hear(kN3, RequestVote{Ballot::kPreVote, Term(9), At(1, 1)});
   n1.Persist();
   EXPECT_EQ(n1.raft().term(), Term(2)) << "a question has moved the term";

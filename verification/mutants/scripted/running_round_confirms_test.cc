@@ -10,13 +10,13 @@ using raft::Appended;
 using raft::AppendEntries;
 using raft::Bootstrap;
 using raft::kN2;
-using raft::Played;
+using raft::NodeUnderTest;
 using raft::Replied;
 
 namespace {
 
 TEST(ReadIndex, IsNotConfirmedByARoundThatWasUnderWay) {
-  Played n1({Term(1), {}}, {Bootstrap()});
+  NodeUnderTest n1({Term(1), {}}, {Bootstrap()});
   n1.Elect();
   n1.Persist();
   ASSERT_TRUE(n1.raft().leads());
@@ -25,14 +25,14 @@ TEST(ReadIndex, IsNotConfirmedByARoundThatWasUnderWay) {
   ASSERT_EQ(n1.raft().commit_index(), Index(2));
 
   n1.Advance(50);
-  const uint64_t under_way = n1.Sent<AppendEntries>()->round;
-  ASSERT_GT(under_way, round);
+  const uint64_t in_flight = n1.Sent<AppendEntries>()->round;
+  ASSERT_GT(in_flight, round);
   const uint64_t read = n1.StartRead();
-  n1.Hear(kN2, Replied(Term(2), under_way, Appended{Index(2)}));
+  n1.Hear(kN2, Replied(Term(2), in_flight, Appended{Index(2)}));
   EXPECT_FALSE(n1.Confirmed(read)) << "by an answer that may be older than another leader's write";
 
   const uint64_t next = n1.Sent<AppendEntries>()->round;
-  ASSERT_GT(next, under_way);
+  ASSERT_GT(next, in_flight);
   n1.Hear(kN2, Replied(Term(2), next, Appended{Index(2)}));
   EXPECT_TRUE(n1.Confirmed(read));
 }

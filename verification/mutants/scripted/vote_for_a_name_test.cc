@@ -9,7 +9,7 @@ namespace tidemark::mutants {
 using raft::HardState;
 using raft::kN1;
 using raft::kN2;
-using raft::Played;
+using raft::NodeUnderTest;
 using raft::RequestBootstrap;
 using raft::Vote;
 
@@ -17,7 +17,7 @@ namespace {
 
 TEST(Vote, IsForANameTogetherWithItsMemory) {
   const Member emptied{"n1", Incarnation(99)};
-  Played n2(HardState{}, {}, kN2);
+  NodeUnderTest n2(HardState{}, {}, kN2);
   n2.Hear(kN1, RequestBootstrap{Term(1), {"n1", "n2", "n3"}});
   n2.Persist();
   ASSERT_NE(n2.Sent<Vote>(), nullptr);

@@ -45,7 +45,7 @@ TEST(ResultLine, IsReadAsItIsWritten) {
   result.clients.session_reads = 5;
   result.violation = check::Violation{"a check", "a text\twith a tab\nand a line"};
   result.reseeds = {{5, 6}, {7, 8}};
-  result.reached.landmarks.set(3);
+  result.reached.coverage_points.set(3);
   result.reached.steps.set(kStepPlaces - 1);
   result.reached.told.set(0);
   Result read;
@@ -116,31 +116,33 @@ TEST(Reseeds, AreReadAsTheyAreWritten) {
   }
 }
 
-TEST(Reached, PlacesOfStepsHaveNumbers) {
+TEST(RunCoverage, PlacesOfStepsHaveNumbers) {
   for (size_t i = 0; i < kStepPlaces; ++i) ASSERT_EQ(NumberOf(StepPlaceAt(i)), i);
-  EXPECT_EQ(ToldAt(NumberOf(server::RywDecision::kRefuse)), "row 1 of the read's decision table");
-  EXPECT_EQ(ToldAt(NumberOf(protocol::ErrorCode::kIndefinite)), "error 13");
-  EXPECT_EQ(ToldAt(NumberOf(protocol::Reason::kNoRoom)), "reason no_room");
+  EXPECT_EQ(ReportedAt(NumberOf(server::RywDecision::kRefuse)),
+            "row 1 of the read's decision table");
+  EXPECT_EQ(ReportedAt(NumberOf(protocol::ErrorCode::kIndefinite)), "error 13");
+  EXPECT_EQ(ReportedAt(NumberOf(protocol::Reason::kNoRoom)), "reason no_room");
 }
 
-TEST(Landmarks, HaveNamesOfTheirOwn) {
+TEST(CoveragePoints, HaveNamesOfTheirOwn) {
   std::set<std::string> names;
-  for (const Landmark& landmark : Landmarks()) EXPECT_TRUE(names.insert(landmark.name).second);
+  for (const CoveragePoint& coverage_point : CoveragePoints())
+    EXPECT_TRUE(names.insert(coverage_point.name).second);
   EXPECT_GE(names.size(), 40u);
 }
 
-TEST(Landscape, TellsWhatWasReachedHowOftenAndWhatWasNot) {
-  Landscape landscape;
-  Reached reached;
-  reached.landmarks.set(0);
-  landscape.Take(reached, false);
-  reached.landmarks.set(1);
-  landscape.Take(reached, true);
-  const std::string text = landscape.DescribeLandmarks();
+TEST(CoverageReport, TellsWhatWasReachedHowOftenAndWhatWasNot) {
+  CoverageReport coverage_report;
+  RunCoverage reached;
+  reached.coverage_points.set(0);
+  coverage_report.Take(reached, false);
+  reached.coverage_points.set(1);
+  coverage_report.Take(reached, true);
+  const std::string text = coverage_report.DescribeCoveragePoints();
   const std::string once = text.substr(text.find("one run only:"));
-  EXPECT_NE(once.find(Landmarks()[1].name), std::string::npos);
-  EXPECT_EQ(once.substr(0, once.find("no run")).find(Landmarks()[0].name), std::string::npos);
-  EXPECT_EQ(landscape.MissingLandmarks().size(), Landmarks().size() - 2);
+  EXPECT_NE(once.find(CoveragePoints()[1].name), std::string::npos);
+  EXPECT_EQ(once.substr(0, once.find("no run")).find(CoveragePoints()[0].name), std::string::npos);
+  EXPECT_EQ(coverage_report.MissingCoveragePoints().size(), CoveragePoints().size() - 2);
 }
 
 TEST(MustReachAll, IsAskedOfTheWholeMixOnly) {

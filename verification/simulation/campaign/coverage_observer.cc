@@ -106,39 +106,39 @@ const protocol::Served* ServedIn(const protocol::ReplyBody& body) {
 
 }  // namespace
 
-Onlooker::Onlooker(const Surroundings& around) : around_(around) {
-  const absl::Span<const Landmark> landmarks = Landmarks();
-  TM_ASSERT(landmarks.size() <= kMostLandmarks);
-  for (size_t i = 0; i < landmarks.size(); ++i) {
-    const Landmark& landmark = landmarks[i];
-    const bool arrives = landmark.when == When::kArrives;
-    (arrives ? arriving_[landmark.body] : waiting_[Number(landmark.when)])
-        .push_back({i, landmark.holds});
+CoverageObserver::CoverageObserver(const Observables& around) : around_(around) {
+  const absl::Span<const CoveragePoint> coverage_points = CoveragePoints();
+  TM_ASSERT(coverage_points.size() <= kMaxCoveragePoints);
+  for (size_t i = 0; i < coverage_points.size(); ++i) {
+    const CoveragePoint& coverage_point = coverage_points[i];
+    const bool arrives = coverage_point.when == When::kArrives;
+    (arrives ? arriving_[coverage_point.body] : waiting_[Number(coverage_point.when)])
+        .push_back({i, coverage_point.holds});
   }
 }
 
-Scene Onlooker::SceneAt(const Machine& machine) const {
+Observation CoverageObserver::ObservationAt(const Machine& machine) const {
   return {around_, machine, notes_[static_cast<size_t>(machine.number)], role_before_, inputs_};
 }
 
 // A landmark that was reached is not checked again in this run.
-void Onlooker::Look(std::vector<Awaited>* awaited, const Scene& scene) {
+void CoverageObserver::Look(std::vector<Awaited>* awaited, const Observation& observation) {
   std::vector<Awaited>& waiting = *awaited;
   for (size_t i = 0; i < waiting.size();) {
-    if (!waiting[i].holds(scene)) {
+    if (!waiting[i].holds(observation)) {
       ++i;
       continue;
     }
-    reached_.landmarks.set(waiting[i].number);
+    reached_.coverage_points.set(waiting[i].number);
     news_.set(waiting[i].number);
     waiting[i] = waiting.back();
     waiting.pop_back();
   }
 }
 
-LandmarkSet Onlooker::TakeNews() { return std::exchange(news_, {}); }
+CoveragePointSet CoverageObserver::TakeNodeEvents() { return std::exchange(news_, {}); }
 
-void Onlooker::Started(const Machine& machine, uint64_t boot_id) {
+void CoverageObserver::Started(const Machine& machine, uint64_t boot_id) {
   Notes& notes = NotesOf(machine);
   notes.boot_id = boot_id;
   notes.led_before.insert(notes.led_before.end(), notes.led.begin(), notes.led.end());
@@ -151,22 +151,22 @@ void Onlooker::Started(const Machine& machine, uint64_t boot_id) {
   role_before_ = Role::kFollower;
   inputs_ = 0;
   place_.reset();
-  Look(Number(When::kStarts), SceneAt(machine));
+  Look(Number(When::kStarts), ObservationAt(machine));
 }
 
-void Onlooker::Stops(const Machine& machine) {
+void CoverageObserver::Stops(const Machine& machine) {
   if (!machine.up()) return;
-  Look(Number(When::kStops), SceneAt(machine));
+  Look(Number(When::kStops), ObservationAt(machine));
   NotesOf(machine).last_when_stopped = machine.seen.last();
 }
 
-void Onlooker::LostItsDisk(const Machine& machine) {
+void CoverageObserver::LostItsDisk(const Machine& machine) {
   Notes& notes = NotesOf(machine);
   notes = {};
   notes.came_back_empty = true;
 }
 
-void Onlooker::BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs) {
+void CoverageObserver::BeforeStep(const Machine& machine, absl::Span<const server::Input> inputs) {
   const raft::Raft& raft = machine.server->raft();
   role_before_ = raft.role();
   NotesOf(machine).transfers = raft.transfers();
@@ -179,9 +179,9 @@ void Onlooker::BeforeStep(const Machine& machine, absl::Span<const server::Input
   const auto* message = std::get_if<server::PeerMessage>(&inputs[0]);
   if (message == nullptr) return;
   place_ = StepPlace{role_before_, KindOf(*message), RelationOf(TermOf(*message), raft.term())};
-  Scene scene = SceneAt(machine);
-  scene.message = message;
-  Look(&arriving_[NumberOfBody(*message)], scene);
+  Observation observation = ObservationAt(machine);
+  observation.message = message;
+  Look(&arriving_[NumberOfBody(*message)], observation);
   const auto* install = RaftBody<raft::InstallSnapshot>(*message);
   if (install == nullptr || install->term < raft.term()) return;
   Notes& notes = NotesOf(machine);
@@ -190,43 +190,43 @@ void Onlooker::BeforeStep(const Machine& machine, absl::Span<const server::Input
   notes.is_sent_in = install->term;
 }
 
-void Onlooker::AfterStep(const Machine& machine, const server::Output& out) {
+void CoverageObserver::AfterStep(const Machine& machine, const server::Output& out) {
   if (place_) {
     place_->outcome = OutcomeOf(machine, role_before_, out);
     reached_.steps.set(NumberOf(*place_));
   }
-  Scene scene = SceneAt(machine);
-  scene.out = &out;
-  NoteSnapshots(machine, out, scene);
-  NoteRole(machine, scene);
-  if (!out.replies.empty()) NoteReplies(out, scene);
+  Observation observation = ObservationAt(machine);
+  observation.out = &out;
+  NoteSnapshots(machine, out, observation);
+  NoteRole(machine, observation);
+  if (!out.replies.empty()) NoteReplies(out, observation);
   if (const std::optional<Index> cut = CutBy(out, machine.seen)) {
-    scene.cut_from = *cut;
-    Look(Number(When::kCut), scene);
+    observation.cut_from = *cut;
+    Look(Number(When::kCut), observation);
   }
-  if (IsOfInterest(machine, inputs_, out)) Look(Number(When::kSteps), scene);
+  if (IsOfInterest(machine, inputs_, out)) Look(Number(When::kSteps), observation);
 }
 
-void Onlooker::NoteRole(const Machine& machine, const Scene& scene) {
+void CoverageObserver::NoteRole(const Machine& machine, const Observation& observation) {
   const raft::Raft& raft = machine.server->raft();
   const Machine::Seen& seen = machine.seen;
   const bool same = raft.leads() && seen.leads && raft.term() == seen.term;
   if (same || (!raft.leads() && !seen.leads)) return;
-  if (seen.leads) Look(Number(When::kDeposed), scene);
+  if (seen.leads) Look(Number(When::kDeposed), observation);
   if (!raft.leads()) return;
-  Look(Number(When::kElected), scene);
+  Look(Number(When::kElected), observation);
   Notes& notes = NotesOf(machine);
   notes.led.push_back(raft.term());
   notes.elected_us = around_.now_us;
 }
 
-void Onlooker::NoteSnapshots(const Machine& machine, const server::Output& out,
-                             const Scene& scene) {
+void CoverageObserver::NoteSnapshots(const Machine& machine, const server::Output& out,
+                                     const Observation& observation) {
   Notes& notes = NotesOf(machine);
   for (const server::Record& record : out.records) {
     const auto* base = std::get_if<raft::LogBase>(&record);
     if (base == nullptr) continue;
-    Look(Number(When::kInstalled), scene);
+    Look(Number(When::kInstalled), observation);
     notes.is_sent.reset();
   }
   if (snapshot_taken_) notes.takes_snapshot_at.reset();
@@ -237,16 +237,16 @@ void Onlooker::NoteSnapshots(const Machine& machine, const server::Output& out,
   if (!out.snapshot_reads.empty()) notes.sends_snapshot_in = machine.server->raft().term();
 }
 
-void Onlooker::NoteReplies(const server::Output& out, Scene scene) {
-  Notes& notes = NotesOf(scene.machine);
+void CoverageObserver::NoteReplies(const server::Output& out, Observation observation) {
+  Notes& notes = NotesOf(observation.machine);
   for (const protocol::Reply& reply : out.replies) {
     if (IsProgram(reply.to) || IsGreedyReader(reply.to)) continue;  // landmarks need the call
-    NoteTold(reply);
-    scene.reply = &reply;
-    Look(Number(When::kReplies), scene);
+    NoteReply(reply);
+    observation.reply = &reply;
+    Look(Number(When::kReplies), observation);
     const auto* error = std::get_if<protocol::Error>(&reply.body);
     if (error != nullptr && error->reason == protocol::Reason::kStateDiverged) {
-      notes.was_in_doubt = !scene.raft().quarantined();
+      notes.was_in_doubt = !observation.raft().quarantined();
     }
     const protocol::Served* served = ServedIn(reply.body);
     const auto* follower =
@@ -256,7 +256,7 @@ void Onlooker::NoteReplies(const server::Output& out, Scene scene) {
   }
 }
 
-void Onlooker::NoteTold(const protocol::Reply& reply) {
+void CoverageObserver::NoteReply(const protocol::Reply& reply) {
   using Row = server::RywDecision;
   if (const auto* error = std::get_if<protocol::Error>(&reply.body)) {
     reached_.told.set(NumberOf(error->code));

@@ -21,7 +21,7 @@
 namespace tidemark::simulation {
 
 // Everything that can be observed. What it refers to must outlive it.
-struct Surroundings {
+struct Observables {
   const std::vector<Machine>& machines;
   const EventQueue& events;
   const Slots<server::PeerMessage>& post;
@@ -32,7 +32,7 @@ struct Surroundings {
   // Returns whether `holds(message)` for some message that is under way. Visits all events that are
   // still to come.
   template <typename Holds>
-  bool AnyUnderWay(const Holds& holds) const {
+  bool AnyInFlight(const Holds& holds) const {
     return events.Any([&](const Event& event) {
       return event.kind == EventKind::kMessage && holds(post.at(event.what));
     });
@@ -60,8 +60,8 @@ struct Notes {
 
 // A moment at a machine. `machine.seen` is the state before the step, `machine.server` the state
 // now. For When::kArrives they are equal.
-struct Scene {
-  const Surroundings& around;
+struct Observation {
+  const Observables& around;
   const Machine& machine;
   const Notes& notes;
   raft::Raft::Role role_before = raft::Raft::Role::kFollower;
@@ -74,9 +74,9 @@ struct Scene {
   const raft::Raft& raft() const { return machine.server->raft(); }
 };
 
-class Onlooker {
+class CoverageObserver {
  public:
-  explicit Onlooker(const Surroundings& around);
+  explicit CoverageObserver(const Observables& around);
 
   // To be called when `machine` has a new node that has not taken a step yet. `boot_id` is the id
   // that the node uses.
@@ -88,34 +88,35 @@ class Onlooker {
   // To be called before `machine.seen` is updated.
   void AfterStep(const Machine& machine, const server::Output& out);
 
-  const Reached& reached() const { return reached_; }
+  const RunCoverage& reached() const { return reached_; }
   // Returns the landmarks that were reached since the last call.
-  LandmarkSet TakeNews();
+  CoveragePointSet TakeNodeEvents();
 
  private:
   static constexpr size_t kWhens = 9;
   struct Awaited {
     size_t number = 0;  // of the landmark
-    bool (*holds)(const Scene& scene) = nullptr;
+    bool (*holds)(const Observation& observation) = nullptr;
   };
 
   Notes& NotesOf(const Machine& machine) { return notes_[static_cast<size_t>(machine.number)]; }
-  Scene SceneAt(const Machine& machine) const;
-  void Look(std::vector<Awaited>* awaited, const Scene& scene);
-  void Look(size_t when, const Scene& scene) { Look(&waiting_[when], scene); }
-  void NoteRole(const Machine& machine, const Scene& scene);
-  void NoteSnapshots(const Machine& machine, const server::Output& out, const Scene& scene);
+  Observation ObservationAt(const Machine& machine) const;
+  void Look(std::vector<Awaited>* awaited, const Observation& observation);
+  void Look(size_t when, const Observation& observation) { Look(&waiting_[when], observation); }
+  void NoteRole(const Machine& machine, const Observation& observation);
+  void NoteSnapshots(const Machine& machine, const server::Output& out,
+                     const Observation& observation);
   void NoteStep(const Machine& machine, const server::Output& out);
-  void NoteReplies(const server::Output& out, Scene scene);
-  void NoteTold(const protocol::Reply& reply);
+  void NoteReplies(const server::Output& out, Observation observation);
+  void NoteReply(const protocol::Reply& reply);
 
-  const Surroundings around_;
+  const Observables around_;
   std::array<Notes, kMaxNodes> notes_;
   // The landmarks that were not reached yet, by the moment at which they are checked.
   std::array<std::vector<Awaited>, kWhens> waiting_;
   std::array<std::vector<Awaited>, kBodies> arriving_;  // for When::kArrives, by the message's body
-  Reached reached_;
-  LandmarkSet news_;
+  RunCoverage reached_;
+  CoveragePointSet news_;
 
   // About the current step.
   raft::Raft::Role role_before_ = raft::Raft::Role::kFollower;

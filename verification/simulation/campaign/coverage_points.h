@@ -24,17 +24,17 @@ enum class When : uint8_t {
   kStops,      // a running node is about to be stopped
 };
 
-struct Landmark {
+struct CoveragePoint {
   const char* name;  // a sentence that says what happened
   When when;
-  bool (*holds)(const Scene& scene);
+  bool (*holds)(const Observation& observation);
   size_t body = 0;  // for kArrives: the number of the message's body (message_kind.h)
 };
 
-// Returns all landmarks in the order of their numbers. At most kMostLandmarks.
-absl::Span<const Landmark> Landmarks();
+// Returns all landmarks in the order of their numbers. At most kMaxCoveragePoints.
+absl::Span<const CoveragePoint> CoveragePoints();
 // The last of them (store_coverage_points.cc).
-absl::Span<const Landmark> StoreLandmarks();
+absl::Span<const CoveragePoint> StoreCoveragePoints();
 
 }  // namespace tidemark::simulation
 

@@ -18,7 +18,7 @@ std::string Describe(const StepPlace& place) {
                 NameOf(place.relation), ", ", NameOf(place.outcome));
 }
 
-std::vector<std::string> MissingSteps(const Reached& reached) {
+std::vector<std::string> MissingSteps(const RunCoverage& reached) {
   std::vector<std::string> missing;
   for (size_t i = 0; i < kStepPlaces; ++i) {
     const StepPlace place = StepPlaceAt(i);
@@ -27,12 +27,12 @@ std::vector<std::string> MissingSteps(const Reached& reached) {
   return missing;
 }
 
-std::vector<std::string> MissingTold(const Reached& reached) {
+std::vector<std::string> MissingReplies(const RunCoverage& reached) {
   std::vector<std::string> missing;
   for (size_t i = 0; i < kTold; ++i) {
     // No simulated operator sets a limit for the data. The twin of node/kv/testing checks it.
     if (i == NumberOf(protocol::Reason::kDataFull)) continue;
-    if (!reached.told[i] && !IsToldByFrontEnd(i)) missing.push_back(ToldAt(i));
+    if (!reached.told[i] && !IsSentByFrontEnd(i)) missing.push_back(ReportedAt(i));
   }
   return missing;
 }
@@ -53,68 +53,68 @@ std::string JsonList(const std::vector<std::string>& list) {
 
 }  // namespace
 
-void Landscape::Take(const Reached& reached, bool is_future) {
+void CoverageReport::Take(const RunCoverage& reached, bool is_future) {
   ++(is_future ? futures_ : seeds_);
   reached_.Add(reached);
-  for (size_t i = 0; i < Landmarks().size(); ++i) {
-    if (!reached.landmarks[i]) continue;
+  for (size_t i = 0; i < CoveragePoints().size(); ++i) {
+    if (!reached.coverage_points[i]) continue;
     if (counts_[i].runs++ == 0) counts_[i].first_seed = seeds_ + (is_future ? 1 : 0);
   }
 }
 
-std::vector<std::string> Landscape::MissingLandmarks() const {
+std::vector<std::string> CoverageReport::MissingCoveragePoints() const {
   std::vector<std::string> missing;
-  for (size_t i = 0; i < Landmarks().size(); ++i) {
-    if (counts_[i].runs == 0) missing.emplace_back(Landmarks()[i].name);
+  for (size_t i = 0; i < CoveragePoints().size(); ++i) {
+    if (counts_[i].runs == 0) missing.emplace_back(CoveragePoints()[i].name);
   }
   return missing;
 }
 
-std::string Landscape::DescribeLandmarks() const {
+std::string CoverageReport::DescribeCoveragePoints() const {
   std::vector<std::string> once;
   std::vector<std::string> each;
   size_t lately = 0;
-  for (size_t i = 0; i < Landmarks().size(); ++i) {
+  for (size_t i = 0; i < CoveragePoints().size(); ++i) {
     const Count& count = counts_[i];
     if (count.runs == 0) continue;
-    if (count.runs == 1) once.emplace_back(Landmarks()[i].name);
+    if (count.runs == 1) once.emplace_back(CoveragePoints()[i].name);
     if (seeds_ > kLately && count.first_seed + kLately > seeds_) ++lately;
     each.push_back(
-        absl::StrFormat("%8d %8d  %s", count.runs, count.first_seed, Landmarks()[i].name));
+        absl::StrFormat("%8d %8d  %s", count.runs, count.first_seed, CoveragePoints()[i].name));
   }
   std::string text = absl::StrFormat(
       "%d of %d landmarks reached, %d of them for the first time in the last 1,000 seeds\n",
-      each.size(), Landmarks().size(), lately);
+      each.size(), CoveragePoints().size(), lately);
   AppendList("    runs  first in the n-th seed", each, &text);
   AppendList("reached in one run only:", once, &text);
-  AppendList("landmarks that no run reached:", MissingLandmarks(), &text);
+  AppendList("landmarks that no run reached:", MissingCoveragePoints(), &text);
   return text;
 }
 
-std::string Landscape::DescribeRest(bool each) const {
+std::string CoverageReport::DescribeRest(bool each) const {
   const std::vector<std::string> missing = MissingSteps(reached_);
   std::string text = absl::StrFormat(
       "steps (role, message, term, outcome): %d reached; %d that are expected were not\n",
       reached_.steps.count(), missing.size());
   if (each) AppendList("steps that no run made:", missing, &text);
   AppendList("errors, reasons and rows of the decision table that no client got:",
-             MissingTold(reached_), &text);
+             MissingReplies(reached_), &text);
   return text;
 }
 
-std::string Landscape::Json() const {
+std::string CoverageReport::Json() const {
   std::string text =
       Concat("{\"seeds\": ", seeds_, ", \"futures\": ", futures_, ", \"landmarks\": [");
-  for (size_t i = 0; i < Landmarks().size(); ++i) {
-    ConcatTo(&text, i == 0 ? "" : ", ", "{\"name\": \"", Landmarks()[i].name,
+  for (size_t i = 0; i < CoveragePoints().size(); ++i) {
+    ConcatTo(&text, i == 0 ? "" : ", ", "{\"name\": \"", CoveragePoints()[i].name,
              "\", \"runs\": ", counts_[i].runs, ", \"first_seed\": ", counts_[i].first_seed, "}");
   }
   ConcatTo(&text, "], \"steps_missing\": ", JsonList(MissingSteps(reached_)),
-           ", \"never_told\": ", JsonList(MissingTold(reached_)), "}");
+           ", \"never_told\": ", JsonList(MissingReplies(reached_)), "}");
   return text;
 }
 
-absl::Status Landscape::WriteJson(const std::string& path) const {
+absl::Status CoverageReport::WriteJson(const std::string& path) const {
   return WriteFileAtomically(path, Json() + "\n");
 }
 

@@ -13,13 +13,13 @@
 
 namespace tidemark::simulation {
 
-class Landscape {
+class CoverageReport {
  public:
   // Adds what a seed's run, or one of its futures (`is_future`), has reached.
-  void Take(const Reached& reached, bool is_future);
+  void Take(const RunCoverage& reached, bool is_future);
 
   // Returns "57 of 60 landmarks reached", which ones were not, and how often each one was.
-  std::string DescribeLandmarks() const;
+  std::string DescribeCoveragePoints() const;
   // Returns which of the possible rows, errors and reasons were not reached, and how many of the
   // expected steps were not. With `each`, also lists those steps.
   std::string DescribeRest(bool each) const;
@@ -28,7 +28,7 @@ class Landscape {
   std::string Json() const;
   // Errors: Internal, if the file cannot be written.
   absl::Status WriteJson(const std::string& path) const;
-  std::vector<std::string> MissingLandmarks() const;
+  std::vector<std::string> MissingCoveragePoints() const;
 
  private:
   struct Count {
@@ -36,8 +36,8 @@ class Landscape {
     uint64_t first_seed = 0;  // the number of seeds that had begun when it was first reached
   };
 
-  std::array<Count, kMostLandmarks> counts_{};
-  Reached reached_;
+  std::array<Count, kMaxCoveragePoints> counts_{};
+  RunCoverage reached_;
   uint64_t seeds_ = 0;
   uint64_t futures_ = 0;
 };
@@ -51,7 +51,7 @@ bool MustReachAll(const Settings& settings, uint64_t seeds);
 // deadline passed in the same step.
 bool IsExpected(const StepPlace& place);
 // Returns whether clients are told this only by the front end, which is not simulated.
-bool IsToldByFrontEnd(size_t told);
+bool IsSentByFrontEnd(size_t told);
 
 }  // namespace tidemark::simulation
 

@@ -133,12 +133,12 @@ bool IsExpected(const StepPlace& place) {
   return false;
 }
 
-bool IsToldByFrontEnd(size_t told) {
-  return told == NumberOf(protocol::ErrorCode::kNotSupported) ||
-         told == NumberOf(protocol::ErrorCode::kMalformed) ||
-         told == NumberOf(protocol::Reason::kAccessDenied) ||
-         told == NumberOf(protocol::Reason::kNotInitialized) ||
-         told == NumberOf(protocol::Reason::kAlreadyInitialized);
+bool IsSentByFrontEnd(size_t reported) {
+  return reported == NumberOf(protocol::ErrorCode::kNotSupported) ||
+         reported == NumberOf(protocol::ErrorCode::kMalformed) ||
+         reported == NumberOf(protocol::Reason::kAccessDenied) ||
+         reported == NumberOf(protocol::Reason::kNotInitialized) ||
+         reported == NumberOf(protocol::Reason::kAlreadyInitialized);
 }
 
 }  // namespace tidemark::simulation

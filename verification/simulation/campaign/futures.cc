@@ -23,20 +23,20 @@ extern "C" void __gcov_dump() __attribute__((weak));
 namespace tidemark::simulation {
 namespace {
 
-constexpr size_t kLastWords = 2'000;
+constexpr size_t kFatalMessage = 2'000;
 // How deeply futures branch again. With more levels, most futures would belong to the seed that
 // happened to reach a landmark first.
 constexpr int kDeepest = 2;
 // How many futures a seed has on average once every landmark was reached often. Each landmark has
 // an equal share of them.
 constexpr double kForksASeed = 1.0;
-constexpr uint64_t kMostReseed = uint64_t{1} << 32;  // a number that people can type
+constexpr uint64_t kMaxReseed = uint64_t{1} << 32;  // a number that people can type
 
 }  // namespace
 
 struct SharedTally::Counts {
   std::atomic<uint64_t> seeds{0};
-  std::array<std::atomic<uint64_t>, kMostLandmarks> landmarks{};
+  std::array<std::atomic<uint64_t>, kMaxCoveragePoints> coverage_points{};
 };
 
 SharedTally::SharedTally() {
@@ -50,19 +50,19 @@ SharedTally::~SharedTally() { munmap(counts_, sizeof(Counts)); }
 
 void SharedTally::CountSeed() { ++counts_->seeds; }
 
-uint64_t SharedTally::Count(size_t landmark) {
-  TM_ASSERT(landmark < kMostLandmarks);
-  return counts_->landmarks[landmark]++;
+uint64_t SharedTally::Count(size_t coverage_point) {
+  TM_ASSERT(coverage_point < kMaxCoveragePoints);
+  return counts_->coverage_points[coverage_point]++;
 }
 
 uint64_t SharedTally::seeds() const { return counts_->seeds; }
 
 std::optional<uint64_t> Futures::At(const Settings& settings, int64_t now_us,
-                                    const LandmarkSet& landmarks) {
-  if (!Worth(landmarks, settings, now_us) || depth_ >= kDeepest) return std::nullopt;
+                                    const CoveragePointSet& coverage_points) {
+  if (!Worth(coverage_points, settings, now_us) || depth_ >= kDeepest) return std::nullopt;
   Random random = Chance(settings.seed, 13, static_cast<uint64_t>(now_us));
   for (int i = 0; i < each_; ++i) {
-    const Reseed reseed{now_us, random.Next() % kMostReseed};
+    const Reseed reseed{now_us, random.Next() % kMaxReseed};
     if (Enter(reseed, settings)) return reseed.number;
   }
   return std::nullopt;
@@ -70,14 +70,15 @@ std::optional<uint64_t> Futures::At(const Settings& settings, int64_t now_us,
 
 // A landmark is always worth it the first time. After that, the more runs have reached it, the less
 // often.
-bool Futures::Worth(const LandmarkSet& landmarks, const Settings& settings, int64_t now_us) const {
+bool Futures::Worth(const CoveragePointSet& coverage_points, const Settings& settings,
+                    int64_t now_us) const {
   Random random = Chance(settings.seed, 14, static_cast<uint64_t>(now_us));
   bool worth = false;
-  for (size_t i = 0; i < landmarks.size(); ++i) {
-    if (!landmarks[i]) continue;
+  for (size_t i = 0; i < coverage_points.size(); ++i) {
+    if (!coverage_points[i]) continue;
     const double before = static_cast<double>(tally_->Count(i));
     const double seeds = static_cast<double>(tally_->seeds());
-    const double share = kForksASeed / kMostLandmarks * 1'000'000;
+    const double share = kForksASeed / kMaxCoveragePoints * 1'000'000;
     const bool drawn = static_cast<double>(Draw(&random, 0, 999'999)) * before < share * seeds;
     worth = worth || before == 0 || drawn;
   }
@@ -100,37 +101,37 @@ bool Futures::Enter(const Reseed& reseed, const Settings& settings) {
     return true;
   }
   close(errors[1]);
-  const std::string last_words = child < 0 ? "" : ReadLastWords(errors[0]);
+  const std::string fatal_message = child < 0 ? "" : ReadFatalMessage(errors[0]);
   close(errors[0]);
   int status = 0;
   if (child < 0 || waitpid(child, &status, 0) != child || status == 0) return false;
   if (WIFEXITED(status) && WEXITSTATUS(status) == kNoResources) {
-    SayLast(last_words + "\n");
+    PrintFatalMessage(fatal_message + "\n");
     _exit(kNoResources);
   }
   Result result;
   result.reseeds = settings.reseeds;
   result.reseeds.push_back(reseed);
-  result.violation = AssertionIn(last_words, status);
+  result.violation = AssertionIn(fatal_message, status);
   report_(result);
   return false;
 }
 
-std::string ReadLastWords(int fd) {
+std::string ReadFatalMessage(int fd) {
   std::string text;
   char buffer[4096];
   for (ssize_t got; (got = read(fd, buffer, sizeof buffer)) > 0;) {
     text.append(buffer, static_cast<size_t>(got));
-    if (text.size() > kLastWords) text.erase(0, text.size() - kLastWords);
+    if (text.size() > kFatalMessage) text.erase(0, text.size() - kFatalMessage);
   }
   while (!text.empty() && text.back() == '\n') text.pop_back();
   return text;
 }
 
-check::Violation AssertionIn(const std::string& last_words, int status) {
+check::Violation AssertionIn(const std::string& fatal_message, int status) {
   const std::string how = WIFSIGNALED(status) ? Concat("signal ", WTERMSIG(status))
                                               : Concat("status ", WEXITSTATUS(status));
-  return {"assertion", Concat(last_words, " (", how, ")")};
+  return {"assertion", Concat(fatal_message, " (", how, ")")};
 }
 
 void EndProcess() {

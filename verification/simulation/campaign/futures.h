@@ -29,7 +29,7 @@ class SharedTally {
   // To be called when a seed begins.
   void CountSeed();
   // Counts the landmark and returns how many runs had reached it before.
-  uint64_t Count(size_t landmark);
+  uint64_t Count(size_t coverage_point);
   uint64_t seeds() const;
 
  private:
@@ -37,7 +37,7 @@ class SharedTally {
   Counts* counts_;
 };
 
-class Futures final : public Crossroads {
+class Futures final : public ForkPolicy {
  public:
   // Starts `each` futures at every landmark that few runs have reached. If a future ends by a
   // signal or an assertion, `report` gets its result. The others continue in processes of their
@@ -47,11 +47,12 @@ class Futures final : public Crossroads {
       : each_(each), tally_(tally), report_(std::move(report)) {}
 
   std::optional<uint64_t> At(const Settings& settings, int64_t now_us,
-                             const LandmarkSet& landmarks) override;
+                             const CoveragePointSet& coverage_points) override;
   bool in_future() const { return depth_ > 0; }
 
  private:
-  bool Worth(const LandmarkSet& landmarks, const Settings& settings, int64_t now_us) const;
+  bool Worth(const CoveragePointSet& coverage_points, const Settings& settings,
+             int64_t now_us) const;
   bool Enter(const Reseed& reseed, const Settings& settings);
 
   const int each_;
@@ -61,9 +62,9 @@ class Futures final : public Crossroads {
 };
 
 // Reads `fd` until its other end is closed, and returns the last part of the text.
-std::string ReadLastWords(int fd);
+std::string ReadFatalMessage(int fd);
 // Describes a process that ended with `status`, for example "words (signal 6)".
-check::Violation AssertionIn(const std::string& last_words, int status);
+check::Violation AssertionIn(const std::string& fatal_message, int status);
 
 // Ends this process at once, but first writes the counters of an instrumented build.
 [[noreturn]] void EndProcess();

@@ -102,16 +102,16 @@ class Worker {
   // The process has ended. Unless it has finished all its work, the seed that it was running caused
   // that.
   bool Ended(const std::function<bool(const SeedRun&)>& take) {
-    const std::string last_words = ReadLastWords(errors_fd_);
+    const std::string fatal_message = ReadFatalMessage(errors_fd_);
     const int status = Reap();
     if (Finished()) return true;
     if (WIFEXITED(status) && WEXITSTATUS(status) == kNoResources) {
-      refused_ = absl::ResourceExhaustedError(last_words);
+      refused_ = absl::ResourceExhaustedError(fatal_message);
       return false;
     }
     SeedRun run{next_, false, {}};
     run.result.reseeds = batch_->settings.reseeds;
-    run.result.violation = AssertionIn(last_words, status);
+    run.result.violation = AssertionIn(fatal_message, status);
     next_ += static_cast<uint64_t>(batch_->jobs);
     return take(run);
   }

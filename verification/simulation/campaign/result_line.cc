@@ -56,7 +56,7 @@ void VisitCounts(ResultType& result, Visit visit) {
 
 std::string FormatResultLine(const Result& result) {
   std::string line = Concat(result.trace_hash, "\t", result.ended_us, "\t", result.operations, "\t",
-                            FormatReseeds(result.reseeds), "\t", FormatReached(result.reached));
+                            FormatReseeds(result.reseeds), "\t", FormatRunCoverage(result.reached));
   VisitCounts(result, [&](uint64_t count) { ConcatTo(&line, "\t", count); });
   if (result.violation) {
     ConcatTo(&line, "\t", absl::CEscape(result.violation->check), "\t",
@@ -77,7 +77,7 @@ bool ParseResultLine(const std::string& line, Result* result) {
   next(&result->operations);
   if (!good || at + 2 > fields.size()) return false;
   auto reseeds = ParseReseeds(fields[at++]);
-  std::optional<Reached> reached = ParseReached(fields[at++]);
+  std::optional<RunCoverage> reached = ParseRunCoverage(fields[at++]);
   if (!reseeds.ok() || !reached) return false;
   result->reseeds = *std::move(reseeds);
   result->reached = *reached;

@@ -71,23 +71,24 @@ size_t NumberOf(ErrorCode code) {
 
 size_t NumberOf(Reason reason) { return kRows + std::size(kCodes) + static_cast<size_t>(reason); }
 
-std::string ToldAt(size_t number) {
+std::string ReportedAt(size_t number) {
   TM_ASSERT(number < kTold);
   if (number < kRows) return Concat("row ", number + 1, " of the read's decision table");
   number -= kRows;
   if (number < std::size(kCodes)) return Concat("error ", static_cast<int>(kCodes[number]));
-  return Concat("reason ", protocol::Spelled(static_cast<Reason>(number - std::size(kCodes))));
+  return Concat("reason ", protocol::EnumName(static_cast<Reason>(number - std::size(kCodes))));
 }
 
-std::string FormatReached(const Reached& reached) {
-  return Concat(reached.landmarks.to_string(), reached.steps.to_string(), reached.told.to_string());
+std::string FormatRunCoverage(const RunCoverage& reached) {
+  return Concat(reached.coverage_points.to_string(), reached.steps.to_string(),
+                reached.told.to_string());
 }
 
-std::optional<Reached> ParseReached(std::string_view text) {
-  Reached reached;
+std::optional<RunCoverage> ParseRunCoverage(std::string_view text) {
+  RunCoverage reached;
   std::istringstream bits{std::string(text)};
-  bits >> reached.landmarks >> reached.steps >> reached.told;
-  return FormatReached(reached) == text ? std::optional(reached) : std::nullopt;
+  bits >> reached.coverage_points >> reached.steps >> reached.told;
+  return FormatRunCoverage(reached) == text ? std::optional(reached) : std::nullopt;
 }
 
 }  // namespace tidemark::simulation

@@ -45,7 +45,7 @@ struct StepPlace {
 constexpr size_t kRoles = 3;
 constexpr size_t kStepPlaces = kRoles * kMessageKinds * kRelations * kOutcomes;
 
-// The position of a step in Reached::steps, and the step at a position.
+// The position of a step in RunCoverage::steps, and the step at a position.
 size_t NumberOf(const StepPlace& place);
 StepPlace StepPlaceAt(size_t number);
 const char* NameOf(raft::Raft::Role role);
@@ -60,30 +60,30 @@ size_t NumberOf(server::RywDecision row);
 size_t NumberOf(protocol::ErrorCode code);
 size_t NumberOf(protocol::Reason reason);
 constexpr size_t kTold = 9 + 7 + 30;
-std::string ToldAt(size_t number);
+std::string ReportedAt(size_t number);
 
 // --- All of it ----------------------------------------------------------------------------------
 
-constexpr size_t kMostLandmarks = 128;
-using LandmarkSet = std::bitset<kMostLandmarks>;
+constexpr size_t kMaxCoveragePoints = 128;
+using CoveragePointSet = std::bitset<kMaxCoveragePoints>;
 
-struct Reached {
-  LandmarkSet landmarks;
+struct RunCoverage {
+  CoveragePointSet coverage_points;
   std::bitset<kStepPlaces> steps;
   std::bitset<kTold> told;
 
-  void Add(const Reached& other) {
-    landmarks |= other.landmarks;
+  void Add(const RunCoverage& other) {
+    coverage_points |= other.coverage_points;
     steps |= other.steps;
     told |= other.told;
   }
-  bool operator==(const Reached&) const = default;
+  bool operator==(const RunCoverage&) const = default;
 };
 
-// FormatReached returns the numbers of all three sets as text without white space. ParseReached
-// reads it, and returns nullopt for other text.
-std::string FormatReached(const Reached& reached);
-std::optional<Reached> ParseReached(std::string_view text);
+// FormatRunCoverage returns the numbers of all three sets as text without white space.
+// ParseRunCoverage reads it, and returns nullopt for other text.
+std::string FormatRunCoverage(const RunCoverage& reached);
+std::optional<RunCoverage> ParseRunCoverage(std::string_view text);
 
 }  // namespace tidemark::simulation
 

@@ -40,7 +40,7 @@ std::optional<uint64_t> CommitIndexIn(const protocol::ReplyBody& body) {
       body);
 }
 
-uint64_t Clients::Least(const Call& call) {
+uint64_t Clients::Min(const Call& call) {
   if (!call.in_session) return call.need;
   return call.token ? call.token->index : 1;
 }
@@ -56,17 +56,17 @@ void Clients::Answered(const Attempt& attempt, const protocol::Reply& reply, int
   const auto* error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr) CheckCalm(*call, *error);
   if (call->forged) return ForgedAnswered(call, reply);
-  if (attempt.asks_fate && error == nullptr) return FateTold(attempt, reply.body);
+  if (attempt.asks_fate && error == nullptr) return FateReported(attempt, reply.body);
   // A request that waits has the position of its node, which may still have been in the old
   // cluster.
   const bool was_overtaken = error != nullptr &&
                              error->reason == protocol::Reason::kTokenOtherCluster &&
-                             ExtrasOf(*call).waits > Duration() && ledger_->past().was_forced();
+                             ExtrasOf(*call).waits > Duration() && reference_->past().was_forced();
   if (error != nullptr && RefusesSession(*error) &&
       (ExtrasOf(*call).since_may_be_refused || was_overtaken)) {
     return Finish(call, Outcome::kFailed, 0);
   }
-  const auto misfits = [&] { Fail(*call, "answers fit", "got a reply of the wrong type"); };
+  const auto inconsistencies = [&] { Fail(*call, "answers fit", "got a reply of the wrong type"); };
   std::visit(
       Overloaded{[&](const protocol::Error& refusal) { Failed(attempt, reply, refusal); },
                  [&](const protocol::TxnOk& ok) { TxnDone(call, ok); },
@@ -80,17 +80,18 @@ void Clients::Answered(const Attempt& attempt, const protocol::Reply& reply, int
                  [&](const protocol::ChangeMemberOk& ok) { MembersChanged(call, ok); },
                  [&](const protocol::ScanOk& ok) { PageSeen(call, ok, reply); },
                  [&](const protocol::ChangesOk& ok) { ChangesSeen(call, ok, reply, sent_us); },
-                 [&](const protocol::BackupOk&) { misfits(); },
-                 [&](const protocol::SetLimitOk&) { misfits(); },
-                 [&](const protocol::TransferOk&) { misfits(); },
-                 [&](const protocol::MembersOk&) { misfits(); },
-                 [&](const protocol::OpenOk&) { misfits(); },
-                 [&](const protocol::FateOk&) { misfits(); },
-                 [&](const protocol::EchoOk&) { misfits(); },
-                 [&](const protocol::StatusOk&) { misfits(); }},
+                 [&](const protocol::BackupOk&) { inconsistencies(); },
+                 [&](const protocol::SetLimitOk&) { inconsistencies(); },
+                 [&](const protocol::TransferOk&) { inconsistencies(); },
+                 [&](const protocol::MembersOk&) { inconsistencies(); },
+                 [&](const protocol::OpenOk&) { inconsistencies(); },
+                 [&](const protocol::FateOk&) { inconsistencies(); },
+                 [&](const protocol::EchoOk&) { inconsistencies(); },
+                 [&](const protocol::StatusOk&) { inconsistencies(); }},
       reply.body);
   const bool reads = call->function == Function::kRead || call->function == Function::kRywRead;
-  if (reads && call->extras != nullptr && !laws_->violation()) CheckStoreRead(*call, reply);
+  if (reads && call->extras != nullptr && !safety_checker_->violation())
+    CheckStoreRead(*call, reply);
 }
 
 // If the client has stopped waiting, nobody uses the writer that was opened.
@@ -99,10 +100,10 @@ void Clients::Opened(Call* call, const protocol::ReplyBody& body) {
   const auto* ok = std::get_if<protocol::OpenOk>(&body);
   Finish(call, Outcome::kFailed, 0);
   if (ok == nullptr) return;
-  const bool stands =
-      ok->client >= 1 && ok->client <= ledger_->last_index() && ledger_->at(ok->client).took_effect;
+  const bool stands = ok->client >= 1 && ok->client <= reference_->last_index() &&
+                      reference_->at(ok->client).took_effect;
   const auto* opening =
-      stands ? std::get_if<protocol::OpenClient>(&ledger_->at(ok->client).command->operation)
+      stands ? std::get_if<protocol::OpenClient>(&reference_->at(ok->client).command->operation)
              : nullptr;
   if (opening == nullptr) {
     Fail(*call, "once", absl::StrCat("was given writer ", ok->client, ", which nobody opened"));
@@ -126,12 +127,12 @@ void Clients::Guessed(Call* call, const protocol::ReplyBody& body) {
 }
 
 void Clients::Written(Call* call, uint64_t index) {
-  if (index == 0 || index > ledger_->last_index()) {
+  if (index == 0 || index > reference_->last_index()) {
     return Fail(*call, "acknowledged is committed",
                 absl::StrCat("was acknowledged at index ", index, ", which is not committed"));
   }
   if (call->function == Function::kDelete && !call->once && call->executed_at == 0) {
-    const safety::Ledger::Entry& entry = ledger_->at(index);
+    const safety::ReferenceExecutor::Entry& entry = reference_->at(index);
     const bool fits =
         entry.took_effect && std::holds_alternative<protocol::Delete>(entry.command->operation);
     if (!fits) {
@@ -166,8 +167,8 @@ void Clients::Written(Call* call, uint64_t index) {
 
 void Clients::TxnDone(Call* call, const protocol::TxnOk& reply) {
   Written(call, reply.commit_index.value());
-  if (laws_->violation()) return;
-  const safety::Ledger::Entry& entry = ledger_->at(reply.commit_index.value());
+  if (safety_checker_->violation()) return;
+  const safety::ReferenceExecutor::Entry& entry = reference_->at(reply.commit_index.value());
   if (entry.read != reply.ops) {
     Fail(*call, "strict serializability", "read something else than the state at its index");
   }
@@ -184,7 +185,8 @@ void Clients::TxnDone(Call* call, const protocol::TxnOk& reply) {
 // earliest index at which the read can have taken place.
 void Clients::CheckNewEnough(const Call& call, const std::string* value, uint64_t floor,
                              const char* check, uint64_t* position) {
-  const std::vector<safety::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
+  const std::vector<safety::ReferenceExecutor::Version>& versions =
+      reference_->VersionsOf(call.key);
   uint64_t until = UINT64_MAX;
   bool found = false;
   for (auto version = versions.rbegin(); version != versions.rend() && until > floor; ++version) {
@@ -253,19 +255,19 @@ void Clients::FollowerServed(Call* call, const std::string* value,
                         ", which the follower has not applied and no token proves"));
     }
   }
-  CheckStateAt(*call, value, index, Least(*call), "read-your-writes");
+  CheckStateAt(*call, value, index, Min(*call), "read-your-writes");
   Session& session = MemoryOf(*call);
   session.tidemark = std::max(session.tidemark, index);
   Finish(call, Outcome::kOk, index);
 }
 
 // The value and the index in the answer must belong to the same moment.
-void Clients::CheckStateAt(const Call& call, const std::string* value, uint64_t index,
-                           uint64_t least, const char* check) {
-  if (index < least || index > ledger_->last_index()) {
-    return Fail(call, check, absl::StrCat("was served at index ", index, " but needed ", least));
+void Clients::CheckStateAt(const Call& call, const std::string* value, uint64_t index, uint64_t min,
+                           const char* check) {
+  if (index < min || index > reference_->last_index()) {
+    return Fail(call, check, absl::StrCat("was served at index ", index, " but needed ", min));
   }
-  const std::optional<std::string>& then = ledger_->ValueAt(call.key, index);
+  const std::optional<std::string>& then = reference_->ValueAt(call.key, index);
   const bool same = value == nullptr ? !then : then == *value;
   if (same) return;
   Fail(call, check,
@@ -277,7 +279,8 @@ void Clients::CheckStateAt(const Call& call, const std::string* value, uint64_t 
 // been current at the call's floor or later.
 void Clients::CheckRefusal(const Call& call, bool missing) {
   uint64_t until = UINT64_MAX;
-  const std::vector<safety::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
+  const std::vector<safety::ReferenceExecutor::Version>& versions =
+      reference_->VersionsOf(call.key);
   for (auto version = versions.rbegin(); version != versions.rend() && until > call.floor;
        ++version) {
     if (missing ? !version->value : version->value && *version->value != call.from) return;
@@ -376,18 +379,18 @@ void Clients::NothingDone(const Attempt& attempt) {
 void Clients::LeftOpen(const Attempt& attempt, const protocol::Error& error) {
   Call* const call = attempt.call;
   if (!attempt.asks_fate) {
-    if (!error.write_id || (call->once && *error.write_id != call->once->Told())) {
+    if (!error.write_id || (call->once && *error.write_id != call->once->Tagged())) {
       return Fail(*call, "error codes", "was left open under a name that is not its own");
     }
     const bool forgotten = error.reason == protocol::Reason::kOutcomeForgotten;
     if (forgotten && call->once && WriterOf(*call).writer == call->once->writer) {
       WriterOf(*call).writer = 0;  // the next write opens a new one
     }
-    if (forgotten && !ledger_->MayBeForgotten(*error.write_id)) {
+    if (forgotten && !reference_->MayBeForgotten(*error.write_id)) {
       return Fail(*call, "once",
                   "has a forgotten outcome, although its client has not heard the outcome yet");
     }
-    if (!call->once && !ledger_->IsNameHere(*error.write_id)) {
+    if (!call->once && !reference_->IsNameHere(*error.write_id)) {
       return Fail(*call, "fates are true",
                   "was left open under a name whose writer does not exist");
     }

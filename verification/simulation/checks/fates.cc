@@ -13,7 +13,7 @@ using FateKind = protocol::Fated::Kind;
 
 }  // namespace
 
-void Clients::FateTold(const Attempt& attempt, const protocol::ReplyBody& body) {
+void Clients::FateReported(const Attempt& attempt, const protocol::ReplyBody& body) {
   Call* const call = attempt.call;
   const auto* ok = std::get_if<protocol::FateOk>(&body);
   if (ok == nullptr) {
@@ -22,13 +22,13 @@ void Clients::FateTold(const Attempt& attempt, const protocol::ReplyBody& body) 
   ++counters_.fates;
   switch (ok->fate.kind) {
     case FateKind::kCommitted:
-      return ToldCommitted(call, ok->fate.commit_index);
+      return ReportedCommitted(call, ok->fate.commit_index);
     case FateKind::kRefused:
-      return ToldRefused(call, ok->fate.refusal);
+      return ReportedRefused(call, ok->fate.refusal);
     case FateKind::kCancelled:
-      return ToldCancelled(call);
+      return ReportedCancelled(call);
     case FateKind::kUnknown:
-      if (!ledger_->MayBeForgotten(*call->name)) {
+      if (!reference_->MayBeForgotten(*call->name)) {
         Fail(*call, "fates are true",
              "has the fate unknown, although no node may have forgotten its outcome");
       }
@@ -36,7 +36,7 @@ void Clients::FateTold(const Attempt& attempt, const protocol::ReplyBody& body) 
   }
 }
 
-void Clients::ToldCommitted(Call* call, uint64_t index) {
+void Clients::ReportedCommitted(Call* call, uint64_t index) {
   if (index == 0 || call->executed_at != index) {
     return Fail(*call, "fates are true",
                 absl::StrCat("has the fate committed at index ", index, " but took effect at ",
@@ -50,11 +50,11 @@ void Clients::ToldCommitted(Call* call, uint64_t index) {
   Finish(call, reads ? Outcome::kIndeterminate : Outcome::kOk, index);
 }
 
-void Clients::ToldRefused(Call* call, protocol::Fated::Refusal refusal) {
-  const safety::Ledger::Settled* settled = ledger_->Find(*call->name);
+void Clients::ReportedRefused(Call* call, protocol::Fated::Refusal refusal) {
+  const safety::ReferenceExecutor::Settled* settled = reference_->Find(*call->name);
   const bool right = settled != nullptr && !settled->cancelled &&
-                     !ledger_->at(settled->index).took_effect &&
-                     ledger_->at(settled->index).refusal == refusal;
+                     !reference_->at(settled->index).took_effect &&
+                     reference_->at(settled->index).refusal == refusal;
   call->failed = true;
   if (!right) {
     Fail(*call, "fates are true",
@@ -64,7 +64,7 @@ void Clients::ToldRefused(Call* call, protocol::Fated::Refusal refusal) {
   Finish(call, Outcome::kFailed, 0);
 }
 
-void Clients::ToldCancelled(Call* call) {
+void Clients::ReportedCancelled(Call* call) {
   ++counters_.cancellations;
   call->cancelled = call->failed = true;
   if (call->executed_at != 0) {
@@ -80,8 +80,9 @@ void Clients::ToldCancelled(Call* call) {
 // Even if no client waits any more, the answer must give the first outcome.
 void Clients::CheckLate(const Call& call, const protocol::ReplyBody& body) {
   std::optional<uint64_t> index = CommitIndexIn(body);
-  const auto* told = std::get_if<protocol::FateOk>(&body);
-  if (told != nullptr && told->fate.kind == FateKind::kCommitted) index = told->fate.commit_index;
+  const auto* reported = std::get_if<protocol::FateOk>(&body);
+  if (reported != nullptr && reported->fate.kind == FateKind::kCommitted)
+    index = reported->fate.commit_index;
   const bool known = call.function != check::Function::kDelete || call.once;
   if (!index || !known || call.executed_at == *index) return;
   Fail(call, "once",

@@ -29,8 +29,9 @@ void Simulation::TraceBase(Machine* machine, Index base, const kv::StateMachine&
     machine->history = *place;
     return;
   }
-  laws_.Fail("Log Matching", absl::StrCat("the snapshot of ", machine->id, " up to index ",
-                                          base.value(), " belongs to no history"));
+  safety_checker_.Fail("Log Matching",
+                       absl::StrCat("the snapshot of ", machine->id, " up to index ", base.value(),
+                                    " belongs to no history"));
 }
 
 void Simulation::TraceEntry(Machine* machine, const raft::EntryRef& entry) {
@@ -38,10 +39,10 @@ void Simulation::TraceEntry(Machine* machine, const raft::EntryRef& entry) {
     machine->history = *place;
     return;
   }
-  laws_.Fail("Log Matching",
-             absl::StrCat(machine->id, " has spliced two histories: the leader of term ",
-                          entry->at.term.value(), " wrote index ", entry->at.index.value(),
-                          " after other entries"));
+  safety_checker_.Fail(
+      "Log Matching", absl::StrCat(machine->id, " has spliced two histories: the leader of term ",
+                                   entry->at.term.value(), " wrote index ", entry->at.index.value(),
+                                   " after other entries"));
 }
 
 }  // namespace tidemark::simulation

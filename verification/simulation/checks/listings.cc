@@ -10,7 +10,7 @@ namespace tidemark::simulation {
 namespace {
 
 // More than a page counts for a key besides its texts.
-constexpr uint64_t kMostAroundItem = 128;
+constexpr uint64_t kMaxAroundItem = 128;
 
 check::KeyRange RangeOf(const protocol::Scan& scan) {
   check::KeyRange range;
@@ -22,9 +22,9 @@ check::KeyRange RangeOf(const protocol::Scan& scan) {
 }
 
 // Returns what is wrong with the page, or an empty text.
-std::string FaultOfPage(const safety::Ledger& ledger, const protocol::Scan& scan, uint64_t index,
-                        const protocol::Page& page, uint64_t most_bytes) {
-  std::vector<std::string> keys = ledger.KeysAt(RangeOf(scan), index);
+std::string FaultOfPage(const safety::ReferenceExecutor& reference, const protocol::Scan& scan,
+                        uint64_t index, const protocol::Page& page, uint64_t max_bytes) {
+  std::vector<std::string> keys = reference.KeysAt(RangeOf(scan), index);
   if (scan.reverse) std::reverse(keys.begin(), keys.end());
   const std::string of_all = Concat(page.count, " of ", keys.size(), " keys");
   if (scan.count_only)
@@ -33,9 +33,9 @@ std::string FaultOfPage(const safety::Ledger& ledger, const protocol::Scan& scan
   if (page.count != count || count > std::min(keys.size(), scan.limit)) return "has " + of_all;
   if (count == 0 && !keys.empty()) return "has " + of_all;
   const auto item_of = [&](const std::string& key) {
-    const safety::Ledger::Version& version = ledger.VersionAt(key, index);
+    const safety::ReferenceExecutor::Version& version = reference.VersionAt(key, index);
     protocol::PageItem item{key, scan.keys_only ? "" : *version.value};
-    if (scan.meta) item.meta = ledger.MetaAt(version, index);
+    if (scan.meta) item.meta = reference.MetaAt(version, index);
     return item;
   };
   uint64_t bytes = 0;
@@ -44,29 +44,30 @@ std::string FaultOfPage(const safety::Ledger& ledger, const protocol::Scan& scan
     if (page.items[i] != item_of(keys[i])) return Concat("has another version of ", keys[i]);
     bytes += keys[i].size() + page.items[i].value.size();
   }
-  if (count > 1 && bytes > most_bytes) return "exceeds the largest answer";
+  if (count > 1 && bytes > max_bytes) return "exceeds the largest answer";
   if (count == keys.size()) return page.next.empty() ? "" : "is the last one, but names a next";
   if (page.next != keys[count - 1]) return Concat("has ", of_all, ", but no right `next`");
-  bytes += keys[count].size() + item_of(keys[count]).value.size() + (count + 1) * kMostAroundItem;
-  return count == scan.limit || bytes > most_bytes ? "" : Concat("has only ", of_all);
+  bytes += keys[count].size() + item_of(keys[count]).value.size() + (count + 1) * kMaxAroundItem;
+  return count == scan.limit || bytes > max_bytes ? "" : Concat("has only ", of_all);
 }
 
 // Returns the changes that `watch` selects after index `after` and up to `last`.
-std::vector<protocol::Change> ChangesIn(const safety::Ledger& ledger, const protocol::Watch& watch,
-                                        uint64_t after, uint64_t last, uint64_t most_bytes) {
+std::vector<protocol::Change> ChangesIn(const safety::ReferenceExecutor& reference,
+                                        const protocol::Watch& watch, uint64_t after, uint64_t last,
+                                        uint64_t max_bytes) {
   check::KeyRange range;
   if (!watch.prefix.empty()) range.KeepPrefix(watch.prefix);
   std::vector<protocol::Change> changes;
   for (uint64_t index = after + 1; index <= last; ++index) {
     const size_t first = changes.size();
     uint64_t bytes = 0;
-    for (const auto& [key, kind] : ledger.at(index).changes) {
-      const std::optional<std::string>& value = ledger.ValueAt(key, index);
+    for (const auto& [key, kind] : reference.at(index).changes) {
+      const std::optional<std::string>& value = reference.ValueAt(key, index);
       bytes += AnswerBytesOf(key.size(), value ? value->size() : 0);
       if (watch.key.empty() ? !range.HasRank(check::RankOf(key)) : key != watch.key) continue;
       changes.push_back({index, kind, key, value.value_or("")});
     }
-    if (!watch.keys_only && bytes <= most_bytes) continue;
+    if (!watch.keys_only && bytes <= max_bytes) continue;
     for (size_t i = first; i < changes.size(); ++i) changes[i].value.clear();
   }
   return changes;
@@ -79,21 +80,23 @@ std::string ChangeText(const protocol::Change& change) {
 }
 
 // The changes of one entry may come in any order.
-std::string FaultOfChanges(std::vector<protocol::Change> told,
+std::string FaultOfChanges(std::vector<protocol::Change> reported,
                            std::vector<protocol::Change> right) {
   const auto by_index = [](const protocol::Change& a, const protocol::Change& b) {
     return a.index < b.index;
   };
-  if (!std::is_sorted(told.begin(), told.end(), by_index)) return "are not in the log's order";
-  for (std::vector<protocol::Change>* changes : {&told, &right}) {
+  if (!std::is_sorted(reported.begin(), reported.end(), by_index))
+    return "are not in the log's order";
+  for (std::vector<protocol::Change>* changes : {&reported, &right}) {
     for (protocol::Change& change : *changes) change.since.reset();
     std::sort(changes->begin(), changes->end(),
               [](const protocol::Change& a, const protocol::Change& b) {
                 return std::tie(a.index, a.key) < std::tie(b.index, b.key);
               });
   }
-  const auto [wrong, due] = std::mismatch(told.begin(), told.end(), right.begin(), right.end());
-  if (wrong == told.end()) return due == right.end() ? "" : "lack " + ChangeText(*due);
+  const auto [wrong, due] =
+      std::mismatch(reported.begin(), reported.end(), right.begin(), right.end());
+  if (wrong == reported.end()) return due == right.end() ? "" : "lack " + ChangeText(*due);
   return Concat("have ", ChangeText(*wrong), " where the log has ",
                 due == right.end() ? "no more" : ChangeText(*due));
 }
@@ -104,19 +107,19 @@ bool Clients::CheckListed(const Call& call, check::Function function,
                           const protocol::ReadBounds& bounds, const protocol::Session& position) {
   if (call.function != function || bounds != call.extras->bounds) {
     Fail(call, "answers fit", "got a reply of the wrong type, or with other bounds");
-  } else if (!ledger_->past().Held(position)) {
+  } else if (!reference_->past().Held(position)) {
     Fail(call, "sessions are true",
          Concat("was given a position at index ", position.index, " that is not in the log"));
   }
-  return !laws_->violation();
+  return !safety_checker_->violation();
 }
 
 // The answer claims to be the state of the node that gave it.
 void Clients::CheckPresent(Call* call, const protocol::Session& position,
                            const protocol::Reply& reply, int64_t as_of_us) {
-  if (position.index < Least(*call) || reply.session.value_or(position) != position) {
+  if (position.index < Min(*call) || reply.session.value_or(position) != position) {
     return Fail(*call, "read-your-writes",
-                Concat("was served at index ", position.index, " but needed ", Least(*call),
+                Concat("was served at index ", position.index, " but needed ", Min(*call),
                        ", or its session names another state"));
   }
   CheckFresh(*call, position.index, as_of_us);
@@ -129,7 +132,7 @@ void Clients::PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::R
   ++counters_.pages;
   const protocol::Scan& scan = call->extras->scan;
   const std::string fault =
-      FaultOfPage(*ledger_, scan, ok.since.index, ok.page, plan_.options.raft.limits.answer);
+      FaultOfPage(*reference_, scan, ok.since.index, ok.page, plan_.options.raft.limits.answer);
   if (!fault.empty()) {
     return Fail(*call, "scans", Concat("got a page at index ", ok.since.index, " that ", fault));
   }
@@ -150,7 +153,7 @@ void Clients::ChangesSeen(Call* call, const protocol::ChangesOk& ok, const proto
   const protocol::ChangePage& page = ok.page;
   if (!CheckListed(*call, check::Function::kChanges, ok.bounds, page.since)) return;
   const std::optional<protocol::Session>& since = call->extras->watch.since;
-  if (since && !ledger_->past().Held(*since)) {
+  if (since && !reference_->past().Held(*since)) {
     return Fail(*call, "made-up tokens are refused", "was answered for a position of no history");
   }
   counters_.changes += page.changes.size();
@@ -176,28 +179,28 @@ void Clients::CheckChanges(const Call& call, const protocol::ChangePage& page) {
   uint64_t after = watch.since ? watch.since->index : 0;
   if (!watch.since && !watch.from_start) {
     // The node chose where the present is, but the session has seen its own past.
-    after = std::max(page.changes.empty() ? last : page.changes.front().index - 1, Least(call));
+    after = std::max(page.changes.empty() ? last : page.changes.front().index - 1, Min(call));
   }
   const auto fail = [&](const std::string& text) {
     Fail(call, "changes", Concat("got changes from index ", after, " to ", last, " that ", text));
   };
   if (last < after) return fail("move its position back");
   const std::string fault = FaultOfChanges(
-      page.changes, ChangesIn(*ledger_, watch, after, last, plan_.options.raft.limits.answer));
+      page.changes, ChangesIn(*reference_, watch, after, last, plan_.options.raft.limits.answer));
   if (!fault.empty()) return fail(fault);
   if (page.changes.size() > watch.limit && page.changes[0].index != page.changes.back().index) {
     return fail("exceed its limit");
   }
   for (const protocol::Change& change : page.changes) {
-    const bool right =
-        change.since && change.since->index == change.index && ledger_->past().Held(*change.since);
+    const bool right = change.since && change.since->index == change.index &&
+                       reference_->past().Held(*change.since);
     if (watch.meta ? !right : change.since.has_value()) return fail("have a wrong position");
   }
 }
 
 // A watcher waits until there is a change, and no longer.
 void Clients::CheckWait(const Call& call, const protocol::ChangePage& page, int64_t sent_us) {
-  if (laws_->violation()) return;
+  if (safety_checker_->violation()) return;
   const int64_t waited_us = sent_us - call.invoked_us;
   if (page.changes.empty()) {
     const bool clocks_are_right = !time_.rates_differ && time_.jumped_us == 0;

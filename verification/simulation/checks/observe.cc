@@ -42,10 +42,11 @@ void Simulation::Observe(Machine* machine, const server::Output& out) {
   machine->seen.leads = machine->server->raft().leads();
   if (odd_states_) ObserveQuarantine(machine);
   ObserveCommits(machine, last_before);
-  if (machine->server->raft().removed_at() && !laws_.WasRemoved(machine->member())) {
-    laws_.Fail("Removal", absl::StrCat(machine->id,
-                                       " takes itself for removed, but no committed configuration "
-                                       "says so"));
+  if (machine->server->raft().removed_at() && !safety_checker_.WasRemoved(machine->member())) {
+    safety_checker_.Fail("Removal",
+                         absl::StrCat(machine->id,
+                                      " takes itself for removed, but no committed configuration "
+                                      "says so"));
   }
 }
 
@@ -64,9 +65,10 @@ void Simulation::ObserveVote(const Machine& machine, const raft::HardState& stat
   const bool again = state.term == before.term && !before.voted_for.id.empty() &&
                      state.voted_for != before.voted_for;
   if (state.term >= before.term && !again) return;
-  laws_.Fail("One Vote", absl::StrCat(machine.id, " voted for ", before.voted_for.id, " in term ",
-                                      before.term.value(), " and then for ", state.voted_for.id,
-                                      " in term ", state.term.value()));
+  safety_checker_.Fail(
+      "One Vote",
+      absl::StrCat(machine.id, " voted for ", before.voted_for.id, " in term ", before.term.value(),
+                   " and then for ", state.voted_for.id, " in term ", state.term.value()));
 }
 
 void Simulation::ObserveAppend(Machine* machine, const raft::EntryRef& entry) {
@@ -74,12 +76,13 @@ void Simulation::ObserveAppend(Machine* machine, const raft::EntryRef& entry) {
   const Index index = entry->at.index;
   const raft::Raft& raft = machine->server->raft();
   const bool own = machine->seen.leads && raft.leads() && raft.term() == machine->seen.term;
-  if (own) laws_.AppendAsLeader(machine->id, index, seen.last());
+  if (own) safety_checker_.AppendAsLeader(machine->id, index, seen.last());
   if (index <= seen.base || index > seen.last().Next()) {
-    return laws_.Fail("Log Matching", absl::StrCat(machine->id, " left a gap before index ",
-                                                   index.value(), " of its log"));
+    return safety_checker_.Fail(
+        "Log Matching",
+        absl::StrCat(machine->id, " left a gap before index ", index.value(), " of its log"));
   }
-  laws_.Append(machine->id, entry, seen.TermAt(index.Prev()));
+  safety_checker_.Append(machine->id, entry, seen.TermAt(index.Prev()));
   seen.log.resize(index.value() - seen.base.value() - 1);
   seen.log.push_back(entry->at.term);
   if (ConfigurationIn(*entry) != nullptr) seen.last_configuration = index;
@@ -94,24 +97,26 @@ void Simulation::ObserveLeader(const Machine& machine) {
   }
   if (!elected) return;
   ++result_.elections;
-  laws_.Lead(machine.member(), raft.term(), raft.log());
+  safety_checker_.Lead(machine.member(), raft.term(), raft.log());
   const raft::Configuration* configuration = raft.log().configuration();
   if (configuration == nullptr) {
-    return laws_.Fail("Durable Votes", absl::StrCat(machine.id, " leads without a configuration"));
+    return safety_checker_.Fail("Durable Votes",
+                                absl::StrCat(machine.id, " leads without a configuration"));
   }
   const bool bootstraps = raft.log().last_index() == Index(1);
   if (bootstraps && std::ssize(configuration->members) != plan_.founders) {
-    return laws_.Fail("Bootstrap",
-                      absl::StrCat(machine.id, " bootstraps a cluster of ",
-                                   configuration->members.size(), " nodes and not of all"));
+    return safety_checker_.Fail(
+        "Bootstrap", absl::StrCat(machine.id, " bootstraps a cluster of ",
+                                  configuration->members.size(), " nodes and not of all"));
   }
   const auto voted = [&](const Member& member) {
     return VoteOnDisk(member, machine.member(), raft.term());
   };
   if (safety::IsMajority(*configuration, voted)) return;
-  laws_.Fail("Durable Votes",
-             absl::StrCat(machine.id, " leads in term ", raft.term().value(),
-                          " with the durable votes of ", safety::TallyText(*configuration, voted)));
+  safety_checker_.Fail(
+      "Durable Votes",
+      absl::StrCat(machine.id, " leads in term ", raft.term().value(),
+                   " with the durable votes of ", safety::TallyText(*configuration, voted)));
 }
 
 void Simulation::ObserveCommits(Machine* machine, Index last_before) {
@@ -121,18 +126,18 @@ void Simulation::ObserveCommits(Machine* machine, Index last_before) {
   // The entries in a snapshot were already seen as committed where the snapshot was taken.
   const Index in_log = raft.log().first_index().Prev();
   if (seen.commit_index < in_log && seen.commit_index < raft.commit_index()) {
-    laws_.CommitBySnapshot(machine->id, in_log);
+    safety_checker_.CommitBySnapshot(machine->id, in_log);
     seen.commit_index = in_log;
   }
   for (; seen.commit_index < raft.commit_index(); seen.commit_index = seen.commit_index.Next()) {
     const raft::EntryRef& entry = raft.log().At(seen.commit_index.Next());
-    if (!laws_.Commit(machine->id, entry)) continue;
+    if (!safety_checker_.Commit(machine->id, entry)) continue;
     is_new = true;
-    clients_.Committed(entry->at.index.value(), ledger_.Commit(entry));
+    clients_.Committed(entry->at.index.value(), reference_.Commit(entry));
   }
   if (is_new) {
-    CheckDurableCommit(*machine, laws_.committed().back()->at, last_before);
-    CheckCommitOfOwnTerm(*machine, laws_.committed().back()->at);
+    CheckDurableCommit(*machine, safety_checker_.committed().back()->at, last_before);
+    CheckCommitOfOwnTerm(*machine, safety_checker_.committed().back()->at);
   }
   const Index applied = machine->server->applied();
   if (applied == seen.applied) return;
@@ -140,7 +145,7 @@ void Simulation::ObserveCommits(Machine* machine, Index last_before) {
   // After an installation the state is compared too, whatever its index is.
   const bool installed = applied == raft.log().base().index;
   if ((installed || applied.value() % kCompareEvery == 0) && !IsOdd(*machine)) {
-    laws_.State(machine->id, applied, machine->server->machine().Hash());
+    safety_checker_.State(machine->id, applied, machine->server->machine().Hash());
   }
 }
 
@@ -151,14 +156,15 @@ void Simulation::CheckDurableCommit(const Machine& machine, raft::LogPosition at
   const raft::Log& log = machine.server->raft().log();
   const raft::Configuration* const now = log.configuration();
   if (now == nullptr) {
-    return laws_.Fail("Durable Commit", "an entry is committed before any configuration is");
+    return safety_checker_.Fail("Durable Commit",
+                                "an entry is committed before any configuration is");
   }
   const Index then = std::clamp(last_before, log.base().index, log.last_index());
   const raft::Configuration* const before = log.ConfigurationAt(then);
   const auto has = [&](const Member& member) { return OnDisk(member, at); };
   if (safety::IsMajority(*now, has)) return;
   if (before != nullptr && safety::IsMajority(*before, has)) return;
-  laws_.Fail(
+  safety_checker_.Fail(
       "Durable Commit",
       absl::StrCat(machine.id, " takes index ", at.index.value(), " of term ", at.term.value(),
                    " for committed; it is on the disks of ", safety::TallyText(*now, has)));
@@ -168,9 +174,10 @@ void Simulation::CheckDurableCommit(const Machine& machine, raft::LogPosition at
 void Simulation::CheckCommitOfOwnTerm(const Machine& machine, raft::LogPosition at) {
   const raft::Raft& raft = machine.server->raft();
   if (!raft.leads() || raft.term() == at.term) return;
-  laws_.Fail("Commit of Own Term",
-             absl::StrCat(machine.id, " leads in term ", raft.term().value(), " but commits index ",
-                          at.index.value(), " of term ", at.term.value(), " by counting copies"));
+  safety_checker_.Fail(
+      "Commit of Own Term",
+      absl::StrCat(machine.id, " leads in term ", raft.term().value(), " but commits index ",
+                   at.index.value(), " of term ", at.term.value(), " by counting copies"));
 }
 
 bool Simulation::OnDisk(const Member& member, raft::LogPosition at) const {

@@ -36,13 +36,13 @@ int64_t Simulation::Stretched(int64_t span_us, int64_t hops) const {
 // A node that is to leave the cluster need not serve, nor one that joins before all are healed.
 bool Simulation::Served(int node) const {
   const auto number = static_cast<size_t>(node);
-  const bool leaves = laws_.configuration() != nullptr && !IsWanted(machines_[number]);
+  const bool leaves = safety_checker_.configuration() != nullptr && !IsWanted(machines_[number]);
   const bool joins = rest_heals_later_ && !IsMember(machines_[number]);
   return served_[number] || !healed_[number] || leaves || joins;
 }
 
 void Simulation::SendProbes() {
-  TendMembers();
+  ReconcileMembers();
   if (rest_heals_later_ || plan_.spares > 0) KeepQuorumHealed();
   bool all_served = true;
   for (const uint32_t ordinal : probes_) {
@@ -78,7 +78,7 @@ void Simulation::SendProbes() {
 // With one entry in a message and one message under way, catching up takes long. It only has to
 // make progress.
 bool Simulation::StillCatchingUp() {
-  uint64_t progress = laws_.committed().size();
+  uint64_t progress = safety_checker_.committed().size();
   for (const Machine& machine : machines_) {
     if (!healed_[static_cast<size_t>(machine.number)] || !machine.up()) continue;
     progress += machine.server->applied().value();
@@ -100,9 +100,10 @@ void Simulation::JudgeProbes() {
   if (!QuorumIsAble()) return GiveUpAsLost();
   for (int node = 0; node < plan_.nodes; ++node) {
     if (Served(node)) continue;
-    laws_.Fail("liveness", absl::StrCat((now_us_ - phase_began_us_) / kSecondUs,
-                                        " seconds after a majority healed, n", node + 1,
-                                        " has acknowledged no write: ", WhatIsMissing(node)));
+    safety_checker_.Fail(
+        "liveness",
+        absl::StrCat((now_us_ - phase_began_us_) / kSecondUs, " seconds after a majority healed, n",
+                     node + 1, " has acknowledged no write: ", WhatIsMissing(node)));
   }
   SendProbes();
 }
@@ -122,7 +123,7 @@ std::string Simulation::WhatIsMissing(int node) const {
 }
 
 void Simulation::JudgeEnd() {
-  TendMembers();
+  ReconcileMembers();
   const uint64_t before = progress_;
   const bool goes_on = StillCatchingUp() && before != progress_;
   const bool changes = MembersMustChange() &&
@@ -139,22 +140,23 @@ void Simulation::JudgeEnd() {
     const bool young = now_us_ - attempt.asked_us <= plan_.options.request_timeout.us + settle_us;
     const bool waits_in_vain = MayWaitInVain(*attempt.call, plan_.options.request_catch_up);
     if (!here || attempt.answered || ((attempt.call->order || waits_in_vain) && young)) continue;
-    laws_.Fail("liveness", absl::StrCat(Describe(*attempt.call), " has had no answer for ",
-                                        (now_us_ - attempt.asked_us) / kMs,
-                                        " ms, although a majority is healthy"));
+    safety_checker_.Fail(
+        "liveness",
+        absl::StrCat(Describe(*attempt.call), " has had no answer for ",
+                     (now_us_ - attempt.asked_us) / kMs, " ms, although a majority is healthy"));
   }
   for (const Machine& machine : machines_) {
     if (!found_out_[static_cast<size_t>(machine.number)] || !IsOdd(machine)) continue;
     if (machine.server->raft().quarantined()) continue;
-    laws_.Fail("Quarantine",
-               absl::StrCat(machine.id, " has not noticed that its state at index ",
-                            machine.server->applied().value(),
-                            " differs from that of a healthy majority which it can reach"));
+    safety_checker_.Fail(
+        "Quarantine", absl::StrCat(machine.id, " has not noticed that its state at index ",
+                                   machine.server->applied().value(),
+                                   " differs from that of a healthy majority which it can reach"));
   }
   // Ticks count as progress, so the run has gone on for as long as they came.
-  if (!ledger_.expiring().empty()) {
-    laws_.Fail("expiry", absl::StrCat("key ", *ledger_.expiring().begin(),
-                                      " never expires, although a majority is healthy"));
+  if (!reference_.expiring().empty()) {
+    safety_checker_.Fail("expiry", absl::StrCat("key ", *reference_.expiring().begin(),
+                                                " never expires, although a majority is healthy"));
   }
   const Machine* first = nullptr;
   for (const Machine& machine : machines_) {
@@ -163,9 +165,10 @@ void Simulation::JudgeEnd() {
     const server::Server& a = *first->server;
     const server::Server& b = *machine.server;
     if (a.applied() == b.applied() && a.machine().Hash() == b.machine().Hash()) continue;
-    laws_.Fail("convergence",
-               absl::StrCat(first->id, " ends at index ", a.applied().value(), " and ", machine.id,
-                            " at ", b.applied().value(), ", and their states differ"));
+    safety_checker_.Fail(
+        "convergence",
+        absl::StrCat(first->id, " ends at index ", a.applied().value(), " and ", machine.id, " at ",
+                     b.applied().value(), ", and their states differ"));
   }
 }
 
@@ -173,17 +176,18 @@ void Simulation::JudgeMembers() {
   if (!MembersMustChange()) return;
   if (!QuorumIsAble()) return GiveUpAsLost();
   std::string wanted;
-  for (const auto& [id, member] : ledger_.wanted_members().members()) {
+  for (const auto& [id, member] : reference_.wanted_members().members()) {
     absl::StrAppend(&wanted, " ", id, member.votes ? "" : " (learner)",
                     member.replaced_by.empty() ? "" : " until replaced by ", member.replaced_by);
   }
   std::string present;
-  for (const raft::ConfiguredMember& member : laws_.configuration()->members) {
+  for (const raft::ConfiguredMember& member : safety_checker_.configuration()->members) {
     absl::StrAppend(&present, " ", member.node.id, member.votes() ? "" : " (learner)");
   }
-  laws_.Fail("members", absl::StrCat("a minute after the cluster served again, its members are",
-                                     present, laws_.configuration()->former ? ", still joint" : "",
-                                     "; asked for were", wanted));
+  safety_checker_.Fail(
+      "members", absl::StrCat("a minute after the cluster served again, its members are", present,
+                              safety_checker_.configuration()->former ? ", still joint" : "",
+                              "; asked for were", wanted));
 }
 
 }  // namespace tidemark::simulation

@@ -17,11 +17,11 @@ void Simulation::CheckStatus(const Machine& machine, const server::Output& out,
                              const protocol::StatusOk& status) {
   const Machine::Figures& before = machine.before_step;
   const Machine::Figures after = FiguresOf(machine);
-  const auto check = [&](const char* name, auto said, auto low, auto high) {
-    if (said >= low && said <= high) return;
-    laws_.Fail("status is true",
-               absl::StrCat(machine.id, " says that its ", name, " is ", said.value(),
-                            ", but it was from ", low.value(), " to ", high.value()));
+  const auto check = [&](const char* name, auto output, auto low, auto high) {
+    if (output >= low && output <= high) return;
+    safety_checker_.Fail("status is true",
+                         absl::StrCat(machine.id, " says that its ", name, " is ", output.value(),
+                                      ", but it was from ", low.value(), " to ", high.value()));
   };
   Index shortest = before.last;
   Index longest = std::max(before.last, after.last);

@@ -37,26 +37,26 @@ bool RefusesSession(const protocol::Error& error) {
 
 void Clients::CheckSession(const Attempt& attempt, const protocol::Reply& reply) {
   const Call& call = *attempt.call;
-  const std::optional<protocol::Session>& told = reply.session;
+  const std::optional<protocol::Session>& reported = reply.session;
   const bool due = call.in_session && SawTheState(reply.body);
-  if (told.has_value() != due) {
+  if (reported.has_value() != due) {
     return Fail(call, due ? "answers carry sessions" : "refusals carry no session",
                 due ? "got an answer without a session" : "got a refusal with a session");
   }
   // A request with an invented token may read what is not committed, so the session that it gets
   // need not be valid.
-  if (!told || call.forged) return;
+  if (!reported || call.forged) return;
   ++counters_.tokens;
-  if (!ledger_->past().Held(*told)) {
+  if (!reference_->past().Held(*reported)) {
     Fail(call, "sessions are true",
-         absl::StrCat("was given ", Text(*told), ", which is not in the committed log"));
-  } else if (call.token && told->index < call.token->index) {
+         absl::StrCat("was given ", Text(*reported), ", which is not in the committed log"));
+  } else if (call.token && reported->index < call.token->index) {
     Fail(call, "sessions do not fall",
-         absl::StrCat("carried ", Text(*call.token), " but was given ", Text(*told)));
-  } else if (CommitIndexIn(reply.body).value_or(0) > told->index) {
+         absl::StrCat("carried ", Text(*call.token), " but was given ", Text(*reported)));
+  } else if (CommitIndexIn(reply.body).value_or(0) > reported->index) {
     Fail(call, "read-your-writes",
          absl::StrCat("took effect at index ", *CommitIndexIn(reply.body), " but was given ",
-                      Text(*told)));
+                      Text(*reported)));
   }
 }
 
@@ -69,7 +69,7 @@ void Clients::Raise(const Call& call, const protocol::Reply& reply) {
   session.token = reply.session;
   // The answer may come from a node that has not reached the entry which forced another cluster.
   // Other nodes refuse this session.
-  session.token_lost = reply.session->cluster != ledger_->past().cluster();
+  session.token_lost = reply.session->cluster != reference_->past().cluster();
 }
 
 // A session whose history is gone is refused, and begins anew.
@@ -78,7 +78,7 @@ void Clients::LetGoOfLostToken(const Call& call, const protocol::Reply& reply) {
   if (!session.token_lost) return;
   const auto* error = std::get_if<protocol::Error>(&reply.body);
   const bool refused = error != nullptr && RefusesSession(*error);
-  if (!refused && !ledger_->past().Holds(*session.token)) return;
+  if (!refused && !reference_->past().Holds(*session.token)) return;
   session.token_lost = false;
   if (refused) session.token.reset();
 }
@@ -122,10 +122,10 @@ void Clients::CheckForgedServed(const Call& call, const protocol::Reply& reply) 
     return Fail(call, "made-up tokens are refused",
                 absl::StrCat("was answered although it needed the made-up index ", call.need));
   }
-  if (ledger_->past().Held(*call.token)) return;
-  const bool own_affair = call.function == Function::kRywRead && laws_->EverHeld(*call.token) &&
-                          reply.session == call.token;
-  if (own_affair) return;
+  if (reference_->past().Held(*call.token)) return;
+  const bool is_local = call.function == Function::kRywRead &&
+                        safety_checker_->EverHeld(*call.token) && reply.session == call.token;
+  if (is_local) return;
   Fail(call, "made-up tokens are refused",
        absl::StrCat("was answered although it carried ", Text(*call.token),
                     ", which belongs to no history"));
@@ -138,12 +138,13 @@ void Clients::CheckVerdict(const Call& call, const protocol::Error& error) {
   if (error.reason == Reason::kTokenFromFuture) {
     right = index > call.floor;
   } else if (call.token) {
-    const protocol::Verdict verdict = ledger_->past().Judge(*call.token, ledger_->last_index());
+    const protocol::Verdict verdict =
+        reference_->past().Judge(*call.token, reference_->last_index());
     right =
         verdict == (error.reason == Reason::kTokenOtherCluster ? protocol::Verdict::kOtherCluster
                                                                : protocol::Verdict::kLostHistory);
     if (error.reason == Reason::kTokenLostHistory) {
-      right = right || ledger_->past().WasLost(*call.token);
+      right = right || reference_->past().WasLost(*call.token);
     }
   }
   if (right) return;

@@ -10,7 +10,7 @@
 namespace tidemark::simulation {
 namespace {
 
-using Version = safety::Ledger::Version;
+using Version = safety::ReferenceExecutor::Version;
 
 // Returns whether `holds` for a version that was current at `floor` or later.
 template <typename Holds>
@@ -27,8 +27,8 @@ bool AnyFrom(const std::vector<Version>& versions, uint64_t floor, const Holds& 
 // The leaders' clocks may have run too fast, or jumped ahead, since the write was sent.
 void Clients::CheckExpiry(uint64_t index, const std::string& key) {
   ++counters_.expiries;
-  const Version& version = ledger_->VersionAt(key, index - 1);
-  const Call* const call = WrittenBy(ledger_->at(version.since));
+  const Version& version = reference_->VersionAt(key, index - 1);
+  const Call* const call = WrittenBy(reference_->at(version.since));
   if (call == nullptr) return;
   const int64_t ttl_us = static_cast<int64_t>(version.ttl_ms) * kMs;
   const int64_t passed_us = time_.now_us - call->invoked_us;
@@ -98,7 +98,7 @@ void Clients::CheckStoreRead(const Call& call, const protocol::Reply& reply) {
     uint64_t position = 0;
     CheckNewEnough(call, value ? &*value : nullptr, due, "bounded staleness", &position);
   }
-  if (meta && !laws_->violation()) CheckMeta(call, value, *meta, index);
+  if (meta && !safety_checker_->violation()) CheckMeta(call, value, *meta, index);
 }
 
 // Without an `index`, the value tells which version was read.
@@ -107,12 +107,12 @@ void Clients::CheckMeta(const Call& call, const std::optional<std::string>& valu
   const auto fits = [&](const Version& version) {
     if (version.value != value) return false;
     if (!value) return meta == protocol::KeyMeta();
-    protocol::KeyMeta right = ledger_->MetaAt(version, index);
+    protocol::KeyMeta right = reference_->MetaAt(version, index);
     if (index == 0 && meta.ttl_ms && meta.ttl_ms < right.ttl_ms) right.ttl_ms = meta.ttl_ms;
     return meta == right;
   };
-  if (!(index != 0 ? fits(ledger_->VersionAt(call.key, index))
-                   : AnyFrom(ledger_->VersionsOf(call.key), 0, fits))) {
+  if (!(index != 0 ? fits(reference_->VersionAt(call.key, index))
+                   : AnyFrom(reference_->VersionsOf(call.key), 0, fits))) {
     return Fail(call, "versions",
                 Concat("was told the mod_index ", meta.mod_index, " and ", meta.ttl_ms.value_or(0),
                        " ms to live, which the log does not have for this value"));
@@ -130,9 +130,9 @@ void Clients::CheckMismatch(const Call& call, const protocol::Error& error) {
   const protocol::Condition& condition = call.extras->condition;
   const bool right =
       error.key == call.key &&
-      AnyFrom(ledger_->VersionsOf(call.key), call.floor, [&](const Version& version) {
-        return error.mod_index == ledger_->ModIndexOf(version) &&
-               !ledger_->Holds(condition, version);
+      AnyFrom(reference_->VersionsOf(call.key), call.floor, [&](const Version& version) {
+        return error.mod_index == reference_->ModIndexOf(version) &&
+               !reference_->Holds(condition, version);
       });
   if (!right) {
     return Fail(call, "versions",

@@ -36,8 +36,8 @@ struct Extras {
 
 struct Call {
   check::Function function = check::Function::kRead;
-  std::optional<protocol::ToldName> guess;  // asks for its fate; is not in the history
-  bool opens = false;                       // asks for a client id; is not in the history
+  std::optional<protocol::TaggedWriteName> guess;  // asks for its fate; is not in the history
+  bool opens = false;                              // asks for a client id; is not in the history
   // An operator's request about the members. It is not in the history.
   std::optional<protocol::RequestBody> order;
   uint32_t ordinal = 0;  // identifies the call; also the value that it writes
@@ -59,7 +59,7 @@ struct Call {
 
   std::optional<protocol::WriteId> once;
   // The name of a write, as soon as its client knows it.
-  std::optional<protocol::ToldName> name;
+  std::optional<protocol::TaggedWriteName> name;
   int attempts = 0;
   int64_t asked_us = 0;     // the last attempt
   int maybe_handed_in = 0;  // attempts of which no answer said that nothing was done

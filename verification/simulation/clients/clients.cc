@@ -20,7 +20,7 @@ using check::Function;
 using check::Outcome;
 
 // How often a write is sent before its client gives up or asks for its fate.
-constexpr int kMostAttempts = 6;
+constexpr int kMaxAttempts = 6;
 
 // Returns the number with which a value begins, even if the value is a string.
 uint32_t NumberIn(std::string_view value) {
@@ -74,16 +74,21 @@ std::string Describe(const Call& call) {
                 lists ? "" : " of key " + call.key, " by session c", call.session + 1);
 }
 
-Clients::Clients(const Settings& settings, const Plan& plan, const safety::Ledger* ledger,
-                 safety::RaftLaws* laws, const TrueTime* time)
-    : settings_(settings), plan_(plan), ledger_(ledger), laws_(laws), time_(*time) {
+Clients::Clients(const Settings& settings, const Plan& plan,
+                 const safety::ReferenceExecutor* reference, safety::SafetyChecker* safety_checker,
+                 const TrueTime* time)
+    : settings_(settings),
+      plan_(plan),
+      reference_(reference),
+      safety_checker_(safety_checker),
+      time_(*time) {
   // The sessions for probes, one for each node, those for directed operations and those of
   // operators come after the drawn ones.
   sessions_.resize(static_cast<size_t>(FirstOperator() + kOperators));
-  DrawHabits();
+  DrawClientBehavior();
 }
 
-void Clients::DrawHabits() {
+void Clients::DrawClientBehavior() {
   for (int i = 0; i < std::ssize(sessions_); ++i) {
     At(i).memory = At(i).writes_as = i;
     if (i >= plan_.sessions && i < FirstDirected()) continue;
@@ -119,7 +124,7 @@ int Clients::FreeSession(Random* random, int64_t now_us) {
     const int at = (first + i) % plan_.sessions;
     Call* const open = sessions_[static_cast<size_t>(at)].open;
     if (open == nullptr || open->due) return at;
-    if (open->asked_us + plan_.client_patience.us > now_us) continue;
+    if (open->asked_us + plan_.client_timeout.us > now_us) continue;
     if (!MayTryAgain(*open)) GiveUp(open);
     return at;
   }
@@ -129,7 +134,7 @@ int Clients::FreeSession(Random* random, int64_t now_us) {
 bool Clients::MayTryAgain(const Call& call) const {
   if (!call.name || call.forged) return false;
   const bool asks = sessions_[static_cast<size_t>(call.session)].asks_fates && !call.cancelled;
-  return asks || (call.once && call.attempts < kMostAttempts);
+  return asks || (call.once && call.attempts < kMaxAttempts);
 }
 
 Attempt* Clients::Try(Call* call, uint32_t ordinal, int node, int64_t now_us) {
@@ -148,7 +153,7 @@ Attempt* Clients::Try(Call* call, uint32_t ordinal, int node, int64_t now_us) {
 Attempt* Clients::TryAgain(Call* call, uint32_t ordinal, Random* random, int64_t now_us) {
   Attempt* const attempt =
       Try(call, ordinal, static_cast<int>(random->Between(0, plan_.nodes - 1)), now_us);
-  const bool may_hand_in = call->once && call->attempts <= kMostAttempts;
+  const bool may_hand_in = call->once && call->attempts <= kMaxAttempts;
   const bool may_ask = SessionOf(*call).asks_fates && !call->cancelled;
   attempt->asks_fate = may_ask && (!may_hand_in || random->Between(0, 2) == 0);
   if (attempt->asks_fate) {
@@ -200,7 +205,7 @@ Attempt* Clients::Direct(uint32_t ordinal, int node, bool reads, int64_t now_us)
   for (int i = 0; i < kDirectedSessions; ++i) {
     const int at = FirstDirected() + (static_cast<int>(ordinal) + i) % kDirectedSessions;
     Call* const open = sessions_[static_cast<size_t>(at)].open;
-    if (open != nullptr && open->asked_us + plan_.client_patience.us > now_us) continue;
+    if (open != nullptr && open->asked_us + plan_.client_timeout.us > now_us) continue;
     if (open != nullptr) GiveUp(open);
     Call* const call = Begin(ordinal, at, now_us);
     call->function = reads ? (random.Between(0, 2) == 0 ? Function::kRywRead : Function::kRead)
@@ -224,14 +229,14 @@ Attempt* Clients::Probe(uint32_t ordinal, int node, int64_t now_us) {
 }
 
 // Returns the call whose write `entry` is, found by its name or by the number that it writes.
-Call* Clients::WrittenBy(const safety::Ledger::Entry& entry) {
-  auto named = by_name_.find(entry.command->id.Told());
+Call* Clients::WrittenBy(const safety::ReferenceExecutor::Entry& entry) {
+  auto named = by_name_.find(entry.command->id.Tagged());
   if (named != by_name_.end()) return named->second;
   auto known = at_.find(OrdinalIn(entry.command->operation));
   return known == at_.end() ? nullptr : attempts_[known->second].call;
 }
 
-void Clients::Committed(uint64_t index, const safety::Ledger::Entry& entry) {
+void Clients::Committed(uint64_t index, const safety::ReferenceExecutor::Entry& entry) {
   committed_us_.resize(std::max(committed_us_.size(), index), time_.now_us);
   for (const auto& [key, kind] : entry.changes) {
     if (kind == protocol::Change::Kind::kExpire) CheckExpiry(index, key);
@@ -261,14 +266,14 @@ void Clients::Committed(uint64_t index, const safety::Ledger::Entry& entry) {
 // To be called when a client has learned the name of its write, which the log may have already.
 void Clients::NoteId(Call* call) {
   by_name_[*call->name] = call;
-  const safety::Ledger::Settled* settled = ledger_->Find(*call->name);
+  const safety::ReferenceExecutor::Settled* settled = reference_->Find(*call->name);
   if (settled == nullptr || settled->cancelled || call->executed_at != 0) return;
-  const safety::Ledger::Entry& entry = ledger_->at(settled->index);
+  const safety::ReferenceExecutor::Entry& entry = reference_->at(settled->index);
   if (entry.took_effect) Committed(settled->index, entry);
 }
 
 void Clients::Fail(const Call& call, const char* check, const std::string& text) {
-  laws_->Fail(check, absl::StrCat(Describe(call), " ", text));
+  safety_checker_->Fail(check, absl::StrCat(Describe(call), " ", text));
 }
 
 // Lifetimes and bounds need the true time. Otherwise only the order matters.
@@ -282,7 +287,7 @@ void Clients::Finish(Call* call, Outcome outcome, uint64_t index) {
   call->finished = true;
   session.open = nullptr;
   --WriterOf(*call).busy;
-  if (call->once) WriterOf(*call).under_way.erase(call->once->seq);
+  if (call->once) WriterOf(*call).in_flight.erase(call->once->seq);
   if (call->once && outcome == Outcome::kIndeterminate) {
     WriterOf(*call).given_up.insert(call->once->seq);
   }
@@ -312,7 +317,7 @@ void Clients::HistoryReplaced(uint64_t common) {
     at = next;
   }
   for (Call& call : calls_) {
-    const bool lost = call.token && !ledger_->past().Holds(*call.token);
+    const bool lost = call.token && !reference_->past().Holds(*call.token);
     const bool unrecorded = call.opens || call.guess || call.order;
     const bool watches = call.function == Function::kChanges;
     if (lost || watches || call.failed || call.forged || unrecorded) GiveUp(&call);
@@ -323,7 +328,7 @@ void Clients::HistoryReplaced(uint64_t common) {
   }
   for (Session& session : sessions_) {
     session.tidemark = std::min(session.tidemark, common);
-    session.token_lost = session.token && !ledger_->past().Holds(*session.token);
+    session.token_lost = session.token && !reference_->past().Holds(*session.token);
   }
 }
 
@@ -341,14 +346,14 @@ void Clients::Close() {
         !call.finished || call.former || Recorded(call).outcome == Outcome::kIndeterminate;
     if (unknown && !call.once) open[call.key].push_back(&call);
   }
-  for (uint64_t index = 1; index <= ledger_->last_index(); ++index) {
-    const safety::Ledger::Entry& entry = ledger_->at(index);
+  for (uint64_t index = 1; index <= reference_->last_index(); ++index) {
+    const safety::ReferenceExecutor::Entry& entry = reference_->at(index);
     if (!entry.took_effect || known_deletes_.contains(index)) continue;
     const auto* deletion = std::get_if<protocol::Delete>(&entry.command->operation);
     if (deletion == nullptr) continue;
     std::deque<Call*>& candidates = open[deletion->key];
     if (candidates.empty()) {
-      laws_->Fail(
+      safety_checker_->Fail(
           "at most once",
           absl::StrCat("a delete of key ", deletion->key, " takes effect at index ", index,
                        ", but all deletes that clients asked for have already taken effect"));

@@ -53,9 +53,9 @@ class Clients {
     uint64_t mismatches = 0;  // conditions that failed
   };
 
-  // `laws` collects the violations.
-  Clients(const Settings& settings, const Plan& plan, const safety::Ledger* ledger,
-          safety::RaftLaws* laws, const TrueTime* time);
+  // `safety_checker` collects the violations.
+  Clients(const Settings& settings, const Plan& plan, const safety::ReferenceExecutor* reference,
+          safety::SafetyChecker* safety_checker, const TrueTime* time);
 
   // Draws operation `ordinal`: a new one, or another attempt at one that has no answer. Returns
   // null if every session is waiting.
@@ -82,7 +82,7 @@ class Clients {
   protocol::ClientRequest Request(const Attempt& attempt) const;
 
   // To be called when `entry` was committed at `index`.
-  void Committed(uint64_t index, const safety::Ledger::Entry& entry);
+  void Committed(uint64_t index, const safety::ReferenceExecutor::Entry& entry);
   // To be called when the answer to `attempt` has reached the client.
   void Answered(const Attempt& attempt, const protocol::Reply& reply, int64_t sent_us);
   // To be called when the log was replaced by the one that the ledger has now. Both have the same
@@ -90,9 +90,9 @@ class Clients {
   // answer. REQUIRES: no answer is under way.
   void HistoryReplaced(uint64_t common);
   // This session belongs to another cluster. Clients present it by mistake from now on, until
-  // ForgetStranger.
-  void MeetStranger(const protocol::Session& session) { stranger_ = session; }
-  void ForgetStranger() { stranger_.reset(); }
+  // ForgetForeignSession.
+  void UseForeignSession(const protocol::Session& session) { foreign_session_ = session; }
+  void ForgetForeignSession() { foreign_session_.reset(); }
   // The client stops waiting for answers; the outcome stays open.
   void GiveUp(Call* call);
   // Completes the history at the end of the run with what the log shows: the indexes of deletes
@@ -103,7 +103,9 @@ class Clients {
   const check::History& history() const { return history_; }
   const Counters& counters() const { return counters_; }
   // Returns whether the log has the writer under which `call` has its name.
-  bool IsNameHere(const Call& call) const { return call.name && ledger_->IsNameHere(*call.name); }
+  bool IsNameHere(const Call& call) const {
+    return call.name && reference_->IsNameHere(*call.name);
+  }
   const std::deque<Attempt>& attempts() const { return attempts_; }
 
  private:
@@ -124,9 +126,9 @@ class Clients {
     uint64_t writer = 0;      // its client id; 0 if it has none
     uint64_t key = 0;         // the secret that goes with the client id
     uint64_t next_seq = 1;
-    std::optional<protocol::ToldName> told;  // the last name of a write that it was told
-    std::set<uint64_t> given_up;             // seqs
-    std::set<uint64_t> under_way;            // seqs
+    std::optional<protocol::TaggedWriteName> told;  // the last name of a write that it was told
+    std::set<uint64_t> given_up;                    // seqs
+    std::set<uint64_t> in_flight;                   // seqs
     Call* open = nullptr;
     int busy = 0;  // how many sessions that use its writer have a call under way
   };
@@ -143,7 +145,7 @@ class Clients {
   static constexpr int64_t kCalmDelayUs = 200'000;
 
   // clients.cc
-  void DrawHabits();
+  void DrawClientBehavior();
   void DrawTies(int session, Random* random);
   int FreeSession(Random* random, int64_t now_us);
   // The number of the first session that is reserved for directed operations.
@@ -155,7 +157,7 @@ class Clients {
   Attempt* TryAgain(Call* call, uint32_t ordinal, Random* random, int64_t now_us);
   void Finish(Call* call, check::Outcome outcome, uint64_t index);
   void NoteId(Call* call);
-  Call* WrittenBy(const safety::Ledger::Entry& entry);
+  Call* WrittenBy(const safety::ReferenceExecutor::Entry& entry);
   check::Operation& Recorded(const Call& call) { return history_.operations()[call.in_history]; }
   void Fail(const Call& call, const char* check, const std::string& text);
   int64_t NextMoment();
@@ -196,7 +198,7 @@ class Clients {
 
   // answers.cc
   // Returns the lowest index at which the call may be served.
-  static uint64_t Least(const Call& call);
+  static uint64_t Min(const Call& call);
   void Opened(Call* call, const protocol::ReplyBody& body);
   void Guessed(Call* call, const protocol::ReplyBody& body);
   void Written(Call* call, uint64_t index);
@@ -209,7 +211,7 @@ class Clients {
                     const std::optional<protocol::Session>& session);
   void FollowerServed(Call* call, const std::string* value,
                       const protocol::ServedByFollower& served);
-  void CheckStateAt(const Call& call, const std::string* value, uint64_t index, uint64_t least,
+  void CheckStateAt(const Call& call, const std::string* value, uint64_t index, uint64_t min,
                     const char* check);
   void CheckNewEnough(const Call& call, const std::string* value, uint64_t floor, const char* check,
                       uint64_t* position);
@@ -257,26 +259,26 @@ class Clients {
   void CheckForgedServed(const Call& call, const protocol::Reply& reply);
 
   // fates.cc
-  void FateTold(const Attempt& attempt, const protocol::ReplyBody& body);
-  void ToldCommitted(Call* call, uint64_t index);
-  void ToldRefused(Call* call, protocol::Fated::Refusal refusal);
-  void ToldCancelled(Call* call);
+  void FateReported(const Attempt& attempt, const protocol::ReplyBody& body);
+  void ReportedCommitted(Call* call, uint64_t index);
+  void ReportedRefused(Call* call, protocol::Fated::Refusal refusal);
+  void ReportedCancelled(Call* call);
   void CheckLate(const Call& call, const protocol::ReplyBody& body);
 
   const Settings& settings_;
   const Plan& plan_;
-  const safety::Ledger* const ledger_;
-  safety::RaftLaws* const laws_;
+  const safety::ReferenceExecutor* const reference_;
+  safety::SafetyChecker* const safety_checker_;
   const TrueTime& time_;
   std::vector<Session> sessions_;
   std::deque<Call> calls_;
   std::deque<Attempt> attempts_;
   absl::flat_hash_map<uint32_t, size_t> at_;              // indexes of attempts, by ordinal
-  std::map<protocol::ToldName, Call*> by_name_;           // calls whose names are known
+  std::map<protocol::TaggedWriteName, Call*> by_name_;    // calls whose names are known
   absl::flat_hash_map<std::string, std::string> newest_;  // the last value written or tried, by key
-  absl::flat_hash_set<uint64_t> known_deletes_;  // indexes of deletes whose calls are known
-  std::optional<protocol::Session> stranger_;    // see MeetStranger
-  uint64_t acknowledged_ = 0;                    // the highest index that any client was told of
+  absl::flat_hash_set<uint64_t> known_deletes_;       // indexes of deletes whose calls are known
+  std::optional<protocol::Session> foreign_session_;  // see UseForeignSession
+  uint64_t acknowledged_ = 0;          // the highest index that any client was told of
   int64_t moment_ = 0;                 // of the clients' last action; no two have the same time
   std::vector<int64_t> committed_us_;  // when each entry was committed; the first has index 1
   std::deque<protocol::Session> positions_;  // the latest that scans and changes have returned

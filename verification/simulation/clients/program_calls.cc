@@ -17,9 +17,9 @@
 namespace tidemark::simulation {
 namespace {
 
-constexpr int kMostUnderWay = 6;  // in a session
+constexpr int kMaxInFlight = 6;  // in a session
 constexpr int64_t kProgramKeys = 4;
-constexpr int64_t kLongestRestUs = 4 * kSecondUs;
+constexpr int64_t kMaxRestUs = 4 * kSecondUs;
 
 template <typename Things>
 auto& AnyOf(Things& things, Random* random) {
@@ -31,12 +31,12 @@ auto& AnyOf(Things& things, Random* random) {
 void Programs::Invoke(uint32_t ordinal, Random* random) {
   Program& program = AnyOf(programs_, random);
   std::shared_ptr<Session>& session = AnyOf(program.sessions, random);
-  if (session->under_way == kMostUnderWay || world_.now_us < session->rests_until_us) return;
+  if (session->in_flight == kMaxInFlight || world_.now_us < session->rests_until_us) return;
   if (Roll(random, 20)) Renew(&session, random);
   // A session that rests keeps an old token, and its last replies are not followed by others.
-  if (Roll(random, 20)) session->rests_until_us = world_.now_us + Draw(random, 0, kLongestRestUs);
+  if (Roll(random, 20)) session->rests_until_us = world_.now_us + Draw(random, 0, kMaxRestUs);
   ++counters_.invoked;
-  if (session->under_way++ > 0) ++counters_.together;
+  if (session->in_flight++ > 0) ++counters_.together;
   Pending pending{.ordinal = ordinal, .session = session, .seen = session->seen};
   client::Call call = DrawCall(&pending, random);
   call.plan = DrawAttempts(random);
@@ -54,7 +54,8 @@ void Programs::Renew(std::shared_ptr<Session>* session, Random* random) {
   const std::string text = client::ToText(*seen);
   const absl::StatusOr<client::Seen> parsed = client::ParseToken(text);
   if (!parsed.ok()) {
-    return world_.laws->Fail("what is sent can be read", Concat("the token ", text, " is refused"));
+    return world_.safety_checker->Fail("what is sent can be read",
+                                       Concat("the token ", text, " is refused"));
   }
   (*session)->state.TakeOver(*parsed);
   (*session)->seen = other->seen;
@@ -66,7 +67,7 @@ client::Call Programs::DrawCall(Pending* pending, Random* random) const {
   pending->key = key.text();
   if (Roll(random, world_.plan.programs.change_permille)) {
     using Kind = client::ChangeMember::Kind;
-    const client::ChangeMember change{Toss(random, 50) ? Kind::kPromote : Kind::kDemote,
+    const client::ChangeMember change{ChancePercent(random, 50) ? Kind::kPromote : Kind::kDemote,
                                       AnyOf(world_.machines, random).id};
     pending->function = Function::kChange;
     return client::CallOf(client::WriteRequest(change), &session.state);
@@ -102,13 +103,14 @@ client::AttemptsPlan Programs::DrawAttempts(Random* random) const {
   std::vector<size_t> nodes(static_cast<size_t>(plan.nodes));
   std::iota(nodes.begin(), nodes.end(), size_t{0});
   std::rotate(nodes.begin(), nodes.begin() + random->Between(0, plan.nodes - 1), nodes.end());
-  return {std::move(nodes), Time{world_.now_us} + plan.client_patience, plan.programs.patience,
+  return {std::move(nodes), Time{world_.now_us} + plan.client_timeout,
+          plan.programs.attempt_timeout,
           /*repeat=*/true};
 }
 
 void Programs::Finish(Program* program, const client::CallResult& result) {
   const Pending pending = std::move(program->pending.extract(result.call).mapped());
-  --pending.session->under_way;
+  --pending.session->in_flight;
   const client::AttemptsResult& attempts = result.attempts;
   if (!attempts.decided) {
     const bool writes = result.write && pending.function == Function::kWrite;
@@ -180,7 +182,7 @@ void Programs::CheckRead(const Pending& pending, const protocol::Reply& reply, P
 
 void Programs::CheckWrite(const Pending& pending, uint64_t index, Place place) {
   if (index >= 1 && index <= place.index) {
-    const safety::Ledger::Entry& entry = world_.histories->Execute(place).at(index);
+    const safety::ReferenceExecutor::Entry& entry = world_.histories->Execute(place).at(index);
     const std::string* const value =
         entry.took_effect ? ValueWrittenBy(entry.command->operation) : nullptr;
     if (value != nullptr && *value == pending.value) return;
@@ -201,9 +203,9 @@ void Programs::See(Place place, std::vector<Place>* seen) const {
 
 void Programs::Fail(const Pending& pending, const char* check, const std::string& text) const {
   constexpr const char* kFunctions[] = {"write", "read", "ryw_read", "fate", "status", "change"};
-  world_.laws->Fail(check,
-                    Concat(kFunctions[static_cast<int>(pending.function)], " ", pending.ordinal,
-                           " of key ", pending.key, " by a program ", text));
+  world_.safety_checker->Fail(
+      check, Concat(kFunctions[static_cast<int>(pending.function)], " ", pending.ordinal,
+                    " of key ", pending.key, " by a program ", text));
 }
 
 }  // namespace tidemark::simulation

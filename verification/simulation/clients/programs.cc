@@ -54,7 +54,8 @@ std::optional<protocol::ClientRequest> Programs::Pass(const Event& event) {
 void Programs::CarryOut(Program* program) {
   client::ClientCore::Output out = program->core.TakeOutput();
   if (!out.to_disconnect.empty()) {
-    world_.laws->Fail("what is sent can be read", "the client library refuses a node's reply");
+    world_.safety_checker->Fail("what is sent can be read",
+                                "the client library refuses a node's reply");
   }
   for (const size_t node : out.to_connect) ToNode(program, node, {program->number, Connects{}});
   for (auto& [node, body] : out.messages) {
@@ -116,7 +117,7 @@ std::optional<protocol::ClientRequest> Programs::Decode(const Program& program,
   if (auto* request = std::get_if<protocol::ClientRequest>(&decoded.message)) {
     return std::move(*request);
   }
-  world_.laws->Fail("what is sent can be read", Concat("the gateway refuses ", line));
+  world_.safety_checker->Fail("what is sent can be read", Concat("the gateway refuses ", line));
   return std::nullopt;
 }
 

@@ -44,7 +44,7 @@ class Programs {
     Random* chance;
     EventQueue* events;
     safety::HistoryTree* histories;
-    safety::RaftLaws* laws;  // collects the violations
+    safety::SafetyChecker* safety_checker;  // collects the violations
   };
 
   explicit Programs(const World& world);
@@ -76,7 +76,7 @@ class Programs {
     // session has been answered from several histories.
     std::vector<Place> seen;
     std::optional<Unsettled> unsettled;
-    int under_way = 0;
+    int in_flight = 0;
     int64_t rests_until_us = 0;
   };
   enum class Function { kWrite, kRead, kRywRead, kFate, kStatus, kChange };

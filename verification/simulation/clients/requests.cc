@@ -91,13 +91,13 @@ void Clients::DrawId(Call* call) {
   uint64_t first = seq;
   // Some sessions abandon the open writes of another session that shares their writer.
   const bool careless = session.drops_outcomes && call->ordinal % 4 == 0;
-  if (!owner.under_way.empty() && !careless) first = *owner.under_way.begin();
+  if (!owner.in_flight.empty() && !careless) first = *owner.in_flight.begin();
   if (!owner.given_up.empty() && !session.drops_outcomes) {
     first = std::min(first, *owner.given_up.begin());
   }
-  owner.under_way.insert(seq);
+  owner.in_flight.insert(seq);
   call->once = protocol::WriteId{owner.writer, seq, first, owner.key};
-  call->name = call->once->Told();
+  call->name = call->once->Tagged();
   by_name_[*call->name] = call;
   MemoryOf(*call).told = call->name;
 }
@@ -105,7 +105,7 @@ void Clients::DrawId(Call* call) {
 // Guesses a name close to one that the session was told, with the tag of that name or a random one.
 // No write has that name and tag.
 void Clients::DrawGuess(Call* call) {
-  const std::optional<protocol::ToldName>& told = MemoryOf(*call).told;
+  const std::optional<protocol::TaggedWriteName>& told = MemoryOf(*call).told;
   if (plan_.guessing_permille == 0 || !told) return;
   Random random = Chance(settings_.seed, 15, call->ordinal);
   if (random.Between(0, 999) >= plan_.guessing_permille) return;
@@ -133,10 +133,10 @@ std::string Clients::ValueOf(const Call& call) {
 
 // Draws a token that differs from what its session has seen. It may be valid by accident.
 void Clients::DrawForgery(Random* random, Call* call) {
-  if (!call->token || random->Between(0, stranger_ ? 9 : 49) != 0) return;
+  if (!call->token || random->Between(0, foreign_session_ ? 9 : 49) != 0) return;
   call->forged = true;
-  if (stranger_) {
-    call->token = stranger_;
+  if (foreign_session_) {
+    call->token = foreign_session_;
     return;
   }
   protocol::Session& token = *call->token;
@@ -159,8 +159,8 @@ void Clients::DrawForgery(Random* random, Call* call) {
     default:
       break;
   }
-  const uint64_t ahead = ledger_->last_index() + static_cast<uint64_t>(random->Between(1, 3));
-  token = laws_->NotCommitted(ahead).value_or(
+  const uint64_t ahead = reference_->last_index() + static_cast<uint64_t>(random->Between(1, 3));
+  token = safety_checker_->NotCommitted(ahead).value_or(
       protocol::Session{token.cluster, ahead, token.term, token.stamp});
 }
 

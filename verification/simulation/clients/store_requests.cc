@@ -31,21 +31,22 @@ std::string StoreKey(int64_t now_us, std::string_view ending) {
 }
 
 std::string DrawPrefix(int64_t now_us, Random* random) {
-  if (Toss(random, 30)) return R"("s")";
+  if (ChancePercent(random, 30)) return R"("s")";
   return StoreKey(now_us, OneOf({"", "", "a", R"(a\n)", "c"}, random));
 }
 
 // The keys of programs and of a corrupted state are not in the history. They come before "s".
 bool HasOtherKeys(const Plan& plan) {
-  return plan.programs.percent > 0 || plan.Has(ActKind::kOddState);
+  return plan.programs.percent > 0 || plan.Has(InjectionKind::kOddState);
 }
 
 protocol::ReadBounds DrawBounds(Random* random) {
   protocol::ReadBounds bounds;
-  if (Toss(random, 60)) {
+  if (ChancePercent(random, 60)) {
     bounds.max_staleness = Duration::Millis(OneOf({0, 1, 10, 50, 100, 300, 1'000}, random));
   }
-  if (Toss(random, 40)) bounds.if_behind = static_cast<protocol::IfBehind>(random->Between(0, 2));
+  if (ChancePercent(random, 40))
+    bounds.if_behind = static_cast<protocol::IfBehind>(random->Between(0, 2));
   return bounds;
 }
 
@@ -58,11 +59,11 @@ std::string Clients::DrawStoreKey(Random* random) const {
 bool Clients::DrawStore(Call* call, std::optional<bool> reads) {
   if (!plan_.store) return false;
   Random random = Chance(settings_.seed, 31, call->ordinal);
-  if (!Toss(&random, plan_.store->percent)) return false;
+  if (!ChancePercent(&random, plan_.store->percent)) return false;
   call->extras = std::make_unique<Extras>();
   call->extras->jumped_us = time_.jumped_us;
   call->key = DrawStoreKey(&random);
-  if (reads.value_or(Toss(&random, 60))) {
+  if (reads.value_or(ChancePercent(&random, 60))) {
     DrawStoreRead(&random, call);
   } else {
     DrawStoreWrite(&random, call);
@@ -75,7 +76,7 @@ void Clients::DrawStoreRead(Random* random, Call* call) {
   call->function = OneOf({Function::kRead, Function::kRywRead, Function::kRywRead, Function::kScan,
                           Function::kScan, Function::kChanges, Function::kChanges},
                          random);
-  extras.meta = Toss(random, 50);
+  extras.meta = ChancePercent(random, 50);
   if (call->function == Function::kRead) return;
   extras.bounds = DrawBounds(random);
   if (call->function == Function::kScan) DrawScan(random, &extras);
@@ -84,18 +85,18 @@ void Clients::DrawStoreRead(Random* random, Call* call) {
 
 void Clients::DrawScan(Random* random, Extras* extras) const {
   protocol::Scan& scan = extras->scan;
-  if (Toss(random, 50)) {
+  if (ChancePercent(random, 50)) {
     scan.prefix = DrawPrefix(time_.now_us, random);
-  } else if (Toss(random, 80) || HasOtherKeys(plan_)) {
+  } else if (ChancePercent(random, 80) || HasOtherKeys(plan_)) {
     scan.start = DrawStoreKey(random);
     const std::string end = DrawStoreKey(random);
     if (check::RankOf(end) > check::RankOf(scan.start)) scan.end = end;
   }
-  if (Toss(random, 30)) scan.after = DrawStoreKey(random);
+  if (ChancePercent(random, 30)) scan.after = DrawStoreKey(random);
   scan.limit = OneOf({1, 2, 3, 5, 1'000}, random);
-  scan.reverse = Toss(random, 30);
-  scan.count_only = Toss(random, 15);
-  scan.keys_only = !scan.count_only && Toss(random, 20);
+  scan.reverse = ChancePercent(random, 30);
+  scan.count_only = ChancePercent(random, 15);
+  scan.keys_only = !scan.count_only && ChancePercent(random, 20);
   scan.meta = !scan.count_only && extras->meta;
 }
 
@@ -103,24 +104,25 @@ void Clients::DrawScan(Random* random, Extras* extras) const {
 void Clients::DrawWatch(Random* random, Call* call) const {
   Extras& extras = *call->extras;
   protocol::Watch& watch = extras.watch;
-  if (Toss(random, 30)) {
+  if (ChancePercent(random, 30)) {
     watch.key = call->key;
-  } else if (Toss(random, 80) || HasOtherKeys(plan_)) {
+  } else if (ChancePercent(random, 80) || HasOtherKeys(plan_)) {
     watch.prefix = DrawPrefix(time_.now_us, random);
   }
   watch.limit = OneOf({1, 2, 5, 1'000}, random);
-  watch.keys_only = Toss(random, 20);
+  watch.keys_only = ChancePercent(random, 20);
   watch.meta = extras.meta;
   extras.waits = Duration::Millis(OneOf({0, 0, 5, 100, 700, 2'000}, random));
-  if (positions_.empty() || Toss(random, 15)) {
-    watch.from_start = Toss(random, 30);
+  if (positions_.empty() || ChancePercent(random, 15)) {
+    watch.from_start = ChancePercent(random, 30);
     return;
   }
-  const int64_t back = Toss(random, 50) ? 0 : random->Between(0, std::ssize(positions_) - 1);
+  const int64_t back =
+      ChancePercent(random, 50) ? 0 : random->Between(0, std::ssize(positions_) - 1);
   watch.since = positions_.rbegin()[back];
-  if (Toss(random, 2)) watch.since->stamp ^= 1;
-  if (Toss(random, 1)) watch.since->index += 1'000'000;
-  extras.since_may_be_refused = !ledger_->past().Holds(*watch.since);
+  if (ChancePercent(random, 2)) watch.since->stamp ^= 1;
+  if (ChancePercent(random, 1)) watch.since->index += 1'000'000;
+  extras.since_may_be_refused = !reference_->past().Holds(*watch.since);
 }
 
 void Clients::NotePosition(const protocol::Session& position) {
@@ -134,26 +136,29 @@ void Clients::DrawStoreWrite(Random* random, Call* call) {
                           Function::kCas, Function::kDelete, Function::kTxn},
                          random);
   if (call->function == Function::kCas) {
-    call->from = ledger_->VersionsOf(call->key).back().value.value_or("0");
+    call->from = reference_->VersionsOf(call->key).back().value.value_or("0");
     return;
   }
-  if (Toss(random, 40)) extras.condition = DrawCondition(random, *call);
+  if (ChancePercent(random, 40)) extras.condition = DrawCondition(random, *call);
   if (call->function == Function::kTxn) extras.other_key = DrawStoreKey(random);
-  if (call->function == Function::kWrite && Toss(random, plan_.store->expiring_percent)) {
+  if (call->function == Function::kWrite && ChancePercent(random, plan_.store->expiring_percent)) {
     extras.ttl_ms = random->Between(1, OneOf({5, 50, 300, 3'000}, random));
   }
 }
 
 // The clients look at the ledger, because otherwise few conditions would hold.
 protocol::Condition Clients::DrawCondition(Random* random, const Call& call) const {
-  const std::vector<safety::Ledger::Version>& versions = ledger_->VersionsOf(call.key);
-  const bool outdated = versions.size() > 1 && Toss(random, 20);
+  const std::vector<safety::ReferenceExecutor::Version>& versions =
+      reference_->VersionsOf(call.key);
+  const bool outdated = versions.size() > 1 && ChancePercent(random, 20);
   protocol::Condition condition;
-  condition.index = Toss(random, 25) ? 0 : ledger_->ModIndexOf(versions.rbegin()[outdated ? 1 : 0]);
+  condition.index =
+      ChancePercent(random, 25) ? 0 : reference_->ModIndexOf(versions.rbegin()[outdated ? 1 : 0]);
   if (call.function == Function::kTxn) return condition;
-  if (Toss(random, 10)) return {.exists = true};
-  if (*condition.index != 0 && Toss(random, 30)) {
-    condition.stamp = ledger_->past().At(*condition.index).stamp ^ (Toss(random, 20) ? 1 : 0);
+  if (ChancePercent(random, 10)) return {.exists = true};
+  if (*condition.index != 0 && ChancePercent(random, 30)) {
+    condition.stamp =
+        reference_->past().At(*condition.index).stamp ^ (ChancePercent(random, 20) ? 1 : 0);
   }
   return condition;
 }
@@ -184,9 +189,9 @@ void Clients::RecordExtras(const Call& call, check::Operation* operation) {
     details.conditions.push_back({text(call.key), *extras.condition.index});
   }
   if (extras.ttl_ms) {
-    const int64_t rate = plan_.Has(ActKind::kClockRate) ? kFastestClock : 1'000;
+    const int64_t rate = plan_.Has(InjectionKind::kClockRate) ? kFastestClock : 1'000;
     const int64_t ttl_us = static_cast<int64_t>(*extras.ttl_ms) * 1'000'000 / rate;
-    details.ttl = plan_.Has(ActKind::kClockJump) ? 1 : ttl_us;
+    details.ttl = plan_.Has(InjectionKind::kClockJump) ? 1 : ttl_us;
   }
   if (extras.bounds.max_staleness) details.max_staleness = extras.bounds.max_staleness->us;
   if (call.function == Function::kScan) {

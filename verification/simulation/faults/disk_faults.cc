@@ -29,8 +29,8 @@ void Simulation::DoFullDisk(int node, uint32_t ordinal, int64_t span_us, Random*
 
 void Simulation::Fill(Machine* machine, uint32_t ordinal, uint64_t left) {
   machine->disk.Fill(left);
-  acts_[ordinal].nodes |= 1u << machine->number;
-  Tell(absl::StrCat("the disk of ", machine->id, " has ", left, " bytes left"));
+  injections_[ordinal].nodes |= 1u << machine->number;
+  Emit(absl::StrCat("the disk of ", machine->id, " has ", left, " bytes left"));
   if (machine->looks) return;
   machine->looks = true;
   events_.Push(now_us_ + kBetweenLooksUs, EventKind::kLook, machine->number, 0);
@@ -40,7 +40,7 @@ void Simulation::FreeDisks(uint32_t nodes) {
   for (Machine& machine : machines_) {
     if ((nodes & 1u << machine.number) == 0 || !machine.disk.filled()) continue;
     machine.disk.Free();
-    Tell(absl::StrCat("the disk of ", machine.id, " has room again"));
+    Emit(absl::StrCat("the disk of ", machine.id, " has room again"));
   }
 }
 
@@ -58,11 +58,11 @@ void Simulation::Look(Machine* machine) {
 void Simulation::DoHungDisk(int node, uint32_t ordinal, Random* random) {
   const int leader = Leader();
   if (leader >= 0 && random->Between(0, 1) == 0) node = leader;
-  acts_[ordinal].node = node;
+  injections_[ordinal].node = node;
   Machine* const machine = &machines_[static_cast<size_t>(node)];
-  const int64_t span_us = DrawActSpan(random, 12'000);
+  const int64_t span_us = DrawInjectionSpan(random, 12'000);
   machine->hung_until_us = std::max(machine->hung_until_us, now_us_ + span_us);
-  Tell(absl::StrCat("the disk of ", machine->id, " hangs for ", span_us / kMs, " ms"));
+  Emit(absl::StrCat("the disk of ", machine->id, " hangs for ", span_us / kMs, " ms"));
   UndoAfter(span_us, ordinal);
 }
 
@@ -79,10 +79,10 @@ void Simulation::EndHang(Machine* machine) {
 void Simulation::DoSlowSyncs(int64_t span_us, Random* random) {
   for (Machine& machine : machines_) {
     machine.slow_disk_until_us = now_us_ + span_us;
-    machine.sync_at_least_us = random->Between(200, 1'000) * kMs;
-    machine.sync_at_most_us = random->Between(1'000, 5'000) * kMs;
+    machine.min_sync_us = random->Between(200, 1'000) * kMs;
+    machine.max_sync_us = random->Between(1'000, 5'000) * kMs;
   }
-  Tell("each sync takes seconds at all nodes");
+  Emit("each sync takes seconds at all nodes");
 }
 
 // The leader goes on to append entries for which its followers have no room, and then another node
@@ -90,7 +90,7 @@ void Simulation::DoSlowSyncs(int64_t span_us, Random* random) {
 void Simulation::DoFullTail(uint32_t ordinal, int64_t span_us, Random* random) {
   const int leader = Leader();
   if (leader < 0) return;
-  acts_[ordinal].node = leader;
+  injections_[ordinal].node = leader;
   for (Machine& machine : machines_) {
     if (machine.number == leader) continue;
     Fill(&machine, ordinal, static_cast<uint64_t>(random->Between(0, 10'000)));
@@ -100,19 +100,19 @@ void Simulation::DoFullTail(uint32_t ordinal, int64_t span_us, Random* random) {
 }
 
 void Simulation::DeposeBehindFullDisks(uint32_t ordinal) {
-  Act* const act = &acts_[ordinal];
-  act->halfway = true;
-  act->generation = ++partition_generation_;
+  Injection* const injection = &injections_[ordinal];
+  injection->halfway = true;
+  injection->generation = ++partition_generation_;
   network_.Unpartition();
-  Tell(network_.Isolate(act->node));
+  Emit(network_.Isolate(injection->node));
   UndoAfter(2'000 * kMs, ordinal);
 }
 
-void Simulation::EndFullTail(const Act& act) {
-  FreeDisks(act.nodes);
-  if (act.generation != partition_generation_) return;
+void Simulation::EndFullTail(const Injection& injection) {
+  FreeDisks(injection.nodes);
+  if (injection.generation != partition_generation_) return;
   network_.Unpartition();
-  Tell("the partition ends", R"({"heal": true})");
+  Emit("the partition ends", R"({"heal": true})");
 }
 
 }  // namespace tidemark::simulation

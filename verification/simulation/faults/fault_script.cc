@@ -33,7 +33,7 @@ uint32_t DrawAnswered(Random* random) {
 
 // Most waits are short; some are long enough for a term to become old.
 int64_t DrawWaitUs(Random* random) {
-  return random->Between(1, Toss(random, 50) ? 100 : 1'500) * kMs;
+  return random->Between(1, ChancePercent(random, 50) ? 100 : 1'500) * kMs;
 }
 
 How DrawDeposition(Random* random) {
@@ -46,29 +46,31 @@ Stage DrawStage(Kind kind, Random* random) {
   Stage stage;
   stage.kind = kind;
   switch (kind) {
-    case Kind::kHoldSaid:
+    case Kind::kHoldSent:
       stage.kinds = DrawSaid(random);
-      stage.copies = Toss(random, 50);
+      stage.copies = ChancePercent(random, 50);
       return stage;
     case Kind::kHoldAnswered:
       stage.kinds = DrawAnswered(random);
-      stage.copies = Toss(random, 25);
+      stage.copies = ChancePercent(random, 25);
       return stage;
-    case Kind::kReleaseSaid:
+    case Kind::kReleaseSent:
     case Kind::kReleaseAnswered:
-      stage.in_order = Toss(random, 60);
+      stage.in_order = ChancePercent(random, 60);
       stage.span_us = random->Between(0, 60) * kMs;
       return stage;
     case Kind::kDepose:
       stage.how = DrawDeposition(random);
       stage.span_us = kElectionUs;
       return stage;
-    case Kind::kElectStar:
+    case Kind::kElectTarget:
     case Kind::kElectOther:
       stage.span_us = kElectionUs;
       return stage;
     case Kind::kCutOff:
-      stage.how = Toss(random, 70) ? How::kBothWays : Toss(random, 50) ? How::kDeaf : How::kMute;
+      stage.how = ChancePercent(random, 70)   ? How::kBothWays
+                  : ChancePercent(random, 50) ? How::kDeaf
+                                              : How::kMute;
       return stage;
     case Kind::kReconnect:
       return stage;
@@ -85,23 +87,23 @@ Stage DrawStage(Kind kind, Random* random) {
 
 // The star leads twice, is cut off, and then gets late answers to messages of its first term.
 constexpr Kind kTwice[] = {
-    Kind::kHoldSaid,   Kind::kDepose, Kind::kElectStar,       Kind::kWait,        Kind::kDepose,
-    Kind::kElectStar,  Kind::kWait,   Kind::kHoldAnswered,    Kind::kReleaseSaid, Kind::kCutOff,
-    Kind::kElectOther, Kind::kWork,   Kind::kReleaseAnswered, Kind::kWork,
+    Kind::kHoldSent,    Kind::kDepose, Kind::kElectTarget,     Kind::kWait,        Kind::kDepose,
+    Kind::kElectTarget, Kind::kWait,   Kind::kHoldAnswered,    Kind::kReleaseSent, Kind::kCutOff,
+    Kind::kElectOther,  Kind::kWork,   Kind::kReleaseAnswered, Kind::kWork,
 };
 
 std::vector<Kind> DrawOrder(Random* random) {
   std::vector<Kind> order;
-  if (Toss(random, 25)) {
+  if (ChancePercent(random, 25)) {
     const int64_t many = random->Between(4, 14);
     while (std::ssize(order) < many) {
       order.push_back(static_cast<Kind>(random->Between(0, static_cast<int64_t>(Kind::kWork))));
     }
     return order;
   }
-  const bool as_it_is = Toss(random, 60);
+  const bool as_it_is = ChancePercent(random, 60);
   for (const Kind kind : kTwice) {
-    if (as_it_is || !Toss(random, 15)) order.push_back(kind);
+    if (as_it_is || !ChancePercent(random, 15)) order.push_back(kind);
   }
   if (as_it_is || order.size() < 2) return order;
   const size_t at = static_cast<size_t>(random->Between(0, std::ssize(order) - 2));
@@ -110,12 +112,12 @@ std::vector<Kind> DrawOrder(Random* random) {
 }
 
 // Usually as many as a quorum needs besides the star; sometimes any number.
-void DrawSlow(int nodes, Random* random, Direction* direction) {
-  const int64_t many = Toss(random, 75) ? nodes / 2 : random->Between(1, nodes - 1);
+void DrawSlow(int nodes, Random* random, FaultScript* script) {
+  const int64_t many = ChancePercent(random, 75) ? nodes / 2 : random->Between(1, nodes - 1);
   for (int64_t left = many; left > 0;) {
     const int node = static_cast<int>(random->Between(0, nodes - 1));
-    if (node == direction->star || direction->slow[static_cast<size_t>(node)]) continue;
-    direction->slow[static_cast<size_t>(node)] = true;
+    if (node == script->target || script->slow[static_cast<size_t>(node)]) continue;
+    script->slow[static_cast<size_t>(node)] = true;
     --left;
   }
 }
@@ -124,17 +126,17 @@ void DrawSlow(int nodes, Random* random, Direction* direction) {
 
 const char* StageName(Kind kind) {
   switch (kind) {
-    case Kind::kHoldSaid:
+    case Kind::kHoldSent:
       return "some of its messages are held";
     case Kind::kHoldAnswered:
       return "some of the messages to it are held";
-    case Kind::kReleaseSaid:
+    case Kind::kReleaseSent:
       return "its held messages arrive";
     case Kind::kReleaseAnswered:
       return "the held messages to it arrive";
     case Kind::kDepose:
       return "it is deposed";
-    case Kind::kElectStar:
+    case Kind::kElectTarget:
       return "only it may stand for election";
     case Kind::kElectOther:
       return "only the others may stand for election";
@@ -150,14 +152,15 @@ const char* StageName(Kind kind) {
   return "";
 }
 
-Direction DrawDirection(int nodes, int leader, Random* random) {
+FaultScript DrawFaultScript(int nodes, int leader, Random* random) {
   TM_ASSERT(nodes >= 2 && nodes <= kMaxNodes);
-  Direction direction;
-  direction.star =
-      leader >= 0 && Toss(random, 80) ? leader : static_cast<int>(random->Between(0, nodes - 1));
-  DrawSlow(nodes, random, &direction);
-  for (const Kind kind : DrawOrder(random)) direction.stages.push_back(DrawStage(kind, random));
-  return direction;
+  FaultScript script;
+  script.target = leader >= 0 && ChancePercent(random, 80)
+                      ? leader
+                      : static_cast<int>(random->Between(0, nodes - 1));
+  DrawSlow(nodes, random, &script);
+  for (const Kind kind : DrawOrder(random)) script.stages.push_back(DrawStage(kind, random));
+  return script;
 }
 
 }  // namespace tidemark::simulation

@@ -18,12 +18,12 @@ namespace tidemark::simulation {
 
 struct Stage {
   enum class Kind : uint8_t {
-    kHoldSaid,         // from now on holds the messages from the star to the slow nodes
+    kHoldSent,         // from now on holds the messages from the star to the slow nodes
     kHoldAnswered,     // and those from them to the star
-    kReleaseSaid,      // delivers the held messages from the star
+    kReleaseSent,      // delivers the held messages from the star
     kReleaseAnswered,  // and those to the star
     kDepose,           // until the star no longer leads
-    kElectStar,        // only the star may stand, until it leads
+    kElectTarget,      // only the star may stand, until it leads
     kElectOther,       // only the others may stand, until one of them leads
     kCutOff,           // cuts off the star
     kReconnect,
@@ -40,14 +40,14 @@ struct Stage {
   int64_t span_us = 0;  // how long to wait, or to spread a release over; for elections: the limit
 };
 
-struct Direction {
-  int star = 0;
+struct FaultScript {
+  int target = 0;
   std::array<bool, kMaxNodes> slow{};
   std::vector<Stage> stages;
 };
 
 // Draws a directed fault. `leader` is -1 if no node leads. REQUIRES: at least two nodes.
-Direction DrawDirection(int nodes, int leader, Random* random);
+FaultScript DrawFaultScript(int nodes, int leader, Random* random);
 
 const char* StageName(Stage::Kind kind);
 

@@ -25,7 +25,7 @@ void Simulation::SendGreedyScans(uint32_t count) {
   Machine* const machine = &machines_[static_cast<size_t>(plan_.greedy->node)];
   if (count == kOpenScans) {
     burst_until_us_ = kGreedyUntilUs;
-    Tell(Concat("a client begins to keep ", count, " scans open at ", machine->id));
+    Emit(Concat("a client begins to keep ", count, " scans open at ", machine->id));
   }
   for (uint32_t i = 0; i < count; ++i) {
     const protocol::ScanRequest scan{.prefer_follower = plan_.greedy->prefer_follower};
@@ -45,16 +45,17 @@ void Simulation::CheckProgress(const Machine& machine) {
   const uint64_t unapplied =
       machine.server->raft().commit_index().value() - machine.server->applied().value();
   if (unapplied > kMaxUnapplied) {
-    return laws_.Fail("progress", Concat(machine.id, " answers scans, and has not applied ",
-                                         unapplied, " committed entries"));
+    return safety_checker_.Fail(
+        "progress", Concat(machine.id, " answers scans, and has not applied ", unapplied,
+                           " committed entries"));
   }
   for (const Attempt& attempt : clients_.attempts()) {
     if (attempt.answered || attempt.boot_id == 0) continue;
     const int64_t waited_us = now_us_ - attempt.asked_us;
     if (waited_us <= kMaxAnswerDelayUs + ExtrasOf(*attempt.call).waits.us) continue;
-    return laws_.Fail("progress",
-                      Concat(Describe(*attempt.call), " has had no answer for ", waited_us / kMs,
-                             " ms, while ", machine.id, " answers scans"));
+    return safety_checker_.Fail(
+        "progress", Concat(Describe(*attempt.call), " has had no answer for ", waited_us / kMs,
+                           " ms, while ", machine.id, " answers scans"));
   }
 }
 

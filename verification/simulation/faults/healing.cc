@@ -30,7 +30,7 @@ void Simulation::EndFaults(const Machine* heals_last) {
   for (const Machine& machine : machines_) {
     if (machine.is_spare) healed_[static_cast<size_t>(machine.number)] = true;
   }
-  EndDirection();
+  EndFaultScript();
   burst_until_us_ = 0;
   network_.Unpartition();
   std::array<bool, kMaxNodes> reachable = healed_;
@@ -48,7 +48,7 @@ void Simulation::EndFaults(const Machine* heals_last) {
 }
 
 void Simulation::Recover(Machine* machine) {
-  if (!machine->is_spare) Tell(absl::StrCat(machine->id, " recovers for good"));
+  if (!machine->is_spare) Emit(absl::StrCat(machine->id, " recovers for good"));
   machine->busy_until_us = 0;
   machine->slow_disk_until_us = 0;
   FreeDisks(1u << machine->number);
@@ -57,7 +57,7 @@ void Simulation::Recover(Machine* machine) {
   // The one member that it was told of may stay down.
   if (!machine->knows_all) {
     if (machine->up()) Stop(machine);
-    TellHosts(machine);
+    NotifyHosts(machine);
   }
   if (!machine->up()) {
     if (machine->boot_id > 0 && !machine->is_spare) Start(machine);
@@ -102,13 +102,13 @@ void Simulation::HealAll() {
 // Returns whether this is a member whose state differs when the faults end and which must find out.
 // All others can reach such a node from then on.
 bool Simulation::ToBeFoundOut(const Machine& machine) const {
-  const raft::Configuration* configuration = laws_.configuration();
+  const raft::Configuration* configuration = safety_checker_.configuration();
   return IsOdd(machine) && configuration != nullptr && configuration->Names(machine.member()) &&
          Chance(settings_.seed, 16, static_cast<uint64_t>(machine.number)).Between(0, 1) == 0;
 }
 
 bool Simulation::QuorumIsAble() const {
-  const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
+  const std::vector<const raft::Configuration*> all = safety_checker_.PerhapsInForce();
   return std::all_of(all.begin(), all.end(), [this](const raft::Configuration* configuration) {
     return safety::IsMajority(*configuration,
                               [this](const Member& member) { return IsAble(member); });
@@ -122,7 +122,7 @@ bool Simulation::IsQuorum(const std::vector<int>& nodes) const {
       return machines_[static_cast<size_t>(node)].member() == member;
     });
   };
-  const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
+  const std::vector<const raft::Configuration*> all = safety_checker_.PerhapsInForce();
   return std::all_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
     return safety::IsMajority(*configuration, is_one);
   });
@@ -132,13 +132,13 @@ bool Simulation::IsQuorum(const std::vector<int>& nodes) const {
 void Simulation::GiveUpAsLost() {
   ++result_.lost;
   done_ = true;
-  Tell("no quorum is left");
+  Emit("no quorum is left");
 }
 
 // Returns whether the machine is well, and a member by some configuration that may be in force.
 bool Simulation::MayBeNeeded(const Machine& machine) const {
   if (machine.was_odd || machine.rolled_back || machine.is_spare) return false;
-  if (laws_.configuration() == nullptr) return machine.number < plan_.founders;
+  if (safety_checker_.configuration() == nullptr) return machine.number < plan_.founders;
   return IsPerhapsMember(machine);
 }
 
@@ -148,17 +148,17 @@ std::vector<int> Simulation::ChooseMajority(const Machine* last, Random* random)
   for (const Machine& machine : machines_) {
     if (MayBeNeeded(machine)) can.push_back(machine.number);
   }
-  if (laws_.configuration() == nullptr) return can;
+  if (safety_checker_.configuration() == nullptr) return can;
   for (size_t i = can.size(); i > 1; --i) {
     std::swap(can[i - 1],
               can[static_cast<size_t>(random->Between(0, static_cast<int64_t>(i) - 1))]);
   }
   if (last != nullptr && std::erase(can, last->number) > 0) can.push_back(last->number);
-  const int64_t most = std::ssize(can);
+  const int64_t max = std::ssize(can);
   std::vector<int> chosen;
   while (chosen.size() < can.size() && !IsQuorum(chosen)) chosen.push_back(can[chosen.size()]);
   if (last != nullptr) return chosen;
-  can.resize(static_cast<size_t>(random->Between(std::ssize(chosen), most)));
+  can.resize(static_cast<size_t>(random->Between(std::ssize(chosen), max)));
   return can;
 }
 
@@ -174,7 +174,7 @@ void Simulation::BreakRest(const std::array<bool, kMaxNodes>& healed, Random* ra
     }
     constexpr const char* kHow[] = {" stays down", " stays cut off", " still receives nothing",
                                     " still reaches nobody"};
-    Tell(absl::StrCat(machine.id, kHow[how]));
+    Emit(absl::StrCat(machine.id, kHow[how]));
   }
 }
 

@@ -15,19 +15,19 @@ class Holds {
  public:
   // Holds messages of `kinds` from one node to some others, or from those to the one.
   struct Rule {
-    int star = 0;
+    int target = 0;
     std::array<bool, kMaxNodes> others{};
-    bool from_star = true;
+    bool from_target = true;
     uint32_t kinds = 0;   // MessageGroup
     bool copies = false;  // the message is also delivered in time
   };
   struct Held {
-    bool from_star = true;  // the direction of the rule that holds it
+    bool from_target = true;  // the direction of the rule that holds it
     int to = 0;
     server::PeerMessage message;
   };
 
-  Holds() { may_stand_.fill(true); }
+  Holds() { may_campaign_.fill(true); }
 
   // Returns false if `message` must not be delivered now. It may be held for later.
   bool Pass(int from, int to, server::PeerMessage* message);
@@ -35,13 +35,15 @@ class Holds {
   // Replaces the rule for the same direction.
   void Hold(const Rule& rule);
   // Ends the rule for this direction. Returns the messages that it held, in the order of sending.
-  std::vector<Held> Release(bool from_star);
+  std::vector<Held> Release(bool from_target);
 
   // Loses all messages from `from` to `to`, until Reconnect is called.
   void Bar(int from, int to) { barred_[from][to] = true; }
   void Reconnect() { barred_ = {}; }
   // Requests for votes are lost unless they come from one of these nodes.
-  void set_may_stand(const std::array<bool, kMaxNodes>& may_stand) { may_stand_ = may_stand; }
+  void set_may_campaign(const std::array<bool, kMaxNodes>& may_campaign) {
+    may_campaign_ = may_campaign;
+  }
   size_t held() const { return held_.size(); }
 
  private:
@@ -50,7 +52,7 @@ class Holds {
   std::vector<Rule> rules_;  // at most one for each direction
   std::vector<Held> held_;
   std::array<std::array<bool, kMaxNodes>, kMaxNodes> barred_{};
-  std::array<bool, kMaxNodes> may_stand_{};
+  std::array<bool, kMaxNodes> may_campaign_{};
 };
 
 }  // namespace tidemark::simulation

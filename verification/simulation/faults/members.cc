@@ -54,20 +54,20 @@ bool Simulation::IsAble(const Member& member) const {
 }
 
 bool Simulation::IsMember(const Machine& machine) const {
-  const raft::Configuration* configuration = laws_.configuration();
+  const raft::Configuration* configuration = safety_checker_.configuration();
   return configuration != nullptr && configuration->Names(machine.member());
 }
 
 // Returns whether it is a member by some configuration that may be in force.
 bool Simulation::IsPerhapsMember(const Machine& machine) const {
-  const std::vector<const raft::Configuration*> all = laws_.PerhapsInForce();
+  const std::vector<const raft::Configuration*> all = safety_checker_.PerhapsInForce();
   return std::any_of(all.begin(), all.end(), [&](const raft::Configuration* configuration) {
     return configuration->Names(machine.member());
   });
 }
 
 bool Simulation::IsWanted(const Machine& machine) const {
-  return !machine.is_spare && ledger_.wanted_members().members().contains(machine.id);
+  return !machine.is_spare && reference_.wanted_members().members().contains(machine.id);
 }
 
 // Returns whether a majority would be left that can go on, in each configuration that may be in
@@ -77,24 +77,24 @@ bool Simulation::CanLose(const Machine& machine) const {
   const bool is_split = std::any_of(machines_.begin(), machines_.end(),
                                     [](const Machine& one) { return one.is_second_cluster; });
   if (is_split) return false;
-  if (laws_.configuration() == nullptr) {
+  if (safety_checker_.configuration() == nullptr) {
     // Votes for the bootstrap may be under way.
-    const auto most = static_cast<size_t>((plan_.founders - 1) / 2);
-    if (lost_disks_.size() >= most) return false;
-  } else if (IsWanted(machine) && laws_.configuration()->Find(machine.id) == nullptr) {
+    const auto max = static_cast<size_t>((plan_.founders - 1) / 2);
+    if (lost_disks_.size() >= max) return false;
+  } else if (IsWanted(machine) && safety_checker_.configuration()->Find(machine.id) == nullptr) {
     return false;  // it joins, and its vote may be needed at any moment
   }
   const auto stays = [&](const Member& member) {
     return member != machine.member() && IsAble(member);
   };
-  for (const raft::Configuration* configuration : laws_.PerhapsInForce()) {
+  for (const raft::Configuration* configuration : safety_checker_.PerhapsInForce()) {
     if (!safety::IsMajority(*configuration, stays)) return false;
   }
   size_t voters = 0;
   size_t staying = 0;
-  for (const auto& [id, wanted] : ledger_.wanted_members().members()) {
+  for (const auto& [id, wanted] : reference_.wanted_members().members()) {
     if (!wanted.votes) continue;
-    const raft::ConfiguredMember* present = laws_.configuration()->Find(id);
+    const raft::ConfiguredMember* present = safety_checker_.configuration()->Find(id);
     ++voters;
     if (present == nullptr || stays(present->node)) ++staying;
   }
@@ -107,22 +107,22 @@ void Simulation::LoseDisk(Machine* machine) {
   lost_disks_.emplace_back(machine->member(), std::move(machine->disk));
   machine->disk = SimulatedDisk(plan_.segment_bytes);
   machine->was_odd = machine->rolled_back = machine->gave_up = false;
-  machine->joins = plan_.members_change && laws_.configuration() != nullptr;
-  onlooker_.LostItsDisk(*machine);
+  machine->joins = plan_.members_change && safety_checker_.configuration() != nullptr;
+  coverage_observer_.LostItsDisk(*machine);
 }
 
 // Starts a machine that was never used, or that has left the cluster, with an empty disk. Returns
 // false if it is neither.
 bool Simulation::StartEmpty(Machine* machine) {
   const bool is_new = machine->boot_id == 0 && !machine->up();
-  if (!is_new && !laws_.WasRemoved(machine->member())) return false;
+  if (!is_new && !safety_checker_.WasRemoved(machine->member())) return false;
   if (machine->up()) Stop(machine);
-  const bool runs_on = !is_new && plan_.spares > 0 && Toss(&chance_, 60);
+  const bool runs_on = !is_new && plan_.spares > 0 && ChancePercent(&chance_, 60);
   if (runs_on) StartAgain(KeepFormer(machine, &chance_));
   if (!is_new && !runs_on) LoseDisk(machine);
   if (connections_ != nullptr) GiveHost(machine, /*knows_all=*/true, &chance_);
   machine->joins = true;
-  Tell(absl::StrCat(machine->id, " starts with an empty disk"));
+  Emit(absl::StrCat(machine->id, " starts with an empty disk"));
   Start(machine);
   return true;
 }
@@ -162,7 +162,7 @@ protocol::RequestBody Simulation::DrawOrder(Random* random) const {
   if (takes && !MayTakeVoteOf(change.node)) change.kind = ChangeKind::kPromote;
   if (change.kind == ChangeKind::kReplace) change.by = any(others);
   if (random->Between(0, 3) == 0) change.role = MemberRole::kLearner;
-  const uint64_t changed_at = ledger_.wanted_members().changed_at();
+  const uint64_t changed_at = reference_.wanted_members().changed_at();
   if (random->Between(0, 3) == 0) change.of = changed_at;
   if (random->Between(0, 19) == 0) change.of = 1;
   change.force = random->Between(0, 9) == 0;
@@ -171,7 +171,7 @@ protocol::RequestBody Simulation::DrawOrder(Random* random) const {
 
 // The new machine is started before it is added, or some time later.
 void Simulation::DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* random) {
-  if (laws_.configuration() == nullptr) return;
+  if (safety_checker_.configuration() == nullptr) return;
   protocol::RequestBody order = DrawOrder(random);
   const bool later = AddedBy(order) != nullptr && random->Between(0, 2) == 0;
   Order(std::move(order), node, ordinal, later ? span_us : 0, random);
@@ -180,7 +180,7 @@ void Simulation::DoMembers(int node, uint32_t ordinal, int64_t span_us, Random* 
 void Simulation::Order(protocol::RequestBody order, int node, uint32_t ordinal, int64_t starts_us,
                        Random* random) {
   if (const NodeId* added = AddedBy(order)) {
-    acts_[ordinal].node = MachineNumber(*added);
+    injections_[ordinal].node = MachineNumber(*added);
     if (starts_us > 0) UndoAfter(starts_us, ordinal);
     if (starts_us == 0) StartEmpty(&machines_[static_cast<size_t>(MachineNumber(*added))]);
   }
@@ -188,14 +188,14 @@ void Simulation::Order(protocol::RequestBody order, int node, uint32_t ordinal, 
   Attempt* const attempt = clients_.Operate(kFirstOrder + ordinal, node, std::move(order), now_us_);
   if (attempt == nullptr) return;
   CountPlayed(kMembers);
-  Tell(absl::StrCat("an operator asks n", attempt->node + 1, " ", text));
+  Emit(absl::StrCat("an operator asks n", attempt->node + 1, " ", text));
   SendRequest(attempt, random);
 }
 
 // Returns whether the members are not yet those that were asked for.
 bool Simulation::MembersMustChange() const {
-  const raft::Configuration* configuration = laws_.configuration();
-  return configuration != nullptr && !ledger_.wanted_members().AgreeWith(*configuration);
+  const raft::Configuration* configuration = safety_checker_.configuration();
+  return configuration != nullptr && !reference_.wanted_members().AgreeWith(*configuration);
 }
 
 // Returns whether the members may still change, so that a node which is not needed now may be
@@ -214,8 +214,8 @@ void Simulation::EmptyRolledBack() {
 }
 
 // After the faults: operators empty the machines that are to be members again.
-void Simulation::TendMembers() {
-  TendSpares();
+void Simulation::ReconcileMembers() {
+  ReconcileSpares();
   for (Machine& machine : machines_) {
     const bool healed = healed_[static_cast<size_t>(machine.number)];
     if (!healed || !IsWanted(machine) || !StartEmpty(&machine)) continue;

@@ -45,7 +45,7 @@ void Simulation::DoOddState(Machine* machine, uint32_t ordinal, Random* random) 
   odd_states_ = machine->was_odd = true;
   DataOf(const_cast<kv::StateMachine&>(machine->server->machine())).Put(kOddKey, "1");
   CountPlayed(kOddState);
-  Tell(absl::StrCat("the state of ", machine->id, " is corrupted in memory"));
+  Emit(absl::StrCat("the state of ", machine->id, " is corrupted in memory"));
   if (plan_.nodes == 3 && random->Between(0, 1) == 0) CutOffThird(*machine, ordinal, random);
 }
 
@@ -53,8 +53,8 @@ void Simulation::DoOddState(Machine* machine, uint32_t ordinal, Random* random) 
 // They learn it when the third one is back.
 void Simulation::CutOffThird(const Machine& odd, uint32_t ordinal, Random* random) {
   const int third = (odd.number + 1 + static_cast<int>(random->Between(0, 1))) % plan_.nodes;
-  acts_[ordinal].generation = ++partition_generation_;
-  Tell(network_.Isolate(third));
+  injections_[ordinal].generation = ++partition_generation_;
+  Emit(network_.Isolate(third));
   UndoAfter(random->Between(2'500, 6'000) * 1'000, ordinal);
 }
 
@@ -67,15 +67,17 @@ void Simulation::ObserveQuarantine(Machine* machine) {
     if (!QuorumIsAble()) return GiveUpAsLost();
   }
   if (!machine->server->raft().quarantined() || machine->was_odd) return;
-  laws_.Fail("Quarantine",
-             absl::StrCat(machine->id,
-                          " takes its state for wrong, but it is the one that the log produces"));
+  safety_checker_.Fail(
+      "Quarantine",
+      absl::StrCat(machine->id,
+                   " takes its state for wrong, but it is the one that the log produces"));
 }
 
 void Simulation::CheckQuarantine(const Machine& machine, const protocol::Reply& reply) {
   if (!ServesTheState(reply.body)) return;
-  laws_.Fail("Quarantine",
-             absl::StrCat(machine.id, " knows that its state is wrong, but answers from it"));
+  safety_checker_.Fail(
+      "Quarantine",
+      absl::StrCat(machine.id, " knows that its state is wrong, but answers from it"));
 }
 
 }  // namespace tidemark::simulation

@@ -21,7 +21,7 @@ Attempt* Clients::Operate(uint32_t ordinal, int node, protocol::RequestBody orde
     const int at = FirstOperator() + (static_cast<int>(ordinal % kOperators) + i) % kOperators;
     Call* const open = At(at).open;
     const bool waits =
-        open != nullptr && !open->due && open->asked_us + plan_.client_patience.us > now_us;
+        open != nullptr && !open->due && open->asked_us + plan_.client_timeout.us > now_us;
     if (waits) continue;
     if (open != nullptr && MayTryAgain(*open)) return TryAgain(open, ordinal, &random, now_us);
     if (open != nullptr) GiveUp(open);

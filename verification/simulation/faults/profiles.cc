@@ -12,10 +12,11 @@ namespace {
 
 // Keeps only the faults that need no knowledge of the committed log, and the founders.
 void KeepPlainFaults(Plan* plan) {
-  constexpr ActKind kPlain[] = {ActKind::kPartition, ActKind::kClog,      ActKind::kCrash,
-                                ActKind::kPause,     ActKind::kClockRate, ActKind::kClockJump,
-                                ActKind::kSlowDisk,  ActKind::kHungDisk,  ActKind::kTransfer};
-  std::erase_if(plan->acts, [&](ActKind kind) {
+  constexpr InjectionKind kPlain[] = {
+      InjectionKind::kPartition, InjectionKind::kClog,      InjectionKind::kCrash,
+      InjectionKind::kPause,     InjectionKind::kClockRate, InjectionKind::kClockJump,
+      InjectionKind::kSlowDisk,  InjectionKind::kHungDisk,  InjectionKind::kTransfer};
+  std::erase_if(plan->injections, [&](InjectionKind kind) {
     return std::find(std::begin(kPlain), std::end(kPlain), kind) == std::end(kPlain);
   });
   plan->members_change = false;
@@ -23,22 +24,22 @@ void KeepPlainFaults(Plan* plan) {
 }
 
 // Lets `kind` be at least half of the faults, and in half of the seeds the only one.
-void Prefer(ActKind kind, Random* random, Plan* plan) {
-  if (Toss(random, 50)) plan->acts.clear();
-  plan->acts.resize(2 * plan->acts.size() + 1, kind);
-  plan->act_interval = Duration::Millis(random->Between(200, 1'000));
-  plan->act_span = std::min(plan->act_span, Duration::Millis(2'000));
+void Prefer(InjectionKind kind, Random* random, Plan* plan) {
+  if (ChancePercent(random, 50)) plan->injections.clear();
+  plan->injections.resize(2 * plan->injections.size() + 1, kind);
+  plan->injection_interval = Duration::Millis(random->Between(200, 1'000));
+  plan->injection_span = std::min(plan->injection_span, Duration::Millis(2'000));
 }
 
 void DrawRewinds(uint32_t /*faults*/, Random* random, Plan* plan) {
   KeepPlainFaults(plan);
-  Prefer(ActKind::kRewind, random, plan);
+  Prefer(InjectionKind::kRewind, random, plan);
   plan->rewinds = true;
 }
 
 void DrawInterruptions(uint32_t /*faults*/, Random* random, Plan* plan) {
-  plan->acts.clear();
-  Prefer(ActKind::kInterruption, random, plan);
+  plan->injections.clear();
+  Prefer(InjectionKind::kInterruption, random, plan);
   plan->members_change = true;
   plan->nodes = std::min(kMaxNodes, plan->founders + static_cast<int>(random->Between(1, 2)));
 }
@@ -46,12 +47,12 @@ void DrawInterruptions(uint32_t /*faults*/, Random* random, Plan* plan) {
 // Operators may change the members meanwhile, if there is a machine left for that.
 void DrawMoves(uint32_t faults, Random* random, Plan* plan) {
   KeepPlainFaults(plan);
-  Prefer(ActKind::kMove, random, plan);
+  Prefer(InjectionKind::kMove, random, plan);
   plan->addresses = true;
   plan->members_change =
-      (faults & kMembers) != 0 && plan->founders + 1 < kMaxNodes && Toss(random, 40);
+      (faults & kMembers) != 0 && plan->founders + 1 < kMaxNodes && ChancePercent(random, 40);
   if (plan->members_change) {
-    plan->acts.resize(2 * plan->acts.size(), ActKind::kMembers);
+    plan->injections.resize(2 * plan->injections.size(), InjectionKind::kMembers);
     ++plan->nodes;
   }
   plan->spares = std::min(2, kMaxNodes - plan->nodes);
@@ -67,12 +68,12 @@ void UseUsualLimits(Plan* plan) {
   usual.snapshot_log_bytes = plan->options.snapshot_log_bytes;
   usual.snapshot_state_percent = plan->options.snapshot_state_percent;
   plan->options = usual;
-  plan->client_patience = usual.request_timeout;
+  plan->client_timeout = usual.request_timeout;
 }
 
 void RemoveAllFaults(Plan* plan) {
   KeepPlainFaults(plan);
-  plan->acts.clear();
+  plan->injections.clear();
   plan->network = {plan->network.delay_min, plan->network.delay_max};
   plan->disk = {plan->disk.sync_min, plan->disk.sync_max};
 }
@@ -89,44 +90,44 @@ void DrawThinLinks(Random* random, Plan* plan) {
 void DrawSlowness(uint32_t faults, Random* random, Plan* plan) {
   UseUsualLimits(plan);
   SlowPlan& slow = plan->slow.emplace();
-  if (Toss(random, 60)) slow.from_us = random->Between(0, 3'000'000);
+  if (ChancePercent(random, 60)) slow.from_us = random->Between(0, 3'000'000);
   const auto draw_time = [&] {
-    return Duration::Millis(Toss(random, 25) ? 1'000 : random->Between(100, 1'000));
+    return Duration::Millis(ChancePercent(random, 25) ? 1'000 : random->Between(100, 1'000));
   };
   const int64_t what = random->Between(1, 7);  // as bits
   if ((what & 1) != 0) slow.round_trip = draw_time();
   if ((what & 2) != 0) slow.sync = draw_time();
   if ((what & 4) != 0) DrawThinLinks(random, plan);
-  slow.disks = Toss(random, 70) ? ~0u : static_cast<uint32_t>(random->Next());
+  slow.disks = ChancePercent(random, 70) ? ~0u : static_cast<uint32_t>(random->Next());
   // A corrupted state is only found out in time where messages are quick.
-  std::erase(plan->acts, ActKind::kOddState);
-  slow.healthy = plan->acts.empty() || Toss(random, 50);
+  std::erase(plan->injections, InjectionKind::kOddState);
+  slow.healthy = plan->injections.empty() || ChancePercent(random, 50);
   if (!slow.healthy) return;
   RemoveAllFaults(plan);
-  plan->addresses = (faults & kMoves) != 0 && Toss(random, 40);
+  plan->addresses = (faults & kMoves) != 0 && ChancePercent(random, 40);
 }
 
 }  // namespace
 
-void DrawTheme(const Settings& settings, Plan* plan) {
-  struct Theme {
+void DrawFaultProfile(const Settings& settings, Plan* plan) {
+  struct FaultProfile {
     Fault fault;
-    int least_founders, most_founders;
+    int min_founders, max_founders;
     int percent;  // of the seeds
     void (*draw)(uint32_t faults, Random* random, Plan* plan);
   };
-  constexpr Theme kThemes[] = {{kRewind, 1, kMaxNodes, 7, DrawRewinds},
-                               {kSlow, 1, kMaxNodes, 5, DrawSlowness},
-                               {kMoves, 2, kMaxNodes - 1, 8, DrawMoves},
-                               {kMembers, 3, kMaxNodes, 5, DrawInterruptions}};
+  constexpr FaultProfile kProfiles[] = {{kRewind, 1, kMaxNodes, 7, DrawRewinds},
+                                        {kSlow, 1, kMaxNodes, 5, DrawSlowness},
+                                        {kMoves, 2, kMaxNodes - 1, 8, DrawMoves},
+                                        {kMembers, 3, kMaxNodes, 5, DrawInterruptions}};
   if (!plan->launch_us.empty()) return;
   Random random = Chance(settings.seed, 22, 0);
-  for (const Theme& theme : kThemes) {
-    const bool drawn = Toss(&random, theme.percent) || plan->acts.empty();
+  for (const FaultProfile& profile : kProfiles) {
+    const bool drawn = ChancePercent(&random, profile.percent) || plan->injections.empty();
     const bool fits =
-        plan->founders >= theme.least_founders && plan->founders <= theme.most_founders;
-    if (drawn && fits && (settings.faults & theme.fault) != 0) {
-      return theme.draw(settings.faults, &random, plan);
+        plan->founders >= profile.min_founders && plan->founders <= profile.max_founders;
+    if (drawn && fits && (settings.faults & profile.fault) != 0) {
+      return profile.draw(settings.faults, &random, plan);
     }
   }
 }
@@ -135,7 +136,7 @@ void DrawGreedyReaders(const Settings& settings, Plan* plan) {
   Random random = Chance(settings.seed, 32, 0);
   const bool fits = plan->store && !plan->store->upgrade_us && !plan->slow && !plan->addresses &&
                     plan->launch_us.empty() && (settings.faults & kLimits) != 0;
-  if (!fits || !Toss(&random, 6)) return;
+  if (!fits || !ChancePercent(&random, 6)) return;
   RemoveAllFaults(plan);
   UseUsualLimits(plan);
   plan->writers = {};
@@ -143,7 +144,7 @@ void DrawGreedyReaders(const Settings& settings, Plan* plan) {
   // As on a network, but the states are tiny, so few answers must fill a step.
   plan->options.applied_bytes_per_step = uint64_t{256} << 10;
   plan->options.answer_bytes_per_step = 2'000;
-  plan->greedy = {static_cast<int>(random.Between(0, plan->nodes - 1)), Toss(&random, 80)};
+  plan->greedy = {static_cast<int>(random.Between(0, plan->nodes - 1)), ChancePercent(&random, 80)};
 }
 
 }  // namespace tidemark::simulation

@@ -9,7 +9,7 @@ namespace tidemark::simulation {
 
 // May give the seed to one of these faults, and then takes out of `plan` what does not fit. Uses
 // random numbers of its own, so that the other seeds stay the same.
-void DrawTheme(const Settings& settings, Plan* plan);
+void DrawFaultProfile(const Settings& settings, Plan* plan);
 
 // Gives some seeds of the store's workload to greedy readers (greedy_readers.cc).
 void DrawGreedyReaders(const Settings& settings, Plan* plan);

@@ -16,7 +16,7 @@ namespace tidemark::simulation {
 
 // Only once in a run, and only if there is a history.
 bool Simulation::MayReplaceHistory() const {
-  return !former_ && copy_ == nullptr && laws_.configuration() != nullptr;
+  return !former_ && copy_ == nullptr && safety_checker_.configuration() != nullptr;
 }
 
 // Copies what all machines would find on their disks if they crashed now.
@@ -28,9 +28,9 @@ void Simulation::CopyDisks(uint32_t ordinal, int64_t span_us) {
     copy_->was_odd.push_back(machine.was_odd);
   }
   copy_->lost_disks = lost_disks_.size();
-  copy_->laws = laws_;
-  copy_->ledger = ledger_;
-  Tell("all disks are copied");
+  copy_->safety_checker = safety_checker_;
+  copy_->reference = reference_;
+  Emit("all disks are copied");
   UndoAfter(span_us, ordinal);
 }
 
@@ -45,10 +45,10 @@ void Simulation::RestoreDisks() {
   }
   lost_disks_.erase(lost_disks_.begin() + static_cast<std::ptrdiff_t>(copy_->lost_disks),
                     lost_disks_.end());
-  const uint64_t common = copy_->laws.committed().size();
-  ReplaceHistory(std::move(copy_->laws), std::move(copy_->ledger), common);
+  const uint64_t common = copy_->safety_checker.committed().size();
+  ReplaceHistory(std::move(copy_->safety_checker), std::move(copy_->reference), common);
   copy_.reset();
-  Tell("all disks are put back to their copies");
+  Emit("all disks are put back to their copies");
   for (Machine& machine : machines_) Start(&machine);
 }
 
@@ -59,18 +59,19 @@ void Simulation::DoForce(Machine* survivor) {
   std::string problem;
   const std::optional<server::Recovered> found =
       survivor->disk.Force(OwnerOf(*survivor), chance_.Next(), &problem);
-  if (!problem.empty()) laws_.Fail("Durability", absl::StrCat(survivor->id, ": ", problem));
+  if (!problem.empty())
+    safety_checker_.Fail("Durability", absl::StrCat(survivor->id, ": ", problem));
   if (found) {
     CountPlayed(kForced);
-    const std::vector<raft::EntryRef>& committed = laws_.committed();
-    safety::RaftLaws laws;
-    safety::Ledger ledger(plan_.writers);
+    const std::vector<raft::EntryRef>& committed = safety_checker_.committed();
+    safety::SafetyChecker safety_checker;
+    safety::ReferenceExecutor reference(plan_.writers);
     Term prev_term;
     uint64_t common = 0;
     const auto add = [&](const raft::EntryRef& entry) {
-      laws.Append(survivor->id, entry, prev_term);
-      laws.Commit(survivor->id, entry);
-      ledger.Commit(entry);
+      safety_checker.Append(survivor->id, entry, prev_term);
+      safety_checker.Commit(survivor->id, entry);
+      reference.Commit(entry);
       prev_term = entry->at.term;
       const uint64_t index = entry->at.index.value();
       const bool shared = index <= committed.size() && committed[index - 1]->at == entry->at;
@@ -78,17 +79,17 @@ void Simulation::DoForce(Machine* survivor) {
     };
     for (uint64_t i = 0; i < found->log_base.index.value(); ++i) add(committed[i]);
     for (const raft::EntryRef& entry : found->log) add(entry);
-    ReplaceHistory(std::move(laws), std::move(ledger), common);
-    for (uint64_t i = common + 1; i <= ledger_.last_index(); ++i) {
-      if (ledger_.at(i).is_command) clients_.Committed(i, ledger_.at(i));
+    ReplaceHistory(std::move(safety_checker), std::move(reference), common);
+    for (uint64_t i = common + 1; i <= reference_.last_index(); ++i) {
+      if (reference_.at(i).is_command) clients_.Committed(i, reference_.at(i));
     }
-    Tell(absl::StrCat("the disk of ", survivor->id,
+    Emit(absl::StrCat("the disk of ", survivor->id,
                       " becomes a new cluster's, all others are emptied"));
     for (Machine& other : machines_) {
       if (&other == survivor) continue;
       other.disk = SimulatedDisk(plan_.segment_bytes);
       other.was_odd = false;
-      onlooker_.LostItsDisk(other);
+      coverage_observer_.LostItsDisk(other);
     }
   }
   for (Machine& machine : machines_) Start(&machine);
@@ -96,7 +97,7 @@ void Simulation::DoForce(Machine* survivor) {
 
 // Also removes the messages that are under way.
 void Simulation::StopAll() {
-  EndDirection();
+  EndFaultScript();
   for (Machine& machine : machines_) {
     if (machine.up()) Stop(&machine);
     machine.hung_until_us = 0;
@@ -110,14 +111,15 @@ void Simulation::StopAll() {
   });
 }
 
-void Simulation::ReplaceHistory(safety::RaftLaws&& laws, safety::Ledger&& ledger, uint64_t common) {
+void Simulation::ReplaceHistory(safety::SafetyChecker&& safety_checker,
+                                safety::ReferenceExecutor&& reference, uint64_t common) {
   TM_ASSERT(!former_);
-  TM_ASSERT(common <= ledger.last_index());
+  TM_ASSERT(common <= reference.last_index());
   clients_.Close();
-  if (laws_.violation()) return;
+  if (safety_checker_.violation()) return;
   former_ = clients_.history();
-  laws_ = std::move(laws);
-  ledger_ = std::move(ledger);
+  safety_checker_ = std::move(safety_checker);
+  reference_ = std::move(reference);
   clients_.HistoryReplaced(common);
   if (programs_ != nullptr) programs_->HistoryMayBeLost();
 }

@@ -18,11 +18,11 @@
 namespace tidemark::simulation {
 namespace {
 
-constexpr size_t kMostPastDisks = 6;  // of each machine
+constexpr size_t kMaxPastDisks = 6;  // of each machine
 
 void KeepPastDisk(SimulatedDisk disk, Machine* machine, Random* random) {
   std::vector<SimulatedDisk>& past = machine->past_disks;
-  if (past.size() < kMostPastDisks) return past.push_back(std::move(disk));
+  if (past.size() < kMaxPastDisks) return past.push_back(std::move(disk));
   past[static_cast<size_t>(random->Between(0, std::ssize(past) - 1))] = std::move(disk);
 }
 
@@ -35,11 +35,11 @@ void Simulation::DoRewind(uint32_t ordinal, Random* random) {
   rewind_ = std::make_unique<Rewind>();
   rewind_->random = Random(random->Next());
   for (const Machine& machine : machines_) rewind_->copies.push_back(machine.disk.Copy(&chance_));
-  Tell("all disks are copied");
-  Machine* const drawn = &machines_[static_cast<size_t>(acts_[ordinal].node)];
+  Emit("all disks are copied");
+  Machine* const drawn = &machines_[static_cast<size_t>(injections_[ordinal].node)];
   const int leader = Leader();
-  if (leader >= 0 && Toss(random, 70)) Restart(&machines_[static_cast<size_t>(leader)]);
-  if (drawn->up() && Toss(random, 40)) Crash(drawn);
+  if (leader >= 0 && ChancePercent(random, 70)) Restart(&machines_[static_cast<size_t>(leader)]);
+  if (drawn->up() && ChancePercent(random, 40)) Crash(drawn);
   UndoAfter(random->Between(1, 2'000) * kMs, ordinal);
 }
 
@@ -69,20 +69,20 @@ void Simulation::GoBack() {
   CountPlayed(kRewind);
   rewound_ = true;
   programs_->HistoryMayBeLost();
-  const bool all_others = Toss(random, 50);
+  const bool all_others = ChancePercent(random, 50);
   for (int i = 0; all_others && i < (plan_.nodes - 1) / 2; ++i) {
     rewind_->down[static_cast<size_t>(random->Between(0, plan_.nodes - 1))] = true;
   }
   for (Machine& machine : machines_) {
     const auto number = static_cast<size_t>(machine.number);
-    if (!all_others) rewind_->down[number] = Toss(random, 30);
-    const bool goes_back = all_others ? !rewind_->down[number] : Toss(random, 50);
+    if (!all_others) rewind_->down[number] = ChancePercent(random, 30);
+    const bool goes_back = all_others ? !rewind_->down[number] : ChancePercent(random, 50);
     if (machine.up() && (goes_back || rewind_->down[number])) Crash(&machine);
     SimulatedDisk& other = rewind_->copies[number];
     if (goes_back) {
-      if (Toss(random, 20)) other = DrawPastDisk(machine, random);
+      if (ChancePercent(random, 20)) other = DrawPastDisk(machine, random);
       std::swap(machine.disk, other);
-      Tell(absl::StrCat("the disk of ", machine.id, " goes back; its log ends at index ",
+      Emit(absl::StrCat("the disk of ", machine.id, " goes back; its log ends at index ",
                         machine.disk.durable().last().index.value()));
     }
     KeepPastDisk(std::move(other), &machine, random);
@@ -98,7 +98,7 @@ SimulatedDisk Simulation::DrawPastDisk(const Machine& machine, Random* random) {
 
 // Stands for --on-rollback=rejoin.
 void Simulation::Rejoin(Machine* machine) {
-  Tell(absl::StrCat(machine->id, " finds that its disk was rolled back, and empties it"));
+  Emit(absl::StrCat(machine->id, " finds that its disk was rolled back, and empties it"));
   Stop(machine);
   LoseDisk(machine);
   LaunchAfter(chance_.Between(1, 500) * kMs, *machine);

@@ -18,7 +18,7 @@ namespace tidemark::simulation {
 namespace {
 
 constexpr int64_t kAgainUs = 50 * kMs;
-constexpr int kMostTries = 100;
+constexpr int kMaxTries = 100;
 // Operations for this fault have their own numbers, as directed ones do.
 constexpr uint32_t kFirstAsked = 3u << 28;
 
@@ -29,14 +29,14 @@ void Simulation::DoRollBack(Machine* machine, uint32_t ordinal, int64_t span_us)
   const bool free = !machine->rolled_back && !machine->was_odd && !copies_.contains(ordinal);
   if (!machine->up() || !free || machine->server->raft().log().empty()) return;
   copies_.emplace(ordinal, machine->disk.Copy(&chance_));
-  Tell(absl::StrCat("a copy is made of the disk of ", machine->id));
+  Emit(absl::StrCat("a copy is made of the disk of ", machine->id));
   UndoAfter(span_us, ordinal);
 }
 
 // Replaces the disk by the copy, or, later, the copy by the right disk.
 void Simulation::ContinueRollback(uint32_t ordinal) {
-  const Act& act = acts_[ordinal];
-  Machine* const machine = &machines_[static_cast<size_t>(act.node)];
+  const Injection& injection = injections_[ordinal];
+  Machine* const machine = &machines_[static_cast<size_t>(injection.node)];
   const auto other = copies_.find(ordinal);
   const bool wiped =
       other != copies_.end() && other->second.incarnation() != machine->disk.incarnation();
@@ -45,28 +45,29 @@ void Simulation::ContinueRollback(uint32_t ordinal) {
     if (machine->gave_up) BeginEmpty(machine);
     return;
   }
-  const bool may = MayForget(*machine) && (act.halfway || MayRollBack(*machine, other->second));
+  const bool may =
+      MayForget(*machine) && (injection.halfway || MayRollBack(*machine, other->second));
   if (!may) return TryAgain(machine, ordinal);
   if (machine->up()) Stop(machine);
   std::swap(machine->disk, other->second);
-  act.halfway ? PutRightDiskBack(machine, ordinal) : PutCopyInPlace(machine, ordinal);
+  injection.halfway ? PutRightDiskBack(machine, ordinal) : PutCopyInPlace(machine, ordinal);
 }
 
 void Simulation::TryAgain(Machine* machine, uint32_t ordinal) {
-  if (++acts_[ordinal].tries < kMostTries) return UndoAfter(kAgainUs, ordinal);
+  if (++injections_[ordinal].tries < kMaxTries) return UndoAfter(kAgainUs, ordinal);
   copies_.erase(ordinal);
   if (machine->gave_up) BeginEmpty(machine);
 }
 
 void Simulation::PutCopyInPlace(Machine* machine, uint32_t ordinal) {
-  Act& act = acts_[ordinal];
+  Injection& injection = injections_[ordinal];
   machine->rolled_back = true;
-  machine->rollback_act = ordinal;
-  act.halfway = true;
-  act.tries = 0;
-  act.writer_number = machine->disk.durable().writer_number;
+  machine->rollback_injection = ordinal;
+  injection.halfway = true;
+  injection.tries = 0;
+  injection.writer_number = machine->disk.durable().writer_number;
   CountPlayed(kRollback);
-  Tell(absl::StrCat("the disk of ", machine->id, " is rolled back"));
+  Emit(absl::StrCat("the disk of ", machine->id, " is rolled back"));
   const bool right_disk_comes_back = chance_.Between(0, 1) == 0;
   if (right_disk_comes_back) {
     UndoAfter(chance_.Between(1, 3'000) * kMs, ordinal);
@@ -80,23 +81,24 @@ void Simulation::PutCopyInPlace(Machine* machine, uint32_t ordinal) {
 void Simulation::PutRightDiskBack(Machine* machine, uint32_t ordinal) {
   const auto older = copies_.find(ordinal);
   // Otherwise the right disk lacks promises that were made on the older one.
-  if (IsWhole(*machine, older->second, acts_[ordinal].writer_number)) {
+  if (IsWhole(*machine, older->second, injections_[ordinal].writer_number)) {
     machine->rolled_back = false;
   }
   machine->gave_up = false;
   copies_.erase(older);
-  Tell(absl::StrCat(machine->id, " starts again, on its right disk"));
+  Emit(absl::StrCat(machine->id, " starts again, on its right disk"));
   Start(machine);
 }
 
 // Returns whether the copy has forgotten something, and whether the other nodes can do without this
 // one for good.
 bool Simulation::MayRollBack(const Machine& machine, const SimulatedDisk& copy) const {
-  if (machine.rolled_back || machine.was_odd || laws_.configuration() == nullptr) return false;
+  if (machine.rolled_back || machine.was_odd || safety_checker_.configuration() == nullptr)
+    return false;
   if (copy.durable().last() >= machine.disk.durable().last()) return false;
   // If the copy is from a time when the node was the only voter, it would lead at once, whoever
   // votes by now, and nobody could know.
-  return CanLose(machine) && !laws_.WasMajorityAlone(machine.member());
+  return CanLose(machine) && !safety_checker_.WasMajorityAlone(machine.member());
 }
 
 // Returns whether this machine cannot vote, because it is empty or knows that it was removed.
@@ -138,24 +140,24 @@ void Simulation::AskAt(const Machine& machine, uint32_t ordinal) {
 
 void Simulation::GaveUp(Machine* machine) {
   if (!machine->rolled_back) {
-    return laws_.Fail(
+    return safety_checker_.Fail(
         "Honest",
         absl::StrCat(
             machine->id,
             " takes its disk for rolled back, but the disk has everything that it acknowledged"));
   }
-  Tell(absl::StrCat(machine->id, " stops, because its disk was rolled back"));
+  Emit(absl::StrCat(machine->id, " stops, because its disk was rolled back"));
   Stop(machine);
   machine->gave_up = true;
-  if (copies_.contains(machine->rollback_act)) return;  // the right disk comes back
-  UndoAfter(chance_.Between(1, 2'000) * kMs, machine->rollback_act);
+  if (copies_.contains(machine->rollback_injection)) return;  // the right disk comes back
+  UndoAfter(chance_.Between(1, 2'000) * kMs, machine->rollback_injection);
 }
 
 // Stands for an operator who moves the directory away, or for the node itself doing so.
 void Simulation::BeginEmpty(Machine* machine) {
   TM_ASSERT(machine->gave_up && !machine->up());
   LoseDisk(machine);
-  Tell(absl::StrCat(machine->id, " starts again, with an empty disk"));
+  Emit(absl::StrCat(machine->id, " starts again, with an empty disk"));
   Start(machine);
 }
 

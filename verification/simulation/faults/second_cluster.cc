@@ -17,7 +17,7 @@ namespace tidemark::simulation {
 // A node without a log would follow whichever cluster calls it first. So there must be none: a
 // founder that has not received an entry yet is a member, and still has no log.
 bool Simulation::MayForceSecond(const Machine& machine) const {
-  if (laws_.configuration() == nullptr || machine.boot_id == 0) return false;
+  if (safety_checker_.configuration() == nullptr || machine.boot_id == 0) return false;
   const auto has_log = [this](const Machine& one) {
     return IsMember(one) && one.disk.durable().last().index;
   };
@@ -30,13 +30,14 @@ void Simulation::ForceSecond(Machine* machine, uint32_t ordinal, int64_t span_us
   SimulatedDisk disk = machine->disk.Copy(&chance_);
   std::string problem;
   const bool forced = disk.Force(OwnerOf(*machine), chance_.Next(), &problem).has_value();
-  if (!problem.empty()) laws_.Fail("Durability", absl::StrCat(machine->id, ": ", problem));
+  if (!problem.empty())
+    safety_checker_.Fail("Durability", absl::StrCat(machine->id, ": ", problem));
   if (!forced) return Start(machine);
   CountPlayed(kSecondCluster);
   LoseDisk(machine);
   machine->disk = std::move(disk);
   machine->is_second_cluster = true;
-  Tell(absl::StrCat("the disk of ", machine->id, " becomes a new cluster's, and the others live"));
+  Emit(absl::StrCat("the disk of ", machine->id, " becomes a new cluster's, and the others live"));
   Start(machine);
   UndoAfter(span_us, ordinal);
 }
@@ -46,8 +47,8 @@ void Simulation::EndSecond(Machine* machine) {
   if (machine->up()) Stop(machine);
   LoseDisk(machine);
   machine->is_second_cluster = false;
-  clients_.ForgetStranger();
-  Tell(absl::StrCat(machine->id, " is emptied and returns to its cluster"));
+  clients_.ForgetForeignSession();
+  Emit(absl::StrCat(machine->id, " is emptied and returns to its cluster"));
 }
 
 // Until it has applied the entry that began its cluster, the node may still say what is true in
@@ -56,13 +57,13 @@ void Simulation::JudgeSecond(const Machine& machine, const Attempt& attempt,
                              const protocol::Reply& reply) {
   const uint32_t cluster = machine.server->raft().cluster().value();
   if (!reply.session || reply.session->cluster != cluster) return;
-  clients_.MeetStranger(*reply.session);
+  clients_.UseForeignSession(*reply.session);
   const std::optional<protocol::Session>& token = attempt.call->token;
   if (!token || token->cluster == cluster) return;
-  laws_.Fail("clusters trust no other's sessions",
-             absl::StrCat(machine.id,
-                          ", which is a cluster of its own, has answered a request "
-                          "that carried a session of the other cluster"));
+  safety_checker_.Fail("clusters trust no other's sessions",
+                       absl::StrCat(machine.id,
+                                    ", which is a cluster of its own, has answered a request "
+                                    "that carried a session of the other cluster"));
 }
 
 }  // namespace tidemark::simulation

@@ -13,7 +13,7 @@ void Simulation::SlowDown() {
   for (Machine& machine : machines_) {
     if ((slow.disks & 1u << machine.number) != 0) machine.lasting_sync_us = slow.sync.us;
   }
-  Tell(absl::StrCat("from now on a round trip takes up to ", slow.round_trip.ToMillis(),
+  Emit(absl::StrCat("from now on a round trip takes up to ", slow.round_trip.ToMillis(),
                     " ms more, a sync up to ", slow.sync.ToMillis(),
                     " ms more, and a link carries ", slow.bytes_per_second,
                     " bytes a second (0: any number)"));
@@ -26,11 +26,12 @@ bool Simulation::MustKeepLeader() const {
 
 void Simulation::FailSteadyLeader(const std::string& what) {
   const SlowPlan& slow = *plan_.slow;
-  laws_.Fail("steady leader",
-             absl::StrCat(what, " ", (now_us_ - slow.from_us) / kMs,
-                          " ms after a healthy cluster became slow (round trips of ",
-                          slow.round_trip.ToMillis(), " ms, syncs of ", slow.sync.ToMillis(),
-                          " ms, ", slow.bytes_per_second, " bytes a second)"));
+  safety_checker_.Fail(
+      "steady leader",
+      absl::StrCat(what, " ", (now_us_ - slow.from_us) / kMs,
+                   " ms after a healthy cluster became slow (round trips of ",
+                   slow.round_trip.ToMillis(), " ms, syncs of ", slow.sync.ToMillis(), " ms, ",
+                   slow.bytes_per_second, " bytes a second)"));
 }
 
 }  // namespace tidemark::simulation

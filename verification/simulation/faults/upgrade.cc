@@ -10,15 +10,15 @@ void Simulation::Upgrade() {
   if (phase_ != Phase::kFaults) return;
   events_.Push(now_us_ + 300 * kMs, EventKind::kUpgrade, 0, 0);
   // A founder without hellos takes all others to run its own program.
-  if (laws_.configuration() == nullptr) return;
+  if (safety_checker_.configuration() == nullptr) return;
   for (Machine& machine : machines_) {
     if (machine.newest_level == raft::kNewestLevel) continue;
     machine.newest_level = raft::kNewestLevel;
-    Tell(absl::StrCat(machine.id, " gets the new program"));
+    Emit(absl::StrCat(machine.id, " gets the new program"));
     if (machine.up()) return Restart(&machine);
   }
   const int leader = Leader();
-  if (leader < 0 || laws_.configuration()->level == raft::kNewestLevel) return;
+  if (leader < 0 || safety_checker_.configuration()->level == raft::kNewestLevel) return;
   // Only a hello tells a peer's level.
   for (const Machine& peer : machines_) {
     if (!peer.up() || peer.number == leader || peer.is_second_cluster) continue;

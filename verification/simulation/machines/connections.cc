@@ -31,7 +31,7 @@ void Connections::Started(const Machine& machine, const std::vector<NodeId>& fou
   options.hello.node_ids = founders;
   options.hello.peer_address = options.hello.client_address = AddressOf(machine.host_number);
   options.hello.bootstraps = bootstraps;
-  for (const auto& [id, host] : machine.told_hosts) options.cluster[id] = ParsedAddressOf(host);
+  for (const auto& [id, host] : machine.notified_hosts) options.cluster[id] = ParsedAddressOf(host);
   ProcessOf(machine.number).links = std::make_unique<net::Links>(
       std::move(options), ClockOf(machine.number), world_.chance->Next());
   Post(kLookForCutsEveryUs, {Note::Kind::kLook, {machine.number, machine.boot_id}});
@@ -41,9 +41,9 @@ void Connections::Started(const Machine& machine, const std::vector<NodeId>& fou
 // If only the process has died, its system resets the connections. A dead machine says nothing.
 void Connections::Stopped(const Machine& machine) {
   const Process ended = std::exchange(ProcessOf(machine.number), {});
-  const bool silently = Toss(world_.chance, 30);
+  const bool silently = ChancePercent(world_.chance, 30);
   for (const auto& [id, socket] : ended.sockets) {
-    if (socket.other) TellClosed(machine.number, *socket.other, silently);
+    if (socket.other) NotifyClosed(machine.number, *socket.other, silently);
   }
 }
 
@@ -76,7 +76,7 @@ void Connections::Pass(const Event& event) {
   const int machine = note.to.machine;
   Process& process = ProcessOf(machine);
   if (MachineAt(machine).boot_id != note.to.boot_id) {
-    if (note.from) TellClosed(machine, *note.from, /*silently=*/false);
+    if (note.from) NotifyClosed(machine, *note.from, /*silently=*/false);
     return;
   }
   switch (note.kind) {
@@ -146,7 +146,7 @@ void Connections::Greet(const Note& note) {
 
 void Connections::TakeAnswer(const Note& note) {
   const int machine = note.to.machine;
-  if (!IsOpen(note.to)) return TellClosed(machine, *note.from, /*silently=*/false);
+  if (!IsOpen(note.to)) return NotifyClosed(machine, *note.from, /*silently=*/false);
   Process& process = ProcessOf(machine);
   Socket& socket = process.sockets.at(note.to.id);
   socket.other = note.from;
@@ -162,10 +162,10 @@ void Connections::Break(int machine, net::ConnectionId id, const std::string& re
 void Connections::Release(int machine, net::ConnectionId id) {
   const auto socket = ProcessOf(machine).sockets.extract(id);
   if (socket.empty() || !socket.mapped().other) return;
-  TellClosed(machine, *socket.mapped().other, /*silently=*/false);
+  NotifyClosed(machine, *socket.mapped().other, /*silently=*/false);
 }
 
-void Connections::TellClosed(int machine, const End& other, bool silently) {
+void Connections::NotifyClosed(int machine, const End& other, bool silently) {
   if (!IsOpen(other)) return;
   const bool unheard = silently || IsCut(machine, other.machine);
   Post(unheard ? kUnacknowledgedUs : world_.network.Delay(world_.chance).us,
@@ -192,7 +192,7 @@ std::optional<int> Connections::Route(const Machine& from, const server::PeerMes
   if (net::ReasonToClose(socket.caller, message.header, /*join=*/std::nullopt).empty()) {
     return socket.other->machine;
   }
-  TellClosed(from.number, *socket.other, /*silently=*/false);
+  NotifyClosed(from.number, *socket.other, /*silently=*/false);
   return std::nullopt;
 }
 

@@ -93,7 +93,7 @@ class Connections {
   // Ends the socket, tells its process, and lets the other end find out.
   void Break(int machine, net::ConnectionId id, const std::string& reason);
   void Release(int machine, net::ConnectionId id);
-  void TellClosed(int machine, const End& other, bool silently);
+  void NotifyClosed(int machine, const End& other, bool silently);
   void LookForCuts(const End& process);
 
   const World world_;

@@ -44,8 +44,8 @@ struct Machine {
 
   int64_t lasting_sync_us = 0;  // each sync takes up to so much longer, for good
   int64_t slow_disk_until_us = 0;
-  int64_t sync_at_least_us = 0;  // how much longer a sync takes while the disk is slow
-  int64_t sync_at_most_us = 0;
+  int64_t min_sync_us = 0;  // how much longer a sync takes while the disk is slow
+  int64_t max_sync_us = 0;
   // While the disk hangs, what it has to report waits.
   int64_t hung_until_us = 0;
   bool sync_hangs = false;
@@ -56,15 +56,15 @@ struct Machine {
   bool rolled_back = false;  // its disk has forgotten promises
   bool gave_up = false;      // and the node has noticed, so it is not started on this disk again
   bool is_second_cluster = false;         // a new cluster was forced on it (second_cluster.cc)
-  uint32_t rollback_act = 0;              // the fault that rolled it back
+  uint32_t rollback_injection = 0;        // the fault that rolled it back
   int64_t work_done_us = 0;               // when the disk will have finished its work on snapshots
   std::vector<SimulatedDisk> past_disks;  // to which it may go back (rewinds.cc)
 
   // Only in runs where nodes have addresses (moves.cc).
-  bool is_spare = false;             // it is not in use while `gave_up`
-  int host_number = -1;              // see AddressOf; -1 if it has none yet
-  std::map<NodeId, int> told_hosts;  // its --cluster
-  bool knows_all = true;             // that names all nodes that had an address then
+  bool is_spare = false;                 // it is not in use while `gave_up`
+  int host_number = -1;                  // see AddressOf; -1 if it has none yet
+  std::map<NodeId, int> notified_hosts;  // its --cluster
+  bool knows_all = true;                 // that names all nodes that had an address then
 
   // Only in runs that have programs.
   safety::HistoryTree::Place history;  // where its log ends

@@ -32,11 +32,11 @@ class Simulation::MachinePorts final : public host::Ports {
     if (machine_->is_second_cluster) return;
     if (simulation_->programs_ != nullptr) machine_->before_step = FiguresOf(*machine_);
     if (simulation_->rewound_) return;
-    simulation_->onlooker_.BeforeStep(*machine_, inputs);
+    simulation_->coverage_observer_.BeforeStep(*machine_, inputs);
     machine_->was_judged = simulation_->odd_states_ && machine_->server->raft().quarantined();
   }
   void AfterStep(const server::Output& out) override { simulation_->Watch(machine_, out); }
-  void Tell(const server::Event& event) override {
+  void Emit(const server::Event& event) override {
     Recorder* const recorder = simulation_->recorder_;
     if (recorder == nullptr || machine_->host->rolled_back()) return;
     recorder->Noticed(simulation_->now_us_, machine_->number, event);
@@ -72,7 +72,8 @@ void Simulation::Start(Machine* machine) {
     machine->disk.set_resident_log_bytes(plan_.options.snapshot_log_bytes);
   }
   auto [parameters, recovered] = machine->disk.Open(OwnerOf(*machine), chance_.Next(), &problem);
-  if (!problem.empty()) laws_.Fail("Durability", absl::StrCat(machine->id, ": ", problem));
+  if (!problem.empty())
+    safety_checker_.Fail("Durability", absl::StrCat(machine->id, ": ", problem));
   if (!machine->disk.open()) return;  // the node refuses to start, so the machine stays down
   if (recovered.machine == nullptr) {
     recovered.machine = std::make_shared<kv::StateMachine>(plan_.writers);
@@ -106,14 +107,14 @@ void Simulation::Start(Machine* machine) {
     connections_->Started(*machine, OwnerOf(*machine).node_ids, options.raft.may_bootstrap);
   }
   ObserveVote(*machine, machine->server->raft().hard_state());
-  if (!rewound_) onlooker_.Started(*machine, parameters.identity.boot_id.value());
+  if (!rewound_) coverage_observer_.Started(*machine, parameters.identity.boot_id.value());
   // Like node/disk_workers, tells the node how much room there is before it takes anything else.
   server::Input room = machine->disk.LookForRoom();
   Step(machine, absl::MakeSpan(&room, 1));
 }
 
 void Simulation::Stop(Machine* machine) {
-  if (!rewound_) onlooker_.Stops(*machine);
+  if (!rewound_) coverage_observer_.Stops(*machine);
   if (programs_ != nullptr) programs_->Stopped(*machine);
   if (connections_ != nullptr) connections_->Stopped(*machine);
   machine->server = nullptr;
@@ -162,10 +163,10 @@ void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   PlanWake(machine);
   if (connections_ == nullptr) return;
   connections_->Stepped(*machine);
-  TellOfConnections(machine);
+  NotifyOfConnections(machine);
 }
 
-void Simulation::TellOfConnections(Machine* machine) {
+void Simulation::NotifyOfConnections(Machine* machine) {
   for (server::Input& input : connections_->TakeInputs(*machine)) {
     machine->inbox.push_back(std::move(input));
     PlanInbox(machine, now_us_);
@@ -178,7 +179,7 @@ void Simulation::Watch(Machine* machine, const server::Output& out) {
     for (const protocol::Reply& reply : out.replies) CheckQuarantine(*machine, reply);
   }
   if (!rewound_) {
-    onlooker_.AfterStep(*machine, out);
+    coverage_observer_.AfterStep(*machine, out);
     Observe(machine, out);
   }
   if (recorder_ != nullptr) RecordStep(*machine);
@@ -207,8 +208,8 @@ void Simulation::BeginSync(Machine* machine) {
   }
   const bool slow = now_us_ < machine->slow_disk_until_us ||
                     (phase_ == Phase::kFaults && Roll(&chance_, plan_.disk.slow_permille));
-  if (slow && machine->sync_at_most_us > 0 && now_us_ < machine->slow_disk_until_us) {
-    latency += chance_.Between(machine->sync_at_least_us, machine->sync_at_most_us);
+  if (slow && machine->max_sync_us > 0 && now_us_ < machine->slow_disk_until_us) {
+    latency += chance_.Between(machine->min_sync_us, machine->max_sync_us);
   } else if (slow) {
     latency += chance_.Between(0, std::max<int64_t>(plan_.disk.slow_max.us, 100'000));
   }
@@ -249,13 +250,14 @@ void Simulation::Send(Machine* from, server::PeerMessage&& message) {
   }
   const int to = *route;
   if (const Machine& receiver = machines_[static_cast<size_t>(to)]; !Launched(receiver)) {
-    laws_.Fail("launch", absl::StrCat(from->id, " sends a message to ", receiver.id,
+    safety_checker_.Fail("launch",
+                         absl::StrCat(from->id, " sends a message to ", receiver.id,
                                       ", which has not been launched yet. Maelstrom would ignore ",
                                       from->id, " from then on"));
     return;
   }
   if (plan_.codec && !ThroughCodec(&message)) return;
-  if (playing_ != nullptr && !playing_->holds.Pass(from->number, to, &message)) return;
+  if (active_fault_ != nullptr && !active_fault_->holds.Pass(from->number, to, &message)) return;
   const Load load = network_.slow() ? LoadOf(message) : Load();
   const Network::Arrivals arrivals = network_.Send(from->number, to, now_us_, load);
   if (arrivals.empty() && recorder_ != nullptr) recorder_->Lost(now_us_, message);
@@ -276,7 +278,7 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
   wire::Incoming incoming = wire::Decode(line, /*truncated=*/false, {.max_line_bytes = 64u << 20});
   auto* decoded = std::get_if<server::PeerMessage>(&incoming.message);
   if (decoded == nullptr) {
-    laws_.Fail("what is sent can be read", absl::StrCat("the gateway refuses ", line));
+    safety_checker_.Fail("what is sent can be read", absl::StrCat("the gateway refuses ", line));
     return false;
   }
   *message = std::move(*decoded);

@@ -14,9 +14,9 @@
 
 namespace tidemark::http {
 
-class PlayedChannel final : public Channel {
+class FakeChannel final : public Channel {
  public:
-  explicit PlayedChannel(const Site* site) : conversation(site, this) {}
+  explicit FakeChannel(const Site* site) : conversation(site, this) {}
 
   void Send(std::string_view bytes) {
     conversation.Receive(bytes);
@@ -31,12 +31,12 @@ class PlayedChannel final : public Channel {
   Conversation conversation;
   std::string output;
   std::vector<protocol::ClientRequest> asked;
-  size_t most_unsent = SIZE_MAX;
+  size_t max_unsent = SIZE_MAX;
   uint64_t max_body_bytes = uint64_t{1} << 20;
 
  private:
   std::string* Output() override { return &output; }
-  bool Congested() const override { return output.size() >= most_unsent; }
+  bool Congested() const override { return output.size() >= max_unsent; }
   uint64_t MaxBodyBytes() const override { return max_body_bytes; }
   std::string_view Date() const override { return "Sun, 06 Nov 1994 08:49:37 GMT"; }
   // The name of a role is its access token.

@@ -14,7 +14,7 @@ from collections.abc import Callable
 from typing import Any
 
 NODE = os.environ.get("NODE_PROGRAM", "node/node")
-PATIENCE = 120  # seconds; only a test that fails waits so long
+TIMEOUT = 120  # seconds; only a test that fails waits so long
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
 OF_EVERY_RESPONSE = {"date", "cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
 
@@ -28,7 +28,7 @@ def free_ports(count: int) -> list[int]:
 
 
 def wait_for(condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not (result := condition()):
         assert time.monotonic() < deadline, "the condition did not come true"
         time.sleep(0.02)
@@ -103,11 +103,11 @@ class Server:
 
     def connect(self, tls: ssl.SSLContext | None = None) -> http.client.HTTPConnection:
         if tls or self.tls:
-            return http.client.HTTPSConnection("localhost", self.port, timeout=PATIENCE, context=tls or self.tls)
-        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE)
+            return http.client.HTTPSConnection("localhost", self.port, timeout=TIMEOUT, context=tls or self.tls)
+        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
 
     def socket(self) -> socket.socket:
-        return socket.create_connection(("127.0.0.1", self.port), timeout=PATIENCE)
+        return socket.create_connection(("127.0.0.1", self.port), timeout=TIMEOUT)
 
     def ask(self, method: str, target: str, body: Any = None, headers: dict[str, str] | None = None,
             over: http.client.HTTPConnection | None = None) -> Response:

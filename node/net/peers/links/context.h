@@ -68,17 +68,17 @@ class Backoff {
  public:
   Duration Next(Random* random) {
     const uint64_t doublings = std::min<uint64_t>(failures_++, 10);
-    const int64_t longest = std::min(kShortest.us << doublings, kLongest.us);
+    const int64_t longest = std::min(kShortest.us << doublings, kMax.us);
     return Duration{random->Between(longest / 2, longest)};
   }
   // A connection that breaks at once is another failure, although the peer has said hello.
   void Lasted(Duration open) {
-    if (open >= kLongest) failures_ = 0;
+    if (open >= kMax) failures_ = 0;
   }
 
  private:
   static constexpr Duration kShortest = Duration::Millis(20);
-  static constexpr Duration kLongest = Duration::Millis(1'000);
+  static constexpr Duration kMax = Duration::Millis(1'000);
 
   uint64_t failures_ = 0;
 };

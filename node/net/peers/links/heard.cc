@@ -44,12 +44,12 @@ bool Heard::Remove(ConnectionId id) {
 
 // Of those without a connection, only the last address of a few incarnations is worth a call.
 void Heard::ForgetSilent() {
-  constexpr size_t kMostSilent = 3;
+  constexpr size_t kMaxSilent = 3;
   std::vector<Incarnation> silent;
   for (auto heard = processes_.begin(); heard != processes_.end();) {
     const Incarnation incarnation = heard->process.node.incarnation;
     const bool outdated = std::find(silent.begin(), silent.end(), incarnation) != silent.end();
-    if (!heard->calls() && (outdated || silent.size() == kMostSilent)) {
+    if (!heard->calls() && (outdated || silent.size() == kMaxSilent)) {
       heard = processes_.erase(heard);
       continue;
     }

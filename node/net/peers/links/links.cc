@@ -33,12 +33,12 @@ void AddAddress(const std::string& text, std::vector<Address>* addresses) {
 
 // Returns why the answer to a call of `peer` is refused, or an empty string.
 std::string ProblemWithAnswer(const Hello& own, const NodeId& peer, const Hello& theirs,
-                              const std::string& objection) {
+                              const std::string& refusal_text) {
   if (!theirs.refusal.empty()) return theirs.refusal;
   if (theirs.node.id != peer) {
     return Concat("the node there is ", theirs.node.id, ": correct the address of ", peer);
   }
-  return objection.empty() ? ReasonToRefuse(own, theirs) : objection;
+  return refusal_text.empty() ? ReasonToRefuse(own, theirs) : refusal_text;
 }
 
 }  // namespace
@@ -101,13 +101,13 @@ Links::Addresses Links::KnownPeers() const {
   if (configuration && configuration->former) add_all(configuration->former->members);
   for (const WantedMember& one : wanted_.members) AddAddress(one.peer_address, &known[one.node]);
   for (const auto& [name, address] : context_->options.cluster) known[name].push_back(address);
-  const size_t most = known.size() + kMostMembers;
+  const size_t max = known.size() + kMaxMembers;
   // A node with data needs hearsay only for members whose addresses are missing or wildcards.
   const auto is_wanted = [&](const NodeId& name) {
-    const auto told = known.find(name);
-    if (!configuration) return told != known.end() || known.size() < most;
-    return told != known.end() &&
-           std::all_of(told->second.begin(), told->second.end(),
+    const auto reported = known.find(name);
+    if (!configuration) return reported != known.end() || known.size() < max;
+    return reported != known.end() &&
+           std::all_of(reported->second.begin(), reported->second.end(),
                        [](const Address& one) { return IsWildcard(one.host); });
   };
   for (const auto& [speaker, peer] : peers_) {
@@ -127,13 +127,13 @@ void Links::ChoosePeers(Time now) {
     if (!known.contains(name) && peer->calls()) strangers.push_back(peer->met());
   }
   std::sort(strangers.begin(), strangers.end());
-  strangers.resize(std::min(strangers.size(), kMostStrangers));
+  strangers.resize(std::min(strangers.size(), kMaxStrangers));
   for (const auto& [name, peer] : peers_) {
-    const auto told = known.find(name);
-    const bool is_known = told != known.end();
+    const auto reported = known.find(name);
+    const bool is_known = reported != known.end();
     const bool is_stranger = std::binary_search(strangers.begin(), strangers.end(), peer->met());
     if ((is_known || is_stranger) && !view_->removed) {
-      peer->Seek(now, is_known ? told->second : std::vector<Address>());
+      peer->Seek(now, is_known ? reported->second : std::vector<Address>());
     } else {
       peer->Leave();
     }
@@ -170,22 +170,24 @@ Peer& Links::Meet(const NodeId& name) {
   return *peer;
 }
 
-Greeting Links::Greeted(Time now, const Hello& theirs, const std::string& objection) {
+Greeting Links::Greeted(Time now, const Hello& theirs, const std::string& refusal_text) {
   TM_ASSERT(view_);
   Greeting greeting{context_->hello};
   Hello& answer = greeting.answer;
   answer.purpose = theirs.purpose;
-  answer.refusal = objection.empty() ? ReasonToRefuse(answer, theirs) : objection;
+  answer.refusal = refusal_text.empty() ? ReasonToRefuse(answer, theirs) : refusal_text;
   if (!answer.refusal.empty()) return greeting;
   greeting.id = Meet(theirs.node.id).Accept(now, theirs);
   ChoosePeers(now);
   return greeting;
 }
 
-void Links::Answered(Time now, ConnectionId id, const Hello& theirs, const std::string& objection) {
+void Links::Answered(Time now, ConnectionId id, const Hello& theirs,
+                     const std::string& refusal_text) {
   const auto owner = context_->owners.find(id);
   if (owner == context_->owners.end()) return;
-  const std::string problem = ProblemWithAnswer(context_->hello, owner->second, theirs, objection);
+  const std::string problem =
+      ProblemWithAnswer(context_->hello, owner->second, theirs, refusal_text);
   peers_.at(owner->second)->Answered(now, id, theirs, problem);
   ChoosePeers(now);
 }

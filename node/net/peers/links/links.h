@@ -37,7 +37,7 @@ class Links {
  public:
   // No more nodes than this are called only because they have said hello. Without TLS between
   // nodes anybody may do that under many names, and each costs connections.
-  static constexpr size_t kMostStrangers = 16;
+  static constexpr size_t kMaxStrangers = 16;
 
   // `seed` is for the pauses between calls. Update must be called before anything else.
   Links(LinkOptions options, Time now, uint64_t seed);
@@ -51,11 +51,12 @@ class Links {
   Time deadline() const { return deadline_; }
   void PassDeadline(Time now);
 
-  // Somebody has called this node and said hello. If `objection` is not empty, it is refused with
-  // these words, as for a certificate of another name.
-  Greeting Greeted(Time now, const Hello& theirs, const std::string& objection = "");
+  // Somebody has called this node and said hello. If `refusal_text` is not empty, it is refused
+  // with these words, as for a certificate of another name.
+  Greeting Greeted(Time now, const Hello& theirs, const std::string& refusal_text = "");
   // A call of this node was answered. The next two ignore connections that have ended.
-  void Answered(Time now, ConnectionId id, const Hello& theirs, const std::string& objection = "");
+  void Answered(Time now, ConnectionId id, const Hello& theirs,
+                const std::string& refusal_text = "");
   // A call has failed, or a connection in either direction has broken. `reason` is for the log.
   void Closed(Time now, ConnectionId id, const std::string& reason);
 

@@ -114,7 +114,7 @@ class LinksTest : public ::testing::Test {
   void Settle() {
     while (!links_->output()->empty()) {
       const LinkOutput out = std::exchange(*links_->output(), {});
-      for (const server::Input& input : out.inputs) Tell(input);
+      for (const server::Input& input : out.inputs) Emit(input);
       for (const LinkNotice& one : out.notices) {
         if (one.notice.level != logging::Level::kDebug) log_ += one.notice.text + "\n";
       }
@@ -135,7 +135,7 @@ class LinksTest : public ::testing::Test {
     outgoing_.erase(call.id);
     links_->Closed(now_, call.id, "refused");
   }
-  void Tell(const server::Input& input) {
+  void Emit(const server::Input& input) {
     if (const auto* connected = std::get_if<server::PeerConnected>(&input)) {
       info_ = connected->peer;
       EXPECT_TRUE(core_.emplace(connected->peer.node.id, connected->peer.node).second);
@@ -424,10 +424,10 @@ TEST_F(LinksTest, OnlyTheFirstStrangersAreCalledAndOnlyWhileTheyCall) {
     Launch({Concat("x", i), Incarnation(1)}, Concat("host", i));
     CallFrom(Concat("host", i));
   }
-  EXPECT_EQ(core_.size(), Links::kMostStrangers);
+  EXPECT_EQ(core_.size(), Links::kMaxStrangers);
   EXPECT_TRUE(core_.contains("x99"));
   Kill("host99");
-  EXPECT_EQ(core_.size(), Links::kMostStrangers) << "another one's turn";
+  EXPECT_EQ(core_.size(), Links::kMaxStrangers) << "another one's turn";
   called_.clear();
   Pass(kSecond * 5);
   EXPECT_THAT(called_, Not(Contains("host99")));

@@ -16,11 +16,11 @@ constexpr Duration kHeadStart = Duration::Millis(3'000);
 // A call that was under way when its process started may never be answered. So long it is given.
 constexpr Duration kCalledTooEarly = Duration::Millis(1'000);
 // So long a restart may look like two processes, until it is noticed that a machine has died.
-constexpr Duration kLongestRestart = Duration::Millis(10'000);
+constexpr Duration kMaxRestart = Duration::Millis(10'000);
 // The member, its successor, and one more that has to be told that it was removed.
-constexpr size_t kMostLinks = 3;
+constexpr size_t kMaxLinks = 3;
 // As many as get their head start within the time for a handshake.
-constexpr size_t kMostAttempts = 4;
+constexpr size_t kMaxAttempts = 4;
 
 // Whether the message is meant for whoever is the member, or is to become it. The core puts on it
 // the incarnation that it has heard last, which may be any.
@@ -103,7 +103,7 @@ ConnectionId Peer::Accept(Time now, const Hello& theirs) {
     return one.target.address == *address;
   });
   likely_ = Target{*address};
-  if (attempts_.size() >= kMostAttempts) return id;
+  if (attempts_.size() >= kMaxAttempts) return id;
   call_at_ = is_called ? std::min(call_at_, now + kCalledTooEarly) : now;
   return id;
 }
@@ -135,14 +135,14 @@ void Peer::Closed(Time now, ConnectionId id, const std::string& reason) {
 void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
   heard_.Add(theirs, {});
   if (likely_ && likely_->address == attempt.target.address) likely_.reset();
-  if (!theirs.members.empty() && theirs.members.size() <= kMostMembers) named_ = theirs.members;
+  if (!theirs.members.empty() && theirs.members.size() <= kMaxMembers) named_ = theirs.members;
   if (HasLinkTo(ProcessOf(theirs))) {
     context_->End(attempt.id);
   } else {
     links_.emplace_back(context_, now, attempt.id, attempt.target, theirs);
     SortLinks();
     call_at_ = now;  // in case this is not the process that was lacking
-    if (links_.size() <= kMostLinks) return;
+    if (links_.size() <= kMaxLinks) return;
     links_.back().End();
     links_.pop_back();
   }
@@ -240,8 +240,8 @@ void Peer::Search(Time now) {
 }
 
 void Peer::Proceed(Time now) {
-  WatchTwins(now);
-  deadline_ = twins_report_at_;
+  WatchDuplicates(now);
+  deadline_ = duplicates_report_at_;
   SortLinks();
   if (sought_ && (LacksMember() || LacksCaller())) {
     Search(now);
@@ -252,7 +252,7 @@ void Peer::Proceed(Time now) {
     link.Proceed(now);
     deadline_ = std::min(deadline_, link.deadline());
   }
-  TellCore();
+  NotifyCore();
 }
 
 // A process that does not call this node cannot answer it, even if it is the member.
@@ -270,7 +270,7 @@ void Peer::SortLinks() {
 }
 
 // The core knows one process of each name.
-void Peer::TellCore() {
+void Peer::NotifyCore() {
   const ConnectionId best = links_.empty() ? ConnectionId() : links_.front().id();
   if (best == reported_) return;
   std::vector<server::Input>& inputs = context_->output.inputs;
@@ -287,13 +287,13 @@ void Peer::TellCore() {
 }
 
 // Both are heard, because nobody knows which one has the newer data.
-void Peer::WatchTwins(Time now) {
-  const bool due = twins_report_at_ <= now;
+void Peer::WatchDuplicates(Time now) {
+  const bool due = duplicates_report_at_ <= now;
   if (heard_.callers() < 2) {
-    twins_report_at_ = Time::Never();
+    duplicates_report_at_ = Time::Never();
     return;
   }
-  if (due || twins_report_at_ == Time::Never()) twins_report_at_ = now + kLongestRestart;
+  if (due || duplicates_report_at_ == Time::Never()) duplicates_report_at_ = now + kMaxRestart;
   if (!due) return;
   std::string places;
   size_t listed = 0;

@@ -72,8 +72,8 @@ class Peer {
 
   int RankOf(const Link& link) const;
   void SortLinks();
-  void TellCore();
-  void WatchTwins(Time now);
+  void NotifyCore();
+  void WatchDuplicates(Time now);
 
   LinkContext* const context_;
   const NodeId name_;
@@ -91,7 +91,7 @@ class Peer {
   Backoff backoff_;
   Time call_at_;  // no call is made earlier
 
-  Time twins_report_at_ = Time::Never();
+  Time duplicates_report_at_ = Time::Never();
   Time deadline_ = Time::Never();
 };
 
