@@ -33,7 +33,7 @@ absl::StatusOr<std::unique_ptr<Network>> Network::Create(
   network->context_ = {io, network->tls_.get(), std::move(each), on_event,
                        std::bind_front(&net::EventLoop::Resolve, io.loop)};
   for (const std::string& endpoint : options.endpoints) {
-    // People write a space behind the comma in a list of them.
+    // People write a space after the comma in a list of them.
     absl::StatusOr<net::Address> address = net::ParseAddress(Trimmed(endpoint), net::kClientPort);
     if (!address.ok()) return address.status();
     network->hosts_.push_back(std::make_unique<Host>(&network->context_, *std::move(address)));

@@ -7,7 +7,7 @@
 namespace tidemark {
 
 // Adds the subcommand to `app`. If it is chosen, `*exit_status` is set when it has run: 0 if all
-// histories keep all promises, 1 if one does not or if that could not be decided, 2 if one could
+// histories keep all guarantees, 1 if one does not or if that could not be decided, 2 if one could
 // not be read.
 void AddCheckCommand(CLI::App* app, int* exit_status);
 

@@ -111,7 +111,7 @@ void DescribePresent(Visitor& visit, std::string_view name, auto& optional, cons
 }
 
 // Describes a std::optional that is added to a struct. Without a value it is in no form, so stored
-// bytes stay valid and need no new format. It must stand behind the fields that the struct had.
+// bytes stay valid and need no new format. It must come after the fields that the struct had.
 void DescribeAdded(auto& visit, std::string_view name, auto& optional, const auto& as) {
   if (visit.Has(name, optional.has_value())) DescribePresent(visit, name, optional, as);
 }

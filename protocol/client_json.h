@@ -38,7 +38,7 @@ class ClientJsonWriter : public json::JsonFieldWriter {
     if (!known) object()->StringOrNull(name, "");
     return !known;
   }
-  // A case of an enumeration, which `spell` gives a word. The values behind the last one have none.
+  // A case of an enumeration, which `spell` gives a word. The values after the last one have none.
   template <typename Enum>
   void EnumName(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {
     object()->CaseLabel(name, spell(value));

@@ -48,7 +48,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Scan> scan) {
     visit.Refuse("end", "a key that is not before start, also in a reverse scan");
   }
   DescribeAddedValue(visit, "after", after);
-  // null is a key behind all strings, so a loop that begins with it would find nothing.
+  // null is a key after all strings, so a loop that begins with it would find nothing.
   if (OfClients<Visitor> && !prefix.empty() && after == "null") {
     visit.Refuse("after", "a string in a scan that has a prefix, or none for the first page");
   }

@@ -36,7 +36,7 @@ std::string FateOk(std::string_view outcome) {
   return Concat(R"({"type": "fate_ok", "outcome": ")", outcome, R"("})");
 }
 
-// A session with three played nodes and 900 ms of patience; records what the user is told.
+// A session with three fake nodes and a timeout of 900 ms; records what the user is told.
 class DeliveryTest : public ::testing::Test, private Reporter {
  protected:
   // Carries out `write x 1`, asking n1 first.

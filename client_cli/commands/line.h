@@ -1,4 +1,4 @@
-// A command with the options of the client that stand behind it.
+// A command with the options of the client that come after it.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_LINE_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_LINE_H_
 
@@ -34,7 +34,7 @@ Line ParseLine(std::vector<Word> words, Mode mode = Mode::kAny);
 // Returns how many words the option with this name takes; nullopt if there is no such option.
 using ValuesOfOption = std::function<std::optional<size_t>(const std::string& name)>;
 
-// Takes the options that stand behind the last argument out of a command, and returns them with
+// Takes the options that come after the last argument out of a command, and returns them with
 // their values. It takes none that the command needs: `write x --json` writes that text.
 std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
                                              const ValuesOfOption& values_of);

@@ -150,7 +150,7 @@ std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
 
 void Shell::Do(const WatchKeys& watch) {
   client::Changes request = watch.changes;
-  if (!request.max_staleness) {  // far nodes need more, and the user has more patience with them
+  if (!request.max_staleness) {  // far nodes need more, and the user waits longer for them
     request.max_staleness =
         std::max(client::kWatchStaleness, milliseconds(options_.timeout.ToMillis() / 2));
   }

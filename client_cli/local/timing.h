@@ -1,4 +1,4 @@
-// Chooses time-outs for a cluster with slow messages, so that no node gives up before an answer can
+// Chooses timeouts for a cluster with slow messages, so that no node gives up before an answer can
 // arrive.
 #ifndef TIDEMARK_CLIENT_CLI_LOCAL_TIMING_H_
 #define TIDEMARK_CLIENT_CLI_LOCAL_TIMING_H_
@@ -17,8 +17,8 @@ struct Timing {
 };
 
 // `delay` is the time that a message takes from one node to another. An election takes two rounds
-// of messages and fits several times into an election time-out; a bootstrap with an election and a
-// write fits into a request time-out.
+// of messages and fits several times into an election timeout; a bootstrap with an election and a
+// write fits into a request timeout.
 Timing TimingFor(Duration delay);
 
 }  // namespace tidemark::cli

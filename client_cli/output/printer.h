@@ -28,7 +28,7 @@ enum class Tone { kPlain, kAnswer, kRemark, kError };
 json::Json::Member TypeMember(std::string_view type);
 json::Json::Member TextMember(std::string name, std::string text);
 
-// Prints to stderr, behind the name of the program.
+// Prints to stderr, after the name of the program.
 void PrintError(std::string_view text);
 
 class Printer {

@@ -19,7 +19,7 @@ namespace tidemark::cli {
 // Renders the answer to any request, including errors.
 std::string RenderReply(const Asked& asked, const protocol::Reply& reply);
 
-// Returns `text`, and behind it who has served the read.
+// Returns `text`, and after it who has served the read.
 std::string RenderServed(std::string_view text, const Asked& asked, const protocol::Served& served);
 
 // Returns a line for each row, aligned in columns.

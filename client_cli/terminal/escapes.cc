@@ -85,7 +85,7 @@ std::optional<Escape> ReadEscape(std::string_view typed) {
     return escape;
   }
   if (alt) return Escape{1};
-  // With nothing behind them, these were typed with Alt.
+  // With nothing after them, these were typed with Alt.
   if (typed.size() > 2) {
     if (std::string_view("]P_^X").find(kind) != std::string_view::npos) return ReadReport(typed);
     if (kind == '(' || kind == ')') return Escape{IsBetween(typed[2], '0', '~') ? 3U : 2U};

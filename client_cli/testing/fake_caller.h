@@ -1,4 +1,4 @@
-// Calls to played endpoints, in virtual time.
+// Calls to fake endpoints, in virtual time.
 #ifndef TIDEMARK_CLIENT_CLI_TESTING_FAKE_CALLER_H_
 #define TIDEMARK_CLIENT_CLI_TESTING_FAKE_CALLER_H_
 

@@ -1,4 +1,4 @@
-// Bytes put one behind the other, little-endian, length-prefixed: what ByteReader takes off again.
+// Bytes put one after the other, little-endian, length-prefixed: what ByteReader takes off again.
 #ifndef TIDEMARK_COMMON_BASE_BYTE_WRITER_H_
 #define TIDEMARK_COMMON_BASE_BYTE_WRITER_H_
 

@@ -33,7 +33,7 @@ std::string Concat(const Pieces&... pieces) {
 }
 
 // Writes the lowest `digits` hexadecimal digits of `number`, in lower case, padded with zeros.
-// Returns the place behind them.
+// Returns the place after them.
 inline char* WriteHex(uint64_t number, int digits, char* at) {
   for (int shift = (digits - 1) * 4; shift >= 0; shift -= 4) {
     *at++ = "0123456789abcdef"[(number >> shift) & 0xF];

@@ -37,7 +37,7 @@ std::optional<Integer> ParseInteger(std::string_view text) {
 
 inline constexpr size_t kMaxDigits = 20;  // of an integer of 64 bits, with its sign
 
-// Writes a number below 10⁸, and may change eight bytes. Returns the place behind its digits.
+// Writes a number below 10⁸, and may change eight bytes. Returns the place after its digits.
 char* WriteSmallInteger(uint32_t number, char* at);
 
 // Does the same for any integer, and may change kMaxDigits bytes.

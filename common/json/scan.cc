@@ -167,7 +167,7 @@ uint32_t UnitAt(const char* at, const char* end) {
 bool IsFirstSurrogate(uint32_t unit) { return unit >= 0xD800 && unit <= 0xDBFF; }
 bool IsSecondSurrogate(uint32_t unit) { return unit >= 0xDC00 && unit <= 0xDFFF; }
 
-// Returns the character of one or two "\uXXXX" at `*at`, and moves `*at` behind them.
+// Returns the character of one or two "\uXXXX" at `*at`, and moves `*at` after them.
 uint32_t TakeCode(const char** at, const char* end) {
   const uint32_t unit = UnitAt(*at, end);
   if (unit == kNoCode || IsSecondSurrogate(unit)) return kNoCode;
@@ -185,7 +185,7 @@ constexpr std::string_view kNoJson = "this is no JSON";
 constexpr std::string_view kTooDeep = "arrays and objects are nested too deep";
 constexpr std::string_view kTwice = "a key occurs twice in the object that ends";
 
-// Each function that takes a position reads what begins there, and returns the position behind it,
+// Each function that takes a position reads what begins there, and returns the position after it,
 // or null if it is not certain that the text is valid.
 class Scanner {
  public:
@@ -235,7 +235,7 @@ class Scanner {
   const char* TakeDigits(const char* at) const;
   [[gnu::noinline]] const char* TakeNumber(const char* begin);
   const char* EndNumber(const char* begin, const char* at);
-  // Reads a string from behind its first quote on.
+  // Reads a string from after its first quote on.
   [[gnu::always_inline]] inline const char* TakeString(const char* begin);
   const char* EndPlain(const char* begin, const char* at);
   [[gnu::noinline]] const char* TakeRest(const char* begin, const char* at);
@@ -334,7 +334,7 @@ const char* Scanner::TakeNested(const char* at) {
   return at + 1;
 }
 
-// Reads items or members. Returns the position of `kClose` behind them.
+// Reads items or members. Returns the position of `kClose` after them.
 template <char kClose>
 const char* Scanner::TakeParts(const char* at) {
   for (;; ++at) {
@@ -429,7 +429,7 @@ const char* Scanner::TakeEscapes(const char* begin, const char* at) {
   return at + 1;
 }
 
-// Writes the character of the escape to `*out`, and moves `*out` behind it.
+// Writes the character of the escape to `*out`, and moves `*out` after it.
 const char* Scanner::TakeEscape(const char* at, char** out) const {
   TM_ASSERT(CharAt(at) == '\\');
   if (end_ - at < 2) return nullptr;

@@ -45,7 +45,7 @@ std::string_view Translated(const Phrase (&phrases)[N], std::string_view theirs)
   return theirs;
 }
 
-// Returns the part of `text` behind the first `mark`, or all of it if there is no `mark`.
+// Returns the part of `text` after the first `mark`, or all of it if there is no `mark`.
 std::string_view Behind(std::string_view text, std::string_view mark) {
   size_t at = text.find(mark);
   return at == std::string_view::npos ? text : text.substr(at + mark.size());

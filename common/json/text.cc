@@ -64,7 +64,7 @@ void AppendEscape(char c, std::string* out) {
   }
 }
 
-// Returns the position behind the string whose opening quote is at `begin`.
+// Returns the position after the string whose opening quote is at `begin`.
 size_t EndOfString(std::string_view text, size_t begin) {
   TM_ASSERT(text[begin] == '"');
   size_t i = begin + 1;

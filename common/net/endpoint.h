@@ -86,7 +86,8 @@ struct Delivery {
   bool asked_once = false;
   Duration since_answer;
   // Twice the time after which it sends a packet again, as far as that follows from the round trips
-  // that it has measured. With so much more patience, one lost packet ends no slow connection.
+  // that it has measured. With a timeout that is so much longer, one lost packet ends no slow
+  // connection.
   Duration allowance;
 };
 Delivery DeliveryOf(int fd);

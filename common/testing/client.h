@@ -1,4 +1,4 @@
-// A client for tests: a blocking socket with time-outs, with or without TLS.
+// A client for tests: a blocking socket with timeouts, with or without TLS.
 #ifndef TIDEMARK_COMMON_TESTING_CLIENT_H_
 #define TIDEMARK_COMMON_TESTING_CLIENT_H_
 

@@ -53,7 +53,7 @@ std::vector<TextLine> AllTextLines(std::string_view bytes);
 // Returns those of them that are not empty.
 std::vector<TextLine> TextLines(std::string_view bytes);
 
-// Returns the text with LF behind each line. Empty lines stay, except at the end, so that the
+// Returns the text with LF after each line. Empty lines stay, except at the end, so that the
 // numbers of lines are those of `bytes`. An error begins with the number of its line.
 absl::StatusOr<std::string> CleanText(std::string_view bytes);
 

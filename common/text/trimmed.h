@@ -1,4 +1,4 @@
-// Removes the blanks around a text, for example those that people write behind a comma.
+// Removes the blanks around a text, for example those that people write after a comma.
 #ifndef TIDEMARK_COMMON_TEXT_TRIMMED_H_
 #define TIDEMARK_COMMON_TEXT_TRIMMED_H_
 

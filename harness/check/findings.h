@@ -14,7 +14,7 @@ namespace tidemark::check {
 
 class Findings {
  public:
-  // For each promise, this many violations are described. One more line counts the others.
+  // For each guarantee, this many violations are described. One more line counts the others.
   static constexpr size_t kTold = 5;
 
   // `text` is a function that returns the description. It is only called when needed, since most

@@ -113,7 +113,7 @@ class Report {
   const CheckOptions& options_;
   std::vector<std::string_view>* const ran_;
   bool sessions_ = false;  // whether anything was promised to sessions
-  // Without such promises every read is linearizable. So one that is too old even for its session
+  // Without such guarantees every read is linearizable. So one that is too old even for its session
   // shows that there is no order. This describes the first.
   std::optional<std::string> stale_;
   std::vector<Violation> violations_;

@@ -26,7 +26,7 @@ struct CheckOptions {
 // added to it.
 //
 // If no operation asked for a state by its index (there is no ryw_read and no `need`), nothing was
-// promised to sessions, so those promises are not checked. The witness needs the indexes of
+// promised to sessions, so those guarantees are not checked. The witness needs the indexes of
 // updates. The search is only made if there is no witness or its result is "unknown": if the
 // witness has found an order, there is nothing left to search for. Nor is it made if a violation is
 // known already.

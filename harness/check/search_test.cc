@@ -12,7 +12,7 @@ using testing::HasSubstr;
 
 constexpr uint64_t kSteps = 1'000'000;
 
-// Returns the name of the broken promise, or "".
+// Returns the name of the broken guarantee, or "".
 std::string FoundBySearch(BuildHistory* build) {
   const std::optional<Violation> violation = SearchOrder(build->Done(), kSteps);
   return violation ? violation->check : "";

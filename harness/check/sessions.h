@@ -1,4 +1,4 @@
-// Checks the promises to sessions: read-your-writes, monotonic reads, monotonic writes and
+// Checks the guarantees to sessions: read-your-writes, monotonic reads, monotonic writes and
 // writes-follow-reads. The operations of a session follow one another in time.
 #ifndef TIDEMARK_HARNESS_CHECK_SESSIONS_H_
 #define TIDEMARK_HARNESS_CHECK_SESSIONS_H_

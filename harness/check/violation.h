@@ -7,7 +7,7 @@
 namespace tidemark::check {
 
 struct Violation {
-  // The promise that was broken, by its name in docs/histories.md or docs/simulation.md:
+  // The guarantee that was broken, by its name in docs/histories.md or docs/simulation.md:
   // "read-your-writes", "linearizability", "Election Safety", … "unknown" if the checker could not
   // finish.
   std::string check;

@@ -15,7 +15,7 @@ using recorder::StepInputs;
 
 namespace {
 
-// Adding any time-out to this does not overflow.
+// Adding any timeout to this does not overflow.
 constexpr Time kLatest{int64_t{1} << 60};
 
 absl::Status CheckTime(Time earliest, Time now) {

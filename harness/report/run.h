@@ -76,7 +76,7 @@ struct DiffLine {
 };
 
 struct Problem {
-  std::string check;  // the promise that was broken
+  std::string check;  // the guarantee that was broken
   std::string text;
   int64_t at_us = kNone;
   std::vector<size_t> operations;  // places in Run::operations

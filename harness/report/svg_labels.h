@@ -38,7 +38,7 @@ class SvgLabels {
   // Returns false if there is none.
   bool Add(std::string_view text, const Style& style, const std::vector<Point>& places);
 
-  // The elements, which belong behind all others.
+  // The elements, which belong after all others.
   const std::string& svg() const { return svg_; }
 
  private:

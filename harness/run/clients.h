@@ -75,7 +75,7 @@ class Clients {
                   Then then = nullptr);
   // Returns the call that the reply ends; null if its client has given up.
   const Call* Hear(const Reply& reply);
-  // Gives up the requests whose patience is over.
+  // Gives up the requests that have timed out.
   void Expire();
   Time NextDeadline() const;
   // Gives up all requests, and calls no `then`.

@@ -45,7 +45,7 @@ class Schedule {
     pool_ = &pool;
     const Reached reached = Survey();
     if (reached == Reached::kTested) Test();
-    trial_.clients().GiveUp();  // what is to follow their answers refers to the crew
+    trial_.clients().GiveUp();  // what is to follow their answers refers to the client pool
     return reached;
   }
 
@@ -330,7 +330,7 @@ class Schedule {
       const bool early = doomed.ok;
       if (early) Overtake(kAfterElection, leader, options_.hold);
       AskOldLeader(leader, timeout);
-      // It may yet lose patience, and acknowledge.
+      // It may yet stop waiting, and acknowledge.
       if (!at_once) trial_.Until([&] { return doomed.ended != Time::Never(); }, end - bed_.Now());
       if (doomed.ok && !early) Overtake(kAfterElection, leader, options_.hold);
     } else if (doomed.ok) {

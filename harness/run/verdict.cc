@@ -38,7 +38,7 @@ std::string Exchange(std::string_view label, const Call& call) {
                 call.reply ? OneLine(call.reply->Spaced(), kMaxBytes) : "no answer", "\n");
 }
 
-// --- A broken promise ---
+// --- A broken guarantee ---
 
 std::string ValueOf(const Call& call) {
   if (!IsRead(call)) return call.request.Find("value")->Spaced();
@@ -173,7 +173,7 @@ Verdict Broken(const Trial& trial) {
   return of_a_read ? WrongRead(trial, *best, named) : NoOrder(trial, *best);
 }
 
-// --- No broken promise ---
+// --- No broken guarantee ---
 
 Verdict NotTested(std::string headline, const std::string& cause) {
   return {.headline = std::move(headline), .details = Indented(cause), .cause = cause};

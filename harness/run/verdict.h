@@ -16,7 +16,8 @@ struct Verdict {
   Status status = Status::kNoVerdict;
   std::string headline;
   std::string details;  // indented lines
-  // Of a broken promise: its name, and the numbers of the calls that show it, the wrong one first.
+  // Of a broken guarantee: its name, and the numbers of the calls that show it, the wrong one
+  // first.
   std::string guarantee;
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.

@@ -55,7 +55,7 @@ class Replay {
     return replayed;
   }
 
-  // Returns true if the lines behind the mismatch can still be compared.
+  // Returns true if the lines after the mismatch can still be compared.
   static bool CanGoOn(const Mismatch& mismatch) {
     return mismatch.kind != Mismatch::Kind::kCannot && mismatch.kind != Mismatch::Kind::kForbidden;
   }
@@ -85,7 +85,7 @@ class Replay {
     return text;
   }
 
-  // Reports the line behind which nothing could be compared, under its number in the file, unless
+  // Reports the line after which nothing could be compared, under its number in the file, unless
   // the first mismatch was already there.
   std::string WhereItEnded(const std::string& text, const Mismatch& first, Settled* settled) const {
     Script& script = settled->script;

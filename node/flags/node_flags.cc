@@ -247,7 +247,7 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.raft.readmit = flags.readmit == "auto";
   options.raft.learners = flags.learners;
   auto& learners = options.raft.learners;
-  // People write a space behind a comma.
+  // People write a space after a comma.
   for (NodeId& learner : learners) learner = std::string(Trimmed(learner));
   std::sort(learners.begin(), learners.end());
   learners.erase(std::unique(learners.begin(), learners.end()), learners.end());

@@ -80,7 +80,7 @@ class LocalNodeTest : public ::testing::Test, public FrontEnd {
     append.boot_id = raft::BootId(2);
     Hear(std::move(append));
   }
-  // n2 sends it an entry with this body behind the last one, and says that it is committed.
+  // n2 sends it an entry with this body after the last one, and says that it is committed.
   void TakeCommitted(decltype(raft::Entry::body) body) {
     const raft::LogPosition last = node_->server().raft().log().last();
     raft::AppendEntries append;

@@ -13,8 +13,8 @@
 namespace tidemark::host {
 namespace {
 
-// So many promises may wait for the same records. A leader asks a silent follower some thirty times
-// a second, so these are those of the last half minute.
+// So many durable messages may wait for the same records. A leader asks a silent follower some
+// thirty times a second, so these are those of the last half minute.
 constexpr size_t kMaxHeld = 1'000;
 
 // A slice of giving back memory takes about a third of this, and requests have the rest.
@@ -58,7 +58,7 @@ bool NodeHost::StepOnce(Time now, absl::Span<server::Input> inputs) {
   return unfinished;
 }
 
-// Sends the promises first, because the messages of the next step may depend on them.
+// Sends the durable messages first, because the messages of the next step may depend on them.
 void NodeHost::SendDurableMessages(absl::Span<const server::Input> inputs) {
   for (const server::Input& input : inputs) {
     const auto* done = std::get_if<server::Persisted>(&input);

@@ -1,5 +1,5 @@
-// Runs a server::Server: gives it inputs and carries out its outputs in the order that keeps its
-// promises. Every front end uses this class: stdin/stdout, the network, the simulator and tests. It
+// Runs a server::Server: gives it inputs and carries out its outputs in the order that safety
+// requires. Every front end uses this class: stdin/stdout, the network, the simulator and tests. It
 // does no I/O and has no clock; all effects go through its ports.
 #ifndef TIDEMARK_NODE_HOST_NODE_HOST_H_
 #define TIDEMARK_NODE_HOST_NODE_HOST_H_
@@ -51,7 +51,7 @@ class NodeHost {
   NodeHost& operator=(const NodeHost&) = delete;
 
   // Gives the node `inputs` at `now`, which must never decrease, and carries out its output in this
-  // order: events, work for the disk, messages that promise nothing, replies. Promises (votes,
+  // order: events, work for the disk, messages that need no sync, replies. Durable messages (votes,
   // acknowledgements) are sent when a Persisted among the inputs says that the records of their
   // step and of all earlier steps are on disk; of very many that wait for the same records, only
   // the latest. Repeats this while the node has more to answer or the disk has finished some work.
@@ -61,10 +61,10 @@ class NodeHost {
   // When to call Step again if nothing happens before.
   Time deadline() const { return deadline_; }
   const server::Server& server() const { return server_; }
-  // Whether some promises still wait for the disk.
+  // Whether some durable messages still wait for the disk.
   bool holds() const { return !held_.empty(); }
-  // Whether the node has found that its storage was rolled back. It sends no promises any more, and
-  // ends (over() is true) once the mark that says so is on disk.
+  // Whether the node has found that its storage was rolled back. It sends no more durable messages,
+  // and ends (over() is true) once the mark that says so is on disk.
   bool rolled_back() const { return rolled_back_at_.has_value(); }
   bool over() const { return rolled_back_at_ && *rolled_back_at_ <= persisted_; }
 

@@ -1,6 +1,6 @@
 // The keys and their values, with a hash over all of them that each change updates. The keys are
 // spread over many small hash tables that grow and shrink one at a time, so no single operation
-// takes long even with millions of keys. A Arena has their memory, an index in the order of the
+// takes long even with millions of keys. An Arena has their memory, an index in the order of the
 // keys, and the queues of those that expire.
 #ifndef TIDEMARK_NODE_KV_DATA_H_
 #define TIDEMARK_NODE_KV_DATA_H_

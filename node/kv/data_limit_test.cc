@@ -1,4 +1,4 @@
-// Tests the limit for a cluster's data. The random test compares it with the twin's.
+// Tests the limit for a cluster's data. The random test compares it with the reference model's.
 #include <cstdint>
 #include <string>
 

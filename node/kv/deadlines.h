@@ -24,7 +24,7 @@ class Deadlines {
   void Add(const Item& item) { QueueOf(item).insert(PlaceOf(item)); }
   void Remove(const Item& item) { QueueOf(item).erase(PlaceOf(item)); }
 
-  // The item behind `passed` in that queue, or the first if that is null; null if there is none.
+  // The item after `passed` in that queue, or the first if that is null; null if there is none.
   const Item* After(ExpiryQueue which, const Item* passed) const {
     const Queue& queue = *queues_[static_cast<size_t>(which)];
     const auto at = passed == nullptr ? queue.begin() : queue.upper_bound(PlaceOf(*passed));

@@ -86,7 +86,7 @@ class Item {
   // The size of the list with `element` appended.
   size_t BytesWith(std::string_view element) const;
 
-  // The size of the fields below, without the padding behind them.
+  // The size of the fields below, without the padding after them.
   static constexpr size_t kHeadBytes = 36;
 
   const char* bytes() const { return reinterpret_cast<const char*>(this) + kHeadBytes; }

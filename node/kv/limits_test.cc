@@ -94,7 +94,7 @@ TEST_F(LimitsTest, WhatATransactionAppendedItselfCounts) {
   txn.ops.push_back(A("2", "11"));
   EXPECT_EQ(Do(txn), Beyond(Limit::kValue));
   EXPECT_EQ(Value("2"), "(missing)");
-  // The write replaces the list, so only the append behind it counts.
+  // The write replaces the list, so only the append after it counts.
   txn.ops.insert(txn.ops.end() - 1, W("2", "[]"));
   EXPECT_EQ(Do(txn), Beyond(Limit::kAnswer));
   txn.ops.erase(txn.ops.begin(), txn.ops.begin() + 4);

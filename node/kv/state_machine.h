@@ -54,7 +54,7 @@ class StateMachine {
     return FindKept(id, of_client) != nullptr;
   }
   // BeginTerm: the entry at `index` is the first of `term`. Configure: the entry at `index` is a
-  // configuration of `cluster`, whose limits apply to all entries behind it. One entry may be both,
+  // configuration of `cluster`, whose limits apply to all entries after it. One entry may be both,
   // but neither is a command.
   void BeginTerm(protocol::LogIndex index, uint64_t term, uint32_t stamp);
   void Configure(protocol::LogIndex index, uint32_t cluster, const Limits& limits);

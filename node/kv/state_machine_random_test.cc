@@ -1,4 +1,5 @@
-// Compares the state machine with its simple twin, and machines in equal states with each other.
+// Compares the state machine with the reference model, and machines in equal states with each
+// other.
 #include <cstdint>
 #include <map>
 #include <optional>

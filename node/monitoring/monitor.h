@@ -29,11 +29,11 @@ struct Parts {
   const net::ClientPort* clients = nullptr;
   net::PeerPort* peers = nullptr;
   const net::Security* security = nullptr;
-  net::Mailbox* core = nullptr;  // for errands
+  net::Mailbox* core = nullptr;  // for tasks
   std::string directory;         // empty: the data is in memory
 };
 
-// For the core. The routes send errands there.
+// For the core. The routes send tasks there.
 class Monitor {
  public:
   explicit Monitor(Parts parts);

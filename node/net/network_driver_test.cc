@@ -49,7 +49,7 @@ class FullMailboxTest : public ::testing::Test {
     options.mailbox_bytes = 1;
     return options;
   }
-  // Returns the port behind `text` in the node's log.
+  // Returns the port after `text` in the node's log.
   uint16_t PortAfter(const std::string& text) {
     std::string log;
     EXPECT_TRUE(Await([&] {

@@ -194,7 +194,7 @@ Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster
     if (equals == 0 || equals == std::string::npos) {
       return Concat("--cluster: \"", OneLine(node, 100), "\" is no NAME=HOST:PORT");
     }
-    // People write a space behind a comma.
+    // People write a space after a comma.
     const std::string_view at = std::string_view(node).substr(equals + 1);
     absl::StatusOr<Address> address = ParseAddress(Trimmed(at), kPeerPort);
     if (!address.ok()) return Concat("--cluster: ", std::string(address.status().message()));

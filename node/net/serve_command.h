@@ -7,7 +7,7 @@
 
 namespace tidemark::net {
 
-// `arguments`: those behind `serve`. Returns the process's exit status.
+// `arguments`: those after `serve`. Returns the process's exit status.
 int RunServe(std::vector<std::string> arguments);
 
 }  // namespace tidemark::net

@@ -23,7 +23,7 @@ constexpr uint64_t kPortions = 64;
 
 constexpr Index kEverything(std::numeric_limits<uint64_t>::max());
 
-// After a transfer the peer continues behind the snapshot.
+// After a transfer the peer continues after the snapshot.
 Index HasOrWillHave(const Progress& peer) {
   const SnapshotTransfer* transfer = peer.transfer();
   const Index will = transfer != nullptr ? transfer->snapshot().last_included.index : Index();
@@ -55,7 +55,7 @@ Index Raft::Releasable() const {
   return std::min({retention_.applied, log_.LastWithBytesAfter(resident), HeldForSnapshots()});
 }
 
-// The entries behind the result are a reserve for peers that do not answer now, or that this node
+// The entries after the result are a reserve for peers that do not answer now, or that this node
 // may lead later.
 Index Raft::LastWithoutReserve() const {
   Index last = log_.LastWithBytesAfter(options_.keep_log_bytes);

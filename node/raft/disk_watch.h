@@ -14,9 +14,9 @@ class DiskWatch {
   // majority that does not include the leader, and that answers, has everything up to `others` on
   // disk.
   void Update(Time now, Index last, Index durable, Index others);
-  // Returns true if for three election time-outs a majority has had an entry on disk that this disk
+  // Returns true if for three election timeouts a majority has had an entry on disk that this disk
   // has not acknowledged. If the majority itself took longer than that, the disk is given as long,
-  // up to ten time-outs: a slow disk among slow disks does not hang.
+  // up to ten timeouts: a slow disk among slow disks does not hang.
   bool Hangs(Time now, Duration election_timeout) const;
   // The entry that this disk is watched for; zero if there is none.
   Index watched() const { return watched_; }

@@ -160,7 +160,7 @@ bool Raft::RefusesHistory(const Header& header, const RequestVote& request) {
   return true;
 }
 
-// In a slow cluster everybody's time-out passes during the first node's pre-vote, and all would
+// In a slow cluster everybody's timeout passes during the first node's pre-vote, and all would
 // vote for themselves. So a node that grants a pre-vote waits for that election. Of two that ask at
 // once, the one with the newer log or else the smaller name goes on. A node waits once for each
 // term, because the candidate may be deaf.

@@ -24,7 +24,7 @@ struct BecameLeader {
 struct SteppedDown {
   enum class Why {
     kNewerTerm,          // a newer term has begun
-    kNoMajority,         // no majority has answered for an election time-out (CheckQuorum)
+    kNoMajority,         // no majority has answered for an election timeout (CheckQuorum)
     kDiskHangs,          // DiskHangs says more
     kRolledBack,         // DiskRolledBack says more
     kStateDiffers,       // its state is not that of a majority
@@ -266,9 +266,9 @@ struct RefusedOtherHistory {
   bool operator==(const RefusedOtherHistory&) const = default;
 };
 
-// --- Time-outs -----------------------------------------------------------------------------------
+// --- Timeouts -----------------------------------------------------------------------------------
 
-// The time-outs are longer than the options say, because of what this node has measured. An
+// The timeouts are longer than the options say, because of what this node has measured. An
 // election is given from `min` to `max`.
 struct TimeoutsLengthened {
   Duration round_trip;

@@ -45,7 +45,7 @@ NodeUnderTest Committed(uint64_t committed) {
   return NodeUnderTest(Restored{{Term(2), {}}, {}, {}, History(kOwnStamp), Index(committed)});
 }
 
-// What the leader of term 3 sends behind `prev`, up to `last`.
+// What the leader of term 3 sends after `prev`, up to `last`.
 AppendEntries Behind(const Log& log, uint64_t prev, uint64_t last) {
   AppendEntries append = Append(3, {log.TermAt(Index(prev)), Index(prev)}, {}, last);
   for (uint64_t at = prev + 1; at <= last; ++at) append.entries.push_back(log.At(Index(at)));

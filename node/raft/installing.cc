@@ -149,7 +149,7 @@ bool Raft::SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashe
 //
 // The snapshot's file is in place before the LogBase is on disk. If the node crashes in between,
 // its next start finds that the log does not contain the snapshot's last entry, and begins an empty
-// log behind it.
+// log after it.
 void Raft::Replace(const Snapshot& snapshot, const TermHashes& hashes) {
   const Index last = snapshot.last_included.index;
   if (!log_.Holds(snapshot.last_included, hashes.At(last))) {

@@ -13,7 +13,7 @@
 
 namespace tidemark::raft {
 namespace {
-// --- A log that begins behind a base ------------------------------------------------------------
+// --- A log that begins after a base ------------------------------------------------------------
 
 // n1 follows n2, which leads in term 3. A snapshot replaces the committed entries up to index 5.
 NodeUnderTest WithBase(std::vector<EntryRef> log) {

@@ -55,7 +55,7 @@ TEST(Log, AConfigurationCountsFromTheMomentItIsAppendedUntilItIsTruncated) {
   EXPECT_EQ(log.configuration(), nullptr);
 }
 
-// Behind (3, 10): terms 3 3 5 5 at 11 to 14.
+// After (3, 10): terms 3 3 5 5 at 11 to 14.
 Log SampleWithBase() {
   return Log({Noop(3, 11), Noop(3, 12), Noop(5, 13), Noop(5, 14)}, {Term(3), Index(10)},
              Configuration{ClusterId(7), {Member{"a", Incarnation(1)}}});

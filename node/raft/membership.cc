@@ -195,7 +195,7 @@ bool Raft::HasTakenPlace(const WantedMember& wanted) const {
   if (wanted.replaced_by.empty()) return false;
   const ConfiguredMember* replacement = log_.configuration()->Find(wanted.replaced_by);
   if (replacement == nullptr) return false;
-  // The heir may have been promoted since it was named. It may also be this leader.
+  // The replacement may have been promoted since it was named. It may also be this leader.
   if (replacement->votes() || replacement->role == wanted.role) return true;
   const Progress* peer = CountedPeer(replacement->node);
   return peer != nullptr && HasCaughtUp(*peer);
@@ -256,7 +256,7 @@ bool Raft::CanLose(Time now, const NodeId& voter) const {
 
 // Otherwise nothing could be committed after the change, not even another one.
 bool Raft::IsAnsweredByMajorityOf(Time now, const Configuration& configuration) const {
-  // A voter gets no more patience than CheckQuorum has.
+  // A voter gets no longer timeout than that of CheckQuorum.
   const Duration timeout = std::get<Leader>(role_).timeout;
   return IsWonBy(configuration, [&](const Progress& peer) {
     return IsHeard(now, peer) && peer.last_followed() + timeout > now;

@@ -180,7 +180,7 @@ struct Rollback {
   bool operator==(const Rollback&) const = default;
 };
 
-// The leader hands its leadership over: the receiver is to stand for election at once (dissertation
+// The leader hands its leadership over: the receiver is to start an election at once (dissertation
 // §3.10). There is no answer except to a leader of an older term.
 struct TimeoutNow {
   Term term;
@@ -212,7 +212,7 @@ struct Removed {
   bool operator==(const Removed&) const = default;
 };
 
-// A leader's sign of life for a peer whose answers are late. Neither it nor the Pong waits for
+// A leader's ping for a peer whose answers are late. Neither it nor the Pong waits for
 // entries or for a disk (docs/consensus.md, slow is not dead).
 struct Ping {
   Term term;
@@ -222,7 +222,8 @@ struct Ping {
   bool operator==(const Ping&) const = default;
 };
 
-// Repeats the first three fields of a Ping. It keeps the leader in office, but confirms no read.
+// Repeats the first three fields of a Ping. It keeps the leader from stepping down, but confirms no
+// read.
 struct Pong {
   Term term;
   BootId boot_id;

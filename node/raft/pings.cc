@@ -12,7 +12,7 @@ namespace {
 
 // A heartbeat behind so many bytes may be late, even before anything else has been.
 constexpr uint64_t kLongOnTheWire = uint64_t{64} << 10;
-// A peer that answers nothing but pings for so long does not keep its leader in office any more.
+// A peer that answers nothing but pings for so long no longer keeps its leader from stepping down.
 constexpr Duration kOnlyPongs = Duration::Millis(20'000);
 constexpr int64_t kFarQuicker = 10;
 
@@ -79,7 +79,7 @@ void Raft::HandlePing(Time now, const Header& header, const Ping& ping) {
                        follower->leader == header.from.id &&
                        follower->election_deadline != Time::Never();
   if (follows && !timeouts_.SilenceIsLengthened(now)) {
-    // No new time-out is drawn, so that pings do not change which run a seed leads to.
+    // No new timeout is drawn, so that pings do not change which run a seed leads to.
     const Time sticky_until = std::max(follower->sticky_until, now + options_.election_timeout_min);
     follower->election_deadline =
         sticky_until + (follower->election_deadline - follower->sticky_until);

@@ -144,7 +144,7 @@ class Progress {
   void Conflicted(const Conflict& conflict, const Log& log);
   // Returns whether this answer to a message of `round` proves that the peer's disk was rolled
   // back: the peer lacks an entry that it had acknowledged before the round began. It does not
-  // matter what the peer was sent since then, even if it was a snapshot, nor behind which entry.
+  // matter what the peer was sent since then, even if it was a snapshot, nor after which entry.
   bool ProvesRollback(const Conflict& conflict, uint64_t round) const;
   // The disk of a node without a vote was rolled back. That does no harm, since its
   // acknowledgements do not count.

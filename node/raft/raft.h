@@ -39,7 +39,7 @@ namespace tidemark::raft {
 
 struct Options {
   Duration heartbeat = Duration::Millis(50);
-  // Each election time-out is drawn from [min, max] (§5.2). A follower refuses to vote for min
+  // Each election timeout is drawn from [min, max] (§5.2). A follower refuses to vote for min
   // after it has heard from its leader.
   Duration election_timeout_min = Duration::Millis(250);
   Duration election_timeout_max = Duration::Millis(500);
@@ -80,7 +80,7 @@ struct Options {
   Duration readmit_interval = Duration::Millis(10'000);
   // The highest level that this node knows. Only tests choose another one than their program has.
   Level newest_level = kNewestLevel;
-  // Whether a leader pings peers that are late, and the election time-outs above are only the
+  // Whether a leader pings peers that are late, and the election timeouts above are only the
   // lower bound (timeouts.h). Off for the explorer, and in recordings of format 3.
   bool adapts = true;
   // Whether commands leave kReservedRoom free, and a leader whose disk is full hands over only to a
@@ -199,7 +199,7 @@ class Raft {
   // at the latest, tells it that the entry is committed. Requires leads().
   bool NotifyCommitted(const NodeId& peer, Index index);
   // Hands the leadership over to `to`, or, if that is empty, to the voter whose log is the most
-  // complete (dissertation §3.10). Until that node stands for election, or has not done so for an
+  // complete (dissertation §3.10). Until that node starts an election, or has not done so for an
   // election timeout, transfers() is true. Returns false if there is no such voter, or none that
   // has answered this leader within an election timeout. Returns true without an effect if a
   // transfer is under way already, or if the node was asked within kBetweenTransfers and has not
@@ -238,12 +238,12 @@ class Raft {
   void SnapshotRefused(const Snapshot& snapshot);
   // After the records of step `sequence` the disk has room for `bytes` bytes of entries (RoomFor
   // each). Until this is called there is always room. A node without room votes and answers, but
-  // does not stand for election and appends no entries. If the disk is `full`, no more room is
+  // does not start an election and appends no entries. If the disk is `full`, no more room is
   // being made, and a leader hands over to a node that may have some.
   void SetRoom(uint64_t sequence, uint64_t bytes, bool full = false);
-  // This node's state differs from that of a majority. It steps down, and does not stand for
-  // election until it is restarted. It still votes and acknowledges entries, because its log is not
-  // in doubt.
+  // This node's state differs from that of a majority. It steps down, and does not start
+  // an election until it is restarted. It still votes and acknowledges entries, because its log is
+  // not in doubt.
   void Quarantine(Time now);
   // This node's disk was rolled back: it lacks `lost`, which it had. The node may have forgotten
   // promises. So from now on it says nothing, ignores all messages and does not lead.

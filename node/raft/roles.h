@@ -23,7 +23,7 @@ struct Follower {
   // Until this time the node refuses to vote, because it has heard from a leader recently
   // (dissertation §4.2.3).
   Time sticky_until;
-  // When to stand for election; Never if the node may not stand.
+  // When to start an election; Never if the node may not stand.
   Time election_deadline = Time::Never();
 };
 
@@ -58,8 +58,8 @@ struct LeadershipTransfer {
   bool asked = false;  // `to` had the whole log, and was sent TimeoutNow
 };
 
-// A leader whose disk is full stays in office for so long before it hands over, and before it tries
-// again. All disks may be full.
+// A leader whose disk is full remains the leader for so long before it hands over, and before it
+// tries again. All disks may be full.
 inline constexpr Duration kBetweenFullDisks = Duration::Millis(10'000);
 // A leader asks a node that has not taken over only once in so long, because no write is proposed
 // meanwhile.
@@ -69,7 +69,7 @@ struct Leader {
   Index no_op_index;  // this term's first entry
   Rounds rounds;
   Time heartbeat_deadline;
-  Duration timeout;  // the longest time-out for silence, as of the last deadline
+  Duration timeout;  // the longest timeout for silence, as of the last deadline
   // What QuorumDeadline has returned; absent if anything has changed since then that it depends on.
   std::optional<Time> quorum_deadline;
   std::vector<Progress> peers;    // sorted by id, without this node

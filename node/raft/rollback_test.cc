@@ -56,7 +56,7 @@ TEST_F(RollbackLeader, FindsOutByAnAnswerToARoundThatBeganLater) {
   EXPECT_EQ(n1_.Count<Rollback>(), 1u);
 }
 
-// The heartbeat stands behind entry 4, which n3 never had.
+// The heartbeat comes after entry 4, which n3 never had.
 TEST_F(RollbackLeader, FindsOutWhereTheLogEnds) {
   n1_.Advance(50);
   Lacks(4, round());
@@ -126,7 +126,7 @@ TEST_F(RollbackLeader, ConfirmsNoReadByTheProof) {
   EXPECT_TRUE(n1_.Confirmed(read)) << "n2 is a majority with n1";
 }
 
-// As above, but n1 has another entry, which nobody has acknowledged. n1 asks behind that.
+// As above, but n1 has another entry, which nobody has acknowledged. n1 asks after that.
 TEST_F(RollbackLeader, ConfirmsNoReadByTheProofBehindAnotherEntry) {
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
@@ -299,7 +299,7 @@ TEST_F(RollbackLeader, LetsAnUnlistedNodesMatchFall) {
 
 // --- While it is sent a snapshot ----------------------------------------------------------------
 
-// n3 has acknowledged entry 3. Since then n1 has truncated its log behind entry 6, and n3 is to be
+// n3 has acknowledged entry 3. Since then n1 has truncated its log after entry 6, and n3 is to be
 // sent a snapshot.
 class RollbackTransfer : public testing::Test {
  protected:

@@ -150,7 +150,7 @@ bool Raft::IsTransferObsolete(const Progress& peer) const {
          peer.transfer()->snapshot().last_included.index < log_.base().index;
 }
 
-// Where entries leave memory all the time, those behind the snapshot are kept from this moment on,
+// Where entries leave memory all the time, those after the snapshot are kept from this moment on,
 // not only from the peer's first answer. That is not done for a peer that is away.
 void Raft::BeginTransferTo(Progress* peer) {
   const bool releases = retention_.resident_bytes > 0;

@@ -1,6 +1,6 @@
-// The election time-outs of a node. They follow the round trips and syncs that it measures, grow
+// The election timeouts of a node. They follow the round trips and syncs that it measures, grow
 // after elections that fail, and come down to the options again (docs/consensus.md, slow is not
-// dead). No promise depends on them.
+// dead). Safety never depends on them.
 #ifndef TIDEMARK_NODE_RAFT_TIMEOUTS_H_
 #define TIDEMARK_NODE_RAFT_TIMEOUTS_H_
 
@@ -23,7 +23,7 @@ class DecayingMax {
   Time at_;
 };
 
-// A time-out is drawn from [min, max] (§5.2).
+// A timeout is drawn from [min, max] (§5.2).
 struct TimeoutRange {
   Duration min;
   Duration max;
@@ -50,7 +50,7 @@ class Timeouts {
   TimeoutRange ForSilence(Time now) const;
   // How long to wait for what two disks must write, one after the other: votes, or entries.
   TimeoutRange ForDurableReply(Time now) const;
-  // The longest time-out for a promise if the whole cluster were as slow as this.
+  // The longest timeout for a durable reply if the whole cluster were as slow as this.
   Duration ForDurableReplyOf(Duration round_trip, Duration sync) const;
   bool SilenceIsLengthened(Time now) const { return ForSilence(now) != min_; }
   bool DurableReplyIsLengthened(Time now) const { return ForDurableReply(now) != min_; }

@@ -99,7 +99,7 @@ class ByteEnd {
   }
 
   std::string* const bytes_;
-  char* at_;  // behind what is written
+  char* at_;  // after what is written
   char* end_;
 };
 

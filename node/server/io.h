@@ -128,10 +128,10 @@ struct Output {
   // Counts the outputs with records. An output without records has the number of the last one that
   // had some.
   uint64_t sequence = 0;
-  // A leader's AppendEntries, and all other messages that promise nothing.
+  // A leader's AppendEntries, and all other messages that need no sync.
   std::vector<PeerMessage> send_now;
-  // Promises (votes, acknowledgements, a candidate's requests, which imply its own vote). They may
-  // be sent only when all records up to `sequence` are on disk.
+  // Durable messages (votes, acknowledgements, a candidate's requests, which imply its own vote).
+  // They may be sent only when all records up to `sequence` are on disk.
   std::vector<PeerMessage> send_durable;
   std::vector<protocol::Reply> replies;
   // Work on snapshots. `kept_snapshots` must be handled first. The next slice comes only after

@@ -36,7 +36,7 @@ struct Quarantine {
 };
 
 // The log up to `index` was committed and on disk before this record was written. Storage writes it
-// from Output::committed. No promise depends on it.
+// from Output::committed. Safety never depends on it.
 struct CommitHint {
   Index index;
   bool operator==(const CommitHint&) const = default;
@@ -62,7 +62,7 @@ struct Removal {
 using Record = std::variant<raft::HardState, raft::EntryRef, WriterNumber, raft::LogBase,
                             Quarantine, raft::NewIncarnation, CommitHint, RolledBack, Removal>;
 
-// Storage has applied the entries behind the snapshot up to the log's base, because there were too
+// Storage has applied the entries after the snapshot up to the log's base, because there were too
 // many to keep in memory.
 struct AppliedEarly {
   uint64_t bytes = 0;                                // of these entries

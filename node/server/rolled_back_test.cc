@@ -142,7 +142,7 @@ TEST(RolledBackAlone, TheProofDoesNotConfirmAStaleRead) {
     const MemoryDisk before = cluster.disk("n2");
     cluster.Write("n1", "y", "0");
     cluster.Advance(100);
-    // n2 must not stand for election.
+    // n2 must not start an election.
     cluster.lose = [](const PeerMessage& message) {
       const auto* body = std::get_if<raft::Body>(&message.body);
       return body != nullptr && std::holds_alternative<raft::RequestVote>(*body) &&

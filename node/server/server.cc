@@ -321,7 +321,7 @@ bool Server::UpdateMembership() {
   return true;
 }
 
-// The caller must also drop the promises of earlier steps that were not sent yet.
+// The caller must also drop the durable messages of earlier steps that were not sent yet.
 void Server::StopSending() {
   TM_ASSERT(!serving_);
   out_.send_now.clear();

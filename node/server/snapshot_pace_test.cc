@@ -33,7 +33,7 @@ class PacedSnapshots : public ::testing::Test {
     return setup;
   }
 
-  // Ends just behind a snapshot of all keys, so the next regular one is far away.
+  // Ends just after a snapshot of all keys, so the next regular one is far away.
   PacedSnapshots() : cluster_(Paced()) {
     Write(kKeys);
     for (const Index before = SnapshotAt("n1"); SnapshotAt("n1") == before;) Write(1);

@@ -48,7 +48,7 @@ class StdioDriver : private host::FrontEnd {
 
   // Serves until the input ends, then answers everything that does not need other nodes, and
   // returns. If the cluster has no other nodes, every request is answered, at the latest with a
-  // time-out.
+  // timeout.
   host::ExitStatus Run();
 
  private:

@@ -32,13 +32,13 @@ struct Model {
   uint64_t term = 0;
   uint64_t number = 0;
   raft::LogPosition base;          // snapshots replace everything up to here
-  std::deque<server::Record> log;  // behind base
+  std::deque<server::Record> log;  // after base
   std::vector<kv::TermRun> terms;  // of the whole history
 
   uint64_t last() const { return base.index.value() + log.size(); }
   uint64_t last_term() const { return log.empty() ? base.term.value() : TermOf(log.back()); }
 
-  // The entry at `index` is of `new_term`. It replaces what was there and behind it.
+  // The entry at `index` is of `new_term`. It replaces what was there and after it.
   void BeginTerm(uint64_t index, uint64_t new_term) {
     std::erase_if(terms, [&](const kv::TermRun& run) { return run.first >= index; });
     if (terms.empty() || terms.back().term != new_term) {

@@ -105,7 +105,7 @@ class DamageTest : public testing::Test {
     for (uint64_t i = from; i < to; ++i) bytes[i] = 0;
     return bytes;
   }
-  // The contents with an intact record behind the last one, which the writer would not write there.
+  // The contents with an intact record after the last one, which the writer would not write there.
   std::string WithRecord(const std::string& payload) const {
     const uint64_t end = ends_.back();
     std::string added(kFrameBytes, '\0');

@@ -93,7 +93,7 @@ absl::Status CanForce(const NodeId& node_id, ClusterId replaced,
         ". If you want to replace that one, use --force-new-cluster=", Hex(latest->cluster)));
   }
   const raft::LogPosition last = LastOf(recovered);
-  // In the highest term nobody stands for election, not even a node that is alone.
+  // In the highest term nobody starts an election, not even a node that is alone.
   if (replaced != latest->cluster || last.term.Next() < raft::kHighestTerm) return absl::OkStatus();
   return absl::FailedPreconditionError(
       Concat("no new cluster can be forced at ", node_id, ": its last entry is of term ",

@@ -127,7 +127,7 @@ TEST_F(Hints, AreRestatedWhereASegmentBegins) {
   EXPECT_EQ(found->noted_commit, Index(4));
 }
 
-// If the last record of a segment is a hint, the segment's records end behind it.
+// If the last record of a segment is a hint, the segment's records end after it.
 TEST_F(Hints, AreOnDiskBeforeTheNextSegmentIs) {
   uint64_t last = 0;
   while (node_.Segments().size() < 3) {
@@ -139,7 +139,7 @@ TEST_F(Hints, AreOnDiskBeforeTheNextSegmentIs) {
   EXPECT_EQ(Committed(), last);
 }
 
-// The last batch has turned into zeros. Without a hint behind it that looks like a torn batch.
+// The last batch has turned into zeros. Without a hint after it that looks like a torn batch.
 TEST_F(Hints, BehindTheLastBatchProveThatItIsLost) {
   Store({EntryOf(1, 1)}, 0);
   const absl::StatusOr<FoundLog> before =

@@ -53,7 +53,7 @@ absl::Status CheckCluster(const std::string& node_dir, const Identity& identity,
 }
 
 // A log that ends before the snapshot does, or has other entries there, is what an interrupted
-// installation leaves behind: the snapshot came from another node, and the log begins anew behind
+// installation leaves behind: the snapshot came from another node, and the log begins anew after
 // it. But what was committed in the log is committed in the snapshot, too.
 absl::Status CheckHistory(const std::string& node_dir, const LoadedSnapshot& newest,
                           const FoundLog& found) {

@@ -128,7 +128,7 @@ class Sweep : public testing::Test {
     return IsNeeded(name) ? of_segments : 4999;
   }
 
-  // What a flipped bit at this offset does. Zeros behind the records of a segment are not in use.
+  // What a flipped bit at this offset does. Zeros after the records of a segment are not in use.
   Outcome IfFlipped(const std::string& name, size_t at) const {
     if (!SegmentNumber(name)) return IfNeeded(name);
     const std::string bytes = Contents(name);
@@ -165,7 +165,7 @@ TEST_F(Sweep, OfFilesThatAreCutShort) {
 
 TEST_F(Sweep, OfFilesThatAreLonger) {
   for (const std::string& name : Names()) {
-    // Bytes behind the end of a segment are ignored.
+    // Bytes after the end of a segment are ignored.
     const bool refused = name == "identity" || name == kSnapshot;
     ExpectWith(refused ? Outcome::kRefused : Outcome::kHarmless, name, Contents(name) + "more",
                "with something behind it");

@@ -76,7 +76,7 @@ absl::Status NewCluster::WriteDirectory(storage::FileSystem* files, const std::s
       std::max(storage::Options().segment_bytes, storage::MinSegmentBytes(configuration().limits))};
   if (absl::Status written = WriteSnapshot(files, path); !written.ok()) return written;
   if (absl::Status made = storage::MakeLog(files, place); !made.ok()) return made;
-  // The log does not reach the snapshot, so opening it lets it begin behind that.
+  // The log does not reach the snapshot, so opening it lets it begin after that.
   const absl::StatusOr<storage::FoundLog> found =
       storage::ReadLog(files, path, member.incarnation, snapshot_);
   if (!found.ok()) return found.status();

@@ -19,14 +19,14 @@ namespace tidemark::upgrade {
 class NewCluster {
  public:
   // All of `names`, which are sorted, are voters. `keys` are within `limits`. The cluster's indexes
-  // go on behind `last`, so that a `last_write_index` that a client has kept is not from the
+  // go on after `last`, so that a `last_write_index` that a client has kept is not from the
   // future.
   NewCluster(const std::vector<NodeId>& names, const Limits& limits, Keys keys, Index last,
              Random* random);
 
   const raft::Configuration& configuration() const { return snapshot_.configuration; }
 
-  // Fills the empty directory `path` for a member: a snapshot, and an empty log behind it. The
+  // Fills the empty directory `path` for a member: a snapshot, and an empty log after it. The
   // identity comes last. Everything is on disk when this returns.
   absl::Status WriteDirectory(storage::FileSystem* files, const std::string& path,
                               const Member& member);

@@ -31,7 +31,7 @@ struct Node {
   uint64_t segment_bytes = 0;   // of the largest segment
   uint64_t longest_record = 0;  // in bytes
   std::string snapshot;         // its path; empty if there is none
-  std::vector<Entry> entries;   // behind the snapshot
+  std::vector<Entry> entries;   // after the snapshot
 };
 
 // Errors of all functions: DataLoss, which names file and offset, and those of the file system.

@@ -27,7 +27,7 @@ class State {
  public:
   // Takes the complete parts of a snapshot's state off the beginning of `bytes`. Errors: DataLoss.
   absl::Status Restore(std::string* bytes);
-  // Entries come in their order, from the first one behind the snapshot.
+  // Entries come in their order, from the first one after the snapshot.
   void Apply(const Entry& entry);
 
   Keys TakeKeys() && { return std::move(keys_); }

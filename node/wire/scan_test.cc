@@ -357,7 +357,7 @@ TEST(Refusals, AreToldWhomTheLineNamesBeforeItsError) {
     EXPECT_EQ(got, id) << Escaped(line, 1000);
     reported += id ? 1 : 0;
     // For a long line our scanner finds the sender. It sees a key that occurs twice only at the end
-    // of its object, and does not look behind a byte-order mark.
+    // of its object, and does not look after a byte-order mark.
     ParseError error;
     (void)ParseWithErrorMessage(line, {}, &error);
     if (error.what.starts_with("duplicate") || line.starts_with(kByteOrderMark)) continue;

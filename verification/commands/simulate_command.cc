@@ -83,7 +83,7 @@ class Campaign {
     batch.jobs = arguments_.jobs > 0 ? arguments_.jobs : static_cast<int>(UsableProcessors());
     batch.jobs =
         static_cast<int>(std::min<uint64_t>(static_cast<uint64_t>(batch.jobs), batch.seeds));
-    // A single seed does not show which landmarks are rare.
+    // A single seed does not show which coverage points are rare.
     batch.futures = batch.seeds > 1 ? arguments_.futures : 0;
     absl::Status status = simulation::RunBatch(batch, [this](const SeedRun& run) {
       Take(run);
@@ -146,7 +146,8 @@ class Campaign {
     if (coverage_report_.MissingCoveragePoints().empty()) return true;
     std::printf(
         "\n"
-        "Nothing failed, but not every landmark was reached, so bugs there would not have been "
+        "Nothing failed, but not every coverage point was reached, so bugs there would not have "
+        "been "
         "found.\n");
     return false;
   }

@@ -10,7 +10,7 @@
 namespace tidemark::crash {
 namespace {
 
-// A pre-vote is no promise, and it names a term that does not exist yet.
+// A pre-vote is not a durable message, and it names a term that does not exist yet.
 bool IsDurableMessage(const cluster::Envelope& message) {
   const std::string_view type = message.type();
   if (type == "append_reply") return true;

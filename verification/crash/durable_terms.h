@@ -1,6 +1,6 @@
-// Checks the terms in which nodes have voted or acknowledged entries. A node sends such a promise
-// only after its term is on disk, so none of its later messages may have a lower term, whatever
-// happened to the node in between (Raft §5.1).
+// Checks the terms in which nodes have voted or acknowledged entries. A node sends such a durable
+// message only after its term is on disk, so none of its later messages may have a lower term,
+// whatever happened to the node in between (Raft §5.1).
 #ifndef TIDEMARK_VERIFICATION_CRASH_DURABLE_TERMS_H_
 #define TIDEMARK_VERIFICATION_CRASH_DURABLE_TERMS_H_
 

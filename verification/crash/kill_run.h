@@ -43,7 +43,7 @@ class KillRun {
  public:
   explicit KillRun(const KillOptions& options);
 
-  // Errors: DataLoss if a promise was broken, Unavailable if the cluster is stuck.
+  // Errors: DataLoss if a guarantee was broken, Unavailable if the cluster is stuck.
   absl::Status Run();
   const KillReport& report() const { return report_; }
 

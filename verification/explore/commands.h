@@ -18,7 +18,7 @@
 
 namespace tidemark::explore {
 
-// Opens the writer. Where members change, this is the entry behind the bootstrap's.
+// Opens the writer. Where members change, this is the entry after the bootstrap's.
 raft::Payload Opening();
 raft::Payload WriteCommand(uint64_t number);
 // The request with this number, which operators may repeat.

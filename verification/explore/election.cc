@@ -91,7 +91,7 @@ std::optional<check::Violation> WorldStore::CheckRecovery(const World& world) {
 }
 
 // Returns whether the others are a majority in each configuration that may be in force: the last
-// committed one, and those behind it in any log. A node that has lost its disk has no vote.
+// committed one, and those after it in any log. A node that has lost its disk has no vote.
 bool WorldStore::CanDoWithout(size_t absent, const World& world) const {
   const auto counts = [&](size_t n, Incarnation incarnation) {
     return n != absent && model_.node(world.nodes[n]).incarnation == incarnation;

@@ -22,7 +22,7 @@ enum class Action : uint8_t {
   kRead,
   kCrash,  // argument: how many of the records that wait for the disk survive
   kWipe,
-  kCampaign,  // stands for election, with every pre-vote granted at once
+  kCampaign,  // starts an election, with every pre-vote granted at once
   kElect,     // the same, with the whole election; argument: the nodes that vote for it, a bit for
               // each
   kBootstrap,

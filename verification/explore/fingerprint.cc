@@ -52,7 +52,7 @@ struct raft::StateView {
 };
 
 // The omitted fields follow from the others, are empty after CollectReady, or are only for the
-// operator. The time-outs do not adapt here, and nobody is pinged.
+// operator. The timeouts do not adapt here, and nobody is pinged.
 void raft::StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,

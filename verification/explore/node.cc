@@ -21,7 +21,7 @@ raft::Options RaftOptions(size_t number, const WorldOptions& options) {
   // Waiting longer would only need more steps.
   out.heartbeats_to_catch_up = 1;
   out.readmit_interval = Duration();
-  // A time-out may pass at any moment here, so its length makes no difference.
+  // A timeout may pass at any moment here, so its length makes no difference.
   out.adapts = false;
   return out;
 }

@@ -57,7 +57,7 @@ class Node {
   void Deliver(const raft::Message& message, StepOutput* out);
   // The same, after its leader has been silent for so long that the node would vote for another.
   void DeliverAfterSilence(const raft::Message& message, StepOutput* out);
-  // Delivers an answer to a message that the leader sent an election time-out ago, just before the
+  // Delivers an answer to a message that the leader sent an election timeout ago, just before the
   // leader checks whether a majority has answered since then. REQUIRES: raft().leads().
   void DeliverTooLate(const raft::Message& message, StepOutput* out);
   // Lets the next deadline pass. A leader that hears nothing from a majority steps down. REQUIRES:

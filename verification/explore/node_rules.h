@@ -23,7 +23,7 @@ struct Happened {
 //   One vote a term        on disk; a name with its incarnation has one disk
 //   Promises are durable   what a message promises is on disk when the message is sent
 //   CheckQuorum            a leader steps down if nobody has answered anything that it said within
-//                          the last election time-out (dissertation §6.2)
+//                          the last election timeout (dissertation §6.2)
 //   Transfers end with their term
 //                          a node does not stand because a leader of an earlier term handed over
 //   Wanted members         the members that a leader aims at are those that operators have asked

@@ -17,7 +17,7 @@ namespace tidemark::explore {
 enum class Budget : size_t {
   kWrites,
   kReads,
-  kTimeouts,    // an election time-out at a follower or candidate, a silent majority at a leader
+  kTimeouts,    // an election timeout at a follower or candidate, a silent majority at a leader
   kHeartbeats,  // at a leader
   kCrashes,     // a node crashes and restarts at once with what its disk has
   kDrops,       // adds no behaviour of a node, since a message may also stay under way forever
@@ -26,7 +26,7 @@ enum class Budget : size_t {
   // one other. Whatever else the two send for it is lost.
   kElections,
   kRequests,     // a client needs a leader at a node without a log, which makes the node bootstrap
-  kLateAnswers,  // one arrives an election time-out after the leader sent what it answers
+  kLateAnswers,  // one arrives an election timeout after the leader sent what it answers
   kWipes,        // a node loses its disk and comes back as another incarnation
   kTransfers,    // a leader hands its leadership over
   kChanges,      // a leader gets one of the requests of operators, perhaps again

@@ -142,7 +142,7 @@ World RestartedLeader(const WorldOptions& options, WorldStore* world_store) {
   return InFlight(calm, world_store);
 }
 
-// Lets n1 stand for election at once, and n2 elect it, with everything else still under way.
+// Lets n1 start an election at once, and n2 elect it, with everything else still under way.
 World Reelected(const World& world, WorldStore* world_store) {
   constexpr uint32_t kVotes = 1u << 1;
   std::optional<World> elected;

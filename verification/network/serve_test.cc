@@ -93,7 +93,7 @@ TEST(ServeTest, WhatWasAcknowledgedIsThereAfterAllNodesWereKilled) {
   EXPECT_EQ(StringIn(*read, "value"), "kept");
 }
 
-// Nobody stands for election by itself within the time that the writes may take.
+// Nobody starts an election by itself within the time that the writes may take.
 TEST(ServeTest, ALeaderThatIsToldToStopHandsOverAndExits) {
   constexpr int kWrites = 100;
   ServedCluster cluster({"n1", "n2", "n3"});

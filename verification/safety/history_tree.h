@@ -41,7 +41,7 @@ class HistoryTree {
   std::optional<Place> Find(const protocol::Session& session) const;
   // Returns whether `history` is `part` or continues it.
   bool Continues(Place history, Place part) const;
-  // Returns a ledger that has executed `history`, and perhaps entries after it.
+  // Returns a reference executor that has executed `history`, and perhaps entries after it.
   const ReferenceExecutor& Execute(Place history);
 
  private:

@@ -1,4 +1,4 @@
-// Tests of what the laws say about members and their changes.
+// Tests of what the safety checks say about members and their changes.
 #include <memory>
 #include <string>
 #include <utility>

@@ -1,4 +1,5 @@
-// What the ledger has from level 2 on: versions, conditions, the order of keys, and expiry.
+// What the reference executor has from level 2 on: versions, conditions, the order of keys, and
+// expiry.
 #include <algorithm>
 #include <tuple>
 

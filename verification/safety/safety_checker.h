@@ -96,8 +96,8 @@ class SafetyChecker {
 using Counts = absl::FunctionRef<bool(const Member&)>;
 
 // Returns whether those that count are a majority: more than half of the voters, and, while the
-// voters are being changed, also more than half of the former ones (§6). The laws do not use the
-// product's own count.
+// voters are being changed, also more than half of the former ones (§6). The safety checks do not
+// use the product's own count.
 bool IsMajority(const raft::Configuration& configuration, Counts counts);
 // Returns how many count, for example "2 of 5 voters and 2 of 3 former ones".
 std::string TallyText(const raft::Configuration& configuration, Counts counts);

@@ -68,7 +68,7 @@ struct SlowPlan {
 
   // The most that it takes to bring an entry to another disk and to learn of that.
   int64_t hop_us() const { return round_trip.us + sync.us + largest.us; }
-  // By then the time-outs must have adapted.
+  // By then the timeouts must have adapted.
   int64_t adapted_us() const { return from_us + Duration::Millis(10'000).us + 10 * hop_us(); }
 };
 

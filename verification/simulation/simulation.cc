@@ -17,8 +17,8 @@ namespace {
 constexpr int64_t kLateUs = 500'000;            // the most by which a repeated request is late
 constexpr int64_t kBurst = 6;                   // how many times more operations than usual
 constexpr uint64_t kEventsAnOperation = 1'000;  // many times more than a correct run needs
-// What a landmark leads to comes soon or not at all, so faults end this long after the run has
-// branched off.
+// What a coverage point leads to comes soon or not at all, so faults end this long after the run
+// has branched off.
 constexpr int64_t kFutureUs = 3 * kSecondUs;
 constexpr int64_t kSteadyUs = 10 * kSecondUs;
 constexpr uint64_t kHealsOneIn = 4;

@@ -1,9 +1,9 @@
 // Simulates a whole cluster with its clients, disks, clocks and network, in one thread, from one
 // seed and in virtual time. Equal settings give exactly the same run.
 //
-// Messages are passed as the core's own structs. A run checks the laws of Raft at each step
-// (verification/safety), each answer against the state that the log produces (clients.h), and at
-// the end the history of what clients saw (harness/check).
+// Messages are passed as the core's own structs. A run checks the safety properties of Raft at each
+// step (verification/safety), each answer against the state that the log produces (clients.h), and
+// at the end the history of what clients saw (harness/check).
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_SIMULATION_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_SIMULATION_H_
 
@@ -406,7 +406,7 @@ class Simulation {
   std::unique_ptr<ActiveFault> active_fault_;
   std::unique_ptr<Interruption> interruption_;
   std::unique_ptr<Rewind> rewind_;
-  bool rewound_ = false;  // disks have gone back, so Raft's laws do not hold
+  bool rewound_ = false;  // disks have gone back, so Raft's safety properties do not hold
   // A copy of all disks, and of what was known about the log at that moment.
   struct Copy {
     std::vector<SimulatedDisk> disks;

@@ -1,4 +1,5 @@
-// Checks the promises to readers in virtual time, so that the speed of the machine does not matter.
+// Checks the guarantees to readers in virtual time, so that the speed of the machine does not
+// matter.
 #include "verification/simulation/waits.h"
 
 #include "gtest/gtest.h"

@@ -65,7 +65,7 @@ std::string NumberText(std::string_view number) {
   return number[0] == '-' && !zero ? "-" + magnitude : magnitude;
 }
 
-// `name` is what stands behind the backslash.
+// `name` is what comes after the backslash.
 std::string CharacterText(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kNamed[] = {
       {"newline", "\n"}, {"return", "\r"},   {"space", " "},

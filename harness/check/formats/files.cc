@@ -15,7 +15,7 @@
 namespace tidemark::check {
 namespace {
 
-// Looks at the first key, so that a mistake behind it is reported in the terms of its format. The
+// Looks at the first key, so that a mistake after it is reported in the terms of its format. The
 // name of the file decides only if that shows nothing.
 bool IsEdn(const std::string& path, std::string_view text) {
   const auto from = [&](size_t at) { return text.substr(std::min(at, text.size())); };

@@ -87,7 +87,7 @@ class BuildHistory {
   History history_;
 };
 
-// Returns the names of the broken promises, each once, sorted by name.
+// Returns the names of the broken guarantees, each once, sorted by name.
 inline std::vector<std::string> Names(const std::vector<Violation>& violations) {
   std::vector<std::string> names;
   for (const Violation& violation : violations) names.push_back(violation.check);

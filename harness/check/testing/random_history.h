@@ -1,4 +1,4 @@
-// Generates histories of a store that keeps its promises, for testing and measuring checkers.
+// Generates histories of a store that keeps its guarantees, for testing and measuring checkers.
 #ifndef TIDEMARK_HARNESS_CHECK_TESTING_RANDOM_HISTORY_H_
 #define TIDEMARK_HARNESS_CHECK_TESTING_RANDOM_HISTORY_H_
 

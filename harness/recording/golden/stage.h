@@ -29,7 +29,7 @@ class Stage final : private cluster::Network::Observer {
 
   // Carries out a line of Opening or of a fault.
   void Do(const std::string& directive);
-  // `index` is the request's place in the schedule, or one behind them all. Forgets an earlier
+  // `index` is the request's place in the schedule, or one after them all. Forgets an earlier
   // answer.
   void Send(size_t index, const Asked& request, const json::Json& body);
   void Pass(Duration span);

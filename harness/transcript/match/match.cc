@@ -31,7 +31,7 @@ bool HasPattern(const Json& expected) {
                      [](const Json::Member& member) { return HasPattern(member.second); });
 }
 
-// Compares the items behind "<any_order>" with a list.
+// Compares the items after "<any_order>" with a list.
 bool SameItemsInAnyOrder(const Json& expected, const Json& actual, Captures* captures) {
   const std::span items = std::span(expected.items()).subspan(1);
   if (items.size() != actual.items().size()) return false;

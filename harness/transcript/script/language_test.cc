@@ -31,7 +31,7 @@ class LanguageTest : public ::testing::Test {
     options_.play.match = MatchMode::kBytes;
   }
 
-  // Replays these lines behind the one that starts three nodes.
+  // Replays these lines after the one that starts three nodes.
   Verdict Play(const std::string& lines) {
     EXPECT_EQ(WriteFileAtomically(path_, "{\"start\": [\"n1\", \"n2\", \"n3\"]}\n" + lines),
               absl::OkStatus());

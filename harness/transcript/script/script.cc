@@ -344,7 +344,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   Parser parser(&script);
   for (ScriptLine& line : script.lines) {
     if (absl::Status status = parser.Parse(&line); !status.ok()) return status;
-    // A message reaches its node byte for byte, also with the blanks behind it.
+    // A message reaches its node byte for byte, also with the blanks after it.
     auto* const input = std::get_if<Input>(&line.step);
     if (input == nullptr || input->bytes != line.text) continue;
     const std::string_view behind =

@@ -65,7 +65,7 @@ class ReferenceModel {
   struct Version {
     protocol::LogIndex mod_index = 0;
     std::optional<uint64_t> ttl_ms;
-    std::optional<uint64_t> fixed_at_ms;  // the clock after the first tick behind mod_index
+    std::optional<uint64_t> fixed_at_ms;  // the clock after the first tick after mod_index
   };
 
   void Reach(protocol::LogIndex index);

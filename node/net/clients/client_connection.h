@@ -34,7 +34,7 @@ class ClientConnection final : public ServedConnection {
   size_t buffered_bytes() const override {
     return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
   }
-  // Handles no more lines. Once the open requests are answered, sends `error`, behind `header`, and
+  // Handles no more lines. Once the open requests are answered, sends `error`, after `header`, and
   // closes the connection.
   void Disconnect(const protocol::Error& error, std::string_view header = "");
 

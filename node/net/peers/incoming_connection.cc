@@ -124,7 +124,7 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
   return true;
 }
 
-// The mailbox has no limit for errands, and a note may be lost.
+// The mailbox has no limit for tasks, and a note may be lost.
 void IncomingConnection::PassOn(std::string_view note) {
   constexpr size_t kMaxNote = size_t{64} << 10;
   constexpr int kMaxNotesPerSecond = 16;

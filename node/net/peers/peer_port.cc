@@ -161,7 +161,7 @@ void PeerPort::SendNote(raft::Header header, std::string text) {
   // It goes the way of any message that is not urgent.
   const std::optional<Route> route = links_->RouteOf({std::move(header), server::StateHash()});
   if (!route || route->version < wire::kFirstVersionWithNotes) return;
-  // An errand may just have closed the connection.
+  // A task may just have closed the connection.
   const auto outbox = outboxes_.find(route->id);
   if (outbox == outboxes_.end()) return;
   outbox->second.thread->loop()->Post(

@@ -41,7 +41,7 @@ class PeerPort final : private PeerEvents {
   // To be called after each step of the core.
   void Update(const View& view);
   // To be called with whatever was taken from context.core, and at deadline() in any case. Does the
-  // errands, and adds what the core and the operator are to be told.
+  // tasks, and adds what the core and the operator are to be told.
   void Handle(MailboxContents* contents);
   Time deadline() const;
 

@@ -97,7 +97,7 @@ class NodeUnderTest {
     Take();
     return id;
   }
-  // Makes the node stand for election in the next term, with n2's pre-vote.
+  // Makes the node start an election in the next term, with n2's pre-vote.
   void Campaign() {
     Advance(1'000);
     Hear(kN2, Vote{raft_.term(), Ballot::kPreVote, raft_.term().Next(), true});

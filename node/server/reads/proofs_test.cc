@@ -179,7 +179,7 @@ TEST(ProvedReads, AreServedAsSoonAsTheEntryComes) {
   EXPECT_LE(Follower(read.body)->waited_ms, 5);
 }
 
-// n1 has its own entries at the token's index and behind it. They are replaced by fewer entries.
+// n1 has its own entries at the token's index and after it. They are replaced by fewer entries.
 TEST_F(Proofs, ALogThatWasReplacedIsLookedAtAgain) {
   CutOffLeader();
   for (int i = 0; i < 5; ++i) cluster_.Send("n1", Put("666"));

@@ -1,5 +1,5 @@
 // One node leads twice, and messages of its first term arrive late (docs/consensus.md, rounds).
-// They must not confirm a read, judge a token or keep the leader in office.
+// They must not confirm a read, judge a token or keep the leader from stepping down.
 #include <cstdint>
 #include <map>
 #include <variant>
@@ -33,7 +33,7 @@ class LeadsTwice : public Sessions {
 
   tidemark::Term Term(const char* node) const { return cluster_.node(node).raft().term(); }
 
-  // Holds n1's messages to n2 for 40 rounds of its first term. n2 does not stand for election
+  // Holds n1's messages to n2 for 40 rounds of its first term. n2 does not start an election
   // meanwhile.
   void HoldHeartbeats() {
     cluster_.route = [this](const PeerMessage& message) {

@@ -38,7 +38,7 @@ class Ticks : public Sessions {
     EXPECT_TRUE(cluster_.AdvanceUntil([&] { return !Has(node); }));
     return cluster_.now_ms();
   }
-  // What the ticks in the log of `node` carry, behind the entry at `after`.
+  // What the ticks in the log of `node` carry, after the entry at `after`.
   std::vector<uint64_t> TicksOf(const NodeId& node, Index after = Index()) const {
     std::vector<uint64_t> ticks;
     for (Index at = after.Next(); at <= Log(node).last_index(); at = at.Next()) {

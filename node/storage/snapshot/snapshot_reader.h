@@ -25,7 +25,7 @@ class SnapshotReader {
  public:
   using HeaderDecoder = absl::StatusOr<raft::Snapshot> (*)(std::string_view header);
 
-  // Opens the file and reads its header. Formats differ in that, but not in the blocks behind it.
+  // Opens the file and reads its header. Formats differ in that, but not in the blocks after it.
   static absl::StatusOr<SnapshotReader> Open(FileSystem* file_system, const std::string& path,
                                              HeaderDecoder decode = DecodeSnapshotHeader);
 

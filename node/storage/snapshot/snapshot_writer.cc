@@ -62,7 +62,7 @@ absl::Status SnapshotWriter::WriteBlock(std::string_view block) {
   return WritePacked(block.size(), packed);
 }
 
-// The payload is in packed_, behind the room for its frame.
+// The payload is in packed_, after the room for its frame.
 absl::Status SnapshotWriter::WritePacked(size_t state_bytes, size_t payload_bytes) {
   const std::string_view whole(packed_.data(), kBlockFrameBytes + payload_bytes);
   EncodeBlockFrame(draft_.bytes(), state_bytes, whole.substr(kBlockFrameBytes))

@@ -24,13 +24,13 @@ class Contents {
   static constexpr size_t kPageBytes = 4096;
 
   uint64_t size() const { return size_; }
-  // Bytes behind the end read as zeros.
+  // Bytes after the end read as zeros.
   void Read(uint64_t offset, size_t bytes, char* to) const;
   void Write(uint64_t offset, std::string_view bytes);
   void WriteZeros(uint64_t offset, uint64_t bytes);
   void Resize(uint64_t size);
 
-  // Compare and copy one sector, even if it lies behind the end.
+  // Compare and copy one sector, even if it lies after the end.
   bool SameSector(const Contents& other, uint64_t sector) const;
   void TakeSector(const Contents& other, uint64_t sector);
   void set_size(uint64_t size) { size_ = size; }
@@ -86,7 +86,7 @@ struct Image {
   // The contents of a file, for reading and for changing them. Empty if nothing was written to it.
   const Contents& At(uint64_t file) const;
   Contents& Own(uint64_t file);
-  // Removes files without a name, and what lies behind the end of files.
+  // Removes files without a name, and what lies after the end of files.
   void Defragment();
 };
 

@@ -115,7 +115,7 @@ inline void WriteFile(const std::string& path, const std::string& bytes) {
 
 // Writes a snapshot of some state up to `at`. It is on disk when this returns. `terms`: those of
 // the log, as far as they begin before that. By default there is only one. `others`: the members
-// beside n1, whose names come behind that.
+// beside n1, whose names come after that.
 inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& at,
                                  std::vector<kv::TermRun> terms = {},
                                  const std::vector<raft::ConfiguredMember>& others = {}) {

@@ -31,7 +31,7 @@ class LogStore {
   virtual absl::Status Sync() = 0;
 
   // Notes that the log is committed up to `index`. Everything up to there must have been appended.
-  // This is a hint for the next start. It is written behind the records of the next batch.
+  // This is a hint for the next start. It is written after the records of the next batch.
   virtual void NoteCommitted(Index index) = 0;
   // Writes the latest hint, if it is new, without syncing it. It survives the end of the process;
   // it survives a power failure once something else has been synced. Errors are those of Sync.

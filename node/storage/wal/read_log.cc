@@ -203,7 +203,7 @@ size_t FirstOfRun(const std::vector<uint64_t>& numbers) {
   return first;
 }
 
-// Whether the records of `file` are intact and end elsewhere than the segment behind it says.
+// Whether the records of `file` are intact and end elsewhere than the segment after it says.
 bool EndsElsewhere(const SegmentFile& file, const SegmentHeader& next) {
   SegmentReader reader(file.bytes(), file.header(), /*known_end=*/std::nullopt);
   absl::StatusOr<SegmentReader::Payload> payload = reader.Next();
@@ -211,7 +211,7 @@ bool EndsElsewhere(const SegmentFile& file, const SegmentHeader& next) {
   return payload.ok() && file.header().start + reader.end() != next.previous_end;
 }
 
-// Whether `next` may be the segment behind `file`, although that one does not say that another
+// Whether `next` may be the segment after `file`, although that one does not say that another
 // follows. A crash came before the mark was written if `next` is the newest one, and nothing in it
 // has been acknowledged. `read` says whether `next` could be read.
 bool MayFollow(const SegmentFile& file, const absl::Status& read, const SegmentFile& next,

@@ -28,7 +28,7 @@ struct FoundSegment {
 struct FoundLog {
   std::vector<FoundSegment> segments;  // in order; at least one; new records go to the last one
   std::vector<std::string> obsolete;   // names of earlier segments that are no longer needed
-  // Offsets in the last segment's file: where its records end, and the end of the last byte behind
+  // Offsets in the last segment's file: where its records end, and the end of the last byte after
   // them that is not zero.
   uint64_t end = 0;
   uint64_t remains_end = 0;

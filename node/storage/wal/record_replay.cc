@@ -79,7 +79,7 @@ ClusterId RecordReplay::cluster() const {
   return base_cluster_;
 }
 
-// If no entry up to `index` names a cluster, the first one behind it may, since it names its
+// If no entry up to `index` names a cluster, the first one after it may, since it names its
 // predecessor.
 ClusterId RecordReplay::ClusterAt(Index index) const {
   ClusterId cluster = base_cluster_;

@@ -18,7 +18,7 @@ namespace tidemark::storage {
 // alone decides this: a crash may leave it without the records that were written with it.
 bool IsForcedHere(const raft::ConfigurationEntry& entry, const raft::NewIncarnation& self);
 
-// The last entry, or the log's base if there is none behind it.
+// The last entry, or the log's base if there is none after it.
 raft::LogPosition LastOf(const server::Recovered& recovered);
 
 // Errors are DataLoss: no node writes this record after the ones before it, so something is missing
@@ -42,7 +42,7 @@ class RecordReplay {
 
   // Takes committed entries up to `last` out of the log, and returns them. More than `kept_bytes`
   // of entries stay. Does nothing until half as many bytes were added since the last time. The
-  // caller must apply those behind the snapshot.
+  // caller must apply those after the snapshot.
   std::vector<raft::EntryRef> Release(Index last, uint64_t kept_bytes);
   // Returns the last entry of `snapshot` as the log has it, if the log so far continues the
   // snapshot and is committed up to there.
@@ -97,7 +97,7 @@ class RecordReplay {
   server::Recovered recovered_;
   // Where the log begins on disk: its base, unless entries were released.
   raft::LogPosition first_base_;
-  // The entries behind that which begin a term or are no commands, released or not.
+  // The entries after that which begin a term or are no commands, released or not.
   std::vector<raft::EntryRef> marks_;
   uint64_t added_bytes_ = 0;  // since the last Release
   bool begun_ = false;

@@ -202,7 +202,7 @@ class SegmentedLog final : public LogStore {
       status_ = Put(record);
       if (!status_.ok()) return status_;
     }
-    // The hint must stand behind the entries that it covers.
+    // The hint must come after the entries that it covers.
     PlaceHint();
     status_ = Flush();
     pending_.clear();
@@ -445,7 +445,7 @@ class SegmentedLog final : public LogStore {
     return prepared;
   }
 
-  // An upper bound for the header, the records repeated behind it, and the trailer.
+  // An upper bound for the header, the records repeated after it, and the trailer.
   uint64_t HeadBytes() const {
     return kSegmentHeaderBytes + preamble_.RestatedBytes() + kSegmentTrailerBytes;
   }
@@ -458,7 +458,7 @@ class SegmentedLog final : public LogStore {
   std::unique_ptr<File> former_;  // the previous segment, until the active one has its final name
   SegmentHeader former_header_;
   bool named_ = false;        // the active segment has its final name
-  uint64_t written_ = 0;      // bytes in the active segment; out_ goes behind them
+  uint64_t written_ = 0;      // bytes in the active segment; out_ goes after them
   uint64_t synced_ = 0;       // the position of the log's end on disk
   SegmentPreamble preamble_;  // includes the records in out_
   Index committed_;           // from NoteCommitted

@@ -305,7 +305,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Vote> vote) {
   visit.Bool("granted", granted);
 }
 
-// Returns whether the indexes of `entries` are consecutive and begin behind `prev`.
+// Returns whether the indexes of `entries` are consecutive and begin after `prev`.
 inline bool Follow(const SentEntries& entries, Index prev) {
   for (const EntryRef& entry : entries) {
     if (entry->at.index != prev.Next()) return false;

@@ -163,7 +163,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Answer> answer) {
   std::visit([&visit](auto& one) { Describe(visit, one); }, result);
 }
 
-// --- Audits -------------------------------------------------------------------------------------
+// --- State checks -------------------------------------------------------------------------------
 
 constexpr CaseLabel LabelOf(const StateHash*) { return {96, "state_hash"}; }
 

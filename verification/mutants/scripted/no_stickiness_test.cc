@@ -1,4 +1,4 @@
-// n3 is cut off from n2, which leads, but not from n1. Whenever n3 stands for election, it could
+// n3 is cut off from n2, which leads, but not from n1. Whenever n3 starts an election, it could
 // depose n2 through n1.
 #include "gtest/gtest.h"
 #include "node/raft/testing/node_under_test.h"

@@ -36,8 +36,8 @@ std::optional<Index> CutBy(const server::Output& out, const Machine::Seen& seen)
   return std::nullopt;
 }
 
-// Returns whether any landmark of When::kSteps can have been reached. Most steps of followers store
-// and tell nothing.
+// Returns whether any coverage point of When::kSteps can have been reached. Most steps of followers
+// store and tell nothing.
 bool IsOfInterest(const Machine& machine, size_t inputs, const server::Output& out) {
   return inputs > 1 || machine.seen.leads || machine.server->raft().leads() ||
          !out.records.empty() || !out.events.empty() || !out.replies.empty() || out.slice ||
@@ -121,7 +121,7 @@ Observation CoverageObserver::ObservationAt(const Machine& machine) const {
   return {around_, machine, notes_[static_cast<size_t>(machine.number)], role_before_, inputs_};
 }
 
-// A landmark that was reached is not checked again in this run.
+// A coverage point that was reached is not checked again in this run.
 void CoverageObserver::Look(std::vector<Awaited>* awaited, const Observation& observation) {
   std::vector<Awaited>& waiting = *awaited;
   for (size_t i = 0; i < waiting.size();) {
@@ -240,7 +240,7 @@ void CoverageObserver::NoteSnapshots(const Machine& machine, const server::Outpu
 void CoverageObserver::NoteReplies(const server::Output& out, Observation observation) {
   Notes& notes = NotesOf(observation.machine);
   for (const protocol::Reply& reply : out.replies) {
-    if (IsProgram(reply.to) || IsGreedyReader(reply.to)) continue;  // landmarks need the call
+    if (IsProgram(reply.to) || IsGreedyReader(reply.to)) continue;  // coverage points need the call
     NoteReply(reply);
     observation.reply = &reply;
     Look(Number(When::kReplies), observation);

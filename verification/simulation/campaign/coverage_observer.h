@@ -1,5 +1,5 @@
-// Observes a run from outside the nodes and notes which steps, answers to clients and landmarks
-// (coverage_points.h) it reaches. It changes nothing and draws no random numbers.
+// Observes a run from outside the nodes and notes which steps, answers to clients and coverage
+// points (coverage_points.h) it reaches. It changes nothing and draws no random numbers.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_COVERAGE_OBSERVER_H_
 
@@ -89,13 +89,13 @@ class CoverageObserver {
   void AfterStep(const Machine& machine, const server::Output& out);
 
   const RunCoverage& reached() const { return reached_; }
-  // Returns the landmarks that were reached since the last call.
+  // Returns the coverage points that were reached since the last call.
   CoveragePointSet TakeNodeEvents();
 
  private:
   static constexpr size_t kWhens = 9;
   struct Awaited {
-    size_t number = 0;  // of the landmark
+    size_t number = 0;  // of the coverage point
     bool (*holds)(const Observation& observation) = nullptr;
   };
 
@@ -112,7 +112,7 @@ class CoverageObserver {
 
   const Observables around_;
   std::array<Notes, kMaxNodes> notes_;
-  // The landmarks that were not reached yet, by the moment at which they are checked.
+  // The coverage points that were not reached yet, by the moment at which they are checked.
   std::array<std::vector<Awaited>, kWhens> waiting_;
   std::array<std::vector<Awaited>, kBodies> arriving_;  // for When::kArrives, by the message's body
   RunCoverage reached_;

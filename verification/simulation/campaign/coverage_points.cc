@@ -15,9 +15,9 @@ using Role = raft::Raft::Role;
 constexpr int64_t kMaxRequestUs = 10 * kSecondUs;
 constexpr size_t kManyInputs = 100;
 
-// --- The surroundings ----------------------------------------------------------------------------
+// --- The observables -----------------------------------------------------------------------------
 
-// A landmark at the arrival of a message with this body. `holds` also gets the body.
+// A coverage point at the arrival of a message with this body. `holds` also gets the body.
 template <typename Body, typename Holds>
 constexpr CoveragePoint Arrives(const char* name, Holds /*holds*/) {
   return {name, When::kArrives,

@@ -11,7 +11,7 @@
 
 namespace tidemark::simulation {
 
-// When a landmark's predicate is checked.
+// When a coverage point's predicate is checked.
 enum class When : uint8_t {
   kArrives,    // a message is at a node, but not delivered yet
   kElected,    // a node has become leader
@@ -31,7 +31,7 @@ struct CoveragePoint {
   size_t body = 0;  // for kArrives: the number of the message's body (message_kind.h)
 };
 
-// Returns all landmarks in the order of their numbers. At most kMaxCoveragePoints.
+// Returns all coverage points in the order of their numbers. At most kMaxCoveragePoints.
 absl::Span<const CoveragePoint> CoveragePoints();
 // The last of them (store_coverage_points.cc).
 absl::Span<const CoveragePoint> StoreCoveragePoints();

@@ -30,7 +30,8 @@ std::vector<std::string> MissingSteps(const RunCoverage& reached) {
 std::vector<std::string> MissingReplies(const RunCoverage& reached) {
   std::vector<std::string> missing;
   for (size_t i = 0; i < kTold; ++i) {
-    // No simulated operator sets a limit for the data. The twin of node/kv/testing checks it.
+    // No simulated operator sets a limit for the data. The reference model of node/kv/testing
+    // checks it.
     if (i == NumberOf(protocol::Reason::kDataFull)) continue;
     if (!reached.told[i] && !IsSentByFrontEnd(i)) missing.push_back(ReportedAt(i));
   }
@@ -83,11 +84,11 @@ std::string CoverageReport::DescribeCoveragePoints() const {
         absl::StrFormat("%8d %8d  %s", count.runs, count.first_seed, CoveragePoints()[i].name));
   }
   std::string text = absl::StrFormat(
-      "%d of %d landmarks reached, %d of them for the first time in the last 1,000 seeds\n",
+      "%d of %d coverage points reached, %d of them for the first time in the last 1,000 seeds\n",
       each.size(), CoveragePoints().size(), lately);
   AppendList("    runs  first in the n-th seed", each, &text);
   AppendList("reached in one run only:", once, &text);
-  AppendList("landmarks that no run reached:", MissingCoveragePoints(), &text);
+  AppendList("coverage points that no run reached:", MissingCoveragePoints(), &text);
   return text;
 }
 

@@ -18,13 +18,13 @@ class CoverageReport {
   // Adds what a seed's run, or one of its futures (`is_future`), has reached.
   void Take(const RunCoverage& reached, bool is_future);
 
-  // Returns "57 of 60 landmarks reached", which ones were not, and how often each one was.
+  // Returns "57 of 60 coverage points reached", which ones were not, and how often each one was.
   std::string DescribeCoveragePoints() const;
   // Returns which of the possible rows, errors and reasons were not reached, and how many of the
   // expected steps were not. With `each`, also lists those steps.
   std::string DescribeRest(bool each) const;
-  // Returns one line of JSON: for each landmark, how many runs reached it and the first seed that
-  // did; and the names of everything else that was not reached.
+  // Returns one line of JSON: for each coverage point, how many runs reached it and the first seed
+  // that did; and the names of everything else that was not reached.
   std::string Json() const;
   // Errors: Internal, if the file cannot be written.
   absl::Status WriteJson(const std::string& path) const;
@@ -42,8 +42,8 @@ class CoverageReport {
   uint64_t futures_ = 0;
 };
 
-// Returns whether a campaign with these settings must reach every landmark: it uses the default mix
-// and has enough seeds.
+// Returns whether a campaign with these settings must reach every coverage point: it uses the
+// default mix and has enough seeds.
 bool MustReachAll(const Settings& settings, uint64_t seeds);
 
 // Returns whether a message of this kind and term can itself have this effect on a node in this

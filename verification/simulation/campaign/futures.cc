@@ -25,10 +25,10 @@ namespace {
 
 constexpr size_t kFatalMessage = 2'000;
 // How deeply futures branch again. With more levels, most futures would belong to the seed that
-// happened to reach a landmark first.
+// happened to reach a coverage point first.
 constexpr int kDeepest = 2;
-// How many futures a seed has on average once every landmark was reached often. Each landmark has
-// an equal share of them.
+// How many futures a seed has on average once every coverage point was reached often. Each coverage
+// point has an equal share of them.
 constexpr double kForksASeed = 1.0;
 constexpr uint64_t kMaxReseed = uint64_t{1} << 32;  // a number that people can type
 
@@ -68,8 +68,8 @@ std::optional<uint64_t> Futures::At(const Settings& settings, int64_t now_us,
   return std::nullopt;
 }
 
-// A landmark is always worth it the first time. After that, the more runs have reached it, the less
-// often.
+// A coverage point is always worth it the first time. After that, the more runs have reached it,
+// the less often.
 bool Futures::Worth(const CoveragePointSet& coverage_points, const Settings& settings,
                     int64_t now_us) const {
   Random random = Chance(settings.seed, 14, static_cast<uint64_t>(now_us));

@@ -1,4 +1,4 @@
-// Lets a run continue in more than one future when it reaches a landmark that few runs have
+// Lets a run continue in more than one future when it reaches a coverage point that few runs have
 // reached: the process forks, and from that moment on each child uses different random numbers.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_FUTURES_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_FUTURES_H_
@@ -17,7 +17,7 @@
 
 namespace tidemark::simulation {
 
-// Counts how often the runs of a campaign have reached each landmark, in memory shared by its
+// Counts how often the runs of a campaign have reached each coverage point, in memory shared by its
 // processes.
 class SharedTally {
  public:
@@ -28,7 +28,7 @@ class SharedTally {
 
   // To be called when a seed begins.
   void CountSeed();
-  // Counts the landmark and returns how many runs had reached it before.
+  // Counts the coverage point and returns how many runs had reached it before.
   uint64_t Count(size_t coverage_point);
   uint64_t seeds() const;
 
@@ -39,7 +39,7 @@ class SharedTally {
 
 class Futures final : public ForkPolicy {
  public:
-  // Starts `each` futures at every landmark that few runs have reached. If a future ends by a
+  // Starts `each` futures at every coverage point that few runs have reached. If a future ends by a
   // signal or an assertion, `report` gets its result. The others continue in processes of their
   // own, until the caller of Simulation::Run sees in_future() there and ends the process. `tally`
   // must outlive this object.

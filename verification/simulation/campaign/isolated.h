@@ -17,7 +17,8 @@ struct SeedRun {
   uint64_t seed = 0;
   // The run is one of the seed's futures; result.reseeds says which.
   bool is_future = false;
-  // If the process died, the violation is named "assertion" and has the last words of the process.
+  // If the process died, the violation is named "assertion" and has the fatal message of the
+  // process.
   Result result;
 };
 
@@ -30,7 +31,7 @@ struct Batch {
   uint64_t first_seed = 1;
   uint64_t seeds = 1;
   int jobs = 1;     // processes that run at the same time
-  int futures = 0;  // for each landmark that is worth it (futures.h)
+  int futures = 0;  // for each coverage point that is worth it (futures.h)
 };
 
 // Runs every seed of `batch`, and futures of some. Calls `take` for each run as it ends, in any

@@ -1,5 +1,5 @@
-// What a run has reached, as seen from outside the nodes: landmarks, steps, and what clients were
-// told. These are sets of numbered things that have names.
+// What a run has reached, as seen from outside the nodes: coverage points, steps, and what clients
+// were told. These are sets of numbered things that have names.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_RUN_COVERAGE_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_CAMPAIGN_RUN_COVERAGE_H_
 

@@ -1,4 +1,4 @@
-// The landmarks of versions, expiry, scans, changes and bounds on staleness.
+// The coverage points of versions, expiry, scans, changes and bounds on staleness.
 #include <algorithm>
 #include <variant>
 

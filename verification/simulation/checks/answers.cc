@@ -172,7 +172,7 @@ void Clients::TxnDone(Call* call, const protocol::TxnOk& reply) {
   if (entry.read != reply.ops) {
     Fail(*call, "strict serializability", "read something else than the state at its index");
   }
-  // Conditions are no steps, but they stand behind the reads.
+  // Conditions are no steps, but they come after the reads.
   check::Transaction& steps = history_.txn(Recorded(*call).txn - 1);
   for (size_t i = 0; i < steps.size() && i < reply.ops.size(); ++i) {
     if (steps[i].kind != check::TxnStep::Kind::kRead) continue;

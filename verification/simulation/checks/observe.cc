@@ -32,7 +32,7 @@ void Simulation::Observe(Machine* machine, const server::Output& out) {
                             machine->seen.last_configuration = {};
                           },
                           [&](const raft::HardState& state) { ObserveVote(*machine, state); },
-                          // No law concerns these.
+                          // No safety check concerns these.
                           [](const server::WriterNumber&) {}, [](const server::Quarantine&) {},
                           [](const server::CommitHint&) {}, [](const server::RolledBack&) {},
                           [](const server::Removal&) {}},

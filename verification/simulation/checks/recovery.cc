@@ -19,7 +19,7 @@ constexpr int64_t kSettleUs = 3'000 * kMs;
 // to wait for each other.
 constexpr int64_t kMembersChangeUs = 60'000 * kMs;
 // What a slow cluster gets in addition (SlowPlan::hop_us). Elections may fail several times before
-// the time-outs are long enough.
+// the timeouts are long enough.
 constexpr int64_t kMayTakeHops = 20;
 constexpr int64_t kMayTakeInAllHops = 100;
 constexpr int64_t kSettleHops = 5;

@@ -85,9 +85,9 @@ class Clients {
   void Committed(uint64_t index, const safety::ReferenceExecutor::Entry& entry);
   // To be called when the answer to `attempt` has reached the client.
   void Answered(const Attempt& attempt, const protocol::Reply& reply, int64_t sent_us);
-  // To be called when the log was replaced by the one that the ledger has now. Both have the same
-  // entries up to `common`. Sessions keep what they were told and repeat the calls that have no
-  // answer. REQUIRES: no answer is under way.
+  // To be called when the log was replaced by the one that the reference executor has now. Both
+  // have the same entries up to `common`. Sessions keep what they were told and repeat the calls
+  // that have no answer. REQUIRES: no answer is under way.
   void HistoryReplaced(uint64_t common);
   // This session belongs to another cluster. Clients present it by mistake from now on, until
   // ForgetForeignSession.

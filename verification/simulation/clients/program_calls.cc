@@ -1,4 +1,4 @@
-// Draws what programs ask for, and checks the promise to a session: a request sees all that the
+// Draws what programs ask for, and checks the guarantee to a session: a request sees all that the
 // session has seen, or is refused.
 #include <algorithm>
 #include <iterator>

@@ -3,7 +3,7 @@
 // its sessions.
 //
 // Their answers are judged by the tree of all histories, so they also run where
-// Raft's laws do not hold. They use keys and values that the other clients do not use.
+// Raft's safety properties do not hold. They use keys and values that the other clients do not use.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_CLIENTS_PROGRAMS_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_CLIENTS_PROGRAMS_H_
 

@@ -146,7 +146,7 @@ void Clients::DrawStoreWrite(Random* random, Call* call) {
   }
 }
 
-// The clients look at the ledger, because otherwise few conditions would hold.
+// The clients look at the reference executor, because otherwise few conditions would hold.
 protocol::Condition Clients::DrawCondition(Random* random, const Call& call) const {
   const std::vector<safety::ReferenceExecutor::Version>& versions =
       reference_->VersionsOf(call.key);

@@ -14,8 +14,8 @@ using How = Stage::How;
 using Kind = Stage::Kind;
 
 constexpr int64_t kBeatUs = 4'000;
-// Directed operations have their own numbers, after those of all drawn ones; each act has this
-// many.
+// Directed operations have their own numbers, after those of all drawn ones; each injection has
+// this many.
 constexpr uint32_t kFirstDirected = 1u << 29;
 constexpr uint32_t kDirectedAnInjection = 1u << 11;
 
@@ -141,7 +141,8 @@ void Simulation::ReleaseHeld(bool from_target, bool in_order, int64_t span_us) {
   }
 }
 
-// Reads at the star and writes at another node. Sessions carry what they saw from one to the other.
+// Reads at the target and writes at another node. Sessions carry what they saw from one to the
+// other.
 void Simulation::AskDirected() {
   const int target = active_fault_->script.target;
   const int leader = Leader();

@@ -85,7 +85,7 @@ Stage DrawStage(Kind kind, Random* random) {
   return stage;
 }
 
-// The star leads twice, is cut off, and then gets late answers to messages of its first term.
+// The target leads twice, is cut off, and then gets late answers to messages of its first term.
 constexpr Kind kTwice[] = {
     Kind::kHoldSent,    Kind::kDepose, Kind::kElectTarget,     Kind::kWait,        Kind::kDepose,
     Kind::kElectTarget, Kind::kWait,   Kind::kHoldAnswered,    Kind::kReleaseSent, Kind::kCutOff,
@@ -111,7 +111,7 @@ std::vector<Kind> DrawOrder(Random* random) {
   return order;
 }
 
-// Usually as many as a quorum needs besides the star; sometimes any number.
+// Usually as many as a quorum needs besides the target; sometimes any number.
 void DrawSlow(int nodes, Random* random, FaultScript* script) {
   const int64_t many = ChancePercent(random, 75) ? nodes / 2 : random->Between(1, nodes - 1);
   for (int64_t left = many; left > 0;) {

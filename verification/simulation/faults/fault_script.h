@@ -18,17 +18,17 @@ namespace tidemark::simulation {
 
 struct Stage {
   enum class Kind : uint8_t {
-    kHoldSent,         // from now on holds the messages from the star to the slow nodes
-    kHoldAnswered,     // and those from them to the star
-    kReleaseSent,      // delivers the held messages from the star
-    kReleaseAnswered,  // and those to the star
-    kDepose,           // until the star no longer leads
-    kElectTarget,      // only the star may stand, until it leads
-    kElectOther,       // only the others may stand, until one of them leads
-    kCutOff,           // cuts off the star
+    kHoldSent,         // from now on holds the messages from the target to the slow nodes
+    kHoldAnswered,     // and those from them to the target
+    kReleaseSent,      // delivers the held messages from the target
+    kReleaseAnswered,  // and those to the target
+    kDepose,           // until the target no longer leads
+    kElectTarget,      // only the target may campaign, until it leads
+    kElectOther,       // only the others may campaign, until one of them leads
+    kCutOff,           // cuts off the target
     kReconnect,
     kWait,
-    kWork,  // from now on clients constantly read at the star and write at other nodes
+    kWork,  // from now on clients constantly read at the target and write at other nodes
   };
   enum class How : uint8_t { kBothWays, kDeaf, kMute, kPaused, kRestarted };
 

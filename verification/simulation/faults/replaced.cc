@@ -1,6 +1,6 @@
 // Replaces the history that clients have seen: either all disks are put back to an old copy at
 // once, or one survivor's disk becomes a new cluster's and the other nodes come back empty. Raft
-// guarantees nothing in that case. What must hold are the promises to the clients, which continue
+// guarantees nothing in that case. What must hold are the guarantees to the clients, which continue
 // with their tokens, client ids and open writes.
 #include <memory>
 #include <string>

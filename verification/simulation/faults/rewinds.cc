@@ -1,8 +1,8 @@
 // A fault that lets any disks go back, to any moment, while any other machines are down.
 //
-// Raft's laws do not survive this: a term may have two leaders, and committed entries are lost. So
-// from the first time on only these are checked: no log is spliced of two histories, sessions see
-// what they have seen or are refused (program_calls.cc), and no assertion fails.
+// Raft's safety properties do not survive this: a term may have two leaders, and committed entries
+// are lost. So from the first time on only these are checked: no log is spliced of two histories,
+// sessions see what they have seen or are refused (program_calls.cc), and no assertion fails.
 #include <algorithm>
 #include <iterator>
 #include <memory>

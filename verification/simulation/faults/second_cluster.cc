@@ -2,8 +2,8 @@
 // the other members live. Both clusters then have the same history up to some entry. Their nodes
 // call each other, and clients carry sessions from one to the other.
 //
-// The laws and the clients know only the old cluster, for which that machine has lost its disk.
-// Nothing that it answers reaches a client. Later it is emptied and becomes a member again.
+// The safety checks and the clients know only the old cluster, for which that machine has lost its
+// disk. Nothing that it answers reaches a client. Later it is emptied and becomes a member again.
 #include <algorithm>
 #include <optional>
 #include <string>
