@@ -1,5 +1,5 @@
 // Finds out whether the tokens of a session belong to one history, by showing them to nodes one at
-// a time. If they do, the newest one stands for all (docs/sessions.md, Several tokens).
+// a time. If they do, the newest one stands for all (docs/internals/sessions.md, Several tokens).
 #ifndef TIDEMARK_CLIENT_TOKEN_VALIDATION_H_
 #define TIDEMARK_CLIENT_TOKEN_VALIDATION_H_
 

@@ -120,7 +120,7 @@ struct Fate {
   bool operator==(const Fate&) const = default;
 };
 
-// Changes which nodes the cluster is to consist of (docs/consensus.md, membership).
+// Changes which nodes the cluster is to consist of (docs/internals/consensus.md, membership).
 struct ChangeMember {
   enum class Kind { kAdd, kRemove, kReplace, kPromote, kDemote };
   Kind kind = Kind::kAdd;

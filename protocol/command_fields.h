@@ -73,7 +73,7 @@ inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
 });
 
 // The level that a cluster must have reached before the operation may be in its log
-// (docs/consensus.md, levels).
+// (docs/internals/consensus.md, levels).
 inline uint32_t LevelOf(const Write* write) {
   return write->condition.empty() && !write->ttl_ms ? 1 : 2;
 }

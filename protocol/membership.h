@@ -1,6 +1,6 @@
 // Which nodes a cluster is to consist of. The state machine contains this, and operators change it
 // with commands. The leader then changes the configuration, step by step, until it agrees
-// (docs/consensus.md, membership).
+// (docs/internals/consensus.md, membership).
 #ifndef TIDEMARK_PROTOCOL_MEMBERSHIP_H_
 #define TIDEMARK_PROTOCOL_MEMBERSHIP_H_
 

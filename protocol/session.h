@@ -1,6 +1,6 @@
-// A session says what its holder has seen, in a form that any node can check (docs/sessions.md,
-// Sessions). It is not the client session of the dissertation's §6.3, which makes a command execute
-// once: that is a writer (writers.h).
+// A session says what its holder has seen, in a form that any node can check
+// (docs/internals/sessions.md, Sessions). It is not the client session of the dissertation's §6.3,
+// which makes a command execute once: that is a writer (writers.h).
 #ifndef TIDEMARK_PROTOCOL_SESSION_H_
 #define TIDEMARK_PROTOCOL_SESSION_H_
 

@@ -1,5 +1,5 @@
 // The tag of a write's name. It prevents a client that was told one name from guessing others
-// (docs/sessions.md, Ids of clients).
+// (docs/internals/sessions.md, Ids of clients).
 #ifndef TIDEMARK_PROTOCOL_TAG_H_
 #define TIDEMARK_PROTOCOL_TAG_H_
 

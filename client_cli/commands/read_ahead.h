@@ -1,5 +1,5 @@
 // Sends the reads of a script before it is their turn. An answer counts only if the read could have
-// got it after those before it. docs/sessions.md has the schedules.
+// got it after those before it. docs/internals/sessions.md has the schedules.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_READ_AHEAD_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_READ_AHEAD_H_
 

@@ -7,9 +7,9 @@
 namespace tidemark::check {
 
 struct Violation {
-  // The guarantee that was broken, by its name in docs/histories.md or docs/simulation.md:
-  // "read-your-writes", "linearizability", "Election Safety", … "unknown" if the checker could not
-  // finish.
+  // The guarantee that was broken, by its name in docs/histories.md or
+  // docs/internals/simulation.md: "read-your-writes", "linearizability", "Election Safety", …
+  // "unknown" if the checker could not finish.
   std::string check;
   std::string text;  // for the user: what was seen, and why it is wrong
 };

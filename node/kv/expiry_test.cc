@@ -1,4 +1,4 @@
-// What ticks do to a state (docs/consensus.md, versions and expiry).
+// What ticks do to a state (docs/internals/consensus.md, versions and expiry).
 #include <string>
 #include <vector>
 

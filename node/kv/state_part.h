@@ -22,7 +22,7 @@ struct TermRun {  // consecutive entries of one term
   bool operator==(const TermRun&) const = default;
 };
 
-// The level from which keys have versions and can expire (docs/consensus.md, levels).
+// The level from which keys have versions and can expire (docs/internals/consensus.md, levels).
 inline constexpr uint32_t kLevelOfVersions = 2;
 // The clock of a state stops here, so that nothing overflows. No correct leader gets that far.
 inline constexpr uint64_t kMaxClockMs = uint64_t{1} << 60;

@@ -1,5 +1,5 @@
 // What a state has from level 2 on: the versions of keys, conditions on them, and expiry
-// (docs/consensus.md, versions and expiry).
+// (docs/internals/consensus.md, versions and expiry).
 #include <algorithm>
 #include <charconv>
 #include <optional>

@@ -1,5 +1,5 @@
-// How a cluster begins (docs/consensus.md, bootstrap): with an election that needs every node, each
-// with an empty log. So no two bootstraps can both succeed.
+// How a cluster begins (docs/internals/consensus.md, bootstrap): with an election that needs every
+// node, each with an empty log. So no two bootstraps can both succeed.
 #include <algorithm>
 #include <set>
 #include <string>

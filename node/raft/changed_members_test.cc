@@ -1,5 +1,6 @@
 // Nodes with a configuration that a leader has changed: how they elect the next leader, and how a
-// removed one learns of its removal (docs/consensus.md, membership). One node, n1, is real.
+// removed one learns of its removal (docs/internals/consensus.md, membership). One node, n1, is
+// real.
 #include <cstdint>
 #include <string>
 #include <utility>

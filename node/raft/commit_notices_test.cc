@@ -1,4 +1,4 @@
-// Commit notices (docs/consensus.md), which are not answered.
+// Commit notices (docs/internals/consensus.md), which are not answered.
 #include <cstdint>
 
 #include "gtest/gtest.h"

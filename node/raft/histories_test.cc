@@ -1,4 +1,4 @@
-// A term that has happened twice, after a rollback (docs/consensus.md, two histories).
+// A term that has happened twice, after a rollback (docs/internals/consensus.md, two histories).
 #include <cstdint>
 #include <memory>
 #include <utility>

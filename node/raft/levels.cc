@@ -1,6 +1,6 @@
-// Which kinds of entries and commands a leader may append (docs/consensus.md, levels). A cluster
-// begins with the highest level that all its members know. Its leader raises the level once all run
-// a program that knows a higher one.
+// Which kinds of entries and commands a leader may append (docs/internals/consensus.md, levels). A
+// cluster begins with the highest level that all its members know. Its leader raises the level once
+// all run a program that knows a higher one.
 #include <algorithm>
 #include <utility>
 #include <variant>

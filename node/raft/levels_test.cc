@@ -1,5 +1,5 @@
-// Levels (docs/consensus.md): a leader raises the level of its cluster once all members know the
-// next one, and appends nothing that the cluster's level does not allow.
+// Levels (docs/internals/consensus.md): a leader raises the level of its cluster once all members
+// know the next one, and appends nothing that the cluster's level does not allow.
 #include <cstdint>
 #include <string>
 #include <utility>

@@ -1,5 +1,5 @@
 // The leader changes the members of the cluster with joint consensus (§6; dissertation §4.3;
-// docs/consensus.md, membership), and a node learns that it is no member any more.
+// docs/internals/consensus.md, membership), and a node learns that it is no member any more.
 #include <algorithm>
 #include <deque>
 #include <utility>

@@ -1,4 +1,4 @@
-// The leader changes the members (docs/consensus.md, membership). One node, n1, is real.
+// The leader changes the members (docs/internals/consensus.md, membership). One node, n1, is real.
 #include <algorithm>
 #include <cstdint>
 #include <string>

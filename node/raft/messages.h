@@ -74,7 +74,7 @@ struct AppendEntries {
 };
 
 // What an answer repeats of the message that it answers. The answer counts only if boot id and term
-// are the leader's own when it arrives (docs/consensus.md, rounds).
+// are the leader's own when it arrives (docs/internals/consensus.md, rounds).
 struct RoundEcho {
   BootId boot_id;
   Term term;
@@ -213,7 +213,7 @@ struct Removed {
 };
 
 // A leader's ping for a peer whose answers are late. Neither it nor the Pong waits for
-// entries or for a disk (docs/consensus.md, slow is not dead).
+// entries or for a disk (docs/internals/consensus.md, slow is not dead).
 struct Ping {
   Term term;
   BootId boot_id;

@@ -1,5 +1,5 @@
-// Tests single sentences of the Raft paper and of docs/consensus.md. One node is real; the test
-// plays its peers.
+// Tests single sentences of the Raft paper and of docs/internals/consensus.md. One node is real;
+// the test plays its peers.
 #include <cstdint>
 #include <variant>
 

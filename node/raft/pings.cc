@@ -1,5 +1,5 @@
 // Signs of life that wait neither for entries nor for disks, and what they measure
-// (docs/consensus.md, slow is not dead).
+// (docs/internals/consensus.md, slow is not dead).
 #include <algorithm>
 #include <optional>
 #include <utility>

@@ -62,7 +62,7 @@ struct Options {
   Limits limits;
   // As long as its log is empty, the node sends nothing to a node that it has not heard from,
   // except for a founder's requests. For environments that take offence at messages to nodes that
-  // are not running yet (docs/consensus.md, bootstrap).
+  // are not running yet (docs/internals/consensus.md, bootstrap).
   bool silent_until_contacted = false;
   // Whether this node may take part in the bootstrap of a cluster. Otherwise, without a log, it can
   // only join an existing one.
@@ -89,7 +89,8 @@ struct Options {
 };
 
 // For an owner whose snapshots are so far apart that the log between two does not stay in memory
-// (docs/consensus.md, a log that has left memory). With zeros, only what a snapshot replaces goes.
+// (docs/internals/consensus.md, a log that has left memory). With zeros, only what a snapshot
+// replaces goes.
 struct Retention {
   // Entries up to here may leave memory although no snapshot has them, except the log's last
   // `resident_bytes`. The disk still needs them.
@@ -172,8 +173,8 @@ class Raft {
   // --- Inputs. Call CollectReady after each step ------------------------------------------------
 
   // Checks the sender and the receiver of a message, their incarnations and clusters
-  // (docs/consensus.md, who is in the cluster). Remembers the sender's incarnation. `body` is null
-  // if the message does not concern consensus. A refused message must be ignored.
+  // (docs/internals/consensus.md, who is in the cluster). Remembers the sender's incarnation.
+  // `body` is null if the message does not concern consensus. A refused message must be ignored.
   Admission Admit(Time now, const Header& header, const Body* body);
   // Handles a message that was admitted.
   void Receive(Time now, const Header& header, Body body);
@@ -339,7 +340,7 @@ class Raft {
   // Returns whether the answers of `peer` count: it has a vote, and its disk was not rolled back.
   bool Counts(const Progress& peer) const;
   // Whether what needs this level of the cluster may be appended to its log: an old follower could
-  // not apply what it does not know (docs/consensus.md, levels).
+  // not apply what it does not know (docs/internals/consensus.md, levels).
   bool Allows(Level level) const;
   // The number of reads that are not confirmed yet.
   size_t open_reads() const;

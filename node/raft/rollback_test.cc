@@ -1,5 +1,5 @@
-// Disks that were rolled back (docs/consensus.md): how the leader detects it, what it still counts,
-// and what the node does when it is told.
+// Disks that were rolled back (docs/internals/consensus.md): how the leader detects it, what it
+// still counts, and what the node does when it is told.
 #include <cstdint>
 #include <memory>
 

@@ -1,4 +1,5 @@
-// Rounds, and what an answer must repeat to count (docs/consensus.md, rounds). One node is real.
+// Rounds, and what an answer must repeat to count (docs/internals/consensus.md, rounds). One node
+// is real.
 #include "node/raft/rounds.h"
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Which messages a node believes, judged by their terms (docs/consensus.md, terms).
+// Which messages a node believes, judged by their terms (docs/internals/consensus.md, terms).
 #ifndef TIDEMARK_NODE_RAFT_TERMS_H_
 #define TIDEMARK_NODE_RAFT_TERMS_H_
 

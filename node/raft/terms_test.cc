@@ -1,5 +1,5 @@
 // Which terms a node believes, and what becomes of a node whose term nobody believes
-// (docs/consensus.md, terms). One node, n1, is real.
+// (docs/internals/consensus.md, terms). One node, n1, is real.
 #include "node/raft/terms.h"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // The election timeouts of a node. They follow the round trips and syncs that it measures, grow
-// after elections that fail, and come down to the options again (docs/consensus.md, slow is not
-// dead). Safety never depends on them.
+// after elections that fail, and come down to the options again (docs/internals/consensus.md, slow
+// is not dead). Safety never depends on them.
 #ifndef TIDEMARK_NODE_RAFT_TIMEOUTS_H_
 #define TIDEMARK_NODE_RAFT_TIMEOUTS_H_
 

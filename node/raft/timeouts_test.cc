@@ -1,4 +1,4 @@
-// Pings, and timeouts that adapt (docs/consensus.md, slow is not dead).
+// Pings, and timeouts that adapt (docs/internals/consensus.md, slow is not dead).
 #include "node/raft/timeouts.h"
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // A leader hands its leadership over, and another node takes it over (dissertation §3.10;
-// docs/consensus.md, handing over).
+// docs/internals/consensus.md, handing over).
 #include <algorithm>
 #include <tuple>
 #include <variant>

@@ -1,4 +1,5 @@
-// A leader hands its leadership over (docs/consensus.md, handing over). One node, n1, is real.
+// A leader hands its leadership over (docs/internals/consensus.md, handing over). One node, n1, is
+// real.
 #include <cstdint>
 #include <variant>
 

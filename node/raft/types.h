@@ -31,7 +31,7 @@ using Stamp = Strong<struct StampTag, uint32_t>;
 
 // A running hash of the first index, the number and the stamp of every term up to some entry. After
 // a rollback a term can happen twice, so only logs with equal hashes are equal up to there
-// (docs/consensus.md, two histories). Zero: not known, as in messages of version 1.
+// (docs/internals/consensus.md, two histories). Zero: not known, as in messages of version 1.
 using HistoryHash = Strong<struct HistoryHashTag>;
 
 // The hash that all entries of one term have, from index `first` on.
@@ -67,7 +67,7 @@ struct ConfiguredMember {
 };
 
 // What the members of a cluster can do. An entry or a command of a newer kind is appended only if
-// the configuration has the level of that kind (docs/consensus.md, levels).
+// the configuration has the level of that kind (docs/internals/consensus.md, levels).
 using Level = Strong<struct LevelTag, uint32_t>;
 inline constexpr Level kFirstLevel(1);
 // The highest level that this program knows.

@@ -1,5 +1,5 @@
 // Limits what one step sends to clients, and to nodes that ask on behalf of theirs, so that no kind
-// of request can starve another (docs/design.md, What clients can make a node hold).
+// of request can starve another (docs/internals/design.md, What clients can make a node hold).
 #ifndef TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
 #define TIDEMARK_NODE_SERVER_ANSWER_BUDGET_H_
 

@@ -62,7 +62,7 @@ bool ComesOfState(Reason reason) {
 }
 
 // A client that is refused gets no session, or it would not notice the loss with its next request
-// (docs/sessions.md).
+// (docs/internals/sessions.md).
 void CheckReply(const Reply& reply) {
   if (!reply.session) return;
   TM_ASSERT(reply.to.in_session);

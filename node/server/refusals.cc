@@ -87,7 +87,7 @@ Error TailFull(const NodeView& node) {
           .retry_after_ms = std::max<int64_t>(1, node.retry_interval().ToMillis())};
 }
 
-// Of a command that only newer programs know (docs/consensus.md, levels).
+// Of a command that only newer programs know (docs/internals/consensus.md, levels).
 Error MemberTooOld(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,

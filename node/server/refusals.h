@@ -47,7 +47,8 @@ protocol::Error TooManyWaiting(const NodeView& node, Index need, std::optional<D
 
 // The same for a request for changes.
 protocol::Error TooManyWatchers(const NodeView& node);
-// The read asks for something that the cluster does not know yet (docs/consensus.md, levels).
+// The read asks for something that the cluster does not know yet (docs/internals/consensus.md,
+// levels).
 protocol::Error LevelTooLow(const NodeView& node);
 // The node cannot show that it has all writes that were acknowledged `bound` ago.
 protocol::Error Stale(const NodeView& node, Duration bound);

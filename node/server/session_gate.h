@@ -1,7 +1,7 @@
 // Every request passes here on arrival, so that no kind of request ignores a part of its session
-// (docs/sessions.md). The gate rewrites the tokens of a restored cluster's parents, so no other
-// part, no other node and no log sees one. It also judges what the request's own table would not:
-// the index that a session has seen beyond its token, and the token of a request for a backup.
+// (docs/internals/sessions.md). The gate rewrites the tokens of a restored cluster's parents, so no
+// other part, no other node and no log sees one. It also judges what the request's own table would
+// not: the index that a session has seen beyond its token, and the token of a request for a backup.
 #ifndef TIDEMARK_NODE_SERVER_SESSION_GATE_H_
 #define TIDEMARK_NODE_SERVER_SESSION_GATE_H_
 

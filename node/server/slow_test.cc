@@ -1,4 +1,4 @@
-// Clusters whose links or disks are slow, and work (docs/consensus.md, slow is not dead).
+// Clusters whose links or disks are slow, and work (docs/internals/consensus.md, slow is not dead).
 #include <cstdint>
 #include <tuple>
 #include <variant>

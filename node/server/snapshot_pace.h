@@ -1,5 +1,5 @@
 // How far apart snapshots are, and how much of the log stays in memory, if both follow the size of
-// the state (Options::snapshot_state_percent; docs/durability.md, snapshots).
+// the state (Options::snapshot_state_percent; docs/internals/durability.md, snapshots).
 #ifndef TIDEMARK_NODE_SERVER_SNAPSHOT_PACE_H_
 #define TIDEMARK_NODE_SERVER_SNAPSHOT_PACE_H_
 

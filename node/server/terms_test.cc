@@ -1,5 +1,5 @@
 // A node that has lost its data gives up a term in which no other node follows it
-// (docs/consensus.md, terms).
+// (docs/internals/consensus.md, terms).
 #include <cstdint>
 #include <variant>
 

@@ -1,5 +1,5 @@
 // Tests that the named searches find nothing and go as deep as they say. The mutants that they
-// catch show that they can find faults (docs/mutants.md).
+// catch show that they can find faults (docs/internals/mutants.md).
 #include "verification/explore/searches.h"
 
 #include <cstdint>

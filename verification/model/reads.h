@@ -1,5 +1,5 @@
-// A model of rounds, reads and tokens (docs/consensus.md): what nodes send and do, in one page and
-// without the product's code. A checker goes through all of its executions.
+// A model of rounds, reads and tokens (docs/internals/consensus.md): what nodes send and do, in one
+// page and without the product's code. A checker goes through all of its executions.
 //
 // The theorem: a read that is served saw every write that was acknowledged before the read was
 // sent; and an index is reported to be from the future only if no node had committed it when the

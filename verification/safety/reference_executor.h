@@ -2,7 +2,7 @@
 // key, so an answer that names an index can be checked against the state at exactly that index.
 //
 // It is deliberately simple. Of the rules by which a node forgets writers and outcomes, it knows
-// only those in docs/sessions.md ("Writes happen once").
+// only those in docs/internals/sessions.md ("Writes happen once").
 #ifndef TIDEMARK_VERIFICATION_SAFETY_REFERENCE_EXECUTOR_H_
 #define TIDEMARK_VERIFICATION_SAFETY_REFERENCE_EXECUTOR_H_
 

@@ -43,7 +43,7 @@ struct Hello {
   std::string client_address;    // where clients reach the sender
   bool bootstraps = false;       // the sender was started with --bootstrap
   // The level of the sender's cluster, zero if it belongs to none, and the highest level that the
-  // sender's program knows (docs/consensus.md, levels).
+  // sender's program knows (docs/internals/consensus.md, levels).
   raft::Level level;
   raft::Level newest_level = raft::kNewestLevel;
   std::string refusal;  // in an answer: why the connection is refused; empty if it is accepted

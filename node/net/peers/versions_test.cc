@@ -116,7 +116,8 @@ TEST(Releases, WithoutACommonVersionNameEachOther) {
   EXPECT_TRUE(pair.n2.Says(reason));
 }
 
-// The core decides with this which kinds of entries may be appended (docs/consensus.md, levels).
+// The core decides with this which kinds of entries may be appended (docs/internals/consensus.md,
+// levels).
 TEST(Releases, SayWhichLevelTheyKnow) {
   Pair pair(kNew, kOld);
   ASSERT_TRUE(pair.n1.AwaitInput<server::PeerConnected>());

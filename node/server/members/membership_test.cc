@@ -1,4 +1,5 @@
-// Operators change the members of a cluster while clients use it (docs/consensus.md, membership).
+// Operators change the members of a cluster while clients use it (docs/internals/consensus.md,
+// membership).
 #include <algorithm>
 #include <cstdint>
 #include <memory>

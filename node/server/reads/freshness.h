@@ -1,5 +1,6 @@
-// Knows how old this node's state is at most (docs/sessions.md, bounded staleness). The node is
-// fresh as of a moment if it asked for a read index then, got a confirmed one, and has applied it.
+// Knows how old this node's state is at most (docs/internals/sessions.md, bounded staleness). The
+// node is fresh as of a moment if it asked for a read index then, got a confirmed one, and has
+// applied it.
 #ifndef TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_
 #define TIDEMARK_NODE_SERVER_READS_FRESHNESS_H_
 

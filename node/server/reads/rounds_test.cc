@@ -1,5 +1,5 @@
-// One node leads twice, and messages of its first term arrive late (docs/consensus.md, rounds).
-// They must not confirm a read, judge a token or keep the leader from stepping down.
+// One node leads twice, and messages of its first term arrive late (docs/internals/consensus.md,
+// rounds). They must not confirm a read, judge a token or keep the leader from stepping down.
 #include <cstdint>
 #include <map>
 #include <variant>

@@ -1,5 +1,5 @@
-// Decides whether a read's session belongs to this cluster's history (docs/sessions.md). The
-// decision is final, so it only depends on committed entries, which are never replaced.
+// Decides whether a read's session belongs to this cluster's history (docs/internals/sessions.md).
+// The decision is final, so it only depends on committed entries, which are never replaced.
 #ifndef TIDEMARK_NODE_SERVER_READS_VERDICT_H_
 #define TIDEMARK_NODE_SERVER_READS_VERDICT_H_
 

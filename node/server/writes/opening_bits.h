@@ -1,4 +1,4 @@
-// The random bits of openings (docs/sessions.md).
+// The random bits of openings (docs/internals/sessions.md).
 #ifndef TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
 #define TIDEMARK_NODE_SERVER_WRITES_OPENING_BITS_H_
 

@@ -1,5 +1,5 @@
 // Lets time pass in the replicated state: as the leader, appends ticks while keys can expire
-// (docs/consensus.md, versions and expiry).
+// (docs/internals/consensus.md, versions and expiry).
 #ifndef TIDEMARK_NODE_SERVER_WRITES_TICKER_H_
 #define TIDEMARK_NODE_SERVER_WRITES_TICKER_H_
 

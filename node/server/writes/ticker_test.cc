@@ -1,5 +1,5 @@
-// Keys expire through the ticks of leaders, and never early (docs/consensus.md, versions and
-// expiry).
+// Keys expire through the ticks of leaders, and never early (docs/internals/consensus.md, versions
+// and expiry).
 #include <cstdint>
 #include <string>
 #include <utility>

@@ -44,7 +44,7 @@ inline absl::Status OtherFormat(uint32_t version) {
 }
 
 // FailedPrecondition if this program does not know the level of the cluster that `configuration` is
-// of: there may be entries that it cannot apply (docs/consensus.md, levels).
+// of: there may be entries that it cannot apply (docs/internals/consensus.md, levels).
 inline absl::Status CheckLevel(const raft::Configuration& configuration) {
   if (configuration.level <= raft::kNewestLevel) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -1,5 +1,5 @@
 // The steps that a campaign should reach, by kind of message, and those that no run can reach (see
-// "What is not reached" in docs/simulation.md).
+// "What is not reached" in docs/internals/simulation.md).
 #include <string_view>
 
 #include "common/base/assert.h"

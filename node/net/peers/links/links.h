@@ -1,6 +1,6 @@
-// The rules for addresses, hellos and links (docs/network.md, peers): whom a node calls and where,
-// whose hello it accepts, which connection carries a message, and what the core is told. No I/O
-// happens here: `node serve` carries the output out with sockets, and the simulator without.
+// The rules for addresses, hellos and links (docs/internals/network.md, peers): whom a node calls
+// and where, whose hello it accepts, which connection carries a message, and what the core is told.
+// No I/O happens here: `node serve` carries the output out with sockets, and the simulator without.
 //
 // A connection carries messages in one direction, from the node that has called. It begins so:
 //
