@@ -5,7 +5,7 @@ package_group(
     name = "node_users",
     packages = [
         "//bench/...",
-        "//docs",
+        "//docs/tests",
         "//harness",
         "//harness/recording",
         "//node/...",
@@ -41,7 +41,7 @@ package_group(
     ],
 )
 
-# Their commands are tried (docs/commands_test.py).
+# Their commands are tried (docs/tests/commands_test.py).
 exports_files(
     [
         "CONTRIBUTING.md",
@@ -55,7 +55,7 @@ filegroup(
     name = "tool_files",
     srcs = glob(["tools/*"]),
     visibility = [
-        "//docs:__pkg__",
+        "//docs/tests:__pkg__",
         "//packaging:__pkg__",
     ],
 )

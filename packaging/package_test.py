@@ -134,6 +134,10 @@ class Packages(unittest.TestCase):
         self.assertEqual(files_in(local), files_in(self.prefix))
         self.assertIn("ExecStart=/usr/local/bin/", (self.dir / "local/lib/systemd/system/tidemark.service").read_text())
 
+    def test_the_manual_is_installed_with_its_folders(self):
+        installed = files_in(self.prefix / "share/doc/tidemark/docs")
+        self.assertLessEqual({"install.md", "internals/design.md", "images/live.png", "images/ratios.svg"}, installed)
+
     def test_the_configuration_for_nginx_is_installed(self):
         self.assertIn("proxy_next_upstream off;", (self.prefix / "share/tidemark/nginx.conf").read_text())
 

@@ -75,7 +75,7 @@ def arguments() -> argparse.Namespace:
         help=f"of the table: {','.join(rates.ROWS)}")
     add("--results", type=users_path, metavar="DIR", help="save each scenario's rounds and charts here")
     add("--saved", action="store_true", help="measure nothing, and report what --results has")
-    add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts beside it")
+    add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts into images/ beside it")
     for name in PROGRAMS:
         add(f"--{name}", metavar="PROGRAM", help=f"or ${name.upper()}; by default {PROGRAMS[name][0]}")
     add("--other-node", metavar="PROGRAM", help="in each row of table and http, measure this beside --node")
@@ -108,9 +108,11 @@ def publish(name: str, saved: Json, options: argparse.Namespace) -> None:
         if options.results:
             (options.results / file).write_text(chart, encoding="utf-8")
         if options.page:
-            options.page.with_name(file).write_text(chart, encoding="utf-8")
+            images = options.page.with_name("images")
+            images.mkdir(exist_ok=True)
+            (images / file).write_text(chart, encoding="utf-8")
     if options.page:
-        pictures = "".join(f"![A chart of the table below]({file})\n\n" for file in report.charts)
+        pictures = "".join(f"![A chart of the table below](images/{file})\n\n" for file in report.charts)
         page = placed(options.page.read_text(encoding="utf-8"), name, pictures + text)
         options.page.write_text(page, encoding="utf-8")
 

@@ -49,9 +49,9 @@ class CompareTest(unittest.TestCase):
         for file in results.glob("*.json"):
             file.write_text(json.dumps(json.loads(file.read_text()), sort_keys=True))
         self.assertEqual(self.compare("--saved", f"--results={results}", f"--page={page}").stdout, done.stdout)
-        self.assertRegex(page.read_text(), r"(?s)^before\n.*\(sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
+        self.assertRegex(page.read_text(), r"(?s)^before\n.*\(images/sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
         self.assertNotIn("\nold\n", page.read_text())
-        charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("*.svg")}
+        charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("images/*.svg")}
         self.assertEqual(sorted(charts), ["distance.svg", "ratios.svg", "replicas.svg", "sizes.svg"])
         self.assertIn("7 replicas", charts["replicas.svg"].getroot().itertext())
 

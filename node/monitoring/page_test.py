@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Opens the live page in headless Chromium. Its pictures are among the test's outputs; docs/live.png is live_light.png."""
+"""Opens the live page in headless Chromium. Its pictures are among the test's outputs; docs/images/live.png is live_light.png."""
 import json
 import os
 import pathlib

@@ -1,8 +1,8 @@
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//harness:golden.bzl", "golden_suite")
 
-# An example of each message and each reason. docs/protocol.md and docs/messages.md show some:
-# //docs:protocol_test keeps those equal.
+# An example of each message and each reason. docs/protocol.md and docs/internals/messages.md show some:
+# //docs/tests:protocol_test keeps those equal.
 golden_suite(
     srcs = glob(["*.jsonl"]),
     together = True,

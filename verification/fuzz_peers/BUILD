@@ -45,7 +45,7 @@ cc_binary(
     name = "fuzz_peers",
     srcs = ["main.cc"],
     visibility = [
-        "//docs:__pkg__",
+        "//docs/tests:__pkg__",
         "//harness/fuzz_peers:__pkg__",
     ],
     deps = [

@@ -3,7 +3,7 @@ load("//:tools/bundle.bzl", "bundled_library", "no_other_tests")
 
 package(default_visibility = ["//harness/model:__pkg__"])
 
-# A model of rounds, reads and tokens that shares no code with the product: see docs/exploration.md.
+# A model of rounds, reads and tokens that shares no code with the product: see docs/internals/exploration.md.
 bundled_library(
     name = "model",
     srcs = [

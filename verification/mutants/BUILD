@@ -3,7 +3,7 @@ load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 
-# Planted bugs, each of which the tests must catch: see docs/mutants.md.
+# Planted bugs, each of which the tests must catch: see docs/internals/mutants.md.
 load("//:tools/bundle.bzl", "bundled_library")
 load(":mutants.bzl", "mutant_tests", "switched_sources")
 
@@ -14,7 +14,7 @@ TABLES = glob(["*.toml"])
 # The files of the product's libraries that rows of the tables change.
 switched_sources(
     name = "switched",
-    checks = "//docs:simulation.md",
+    checks = "//docs:internals/simulation.md",
     invariants = "//node/raft:invariants.cc",
     sources = [
         "//node/disk_workers:inbox.cc",

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Makes of the tables of mutants what is compiled; docs/mutants.md says what a row is.
+"""Makes of the tables of mutants what is compiled; docs/internals/mutants.md says what a row is.
 
   generate.py check TABLE...                                   do all rows apply? (at the top of the tree, without a build)
   generate.py switch --into=DIR --sources=PATH,... TABLE...    copies of these files with all their mutants in them, one of which is
                                                                active, or none
-  generate.py list --into=FILE --sources=PATH,... TABLE...     the rows for mutant.h, in C++; and of --checks (docs/simulation.md) and
+  generate.py list --into=FILE --sources=PATH,... TABLE...     the rows for mutant.h, in C++; and of --checks (docs/internals/simulation.md) and
                                                                --invariants (node/raft/invariants.cc), what may catch them
 
 A row that does not apply, or is no row, is an error that names table, row, file and function.
@@ -219,7 +219,7 @@ def initialiser(row):
 
 
 def checks(page):
-    """Returns the names of checks that a failing run prints, according to docs/simulation.md."""
+    """Returns the names of checks that a failing run prints, according to docs/internals/simulation.md."""
     section = page.split("\n## What is checked\n")[1].split("\n## ")[0]
     names = []
     for line in section.splitlines():

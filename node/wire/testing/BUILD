@@ -50,7 +50,7 @@ cc_library(
     ],
     hdrs = ["vocabulary.h"],
     visibility = [
-        "//docs:__pkg__",
+        "//docs/tests:__pkg__",
         "//testdata:__pkg__",
     ],
     deps = [

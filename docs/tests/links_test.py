@@ -12,7 +12,7 @@ import unittest
 FENCED = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 # A page, perhaps with an anchor. After a comma, words that end with a parenthesis or a full stop name a section.
-REFERENCE = re.compile(r"(?<![\w/.])docs/[\w-]+\.(?:md|png)(#[\w-]+|, [A-Za-z_ ]+(?=\)|\.(?:\s|$)))?")
+REFERENCE = re.compile(r"(?<![\w/.])docs/[\w/-]+\.(?:md|png|svg)(#[\w-]+|, [A-Za-z_ ]+(?=\)|\.(?:\s|$)))?")
 COMMENT_GOES_ON = re.compile(r"\n *(//|#) ")
 
 
@@ -70,12 +70,13 @@ def unreachable(top):
         if page not in seen and page.suffix == ".md" and page.exists():
             seen.add(page)
             left += [target for _, target, _ in links(page)]
-    return sorted(page.name for page in (top / "docs").glob("*.md") if page.resolve() not in seen)
+    docs = top / "docs"
+    return sorted(str(page.relative_to(docs)) for page in docs.rglob("*.md") if page.resolve() not in seen)
 
 
 class Links(unittest.TestCase):
     maxDiff = None
-    top = pathlib.Path(__file__).resolve().parents[1] if "TEST_SRCDIR" in os.environ else pathlib.Path.cwd()
+    top = pathlib.Path(__file__).resolve().parents[2] if "TEST_SRCDIR" in os.environ else pathlib.Path.cwd()
 
     def test_all_lead_somewhere(self):
         self.assertTrue((self.top / "node/storage/README.md").exists(), f"{self.top} is not the source tree")
@@ -89,18 +90,20 @@ class Links(unittest.TestCase):
             "README.md": "[a](docs/a.md#slow-is-dead) [b](docs/a.md#code) [c\nd](docs/c.md) [e](https://example.org)",
             "docs/a.md": "# `Slow`, is dead\n# X\n# X\n[x](#x-1) [x](#x-2)\n```\n# Code\n[f](f.md)\n```\n",
             "docs/b.md": "",
-            "x.cc": "// (docs/a.md, slow is\n// dead) (docs/a.md,\n// fast) docs/a.md#y docs/d.md",
+            "docs/inner/e.md": "",
+            "x.cc": "// (docs/a.md, slow is\n// dead) (docs/a.md,\n// fast) docs/a.md#y docs/d.md docs/inner/e.md docs/inner/a.md",
         }
         with tempfile.TemporaryDirectory() as folder:
             top = pathlib.Path(folder)
-            (top / "docs").mkdir()
+            (top / "docs/inner").mkdir(parents=True)
             for name, text in texts.items():
                 (top / name).write_text(text, encoding="utf-8")
             self.assertEqual(broken(top), [
                 "README.md: docs/a.md#code", "README.md: docs/c.md",
-                "x.cc: docs/a.md, fast", "x.cc: docs/a.md#y", "x.cc: docs/d.md", "docs/a.md: #x-2",
+                "x.cc: docs/a.md, fast", "x.cc: docs/a.md#y", "x.cc: docs/d.md", "x.cc: docs/inner/a.md",
+                "docs/a.md: #x-2",
             ])
-            self.assertEqual(unreachable(top), ["b.md"])
+            self.assertEqual(unreachable(top), ["b.md", "inner/e.md"])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-#include "docs/page.h"
+#include "docs/tests/page.h"
 
 #include <algorithm>
 #include <cstddef>

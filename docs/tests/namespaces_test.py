@@ -33,7 +33,7 @@ def scattered(top):
 
 class Namespaces(unittest.TestCase):
     def test_each_is_declared_in_one_top_level_folder(self):
-        top = pathlib.Path(__file__).resolve().parents[1]
+        top = pathlib.Path(__file__).resolve().parents[2]
         self.assertEqual(folders_by_namespace(top)["protocol"], {"protocol"})
         self.assertEqual(scattered(top), {})
 

@@ -103,7 +103,7 @@ def main(compiler):
     with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as scratch:
         tree = pathlib.Path(scratch)
         for folder in ("client", "cluster", "common", "harness", "node", "protocol", "third_party", "verification"):
-            shutil.copytree(pathlib.Path(__file__).resolve().parents[1] / folder, tree / folder, symlinks=False)
+            shutil.copytree(pathlib.Path(__file__).resolve().parents[2] / folder, tree / folder, symlinks=False)
         precompile(compiler, tree)
         status, said = errors(compiler, tree, "node/raft/terms.cc")
         if status != 0:

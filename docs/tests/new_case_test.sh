@@ -1,3 +1,3 @@
 #!/usr/bin/env bash
 # Runs new_case_test.py with the compiler of the build.
-exec python3 docs/new_case_test.py "${CXX:-c++}"
+exec python3 docs/tests/new_case_test.py "${CXX:-c++}"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "docs/page.h"
+#include "docs/tests/page.h"
 #include "gtest/gtest.h"
 #include "node/wire/testing/vocabulary.h"
 
@@ -45,7 +45,7 @@ Page AllExamples() {
 // --- The pages ----------------------------------------------------------------------------------
 
 TEST(ProtocolPages, ShowTheirTranscriptsByteForByte) {
-  for (const char* name : {"protocol.md", "messages.md"}) {
+  for (const char* name : {"protocol.md", "internals/messages.md"}) {
     const Page page = ReadPage(name);
     EXPECT_FALSE(page.examples().empty()) << name;
     EXPECT_EQ(page.Differences(ReadExamples()), Words()) << name;
@@ -76,7 +76,7 @@ TEST(ProtocolPages, NameEveryReasonAndATranscriptHasIt) {
 TEST(ProtocolPages, NameEveryMessageBetweenNodesAndATranscriptHasIt) {
   const Words messages = wire::PeerMessages();
   ASSERT_EQ(messages.back(), "state_hash");
-  EXPECT_EQ(ReadPage("messages.md").Unlisted(messages), Words());
+  EXPECT_EQ(ReadPage("internals/messages.md").Unlisted(messages), Words());
   EXPECT_EQ(AllExamples().Unshown("type", messages), Words());
 }
 

@@ -1,6 +1,6 @@
 // Compares a page of documentation with the files that its examples show.
-#ifndef TIDEMARK_DOCS_PAGE_H_
-#define TIDEMARK_DOCS_PAGE_H_
+#ifndef TIDEMARK_DOCS_TESTS_PAGE_H_
+#define TIDEMARK_DOCS_TESTS_PAGE_H_
 
 #include <map>
 #include <string>
@@ -41,4 +41,4 @@ class Page {
 
 }  // namespace tidemark::docs
 
-#endif  // TIDEMARK_DOCS_PAGE_H_
+#endif  // TIDEMARK_DOCS_TESTS_PAGE_H_
