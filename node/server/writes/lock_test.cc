@@ -1,4 +1,4 @@
-// The recipes for a lock in docs/store.md, under the schedules that break simpler ones.
+// The recipes for a lock (docs/store.md), under the schedules that break simpler ones.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
