@@ -12,10 +12,14 @@ load("@rules_cc//cc:cc_test.bzl", "cc_test")
 _UNIT = 25
 _UNIT_OF_TESTS = 20
 
+def _include_path(source):
+    # In another repository's build, the short path begins with ../ and the name of ours.
+    return source.short_path.split("/", 2)[2] if source.short_path.startswith("../") else source.short_path
+
 def _unit_impl(ctx):
     ctx.actions.write(
         ctx.outputs.out,
-        "".join(['#include "%s"\n' % source.short_path for source in ctx.files.srcs]),
+        "".join(['#include "%s"\n' % _include_path(source) for source in ctx.files.srcs]),
     )
 
 _unit = rule(
