@@ -347,17 +347,6 @@ sh_test(
     ],
 )
 
-sh_test(
-    name = "store_test",
-    size = "medium",
-    srcs = ["store_test.sh"],
-    data = [
-        "store_test.py",
-        "testing/patient_node.sh",
-        ":without_harness",
-    ],
-)
-
 [sh_test(
     name = name,
     size = "medium",
@@ -366,11 +355,13 @@ sh_test(
         name + ".py",
         "testing/patient_node.sh",
         ":without_harness",
+        "//cluster:loopback.py",
     ],
 ) for name in [
     "files_test",
     "prompt_test",
     "script_test",
+    "store_test",
 ]]
 
 cc_library(

@@ -3,12 +3,13 @@
 import gzip
 import json
 import lzma
-import socket
 import subprocess
 import tempfile
 import unittest
 import urllib.request
 from pathlib import Path
+
+from loopback import Stack, start_cluster
 
 CLIENT = "client_cli/client_cli"
 TIMEOUT_S = 90
@@ -18,16 +19,8 @@ ROWS = [{"key": "a", "value": {"}": ["]", 1]}}, {"key": "b", "value": None}]
 class Node:
     def __init__(self, case, *flags):
         self.case = case
-        listening = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
-        self.address, peer, self.http = (f"127.0.0.1:{one.getsockname()[1]}" for one in listening)
-        for one in listening:
-            one.close()
-        process = subprocess.Popen(
-            ["node/node", "serve", "--id=n1", f"--cluster=n1={peer}", "--bootstrap", "--in-memory", "--request-timeout-ms=60000",
-             f"--client-listen={self.address}", f"--peer-listen={peer}", f"--http-listen={self.http}", *flags], stderr=subprocess.PIPE)
-        case.addCleanup(process.communicate)
-        case.addCleanup(process.kill)
-        case.assertTrue(any(b"serves HTTP" in line for line in process.stderr))
+        (node,) = start_cluster(case.enterContext(Stack()), 1, "--in-memory", "--request-timeout-ms=60000", *flags)
+        self.address, self.http = node.client, node.http
         self.client("read", "none")
 
     def client(self, *words, given=b"", status=0, **streams):

@@ -1,2 +1,2 @@
 #!/usr/bin/env bash
-exec python3 -B client_cli/files_test.py "$@"
+PYTHONPATH=cluster exec python3 -B client_cli/files_test.py "$@"

@@ -5,11 +5,12 @@ import os
 import pty
 import select
 import signal
-import socket
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+
+from loopback import Stack, start_cluster
 
 CLIENT = "client_cli/client_cli"
 LONG_TIMEOUT = ["--timeout-ms", "60000"]
@@ -88,18 +89,8 @@ class LocalTest(Case):
 
 class Served(Case):
     def serve(self, count: int) -> None:
-        listening = [socket.create_server(("127.0.0.1", 0)) for _ in range(2 * count)]
-        addresses = [f"127.0.0.1:{one.getsockname()[1]}" for one in listening]
-        for one in listening:
-            one.close()
-        self.endpoints, peers = addresses[:count], addresses[count:]
-        cluster = ",".join(f"n{i + 1}={peer}" for i, peer in enumerate(peers))
-        self.nodes = [
-            self.spawn(["node/node", "serve", "--id", f"n{i + 1}", "--cluster", cluster, "--bootstrap", "--in-memory",
-                        "--client-listen", self.endpoints[i], "--peer-listen", peers[i]], stderr=subprocess.PIPE)
-            for i in range(count)]
-        for node, endpoint in zip(self.nodes, self.endpoints, strict=True):
-            read_until(node.stderr.fileno(), endpoint)
+        self.nodes = start_cluster(self.enterContext(Stack()), count, "--in-memory", http=False)
+        self.endpoints = [node.client for node in self.nodes]
         for endpoint in self.endpoints:
             self.client("--connect", endpoint, "read", "none")
 
@@ -161,7 +152,6 @@ class OneNodeTest(Served):
         file = self.folder / "keys.jsonl"
         file.write_text("old", encoding="utf-8")
         self.nodes[0].kill()
-        self.nodes[0].wait()
         self.client("export", str(file), status=3)
         self.assertEqual([one.read_text(encoding="utf-8") for one in self.folder.iterdir()], ["old"])
         self.assertIn("unavailable", self.client("health", status=3).stdout)
@@ -189,14 +179,12 @@ class ThreeNodesTest(Served):
         health = json.loads(self.client(*first, "--json", "health").stdout)
         self.assertEqual((health["state"], health["may_stop"], health["ready_voters"]), ("healthy", True, 3))
         self.nodes[2].kill()
-        self.nodes[2].wait()
         self.assertRegex(self.client(*first, "health", status=1).stdout,
                          r"n3  voter  not ready: .* cannot be reached.*\ndegraded: 2 of 3 .* do not stop")
         self.assertIn(f"n3  not among the endpoints; clients reach it at {self.endpoints[2]}",
                       self.client(*first, "status").stdout)
         self.assertEqual(json.loads(self.client(*first, "--json", "status").stdout)["node_id"], "n1")
         self.nodes[1].kill()
-        self.nodes[1].wait()
         self.assertIn("unavailable: ", self.client(*first, "--timeout-ms", "300", "health", status=1).stdout)
 
 

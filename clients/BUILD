@@ -36,6 +36,7 @@ DATA = [
     ":files",
     "//:tools/certs",
     "//:tools/token",
+    "//cluster:loopback.py",
     "//examples/web:stack.py",
     "//node",
 ]

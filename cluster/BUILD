@@ -8,6 +8,11 @@ package(default_visibility = [
     "//cluster:__subpackages__",
 ])
 
+exports_files(
+    ["loopback.py"],
+    visibility = ["//:__subpackages__"],
+)
+
 bundled_library(
     name = "cluster",
     srcs = [

@@ -63,6 +63,7 @@ sh_binary(
         "lines.py",
         "nodes.py",
         "slow_links.py",
+        "//cluster:loopback.py",
         "//node",
     ],
 )
@@ -102,6 +103,7 @@ sh_binary(
         "nodes.py",
         "slow_links.py",
         ":slow_sync.so",
+        "//cluster:loopback.py",
         "//node",
     ],
     visibility = ["//harness/network/benchmark:__pkg__"],

@@ -13,9 +13,9 @@ fresh     At a follower that is 20 ms away in each direction, 99 % of the reads 
 `watch` runs for --seconds, and `lateness` and `fresh` for a fifth of that. The exit status is 1 if a promise is broken.
 """
 import argparse
-import asyncio
 import contextlib
 import dataclasses
+import functools
 import itertools
 import json
 import math
@@ -189,44 +189,28 @@ def check_lateness(seconds: float) -> bool:
 class CuttableLinks(SlowLinks):
     """Can drop all that one node sends and gets, without closing a connection."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.peer_ports: list[int] = []
-        self._connections: list[tuple[int, int, asyncio.StreamWriter]] = []  # from which port to which
-        self._cut = False
-
-    def relay(self, port: int) -> int:
-        self.peer_ports.append(port)
-        return super().relay(port)
-
     def cut_off(self, number: int, pid: int) -> None:
         sockets = set()
         for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
             with contextlib.suppress(FileNotFoundError):
                 sockets.add(os.readlink(descriptor))
         rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]]
-        own = {int(row[1].partition(":")[2], 16) for row in rows if f"socket:[{row[9]}]" in sockets}
+        established = "01"
+        others = {(int(row[1].partition(":")[2], 16), int(row[2].partition(":")[2], 16))  # from which port to which
+                  for row in rows if row[3] == established and f"socket:[{row[9]}]" not in sockets}
 
-        async def cut() -> None:
-            self._cut = True
-            for source, target, writer in self._connections:
-                if source in own or target == self.peer_ports[number]:
-                    writer.transport.pause_reading()  # type: ignore[attr-defined]
+        def drops(target: int, origin: int) -> bool:
+            # Only the node that is cut off has a reason for new connections.
+            return target == self.relays[number].port or (origin, target) not in others
 
-        asyncio.run_coroutine_threadsafe(cut(), self._loop).result()
-
-    async def _connect(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, port: int) -> None:
-        if self._cut:  # only the node that is cut off has a reason for new connections
-            writer.close()
-            return
-        self._connections.append((writer.get_extra_info("peername")[1], port, writer))
-        await super()._connect(reader, writer, port)
+        for relay in self.relays:
+            relay.drops = functools.partial(drops, relay.port)
 
 
 def check_freshness(seconds: float) -> bool:
     read = {"type": "ryw_read", "key": "first", "prefer_follower": True, "max_staleness_ms": 1000}
     with contextlib.closing(CuttableLinks()) as links, Cluster(3, relay=links.relay) as cluster:
-        links.round_trip_s = 0.04
+        links.slow_down(0.04)
         time.sleep(2)
         leader = leader_of(cluster)
         follower = (leader + 1) % 3

@@ -81,7 +81,7 @@ def report_setting(setting: Setting, seconds: int, flag: pathlib.Path) -> bool:
             Cluster(3, relay=links.relay if relayed else None, env=slow_while_exists(flag)) as cluster, \
             ThreadPoolExecutor(setting.writers) as pool:
         first_term = term_of(cluster)
-        links.round_trip_s, links.bytes_per_s = setting.round_trip_s, setting.bytes_per_s
+        links.slow_down(setting.round_trip_s, setting.bytes_per_s)
         if setting.slow_syncs:
             flag.touch()
         settled_at = time.monotonic() + GRACE_S

@@ -57,12 +57,12 @@ def out_of_service() -> None:
         for _ in range(ROUNDS):
             watched.wait_for(lambda: serving() == {"n1", "n2", "n3"})
             follower = next(node for node in cluster.nodes if node.metrics()['role{role="follower"}'])
-            follower.relay.open.clear()
+            follower.relay.flows.clear()
             begun = time.monotonic()
             while follower.name in serving():
                 time.sleep(0.02)
             times.append(time.monotonic() - begun)
-            follower.relay.open.set()
+            follower.relay.flows.set()
         print(f"haproxy drops a follower that is cut off: median {statistics.median(times):.1f} s, at most {max(times):.1f} s")
 
 

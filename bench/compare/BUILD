@@ -16,6 +16,7 @@ filegroup(
     ) + [
         "//:tools/certs",
         "//bench/cluster:slow_links.py",
+        "//cluster:loopback.py",
     ],
 )
 

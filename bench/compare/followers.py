@@ -21,7 +21,7 @@ def at_distance(settings: Settings, round_trip_ms: int, with_etcd: bool) -> Json
     """Each node is at a site of its own. The client is at a follower's, so its writes cross the distance too."""
     with contextlib.ExitStack() as stack:
         links = stack.enter_context(contextlib.closing(SlowLinks()))
-        links.round_trip_s = round_trip_ms / 1000
+        links.slow_down(round_trip_ms / 1000)
 
         @functools.cache
         def relay(port: int) -> int:

@@ -16,7 +16,8 @@ import sys
 import threading
 import time
 
-from stack import TIMEOUT, Cluster, Stack
+from loopback import TIMEOUT
+from stack import Cluster, Stack
 from tidemark import Session
 from tidemark._cookie import Cookie
 
@@ -53,7 +54,7 @@ class Site:
     def __init__(self, stack, cluster, framework, bound_ms=1000):
         self.workers = [stack.port(), stack.port()]
         for port, endpoints in zip(self.workers, [cluster.endpoints, cluster.endpoints[::-1]]):
-            stack.start([*APPS[framework], port, ",".join(endpoints), bound_ms], port, SECRET=SECRET)
+            stack.start([*APPS[framework], port, ",".join(endpoints), bound_ms], port, env={"SECRET": SECRET})
         self.port = stack.haproxy(self.workers)
 
 
@@ -68,7 +69,7 @@ def kill_nodes(cluster, pause, done):
         cluster.kill(victim)
         kills += 1
         done.wait(pause / 2)
-        cluster.restart(victim)
+        cluster.start(victim)
 
 
 def visit(site, number, forgets):

@@ -7,7 +7,8 @@ import subprocess
 import sys
 
 import nodes
-from stack import Stack, in_background
+from loopback import in_background
+from stack import Stack
 
 with Stack() as stack:
     cluster = nodes.three(stack)

@@ -22,6 +22,7 @@ sh_test(
         "serve.py",
         "stack.py",
         "//clients:files",
+        "//cluster:loopback.py",
         "//node",
     ],
     tags = ["external"],

@@ -9,10 +9,11 @@ import unittest
 import urllib.request
 
 import serve
+from loopback import wait_for
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
-from stack import Stack, wait_for
+from stack import Stack
 
 NODE = os.environ["NODE_PROGRAM"]
 

@@ -7,9 +7,10 @@ import signal
 import sys
 import urllib.request
 
-from stack import TIMEOUT, Cluster, Stack
+from stack import Cluster, Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
+TIMEOUT = 120  # seconds
 
 
 def start(stack: Stack, node: str, port: int = 0) -> tuple[Cluster, str]:
@@ -22,7 +23,7 @@ def start(stack: Stack, node: str, port: int = 0) -> tuple[Cluster, str]:
     workers, secret = [stack.port(), stack.port()], secrets.token_hex()
     for name, worker, endpoints in zip("12", workers, [f"{n1},{n2}", f"{n3},{n1},{n2}"]):
         stack.start([sys.executable, "-B", HERE / "app.py", f"worker {name}", worker, endpoints], worker,
-                    SECRET=secret, PYTHONPATH=str(HERE.parents[1] / "clients/python"))
+                    env={"SECRET": secret, "PYTHONPATH": str(HERE.parents[1] / "clients/python")})
     # Otherwise n3 would catch up for the first read, to learn how stale it is.
     first = urllib.request.Request(f"http://{n3}/v1/keys?max_wait_ms=10000", headers={"Tidemark-Session": "new"})
     urllib.request.build_opener(urllib.request.ProxyHandler({})).open(first, timeout=TIMEOUT).close()

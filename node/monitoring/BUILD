@@ -74,7 +74,10 @@ filegroup(
     name = "testing",
     testonly = True,
     srcs = ["testing/watched.py"],
-    data = ["//node"],
+    data = [
+        "//cluster:loopback.py",
+        "//node",
+    ],
     visibility = [
         "//bench:__subpackages__",
         "//packaging:__pkg__",

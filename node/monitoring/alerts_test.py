@@ -129,7 +129,7 @@ class Alerts(unittest.TestCase):
         (cluster.dir / "prometheus.yml").write_text(json.dumps({
             "global": {"scrape_interval": "1s", "evaluation_interval": "250ms"},
             "rule_files": ["rules.yml"],
-            "scrape_configs": [{"job_name": "tidemark", "static_configs": [{"targets": [f"{node.address}:7410" for node in cluster.nodes]}]}],
+            "scrape_configs": [{"job_name": "tidemark", "static_configs": [{"targets": [node.http for node in cluster.nodes]}]}],
         }))
         prometheus = f"{own_address()}:9090"
         cluster.run("prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=warn",
@@ -144,19 +144,19 @@ class Alerts(unittest.TestCase):
         ballast = full.fill_disk()
         while not full.metrics()["disk_full"]:
             self.assertEqual(leader.put("x", "v" * 20_000)[0], 200)
-        alerts = {("TidemarkDiskFull", f"{full.address}:7410"), ("TidemarkDiskAlmostFull", f"{full.address}:7410")}
+        alerts = {("TidemarkDiskFull", full.http), ("TidemarkDiskAlmostFull", full.http)}
         wait_for(lambda: alerts <= firing())
         self.assertGreater(leader.metrics()["sync_seconds_count"], 0)
         ballast.unlink()
 
-        lagging.relay.open.clear()
+        lagging.relay.flows.clear()
         leader.put("x", "new")
         wait_for(lambda: ("TidemarkFollowerLags", "n3") in firing())
-        lagging.relay.open.set()
+        lagging.relay.flows.set()
         wait_for(lambda: not firing())
 
         leader.process.kill()
-        alerts = {("TidemarkNodeDown", f"{leader.address}:7410"), *(("TidemarkNoLeader", f"{node.address}:7410") for node in (full, lagging))}
+        alerts = {("TidemarkNodeDown", leader.http), *(("TidemarkNoLeader", node.http) for node in (full, lagging))}
         wait_for(lambda: alerts <= firing())
 
 

@@ -34,13 +34,13 @@ class Health(unittest.TestCase):
 
     def test_a_follower_is_not_ready_while_it_is_cut_off(self):
         leader, _, follower = self.enterContext(Cluster(one_voter=True)).nodes
-        follower.relay.open.clear()
+        follower.relay.flows.clear()
         problem = wait_for(lambda: why_not_ready(follower))
         self.assertEqual((problem["code"], problem["reason"]), (11, "stale"))
         self.assertIn("n3", problem["detail"])
         self.assertEqual(follower.get("/livez")[0], 200)
         self.assertTrue(leader.is_ready())
-        follower.relay.open.set()
+        follower.relay.flows.set()
         wait_for(follower.is_ready)
 
     def test_a_removed_node_says_so(self):
@@ -112,9 +112,9 @@ class Health(unittest.TestCase):
             return {json.loads(ask(balancer + "/livez")[1] or "{}").get("node") for _ in range(9)}
 
         wait_for(lambda: serving() == {"n1", "n2", "n3"})
-        cluster.nodes[2].relay.open.clear()
+        cluster.nodes[2].relay.flows.clear()
         wait_for(lambda: serving() == {"n1", "n2"})
-        cluster.nodes[2].relay.open.set()
+        cluster.nodes[2].relay.flows.set()
         wait_for(lambda: serving() == {"n1", "n2", "n3"})
 
 
@@ -143,14 +143,14 @@ class Metrics(unittest.TestCase):
 
     def test_a_read_that_waits_for_its_write_has_prevented_a_stale_one(self):
         leader, _, follower = self.enterContext(Cluster(one_voter=True, flags=["--bootstrap", "--request-timeout-ms=120000"])).nodes
-        follower.relay.open.clear()
+        follower.relay.flows.clear()
         session = leader.put("x", "new")[2]["Tidemark-Session"]
         self.assertGreater(leader.metrics()['peer_lag_entries{peer="n3"}'], 0)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             reads = [pool.submit(follower.get, f"/v1/keys/{key}?if_behind=wait&max_wait_ms=120000", Tidemark_Session=session)
                      for key in ("x", "unchanged")]
             wait_for(lambda: follower.metrics()["open_requests"] == 2)
-            follower.relay.open.set()
+            follower.relay.flows.set()
             self.assertEqual([read.result()[0] for read in reads], [200, 404])
         metrics = follower.metrics()
         self.assertEqual(metrics["stale_reads_prevented_total"], 1)
@@ -254,7 +254,7 @@ class Metrics(unittest.TestCase):
         self.assertEqual([member["voter"] for member in seen.values()], [True, False, False])
         self.assertIn('requests_total{type="write",outcome="ok"} 1\n', seen["n1"]["metrics"])
         self.assertIn('role{role="learner"} 1\n', seen["n3"]["metrics"])
-        silent.relay.open.clear()
+        silent.relay.flows.clear()
         wait_for(lambda: (now := members())["n3"]["silent_ms"] > 1000 > now["n1"]["silent_ms"])
 
 

@@ -78,7 +78,7 @@ class Page(unittest.TestCase):
 
     def test_a_follower_shows_the_whole_cluster_legibly(self):
         cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "4000", "8000"]))  # n1 stays the leader
-        cluster.nodes[2].relay.delay_s = 0.02
+        cluster.nodes[2].relay.delay = cluster.nodes[2].relay.delay_back = 0.02
         self.keep_busy(cluster)
         self.open(cluster.nodes[1])
         wait_for(lambda: self.texts(".role") == ["leader", "follower", "follower"] and all(reads > 0 for reads in self.numbers(".reads")))
@@ -113,7 +113,7 @@ class Page(unittest.TestCase):
         self.assertEqual(self.texts(".name"), sorted(names))
         self.assertEqual(self.texts("img"), [])
         wait_for(lambda: self.texts("#verdict") == ["healthy: 1 of 1 voter is ready"])
-        other.relay.open.clear()
+        other.relay.flows.clear()
         before = json.loads(leader.put("x", 1)[1])["commit_index"]
         wait_for(lambda: self.texts(".trouble")[0].startswith("No answer for") and self.numbers(".lag")[0] > 0)
         wait_for(lambda: self.numbers(".applied")[1:] == [before, before])

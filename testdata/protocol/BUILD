@@ -18,6 +18,7 @@ sh_test(
     ],
     data = [
         "tcp_test.py",
+        "//cluster:loopback.py",
         "//node",
         "//testdata/released:nodes.py",
     ],

@@ -26,6 +26,7 @@ cc_binary(
 SHARED = [
     "nodes.py",
     "samples.py",
+    "//cluster:loopback.py",
     "//node",
 ]
 

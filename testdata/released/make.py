@@ -204,7 +204,7 @@ def write_lifetimes(cluster: Cluster, prefix: str) -> None:
                                          ["w", prefix + "kept", 2]])
     cluster.call(first, type="write", key=prefix + "expired", value=1, ttl_ms=1)
     wait_for(lambda: cluster.call(first, type="read", key=prefix + "expired").get("code") == 20,
-             "the key does not expire")
+             "the key to expire")
 
 
 def client_of(programs: Path, cluster: Served, *words: str) -> str:

@@ -3,14 +3,17 @@
 import contextlib
 import json
 import queue
-import socket
 import subprocess
+import sys
 import threading
-import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from http.client import HTTPConnection, HTTPResponse
 from pathlib import Path
 from typing import IO, Any, Self
+
+sys.path.insert(0, str(Path(__file__).absolute().parents[2] / "cluster"))
+import loopback
+from loopback import wait_for
 
 Body = dict[str, Any]
 
@@ -19,18 +22,8 @@ TIMEOUT_S = 60
 TEMPORARY = (0, 11, 13)
 
 
-def wait_for(condition: Callable[[], Any], what: str) -> Any:
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + TIMEOUT_S
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(what)
-        time.sleep(0.01)
-    return result
-
-
 class Cluster:
-    """Nodes that run in `folder`, and keep their data in its `data`. They log to stderr."""
+    """Nodes that run in `folder`, and keep their data in its `data`. Their logs go to stderr."""
 
     def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str) -> None:
         self.program = program
@@ -69,13 +62,13 @@ class Cluster:
             reply = self.ask(name, **body)
             return None if reply.get("code") in TEMPORARY else reply
 
-        return wait_for(final, f"{name} does not serve a {body['type']}")
+        return wait_for(final, f"{name} to serve a {body['type']}")
 
     def leader(self, names: Iterable[str]) -> str:
         def leading() -> str | None:
             return next((n for n in names if self.ask(n, type="status")["role"] == "leader"), None)
 
-        return wait_for(leading, "no leader")
+        return wait_for(leading, "a leader")
 
     def read(self, name: str, keys: Iterable[Any]) -> list[list[Any]]:
         """Returns [key, value] for each key, or [key] if it is missing."""
@@ -160,34 +153,24 @@ class Served(Cluster):
                  http: bool = False) -> None:
         super().__init__(program, folder, names, *flags)
         self.token = ""
-        self._ports = {(name, use): self._reserve() for name in self.names
-                       for use in ("clients", "peers", *["http"] * http)}
+        self._stack = loopback.Stack()
+        self._nodes = {name: loopback.Node(self._stack, name, http=http) for name in self.names}
 
     def __exit__(self, *_: object) -> None:
-        super().__exit__()
-        for port in self._ports.values():
-            port.close()
-
-    @staticmethod
-    def _reserve() -> socket.socket:
-        """The system gives this port to nobody else, but a node can listen there."""
-        port = socket.socket()
-        port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        port.bind(("127.0.0.1", 0))
-        return port
+        with self._stack:
+            super().__exit__()
+            for log in sorted(self._stack.dir.glob("*.log")):
+                sys.stderr.write(log.read_text(errors="replace"))
 
     def address(self, name: str, use: str = "clients") -> str:
-        return f"127.0.0.1:{self._ports[name, use].getsockname()[1]}"
+        node = self._nodes[name]
+        return {"clients": node.client, "peers": node.peer, "http": node.http}[use]
 
     def start(self, name: str, *flags: str) -> None:
-        cluster = ",".join(f"{other}={self.address(other, 'peers')}" for other in self.names)
-        if (name, "http") in self._ports:
-            flags += ("--http-listen", self.address(name, "http"))
-        self.processes[name] = subprocess.Popen(
-            [self.program, "serve", "--id", name, "--cluster", cluster, "--client-listen",
-             self.address(name), "--peer-listen", self.address(name, "peers"), *self.flags, *flags],
-            cwd=self.folder, stdin=subprocess.DEVNULL)
-        wait_for(lambda: self._listens(name), f"{name} does not listen")
+        node = self._nodes[name]
+        node.start("--cluster", loopback.members(self._nodes.values()), *self.flags, *flags,
+                   program=[self.program], cwd=self.folder)
+        self.processes[name] = node.process
 
     def stop(self, name: str) -> int:
         """Ends a node with SIGTERM, and returns its exit status."""
@@ -199,32 +182,14 @@ class Served(Cluster):
     def ask(self, name: str, **body: Any) -> Body:
         """Raises OSError if the node does not run, or closes the connection."""
         requests = [{"type": "auth", "token": self.token}] if self.token else []
-        with self._connect(name) as connection, connection.makefile("rb") as lines:
-            for request in [*requests, body]:
-                connection.sendall(json.dumps({"body": {**request, "msg_id": 1}}).encode() + b"\n")
-                line = lines.readline()
-                if not line.endswith(b"\n"):
-                    raise ConnectionResetError(name)
-        return json.loads(line)["body"]
+        return self._nodes[name].ask_in_turn([*requests, body])
 
     @contextlib.contextmanager
     def http(self, name: str, method: str, target: str, headers: dict[str, str] | None = None,
              body: str | None = None) -> Iterator[HTTPResponse]:
-        """Sends a request over HTTP. The node must have answered another request before."""
+        """Sends a request over HTTP."""
         connection = HTTPConnection(self.address(name, "http"), timeout=TIMEOUT_S)
         with contextlib.closing(connection):
             connection.request(method, target, body, headers or {})
             with connection.getresponse() as reply:
                 yield reply
-
-    def _connect(self, name: str) -> socket.socket:
-        return socket.create_connection(self._ports[name, "clients"].getsockname(), TIMEOUT_S)
-
-    def _listens(self, name: str) -> bool:
-        if (status := self.processes[name].poll()) is not None:
-            raise RuntimeError(f"{name} has ended with status {status}")
-        try:
-            self._connect(name).close()
-        except ConnectionRefusedError:
-            return False
-        return True

@@ -11,7 +11,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from nodes import TIMEOUT_S, TEMPORARY, Served, wait_for
+from nodes import TEMPORARY, TIMEOUT_S, Served, wait_for
 from samples import NODE, THREE, InFolder
 
 RELEASE = sys.argv.pop(1)
@@ -69,7 +69,7 @@ class Appender(threading.Thread):
             self.retries += 1
             return None
 
-        reply = wait_for(attempt, f"no node serves {body}")
+        reply = wait_for(attempt, f"a node to serve {body}")
         if reply["type"] == "error":
             raise RuntimeError(f"{body} gets {reply}")
         self.session = reply.get("session", self.session)
@@ -96,19 +96,19 @@ class RollingUpgrade(InFolder):
     def let_clients_work(self, clients):
         goals = [client.acknowledged + APPENDS_IN_EACH_PHASE for client in clients]
         for client, goal in zip(clients, goals):
-            wait_for(lambda c=client, g=goal: c.acknowledged >= g or not c.is_alive(), "no progress")
+            wait_for(lambda c=client, g=goal: c.acknowledged >= g or not c.is_alive(), "progress")
             self.assertTrue(client.is_alive(), client.failure)
 
     def await_applied(self, cluster, name):
         committed = cluster.call(name, type="write", key="probe", value=1)["commit_index"]
-        wait_for(lambda: cluster.ask(name, type="status")["applied_index"] >= committed, "lag")
+        wait_for(lambda: cluster.ask(name, type="status")["applied_index"] >= committed, f"{name} to catch up")
 
     def lead(self, cluster, name):
         def leads():
             cluster.ask(name, type="transfer_leader", to=name)
             return cluster.ask(name, type="status")["role"] == "leader"
 
-        wait_for(leads, f"{name} does not lead")
+        wait_for(leads, f"{name} to lead")
 
     def send_the_release_a_snapshot(self, cluster, clients, released, sender, receiver):
         """The receiver loses its data, so its state can only come from the sender's snapshot."""

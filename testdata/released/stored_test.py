@@ -89,7 +89,7 @@ class Directories(InFolder):
         self.assertIn('"short"', self.run_program(NODE, "dump", "--keys", "data"))
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
-            wait_for(lambda: cluster.read("n1", ["short"]) == [["short"]], "the key does not expire")
+            wait_for(lambda: cluster.read("n1", ["short"]) == [["short"]], "the key to expire")
             for status in (200, 412):
                 with cluster.http("n1", "PUT", "/v1/keys/late", {"If-Match": known["etag"]}, "2") as reply:
                     self.assertEqual(reply.status, status)

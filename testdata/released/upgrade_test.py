@@ -158,7 +158,7 @@ class OfACluster(Upgrade):
             self.assertEqual(cluster.call("n2", type="write", key="new", value=1)["type"], "write_ok")
             shutil.rmtree(self.data / "n1")
             cluster.start("n1")
-            wait_for(lambda: cluster.ask("n1", type="status")["last_index"], "no log")
+            wait_for(lambda: cluster.ask("n1", type="status")["last_index"], "a log")
             self.assertEqual(cluster.read("n1", [key[0] for key in self.keys]), self.keys)
 
     def test_a_majority_of_the_directories_is_enough(self):

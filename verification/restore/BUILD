@@ -28,6 +28,7 @@ sh_test(
     srcs = ["manual_test.py"],
     data = [
         "//client_cli:without_harness",
+        "//cluster:loopback.py",
         "//docs:backup.md",
     ],
 )

@@ -7,65 +7,33 @@ import pathlib
 import pty
 import re
 import signal
-import socket
 import subprocess
-import tempfile
-import time
+import sys
 import unittest
 import urllib.error
 import urllib.request
 
+sys.path.insert(0, "cluster")
+import loopback
+from loopback import TIMEOUT, wait_for
+
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
-NODE = os.path.abspath(os.environ.get("NODE_PROGRAM", "node/node"))
+NODE = os.path.abspath(loopback.NODE)
 TAKE, PIPED, OVER_HTTP, CHECK, RESTORE, SERVICE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
-TIMEOUT = 120  # seconds; only a test that fails waits so long
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
 
 
-def wait_for(condition):
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        assert time.monotonic() < deadline, "the condition did not come true"
-        time.sleep(0.02)
-
-
-class Node:
-    def __init__(self, name, dir):
-        sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
-        self.client, self.peer, self.http = (f"127.0.0.1:{one.getsockname()[1]}" for one in sockets)
-        self.sockets, self.name, self.log, self.process = sockets, name, dir / f"{name}.log", None
-
-    def start(self, command, **options):
-        self.release_ports()
-        flags = ["--client-listen", self.client, "--peer-listen", self.peer, "--http-listen", self.http, *CALM]
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(["bash", "-c", f'exec {command} "$@"', "-", *flags], stderr=log, **options)
+class Node(loopback.Node):
+    def start_in_shell(self, command, **options):
+        self.run(["bash", "-c", f'exec {command} "$@"', "-", *CALM], **options)
         self.says("serves HTTP")
 
     def says(self, text):
         def said():
-            assert self.process.poll() is None, self.log.read_text()
-            return text in self.log.read_text()
+            assert self.process.poll() is None, self.log()
+            return text in self.log()
         wait_for(said)
-
-    def release_ports(self):
-        for one in self.sockets:
-            one.close()
-
-    def stop(self):
-        self.release_ports()
-        if self.process:
-            self.process.kill()
-            self.process.wait()
-
-    def connect(self):
-        return socket.create_connection(("127.0.0.1", int(self.client.split(":")[1])), timeout=TIMEOUT)
-
-    def ask(self, **body):
-        with self.connect() as connection, connection.makefile() as answers:
-            connection.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
-            return json.loads(answers.readline())["body"]
 
     def get(self, path, **headers):
         """Returns the status, the headers and the body."""
@@ -80,9 +48,8 @@ class Node:
 
 class Manual(unittest.TestCase):
     def setUp(self):
-        scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
-        self.addCleanup(scratch.cleanup)
-        self.dir = pathlib.Path(scratch.name)
+        self.stack = self.enterContext(loopback.Stack())
+        self.dir = self.stack.dir
         (self.dir / "bin").mkdir()
         for name, program in ("tidemark", CLIENT), ("tidemark-node", NODE):
             (self.dir / "bin" / name).symlink_to(program)
@@ -96,16 +63,13 @@ class Manual(unittest.TestCase):
         return (done.stdout + (done.stderr if status else "")).strip()
 
     def nodes(self, *names):
-        nodes = [Node(name, self.dir) for name in names]
-        for node in nodes:
-            self.addCleanup(node.stop)
-        return nodes
+        return [Node(self.stack, name) for name in names]
 
     def serve(self, *names, data="old", flags=""):
         nodes = self.nodes(*names)
-        cluster = ",".join(f"{node.name}={node.peer}" for node in nodes)
+        cluster = loopback.members(nodes)
         for node in nodes:
-            node.start(f"tidemark-node serve --id {node.name} --data-dir {data.format(node.name)} --cluster {cluster} --bootstrap {flags}", **self.options)
+            node.start_in_shell(f"tidemark-node serve --id {node.name} --data-dir {data.format(node.name)} --cluster {cluster} --bootstrap {flags}", **self.options)
         return nodes
 
     def fill(self, node, megabytes):
@@ -131,7 +95,7 @@ class Manual(unittest.TestCase):
         told = json.loads(self.sh(f"tidemark --json --session {lost} backup check tidemark.backup", status=1))
         self.assertEqual((told["keys"], told["honoured"], told["reason"]), (4, False, "token_lost_history"))
         for node in old:
-            node.stop()
+            node.kill()
 
         a, b = self.nodes("a", "b")
         for node in a, b:
@@ -139,7 +103,7 @@ class Manual(unittest.TestCase):
             restore, serve = commands.replace("db1:7412", a.peer).replace("db2:7412", b.peer).splitlines()
             self.sh(restore.removesuffix("&&"))
             self.assertIn("a restored backup", self.sh(f"tidemark-node check new/{node.name}"))
-            node.start(serve, **self.options)
+            node.start_in_shell(serve, **self.options)
         self.assertEqual(self.sh(f"tidemark --connect {b.client} --session {kept} get x"), '"kept"')
         self.assertIn("token_lost_history", self.sh(f"tidemark --connect {b.client} --json --session {lost} get x", status=1))
         self.assertEqual(b.ask(type="ryw_read", key="x", session=kept)["reason"], "token_other_cluster")
@@ -159,7 +123,7 @@ class Manual(unittest.TestCase):
         self.assertEqual(token.split(":")[0], a.ask(type="status")["cluster"])
         self.assertEqual(self.sh(f"tidemark --connect {b.client} --session-file session get x"), '"new"')
         for node in a, b:
-            node.stop()
+            node.kill()
         self.assertNotIn("warning", self.sh("tidemark-node check new 2>&1"))
 
     def test_nodes_with_different_backups_do_not_bootstrap(self):
@@ -174,7 +138,7 @@ class Manual(unittest.TestCase):
         (old,) = self.serve("n1")
         self.sh(f"tidemark --connect {old.client} backup tidemark.backup; tidemark-node restore tidemark.backup --data-dir new --id a")
         (node,) = self.serve("s", data="new")
-        self.assertIn("does not bootstrap a cluster, because new/a has a backup", node.log.read_text())
+        self.assertIn("does not bootstrap a cluster, because new/a has a backup", node.log())
         self.assertIsNone(node.ask(type="status")["cluster"])
 
     def restored(self):
@@ -225,9 +189,9 @@ class Manual(unittest.TestCase):
         kept = self.sh(f"tidemark --connect {old.client} write x kept")
         restore = f"tidemark --connect {old.client} backup - | tidemark-node restore - --data-dir new --id"
         waiting, other = self.nodes("a", "other")
-        waiting.start(f"tidemark-node serve --id a --data-dir new --cluster a={waiting.peer},other={other.peer}", **self.options)
+        waiting.start_in_shell(f"tidemark-node serve --id a --data-dir new --cluster a={waiting.peer},other={other.peer}", **self.options)
         self.assertIn("in use", self.sh(f"{restore} a 2>&1 || true"))
-        waiting.stop()
+        waiting.kill()
         self.sh(f"{restore} a; {restore} a; {restore} b")
         a, _ = self.serve("a", "b", data="new")
         self.assertEqual(self.sh(f"tidemark --connect {a.client} --timeout-ms 60000 --session {kept} get x"), '"kept"')
@@ -302,7 +266,7 @@ class Manual(unittest.TestCase):
         with subprocess.Popen([CLIENT, "--connect", node.client, "--timeout-ms", "3000", "backup", "pipe"], text=True,
                               stderr=subprocess.PIPE, **self.options) as client, (self.dir / "pipe").open("rb") as pipe:
             self.assertTrue(pipe.read(1))
-            node.stop()
+            node.kill()
             pipe.read()
             self.assertIn("no backup was made", client.stderr.read())
         self.assertNotEqual(client.returncode, 0)

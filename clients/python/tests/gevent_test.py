@@ -18,14 +18,14 @@ class Gevent(unittest.TestCase):
         server = stack.start([
             sys.executable, "-m", "gunicorn", "--preload", "-k", "gevent", "--timeout", "100", "--bind",
             f"127.0.0.1:{port}", "--chdir", pathlib.Path(__file__).absolute().parent, "gevent_app:app"
-        ], port, CLUSTER=cluster)
+        ], port, env={"CLUSTER": cluster})
         stack.callback(server.wait)
         stack.callback(server.send_signal, signal.SIGINT)  # which ends its worker too
         for path in "/ca", "/tls":
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=100)) as connection:
                 connection.request("GET", path)
                 response = connection.getresponse()
-                self.assertEqual(response.read(), b"written []", (stack.dir / f"{port}.log").read_text())
+                self.assertEqual(response.read(), b"written []", stack.log_file(port).read_text())
                 self.assertIn("tidemark=", response.headers["Set-Cookie"])
 
 

@@ -15,7 +15,8 @@ from unittest import mock
 
 import nodes
 import tidemark
-from stack import Stack, in_background
+from loopback import in_background
+from stack import Stack
 
 STACK = Stack()
 atexit.register(STACK.close)

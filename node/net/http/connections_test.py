@@ -10,7 +10,8 @@ import subprocess
 import time
 import unittest
 
-from nodes import NODE, TIMEOUT, Cluster, Events, free_ports, wait_for
+from loopback import NODE, TIMEOUT, Stack, wait_for
+from nodes import Cluster, Events
 
 HOST = b" HTTP/1.1\r\nHost: localhost\r\n"
 PUT = b"PUT /v1/keys/never" + HOST
@@ -262,7 +263,8 @@ class Limits(WithCluster):
         self.assertEqual(self.node.ask("OPTIONS", "/").status, 503)
 
     def test_wrong_flags(self):
-        client, peer, port = free_ports(3)
+        stack = self.enterContext(Stack())
+        client, peer, port = stack.port(), stack.port(), stack.port()
         taken = socket.create_server(("127.0.0.1", 0))
         self.addCleanup(taken.close)
         for status, text, *flags in [

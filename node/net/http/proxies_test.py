@@ -13,7 +13,8 @@ import unittest
 import urllib.parse
 import zlib
 
-from nodes import TIMEOUT, Cluster, Events, Server, free_ports, wait_for
+from loopback import TIMEOUT, wait_for
+from nodes import Cluster, Events, Server
 
 NGINX, HAPROXY = (shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("nginx", "haproxy"))
 SHIPPED = pathlib.Path("packaging/nginx.conf").read_text()
@@ -74,7 +75,7 @@ class ShippedNginx(WithProxy):
         self.token = self.cluster.tokens["admin"]
 
     def shipped(self, *ports):
-        (port,) = free_ports(1)
+        port = self.cluster.port()
         text = SHIPPED.replace("10.0.0.9:7410", f"127.0.0.1:{port}").replace("/etc/nginx/tidemark", f"{self.cluster.dir}/certs")
         for number, one in enumerate([*ports, self.node.port, self.node.port, self.node.port][:3], 1):
             text = text.replace(f"10.0.0.{number}:7410", f"127.0.0.1:{one}")
@@ -115,7 +116,7 @@ class ShippedNginx(WithProxy):
 
     def test_a_read_goes_on_to_another_node(self):
         self.node.put("x", 1, self.token)
-        proxy = self.shipped(self.node_that_loses_its_reply(), *free_ports(1))
+        proxy = self.shipped(self.node_that_loses_its_reply(), self.cluster.port())
         self.assertEqual(proxy.get("/v1/keys/x", self.token).json, 1)
 
     def test_events_long_keys_large_values_and_backups_pass(self):
@@ -134,7 +135,7 @@ class OtherNginx(WithProxy):
 
     def setUp(self):
         self.start()
-        (port,) = free_ports(1)
+        port = self.cluster.port()
         (location,) = re.findall(r"```nginx\n(.*?)```", pathlib.Path("docs/proxies.md").read_text(), re.DOTALL)
         self.proxy = self.nginx(port, f"""
             upstream tidemark {{ server 127.0.0.1:{self.node.port}; }}
@@ -172,7 +173,7 @@ class OtherNginx(WithProxy):
 @unittest.skipUnless(HAPROXY, "haproxy is not installed")
 class HaproxyInHttpMode(WithProxy):
     def haproxy(self, *lines):
-        (port,) = free_ports(1)
+        port = self.cluster.port()
         (self.cluster.dir / f"{port}.cfg").write_text("\n".join([
             "global", "maxconn 50", "nbthread 1", "listen tidemark", "mode http", f"bind 127.0.0.1:{port}",
             "timeout connect 60s", "timeout client 130s", "timeout server 130s", *lines,

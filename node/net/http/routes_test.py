@@ -4,7 +4,8 @@ import re
 import unittest
 import urllib.parse
 
-from nodes import Cluster, Events, wait_for
+from loopback import wait_for
+from nodes import Cluster, Events
 
 JSON = {"Content-Type": "application/json"}
 NEW = {"Tidemark-Session": "new"}

@@ -3,36 +3,16 @@ import dataclasses
 import email.utils
 import http.client
 import json
-import os
-import pathlib
 import socket
 import ssl
 import subprocess
-import tempfile
-import time
-from collections.abc import Callable
 from typing import Any
 
-NODE = os.environ.get("NODE_PROGRAM", "node/node")
-TIMEOUT = 120  # seconds; only a test that fails waits so long
+import loopback
+from loopback import TIMEOUT, wait_for
+
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
 OF_EVERY_RESPONSE = {"date", "cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
-
-
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
-
-
-def wait_for(condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + TIMEOUT
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition did not come true"
-        time.sleep(0.02)
-    return result
 
 
 @dataclasses.dataclass
@@ -134,54 +114,44 @@ class Server:
 
 
 class Node(Server):
-    def __init__(self, command: list[str], port: int, log: pathlib.Path):
-        super().__init__(port)
-        self.log = log
-        with log.open("w") as file:
-            self.process = subprocess.Popen(command, stderr=file)
-
-    def listens(self) -> bool:
-        assert self.process.poll() is None, self.log.read_text()
-        return "serves HTTP on" in self.log.read_text()
+    def __init__(self, started: loopback.Node):
+        super().__init__(started.http_port)
+        self.process = started.process
 
 
-class Cluster:
+class Cluster(loopback.Stack):
     """With `secure`, it has TLS, `tokens` by role, and certificates in `dir`/certs."""
 
     def __init__(self, size: int, *flags: str, secure: bool = False):
-        self.scratch = tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))
-        self.dir = pathlib.Path(self.scratch.name)
+        super().__init__()
         self.nodes: list[Node] = []
         try:
-            self.start([f"n{i + 1}" for i in range(size)], list(flags), secure)
+            self.serve([f"n{i + 1}" for i in range(size)], list(flags), secure)
         except BaseException:
             self.close()
             raise
 
-    def start(self, names: list[str], flags: list[str], secure: bool) -> None:
-        ports = iter(free_ports(3 * len(names)))
-        peers = {name: f"127.0.0.1:{next(ports)}" for name in names}
+    def serve(self, names: list[str], flags: list[str], secure: bool) -> None:
+        members = [loopback.Node(self, name) for name in names]
         self.tokens = {}
         if secure:
             subprocess.run(["tools/certs", self.dir / "certs", *names], check=True, capture_output=True)
             for role in "read", "write", "admin":
                 token = subprocess.check_output(["tools/token", self.dir / "tokens", role, role], text=True)
                 self.tokens[role] = {"Authorization": "Bearer " + token.strip()}
-        for name in names:
-            port = next(ports)
-            command = [NODE, "serve", "--id", name, "--cluster", ",".join(map("=".join, peers.items())), "--bootstrap",
-                       "--in-memory", "--peer-listen", peers[name], "--client-listen", f"127.0.0.1:{next(ports)}",
-                       "--http-listen", f"127.0.0.1:{port}", *flags]
+        for member in members:
+            name = member.name
+            command = ["--cluster", loopback.members(members), "--bootstrap", "--in-memory", *flags]
             if len(names) > 1:  # a busy machine is not to change the leader
                 command += ["--election-timeout-ms", "2000", "4000", "--request-timeout-ms", "60000"]
             if secure:
                 certs = f"{self.dir}/certs"
                 command += ["--client-cert", f"{certs}/{name}-client.pem", "--client-key", f"{certs}/{name}-client.key",
                             "--client-ca", f"{certs}/client-ca.pem", "--tokens", f"{self.dir}/tokens"]
-            self.nodes.append(Node(command, port, self.dir / f"{name}.log"))
+            member.start(*command)
+            self.nodes.append(Node(member))
         for node in self.nodes:
             node.tls = self.tls() if secure else None
-            wait_for(node.listens)
             node.description = Description(node.get("/v1/openapi.json").json)
         for node in self.nodes:
             wait_for(lambda node=node: node.get("/v1/keys/none", self.tokens.get("read")).status == 404)
@@ -194,12 +164,6 @@ class Cluster:
 
     def with_role(self, role: str) -> list[Node]:
         return [node for node in self.nodes if node.get("/v1/status", self.tokens.get("read")).json["role"] == role]
-
-    def close(self) -> None:
-        for node in self.nodes:
-            node.process.kill()
-            node.process.wait()
-        self.scratch.cleanup()
 
 
 class Events:

@@ -1,3 +1,3 @@
 #!/usr/bin/env bash
 # Runs a test that imports nodes.py.
-PYTHONPATH=node/net/http/testing exec python3 -B "$@"
+PYTHONPATH=cluster:node/net/http/testing exec python3 -B "$@"

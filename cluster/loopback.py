@@ -1,0 +1,215 @@
+"""Runs `node serve` on the loopback interface, with relays that can delay, throttle or hold its traffic.
+
+Tests, benchmarks and examples in Python share this module.
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import queue
+import socket
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, Self
+
+NODE = os.environ.get("NODE_PROGRAM", "node/node")
+TIMEOUT = 120  # seconds; only a test that fails waits so long
+PACKET_BYTES = 8192
+LOCALHOST = "127.0.0.1"
+
+
+def wait_for(condition: Callable[[], Any], what: str = "a condition") -> Any:
+    """Returns the first true result of `condition`."""
+    deadline = time.monotonic() + TIMEOUT
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"timed out while waiting for {what}")
+        time.sleep(0.02)
+    return result
+
+
+def in_background(function: Callable[..., object], *arguments: Any) -> None:
+    threading.Thread(target=function, args=arguments, daemon=True).start()
+
+
+class Stack(contextlib.ExitStack):
+    """A temporary directory, ports and processes, which all end with the `with` statement."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        scratch = tempfile.TemporaryDirectory(prefix="tidemark-", dir=os.environ.get("TEST_TMPDIR"))
+        self.dir = pathlib.Path(self.enter_context(scratch))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def port(self, wanted: int = 0, host: str = LOCALHOST) -> int:
+        """Reserves a port. It stays bound without listening, so that nobody else gets it while its server is down."""
+        reserved = self.enter_context(socket.socket())
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind((host, wanted))
+        return reserved.getsockname()[1]
+
+    def log_file(self, port: int, host: str = LOCALHOST) -> pathlib.Path:
+        """The file with the output of the processes that `start` has started for this port."""
+        return self.dir / f"{host}-{port}.log"
+
+    def start(self, command: Sequence[object], port: int, host: str = LOCALHOST, *,
+              env: Mapping[str, str] | None = None, cwd: pathlib.Path | None = None) -> subprocess.Popen[bytes]:
+        """Returns when the process listens on the port. `env` is added to the environment."""
+        log = self.log_file(port, host)
+        # A node would take its flags from the user's variables.
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("TIDEMARK_")}
+        with log.open("a") as file:
+            process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=file,
+                                       stderr=file, env={**inherited, **(env or {})}, cwd=cwd)
+        self.callback(process.wait)
+        self.callback(process.kill)
+
+        def listens() -> bool:
+            if (status := process.poll()) is not None:
+                raise RuntimeError(f"{command[0]} has ended with status {status}: {log.read_text()[-2000:]}")
+            with socket.socket() as probe:
+                return probe.connect_ex((host, port)) == 0
+
+        wait_for(listens, f"{command[0]} on port {port}")
+        return process
+
+
+class Relay:
+    """Forwards connections from its `port` to the port `target`. Its attributes may be changed while it runs.
+
+    A connection is made after `connect_delay` seconds. Bytes to the target arrive `delay` seconds late, and bytes from
+    it `delay_back` seconds. In each direction, all connections share `bytes_per_s`. While `flows` is not set, bytes
+    wait. Bytes are lost if `drops` is true for the port that their connection comes from. Neither closes a connection.
+    """
+
+    def __init__(self, target: int, host: str = LOCALHOST) -> None:
+        self.connect_delay = self.delay = self.delay_back = 0.0
+        self.drops: Callable[[int], bool] = lambda _: False
+        self.bytes_per_s = float("inf")
+        self.flows = threading.Event()
+        self.flows.set()
+        self._target = host, target
+        self._lock = threading.Lock()
+        self._free_at = {False: 0.0, True: 0.0}
+        self._listening = socket.create_server((host, 0))
+        # What the relay has not read yet has to wait at the sender, as on a real link.
+        self._listening.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 17)
+        self.port: int = self._listening.getsockname()[1]
+        in_background(self._accept)
+
+    def close(self) -> None:
+        self.flows.set()
+        self._listening.shutdown(socket.SHUT_RDWR)
+        self._listening.close()
+
+    def _accept(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                near, (_, origin) = self._listening.accept()
+                in_background(self._connect, near, origin)
+
+    def _connect(self, near: socket.socket, origin: int) -> None:
+        time.sleep(self.connect_delay)
+        with near, contextlib.suppress(OSError), socket.create_connection(self._target) as far:
+            for end in near, far:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            back = threading.Thread(target=self._forward, args=(far, near, origin, True), daemon=True)
+            back.start()
+            self._forward(near, far, origin, False)
+            back.join()
+
+    def _forward(self, source: socket.socket, sink: socket.socket, origin: int, back: bool) -> None:
+        in_flight: queue.SimpleQueue[tuple[float, bytes]] = queue.SimpleQueue()
+        in_background(self._read, source, in_flight, origin, back)
+        with contextlib.suppress(OSError):
+            while True:
+                due, packet = in_flight.get()
+                time.sleep(max(0, due - time.monotonic()))
+                self.flows.wait()
+                if not packet:
+                    break
+                sink.sendall(packet)
+        for end in source, sink:
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+
+    def _read(self, source: socket.socket, in_flight: queue.SimpleQueue[tuple[float, bytes]], origin: int,
+              back: bool) -> None:
+        with contextlib.suppress(OSError):
+            while self.flows.wait() and (packet := source.recv(PACKET_BYTES)):
+                if self.drops(origin):
+                    continue
+                with self._lock:
+                    # A timer that was late must not cost bandwidth.
+                    begins = max(self._free_at[back], time.monotonic() - 0.005)
+                    sent_at = self._free_at[back] = begins + len(packet) / self.bytes_per_s
+                time.sleep(max(0, sent_at - time.monotonic()))
+                in_flight.put((time.monotonic() + (self.delay_back if back else self.delay), packet))
+        in_flight.put((0, b""))
+
+
+class Node:
+    """A node with its ports for HTTP, clients and peers. If it is `relayed`, peers reach it through `relay`."""
+
+    def __init__(self, stack: Stack, name: str, *, host: str = LOCALHOST, ports: Sequence[int] = (0, 0, 0),
+                 http: bool = True, relayed: bool = False) -> None:
+        self.name, self.host = name, host
+        self.http_port, self.client_port, peer_port = (stack.port(port, host) for port in ports)
+        self.http, self.client, self.peer = (f"{host}:{port}" for port in (self.http_port, self.client_port, peer_port))
+        self._listen = ["--client-listen", self.client, "--peer-listen", self.peer]
+        if http:
+            self._listen += ["--http-listen", self.http]
+        if relayed:
+            self.relay = stack.enter_context(contextlib.closing(Relay(peer_port, host)))
+            self.peer = f"{host}:{self.relay.port}"
+        self._stack = stack
+        self._opened_last = self.http_port if http else self.client_port
+        self.process: subprocess.Popen[bytes]
+
+    def start(self, *flags: object, program: Sequence[object] = (NODE,), **options: Any) -> None:
+        """Returns when the node listens. `program` may begin with a wrapper. The options are those of Stack.start."""
+        self.run([*program, "serve", "--id", self.name, *flags], **options)
+
+    def run(self, command: Sequence[object], **options: Any) -> None:
+        """Like `start`, with a command that lacks only the addresses to listen on."""
+        self.process = self._stack.start([*command, *self._listen], self._opened_last, self.host, **options)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def log(self) -> str:
+        return self._stack.log_file(self._opened_last, self.host).read_text()
+
+    def ask(self, **body: Any) -> dict[str, Any]:
+        """Sends a request of the line protocol. Raises OSError if the node is down or closes the connection."""
+        return self.ask_in_turn([body])
+
+    def ask_in_turn(self, bodies: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+        """Sends requests on one connection, and returns the last reply."""
+        address = self.host, self.client_port
+        with socket.create_connection(address, TIMEOUT) as connection, connection.makefile("rb") as lines:
+            for body in bodies:
+                connection.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
+                if not (line := lines.readline()).endswith(b"\n"):
+                    raise ConnectionResetError(self.name)
+        return json.loads(line)["body"]
+
+
+def members(nodes: Iterable[Node]) -> str:
+    """Returns the value for --cluster."""
+    return ",".join(f"{node.name}={node.peer}" for node in nodes)
+
+
+def start_cluster(stack: Stack, size: int, *flags: object, http: bool = True) -> list[Node]:
+    """Starts n1, n2, … as a new cluster. They may have no leader yet."""
+    nodes = [Node(stack, f"n{i + 1}", http=http) for i in range(size)]
+    for node in nodes:
+        node.start("--cluster", members(nodes), "--bootstrap", *flags)
+    return nodes
