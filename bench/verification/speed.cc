@@ -79,7 +79,8 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: speed [SEEDS [basic | all]]\n");
     return 2;
   }
-  if (only != "all" && !bench::Measure("basic", bench::kBasicFaults, seeds)) return 1;
-  if (only != "basic" && !bench::Measure("all", simulation::kAllFaults, seeds)) return 1;
+  if (only != "all" && !tidemark::bench::Measure("basic", tidemark::bench::kBasicFaults, seeds))
+    return 1;
+  if (only != "basic" && !tidemark::bench::Measure("all", simulation::kAllFaults, seeds)) return 1;
   return 0;
 }

@@ -135,8 +135,8 @@ cc_test(
     size = "small",
     srcs = ["encoding_test.cc"],
     linkopts = [
-        "-Wl,--wrap=_ZN8tidemark2kv6EncodeERKNS0_7CommandE",
-        "-Wl,--wrap=_ZN8tidemark2kv9DecodeOwnERKNS_11SharedBytesEPNS0_7CommandE",
+        "-Wl,--wrap=_ZN8tidemark2kv6EncodeERKNS_8protocol7CommandE",
+        "-Wl,--wrap=_ZN8tidemark2kv9DecodeOwnERKNS_11SharedBytesEPNS_8protocol7CommandE",
     ],
     deps = [
         "//node/kv:command_bytes",

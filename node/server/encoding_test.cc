@@ -7,8 +7,8 @@
 #include "node/kv/command_bytes.h"
 #include "node/server/testing/cluster.h"
 
-#define ENCODE "_ZN8tidemark2kv6EncodeERKNS0_7CommandE"
-#define DECODE_OWN "_ZN8tidemark2kv9DecodeOwnERKNS_11SharedBytesEPNS0_7CommandE"
+#define ENCODE "_ZN8tidemark2kv6EncodeERKNS_8protocol7CommandE"
+#define DECODE_OWN "_ZN8tidemark2kv9DecodeOwnERKNS_11SharedBytesEPNS_8protocol7CommandE"
 
 namespace tidemark::server {
 
