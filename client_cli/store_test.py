@@ -109,6 +109,14 @@ class OneNodeTest(Served):
         super().setUp()
         self.serve(1)
 
+    def test_a_pasted_request_is_judged_by_the_second_index(self) -> None:
+        cluster, index, rest = self.client("write", "x", "1").stdout.strip().split(":", 2)
+        for request in '{"type": "read", "key": "x"}', '{"type": "write", "key": "x", "value": 2}':
+            command = self.command("--session", f"{cluster}:{index}-1000:{rest}", "--json", "-c", request)
+            done = subprocess.run(command, capture_output=True, text=True, check=False)
+            self.assertIn("token_from_future", done.stdout + done.stderr)
+        self.assertEqual(self.client("--raw", "read", "x").stdout, "1\n")
+
     def test_programs_get_results_alone(self) -> None:
         token = self.client("write", "a\tb", "[1]", "--ttl", "1h").stdout.strip()
         index = int(token.split(":")[1])

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Which compiler and which Bazel the tools use. They source this file.
 
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/tidemark
+cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/tidemark
 
 # What tools/setup takes from conda-forge where apt cannot provide it.
 conda_toolchain_packages=(

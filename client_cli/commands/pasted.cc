@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -71,7 +72,10 @@ client::Call CallOfPasted(const Pasted& request, client::SessionState* session) 
     const uint64_t index = session->last_write_index();
     const bool is_less = body.Find("last_write_index") == nullptr ||
                          client::UintOf(body, "last_write_index").value_or(index) < index;
-    if (is_less && HasType(body, {"ryw_read", "scan", "changes"})) {
+    // Other requests need the index only if the token does not prove it.
+    const std::optional<client::Seen> seen = session->seen();
+    const bool is_beyond_token = seen && seen->index > seen->tokens.back().index;
+    if (is_less && (is_beyond_token || HasType(body, {"ryw_read", "scan", "changes"}))) {
       RemoveMember("last_write_index", &body);
       body.mutable_members().emplace_back("last_write_index", json::Json::Number(index));
     }

@@ -106,6 +106,12 @@ class Server:
             self.description.check(method, target, response)
         return response
 
+    def load_description(self) -> bool:
+        response = self.get("/v1/openapi.json")
+        if response.status == 200:
+            self.description = Description(response.json)
+        return response.status == 200
+
     def get(self, target: str, headers: dict[str, str] | None = None) -> Response:
         return self.ask("GET", target, None, headers)
 
@@ -152,7 +158,8 @@ class Cluster(loopback.Stack):
             self.nodes.append(Node(member))
         for node in self.nodes:
             node.tls = self.tls() if secure else None
-            node.description = Description(node.get("/v1/openapi.json").json)
+            # The connection that has probed the port may still count against --max-connections.
+            wait_for(node.load_description)
         for node in self.nodes:
             wait_for(lambda node=node: node.get("/v1/keys/none", self.tokens.get("read")).status == 404)
 
