@@ -107,7 +107,7 @@ class Fuzzer {
   void Hear(size_t peer, const server::Question& question);
   server::ReadServed Serve(const server::ForwardRead& read);
   void Hear(size_t peer, const server::Answer& answer);
-  void Hear(size_t peer, const server::StateHash& told);
+  void Hear(size_t peer, const server::StateHash& hash_of_peer);
   void Hear(size_t peer, const raft::RequestVote& ask);
   void Hear(size_t peer, const raft::RequestBootstrap& ask);
   void Hear(size_t peer, const raft::Vote& vote);

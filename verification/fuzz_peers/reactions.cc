@@ -223,9 +223,9 @@ server::ReadServed Fuzzer::Serve(const server::ForwardRead& read) {
 
 void Fuzzer::Hear(size_t /*peer*/, const server::Answer& /*answer*/) {}
 
-void Fuzzer::Hear(size_t peer, const server::StateHash& reported) {
+void Fuzzer::Hear(size_t peer, const server::StateHash& hash_of_peer) {
   if (phase_ == Phase::kDeaf || Chance(10)) return;
-  server::StateHash word = reported;
+  server::StateHash word = hash_of_peer;
   switch (words_) {
     case Words::kHonest:
       break;

@@ -51,7 +51,7 @@ bool MustReachAll(const Settings& settings, uint64_t seeds);
 // deadline passed in the same step.
 bool IsExpected(const StepPlace& place);
 // Returns whether clients are told this only by the front end, which is not simulated.
-bool IsSentByFrontEnd(size_t told);
+bool IsSentByFrontEnd(size_t reported);
 
 }  // namespace tidemark::simulation
 
