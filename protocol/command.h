@@ -55,14 +55,34 @@ struct Delete {
 };
 
 struct TxnOp {
-  enum class Kind { kRead, kWrite, kAppend, kIfIndex };
+  enum class Kind { kRead, kWrite, kAppend, kIfIndex, kAdd, kDelete, kSetTtl, kSetTtlIfNone };
   Kind kind = Kind::kRead;
   std::string key;
   // For a read: empty in a request; in a result the value that was read, or "null" if the key is
   // missing. For kIfIndex: the mod_index that the key must have before the transaction, or 0.
+  // In a request, kAdd has an integer, kDelete nothing, and the last two have milliseconds. In a
+  // result they have the sum, the old value and the remaining lifetime, or nothing if they found
+  // the key missing.
   std::string value;
   bool operator==(const TxnOp&) const = default;
 };
+
+// Whether the result of such an operation has another value than the request.
+constexpr bool HasResult(TxnOp::Kind kind) {
+  switch (kind) {
+    case TxnOp::Kind::kWrite:
+    case TxnOp::Kind::kAppend:
+    case TxnOp::Kind::kIfIndex:
+      return false;
+    case TxnOp::Kind::kRead:
+    case TxnOp::Kind::kAdd:
+    case TxnOp::Kind::kDelete:
+    case TxnOp::Kind::kSetTtl:
+    case TxnOp::Kind::kSetTtlIfNone:
+      break;
+  }
+  return true;
+}
 
 struct Txn {
   std::vector<TxnOp> ops;
@@ -208,6 +228,13 @@ struct NotAList {
   std::string key;  // as Quote returns it
   bool operator==(const NotAList&) const = default;
 };
+// Add to a value that is no integer of 64 bits, or whose sum is none. Nothing of the transaction
+// was done.
+struct AddRefused {
+  std::string key;  // as Quote returns it
+  bool overflows = false;
+  bool operator==(const AddRefused&) const = default;
+};
 // The command exceeds the cluster's `limit`, which is `bytes`. Nothing was done.
 struct TooLarge {
   Limit limit = Limit::kValue;
@@ -282,6 +309,8 @@ struct Fated {
     kMembership,
     kIndexMismatch,
     kDataFull,
+    kNotAnInteger,
+    kOverflow,
   };
   Refusal refusal = Refusal::kNone;
   bool operator==(const Fated&) const = default;
@@ -290,7 +319,7 @@ struct Fated {
 using Result =
     std::variant<Done, TxnDone, KeyMissing, CasMismatch, NotAList, Opened, OpeningVoid,
                  WriterClosed, OutcomeForgotten, SeqReused, Cancelled, SessionRefused, Fated,
-                 TooLarge, MemberRefused, ReadsForgotten, IndexMismatch, DataFull>;
+                 TooLarge, MemberRefused, ReadsForgotten, IndexMismatch, DataFull, AddRefused>;
 
 // `index` is the place where the command was first executed or refused.
 struct Outcome {

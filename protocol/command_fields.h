@@ -4,6 +4,8 @@
 #ifndef TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_
 #define TIDEMARK_PROTOCOL_COMMAND_FIELDS_H_
 
+#include <algorithm>
+
 #include "common/base/concat.h"
 #include "common/base/described.h"
 #include "protocol/client_fields.h"
@@ -53,6 +55,14 @@ constexpr CaseLabel LabelOf(TxnOp::Kind kind) {
       return {3, "append"};
     case TxnOp::Kind::kIfIndex:
       return {4, "if_index"};
+    case TxnOp::Kind::kAdd:
+      return {5, "add"};
+    case TxnOp::Kind::kDelete:
+      return {6, "delete"};
+    case TxnOp::Kind::kSetTtl:
+      return {7, "set_ttl"};
+    case TxnOp::Kind::kSetTtlIfNone:
+      return {8, "set_ttl_if_none"};
   }
   return {};
 }
@@ -79,11 +89,26 @@ inline uint32_t LevelOf(const Write* write) {
 }
 constexpr uint32_t LevelOf(const Cas*) { return 1; }
 inline uint32_t LevelOf(const Delete* deletion) { return deletion->condition.empty() ? 1 : 2; }
-inline uint32_t LevelOf(const Txn* txn) {
-  for (const TxnOp& op : txn->ops) {
-    if (op.kind == TxnOp::Kind::kIfIndex) return 2;
+constexpr uint32_t LevelOf(TxnOp::Kind kind) {
+  switch (kind) {
+    case TxnOp::Kind::kRead:
+    case TxnOp::Kind::kWrite:
+    case TxnOp::Kind::kAppend:
+      return 1;
+    case TxnOp::Kind::kIfIndex:
+      return 2;
+    case TxnOp::Kind::kAdd:
+    case TxnOp::Kind::kDelete:
+    case TxnOp::Kind::kSetTtl:
+    case TxnOp::Kind::kSetTtlIfNone:
+      break;
   }
-  return 1;
+  return 3;
+}
+inline uint32_t LevelOf(const Txn* txn) {
+  uint32_t level = 1;
+  for (const TxnOp& op : txn->ops) level = std::max(level, LevelOf(op.kind));
+  return level;
 }
 constexpr uint32_t LevelOf(const OpenWriter*) { return 1; }
 constexpr uint32_t LevelOf(const OpenClient*) { return 1; }
@@ -295,6 +320,10 @@ constexpr CaseLabel LabelOf(Fated::Refusal refusal) {
       return {10, "index_mismatch"};
     case Refusal::kDataFull:
       return {11, "data_full"};
+    case Refusal::kNotAnInteger:
+      return {12, "not_an_integer"};
+    case Refusal::kOverflow:
+      return {13, "overflow"};
   }
   return {};
 }
@@ -318,6 +347,7 @@ constexpr CaseLabel LabelOf(const MemberRefused*) { return {15, "member_refused"
 constexpr CaseLabel LabelOf(const ReadsForgotten*) { return {16, "reads_forgotten"}; }
 constexpr CaseLabel LabelOf(const IndexMismatch*) { return {17, "index_mismatch"}; }
 constexpr CaseLabel LabelOf(const DataFull*) { return {18, "data_full"}; }
+constexpr CaseLabel LabelOf(const AddRefused*) { return {19, "add_refused"}; }
 
 inline constexpr Alternatives<Result> kResults([](const auto* result) { return LabelOf(result); });
 
@@ -363,6 +393,13 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, NotAList> not_a_list) {
   auto& [key] = not_a_list;
   visit.OptionalText("key", key);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, AddRefused> refused) {
+  auto& [key, overflows] = refused;
+  visit.OptionalText("key", key);
+  visit.Bool("overflows", overflows);
 }
 
 template <typename Visitor>

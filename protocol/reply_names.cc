@@ -68,6 +68,10 @@ std::string_view EnumName(Reason reason) {
       return "level_too_low";
     case Reason::kDataFull:
       return LabelOf(Fated::Refusal::kDataFull).name;
+    case Reason::kNotAnInteger:
+      return LabelOf(Fated::Refusal::kNotAnInteger).name;
+    case Reason::kOverflow:
+      return LabelOf(Fated::Refusal::kOverflow).name;
   }
   return "";
 }
@@ -129,6 +133,10 @@ Error ErrorOf(Fated::Refusal refusal) {
       return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kIndexMismatch};
     case Refusal::kDataFull:
       return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kDataFull};
+    case Refusal::kNotAnInteger:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kNotAnInteger};
+    case Refusal::kOverflow:
+      return {.code = ErrorCode::kPreconditionFailed, .reason = Reason::kOverflow};
   }
   return {.code = ErrorCode::kPreconditionFailed};
 }

@@ -183,6 +183,8 @@ enum class Reason {
   kBehind,              // "behind": the node lacks entries, and `if_behind` forbids a redirect
   kLevelTooLow,         // "level_too_low": not all members know such requests yet
   kDataFull,            // "data_full": the write would let the data grow beyond its limit
+  kNotAnInteger,        // "not_an_integer": `add` has found another kind of value
+  kOverflow,            // "overflow": the sum of an `add` does not fit into 64 bits
 };
 
 // How a ryw_read was served. Its value and its error 20 both carry this.

@@ -1,6 +1,7 @@
 #include "protocol/txn_codec.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,12 +25,47 @@ using Kind = TxnOp::Kind;
 
 constexpr size_t kMaxOps = 10000;
 
+// Whether the result has no value if the key is missing.
+bool MayLackValue(Kind kind) {
+  return kind == Kind::kDelete || kind == Kind::kSetTtl || kind == Kind::kSetTtlIfNone;
+}
+
+std::string RequestedValue(Kind kind, const Checked& op) {
+  switch (kind) {
+    case Kind::kRead:
+      return "";
+    case Kind::kDelete:
+      // Its sender would believe that the value is a condition.
+      if (op.Items(2, 3) == 3 && op.Item(2).Canonical() != "null") {
+        op.Item(2).Refuse("null or nothing, because delete takes no value");
+      }
+      return "";
+    case Kind::kWrite:
+    case Kind::kAppend:
+      break;
+    case Kind::kIfIndex:
+      op.Item(2).Uint(kMaxSafeInteger);
+      break;
+    case Kind::kAdd:
+      op.Item(2).Int(INT64_MIN, INT64_MAX);
+      break;
+    case Kind::kSetTtl:
+    case Kind::kSetTtlIfNone:
+      op.Item(2).Uint(1, kMaxTtlMs);
+      break;
+  }
+  return op.Item(2).Canonical();
+}
+
 TxnOp DecodeOp(const Checked& op, TxnValues values) {
-  op.Items(2, 3);
+  const size_t items = op.Items(2, 3);
   const Kind kind = kTxnOpKinds[op.Item(0).OneOf(kTxnOpKinds.words().names)];
   TxnOp decoded{kind, op.Item(1).Canonical(), ""};
-  if (kind == Kind::kIfIndex) op.Item(2).Uint(kMaxSafeInteger);
-  if (kind != Kind::kRead || values == TxnValues::kOfAll) decoded.value = op.Item(2).Canonical();
+  if (values == TxnValues::kOfWrites || !HasResult(kind)) {
+    decoded.value = RequestedValue(kind, op);
+  } else if (items == 3 || !MayLackValue(kind)) {
+    decoded.value = op.Item(2).Canonical();
+  }
   return decoded;
 }
 
@@ -53,8 +89,10 @@ void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out) {
     separator = ", ";
     ConcatTo(out, "[\"", LabelOf(op.kind).name, "\", ");
     AppendSpacedText(op.key, out);
-    out->append(", ");
-    AppendSpacedText(op.value.empty() ? "null" : op.value, out);
+    if (!op.value.empty() || !MayLackValue(op.kind)) {
+      out->append(", ");
+      AppendSpacedText(op.value.empty() ? "null" : op.value, out);
+    }
     out->push_back(']');
   }
   out->append(ops.empty() ? "[]" : "]");

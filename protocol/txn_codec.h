@@ -1,5 +1,5 @@
 // Reads and writes the operations of a transaction: [["r", key, null], ["w", key, value],
-// ["append", key, value]].
+// ["delete", key], and so on].
 #ifndef TIDEMARK_PROTOCOL_TXN_CODEC_H_
 #define TIDEMARK_PROTOCOL_TXN_CODEC_H_
 
@@ -17,7 +17,7 @@ enum class TxnValues { kOfWrites, kOfAll };
 
 std::vector<TxnOp> DecodeTxnOps(const json::Checked& ops, TxnValues values);
 
-// An empty value is written as null.
+// The empty value of a read is written as null. Any other one is left out.
 void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out);
 
 }  // namespace tidemark::protocol

@@ -137,6 +137,15 @@ std::string RenderOperation(const protocol::TxnOp& operation) {
       return Concat("append ", Shown(operation.key), " ", Shown(operation.value));
     case protocol::TxnOp::Kind::kIfIndex:
       return Concat("if_index ", Shown(operation.key), " ", Shown(operation.value));
+    case protocol::TxnOp::Kind::kAdd:
+      return Concat("add ", Shown(operation.key), " = ", Shown(operation.value));
+    case protocol::TxnOp::Kind::kDelete:
+      return Concat("delete ", Shown(operation.key),
+                    operation.value.empty() ? ": missing" : " = " + Shown(operation.value));
+    case protocol::TxnOp::Kind::kSetTtl:
+    case protocol::TxnOp::Kind::kSetTtlIfNone:
+      if (operation.value.empty()) return Concat("ttl of ", Shown(operation.key), ": missing");
+      return Concat("ttl of ", Shown(operation.key), " = ", operation.value, " ms");
   }
   return "";
 }
@@ -303,9 +312,8 @@ Row ToRow(const NodeStatus& node, bool with_version) {
 }
 
 bool HasRead(const protocol::TxnOk& ok) {
-  return std::any_of(ok.ops.begin(), ok.ops.end(), [](const protocol::TxnOp& one) {
-    return one.kind == protocol::TxnOp::Kind::kRead;
-  });
+  return std::any_of(ok.ops.begin(), ok.ops.end(),
+                     [](const protocol::TxnOp& one) { return protocol::HasResult(one.kind); });
 }
 
 }  // namespace

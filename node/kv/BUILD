@@ -143,6 +143,7 @@ bundled_library(
         "state_copy.cc",
         "state_machine.cc",
         "state_scan.cc",
+        "state_txn.cc",
         "state_versions.cc",
         "txn_check.cc",
     ],

@@ -168,16 +168,21 @@ const Item* Data::FirstIn(ExpiryQueue queue) const {
 }
 
 void Data::FixDeadline(const Item& item, uint64_t deadline_ms) {
-  const KeyVersion fixed{item.version().mod_index, 0, deadline_ms};
+  SetExpiring(item, {item.version().mod_index, 0, deadline_ms});
+}
+
+size_t Data::SetExpiring(const Item& item, const KeyVersion& version) {
   const size_t table = TableOf(item.key());
   const Slot* slot = SlotOf(table, item.key());
-  if (slot == nullptr || Frozen(table, item)) {
-    Store(table, slot, Item::New(BlocksOf(item.key()), item.key(), item.text(), epoch_, fixed));
-    return;
+  const size_t bytes = item.text().size();
+  if (slot == nullptr || Frozen(table, item) || !(item.expires() || item.Fits(bytes, true))) {
+    Store(table, slot, Item::New(BlocksOf(item.key()), item.key(), item.text(), epoch_, version));
+    return bytes;
   }
   Uncount(item);
-  slot->item->SetVersion(fixed);
+  slot->item->SetVersion(version);
   Count(item);
+  return 0;
 }
 
 void Data::BeginLoad() {

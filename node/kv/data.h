@@ -55,6 +55,9 @@ class Data {
   const Item* FirstIn(ExpiryQueue queue) const;
   // Moves `item`, which FirstIn has returned, from the first queue to the second.
   void FixDeadline(const Item& item, uint64_t deadline_ms);
+  // Gives `item`, which ItemOf or FirstIn has returned, a version that expires. Returns the bytes
+  // that had to be copied for this.
+  size_t SetExpiring(const Item& item, const KeyVersion& version);
   // How many keys are in both queues.
   size_t expiring() const { return expiring_; }
 

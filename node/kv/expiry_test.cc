@@ -93,7 +93,7 @@ TEST(Expiry, DealsWithAThousandKeysInATick) {
   for (int i = 0; i < 2500; ++i) store.Do(Expiring(std::to_string(i), 5));
   store.Pass(0);
   EXPECT_EQ(store->first_without_deadline(), 1003u);
-  EXPECT_GE(store->tick_work(), 256'000u);
+  EXPECT_GE(store->extra_work(), 256'000u);
   store.Pass(0);
   store.Pass(0);
   EXPECT_EQ(store->first_without_deadline(), 0u);

@@ -48,6 +48,9 @@ struct FateVisitor {
     return Refused(Refusal::kIndexMismatch);
   }
   Fated operator()(const NotAList& /*result*/) const { return Refused(Refusal::kNotAList); }
+  Fated operator()(const protocol::AddRefused& result) const {
+    return Refused(result.overflows ? Refusal::kOverflow : Refusal::kNotAnInteger);
+  }
   Fated operator()(const TooLarge& /*result*/) const { return Refused(Refusal::kTooLarge); }
   Fated operator()(const DataFull& /*result*/) const { return Refused(Refusal::kDataFull); }
   Fated operator()(const MemberRefused& /*result*/) const { return Refused(Refusal::kMembership); }

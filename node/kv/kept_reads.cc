@@ -27,7 +27,7 @@ uint64_t HashOf(const Outcome& txn) { return HashOutcome(0, std::nullopt, txn); 
 
 bool HasRead(const std::vector<TxnOp>& ops) {
   return std::any_of(ops.begin(), ops.end(),
-                     [](const TxnOp& op) { return op.kind == TxnOp::Kind::kRead; });
+                     [](const TxnOp& op) { return protocol::HasResult(op.kind); });
 }
 
 KeptReads::KeptReads(const KeptReads* base)

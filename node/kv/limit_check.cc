@@ -24,13 +24,14 @@ namespace {
 
 constexpr uint64_t kBrackets = 2;  // an append results in a list with at least one element
 
-// Assumes the smallest sizes that the state may lead to: reads return nothing, and appends create
+// Assumes the smallest sizes that the state may lead to: results are empty, and appends create
 // lists of one element.
 std::optional<TooLarge> BeyondInTxn(const Txn& txn, const Limits& limits) {
   uint64_t answer_bytes = 0;
   for (const TxnOp& op : txn.ops) {
-    answer_bytes += AnswerBytesOf(op.key.size(), op.value.size());
-    if (op.kind == TxnOp::Kind::kRead || op.kind == TxnOp::Kind::kIfIndex) continue;
+    const bool has_result = protocol::HasResult(op.kind);
+    answer_bytes += AnswerBytesOf(op.key.size(), has_result ? 0 : op.value.size());
+    if (has_result || op.kind == TxnOp::Kind::kIfIndex) continue;
     const uint64_t brackets = op.kind == TxnOp::Kind::kAppend ? kBrackets : 0;
     const auto beyond = BeyondToPut(op.key, op.value.size() + brackets, limits);
     if (beyond) return beyond;

@@ -59,6 +59,8 @@ size_t TextBytes(const CasMismatch& result) { return result.current.size(); }
 
 size_t TextBytes(const NotAList& result) { return result.key.size(); }
 
+size_t TextBytes(const protocol::AddRefused& result) { return result.key.size(); }
+
 size_t TextBytes(const TxnDone& result) {
   size_t sum = 0;
   for (const TxnOp& op : result.ops) sum += kOpBytes + op.key.size() + op.value.size();

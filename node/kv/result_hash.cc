@@ -44,6 +44,10 @@ uint64_t Fold(uint64_t state, const CasMismatch& result) { return HashText(state
 
 uint64_t Fold(uint64_t state, const NotAList& result) { return HashText(state, result.key); }
 
+uint64_t Fold(uint64_t state, const protocol::AddRefused& result) {
+  return HashStep(HashText(state, result.key), result.overflows ? 1 : 0);
+}
+
 uint64_t Fold(uint64_t state, const IndexMismatch& result) {
   return HashStep(HashStep(state, result.mod_index), result.op);
 }

@@ -47,7 +47,7 @@ bool IsKept(const Result& result) {
           [](const Cancelled&) { return true; }, [](const Fated&) { return true; },
           [](const TooLarge&) { return true; }, [](const MemberRefused&) { return true; },
           [](const ReadsForgotten&) { return true; }, [](const IndexMismatch&) { return true; },
-          [](const DataFull&) { return true; },
+          [](const DataFull&) { return true; }, [](const protocol::AddRefused&) { return true; },
           [](const SessionRefused& refused) { return refused.verdict != Verdict::kHolds; },
           [](const OpeningVoid&) { return false; }, [](const WriterClosed&) { return false; },
           [](const OutcomeForgotten&) { return false; }, [](const SeqReused&) { return false; }},

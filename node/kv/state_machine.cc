@@ -11,7 +11,6 @@
 #include "node/kv/membership.h"
 #include "node/kv/operation_hash.h"
 #include "node/kv/quote.h"
-#include "node/kv/txn_check.h"
 
 namespace tidemark::kv {
 
@@ -36,9 +35,6 @@ using protocol::Result;
 using protocol::SessionRefused;
 using protocol::SetLimit;
 using protocol::Tick;
-using protocol::Txn;
-using protocol::TxnDone;
-using protocol::TxnOp;
 using protocol::Verdict;
 using protocol::Write;
 using protocol::WriteId;
@@ -62,7 +58,7 @@ void StateMachine::Enter(LogIndex index) {
   last_applied_ = index;
   if (changes_ > 1) changed_.resize(1);
   changes_ = 0;
-  tick_work_ = 0;
+  extra_work_ = 0;
 }
 
 ApplyResult StateMachine::Apply(LogIndex index, const Command& command) {
@@ -241,19 +237,6 @@ Result StateMachine::Execute(const Delete& deletion) {
   return Done{};
 }
 
-// A transaction is executed completely or not at all. It is checked before any of it is executed,
-// so nothing ever has to be undone, and appends can be made in place.
-Result StateMachine::Execute(const Txn& txn) {
-  if (const auto mismatch = Violated(txn)) return *mismatch;
-  const auto get = [this](std::string_view key) { return data_.Get(key); };
-  int64_t growth = 0;
-  if (auto refusal = WhyImpossible(txn, limits_, get, &growth)) return *std::move(refusal);
-  if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
-  TxnDone done{txn.ops};
-  for (TxnOp& op : done.ops) ExecuteOp(&op);
-  return done;
-}
-
 // Only a faulty peer appends one below the level of versions, whose snapshots could not hold it.
 Result StateMachine::Execute(const SetLimit& limit) {
   if (versions_) versions_->max_data_bytes = limit.max_data_bytes;
@@ -271,23 +254,6 @@ bool StateMachine::ExceedsDataLimit(std::string_view key, std::string_view value
   const std::optional<std::string_view> before = data_.Get(key);
   return ExceedsDataLimit(
       GrowthOf(key, before ? std::optional(before->size()) : std::nullopt, value.size()));
-}
-
-void StateMachine::ExecuteOp(TxnOp* op) {
-  switch (op->kind) {
-    case TxnOp::Kind::kRead:
-      op->value = data_.Get(op->key).value_or("null");
-      return;
-    case TxnOp::Kind::kWrite:
-      return Put(op->key, op->value);
-    case TxnOp::Kind::kAppend:
-      if (data_.Append(op->key, op->value, versions_ ? last_applied_ : 0) != last_applied_) {
-        NoteChange(op->key, Change::Kind::kWrite);
-      }
-      return;
-    case TxnOp::Kind::kIfIndex:
-      return;
-  }
 }
 
 // Below the level of versions none is stored, since snapshots of that level have none.

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -78,8 +79,9 @@ class StateMachine {
   // The keys that the entry at last_applied() has changed, each once, in the order of their first
   // changes. Empty in a fork, below kLevelOfVersions, and in a state that was just loaded.
   std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
-  // If that entry is a tick: the size of entries that would have taken as long to apply. Else 0.
-  uint64_t tick_work() const { return tick_work_; }
+  // What that entry has cost beyond its own size, because it is a tick or has set lifetimes: the
+  // size of entries that would have taken as long to apply.
+  uint64_t extra_work() const { return extra_work_; }
 
   uint32_t level() const { return versions_ ? kLevelOfVersions : 1; }
   // The time of this state, which only ticks move, and how many keys are to expire.
@@ -152,8 +154,13 @@ class StateMachine {
   bool ExceedsDataLimit(std::string_view key, std::string_view value) const;
   void SetMembership(Membership membership);
 
-  // Executes `op`, which must be possible. A read receives its value.
+  // These execute `op`, which must be possible, and give it the value of its result.
   void ExecuteOp(protocol::TxnOp* op);
+  void Add(protocol::TxnOp* op);
+  void SetTtl(protocol::TxnOp* op);
+  // Leaves one change of each key that a transaction has deleted, or none if the key neither
+  // `existed` before the transaction nor exists now.
+  void MergeChanges(const std::map<std::string_view, bool>& existed);
   void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
   void NoteChange(std::string_view key, protocol::Change::Kind kind);
 
@@ -162,7 +169,7 @@ class StateMachine {
   std::optional<protocol::IndexMismatch> Violated(std::string_view key,
                                                   const protocol::Condition& condition) const;
   std::optional<protocol::IndexMismatch> Violated(const protocol::Txn& txn) const;
-  // The two jobs of a tick. They return their share of tick_work().
+  // The two jobs of a tick. They return their share of extra_work().
   uint64_t FixDeadlines();
   uint64_t DeleteDueKeys();
 
@@ -181,7 +188,7 @@ class StateMachine {
   // The first `changes_` are changed(). One more may be kept for its memory.
   std::vector<ChangedKey> changed_;
   size_t changes_ = 0;
-  uint64_t tick_work_ = 0;
+  uint64_t extra_work_ = 0;
 
   bool copying_ = false;
   std::optional<StateHead> head_to_copy_;

@@ -112,8 +112,8 @@ std::optional<IndexMismatch> StateMachine::Violated(const Txn& txn) const {
 Result StateMachine::Execute(const Tick& tick) {
   if (!versions_) return Done{};
   versions_->clock_ms = std::min(clock_ms() + std::min(tick.elapsed_ms, kMaxTtlMs), kMaxClockMs);
-  tick_work_ = FixDeadlines();
-  tick_work_ += DeleteDueKeys();
+  extra_work_ = FixDeadlines();
+  extra_work_ += DeleteDueKeys();
   return Done{};
 }
 

@@ -1,6 +1,9 @@
 #include "node/kv/txn_check.h"
 
+#include <charconv>
 #include <cstdint>
+#include <string>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
@@ -11,6 +14,7 @@
 
 namespace tidemark::kv {
 
+using protocol::AddRefused;
 using protocol::NotAList;
 using protocol::Result;
 using protocol::TooLarge;
@@ -21,6 +25,8 @@ namespace {
 
 constexpr std::string_view kMissing = "null";
 constexpr std::string_view kEmptyList = "[]";
+constexpr size_t kMaxIntegerBytes = 20;
+constexpr size_t kMaxTtlBytes = 12;  // the digits of kMaxTtlMs
 
 using Get = std::function<std::optional<std::string_view>(std::string_view)>;
 
@@ -29,6 +35,7 @@ struct Shape {
   bool exists = false;
   bool is_list = false;
   uint64_t bytes = 0;
+  std::optional<int64_t> integer;
 
   bool TakesAppend() const { return !exists || is_list; }
   uint64_t BytesRead() const { return exists ? bytes : kMissing.size(); }
@@ -40,7 +47,7 @@ struct Shape {
   }
 };
 
-Shape ShapeOf(std::string_view text) { return {true, IsList(text), text.size()}; }
+Shape ShapeOf(std::string_view text) { return {true, IsList(text), text.size(), IntegerIn(text)}; }
 
 class Checker {
  public:
@@ -58,8 +65,15 @@ class Checker {
         return Append(op);
       case TxnOp::Kind::kIfIndex:
         return Count(op, op.value.size());
+      case TxnOp::Kind::kAdd:
+        return Add(op);
+      case TxnOp::Kind::kDelete:
+        return Delete(op);
+      case TxnOp::Kind::kSetTtl:
+      case TxnOp::Kind::kSetTtlIfNone:
+        return Count(op, kMaxTtlBytes);
     }
-    TM_ASSERT(false && "there are four kinds");
+    TM_ASSERT(false && "there are no other kinds");
     return std::nullopt;
   }
 
@@ -78,12 +92,30 @@ class Checker {
     return before.TakesAppend() ? Put(op, before.With(op.value)) : Result(NotAList{Quote(op.key)});
   }
 
+  std::optional<Result> Add(const TxnOp& op) {
+    if (const auto beyond = BeyondToPut(op.key, 0, limits_)) return *beyond;
+    const Shape& before = At(op.key);
+    const std::optional<int64_t> added = IntegerIn(op.value);
+    if (!added || (before.exists && !before.integer)) return AddRefused{Quote(op.key)};
+    int64_t sum = 0;
+    if (__builtin_add_overflow(before.integer.value_or(0), *added, &sum)) {
+      return AddRefused{Quote(op.key), /*overflows=*/true};
+    }
+    return Put(op, ShapeOf(std::to_string(sum)));
+  }
+
+  std::optional<Result> Delete(const TxnOp& op) {
+    const Shape before = std::exchange(At(op.key), Shape());
+    if (before.exists) growth_ -= GrowthOf(op.key, std::nullopt, before.bytes);
+    return Count(op, before.bytes);
+  }
+
   std::optional<Result> Put(const TxnOp& op, Shape shape) {
     if (const auto beyond = BeyondToPut(op.key, shape.bytes, limits_)) return *beyond;
     Shape& now = At(op.key);
     growth_ += GrowthOf(op.key, now.exists ? std::optional(now.bytes) : std::nullopt, shape.bytes);
     now = shape;
-    return Count(op, op.value.size());
+    return Count(op, op.kind == TxnOp::Kind::kAdd ? shape.bytes : op.value.size());
   }
 
   std::optional<Result> Count(const TxnOp& op, uint64_t value_bytes) {
@@ -101,6 +133,14 @@ class Checker {
 };
 
 }  // namespace
+
+std::optional<int64_t> IntegerIn(std::string_view text) {
+  if (text.size() > kMaxIntegerBytes) return std::nullopt;
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
 
 std::optional<Result> WhyImpossible(const Txn& txn, const Limits& limits, const Get& get,
                                     int64_t* growth) {

@@ -30,6 +30,8 @@ bool ComesOfState(Reason reason) {
     case Reason::kMembershipRefused:
     case Reason::kIndexMismatch:
     case Reason::kDataFull:
+    case Reason::kNotAnInteger:
+    case Reason::kOverflow:
       return true;
     case Reason::kFollowerBehind:
     case Reason::kLeaderPreferred:

@@ -33,6 +33,14 @@ class NodeView {
     return state_->level() >= kQueryLevel.value() && !state_->history().empty();
   }
 
+  // The level that the applied entries have reached; zero if nothing is applied. The state is the
+  // same at levels 2 and 3, so it does not know the difference.
+  uint32_t level() const {
+    const raft::Configuration* const configuration = log().ConfigurationAt(applied_);
+    if (state_->history().empty() || configuration == nullptr) return 0;
+    return configuration->level.value();
+  }
+
   const NodeId& self() const { return raft_->self().id; }
   bool leads() const { return raft_->leads(); }
   // The leader of the current term, which may be this node; empty if it is not known.

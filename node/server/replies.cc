@@ -78,6 +78,15 @@ Error NotAList(const protocol::NotAList& result) {
       .reason = Reason::kNotAList};
 }
 
+Error AddRefused(const protocol::AddRefused& result) {
+  const char* const why = result.overflows ? " would overflow a signed integer of 64 bits"
+                                           : " has a value that is not an integer of 64 bits";
+  return {
+      .code = ErrorCode::kPreconditionFailed,
+      .text = absl::StrCat("add: key ", result.key, why, "; the transaction has changed nothing"),
+      .reason = result.overflows ? Reason::kOverflow : Reason::kNotAnInteger};
+}
+
 Error DataFull(const protocol::DataFull& full) {
   return {
       .code = ErrorCode::kPreconditionFailed,
@@ -147,6 +156,7 @@ ReplyBody WriteReply(const protocol::Command& command, const protocol::Outcome& 
           },
           [&](const protocol::DataFull& full) -> ReplyBody { return DataFull(full); },
           [&](const protocol::NotAList& result) -> ReplyBody { return NotAList(result); },
+          [&](const protocol::AddRefused& result) -> ReplyBody { return AddRefused(result); },
           [&](const protocol::MemberRefused& refused) -> ReplyBody {
             return RefusedChange(std::get<protocol::ChangeMember>(operation), refused.why);
           },
@@ -212,6 +222,7 @@ bool CanComeOf(const protocol::Operation& operation, const protocol::Result& res
                  [&](const protocol::KeyMissing&) { return cas || deletes; },
                  [&](const protocol::CasMismatch&) { return cas; },
                  [&](const protocol::NotAList&) { return txn; },
+                 [&](const protocol::AddRefused&) { return txn; },
                  [&](const protocol::IndexMismatch& mismatch) {
                    return HasCondition(operation, mismatch.op);
                  },
@@ -234,6 +245,7 @@ bool SawTheState(const protocol::Result& result) {
                                [](const protocol::KeyMissing&) { return true; },
                                [](const protocol::CasMismatch&) { return true; },
                                [](const protocol::NotAList&) { return true; },
+                               [](const protocol::AddRefused&) { return true; },
                                [](const protocol::TooLarge&) { return true; },
                                [](const protocol::MemberRefused&) { return true; },
                                [](const protocol::Opened&) { return true; },

@@ -61,7 +61,7 @@ void Server::Apply(Index index) {
   snapshots_.Applied(bytes);
   if (!done) return;
   // A short command may read much.
-  applied_bytes_ += AnswerBytes(done->applied) + state_->tick_work();
+  applied_bytes_ += AnswerBytes(done->applied) + state_->extra_work();
   // This is also done while the node serves nothing, because the entry may open its own writer.
   // Nobody gets an answer then: all requests have been refused.
   TM_ASSERT(serving_ == sound());

@@ -149,7 +149,7 @@ StatusOk Server::Status() const {
                   .diverged = !sound() && !raft_.removed_at(),
                   .bootstrap_awaits = raft_.bootstrap_awaits(),
                   .learner = !raft_.HasVote(),
-                  .level = state_->history().empty() ? 0 : state_->level(),
+                  .level = node_.level(),
                   .knows_level = options_.raft.newest_level.value()};
   if (raft_.leads()) {
     for (const raft::Progress& peer : raft_.peers()) {

@@ -20,7 +20,8 @@ constexpr size_t kMaxVisited = 100'000;
 bool OnlyAppends(const protocol::Operation& operation) {
   const auto* const txn = std::get_if<protocol::Txn>(&operation);
   const auto writes = [](const protocol::TxnOp& op) {
-    return op.kind == protocol::TxnOp::Kind::kWrite;
+    using Kind = protocol::TxnOp::Kind;
+    return op.kind != Kind::kAppend && op.kind != Kind::kRead && op.kind != Kind::kIfIndex;
   };
   return txn != nullptr && std::none_of(txn->ops.begin(), txn->ops.end(), writes);
 }

@@ -79,7 +79,7 @@ bool ProvedState::Reach(const protocol::Session& session) {
     const std::optional<AppliedCommand> done = ApplyAt(log, next, machine_.get());
     at_ = log.At(next)->at;
     hash_ = log.HashAt(next);
-    executed_bytes_ += log.At(next)->SizeBytes() + machine_->tick_work();
+    executed_bytes_ += log.At(next)->SizeBytes() + machine_->extra_work();
     if (done) executed_bytes_ += AnswerBytes(done->applied) + CopiedBytes(*done, node_.state());
   }
   TM_ASSERT(at_.index == end);

@@ -40,6 +40,7 @@ bool NeedsWholeCommand(const protocol::Result& result) {
                                [](const protocol::KeyMissing&) { return true; },
                                [](const protocol::CasMismatch&) { return true; },
                                [](const protocol::NotAList&) { return false; },
+                               [](const protocol::AddRefused&) { return false; },
                                [](const protocol::TooLarge&) { return false; },
                                [](const protocol::MemberRefused&) { return true; },
                                [](const protocol::Opened&) { return false; },

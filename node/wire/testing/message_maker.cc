@@ -88,7 +88,8 @@ void MessageMaker::Command(std::string_view /*name*/, raft::Payload& payload) {
   }
   if (auto* txn = std::get_if<protocol::Txn>(&command.operation)) {
     for (protocol::TxnOp& op : txn->ops) {
-      if (op.kind == protocol::TxnOp::Kind::kRead) op.value.clear();
+      using Kind = protocol::TxnOp::Kind;
+      if (op.kind == Kind::kRead || op.kind == Kind::kDelete) op.value.clear();
     }
   }
   command.has_clients_id = kv::MayHaveClientsId(command.operation) && Coin();

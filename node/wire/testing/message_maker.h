@@ -110,7 +110,7 @@ class MessageMaker {
     List(name, parts, 0, 0);
     if constexpr (std::is_same_v<Part, protocol::TxnOp>) {
       for (protocol::TxnOp& op : parts) {
-        if (op.kind == protocol::TxnOp::Kind::kIfIndex) op.value = std::to_string(Below(1000));
+        if (protocol::LevelOf(op.kind) > 1) op.value = std::to_string(1 + Below(1000));
       }
     }
   }

@@ -1,0 +1,106 @@
+// How a StateMachine executes transactions.
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "node/kv/state_machine.h"
+#include "node/kv/txn_check.h"
+
+namespace tidemark::kv {
+
+using protocol::Change;
+using protocol::DataFull;
+using protocol::Result;
+using protocol::Txn;
+using protocol::TxnDone;
+using protocol::TxnOp;
+
+// A transaction is executed completely or not at all. It is checked before any of it is executed,
+// so nothing ever has to be undone, and appends can be made in place.
+Result StateMachine::Execute(const Txn& txn) {
+  if (const auto mismatch = Violated(txn)) return *mismatch;
+  const auto get = [this](std::string_view key) { return data_.Get(key); };
+  int64_t growth = 0;
+  if (auto refusal = WhyImpossible(txn, limits_, get, &growth)) return *std::move(refusal);
+  if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
+  std::map<std::string_view, bool> existed;
+  for (const TxnOp& op : txn.ops) {
+    if (op.kind == TxnOp::Kind::kDelete) existed.emplace(op.key, get(op.key).has_value());
+  }
+  TxnDone done{txn.ops};
+  for (TxnOp& op : done.ops) ExecuteOp(&op);
+  if (!existed.empty()) MergeChanges(existed);
+  return done;
+}
+
+void StateMachine::ExecuteOp(TxnOp* op) {
+  switch (op->kind) {
+    case TxnOp::Kind::kRead:
+      op->value = data_.Get(op->key).value_or("null");
+      return;
+    case TxnOp::Kind::kWrite:
+      return Put(op->key, op->value);
+    case TxnOp::Kind::kAppend:
+      if (data_.Append(op->key, op->value, versions_ ? last_applied_ : 0) != last_applied_) {
+        NoteChange(op->key, Change::Kind::kWrite);
+      }
+      return;
+    case TxnOp::Kind::kIfIndex:
+      return;
+    case TxnOp::Kind::kAdd:
+      return Add(op);
+    case TxnOp::Kind::kDelete:
+      op->value = data_.Get(op->key).value_or("");
+      if (data_.Erase(op->key)) NoteChange(op->key, Change::Kind::kDelete);
+      return;
+    case TxnOp::Kind::kSetTtl:
+    case TxnOp::Kind::kSetTtlIfNone:
+      return SetTtl(op);
+  }
+}
+
+// The lifetime stays. Otherwise each request would move the end of a rate limit's window.
+void StateMachine::Add(TxnOp* op) {
+  const Item* const item = data_.ItemOf(op->key);
+  const int64_t before = item == nullptr ? 0 : IntegerIn(item->text()).value_or(0);
+  KeyVersion version = item == nullptr ? KeyVersion() : item->version();
+  version.mod_index = versions_ ? last_applied_ : 0;
+  op->value = std::to_string(before + IntegerIn(op->value).value_or(0));
+  if (data_.Put(op->key, op->value, version) != last_applied_) {
+    NoteChange(op->key, Change::Kind::kWrite);
+  }
+}
+
+// Only a faulty peer sends a lifetime that is out of range, or one below the level of versions.
+void StateMachine::SetTtl(TxnOp* op) {
+  const int64_t ttl_ms = std::clamp(IntegerIn(std::exchange(op->value, "")).value_or(0), int64_t{1},
+                                    int64_t{protocol::kMaxTtlMs});
+  const Item* const item = data_.ItemOf(op->key);
+  if (item == nullptr || !versions_) return;
+  if (op->kind == TxnOp::Kind::kSetTtl || !item->expires()) {
+    if (item->version().mod_index != last_applied_) NoteChange(op->key, Change::Kind::kWrite);
+    extra_work_ += data_.SetExpiring(*item, {last_applied_, static_cast<uint64_t>(ttl_ms), 0});
+  }
+  op->value = std::to_string(MetaOf(op->key).value_or(protocol::KeyMeta()).ttl_ms.value_or(0));
+}
+
+void StateMachine::MergeChanges(const std::map<std::string_view, bool>& existed) {
+  std::set<std::string_view> seen;
+  size_t kept = 0;
+  for (size_t i = 0; i < changes_; ++i) {
+    if (const auto deleted = existed.find(changed_[i].key); deleted != existed.end()) {
+      const bool exists = data_.ItemOf(deleted->first) != nullptr;
+      if (!seen.insert(deleted->first).second || !(exists || deleted->second)) continue;
+      changed_[i].kind = exists ? Change::Kind::kWrite : Change::Kind::kDelete;
+    }
+    std::swap(changed_[kept++], changed_[i]);
+  }
+  changes_ = kept;
+  changed_.resize(std::max<size_t>(kept, 1));
+}
+
+}  // namespace tidemark::kv
