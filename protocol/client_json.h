@@ -49,6 +49,16 @@ class ClientJsonWriter : public json::JsonFieldWriter {
     Describe(*this, part);
     object()->Close();
   }
+  // From 1 to `high` keys or values.
+  void Values(std::string_view name, const std::vector<std::string>& values, size_t /*high*/) {
+    std::string* const out = object()->Begin(name);
+    std::string_view separator = "[";
+    for (const std::string& value : values) {
+      out->append(std::exchange(separator, ", "));
+      out->append(value);
+    }
+    out->push_back(']');
+  }
   // A session token, or `{}`.
   void Token(std::string_view name, const std::optional<Session>& token) {
     AppendClientSession(token, object()->Begin(name));

@@ -16,6 +16,7 @@ namespace tidemark::protocol {
 // The `limit` of a scan or of a request for changes.
 inline constexpr uint64_t kDefaultPageLimit = 1'000;
 inline constexpr uint64_t kMaxPageLimit = 100'000;
+inline constexpr uint64_t kMaxBatchKeys = 1'000;
 
 struct KeyMeta {
   LogIndex mod_index = 0;          // the entry that changed the key last
@@ -35,12 +36,15 @@ struct Scan {
   bool keys_only = false;
   bool count_only = false;  // no items, and `limit` does not apply
   bool meta = false;
+  // If there are any, this is a batch read of them, and of the fields above only `meta` applies.
+  std::vector<std::string> keys;
+  constexpr bool is_batch() const { return !keys.empty(); }
   bool operator==(const Scan&) const = default;
 };
 
 struct PageItem {
   std::string key;
-  std::string value;  // absent for keys_only
+  std::string value;  // absent for keys_only, and for a missing key of a batch read
   std::optional<KeyMeta> meta;
   bool operator==(const PageItem&) const = default;
 };
@@ -48,6 +52,8 @@ struct PageItem {
 // Returns what the JSON of a reply adds to an item's key and value, at most.
 constexpr uint64_t BytesAroundItem(bool meta) { return meta ? 104 : 24; }
 
+// That of a batch read has an item for each of its keys. If these exceed the limit for an answer,
+// it has none, and `next` is the first key that does not fit.
 struct Page {
   std::vector<PageItem> items;
   uint64_t count = 0;  // the keys that this page covers

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "common/base/described.h"
 #include "protocol/client_fields.h"
@@ -35,9 +37,39 @@ void DescribePageLimit(auto& visit, auto& limit) {
   }
 }
 
+// Only clients have lists of plain values. In the other forms a list has structs.
+struct BatchKey {
+  std::string key;
+};
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, BatchKey> part) {
+  auto& [key] = part;
+  visit.Value("key", key);
+}
+
+template <typename Visitor>
+void DescribeBatchKeys(Visitor& visit, FieldRef<Visitor, std::vector<std::string>> keys) {
+  if constexpr (OfClients<Visitor>) {
+    visit.Values("keys", keys, kMaxBatchKeys);
+  } else if (visit.Has("keys", !keys.empty())) {
+    std::vector<BatchKey> parts;
+    parts.reserve(keys.size());
+    for (const std::string& key : keys) parts.push_back({key});
+    visit.List("keys", parts, 1, kMaxBatchKeys);
+    if constexpr (Visitor::kFills) {
+      for (BatchKey& part : parts) keys.push_back(std::move(part.key));
+    }
+  }
+}
+
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Scan> scan) {
-  auto& [prefix, start, end, after, limit, reverse, keys_only, count_only, meta] = scan;
+  auto& [prefix, start, end, after, limit, reverse, keys_only, count_only, meta, keys] = scan;
+  if (OfClients<Visitor> && !keys.empty()) {  // the type has said that it is a batch read
+    DescribeBatchKeys(visit, keys);
+    return DescribeFlag(visit, "meta", meta);
+  }
   DescribePrefix(visit, prefix);
   DescribeAddedValue(visit, "start", start);
   DescribeAddedValue(visit, "end", end);
@@ -57,6 +89,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Scan> scan) {
   DescribeFlag(visit, "keys_only", keys_only);
   DescribeFlag(visit, "count_only", count_only);
   DescribeFlag(visit, "meta", meta);
+  if (!OfClients<Visitor>) DescribeBatchKeys(visit, keys);
 }
 
 template <typename Visitor>

@@ -80,6 +80,8 @@ void AppendReply(const NodeId& src, ReplyNumber msg_id, const Reply& reply, bool
   ObjectWriter body(out);
   if (const auto* change = std::get_if<ChangeMemberOk>(&reply.body)) {
     BeginReply(src, &reply.to, Concat(TypeOf(change->change), "_ok"), msg_id, &body);
+  } else if (const auto* scan = std::get_if<ScanOk>(&reply.body); scan && scan->is_batch) {
+    BeginReply(src, &reply.to, kBatchReadOk, msg_id, &body);
   } else {
     BeginReply(src, &reply.to, kReplies.words().names[reply.body.index()], msg_id, &body);
   }

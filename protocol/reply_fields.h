@@ -134,7 +134,10 @@ inline bool HasReason(const Served& served) {
 
 // --- Replies ------------------------------------------------------------------------------------
 
-// The name is the `type`, except that a ChangeMemberOk has that of its request and "_ok".
+inline constexpr std::string_view kBatchReadOk = "batch_read_ok";
+
+// The name is the `type`, except that the replies to a change of the members and to a batch read
+// have that of their request and "_ok".
 constexpr CaseLabel LabelOf(const EchoOk*) { return {1, "echo_ok"}; }
 constexpr CaseLabel LabelOf(const ReadOk*) { return {2, "read_ok"}; }
 constexpr CaseLabel LabelOf(const WriteOk*) { return {3, "write_ok"}; }
@@ -179,12 +182,18 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ScanOk> ok) {
-  auto& [page, since, served, bounds] = ok;
-  Describe(visit, page);
+  auto& [page, since, served, bounds, is_batch] = ok;
+  if (OfClients<Visitor> && is_batch) {  // the type has said so
+    visit.List("items", page.items, 1, kMaxBatchKeys);
+    if constexpr (Visitor::kFills) page.count = page.items.size();
+  } else {
+    Describe(visit, page);
+  }
   if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Count("index", since.index);
   visit.Object("since", since);
   AsServed{}(visit, "served", served);
   Describe(visit, bounds);
+  if (!OfClients<Visitor>) DescribeAddedFlag(visit, "is_batch", is_batch);
 }
 
 template <typename Visitor>

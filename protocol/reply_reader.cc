@@ -126,6 +126,10 @@ bool BeginReplyOf(std::string_view type, ReplyBody* body) {
     kReplies.Emplace(static_cast<size_t>(found - names.begin()), body);
     return true;
   }
+  if (type == kBatchReadOk) {
+    *body = ScanOk{.is_batch = true};
+    return true;
+  }
   for (size_t i = 0; i < kMemberChanges.words().names.size(); ++i) {
     if (type != Concat(TypeOf(kMemberChanges[i]), "_ok")) continue;
     *body = ChangeMemberOk{kMemberChanges[i]};

@@ -66,6 +66,12 @@ class RequestReader : public JsonFieldReader {
   void Rows(std::string_view name, std::vector<TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
   }
+  void Values(std::string_view name, std::vector<std::string>& values, size_t high) {
+    const Checked list = object().Field(name);
+    const size_t size = list.Items(1, high);
+    values.clear();
+    for (size_t i = 0; i < size && list.ok(); ++i) values.push_back(list.Item(i).Canonical());
+  }
   // A session token, as an object or a text. `{}` is none.
   void Token(std::string_view name, std::optional<Session>& token) {
     const Checked field = object().Field(name);
@@ -117,6 +123,12 @@ void DecodePart(const Checked& body, RequestBody* request) {
   } else {
     DecodeFields(body, request->emplace<Part>());
   }
+}
+
+void DecodeBatchRead(const Checked& body, RequestBody* request) {
+  auto& batch = request->emplace<ScanRequest>();
+  batch.scan.keys.emplace_back();
+  DecodeFields(body, batch);
 }
 
 void CheckAddress(const Checked& field, const std::string& address) {
@@ -202,6 +214,7 @@ constexpr RequestType kTypes[] = {
     TypeFor<ChangesRequest>(kTakesSession | kRefusesOnce | kRefusesRange),
     TypeFor<BackupRequest>(kTakesSession | kRefusesOnce),
     TypeFor<SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
+    {kBatchRead, DecodeBatchRead, kTakesSession | kRefusesOnce | kRefusesRange},
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
 };

@@ -48,6 +48,10 @@ constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
   return "";
 }
 constexpr std::string_view TypeOf(const ChangeMember* change) { return TypeOf(change->kind); }
+inline constexpr std::string_view kBatchRead = "batch_read";
+constexpr std::string_view TypeOf(const ScanRequest* request) {
+  return request != nullptr && request->scan.is_batch() ? kBatchRead : LabelOf(request).name;
+}
 inline std::string_view TypeOf(const WriteRequest* write) {
   return std::visit([](const auto& operation) { return TypeOf(&operation); }, write->operation);
 }

@@ -70,7 +70,7 @@ struct RywReadRequest {
   bool operator==(const RywReadRequest&) const = default;
 };
 
-// Is decided as a RywReadRequest is, but never proved.
+// A scan or a batch read. It is decided as a RywReadRequest is, but never proved.
 struct ScanRequest {
   Scan scan;
   Index last_write_index;
@@ -267,6 +267,7 @@ struct ScanOk {
   Session since;  // the state that the page shows
   Served served;
   ReadBounds bounds;
+  bool is_batch = false;
   bool operator==(const ScanOk&) const = default;
 };
 struct ChangesOk {

@@ -165,6 +165,7 @@ class StateMachine {
   void NoteChange(std::string_view key, protocol::Change::Kind kind);
 
   std::optional<protocol::KeyMeta> MetaOf(const Item& item) const;
+  protocol::Page ReadBatch(const protocol::Scan& batch) const;
   // The first condition that does not hold, if any.
   std::optional<protocol::IndexMismatch> Violated(std::string_view key,
                                                   const protocol::Condition& condition) const;

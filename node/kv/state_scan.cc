@@ -22,8 +22,30 @@ constexpr size_t kItemsAhead = 8;
 
 }  // namespace
 
+Page StateMachine::ReadBatch(const protocol::Scan& batch) const {
+  std::vector<const Item*> items;
+  items.reserve(batch.keys.size());
+  uint64_t bytes = 0;
+  for (const std::string& key : batch.keys) {
+    const Item* const item = items.emplace_back(data_.ItemOf(key));
+    bytes += BytesAroundItem(batch.meta) + key.size() + (item ? item->text().size() : 0);
+    if (bytes > limits_.answer) return {.count = items.size(), .next = key};
+  }
+  Page page{.count = items.size()};
+  page.items.reserve(items.size());
+  for (size_t i = 0; i < items.size(); ++i) {
+    protocol::PageItem& found = page.items.emplace_back();
+    found.key = batch.keys[i];
+    if (items[i] == nullptr) continue;
+    found.value = items[i]->text();
+    if (batch.meta) found.meta = MetaOf(*items[i]);
+  }
+  return page;
+}
+
 Page StateMachine::Scan(const protocol::Scan& scan) const {
   TM_ASSERT(base_ == nullptr && scan.limit > 0);
+  if (scan.is_batch()) return ReadBatch(scan);
   Page page;
   if (scan.count_only) {
     const KeyCount counted = data_.CountKeys(scan, kMaxCounted);

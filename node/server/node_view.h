@@ -14,6 +14,8 @@ namespace tidemark::server {
 
 // From this level on, keys have versions, and nodes know scans, changes and bounds.
 inline constexpr raft::Level kQueryLevel(kv::kLevelOfVersions);
+// From this level on, they know batch reads.
+inline constexpr raft::Level kBatchLevel(3);
 
 class NodeView {
  public:

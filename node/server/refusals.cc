@@ -288,12 +288,14 @@ Error TooManyWatchers(const NodeView& node) {
           .retry_after_ms = 1000};
 }
 
-Error LevelTooLow(const NodeView& node) {
+Error LevelTooLow(const NodeView& node, raft::Level level) {
+  const char* const what =
+      level == kBatchLevel ? "batch reads" : "scan, changes, meta, max_staleness_ms and if_behind";
   return {
       .code = ErrorCode::kUnavailable,
-      .text = Concat(node.self(),
-                     " does not take this yet: scan, changes, meta, max_staleness_ms and "
-                     "if_behind need a cluster of level 2, in which all members run a release "
+      .text = Concat(node.self(), " does not take this yet: ", what, " need a cluster of level ",
+                     level.value(),
+                     ", in which all members run a release "
                      "that knows them; nothing was done. Update the older members, and try again"),
       .reason = Reason::kLevelTooLow,
       .leader = node.leader(),

@@ -49,7 +49,7 @@ protocol::Error TooManyWaiting(const NodeView& node, Index need, std::optional<D
 protocol::Error TooManyWatchers(const NodeView& node);
 // The read asks for something that the cluster does not know yet (docs/internals/consensus.md,
 // levels).
-protocol::Error LevelTooLow(const NodeView& node);
+protocol::Error LevelTooLow(const NodeView& node, raft::Level level = kQueryLevel);
 // The node cannot show that it has all writes that were acknowledged `bound` ago.
 protocol::Error Stale(const NodeView& node, Duration bound);
 // The node has not applied `need`, and the read may neither wait any longer nor be redirected.

@@ -65,11 +65,13 @@ size_t PageBytes(const protocol::ChangePage& page) {
   return sum;
 }
 
-size_t ScanBytes(const protocol::Scan& scan) {
-  return scan.prefix.size() + scan.start.size() + scan.end.size() + scan.after.size();
-}
-
 }  // namespace
+
+size_t HeldBytes(const protocol::Scan& scan) {
+  size_t sum = scan.prefix.size() + scan.start.size() + scan.end.size() + scan.after.size();
+  for (const std::string& key : scan.keys) sum += sizeof(std::string) + key.size();
+  return sum;
+}
 
 size_t HeldBytes(const protocol::Operation& operation) {
   return std::visit(
@@ -97,7 +99,7 @@ size_t HeldBytes(const ClientRequest& request) {
           [](const EchoRequest& one) { return one.echo.size(); },
           [](const TransferRequest& one) { return one.to.size(); },
           [](const MembersRequest&) { return size_t{0}; },
-          [](const ScanRequest& one) { return ScanBytes(one.scan); },
+          [](const ScanRequest& one) { return HeldBytes(one.scan); },
           [](const ChangesRequest& one) { return one.watch.key.size() + one.watch.prefix.size(); },
           [](const BackupRequest&) { return size_t{0}; }},
       request.body);

@@ -17,7 +17,9 @@ struct TypeOfPart {
   RequestType operator()(const protocol::RywReadRequest& read) const {
     return read.key == kProbedKey ? kProbe : kRywRead;
   }
-  RequestType operator()(const protocol::ScanRequest&) const { return kScan; }
+  RequestType operator()(const protocol::ScanRequest& request) const {
+    return request.scan.is_batch() ? kBatchRead : kScan;
+  }
   RequestType operator()(const protocol::ChangesRequest&) const { return kChanges; }
   RequestType operator()(const protocol::TransferRequest&) const { return kTransfer; }
   RequestType operator()(const protocol::MembersRequest&) const { return kMembers; }

@@ -30,12 +30,13 @@ enum class RequestType : uint8_t {
   kEcho,
   kBackup,
   kSetLimit,
+  kBatchRead,
   kProbe,
 };
 inline constexpr auto kRequestTypeNames = std::to_array<std::string_view>(
     {"read", "ryw_read", "scan", "changes", "write", "cas", "delete", "txn", "open", "fate",
      "change_member", "transfer_leader", "members", "status", "echo", "backup", "set_limit",
-     "probe"});
+     "batch_read", "probe"});
 
 enum class RequestOutcome : uint8_t {
   kOk,

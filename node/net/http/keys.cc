@@ -148,6 +148,20 @@ void AnswerRead(Reply&& reply, Exchange* exchange) {
   RespondWithValue(std::move(ok.value), ok.meta, exchange);
 }
 
+void AnswerBatchRead(Reply&& reply, Exchange* exchange) {
+  if (RespondIfError(&reply, exchange)) return;
+  const auto& ok = std::get<protocol::ScanOk>(reply.body);
+  SetSessionHeader(reply, exchange, ok.since.index);
+  SetServedHeaders(ok.served, exchange);
+  const auto write = [&ok](ReplyJson& fields) {
+    fields.List("items", ok.page.items);
+    fields.Count("index", ok.since.index);
+    fields.Object("since", ok.since);
+    fields.Name("served_by", NodeOf(ok.served));
+  };
+  RespondWithJson(JsonObject(write), exchange);
+}
+
 // --- Writes -------------------------------------------------------------------------------------
 
 template <typename Ok>
@@ -223,6 +237,19 @@ void DeleteKey(Exchange* exchange) {
   }
   WriteIfConditionHolds<protocol::Delete, protocol::DeleteOk>(
       Translate(exchange, "delete", {{"key", TextView(exchange->key())}}), exchange);
+}
+
+void PostBatchRead(Exchange* exchange) {
+  if (RefuseConditions(exchange)) return;
+  const std::optional<json::JsonScan> body =
+      ReadJson(exchange, "the body", exchange->request().body);
+  if (!body) return;
+  const json::JsonView& root = body->root();
+  if (root.is_object() && RefuseOtherFields(root, "keys", exchange)) return;
+  const json::JsonView* const keys = root.Find("keys");
+  std::optional<protocol::ClientRequest> request =
+      Translate(exchange, "batch_read", {{"keys", keys == nullptr ? root : *keys}});
+  if (request) exchange->Ask(*std::move(request), AnswerBatchRead);
 }
 
 void PostTxn(Exchange* exchange) {

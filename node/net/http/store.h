@@ -10,6 +10,7 @@ namespace tidemark::http {
 void GetKey(Exchange* exchange);
 void PutKey(Exchange* exchange);
 void DeleteKey(Exchange* exchange);
+void PostBatchRead(Exchange* exchange);
 void PostTxn(Exchange* exchange);
 void PostClient(Exchange* exchange);
 void PutLimit(Exchange* exchange);

@@ -1,7 +1,10 @@
 #include "node/server/reads/listing.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "common/base/concat.h"
+#include "node/kv/quote.h"
 #include "node/server/sizes.h"
 
 namespace tidemark::server {
@@ -19,13 +22,14 @@ constexpr size_t kSmallPage = 100;
 
 size_t Listing::TextBytes() const {
   if (watch) return watch->key.size() + watch->prefix.size();
-  return scan->prefix.size() + scan->start.size() + scan->end.size() + scan->after.size();
+  return HeldBytes(*scan);
 }
 
 RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
                      const std::optional<protocol::Watch>& watch) {
   if (watch) return RequestClass::kChanges;
-  const bool is_large = scan && (scan->count_only || scan->limit > kSmallPage);
+  const bool is_large = scan && (scan->is_batch() ? scan->keys.size() > kSmallPage
+                                                  : scan->count_only || scan->limit > kSmallPage);
   return is_large ? RequestClass::kScan : RequestClass::kRead;
 }
 
@@ -51,7 +55,27 @@ bool FitIntoMessage(ReadServed* served, const Limits& limits) {
 
 bool Answers(const ReadServed& served, const Listing& listing) {
   if (!served.session) return false;
+  if (listing.is_batch() && served.page && served.page->next.empty()) {
+    return served.page->items.size() == listing.scan->keys.size();
+  }
   return listing.scan ? served.page.has_value() : served.changes || served.compacted;
+}
+
+protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
+                              protocol::Served&& served, const protocol::ReadBounds& bounds,
+                              const Limits& limits) {
+  if (!scan.is_batch() || found.page->next.empty()) {
+    return protocol::ScanOk{*std::move(found.page), *found.session, std::move(served), bounds,
+                            scan.is_batch()};
+  }
+  return protocol::Error{.code = protocol::ErrorCode::kPreconditionFailed,
+                         .text = Concat("keys: with key ", kv::Quote(found.page->next),
+                                        " the answer would be larger than ", limits.answer,
+                                        " bytes, the limit of this cluster (",
+                                        NameOf(Limit::kAnswer), "): read fewer keys at once"),
+                         .reason = protocol::Reason::kTooLarge,
+                         .limit = protocol::TooLarge{Limit::kAnswer, limits.answer},
+                         .key = std::move(found.page->next)};
 }
 
 ReadServed ListKeys(const NodeView& node, const protocol::Scan& scan, size_t* work) {

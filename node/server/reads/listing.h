@@ -1,5 +1,5 @@
-// Scans and requests for changes: what they ask for besides what a ryw_read does, and their
-// answers, at the node that the client has asked and at the leader.
+// Scans, batch reads and requests for changes: what they ask for besides what a ryw_read does, and
+// their answers, at the node that the client has asked and at the leader.
 #ifndef TIDEMARK_NODE_SERVER_READS_LISTING_H_
 #define TIDEMARK_NODE_SERVER_READS_LISTING_H_
 
@@ -24,6 +24,7 @@ struct Listing {
   Time until;               // of a watch: so long it waits for a change
   bool has_waited = false;  // for a change, so it has its place among those that may wait
 
+  bool is_batch() const { return scan && scan->is_batch(); }
   size_t TextBytes() const;
 };
 
@@ -36,6 +37,11 @@ bool FitIntoMessage(ReadServed* served, const Limits& limits);
 
 // Returns whether `served`, which comes from a peer, is an answer to such a question.
 bool Answers(const ReadServed& served, const Listing& listing);
+
+// Returns the reply to `scan`, for which ListKeys has `found` a page.
+protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
+                              protocol::Served&& served, const protocol::ReadBounds& bounds,
+                              const Limits& limits);
 
 // These answer from the applied state, which must have index 1. `*work` is what the answer has cost
 // beyond its bytes, in bytes of an AnswerBudget.

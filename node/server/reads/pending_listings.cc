@@ -14,7 +14,6 @@ using protocol::ClientRef;
 using protocol::IfBehind;
 using protocol::ReadBounds;
 using protocol::RywReadRequest;
-using protocol::ScanOk;
 using protocol::ScanRequest;
 
 namespace {
@@ -64,8 +63,11 @@ void PendingRywReads::ReplyListing(Read* read, ReadServed&& found, protocol::Ser
                                    bool is_fresh) {
   const ReadBounds& bounds = read->request.bounds;
   if (read->listing->scan) {
-    return Reply(read, ScanOk{*std::move(found.page), *found.session, std::move(served), bounds},
-                 found.session);
+    const Token session = found.session;
+    return Reply(read,
+                 ScanReply(*read->listing->scan, std::move(found), std::move(served), bounds,
+                           node_.state().limits()),
+                 session);
   }
   if (found.compacted) return Reply(read, Compacted(served, *found.compacted));
   protocol::ChangePage& page = *found.changes;

@@ -154,7 +154,7 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
   situation.waiting_helps = PredictionOf(read).waiting_helps();
   if (!read.NeedsLevel2()) return situation;
   // The log says what may be sent to the leader, and the state what can be answered here.
-  const bool allowed = node_.raft().Allows(kQueryLevel);
+  const bool allowed = node_.raft().Allows(read.level());
   const bool would_serve = node_.applied() && node_.applied() >= read.need;
   situation.level_too_low =
       (!allowed && !node_.log().empty()) || (would_serve && !node_.has_versions());
@@ -207,7 +207,7 @@ void PendingRywReads::Answer(RywDecision decision, Read* read) {
     case RywDecision::kRefuse:
       return Refuse(read, VerdictOn(node_, Judged(*read)), node_.leader(), node_.applied());
     case RywDecision::kRefuseLevel:
-      return Reply(read, LevelTooLow(node_));
+      return Reply(read, LevelTooLow(node_, read->level()));
     case RywDecision::kRefuseStale:
       CountRefused(*read, &counters_.stale);
       return Reply(read, Stale(node_, *read->request.bounds.max_staleness));

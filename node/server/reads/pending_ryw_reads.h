@@ -111,6 +111,8 @@ class PendingRywReads {
     bool NeedsLevel2() const {
       return listing != nullptr || request.meta || request.bounds != protocol::ReadBounds();
     }
+    // REQUIRES: NeedsLevel2().
+    raft::Level level() const { return listing && listing->is_batch() ? kBatchLevel : kQueryLevel; }
     bool NeedsCluster() const {
       return from.in_session || listing != nullptr || request.bounds.max_staleness;
     }
