@@ -137,17 +137,18 @@ bundled_library(
 bundled_library(
     name = "kv",
     srcs = [
+        "keyspace.cc",
         "limit_check.cc",
         "membership.cc",
         "state_builder.cc",
         "state_copy.cc",
         "state_machine.cc",
-        "state_scan.cc",
         "state_txn.cc",
         "state_versions.cc",
         "txn_check.cc",
     ],
     hdrs = [
+        "keyspace.h",
         "limit_check.h",
         "membership.h",
         "state_builder.h",

@@ -40,16 +40,13 @@ using protocol::Write;
 using protocol::WriteId;
 
 StateMachine::StateMachine(const StateMachine* base)
-    : base_(base),
+    : Keyspace(base),
+      base_(base),
       base_applied_(base->last_applied_),
-      data_(&base->data_),
       writers_(&base->writers_),
-      history_(&base->history_),
-      limits_(base->limits_),
       membership_(base->membership_),
       membership_hash_(base->membership_hash_),
-      last_applied_(base->last_applied_),
-      versions_(base->versions_) {
+      last_applied_(base->last_applied_) {
   TM_ASSERT(base->base_ == nullptr);
 }
 

@@ -15,6 +15,7 @@
 #include "common/base/shared_value.h"
 #include "node/kv/data.h"
 #include "node/kv/history.h"
+#include "node/kv/keyspace.h"
 #include "node/kv/state_part.h"
 #include "node/kv/writers.h"
 #include "protocol/command.h"
@@ -30,7 +31,7 @@ struct ChangedKey {
   bool operator==(const ChangedKey&) const = default;
 };
 
-class StateMachine {
+class StateMachine : public Keyspace {
  public:
   explicit StateMachine(WriterLimits limits = {}) : writers_(limits) {}
   // A copy-on-write fork, which starts in the state of `base` and leaves `base` unchanged. Equal
@@ -73,9 +74,7 @@ class StateMachine {
   std::optional<std::string_view> Get(std::string_view key) const;
   // The version of `key`; nullopt if the key is missing, or below kLevelOfVersions.
   std::optional<protocol::KeyMeta> MetaOf(std::string_view key) const;
-  // The first page of what `scan` selects: at least one key if there is any, and otherwise no more
-  // than limits().answer bytes. A count is by pages too. REQUIRES: this is not a fork.
-  protocol::Page Scan(const protocol::Scan& scan) const;
+  using Keyspace::MetaOf;
   // The keys that the entry at last_applied() has changed, each once, in the order of their first
   // changes. Empty in a fork, below kLevelOfVersions, and in a state that was just loaded.
   std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
@@ -84,9 +83,6 @@ class StateMachine {
   uint64_t extra_work() const { return extra_work_; }
 
   uint32_t level() const { return versions_ ? kLevelOfVersions : 1; }
-  // The time of this state, which only ticks move, and how many keys are to expire.
-  uint64_t clock_ms() const { return versions_ ? versions_->clock_ms : 0; }
-  size_t expiring() const { return data_.expiring(); }
   // The index of the first write whose deadline no tick has fixed yet; 0 if there is none.
   protocol::LogIndex first_without_deadline() const;
   // How much time a tick must carry to delete a key; nullopt if no deadline is fixed.
@@ -95,15 +91,10 @@ class StateMachine {
   // The highest index that was passed to any of the above.
   protocol::LogIndex last_applied() const { return last_applied_; }
   size_t size() const;
-  // Of all keys and values.
-  uint64_t bytes() const { return data_.bytes(); }
-  // What they count towards the limit for the data, and that limit; 0 if there is none.
-  uint64_t data_bytes() const { return data_.bytes() + data_.size() * kDataBytesPerKey; }
+  // The limit for data_bytes(); 0 if there is none.
   uint64_t max_data_bytes() const { return versions_ ? versions_->max_data_bytes : 0; }
   const Writers& writers() const;
   const History& history() const;
-  // Those of the last configuration.
-  const Limits& limits() const { return limits_; }
   // The nodes that the cluster is to consist of. Empty before the first configuration.
   const Membership& membership() const { return *membership_; }
   uint64_t membership_hash() const { return membership_hash_; }
@@ -124,11 +115,6 @@ class StateMachine {
   // Ends the copy early. REQUIRES: copying().
   void AbandonCopy();
   bool copying() const { return copying_; }
-
-  // Does a slice of the work of giving back memory, as Data::Defragment. It changes no result and
-  // no hash, so each node does it when it likes, and forks stay valid.
-  void Defragment() { data_.Defragment(); }
-  bool untidy() const { return data_.untidy(); }
 
  private:
   friend class StateBuilder;
@@ -164,8 +150,6 @@ class StateMachine {
   void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
   void NoteChange(std::string_view key, protocol::Change::Kind kind);
 
-  std::optional<protocol::KeyMeta> MetaOf(const Item& item) const;
-  protocol::Page ReadBatch(const protocol::Scan& batch) const;
   // The first condition that does not hold, if any.
   std::optional<protocol::IndexMismatch> Violated(std::string_view key,
                                                   const protocol::Condition& condition) const;
@@ -177,14 +161,10 @@ class StateMachine {
   const StateMachine* base_ = nullptr;
   protocol::LogIndex base_applied_ =
       0;  // base's last_applied_ at the time of the fork; it must not change
-  Data data_;
   Writers writers_;
-  History history_;
-  Limits limits_;
   SharedValue<Membership> membership_;  // shared with forks, which cost no copy of it
   uint64_t membership_hash_ = 0;        // of membership_; 0 as long as it is empty
   protocol::LogIndex last_applied_ = 0;
-  std::optional<Versions> versions_;
 
   // The first `changes_` are changed(). One more may be kept for its memory.
   std::vector<ChangedKey> changed_;

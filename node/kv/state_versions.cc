@@ -75,19 +75,6 @@ std::optional<KeyMeta> StateMachine::MetaOf(std::string_view key) const {
   return item == nullptr ? std::nullopt : MetaOf(*item);
 }
 
-std::optional<KeyMeta> StateMachine::MetaOf(const Item& item) const {
-  if (!versions_) return std::nullopt;
-  const KeyVersion version = item.version();
-  const LogIndex mod_index = std::max(version.mod_index, versions_->from);
-  KeyMeta meta{mod_index, history_.StampAt(mod_index), std::nullopt};
-  if (version.ttl_ms != 0) meta.ttl_ms = version.ttl_ms;
-  // A key lives until the entry that deletes it, so something always remains.
-  if (version.deadline_ms != 0) {
-    meta.ttl_ms = std::max(version.deadline_ms, clock_ms() + 1) - clock_ms();
-  }
-  return meta;
-}
-
 std::optional<IndexMismatch> StateMachine::Violated(std::string_view key,
                                                     const Condition& condition) const {
   const KeyMeta meta = MetaOf(key).value_or(KeyMeta());

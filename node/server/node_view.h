@@ -2,12 +2,13 @@
 #ifndef TIDEMARK_NODE_SERVER_NODE_VIEW_H_
 #define TIDEMARK_NODE_SERVER_NODE_VIEW_H_
 
-#include <optional>
+#include <cstdint>
 
 #include "common/base/time.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/raft.h"
 #include "node/server/options.h"
+#include "node/server/store_view.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {
@@ -17,28 +18,21 @@ inline constexpr raft::Level kQueryLevel(kv::kLevelOfVersions);
 // From this level on, they know batch reads.
 inline constexpr raft::Level kBatchLevel(3);
 
-class NodeView {
+class NodeView : public StoreView {
  public:
   // All three must outlive this object.
   NodeView(const Options* options, const raft::Raft* raft, const kv::StateMachine* state)
-      : options_(options), raft_(raft), state_(state) {}
+      : StoreView(state), options_(options), raft_(raft), state_(state) {}
 
   const Options& options() const { return *options_; }
   const raft::Raft& raft() const { return *raft_; }
   const raft::Log& log() const { return raft_->log(); }
   // The state after the entry at applied().
   const kv::StateMachine& state() const { return *state_; }
-  Index applied() const { return applied_; }
-  Time now() const { return now_; }
-  // Whether the state is of kQueryLevel. Only a faulty peer can cause one without a history.
-  bool has_versions() const {
-    return state_->level() >= kQueryLevel.value() && !state_->history().empty();
-  }
-
   // The level that the applied entries have reached; zero if nothing is applied. The state is the
   // same at levels 2 and 3, so it does not know the difference.
   uint32_t level() const {
-    const raft::Configuration* const configuration = log().ConfigurationAt(applied_);
+    const raft::Configuration* const configuration = log().ConfigurationAt(applied());
     if (state_->history().empty() || configuration == nullptr) return 0;
     return configuration->level.value();
   }
@@ -48,41 +42,30 @@ class NodeView {
   // The leader of the current term, which may be this node; empty if it is not known.
   const NodeId& leader() const { return raft_->leader(); }
 
-  // The token for a client that has seen everything applied here; nullopt if nothing is applied
-  // yet.
-  std::optional<protocol::Session> session() const {
-    if (state_->history().empty()) return std::nullopt;
-    return state_->history().At(applied_.value());
-  }
-  // The session for the reply to `to`; nullopt if its request had none.
-  std::optional<protocol::Session> SessionFor(const protocol::ClientRef& to) const {
-    return to.in_session ? session() : std::nullopt;
-  }
   // The cluster of this node's log. At a leader that a quorum has confirmed, that is committed. The
   // state may still be that of a former cluster, whose entries this one begins with.
   ClusterId cluster() const { return raft_->cluster(); }
 
   // When a request that arrives now expires.
-  Time NewExpiry() const { return now_ + options_->request_timeout; }
+  Time NewExpiry() const { return now() + options_->request_timeout; }
   // How long to wait for an answer before a question is repeated.
-  Duration retry_interval() const { return raft_->RetryInterval(now_); }
-  Time NextRetry() const { return now_ + retry_interval(); }
+  Duration retry_interval() const { return raft_->RetryInterval(now()); }
+  Time NextRetry() const { return now() + retry_interval(); }
 
   // Whether requests are answered before their time has passed.
   bool stopping() const { return stopping_; }
 
   void set_stopping() { stopping_ = true; }
-  void set_now(Time now) { now_ = now; }
-  void set_applied(Index applied) { applied_ = applied; }
   // Replaces the state machine.
-  void set_state(const kv::StateMachine* state) { state_ = state; }
+  void set_state(const kv::StateMachine* state) {
+    state_ = state;
+    set_keyspace(state);
+  }
 
  private:
   const Options* const options_;
   const raft::Raft* const raft_;
   const kv::StateMachine* state_;
-  Index applied_;
-  Time now_;
   bool stopping_ = false;
 };
 

@@ -10,55 +10,18 @@
 #include <string>
 #include <utility>
 
-#include "common/base/in_place.h"
 #include "node/raft/raft.h"
 #include "node/server/answer_budget.h"
 #include "node/server/consensus.h"
 #include "node/server/io.h"
 #include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
+#include "node/server/reply_port.h"
 #include "node/server/sizes.h"
 #include "protocol/requests.h"
 #include "protocol/session.h"
 
 namespace tidemark::server {
-
-// Replies to this node's clients, and charges the replies to one RequestClass.
-class ReplyPort {
- public:
-  ReplyPort(AnswerBudget* budget, RequestClass kind, Output* out)
-      : budget_(budget), kind_(budget->Effective(kind)), out_(out) {}
-
-  ReplyPort For(RequestClass kind) const { return {budget_, kind, out_}; }
-  RequestClass kind() const { return kind_; }
-
-  // `session` is the token that the reply carries: what its receiver has seen. It is left out if
-  // the request was in no session. A refusal must have none.
-  void Reply(protocol::ClientRef&& to, protocol::ReplyBody&& body,
-             const std::optional<protocol::Session>& session = {},
-             const std::optional<protocol::Explanation>& explanation = {});
-  // Does the same with the body that `make` returns, which is not moved.
-  template <typename Make>
-  void ReplyWith(protocol::ClientRef&& to, const Make& make,
-                 const std::optional<protocol::Session>& session,
-                 const std::optional<protocol::Explanation>& explanation = {}) {
-    const bool in_session = to.in_session;
-    const protocol::Reply& reply = out_->replies.emplace_back(InPlace([&] {
-      return protocol::Reply{std::move(to), make(), in_session ? session : std::nullopt,
-                             explanation};
-    }));
-    Spend(AnswerBytes(reply.body));
-  }
-  // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
-  bool output_full() const { return budget_->spent(kind_); }
-  // Counts work that the size of a reply does not show.
-  void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
-
- private:
-  AnswerBudget* const budget_;
-  const RequestClass kind_;
-  Output* const out_;
-};
 
 // Sends messages to other nodes, except those of consensus.
 class PeerPort {

@@ -165,7 +165,7 @@ std::string ChangeHistory::Chunk::ValueOf(const Record& record) const {
 }
 
 protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol::LogIndex after,
-                                         const kv::StateMachine& state, protocol::LogIndex applied,
+                                         const kv::Keyspace& state, protocol::LogIndex applied,
                                          size_t* visited) const {
   TM_ASSERT(horizon_ <= after && after <= applied);
   protocol::ChangePage page;
@@ -199,8 +199,7 @@ protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol:
 
 // The first entry of a page is taken whatever its size. Otherwise a watcher could not get past it.
 bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
-                             const kv::StateMachine& state, protocol::ChangePage* page,
-                             size_t* bytes) {
+                             const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes) {
   if (entry.empty()) return true;
   for (const auto& [chunk, record] : entry) {
     *bytes += ChangeBytes(record->key_bytes, watch.keys_only ? 0 : record->value_bytes, watch.meta);

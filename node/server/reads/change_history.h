@@ -43,7 +43,7 @@ class ChangeHistory {
   // the number of changes that it has looked at, which is bounded, to `*visited`. REQUIRES:
   // horizon() <= after <= applied.
   protocol::ChangePage Page(const protocol::Watch& watch, protocol::LogIndex after,
-                            const kv::StateMachine& state, protocol::LogIndex applied,
+                            const kv::Keyspace& state, protocol::LogIndex applied,
                             size_t* visited) const;
 
  private:
@@ -83,7 +83,7 @@ class ChangeHistory {
   uint16_t ExtendList(std::string_view key, std::string_view value);
   // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.
   static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
-                       const kv::StateMachine& state, protocol::ChangePage* page, size_t* bytes);
+                       const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes);
 
   const size_t max_bytes_;
   const size_t chunk_bytes_;

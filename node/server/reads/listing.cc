@@ -78,13 +78,13 @@ protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
                          .key = std::move(found.page->next)};
 }
 
-ReadServed ListKeys(const NodeView& node, const protocol::Scan& scan, size_t* work) {
-  ReadServed served{.session = node.session(), .page = node.state().Scan(scan)};
+ReadServed ListKeys(const StoreView& node, const protocol::Scan& scan, size_t* work) {
+  ReadServed served{.session = node.session(), .page = node.keyspace().Scan(scan)};
   *work = served.page->count * kWorkPerVisit;
   return served;
 }
 
-ReadServed ListChanges(const NodeView& node, const ChangeHistory& history,
+ReadServed ListChanges(const StoreView& node, const ChangeHistory& history,
                        const protocol::Watch& watch, Index now, size_t* work) {
   ReadServed served{.session = node.session()};
   protocol::LogIndex after = watch.from_start ? 0 : std::max(now.value(), history.horizon());
@@ -93,7 +93,7 @@ ReadServed ListChanges(const NodeView& node, const ChangeHistory& history,
   if (after < history.horizon()) {
     served.compacted = Index(history.horizon());
   } else {
-    served.changes = history.Page(watch, after, node.state(), node.applied().value(), &visited);
+    served.changes = history.Page(watch, after, node.keyspace(), node.applied().value(), &visited);
   }
   *work = kWorkPerWatch + visited * kWorkPerVisit;
   return served;

@@ -9,9 +9,9 @@
 #include "common/base/time.h"
 #include "node/raft/types.h"
 #include "node/server/answer_budget.h"
-#include "node/server/node_view.h"
 #include "node/server/peer_messages.h"
 #include "node/server/reads/change_history.h"
+#include "node/server/store_view.h"
 #include "protocol/limits.h"
 #include "protocol/query.h"
 
@@ -45,9 +45,9 @@ protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
 
 // These answer from the applied state, which must have index 1. `*work` is what the answer has cost
 // beyond its bytes, in bytes of an AnswerBudget.
-ReadServed ListKeys(const NodeView& node, const protocol::Scan& scan, size_t* work);
+ReadServed ListKeys(const StoreView& node, const protocol::Scan& scan, size_t* work);
 // A watch without a position begins after `now`, which is applied, as its position is.
-ReadServed ListChanges(const NodeView& node, const ChangeHistory& history,
+ReadServed ListChanges(const StoreView& node, const ChangeHistory& history,
                        const protocol::Watch& watch, Index now, size_t* work);
 
 }  // namespace tidemark::server

@@ -6,12 +6,12 @@
 
 namespace tidemark::server {
 
-protocol::Verdict VerdictOn(const NodeView& node, const Token& token) {
+protocol::Verdict VerdictOn(const StoreView& node, const Token& token) {
   if (!token || token->index > node.applied().value()) return protocol::Verdict::kHolds;
-  return node.state().history().Judge(*token, node.applied().value());
+  return node.keyspace().history().Judge(*token, node.applied().value());
 }
 
-const Token& Deciding(const NodeView& node, const Token& token,
+const Token& Deciding(const StoreView& node, const Token& token,
                       const std::optional<protocol::Watch>& watch) {
   if (!watch || !watch->since || VerdictOn(node, token) != protocol::Verdict::kHolds) return token;
   const Token& since = watch->since;

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "node/raft/types.h"
-#include "node/server/node_view.h"
+#include "node/server/store_view.h"
 #include "protocol/query.h"
 #include "protocol/session.h"
 
@@ -16,11 +16,11 @@ using Token = std::optional<protocol::Session>;  // nullopt if the client has se
 
 // Judges `token` by the history applied at this node. Returns kHolds too if that does not reach far
 // enough to tell.
-protocol::Verdict VerdictOn(const NodeView& node, const Token& token);
+protocol::Verdict VerdictOn(const StoreView& node, const Token& token);
 
 // The position of a watch is judged as a session is. Returns the one of the two that decides: one
 // that this node refuses, or else the later one.
-const Token& Deciding(const NodeView& node, const Token& token,
+const Token& Deciding(const StoreView& node, const Token& token,
                       const std::optional<protocol::Watch>& watch);
 
 // Judges a read that needs more than `committed`, the commit index of a leader that a quorum has

@@ -4,7 +4,7 @@
 
 namespace tidemark::server {
 
-Watchers::Watchers(const NodeView* node) : node_(*node) {}
+Watchers::Watchers(const StoreView* node) : node_(*node) {}
 Watchers::~Watchers() = default;
 
 void Watchers::Add(Watcher&& watcher, Time wake_at) {
@@ -45,7 +45,7 @@ void Watchers::Wake(uint64_t number, Index quiet) {
   by_time_.erase({wake_at, number});
   if (watch.since->index < quiet.value() &&
       VerdictOn(node_, watch.since) == protocol::Verdict::kHolds) {
-    watch.since = node_.state().history().At(quiet.value());
+    watch.since = node_.keyspace().history().At(quiet.value());
   }
   woken_.push_back(std::move(watcher));
 }

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/server/node_view.h"
 #include "node/server/reads/listing.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/reads/watched_keys.h"
+#include "node/server/store_view.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {
@@ -34,7 +34,7 @@ struct Watcher {
 
 class Watchers {
  public:
-  explicit Watchers(const NodeView* node);
+  explicit Watchers(const StoreView* node);
   ~Watchers();
 
   // It is woken by a change that it selects, or at `wake_at`, which is in the future.
@@ -62,7 +62,7 @@ class Watchers {
   // Nothing that it selects has changed up to `quiet`.
   void Wake(uint64_t number, Index quiet);
 
-  const NodeView& node_;
+  const StoreView& node_;
   uint64_t next_number_ = 0;
   std::map<uint64_t, Waiting> waiting_;
   WatchedKeys by_key_;

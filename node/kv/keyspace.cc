@@ -1,15 +1,17 @@
-// Makes a page of a scan. Its size bounds the time that this takes.
+#include "node/kv/keyspace.h"
+
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "common/base/assert.h"
-#include "node/kv/state_machine.h"
 
 namespace tidemark::kv {
 
 using protocol::BytesAroundItem;
+using protocol::KeyMeta;
 using protocol::kMaxPageLimit;
+using protocol::LogIndex;
 using protocol::Page;
 
 namespace {
@@ -22,7 +24,20 @@ constexpr size_t kItemsAhead = 8;
 
 }  // namespace
 
-Page StateMachine::ReadBatch(const protocol::Scan& batch) const {
+std::optional<KeyMeta> Keyspace::MetaOf(const Item& item) const {
+  if (!versions_) return std::nullopt;
+  const KeyVersion version = item.version();
+  const LogIndex mod_index = std::max(version.mod_index, versions_->from);
+  KeyMeta meta{mod_index, history_.StampAt(mod_index), std::nullopt};
+  if (version.ttl_ms != 0) meta.ttl_ms = version.ttl_ms;
+  // A key lives until the entry that deletes it, so something always remains.
+  if (version.deadline_ms != 0) {
+    meta.ttl_ms = std::max(version.deadline_ms, clock_ms() + 1) - clock_ms();
+  }
+  return meta;
+}
+
+Page Keyspace::ReadBatch(const protocol::Scan& batch) const {
   std::vector<const Item*> items;
   items.reserve(batch.keys.size());
   uint64_t bytes = 0;
@@ -43,8 +58,9 @@ Page StateMachine::ReadBatch(const protocol::Scan& batch) const {
   return page;
 }
 
-Page StateMachine::Scan(const protocol::Scan& scan) const {
-  TM_ASSERT(base_ == nullptr && scan.limit > 0);
+// The size of the page bounds the time that this takes.
+Page Keyspace::Scan(const protocol::Scan& scan) const {
+  TM_ASSERT(scan.limit > 0);
   if (scan.is_batch()) return ReadBatch(scan);
   Page page;
   if (scan.count_only) {

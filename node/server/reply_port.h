@@ -1,0 +1,55 @@
+// Replies to the clients of a node or a read replica, and charges the replies to one RequestClass.
+#ifndef TIDEMARK_NODE_SERVER_REPLY_PORT_H_
+#define TIDEMARK_NODE_SERVER_REPLY_PORT_H_
+
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/base/in_place.h"
+#include "node/server/answer_budget.h"
+#include "node/server/sizes.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+
+class ReplyPort {
+ public:
+  ReplyPort(AnswerBudget* budget, RequestClass kind, std::vector<protocol::Reply>* out)
+      : budget_(budget), kind_(budget->Effective(kind)), out_(out) {}
+
+  ReplyPort For(RequestClass kind) const { return {budget_, kind, out_}; }
+  RequestClass kind() const { return kind_; }
+
+  // `session` is the token that the reply carries: what its receiver has seen. It is left out if
+  // the request was in no session. A refusal must have none.
+  void Reply(protocol::ClientRef&& to, protocol::ReplyBody&& body,
+             const std::optional<protocol::Session>& session = {},
+             const std::optional<protocol::Explanation>& explanation = {});
+  // Does the same with the body that `make` returns, which is not moved.
+  template <typename Make>
+  void ReplyWith(protocol::ClientRef&& to, const Make& make,
+                 const std::optional<protocol::Session>& session,
+                 const std::optional<protocol::Explanation>& explanation = {}) {
+    const bool in_session = to.in_session;
+    const protocol::Reply& reply = out_->emplace_back(InPlace([&] {
+      return protocol::Reply{std::move(to), make(), in_session ? session : std::nullopt,
+                             explanation};
+    }));
+    Spend(AnswerBytes(reply.body));
+  }
+  // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
+  bool output_full() const { return budget_->spent(kind_); }
+  // Counts work that the size of a reply does not show.
+  void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
+
+ private:
+  AnswerBudget* const budget_;
+  const RequestClass kind_;
+  std::vector<protocol::Reply>* const out_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_REPLY_PORT_H_

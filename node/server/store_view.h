@@ -1,0 +1,48 @@
+// What answering a read needs, at a node and at a read replica: a state, its index, and the time.
+#ifndef TIDEMARK_NODE_SERVER_STORE_VIEW_H_
+#define TIDEMARK_NODE_SERVER_STORE_VIEW_H_
+
+#include <optional>
+
+#include "common/base/time.h"
+#include "node/kv/keyspace.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server {
+
+class StoreView {
+ public:
+  explicit StoreView(const kv::Keyspace* keyspace) : keyspace_(keyspace) {}
+
+  // The state after the entry at applied().
+  const kv::Keyspace& keyspace() const { return *keyspace_; }
+  Index applied() const { return applied_; }
+  Time now() const { return now_; }
+  // Whether keys have versions, without which there are no scans, changes and bounds.
+  bool has_versions() const { return keyspace_->has_versions(); }
+
+  // The token for a client that has seen everything applied here; nullopt if nothing is applied
+  // yet.
+  std::optional<protocol::Session> session() const {
+    if (keyspace_->history().empty()) return std::nullopt;
+    return keyspace_->history().At(applied_.value());
+  }
+  // The session for the reply to `to`; nullopt if its request had none.
+  std::optional<protocol::Session> SessionFor(const protocol::ClientRef& to) const {
+    return to.in_session ? session() : std::nullopt;
+  }
+
+  void set_now(Time now) { now_ = now; }
+  void set_applied(Index applied) { applied_ = applied; }
+  // `keyspace` must stay valid until it is replaced.
+  void set_keyspace(const kv::Keyspace* keyspace) { keyspace_ = keyspace; }
+
+ private:
+  const kv::Keyspace* keyspace_;
+  Index applied_;
+  Time now_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_STORE_VIEW_H_
