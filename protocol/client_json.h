@@ -38,6 +38,12 @@ class ClientJsonWriter : public json::JsonFieldWriter {
     if (!known) object()->StringOrNull(name, "");
     return !known;
   }
+  // Returns whether the field is the string `word`, as it is to be if `chosen`. Otherwise the
+  // caller describes it.
+  bool Word(std::string_view name, std::string_view word, bool chosen) {
+    if (chosen) object()->CaseLabel(name, word);
+    return chosen;
+  }
   // A case of an enumeration, which `spell` gives a word. The values after the last one have none.
   template <typename Enum>
   void EnumName(std::string_view name, Enum value, std::string_view (*spell)(Enum)) {

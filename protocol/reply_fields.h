@@ -132,6 +132,16 @@ inline bool HasReason(const Served& served) {
   return follower == nullptr || follower->proved_index.has_value();
 }
 
+template <typename Visitor>
+void DescribeHonoured(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
+  Describe(visit, bounds);
+  DescribeAdded(visit, "stale", bounds.stale, [](auto& fields, std::string_view name, auto& stale) {
+    bool marked = true;
+    fields.Bool(name, marked);
+    DescribeAdded(fields, "age_ms", stale.age, AsMillis{0, INT64_MAX / 1000});
+  });
+}
+
 // --- Replies ------------------------------------------------------------------------------------
 
 inline constexpr std::string_view kBatchReadOk = "batch_read_ok";
@@ -177,7 +187,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, RywReadOk> ok) {
   visit.Value("value", value);
   DescribeMeta(visit, meta);
   AsServed{}(visit, "served", served);
-  Describe(visit, bounds);
+  DescribeHonoured(visit, bounds);
 }
 
 template <typename Visitor>
@@ -192,7 +202,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ScanOk> ok) {
   if constexpr (OfClients<Visitor> && !Visitor::kFills) visit.Count("index", since.index);
   visit.Object("since", since);
   AsServed{}(visit, "served", served);
-  Describe(visit, bounds);
+  DescribeHonoured(visit, bounds);
   if (!OfClients<Visitor>) DescribeAddedFlag(visit, "is_batch", is_batch);
 }
 
@@ -201,7 +211,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ChangesOk> ok) {
   auto& [page, served, bounds] = ok;
   Describe(visit, page);
   AsServed{}(visit, "served", served);
-  Describe(visit, bounds);
+  DescribeHonoured(visit, bounds);
 }
 
 template <typename Visitor>
@@ -404,7 +414,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Error> error) {
   DescribeTexts(visit, "awaits", awaits);
   DescribeAdded(visit, "mod_index", mod_index, AsCount{});
   DescribeAddedValue(visit, "key", key);
-  Describe(visit, bounds);
+  DescribeHonoured(visit, bounds);
 }
 
 template <typename Visitor>

@@ -53,6 +53,10 @@ class ReplyReader : public JsonFieldReader {
     if (field.present()) number = std::clamp(field.json()->AsInt64().value_or(0), low, high);
   }
   bool Null(std::string_view name, bool /*known*/) const { return IsNull(name); }
+  bool Word(std::string_view name, std::string_view word, bool /*chosen*/) const {
+    const JsonView* const field = object().Field(name).json();
+    return field != nullptr && field->is_string() && field->string_value() == word;
+  }
   void Value(std::string_view name, std::string& canonical) {
     JsonFieldReader::Value(name, canonical);
     if (canonical.empty()) *understood_ = false;

@@ -66,6 +66,12 @@ class RequestReader : public JsonFieldReader {
   void Rows(std::string_view name, std::vector<TxnOp>& ops) {
     ops = DecodeTxnOps(object().Field(name), TxnValues::kOfWrites);
   }
+  bool Word(std::string_view name, std::string_view word, bool /*chosen*/) {
+    const Checked field = object().Field(name);
+    if (!field.json()->is_string()) return false;
+    if (field.Text() != word) field.Refuse(Concat("an integer or \"", word, "\""));
+    return true;
+  }
   void Values(std::string_view name, std::vector<std::string>& values, size_t high) {
     const Checked list = object().Field(name);
     const size_t size = list.Items(1, high);

@@ -95,14 +95,28 @@ constexpr CaseLabel LabelOf(IfBehind choice) {
 }
 inline constexpr Cases<IfBehind> kIfBehind(LabelOf);
 
-// Its fields are among those of the read, and of its reply.
+struct AsAge {
+  template <typename Visitor>
+  void operator()(Visitor& visit, std::string_view name, FieldRef<Visitor, Duration> age) const {
+    if constexpr (OfClients<Visitor>) {
+      if (visit.Word(name, "any", age == kAnyAge)) {
+        if constexpr (Visitor::kFills) age = kAnyAge;
+        return;
+      }
+    }
+    AsMillis{0, kMaxTtlMs}(visit, name, age);
+  }
+};
+
+// Its fields are among those of the read. DescribeHonoured is for a reply.
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ReadBounds> bounds) {
-  auto& [max_staleness, if_behind] = bounds;
+  auto& [max_staleness, if_behind, stale_if_error, stale] = bounds;
   DescribeAdded(visit, "max_staleness_ms", max_staleness, AsMillis{});
   DescribeAdded(visit, "if_behind", if_behind, [](auto& fields, std::string_view name, auto& one) {
     DescribeCase(fields, name, one, kIfBehind);
   });
+  DescribeAdded(visit, "stale_if_error_ms", stale_if_error, AsAge{});
 }
 
 // `linearizable` is a client's word for a bound of zero, and is in no other form.

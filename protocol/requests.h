@@ -51,11 +51,24 @@ struct WriteRequest {
 // What a follower does that has not applied what a read needs.
 enum class IfBehind { kWait, kRedirect, kFail };
 
+// As stale_if_error: any age will do, also an unknown one.
+inline constexpr Duration kAnyAge{INT64_MAX};
+
+// Marks an answer that may be older than the read's max_staleness.
+struct Staleness {
+  std::optional<Duration> age;  // at most; nullopt if it is not known
+  bool operator==(const Staleness&) const = default;
+};
+
 // How old an answer may be. A reply repeats this, because earlier releases ignore it.
 struct ReadBounds {
   // The answer includes all writes that were acknowledged longer ago. Zero: it is linearizable.
   std::optional<Duration> max_staleness;
   std::optional<IfBehind> if_behind;  // nullopt: whatever is expected to be faster
+  // Takes the place of a max_staleness above zero during an outage.
+  std::optional<Duration> stale_if_error;
+  std::optional<Staleness>
+      stale;  // only in a reply that has relied on it, and has no max_staleness
   bool operator==(const ReadBounds&) const = default;
 };
 

@@ -87,6 +87,8 @@ void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
   out->Histogram("tidemark_session_read_wait_seconds", "How long these reads waited.",
                  server::ReadCounters::kWaitBoundsUs, reads.waits,
                  Duration{static_cast<int64_t>(reads.waited_us)});
+  out->Metric("tidemark_outage_reads_total", "Those that were served by stale_if_error_ms.")
+      .Add(reads.served_stale);
   out->Metric("tidemark_session_reads_refused_total", "Those that were not served, by the reason.");
   out->Add(reads.stale, {{"reason", "stale"}});
   out->Add(reads.behind, {{"reason", "behind"}});

@@ -47,9 +47,10 @@ void FinishProbe(protocol::Reply&& reply, http::Exchange* exchange) {
 void ServeReadiness(http::Exchange* exchange) {
   // With a bound of zero it would wait for a leader for as long as any request may take.
   const Duration bound = std::max(exchange->site().max_staleness, Duration::Millis(1));
-  protocol::RywReadRequest read{.key = std::string(net::kProbedKey),
-                                .prefer_follower = true,
-                                .bounds = {bound, protocol::IfBehind::kWait}};
+  protocol::RywReadRequest read{
+      .key = std::string(net::kProbedKey),
+      .prefer_follower = true,
+      .bounds = {bound, protocol::IfBehind::kWait, exchange->site().stale_if_error}};
   exchange->Ask({.body = std::move(read)}, [](protocol::Reply&& reply, http::Exchange* answered) {
     const auto* const error = std::get_if<protocol::Error>(&reply.body);
     if (error == nullptr || error->reason != protocol::Reason::kLevelTooLow) {

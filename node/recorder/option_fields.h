@@ -69,7 +69,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
          change_history_bytes, snapshot_log_bytes, state_check_interval, proved_reads,
-         request_catch_up, snapshot_state_percent, counts_short_terms] = options;
+         request_catch_up, snapshot_state_percent, counts_short_terms, keep_fresh] = options;
   visit.Object("raft", raft);
   if constexpr (Visitor::kFills) counts_short_terms = false;
   DescribeAddedFlag(visit, "counts_short_terms", counts_short_terms);
@@ -95,6 +95,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   DescribeAdded(
       visit, "snapshot_state_percent", snapshot_state_percent,
       [](auto& added, std::string_view name, auto& percent) { added.Count(name, percent); });
+  DescribeAdded(visit, "keep_fresh", keep_fresh, AsMicros{});
 }
 
 template <typename Visitor>

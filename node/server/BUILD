@@ -99,6 +99,7 @@ bundled_library(
         "reads/proof.h",
         "reads/read_counters.h",
         "reads/ryw_decision.h",
+        "reads/staleness.h",
         "reads/verdict.h",
         "reads/watched_keys.h",
         "reads/watchers.h",

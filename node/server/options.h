@@ -62,6 +62,9 @@ struct Options {
   // Whether a leader ticks more often early in its term, and before it hands over. Off in
   // recordings of the releases that did neither.
   bool counts_short_terms = true;
+  // If set, the node renews its freshness for this bound even while no reads come. Otherwise a
+  // quiet node is hours old when an outage begins.
+  std::optional<Duration> keep_fresh;
 };
 
 }  // namespace tidemark::server

@@ -145,6 +145,7 @@ void AnswerRead(Reply&& reply, Exchange* exchange) {
   auto& ok = std::get<protocol::RywReadOk>(reply.body);
   SetSessionHeader(reply, exchange);
   SetServedHeaders(ok.served, exchange);
+  SetStaleHeader(ok.bounds, exchange);
   RespondWithValue(std::move(ok.value), ok.meta, exchange);
 }
 
@@ -153,11 +154,13 @@ void AnswerBatchRead(Reply&& reply, Exchange* exchange) {
   const auto& ok = std::get<protocol::ScanOk>(reply.body);
   SetSessionHeader(reply, exchange, ok.since.index);
   SetServedHeaders(ok.served, exchange);
+  SetStaleHeader(ok.bounds, exchange);
   const auto write = [&ok](ReplyJson& fields) {
     fields.List("items", ok.page.items);
     fields.Count("index", ok.since.index);
     fields.Object("since", ok.since);
     fields.Name("served_by", NodeOf(ok.served));
+    DescribeStale(fields, ok.bounds);
   };
   RespondWithJson(JsonObject(write), exchange);
 }

@@ -72,6 +72,7 @@ void AnswerScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
   const auto& ok = std::get<protocol::ScanOk>(reply.body);
   SetSessionHeader(reply, exchange, ok.since.index);
   SetServedHeaders(ok.served, exchange);
+  SetStaleHeader(ok.bounds, exchange);
   const NextPage next = PageAfter(ok.page.next, *exchange);
   const std::string& url = next.url;
   if (!url.empty() && url.size() <= kMaxLink) {
@@ -87,6 +88,7 @@ void AnswerScan(bool count_only, protocol::Reply reply, Exchange* exchange) {
     fields.Name("served_by", NodeOf(ok.served));
     fields.OptionalText("next_url", url);
     fields.OptionalText("cursor", next.cursor);
+    DescribeStale(fields, ok.bounds);
   };
   RespondWithJson(JsonObject(write), exchange);
 }

@@ -46,6 +46,11 @@ class ReplyJson : public protocol::ClientJsonWriter {
   }
 };
 
+// Adds the mark of an answer that has relied on stale_if_error_ms.
+inline void DescribeStale(ReplyJson& fields, const protocol::ReadBounds& bounds) {
+  protocol::DescribeHonoured(fields, protocol::ReadBounds{.stale = bounds.stale});
+}
+
 // Returns an object with the fields that `write` gives to a ReplyJson.
 std::string JsonObject(const auto& write) {
   std::string text;

@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_NET_HTTP_ROUTES_H_
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +48,7 @@ struct Site {
   bool checks_host = true;
   std::vector<std::string> hosts;
   Duration max_staleness = Duration::Millis(1'000);  // of reads in a session that name none
+  std::optional<Duration> stale_if_error;            // relaxes only that bound
 };
 
 }  // namespace tidemark::http

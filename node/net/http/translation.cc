@@ -134,6 +134,8 @@ void SetSession(const Seen& seen, bool linearizable, const Site& site,
   const auto set_bounds = [&](auto& read) {
     if constexpr (requires { read.bounds; }) {
       std::optional<Duration>& bound = read.bounds.max_staleness;
+      // Older clients cannot see the mark of a stale answer, so a bound that they name stays exact.
+      if (!bound && !read.bounds.stale_if_error) read.bounds.stale_if_error = site.stale_if_error;
       bound = seen.in_session && !linearizable ? bound.value_or(site.max_staleness) : Duration();
     }
   };
@@ -262,11 +264,19 @@ void SetServedHeaders(const protocol::Served& served, Exchange* exchange) {
            "\r\n");
 }
 
+void SetStaleHeader(const protocol::ReadBounds& bounds, Exchange* exchange) {
+  if (!bounds.stale) return;
+  const std::optional<Duration>& age = bounds.stale->age;
+  ConcatTo(exchange->headers(), "Tidemark-Stale: ", age ? Concat(age->ToMillis()) : "unknown",
+           "\r\n");
+}
+
 bool RespondIfError(protocol::Reply* reply, Exchange* exchange) {
   auto* const error = std::get_if<protocol::Error>(&reply->body);
   if (error == nullptr) return false;
   SetSessionHeader(*reply, exchange);
   if (error->served) SetServedHeaders(*error->served, exchange);
+  SetStaleHeader(error->bounds, exchange);
   exchange->Fail(ProblemOf(std::move(*error)));
   return true;
 }

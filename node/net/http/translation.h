@@ -40,6 +40,7 @@ bool IsPrintable(std::string_view text);
 void SetSessionHeader(const protocol::Reply& reply, Exchange* exchange,
                       std::optional<protocol::LogIndex> index = std::nullopt);
 void SetServedHeaders(const protocol::Served& served, Exchange* exchange);
+void SetStaleHeader(const protocol::ReadBounds& bounds, Exchange* exchange);
 const NodeId& NodeOf(const protocol::Served& served);
 // If the reply is an error, responds with it and returns true.
 bool RespondIfError(protocol::Reply* reply, Exchange* exchange);

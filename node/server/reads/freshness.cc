@@ -27,6 +27,11 @@ bool Freshness::IsFreshAsOf(Moment moment) const {
   return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
 }
 
+std::optional<Time> Freshness::fresh_as_of() const {
+  if (DecidesAlone()) return node_.now();
+  return fresh_as_of_ ? std::optional(fresh_as_of_->at) : std::nullopt;
+}
+
 bool Freshness::DecidesAlone() const {
   const raft::Raft& raft = node_.raft();
   return raft.leads() && raft.peers().empty() && raft.term_has_begun() &&
@@ -48,11 +53,35 @@ void Freshness::Expect(Duration bound) {
   Renew();
 }
 
+void Freshness::DetectOutage() {
+  unanswered_since_ = std::min(unanswered_since_, node_.now());
+  Renew();
+}
+
+Time Freshness::outage_at() const {
+  return std::min(unanswered_since_, node_.now()) + node_.options().raft.election_timeout_max * 2;
+}
+
 void Freshness::Renew() {
   renew_at_ = Time::Never();
-  if (node_.now() >= expected_until_ || node_.leader().empty() || DecidesAlone()) return;
-  const Duration interval = std::max(Duration{expected_.us / kRenewalsPerBound}, kShortestRenewal);
-  if (!last_asked_ || last_asked_->at + interval <= node_.now()) Ask();
+  if (DecidesAlone()) {
+    unanswered_since_ = Time::Never();
+    // A second member may be added at any time.
+    if (const auto& kept = node_.options().keep_fresh)
+      renew_at_ = node_.now() + std::max(*kept, kRenewsFor);
+    return;
+  }
+  std::optional<Duration> bound = node_.options().keep_fresh;
+  const bool is_kept = bound.has_value();
+  if (node_.now() < expected_until_ || (!is_kept && unanswered_since_ != Time::Never())) {
+    bound = std::min(bound.value_or(expected_), expected_);
+  }
+  if (!bound) return;
+  const Duration interval = std::max(Duration{bound->us / kRenewalsPerBound}, kShortestRenewal);
+  const bool is_due = !last_asked_ || last_asked_->at + interval <= node_.now();
+  if (is_kept && is_due) unanswered_since_ = std::min(unanswered_since_, node_.now());
+  if (node_.leader().empty()) return;
+  if (is_due) Ask();
   renew_at_ = last_asked_->at + interval;
 }
 
@@ -86,6 +115,7 @@ bool Freshness::Lost(uint64_t read_id) { return by_read_id_.erase(read_id) > 0; 
 void Freshness::ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash) {
   const auto found = asked_.find(number);
   if (found == asked_.end() || found->second.read_index) return;
+  unanswered_since_ = Time::Never();
   Asked& asked = found->second;
   asked.read_index = read_index;
   asked.read_hash = hash;
@@ -118,6 +148,7 @@ void Freshness::Suspend() {
   while (!asked_.empty()) ForgetOldest();
   last_asked_.reset();
   expected_until_ = Time();
+  unanswered_since_ = Time::Never();
   renew_at_ = Time::Never();
 }
 

@@ -14,6 +14,7 @@
 #include "node/raft/types.h"
 #include "node/server/node_view.h"
 #include "node/server/ports.h"
+#include "node/server/reads/staleness.h"
 
 namespace tidemark::server {
 
@@ -25,9 +26,6 @@ struct Moment {
   auto operator<=>(const Moment&) const = default;
 };
 
-// Returns what may pass on this node's clock within `bound`. The clock may be a tenth too slow.
-constexpr Duration OnOwnClock(Duration bound) { return Duration{bound.us - bound.us / 10}; }
-
 class Freshness {
  public:
   Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_index);
@@ -38,6 +36,8 @@ class Freshness {
   // Returns as of when the node must be fresh for a read with this bound that arrives now.
   Moment RequiredFreshness(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
+  // The latest such time; nullopt if the node has not been fresh since its start.
+  std::optional<Time> fresh_as_of() const;
   // The read index by which it is fresh, which is applied.
   Index read_index() const { return read_index_applied_; }
 
@@ -46,6 +46,14 @@ class Freshness {
   // A read with this bound has come. For some seconds the node asks so often that further ones
   // need not wait.
   void Expect(Duration bound);
+
+  // A read with stale_if_error_ms waits. The node asks until it gets an answer, so it always knows
+  // whether there is an outage.
+  void DetectOutage();
+  // The time from which there is an outage if no question is answered, counted from now at the
+  // latest.
+  Time outage_at() const;
+  bool in_outage() const { return node_.now() >= outage_at(); }
 
   // As in PendingReads.
   bool Confirmed(uint64_t read_id, Index read_index);
@@ -94,6 +102,7 @@ class Freshness {
   Duration expected_;  // the smallest bound of recent reads
   Time expected_until_;
   Time renew_at_ = Time::Never();
+  Time unanswered_since_ = Time::Never();  // kept only where an outage matters
 };
 
 }  // namespace tidemark::server

@@ -39,6 +39,8 @@ void PendingRywReads::Add(ClientRef&& from, ChangesRequest&& request, const Toke
   auto& [watch, last_write_index, max_wait, bounds] = request;
   RywReadRequest rules{.last_write_index = last_write_index, .prefer_follower = true};
   rules.bounds = bounds;
+  // A watcher would take a stale `complete` for a fresh one.
+  rules.bounds.stale_if_error.reset();
   if (bounds.if_behind == IfBehind::kWait && max_wait > Duration()) rules.max_wait = max_wait;
   if (!watch.since) rules.last_write_index = std::max(last_write_index, node_.applied());
   const Time until = node_.now() + std::min(max_wait, kMaxWaitForChanges);

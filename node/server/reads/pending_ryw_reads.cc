@@ -286,6 +286,7 @@ ServedByFollower PendingRywReads::ServedHere(const Read& read) const {
 // Value, check and reported index belong together, because nothing is applied in between.
 void PendingRywReads::Serve(Read* read, protocol::Served&& served) {
   TM_ASSERT(node_.applied() >= read->need);
+  MarkIfStale(read);
   if (read->listing) return ServeListing(read, std::move(served));
   if (read->mod_index_before && *read->mod_index_before != ModIndexOf(*read)) {
     ++counters_.stale_reads_prevented;
@@ -297,6 +298,7 @@ void PendingRywReads::Serve(Read* read, protocol::Served&& served) {
 
 void PendingRywReads::ServeProved(Read* read) {
   TM_ASSERT(read->token);
+  MarkIfStale(read);
   ServedByFollower served = ServedHere(*read);
   served.proved_index = Index(read->token->index);
   const std::string& key = read->request.key;

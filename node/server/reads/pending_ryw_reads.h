@@ -149,7 +149,11 @@ class PendingRywReads {
   bool Full() const;
   // Notes what the read's bound demands.
   void Bound(Read* read);
+  // Whether the node meets that bound, or an outage lets stale_if_error take its place.
   bool IsFreshFor(const Read& read) const;
+  std::optional<protocol::ReadBounds> BoundsIfStale(const Read& read) const;
+  // For a read that is served now.
+  void MarkIfStale(Read* read);
   // The token by which the read is judged.
   const Token& Judged(const Read& read) const;
   RywSituation SituationOf(const Read& read) const;

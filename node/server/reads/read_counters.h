@@ -19,6 +19,8 @@ struct ReadCounters {
   uint64_t redirected = 0;  // by the leader, which is another node
   uint64_t as_leader = 0;   // by this node as the leader
 
+  uint64_t served_stale = 0;  // those of them that relied on stale_if_error_ms
+
   // Errors with these reasons.
   uint64_t stale = 0;
   uint64_t behind = 0;
