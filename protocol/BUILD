@@ -10,6 +10,7 @@ cc_library(
     srcs = ["key_order.cc"],
     hdrs = [
         "command.h",
+        "feed.h",
         "ids.h",
         "key_order.h",
         "limits.h",
@@ -28,6 +29,7 @@ cc_library(
     hdrs = [
         "client_fields.h",
         "command_fields.h",
+        "feed_fields.h",
         "limits_fields.h",
         "membership_fields.h",
         "query_fields.h",

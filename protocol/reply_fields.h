@@ -166,6 +166,8 @@ constexpr CaseLabel LabelOf(const ScanOk*) { return {15, "scan_ok"}; }
 constexpr CaseLabel LabelOf(const ChangesOk*) { return {16, "changes_ok"}; }
 constexpr CaseLabel LabelOf(const BackupOk*) { return {17, "backup_ok"}; }
 constexpr CaseLabel LabelOf(const SetLimitOk*) { return {18, "set_limit_ok"}; }
+constexpr CaseLabel LabelOf(const FeedOk*) { return {19, "feed_ok"}; }
+constexpr CaseLabel LabelOf(const FreshnessOk*) { return {20, "freshness_ok"}; }
 inline constexpr Alternatives<ReplyBody> kReplies([](const auto* reply) { return LabelOf(reply); });
 
 template <typename Visitor>

@@ -84,6 +84,8 @@ std::string_view EnumName(Role role) {
       return "candidate";
     case Role::kLeader:
       return "leader";
+    case Role::kReplica:
+      return "replica";
   }
   return "";
 }

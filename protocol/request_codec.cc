@@ -221,6 +221,7 @@ constexpr RequestType kTypes[] = {
     TypeFor<BackupRequest>(kTakesSession | kRefusesOnce),
     TypeFor<SetLimit>(kTakesSession | kRefusesCondition | kRefusesTtl),
     {kBatchRead, DecodeBatchRead, kTakesSession | kRefusesOnce | kRefusesRange},
+    TypeFor<FeedRequest>(kRefusesOnce),
     {.name = "advance", .known = Known::kWithVirtualClock},
     {.name = "auth", .known = Known::kOnConnections},
 };
@@ -255,12 +256,16 @@ void TakeSessionText(const Checked& session, ClientRequest* request) {
   AddSeenIndex(up_to, request);
 }
 
-// A read has such a field of its own. Beside a token, any other request takes it too.
-void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
+bool HasLastWriteIndex(const RequestBody& request) {
   const auto has_own = [](const auto& read) {
     return requires { read.last_write_index; };
   };
-  if (!request->session || std::visit(has_own, request->body)) return;
+  return std::visit(has_own, request);
+}
+
+// A read has such a field of its own. Beside a token, any other request takes it too.
+void TakeLastWriteIndex(const Checked& body, ClientRequest* request) {
+  if (!request->session || HasLastWriteIndex(request->body)) return;
   const Checked field = body.Field("last_write_index");
   if (!field.present()) return;
   // Programs may rely on other values being ignored.
@@ -298,6 +303,18 @@ void WriteRequestBody(const RequestBody& request, ObjectWriter* body) {
   std::visit(write, request);
 }
 
+// The reverse of TakeSessionText and TakeLastWriteIndex.
+void WriteSession(const ClientRequest& request, ObjectWriter* body) {
+  const uint64_t seen = request.seen_index.value_or(Index()).value();
+  if (request.session && seen > request.session->index) {
+    std::string text;
+    AppendSessionText(*request.session, &text, seen);
+    return body->String("session", text);
+  }
+  AppendClientSession(request.session, body->Begin("session"));
+  if (seen != 0 && !HasLastWriteIndex(request.body)) body->Integer("last_write_index", seen);
+}
+
 }  // namespace
 
 const RequestType* FindRequest(std::string_view name, Source source) {
@@ -317,6 +334,10 @@ ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
   RefuseWhatHasNoEffect(type, body);
   const Checked accept_restored = body.Field("accept_restored");
   if (accept_restored.present()) request.accept_restored = accept_restored.Bool();
+  // Programs may rely on other values being ignored.
+  if (const Checked hops = body.Field("replica_hops"); hops.present()) {
+    request.hops = std::min<uint64_t>(hops.json()->AsUint64().value_or(0), kMaxSafeInteger);
+  }
   const Checked session = body.Field("session");
   if (!session.present() || (type.traits & kTakesSession) == 0) return request;
   request.from.in_session = true;
@@ -383,7 +404,8 @@ std::string RequestLine(const NodeId& node, const ClientRequest& request) {
   message.Open("body");
   message.Integer("msg_id", request.from.request);
   WriteRequestBody(request.body, &message);
-  if (request.from.in_session) AppendClientSession(request.session, message.Begin("session"));
+  if (request.from.in_session) WriteSession(request, &message);
+  if (request.hops != 0) message.Integer("replica_hops", request.hops);
   if (request.accept_restored) message.Bool("accept_restored", true);
   message.Close();
   message.Close();

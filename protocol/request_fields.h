@@ -10,6 +10,7 @@
 #include "common/base/described.h"
 #include "protocol/client_fields.h"
 #include "protocol/command_fields.h"
+#include "protocol/feed_fields.h"
 #include "protocol/query_fields.h"
 #include "protocol/requests.h"
 
@@ -25,6 +26,7 @@ constexpr CaseLabel LabelOf(const MembersRequest*) { return {7, "members"}; }
 constexpr CaseLabel LabelOf(const ScanRequest*) { return {8, "scan"}; }
 constexpr CaseLabel LabelOf(const ChangesRequest*) { return {9, "changes"}; }
 constexpr CaseLabel LabelOf(const BackupRequest*) { return {10, "backup"}; }
+constexpr CaseLabel LabelOf(const FeedRequest*) { return {11, "feed"}; }
 inline constexpr Alternatives<RequestBody> kRequests([](const auto* request) {
   return LabelOf(request);
 });
@@ -227,12 +229,13 @@ void Describe(Visitor& visit, FieldRef<Visitor, ClientRef> ref) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ClientRequest> request) {
-  auto& [from, body, session, accept_restored, seen_index] = request;
+  auto& [from, body, session, accept_restored, seen_index, hops] = request;
   visit.Object("from", from);
   DescribeAlternative(visit, "type", body, kRequests);
   visit.OptionalObject("session", session);
   DescribeAddedFlag(visit, "accept_restored", accept_restored);
   DescribeAdded(visit, "seen_index", seen_index, AsCount{});
+  if (visit.Has("replica_hops", hops != 0)) visit.Count("replica_hops", hops, 1);
 }
 
 }  // namespace tidemark::protocol

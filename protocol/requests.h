@@ -13,6 +13,7 @@
 
 #include "common/base/time.h"
 #include "protocol/command.h"
+#include "protocol/feed.h"
 #include "protocol/ids.h"
 #include "protocol/query.h"
 #include "protocol/version.h"
@@ -130,9 +131,9 @@ struct EchoRequest {
   bool operator==(const EchoRequest&) const = default;
 };
 
-using RequestBody =
-    std::variant<ReadRequest, WriteRequest, RywReadRequest, StatusRequest, EchoRequest,
-                 TransferRequest, MembersRequest, ScanRequest, ChangesRequest, BackupRequest>;
+using RequestBody = std::variant<ReadRequest, WriteRequest, RywReadRequest, StatusRequest,
+                                 EchoRequest, TransferRequest, MembersRequest, ScanRequest,
+                                 ChangesRequest, BackupRequest, FeedRequest>;
 
 struct ClientRequest {
   ClientRef from;
@@ -145,6 +146,8 @@ struct ClientRequest {
   // An index that the session has seen, and that its token may not prove: the second index of a
   // token's text, or a `last_write_index` beside the token.
   std::optional<Index> seen_index;
+  // How many read replicas have forwarded the request.
+  uint64_t hops = 0;
 };
 
 // --- Replies ------------------------------------------------------------------------------------
@@ -300,9 +303,10 @@ struct BackupOk {
 
 enum class Role {
   kFollower,
-  kCandidate,
-  kLeader
-};  // a node in a pre-vote or a bootstrap is a candidate too
+  kCandidate,  // also in a pre-vote or a bootstrap
+  kLeader,
+  kReplica,  // a read replica, which is no member
+};
 
 struct PeerProgress {  // what a leader knows of a peer
   Member peer;
@@ -381,7 +385,7 @@ struct Error {
 
 using ReplyBody = std::variant<EchoOk, ReadOk, WriteOk, CasOk, DeleteOk, TxnOk, OpenOk, FateOk,
                                RywReadOk, StatusOk, ChangeMemberOk, TransferOk, MembersOk, Error,
-                               ScanOk, ChangesOk, BackupOk, SetLimitOk>;
+                               ScanOk, ChangesOk, BackupOk, SetLimitOk, FeedOk, FreshnessOk>;
 
 // Explains the decision about a ryw_read with the numbers that led to it.
 struct Explanation {

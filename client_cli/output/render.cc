@@ -258,6 +258,8 @@ std::string Render(const Asked& asked, const protocol::EchoOk&) { return Unexpec
 std::string Render(const Asked& asked, const protocol::OpenOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const protocol::ScanOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const protocol::ChangesOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::FeedOk&) { return Unexpected(asked); }
+std::string Render(const Asked& asked, const protocol::FreshnessOk&) { return Unexpected(asked); }
 std::string Render(const Asked& asked, const protocol::BackupOk&) { return Unexpected(asked); }
 
 // --- Status ---

@@ -130,7 +130,9 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   out->Metric("tidemark_log_bytes", "The size of the entries in the log.")
       .Add(server.raft().log().bytes());
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
-      .Add(server.open_requests().all());
+      .Add(server.open_requests().all() - server.open_requests().feeds);
+  out->Metric("tidemark_subscribers", "The read replicas that are fed from here.")
+      .Add(server.subscribers());
 }
 
 void ExposeClients(const net::ClientPort& clients, Exposition* out) {

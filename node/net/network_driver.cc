@@ -289,8 +289,9 @@ void NetworkDriver::Step(std::vector<server::Input> inputs) {
   log_->PassDeadline(begun_at);
   if (node_->deadline() <= begun_at) inputs.emplace_back(server::DeadlinePassed{});
   if (phase_ == Phase::kHandingOver) inputs.emplace_back(server::TransferLeadership{});
-  if (phase_ == Phase::kFinishing && node_->server().open_requests().watches > 0) {
-    inputs.emplace_back(server::Draining{});
+  if (phase_ == Phase::kFinishing) {
+    const server::OpenRequests open = node_->server().open_requests();
+    if (open.watches + open.feeds > 0) inputs.emplace_back(server::Draining{});
   }
   if (phase_ == Phase::kGivingUp) inputs.emplace_back(server::Stopping{});
   if (node_->disk_ready()) node_->TakeFromDisk(begun_at);

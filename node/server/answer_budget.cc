@@ -6,7 +6,8 @@
 namespace tidemark::server {
 namespace {
 
-// While other classes are active, scans get one part in so many of the time, and so do changes.
+// While other classes are active, scans get one part in so many of the time, and so do changes and
+// feeds.
 constexpr int64_t kTimeParts = 3;
 // A class counts as active for so long after its last work.
 constexpr Duration kActiveFor = Duration::Millis(100);
@@ -21,6 +22,7 @@ bool MayBeThrottled(RequestClass kind) {
       return false;
     case RequestClass::kChanges:
     case RequestClass::kScan:
+    case RequestClass::kFeed:
       break;
   }
   return true;

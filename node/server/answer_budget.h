@@ -17,9 +17,11 @@ enum class RequestClass {
   kWrite,
   kChanges,
   kScan,
+  kFeed,
 };
 inline constexpr std::array kRequestClasses = {RequestClass::kRead, RequestClass::kWrite,
-                                               RequestClass::kChanges, RequestClass::kScan};
+                                               RequestClass::kChanges, RequestClass::kScan,
+                                               RequestClass::kFeed};
 
 template <typename T>
 class PerClass {

@@ -235,6 +235,7 @@ void Server::RunUntilQuiet() {
     progress = ticker_.Advance() || progress;
     progress = TakeAdmitted() || progress;
     progress = backups_.Advance() || progress;
+    progress = feeds_.Advance() || progress;
     snapshots_.Advanced(state_.get(), backups_.wanted());
     state_check_.Advanced();
     progress = UpdateServing() || progress;
@@ -342,7 +343,7 @@ Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
                   freshness_.deadline(), transfers_.deadline(), backups_.deadline(),
                   gate_.deadline(), state_check_.deadline(), ticker_.deadline(),
-                  snapshots_.deadline(), bootstrap_at_);
+                  snapshots_.deadline(), feeds_.deadline(), bootstrap_at_);
 }
 
 }  // namespace tidemark::server

@@ -15,6 +15,7 @@
 #include "node/raft/raft.h"
 #include "node/server/backup/pending_backups.h"
 #include "node/server/consensus.h"
+#include "node/server/feeds/feeds.h"
 #include "node/server/forwarded_requests.h"
 #include "node/server/invariants.h"
 #include "node/server/io.h"
@@ -52,10 +53,11 @@ struct OpenRequests {
   size_t changes = 0;  // of the members: they are recorded, and wait for these
   size_t watches = 0;  // requests for the changes of keys
   size_t others = 0;   // for backups, and those that wait until their session can be judged
+  size_t feeds = 0;    // of read replicas
 
   // Those that count against Options::max_open_requests.
   size_t limited() const { return writes + reads + ryw_reads + transfers + changes + others; }
-  size_t all() const { return limited() + watches; }
+  size_t all() const { return limited() + watches + feeds; }
 };
 
 class Server {
@@ -87,8 +89,10 @@ class Server {
             transfers_.size(),
             writes_.waiting_changes(),
             ryw_reads_.watches(),
-            backups_.size() + gate_.size()};
+            backups_.size() + gate_.size(),
+            feeds_.open_requests()};
   }
+  size_t subscribers() const { return feeds_.subscribers(); }
   const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
   // The approximate memory that the limited ones take.
   size_t held_bytes() const {
@@ -130,6 +134,7 @@ class Server {
   void Serve(protocol::ClientRequest* request, protocol::ScanRequest& scan);
   void Serve(protocol::ClientRequest* request, protocol::ChangesRequest& changes);
   void Serve(protocol::ClientRequest* request, protocol::BackupRequest& backup);
+  void Serve(protocol::ClientRequest* request, protocol::FeedRequest& feed);
   bool Overloads(const protocol::ClientRequest& request) const;
   void Handle(PeerMessage& message);
   void Handle(PeerConnected& connected) {
@@ -148,7 +153,7 @@ class Server {
   void Handle(SnapshotReceived& received);
   void Handle(TransferLeadership& transfer);
   void Handle(Stopping&);
-  void Handle(Draining&) { ryw_reads_.Drain(); }
+  void Handle(Draining&);
   void Receive(const raft::Header& header, raft::Body& consensus);
   void Receive(const raft::Header& header, Question& question);
   void Receive(const raft::Header& header, Answer& answer);
@@ -220,6 +225,7 @@ class Server {
   Ticker ticker_{&node_, &log_};
   PendingBackups backups_{&node_, &clients_, &freshness_, &out_};
   SessionGate gate_{&node_, &clients_, &freshness_};
+  Feeds feeds_{raft_.self().id, &node_, &history_, clients_, &freshness_};
 
   bool serving_ = true;  // the value of sound() that the parts know
   // Whether the disk is marked as that of a rolled back, or of a removed, node. One mark is enough:

@@ -39,7 +39,8 @@ bool NeedsTrust(const RequestBody& body) {
           [](const RywReadRequest&) { return true; }, [](const StatusRequest&) { return false; },
           [](const EchoRequest&) { return false; }, [](const TransferRequest&) { return true; },
           [](const MembersRequest&) { return true; }, [](const ScanRequest&) { return true; },
-          [](const ChangesRequest&) { return true; }, [](const BackupRequest&) { return true; }},
+          [](const ChangesRequest&) { return true; }, [](const BackupRequest&) { return true; },
+          [](const protocol::FeedRequest&) { return true; }},
       body);
 }
 
@@ -52,7 +53,8 @@ bool HasClientsId(const RequestBody& body) {
           [](const StatusRequest&) { return false; }, [](const EchoRequest&) { return false; },
           [](const TransferRequest&) { return false; }, [](const MembersRequest&) { return false; },
           [](const ScanRequest&) { return false; }, [](const ChangesRequest&) { return false; },
-          [](const BackupRequest&) { return false; }},
+          [](const BackupRequest&) { return false; },
+          [](const protocol::FeedRequest&) { return false; }},
       body);
 }
 
@@ -125,8 +127,13 @@ void Server::Serve(ClientRequest* request, BackupRequest& backup) {
   backups_.Add(std::move(request->from), backup);
 }
 
-// If no other request is open, one is accepted whatever its size.
+void Server::Serve(ClientRequest* request, protocol::FeedRequest& feed) {
+  feeds_.Add(std::move(request->from), std::move(feed));
+}
+
+// Feeds have limits of their own. If no other request is open, one is accepted whatever its size.
 bool Server::Overloads(const ClientRequest& request) const {
+  if (std::holds_alternative<protocol::FeedRequest>(request.body)) return false;
   const size_t held = held_bytes();
   return open_requests().limited() >= options_.max_open_requests ||
          (held > 0 && held + HeldBytes(request) > options_.max_open_bytes);
@@ -185,8 +192,14 @@ bool Server::HasPostponed(RequestClass kind) const {
          forwarded_.HasPostponed(kind);
 }
 
+void Server::Handle(Draining&) {
+  ryw_reads_.Drain();
+  feeds_.EndAll("is shutting down");
+}
+
 void Server::Handle(Stopping&) {
   node_.set_stopping();
+  feeds_.EndAll("is shutting down");
   writes_.Expire(Time::Never());
   reads_.Expire(Time::Never());
   ryw_reads_.Drain();
@@ -207,6 +220,7 @@ void Server::RefuseAll() {
   backups_.Suspend();
   gate_.Suspend();
   forwarded_.Suspend();
+  feeds_.EndAll("serves nothing any more");
 }
 
 }  // namespace tidemark::server

@@ -65,6 +65,17 @@ size_t PageBytes(const protocol::ChangePage& page) {
   return sum;
 }
 
+size_t PageBytes(const protocol::FeedOk& page) {
+  size_t sum = page.ticks.size() * sizeof(protocol::FeedTick);
+  if (page.header) sum += page.header->terms.size() * sizeof(protocol::Session);
+  for (const auto* const list : {&page.changes, &page.keys}) {
+    for (const protocol::FeedChange& change : *list) {
+      sum += ChangeBytes(change.key.size(), change.value.size(), /*meta=*/false);
+    }
+  }
+  return sum;
+}
+
 }  // namespace
 
 size_t HeldBytes(const protocol::Scan& scan) {
@@ -101,6 +112,7 @@ size_t HeldBytes(const ClientRequest& request) {
           [](const MembersRequest&) { return size_t{0}; },
           [](const ScanRequest& one) { return HeldBytes(one.scan); },
           [](const ChangesRequest& one) { return one.watch.key.size() + one.watch.prefix.size(); },
+          [](const protocol::FeedRequest& one) { return one.prefix.size() + one.after.size(); },
           [](const BackupRequest&) { return size_t{0}; }},
       request.body);
   return body + request.from.client.size();
@@ -124,6 +136,8 @@ size_t AnswerBytes(const ReplyBody& body) {
                                         [](const ScanOk& one) { return PageBytes(one.page); },
                                         [](const ChangesOk& one) { return PageBytes(one.page); },
                                         [](const BackupOk& one) { return one.data.size(); },
+                                        [](const protocol::FeedOk& one) { return PageBytes(one); },
+                                        [](const protocol::FreshnessOk&) { return size_t{0}; },
                                         [](const Error& one) { return one.text.size(); }},
                              body);
 }

@@ -52,6 +52,7 @@ bool NeedsFinishedWrites(const protocol::RequestBody& body) {
                                [](const protocol::MembersRequest&) { return true; },
                                [](const protocol::ScanRequest&) { return true; },
                                [](const protocol::ChangesRequest&) { return true; },
+                               [](const protocol::FeedRequest&) { return true; },
                                [](const protocol::BackupRequest&) { return true; }},
                     body);
 }

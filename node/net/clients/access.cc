@@ -50,6 +50,7 @@ Access RequiredFor(const protocol::RequestBody& request) {
                  [](const protocol::MembersRequest&) { return Access::kRead; },
                  [](const protocol::ScanRequest&) { return Access::kRead; },
                  [](const protocol::ChangesRequest&) { return Access::kRead; },
+                 [](const protocol::FeedRequest&) { return Access::kRead; },
                  [](const protocol::BackupRequest&) { return Access::kAdmin; }},
       request);
 }

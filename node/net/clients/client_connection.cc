@@ -135,7 +135,8 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
     return Refuse({request->from, Denied(text), text});
   }
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request->body);
-  const bool waits = changes != nullptr && changes->max_wait > Duration();
+  const bool waits = (changes != nullptr && changes->max_wait > Duration()) ||
+                     std::holds_alternative<protocol::FeedRequest>(request->body);
   const size_t place = requests_.Add({std::move(request->from.client), request->from.request,
                                       line.size(), bare_, waits, CountedTypeOf(request->body)});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));

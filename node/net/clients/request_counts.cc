@@ -26,6 +26,7 @@ struct TypeOfPart {
   RequestType operator()(const protocol::StatusRequest&) const { return kStatus; }
   RequestType operator()(const protocol::EchoRequest&) const { return kEcho; }
   RequestType operator()(const protocol::BackupRequest&) const { return kBackup; }
+  RequestType operator()(const protocol::FeedRequest&) const { return kFeed; }
   RequestType operator()(const protocol::WriteRequest& write) const {
     return std::visit(*this, write.operation);
   }

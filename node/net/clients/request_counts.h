@@ -31,12 +31,14 @@ enum class RequestType : uint8_t {
   kBackup,
   kSetLimit,
   kBatchRead,
+  kFeed,
   kProbe,
 };
 inline constexpr auto kRequestTypeNames = std::to_array<std::string_view>(
-    {"read", "ryw_read", "scan", "changes", "write", "cas", "delete", "txn", "open", "fate",
-     "change_member", "transfer_leader", "members", "status", "echo", "backup", "set_limit",
-     "batch_read", "probe"});
+    {"read",          "ryw_read",        "scan",       "changes", "write",
+     "cas",           "delete",          "txn",        "open",    "fate",
+     "change_member", "transfer_leader", "members",    "status",  "echo",
+     "backup",        "set_limit",       "batch_read", "feed",    "probe"});
 
 enum class RequestOutcome : uint8_t {
   kOk,

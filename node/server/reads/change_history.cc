@@ -16,6 +16,24 @@ constexpr size_t kLongList = 1'024;
 constexpr size_t kLongValue = kLargestChunk;
 // So many changes are looked at for one page, in about a millisecond.
 constexpr size_t kMaxVisited = 100'000;
+constexpr size_t kFeedPageBytes = size_t{256} << 10;
+
+// The tick that `state` has just applied.
+protocol::FeedTick TickOf(const kv::StateMachine& state) {
+  const kv::Item* const unfixed = state.data().FirstIn(kv::ExpiryQueue::kNew);
+  if (unfixed == nullptr) return {state.last_applied(), state.clock_ms(), state.last_applied(), ""};
+  return {state.last_applied(), state.clock_ms(), unfixed->version().mod_index,
+          std::string(unfixed->key())};
+}
+
+// The same tick, as far as it concerns the keys with `prefix`. It names no other key.
+protocol::FeedTick Within(std::string_view prefix, protocol::FeedTick tick) {
+  if (prefix.empty() || tick.unfixed_key.empty()) return tick;
+  if (protocol::HasKeyPrefix(tick.unfixed_key, prefix)) return tick;
+  if (protocol::KeyLess(prefix, tick.unfixed_key)) ++tick.unfixed_index;
+  tick.unfixed_key.clear();
+  return tick;
+}
 
 bool OnlyAppends(const protocol::Operation& operation) {
   const auto* const txn = std::get_if<protocol::Txn>(&operation);
@@ -43,6 +61,7 @@ ChangeHistory::ChangeHistory(size_t max_bytes)
 ChangeHistory::~ChangeHistory() = default;
 
 void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine& state) {
+  if (std::holds_alternative<protocol::Tick>(operation)) Add(TickOf(state));
   // A plain write spares the look-up.
   auto* const write = std::get_if<protocol::Write>(&operation);
   const auto value_of = [&](const kv::ChangedKey& change) -> std::string_view {
@@ -54,16 +73,54 @@ void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine&
   for (const kv::ChangedKey& change : state.changed()) {
     answer_bytes += AnswerBytesOf(change.key.size(), value_of(change).size());
   }
-  const bool has_values = answer_bytes <= state.limits().answer;
-  if (has_values && write != nullptr && write->value.size() >= kLongValue &&
-      !state.changed().empty()) {
-    return AppendLong(state.last_applied(), std::move(*write));
+  const bool shows_values = answer_bytes <= state.limits().answer;
+  const bool has_values =
+      shows_values || (keeps_large_entries_ && answer_bytes <= kMaxLimits.answer);
+  if (has_values && write != nullptr && !state.changed().empty()) {
+    const uint64_t ttl_ms = write->ttl_ms.value_or(0);
+    if (write->value.size() >= kLongValue) {
+      AppendLong(state.last_applied(), std::move(*write));
+    } else {
+      Append(state.last_applied(), protocol::Change::Kind::kWrite, write->key, write->value, false);
+    }
+    return Annotate(!shows_values, ttl_ms, 0);
   }
   const bool appended = OnlyAppends(operation);
   for (const kv::ChangedKey& change : state.changed()) {
     const std::string_view value = has_values ? value_of(change) : std::string_view();
     Append(state.last_applied(), change.kind, change.key, value, appended);
+    const kv::Item* const item = state.expiring() > 0 ? state.data().ItemOf(change.key) : nullptr;
+    const kv::KeyVersion version = item == nullptr ? kv::KeyVersion() : item->version();
+    Annotate(!shows_values, version.ttl_ms, version.deadline_ms);
   }
+}
+
+void ChangeHistory::Add(std::span<const protocol::FeedChange> entry, const Limits& limits) {
+  uint64_t answer_bytes = 0;
+  for (const protocol::FeedChange& change : entry) {
+    answer_bytes += AnswerBytesOf(change.key.size(), change.value.size());
+  }
+  for (const protocol::FeedChange& change : entry) {
+    Append(change.index, change.kind, change.key, change.value, /*appended=*/false);
+    Annotate(answer_bytes > limits.answer, change.ttl_ms, change.deadline_ms);
+  }
+}
+
+// Ticks go on while nothing changes. Without replacing the idle ones, they would pile up for ever.
+void ChangeHistory::Add(const protocol::FeedTick& tick) {
+  const bool is_idle =
+      !ticks_.empty() && ticks_.back().unfixed_index >= ticks_.back().index &&
+      (chunks_.empty() || chunks_.back().records.back().index < ticks_.back().index);
+  if (is_idle && last_tick_is_idle_) ticks_.pop_back();
+  ticks_.push_back(tick);
+  last_tick_is_idle_ = is_idle;
+}
+
+void ChangeHistory::Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadline_ms) {
+  Chunk& chunk = chunks_.back();
+  chunk.records.back().hides_value = hides_value;
+  if (ttl_ms == 0 && deadline_ms == 0) return;
+  chunk.lifetimes.push_back({chunk.records.size() - 1, ttl_ms, deadline_ms});
 }
 
 void ChangeHistory::Append(protocol::LogIndex index, protocol::Change::Kind kind,
@@ -130,6 +187,7 @@ uint16_t ChangeHistory::ExtendList(std::string_view key, std::string_view value)
 void ChangeHistory::BeginAfter(protocol::LogIndex index) {
   horizon_ = index;
   chunks_.clear();
+  ticks_.clear();
   bytes_ = 0;
 }
 
@@ -138,6 +196,8 @@ void ChangeHistory::TakeOver(ChangeHistory* other) {
   chunks_ = std::exchange(other->chunks_, {});
   bytes_ = std::exchange(other->bytes_, 0);
   growing_ = std::exchange(other->growing_, {});
+  ticks_ = std::exchange(other->ticks_, {});
+  last_tick_is_idle_ = false;
   Trim();
 }
 
@@ -152,6 +212,7 @@ void ChangeHistory::Trim() {
     spare_.texts.clear();
     chunks_.pop_front();
   }
+  while (!ticks_.empty() && ticks_.front().index <= horizon_) ticks_.pop_front();
 }
 
 std::string_view ChangeHistory::Chunk::KeyOf(const Record& record) const {
@@ -197,12 +258,61 @@ protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol:
   return end_at(AddEntry(entry, watch, state, &page, &bytes) ? applied : index - 1);
 }
 
+std::optional<protocol::LogIndex> ChangeHistory::Feed(std::string_view prefix,
+                                                      protocol::LogIndex applied,
+                                                      protocol::FeedOk* page,
+                                                      size_t* visited) const {
+  const protocol::LogIndex after = page->after;
+  TM_ASSERT(horizon_ <= after && after <= applied);
+  const auto is_past = [after](const auto& one) { return one.index <= after; };
+  const auto end_at = [&](protocol::LogIndex end) {
+    auto tick = std::partition_point(ticks_.begin(), ticks_.end(), is_past);
+    for (; tick != ticks_.end() && tick->index <= end; ++tick) {
+      page->ticks.push_back(Within(prefix, *tick));
+    }
+    page->complete = end == applied;
+    return end;
+  };
+  const size_t max_visited = *visited + kMaxVisited;
+  size_t bytes = 0;
+  protocol::LogIndex index = after;
+  auto chunk = std::partition_point(chunks_.begin(), chunks_.end(),
+                                    [&](const Chunk& one) { return is_past(one.records.back()); });
+  for (; chunk != chunks_.end(); ++chunk) {
+    const auto begin = chunk->records.begin();
+    const auto end = chunk->records.end();
+    for (auto it = std::partition_point(begin, end, is_past); it != end; ++it, ++*visited) {
+      if (it->index != index && (bytes >= kFeedPageBytes || *visited >= max_visited)) {
+        return end_at(index);
+      }
+      index = it->index;
+      const std::string_view key = chunk->KeyOf(*it);
+      if (!prefix.empty() && !protocol::HasKeyPrefix(key, prefix)) continue;
+      protocol::FeedChange& change = page->changes.emplace_back(
+          protocol::FeedChange{index, static_cast<protocol::Change::Kind>(it->kind),
+                               std::string(key), chunk->ValueOf(*it)});
+      if (change.kind == protocol::Change::Kind::kWrite && change.value.empty())
+        return std::nullopt;
+      const auto place = static_cast<size_t>(it - begin);
+      const auto lifetime =
+          std::ranges::lower_bound(chunk->lifetimes, place, {}, &Lifetime::record);
+      if (lifetime != chunk->lifetimes.end() && lifetime->record == place) {
+        change.ttl_ms = lifetime->ttl_ms;
+        change.deadline_ms = lifetime->deadline_ms;
+      }
+      bytes += ChangeBytes(key.size(), change.value.size(), /*meta=*/false);
+    }
+  }
+  return end_at(applied);
+}
+
 // The first entry of a page is taken whatever its size. Otherwise a watcher could not get past it.
 bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                              const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes) {
   if (entry.empty()) return true;
   for (const auto& [chunk, record] : entry) {
-    *bytes += ChangeBytes(record->key_bytes, watch.keys_only ? 0 : record->value_bytes, watch.meta);
+    *bytes +=
+        ChangeBytes(record->key_bytes, watch.keys_only ? 0 : record->shown_bytes(), watch.meta);
   }
   const bool fits =
       page->changes.size() + entry.size() <= watch.limit && *bytes <= state.limits().answer;
@@ -212,7 +322,7 @@ bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const protocol::Wa
     change.index = record->index;
     change.kind = static_cast<protocol::Change::Kind>(record->kind);
     change.key = chunk->KeyOf(*record);
-    if (!watch.keys_only) change.value = chunk->ValueOf(*record);
+    if (!watch.keys_only && !record->hides_value) change.value = chunk->ValueOf(*record);
     if (watch.meta) change.since = state.history().At(record->index);
   }
   return true;

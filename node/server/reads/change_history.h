@@ -8,12 +8,15 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "node/kv/state_machine.h"
 #include "protocol/command.h"
+#include "protocol/feed.h"
 #include "protocol/query.h"
 
 namespace tidemark::server {
@@ -29,6 +32,12 @@ class ChangeHistory {
   // Records the changes of `operation`, which `state` has just applied. It keeps the memory of a
   // long value instead of copying it.
   void Add(protocol::Operation&& operation, const kv::StateMachine& state);
+  // The same for an entry of a feed: its tick, which comes first, and all its changes.
+  void Add(const protocol::FeedTick& tick);
+  void Add(std::span<const protocol::FeedChange> entry, const Limits& limits);
+  // Requests for changes get no values of an entry beyond the limit for an answer, and feeds do. To
+  // copy these costs much, so it is done only if this is set.
+  void set_keeps_large_entries(bool keeps) { keeps_large_entries_ = keeps; }
   // Forgets everything. The next changes are those after `index`.
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
@@ -45,6 +54,10 @@ class ChangeHistory {
   protocol::ChangePage Page(const protocol::Watch& watch, protocol::LogIndex after,
                             const kv::Keyspace& state, protocol::LogIndex applied,
                             size_t* visited) const;
+  // Sets the changes, the ticks and `complete` of a feed's page, which begins after `page->after`.
+  // Returns the index at which it ends, or nullopt if values are lacking. The rest is as in Page.
+  std::optional<protocol::LogIndex> Feed(std::string_view prefix, protocol::LogIndex applied,
+                                         protocol::FeedOk* page, size_t* visited) const;
 
  private:
   struct Record {
@@ -54,6 +67,14 @@ class ChangeHistory {
     uint32_t value_bytes;  // zero: there is no value
     uint16_t list;         // its place in `lists`, counted from 1
     uint8_t kind;
+    bool hides_value = false;  // from requests for changes
+
+    size_t shown_bytes() const { return hides_value ? 0 : value_bytes; }
+  };
+  struct Lifetime {
+    size_t record;  // its place in the chunk
+    uint64_t ttl_ms;
+    uint64_t deadline_ms;
   };
   // Memory is taken and given back in chunks, so a write costs no allocation.
   struct Chunk {
@@ -64,6 +85,9 @@ class ChangeHistory {
     std::vector<std::string> lists;
     size_t list_bytes = 0;
     std::string long_value;  // if not empty: that of its only record
+    // Of the keys that expire. Like the ticks, they are not counted against max_bytes, so that a
+    // history of a given size reaches as far back as in releases without feeds.
+    std::vector<Lifetime> lifetimes;
 
     size_t bytes() const {
       return records.size() * sizeof(Record) + texts.size() + long_value.size();
@@ -79,6 +103,8 @@ class ChangeHistory {
   void Append(protocol::LogIndex index, protocol::Change::Kind kind, std::string_view key,
               std::string_view value, bool appended);
   void AppendLong(protocol::LogIndex index, protocol::Write&& write);
+  // Completes the record that was appended last.
+  void Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadline_ms);
   void BeginChunk();
   uint16_t ExtendList(std::string_view key, std::string_view value);
   // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.
@@ -93,6 +119,9 @@ class ChangeHistory {
   size_t bytes_ = 0;
   // The keys whose present values are among the `lists` of the last chunk.
   std::map<std::string, uint16_t, std::less<>> growing_;
+  bool keeps_large_entries_ = false;
+  std::deque<protocol::FeedTick> ticks_;
+  bool last_tick_is_idle_ = false;  // it has only moved the clock, so the next one may replace it
 };
 
 }  // namespace tidemark::server

@@ -27,7 +27,12 @@ bool Freshness::IsFreshAsOf(Moment moment) const {
   return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
 }
 
-std::optional<Time> Freshness::fresh_as_of() const {
+void Freshness::DescribeSource(protocol::FreshnessOk* answer) const {
+  answer->level = node_.level();
+  answer->leader = node_.leader();
+}
+
+std::optional<Time> Freshness::FreshAsOf() const {
   if (DecidesAlone()) return node_.now();
   return fresh_as_of_ ? std::optional(fresh_as_of_->at) : std::nullopt;
 }

@@ -12,6 +12,7 @@
 
 #include "common/base/time.h"
 #include "node/raft/types.h"
+#include "node/server/feeds/feeds.h"
 #include "node/server/node_view.h"
 #include "node/server/ports.h"
 #include "node/server/reads/staleness.h"
@@ -26,18 +27,16 @@ struct Moment {
   auto operator<=>(const Moment&) const = default;
 };
 
-class Freshness {
+class Freshness final : public FreshnessSource {
  public:
   Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_index);
-  ~Freshness();
+  ~Freshness() override;
 
   void BeginStep() { ++step_; }
 
   // Returns as of when the node must be fresh for a read with this bound that arrives now.
   Moment RequiredFreshness(Duration bound) const;
   bool IsFreshAsOf(Moment moment) const;
-  // The latest such time; nullopt if the node has not been fresh since its start.
-  std::optional<Time> fresh_as_of() const;
   // The read index by which it is fresh, which is applied.
   Index read_index() const { return read_index_applied_; }
 
@@ -54,6 +53,11 @@ class Freshness {
   // latest.
   Time outage_at() const;
   bool in_outage() const { return node_.now() >= outage_at(); }
+
+  // FreshnessSource
+  std::optional<Time> FreshAsOf() const override;
+  void WantFreshAsOf(Time time) override { Want({time, 0}); }
+  void DescribeSource(protocol::FreshnessOk* answer) const override;
 
   // As in PendingReads.
   bool Confirmed(uint64_t read_id, Index read_index);

@@ -33,7 +33,7 @@ bool PendingRywReads::IsFreshFor(const Read& read) const {
 
 std::optional<protocol::ReadBounds> PendingRywReads::BoundsIfStale(const Read& read) const {
   if (!read.request.bounds.stale_if_error || !freshness_.in_outage()) return std::nullopt;
-  return StaleBounds(read.request.bounds, freshness_.fresh_as_of(), node_.now());
+  return StaleBounds(read.request.bounds, freshness_.FreshAsOf(), node_.now());
 }
 
 void PendingRywReads::MarkIfStale(Read* read) {

@@ -1,0 +1,268 @@
+#include "node/server/feeds/feeds.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/base/concat.h"
+
+namespace tidemark::server {
+
+using protocol::ClientRef;
+using protocol::Error;
+using protocol::FeedOk;
+using protocol::FeedRequest;
+using protocol::Reason;
+
+namespace {
+
+constexpr size_t kMaxSubscribers = 1'024;
+constexpr size_t kMaxQuestions = 8 * kMaxSubscribers;
+constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
+// No further page is sent to a subscriber that has not acknowledged so much.
+constexpr size_t kFeedWindowBytes = size_t{1} << 20;
+constexpr size_t kKeysPerLoad = 2'000;
+constexpr size_t kBytesPerLoad = size_t{256} << 10;
+// The core does not learn when a connection ends. A subscriber asks at least once a second.
+constexpr Duration kSubscriberTimeout = Duration::Millis(5'000);
+constexpr Duration kAskAgainAfter = Duration::Millis(50);
+constexpr size_t kWorkPerChange = 16;
+
+}  // namespace
+
+Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const ReplyPort& clients,
+             FreshnessSource* freshness)
+    : name_(std::move(name)),
+      store_(*store),
+      history_(*history),
+      clients_(clients.For(RequestClass::kFeed)),
+      freshness_(*freshness) {}
+
+Feeds::~Feeds() = default;
+
+void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
+  if (!store_.has_versions()) {
+    return clients_.Reply(std::move(from),
+                          Unavailable(Reason::kBehind, "has no data for a replica yet"));
+  }
+  if (const auto known = subscribers_.find(from.client); known != subscribers_.end()) {
+    known->second.heard_at = store_.now();
+  }
+  switch (request.kind) {
+    case FeedRequest::Kind::kSubscribe:
+      return Subscribe(std::move(from), std::move(request));
+    case FeedRequest::Kind::kCredit:
+      return AddCredit(std::move(from), request);
+    case FeedRequest::Kind::kFreshness:
+      return AddQuestion(std::move(from), request.max_age);
+  }
+}
+
+void Feeds::Subscribe(ClientRef&& from, FeedRequest&& request) {
+  if (const auto former = subscribers_.find(from.client); former != subscribers_.end()) {
+    End(former, Unavailable(Reason::kCancelled, "has got another subscription on this connection"));
+  }
+  if (subscribers_.size() >= kMaxSubscribers) {
+    return clients_.Reply(
+        std::move(from),
+        Unavailable(Reason::kOverloaded, Concat("has ", kMaxSubscribers, " subscribers already")));
+  }
+  if (request.prefix.size() > kMaxFeedTextBytes) {
+    return clients_.Reply(std::move(from), Error{.text = Concat("prefix: a feed takes at most ",
+                                                                kMaxFeedTextBytes, " bytes")});
+  }
+  Subscriber& subscriber = subscribers_[from.client];
+  subscriber.wants = std::move(request);
+  subscriber.heard_at = store_.now();
+  subscriber.credits.push_back(std::move(from));
+  ++credits_;
+  history_.set_keeps_large_entries(true);
+}
+
+// The prefix is compared because the front end checks the rights of each request by it.
+void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
+  const auto found = subscribers_.find(from.client);
+  if (found == subscribers_.end() || found->second.wants.prefix != request.prefix) {
+    return clients_.Reply(std::move(from),
+                          Unavailable(Reason::kCancelled, "has no such subscription"));
+  }
+  Subscriber& subscriber = found->second;
+  if (subscriber.credits.size() >= protocol::kMaxFeedCredits) {
+    return clients_.Reply(std::move(from), Unavailable(Reason::kOverloaded,
+                                                       "has too many credits of this subscriber"));
+  }
+  subscriber.credits.push_back(std::move(from));
+  ++credits_;
+  const uint64_t in_flight = subscriber.sent - std::min(request.received, subscriber.sent);
+  while (subscriber.unacknowledged.size() > in_flight) {
+    subscriber.unacknowledged_bytes -= subscriber.unacknowledged.front();
+    subscriber.unacknowledged.pop_front();
+  }
+}
+
+void Feeds::AddQuestion(ClientRef&& from, Duration max_age) {
+  if (questions_.size() >= kMaxQuestions) {
+    return clients_.Reply(std::move(from), Unavailable(Reason::kOverloaded,
+                                                       "has too many open questions of replicas"));
+  }
+  questions_.push_back({std::move(from), store_.now(), store_.now() - max_age});
+}
+
+bool Feeds::Advance() {
+  deadline_ = Time::Never();
+  if (subscribers_.empty() && questions_.empty()) return false;
+  auto at = subscribers_.lower_bound(first_);
+  for (size_t left = subscribers_.size(); left > 0; --left) {
+    if (at == subscribers_.end()) at = subscribers_.begin();
+    if (clients_.output_full()) {
+      first_ = at->first;
+      WakeAt(store_.now() + protocol::kFeedInterval);
+      break;
+    }
+    const std::optional<Error> error = Push(&at->second);
+    at = error ? End(at, *error) : std::next(at);
+  }
+  return AnswerQuestions();
+}
+
+bool Feeds::AnswerQuestions() {
+  if (questions_.empty()) return false;
+  const std::optional<Time> fresh_as_of = freshness_.FreshAsOf();
+  std::optional<Time> wanted;
+  for (Question& question : std::exchange(questions_, {})) {
+    const Time expires = question.arrived + protocol::kFreshnessTimeout;
+    if (fresh_as_of < question.needs && store_.now() < expires) {
+      wanted = std::max(wanted.value_or(question.needs), question.needs);
+      WakeAt(std::min(expires, store_.now() + kAskAgainAfter));
+      questions_.push_back(std::move(question));
+      continue;
+    }
+    protocol::FreshnessOk answer{.position = *store_.session(),
+                                 .waited = store_.now() - question.arrived};
+    if (fresh_as_of) answer.age = std::max(question.arrived - *fresh_as_of, Duration());
+    freshness_.DescribeSource(&answer);
+    clients_.Reply(std::move(question.from), std::move(answer));
+  }
+  if (wanted) freshness_.WantFreshAsOf(*wanted);
+  return wanted.has_value();
+}
+
+std::optional<Error> Feeds::Push(Subscriber* subscriber) {
+  const Time expires = subscriber->heard_at + kSubscriberTimeout;
+  if (store_.now() >= expires)
+    return Unavailable(Reason::kTimedOut, "has not heard of this subscriber");
+  WakeAt(expires);
+  const FeedRequest& wants = subscriber->wants;
+  const protocol::LogIndex applied = store_.applied().value();
+  if (wants.since) {
+    // This is no verdict, because a replica's own copy may be of a lost history.
+    const protocol::Verdict verdict = store_.keyspace().history().Judge(*wants.since, applied);
+    if (verdict == protocol::Verdict::kFromFuture) return std::nullopt;
+    if (verdict != protocol::Verdict::kHolds)
+      return Unavailable(Reason::kBehind, "has another history");
+  }
+  const bool has_news = subscriber->sent == 0 || wants.loads || wants.since->index < applied;
+  if (!has_news || subscriber->credits.empty() ||
+      subscriber->unacknowledged_bytes >= kFeedWindowBytes) {
+    return std::nullopt;
+  }
+  if (store_.now() >= subscriber->next_push) return SendPage(subscriber);
+  WakeAt(subscriber->next_push);
+  return std::nullopt;
+}
+
+// Keys are loaded only when the changes have reached this state. So the copy is never a mix of
+// states: what it has loaded is always as of its position.
+std::optional<Error> Feeds::SendPage(Subscriber* subscriber) {
+  FeedRequest& wants = subscriber->wants;
+  const protocol::LogIndex applied = store_.applied().value();
+  FeedOk page{.after = wants.resumes ? wants.since->index : applied};
+  size_t visited = 0;
+  std::optional<protocol::LogIndex> end;
+  if (page.after >= history_.horizon()) end = history_.Feed(wants.prefix, applied, &page, &visited);
+  clients_.Spend(visited * kWorkPerChange);
+  if (!end) {
+    return Error{.code = protocol::ErrorCode::kPreconditionFailed,
+                 .text = Concat(name_, " no longer has all changes after index ", page.after,
+                                " (--change-history-bytes)"),
+                 .reason = Reason::kCompacted};
+  }
+  page.position = store_.keyspace().history().At(*end);
+  if (page.complete && wants.loads) AddKeys(&wants, &page);
+  AddHeader(subscriber, &page);
+  wants.since = page.position;
+  wants.resumes = true;
+  subscriber->next_push = store_.now() + (page.complete ? protocol::kFeedInterval : Duration{1});
+  if (!page.complete) WakeAt(subscriber->next_push);
+
+  protocol::ReplyBody body = std::move(page);
+  ++subscriber->sent;
+  subscriber->unacknowledged_bytes += subscriber->unacknowledged.emplace_back(AnswerBytes(body));
+  clients_.Reply(std::move(subscriber->credits.front()), std::move(body));
+  subscriber->credits.pop_front();
+  --credits_;
+  return std::nullopt;
+}
+
+void Feeds::AddKeys(FeedRequest* wants, FeedOk* page) const {
+  const kv::Keyspace& keyspace = store_.keyspace();
+  const std::vector<const kv::Item*> items =
+      keyspace.data().Select({.prefix = wants->prefix, .after = wants->after}, kKeysPerLoad + 1);
+  size_t bytes = 0;
+  for (const kv::Item* const item : items) {
+    if (page->keys.size() == kKeysPerLoad || bytes >= kBytesPerLoad) break;
+    const kv::KeyVersion version = item->version();
+    page->keys.push_back({keyspace.MetaOf(*item)->mod_index, protocol::Change::Kind::kWrite,
+                          std::string(item->key()), std::string(item->text()), version.ttl_ms,
+                          version.deadline_ms});
+    bytes += ChangeBytes(item->key().size(), item->text().size(), /*meta=*/false);
+  }
+  page->complete = page->loaded = page->keys.size() == items.size();
+  wants->loads = !page->loaded;
+  wants->after = page->loaded ? "" : page->keys.back().key;
+}
+
+void Feeds::AddHeader(Subscriber* subscriber, FeedOk* page) const {
+  const kv::Keyspace& keyspace = store_.keyspace();
+  const kv::History& history = keyspace.history();
+  const uint64_t hash = history.Hash(0);
+  if (subscriber->sent > 0 && subscriber->history_hash == hash &&
+      subscriber->limits == keyspace.limits()) {
+    return;
+  }
+  subscriber->history_hash = hash;
+  subscriber->limits = keyspace.limits();
+  page->header = {.limits = keyspace.limits(), .clock_ms = keyspace.clock_ms()};
+  for (const kv::TermRun& run : history.terms()) {
+    page->header->terms.push_back({history.cluster(), run.first, run.term, run.stamp});
+  }
+  for (const kv::Parent& parent : history.parents()) {
+    page->header->parents.push_back({parent.cluster, parent.last});
+  }
+}
+
+void Feeds::EndAll(const std::string& why) {
+  const Error error = Unavailable(Reason::kCancelled, why);
+  while (!subscribers_.empty()) End(subscribers_.begin(), error);
+  for (Question& question : std::exchange(questions_, {})) {
+    clients_.Reply(std::move(question.from), Error(error));
+  }
+  deadline_ = Time::Never();
+}
+
+Feeds::Subscribers::iterator Feeds::End(Subscribers::iterator subscriber, const Error& error) {
+  for (ClientRef& credit : subscriber->second.credits)
+    clients_.Reply(std::move(credit), Error(error));
+  credits_ -= subscriber->second.credits.size();
+  history_.set_keeps_large_entries(subscribers_.size() > 1);
+  return subscribers_.erase(subscriber);
+}
+
+Error Feeds::Unavailable(Reason reason, const std::string& why) const {
+  return {
+      .code = protocol::ErrorCode::kUnavailable, .text = Concat(name_, " ", why), .reason = reason};
+}
+
+void Feeds::WakeAt(Time time) { deadline_ = std::min(deadline_, time); }
+
+}  // namespace tidemark::server
