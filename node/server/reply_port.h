@@ -41,6 +41,8 @@ class ReplyPort {
   }
   // Whether this step has spent its AnswerBudget, so that answers with a value must wait.
   bool output_full() const { return budget_->spent(kind_); }
+  // The earliest time of a step that may have budget again.
+  Time next_step() const { return budget_->NextStep(kind_); }
   // Counts work that the size of a reply does not show.
   void Spend(size_t bytes) { budget_->Spend(kind_, bytes); }
 

@@ -25,12 +25,16 @@ size_t Listing::TextBytes() const {
   return HeldBytes(*scan);
 }
 
+RequestClass ClassOf(const protocol::Scan& scan) {
+  const bool is_large =
+      scan.is_batch() ? scan.keys.size() > kSmallPage : scan.count_only || scan.limit > kSmallPage;
+  return is_large ? RequestClass::kScan : RequestClass::kRead;
+}
+
 RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
                      const std::optional<protocol::Watch>& watch) {
   if (watch) return RequestClass::kChanges;
-  const bool is_large = scan && (scan->is_batch() ? scan->keys.size() > kSmallPage
-                                                  : scan->count_only || scan->limit > kSmallPage);
-  return is_large ? RequestClass::kScan : RequestClass::kRead;
+  return scan ? ClassOf(*scan) : RequestClass::kRead;
 }
 
 // A page counts as its JSON does. In memory, small items take several times as much.

@@ -28,6 +28,7 @@ struct Listing {
   size_t TextBytes() const;
 };
 
+RequestClass ClassOf(const protocol::Scan& scan);
 // Returns the class of a read that has this scan, this watch, or neither.
 RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
                      const std::optional<protocol::Watch>& watch);

@@ -88,6 +88,8 @@ const protocol::Served* ServedIn(const protocol::ReplyBody& body) {
                                [](const protocol::ScanOk& ok) -> Served { return &ok.served; },
                                [](const protocol::ChangesOk& ok) -> Served { return &ok.served; },
                                [](const protocol::BackupOk&) -> Served { return nullptr; },
+                               [](const protocol::FeedOk&) -> Served { return nullptr; },
+                               [](const protocol::FreshnessOk&) -> Served { return nullptr; },
                                [](const protocol::SetLimitOk&) -> Served { return nullptr; },
                                [](const protocol::ReadOk&) -> Served { return nullptr; },
                                [](const protocol::WriteOk&) -> Served { return nullptr; },

@@ -17,7 +17,7 @@ constexpr ErrorCode kCodes[] = {ErrorCode::kNotSupported,      ErrorCode::kUnava
                                 ErrorCode::kAborted,           ErrorCode::kKeyMissing,
                                 ErrorCode::kPreconditionFailed};
 constexpr size_t kRows = static_cast<size_t>(server::RywDecision::kWaitForLeader) + 1;
-constexpr size_t kReasons = static_cast<size_t>(Reason::kDataFull) + 1;
+constexpr size_t kReasons = static_cast<size_t>(Reason::kOverflow) + 1;
 static_assert(kRows + std::size(kCodes) + kReasons == kTold);
 
 }  // namespace
