@@ -1,0 +1,131 @@
+#include "node/replica/copy.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "node/kv/ordered_keys.h"
+
+namespace tidemark::replica {
+
+using protocol::FeedChange;
+using protocol::FeedOk;
+using protocol::FeedTick;
+using protocol::LogIndex;
+
+namespace {
+
+std::optional<kv::History> HistoryOf(const protocol::FeedHeader& header, uint32_t cluster) {
+  kv::History history;
+  history.SetCluster(cluster);
+  protocol::Session last;
+  for (const protocol::Session& term : header.terms) {
+    if (term.index <= last.index || term.term <= last.term) return std::nullopt;
+    history.BeginTerm(term.index, term.term, term.stamp);
+    last = term;
+  }
+  for (const protocol::FeedParent& parent : header.parents)
+    history.AddParent({parent.cluster, parent.last});
+  return history;
+}
+
+bool IsWellFormed(const FeedChange& change) {
+  const bool writes = change.kind == protocol::Change::Kind::kWrite;
+  return !change.key.empty() && change.key.size() <= kMaxLimits.key &&
+         writes != change.value.empty() && change.value.size() <= kMaxLimits.value &&
+         change.ttl_ms <= protocol::kMaxTtlMs &&
+         change.deadline_ms <= kv::kMaxClockMs + protocol::kMaxTtlMs &&
+         (change.ttl_ms == 0 || change.deadline_ms == 0);
+}
+
+// Whether the entries are in the order of the log, and within the page.
+template <typename Entry>
+bool AreInOrder(const std::vector<Entry>& entries, const FeedOk& page) {
+  return entries.empty() ||
+         (std::ranges::is_sorted(entries, {}, &Entry::index) &&
+          entries.front().index > page.after && entries.back().index <= page.position.index);
+}
+
+}  // namespace
+
+absl::Status Copy::Check(const FeedOk& page, const kv::History& history) const {
+  const auto holds = [&](const protocol::Session& session) {
+    return history.Judge(session, page.position.index) == protocol::Verdict::kHolds;
+  };
+  // A table that does not contain the copy's position would let tokens pass that the copy lacks.
+  if (!holds(page.position) || (position_ && !holds(*position_))) {
+    return absl::InvalidArgumentError("it is of another history");
+  }
+  if (page.after != position_.value_or(page.position).index) {
+    return absl::InvalidArgumentError("it does not begin where the last one has ended");
+  }
+  const auto is_loadable = [&](const FeedChange& key) {
+    return IsWellFormed(key) && !key.value.empty() && key.index <= page.position.index;
+  };
+  const auto has_clock = [](const FeedTick& tick) { return tick.clock_ms <= kv::kMaxClockMs; };
+  const bool has_valid_header =
+      !page.header || (IsPossible(page.header->limits) && page.header->clock_ms <= kv::kMaxClockMs);
+  if (!has_valid_header || !AreInOrder(page.changes, page) || !AreInOrder(page.ticks, page) ||
+      !std::ranges::all_of(page.changes, IsWellFormed) ||
+      !std::ranges::all_of(page.ticks, has_clock) || !std::ranges::all_of(page.keys, is_loadable) ||
+      (loaded_ && !page.keys.empty())) {
+    return absl::InvalidArgumentError("it is malformed");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Copy::Apply(const FeedOk& page, server::ChangeHistory* changes) {
+  std::optional<kv::History> history;
+  if (page.header) history = HistoryOf(*page.header, page.position.cluster);
+  if (page.header && !history) return absl::InvalidArgumentError("its terms are out of order");
+  if (absl::Status status = Check(page, history ? *history : history_); !status.ok()) return status;
+  if (history) {
+    history_ = *std::move(history);
+    limits_ = page.header->limits;
+    if (!versions_) versions_ = kv::Versions{.clock_ms = page.header->clock_ms};
+  }
+
+  auto tick = page.ticks.begin();
+  const auto tick_up_to = [&](LogIndex index) {
+    for (; tick != page.ticks.end() && tick->index <= index; ++tick) {
+      Apply(*tick);
+      if (changes != nullptr) changes->Add(*tick);
+    }
+  };
+  for (auto entry = page.changes.begin(), end = entry; entry != page.changes.end(); entry = end) {
+    tick_up_to(entry->index);
+    for (; end != page.changes.end() && end->index == entry->index; ++end) Apply(*end);
+    if (changes != nullptr) changes->Add(std::span(entry, end), limits_);
+  }
+  tick_up_to(page.position.index);
+
+  for (const FeedChange& key : page.keys) Apply(key);
+  if (!page.keys.empty()) loaded_to_ = page.keys.back().key;
+  loaded_ = loaded_ || page.loaded;
+  position_ = page.position;
+  return absl::OkStatus();
+}
+
+void Copy::Apply(const FeedChange& change) {
+  if (change.value.empty()) {
+    data_.Erase(change.key);
+  } else {
+    data_.Put(change.key, change.value, {change.index, change.ttl_ms, change.deadline_ms});
+  }
+}
+
+// No key is deleted here. The feed says when the cluster has done that.
+void Copy::Apply(const FeedTick& tick) {
+  versions_->clock_ms = tick.clock_ms;
+  while (const kv::Item* const item = data_.FirstIn(kv::ExpiryQueue::kNew)) {
+    const kv::KeyVersion version = item->version();
+    const bool is_fixed = version.mod_index < tick.unfixed_index ||
+                          (version.mod_index == tick.unfixed_index && !tick.unfixed_key.empty() &&
+                           kv::KeyBefore(item->key(), tick.unfixed_key));
+    if (!is_fixed) break;
+    data_.FixDeadline(*item, tick.clock_ms + version.ttl_ms);
+  }
+}
+
+}  // namespace tidemark::replica

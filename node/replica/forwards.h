@@ -1,0 +1,82 @@
+// The requests that a read replica passes on to its upstream, and their replies.
+#ifndef TIDEMARK_NODE_REPLICA_FORWARDS_H_
+#define TIDEMARK_NODE_REPLICA_FORWARDS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/replica/io.h"
+#include "node/replica/options.h"
+#include "node/server/reply_port.h"
+#include "node/server/store_view.h"
+
+namespace tidemark::replica {
+
+// A client's request, and the time at which it gets an error.
+struct OpenRequest {
+  protocol::ClientRequest request;
+  Time expires;
+};
+
+class Forwards {
+ public:
+  // All must outlive this object.
+  Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
+           OutputPort* port);
+
+  // While there is no connection, the request waits for one.
+  void Add(OpenRequest&& open);
+  // Forwards on this connection from now on. Zero: there is none. Returns the requests that wait
+  // and the reads that are under way, which are to be decided again. The former connection stays
+  // open until its writes are answered.
+  std::vector<OpenRequest> Use(ConnectionId connection);
+  void Handle(UpstreamReply&& input);
+  void Handle(const ConnectionLost& lost);
+  // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
+  void Expire(Time until, const std::string& problem);
+  // Answers the requests that wait for a connection.
+  void RefuseWaiting(const std::string& problem);
+
+  Time deadline() const { return by_time_.empty() ? Time::Never() : by_time_.begin()->first; }
+  size_t size() const { return open_.size(); }
+  size_t bytes() const { return bytes_; }
+  size_t watches() const { return watches_; }
+  // How many were sent.
+  uint64_t reads() const { return reads_; }
+  uint64_t writes() const { return writes_; }
+
+ private:
+  struct Forward : OpenRequest {
+    ConnectionId connection = 0;  // zero: it was not sent
+  };
+  // By the number of the request upstream. Those that were not sent have negative ones.
+  using Table = std::map<int64_t, Forward>;
+
+  Forward Remove(Table::iterator at);
+  void Fail(Forward&& forward, const std::string& why);
+  void CloseIfDone(ConnectionId connection);
+
+  const Options& options_;
+  const server::StoreView& store_;
+  server::ReplyPort clients_;
+  OutputPort& port_;
+
+  ConnectionId connection_ = 0;
+  Table open_;
+  std::set<std::pair<Time, int64_t>> by_time_;
+  std::map<ConnectionId, size_t> open_on_;
+  int64_t next_unsent_ = INT64_MIN;
+  size_t bytes_ = 0;
+  size_t watches_ = 0;
+  uint64_t reads_ = 0;
+  uint64_t writes_ = 0;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_FORWARDS_H_

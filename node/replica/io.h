@@ -1,0 +1,115 @@
+// The inputs and the output of one step of a read replica.
+#ifndef TIDEMARK_NODE_REPLICA_IO_H_
+#define TIDEMARK_NODE_REPLICA_IO_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/time.h"
+#include "protocol/requests.h"
+
+namespace tidemark::replica {
+
+class Copy;
+
+// Names a connection to an upstream. The replica counts them from 1, and uses no number twice.
+using ConnectionId = uint64_t;
+
+// `reply.to.request` is its `in_reply_to`. The replies of a connection must come in their order.
+struct UpstreamReply {
+  ConnectionId connection = 0;
+  protocol::Reply reply;
+};
+
+// The connection could not be opened, has ended, or has brought something that is no reply.
+struct ConnectionLost {
+  ConnectionId connection = 0;
+  std::string why;
+  bool access_denied = false;  // the upstream has refused the replica's access token
+};
+
+// The replica will stop when its clients are answered, so no request waits for a change any more.
+struct Draining {};
+// It is about to stop. Each open request is answered as if its time had passed.
+struct Stopping {};
+
+using Input =
+    std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, Draining, Stopping>;
+
+struct Connect {
+  ConnectionId connection = 0;
+  size_t upstream = 0;  // its place in Options::upstreams
+};
+
+// `request.from.request` is its `msg_id`. It must be sent at most once, after the connection is
+// open and has authenticated.
+struct UpstreamRequest {
+  ConnectionId connection = 0;
+  protocol::ClientRequest request;
+};
+
+// For the operator.
+struct Event {
+  enum class Kind {
+    kFollows,        // an upstream feeds this replica
+    kLoaded,         // a copy is complete
+    kUpstreamLost,   // it was left, for a reason that may pass
+    kCopyDropped,    // its history was lost, or the access token was refused
+    kMisconfigured,  // an upstream is of no use until the operator acts
+  };
+  Kind kind = Kind::kFollows;
+  std::string text;  // may contain texts from the upstream
+};
+
+// The caller carries out the fields in their order.
+struct Output {
+  std::vector<Connect> connects;
+  std::vector<UpstreamRequest> requests;
+  std::vector<ConnectionId> closes;  // they may be closed already
+  std::vector<protocol::Reply> replies;
+  std::vector<Event> events;
+  // To free a large copy takes too long for the thread that makes the steps.
+  std::vector<std::shared_ptr<Copy>> discarded;
+  // The time of the next step, unless an input comes first.
+  Time deadline = Time::Never();
+};
+
+// How the parts of a replica reach upstreams and the operator.
+class OutputPort {
+ public:
+  explicit OutputPort(Output* out) : out_(*out) {}
+
+  ConnectionId Open(size_t upstream) {
+    return out_.connects.emplace_back(Connect{++connections_, upstream}).connection;
+  }
+  // Returns the number that the reply will have. No two requests have the same one.
+  int64_t Send(ConnectionId connection, protocol::ClientRequest request) {
+    request.from = {"", ++requests_, request.from.in_session};
+    out_.requests.push_back({connection, std::move(request)});
+    return requests_;
+  }
+  // Sets `*connection` to zero. Does nothing if it is.
+  void Close(ConnectionId* connection) {
+    if (*connection != 0) out_.closes.push_back(std::exchange(*connection, 0));
+  }
+  void Report(Event::Kind kind, std::string text) {
+    out_.events.push_back({kind, std::move(text)});
+  }
+  void Discard(std::shared_ptr<Copy> copy) {
+    if (copy != nullptr) out_.discarded.push_back(std::move(copy));
+  }
+
+ private:
+  Output& out_;
+  ConnectionId connections_ = 0;
+  int64_t requests_ = 0;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_IO_H_

@@ -1,0 +1,35 @@
+// The settings of a read replica.
+#ifndef TIDEMARK_NODE_REPLICA_OPTIONS_H_
+#define TIDEMARK_NODE_REPLICA_OPTIONS_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "common/base/time.h"
+#include "protocol/ids.h"
+
+namespace tidemark::replica {
+
+struct Options {
+  NodeId name;
+  // How messages call the upstreams, in the order in which they are tried. There is at least one.
+  std::vector<std::string> upstreams;
+  std::string prefix;  // a string as canonical JSON, or empty for all keys
+  // The replica renews its freshness so often that reads with this bound need not wait.
+  Duration max_staleness = Duration::Millis(1'000);
+  // There is an outage after this time without a renewal: two election timeouts of the cluster.
+  Duration outage_after = Duration::Millis(1'000);
+  // These mean what they do in server::Options.
+  Duration follower_wait = Duration::Millis(100);
+  Duration request_timeout = Duration::Millis(10'000);
+  size_t max_open_requests = 32'768;
+  size_t max_open_bytes = size_t{64} << 20;
+  size_t max_waiting_changes = 16'384;
+  size_t answer_bytes_per_step = size_t{1} << 20;
+  size_t change_history_bytes = size_t{16} << 20;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_OPTIONS_H_

@@ -1,0 +1,113 @@
+// The requests of a read replica's clients that its copy may be able to answer. One rule decides:
+// answer what you can prove, and forward everything else.
+#ifndef TIDEMARK_NODE_REPLICA_READS_H_
+#define TIDEMARK_NODE_REPLICA_READS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "node/replica/coverage.h"
+#include "node/replica/forwards.h"
+#include "node/replica/freshness.h"
+#include "node/replica/options.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/reads/read_counters.h"
+#include "node/server/reads/watched_keys.h"
+#include "node/server/reply_port.h"
+#include "node/server/store_view.h"
+
+namespace tidemark::replica {
+
+class Reads {
+ public:
+  // All must outlive this object.
+  Reads(const Options* options, const server::StoreView* store,
+        const server::ChangeHistory* changes, const server::ReplyPort& clients,
+        Freshness* freshness, Forwards* forwards);
+
+  // Answers the request, lets it wait, or forwards it.
+  void Add(OpenRequest&& open);
+  // `page` was applied to the copy.
+  void CopyAdvanced(const protocol::FeedOk& page);
+  // Decides about all reads again.
+  void DecideAll();
+  // Decides about those for which something has changed.
+  void Advance();
+  // Lets no request wait for a change from now on.
+  void Drain();
+  // Answers those that wait with an error.
+  void Stop();
+
+  // The earliest time at which Advance has work, if nothing else happens.
+  Time deadline() const;
+  size_t size() const { return waiting_.size(); }
+  size_t bytes() const { return bytes_; }
+  size_t watches() const { return watches_; }
+  // `redirected` counts the reads that were forwarded, of the kinds that a copy can answer.
+  const server::ReadCounters& counters() const { return counters_; }
+
+ private:
+  // What a read waits for. It is also decided again at `until`.
+  struct Wait {
+    enum class For { kIndex, kFreshness, kChange, kBudget } what;
+    Time until;
+    Index index;
+    Time fresh_as_of;
+  };
+  struct Read : OpenRequest {
+    Time arrived;  // for a request for changes: when it last stopped waiting for one
+    // Of a request for changes: nothing that it selects has changed from its `since` to here.
+    protocol::LogIndex quiet_to = 0;
+    Wait wait{};
+  };
+  using Table = std::map<uint64_t, Read>;
+
+  // These return nullopt if the read has been answered or forwarded.
+  std::optional<Wait> Decide(Read* read);
+  std::optional<Wait> DecideAhead(Read* read, const Demand& demand, Index need);
+  std::optional<Wait> DecideUnconfirmed(Read* read, const Demand& demand, Time required);
+  std::optional<Wait> Serve(Read* read, const Demand& demand, Index need,
+                            const protocol::ReadBounds& bounds);
+  std::optional<Wait> ServeChanges(Read* read, Index need, protocol::Served&& served);
+  std::optional<Wait> Forward(Read* read);
+  std::optional<Wait> Refuse(Read* read, protocol::Reason reason, const std::string& why);
+  // Until when a read waits for the copy before it is forwarded.
+  Time ForwardAt(const Read& read, const Demand& demand) const;
+  // Until when a request for changes waits for one.
+  Time WatchEnds(const Read& read) const;
+  bool IsCounted(const Read& read) const;
+
+  void Enter(uint64_t number, Read&& read, const Wait& wait);
+  Read Remove(uint64_t number);
+  void DecideAgain(uint64_t number);
+
+  const Options& options_;
+  const server::StoreView& store_;
+  const server::ChangeHistory& changes_;
+  server::ReplyPort clients_;
+  Freshness& freshness_;
+  Forwards& forwards_;
+
+  uint64_t next_number_ = 0;
+  Table waiting_;
+  std::set<std::pair<Time, uint64_t>> by_time_;
+  std::set<std::pair<Index, uint64_t>> by_index_;
+  std::set<std::pair<Time, uint64_t>> by_freshness_;
+  server::WatchedKeys by_key_;
+  server::PerClass<std::set<uint64_t>> postponed_;
+  // The position up to which all that wait for a change have been told of the changes.
+  protocol::LogIndex watched_to_ = 0;
+  size_t bytes_ = 0;
+  size_t watches_ = 0;
+  bool draining_ = false;
+  server::ReadCounters counters_;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_READS_H_

@@ -1,0 +1,249 @@
+#include "node/replica/replica.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+#include "node/server/reads/staleness.h"
+#include "node/server/refusals.h"
+#include "node/server/sizes.h"
+#include "protocol/key_order.h"
+
+namespace tidemark::replica {
+
+using protocol::ClientRef;
+using protocol::ClientRequest;
+using protocol::Error;
+using protocol::ErrorCode;
+
+namespace {
+
+// An upstream of a lower level is not used, so no field that a client may send is lost on the way.
+constexpr uint32_t kKnownLevel = 3;
+constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
+
+server::StoreView EmptyStore(const kv::Keyspace* nothing, Time now) {
+  server::StoreView store(nothing);
+  store.set_now(now);
+  return store;
+}
+
+}  // namespace
+
+Replica::Replica(Options options, uint64_t seed, Time now)
+    : options_(std::move(options)),
+      started_(now),
+      random_(seed),
+      self_{options_.name, Incarnation(random_.NextIdentity())},
+      store_(EmptyStore(&nothing_, now)),
+      changes_(options_.change_history_bytes),
+      budget_(options_.answer_bytes_per_step, /*interleaves=*/true) {}
+
+Replica::~Replica() = default;
+
+Output& Replica::Step(Time now, std::span<Input> inputs) {
+  TM_ASSERT(now >= store_.now());
+  store_.set_now(now);
+  auto& [connects, requests, closes, replies, events, discarded, deadline] = out_;
+  connects.clear();
+  requests.clear();
+  closes.clear();
+  replies.clear();
+  events.clear();
+  discarded.clear();
+  budget_.BeginStep(now);
+  // New requests must not use up the budget of those that have waited.
+  reads_.Advance();
+  budget_.Refill(server::RequestClass::kRead);
+  for (Input& input : inputs) std::visit([this](auto& one) { Handle(one); }, input);
+  Advance();
+  deadline = std::min({upstreams_.deadline(), subscription_.deadline(), freshness_.deadline(),
+                       forwards_.deadline(), reads_.deadline(), feeds_.deadline()});
+  TM_ASSERT(deadline > now);
+  // Each request is open or has been answered, and none has been answered twice.
+  answered_ += replies.size();
+  TM_ASSERT(taken_ == answered_ + open_requests());
+  return out_;
+}
+
+void Replica::Advance() {
+  subscription_.Advance();
+  UpdateUpstream();
+  upstreams_.Advance();
+  UpdateUpstream();
+  reads_.Advance();
+  forwards_.Expire(store_.now(), upstreams_.problem());
+  if (upstreams_.misconfigured()) forwards_.RefuseWaiting(upstreams_.problem());
+  feeds_.Advance();
+  freshness_.Advance();
+}
+
+void Replica::UpdateUpstream() {
+  const bool has_changed = connection_ != upstreams_.connection();
+  connection_ = upstreams_.connection();
+  if (has_changed) subscription_.UpstreamChanged();
+  std::vector<OpenRequest> again;
+  if (has_changed) again = forwards_.Use(connection_);
+  if (const std::optional<std::string> why = upstreams_.TakeReasonToDrop())
+    subscription_.Drop(*why);
+  for (OpenRequest& open : again) reads_.Add(std::move(open));
+}
+
+void Replica::Handle(UpstreamReply& reply) {
+  if (!upstreams_.Handle(reply) && !subscription_.Handle(reply)) forwards_.Handle(std::move(reply));
+  UpdateUpstream();
+}
+
+void Replica::Handle(ConnectionLost& lost) {
+  forwards_.Handle(lost);
+  if (!upstreams_.Handle(lost)) subscription_.Handle(lost);
+  UpdateUpstream();
+}
+
+void Replica::Handle(Draining& /*draining*/) {
+  reads_.Drain();
+  feeds_.EndAll("is shutting down");
+}
+
+void Replica::Handle(Stopping& /*stopping*/) {
+  reads_.Stop();
+  forwards_.Expire(Time::Never(), upstreams_.problem());
+  feeds_.EndAll("is shutting down");
+}
+
+void Replica::CopyReplaced() {
+  if (copy() == nullptr) feeds_.EndAll("has dropped its copy");
+  reads_.DecideAll();
+}
+
+void Replica::Handle(ClientRequest& request) {
+  ++taken_;
+  ClientRef& from = request.from;
+  const auto pass = [&](const auto& /*body*/) { Pass(request); };
+  const auto refuse = [&](const auto& /*body*/) { RefuseAdministration(std::move(from)); };
+  std::visit(
+      Overloaded{[&](protocol::RywReadRequest& read) { pass(read); },
+                 [&](protocol::ScanRequest& scan) { pass(scan); },
+                 [&](protocol::ChangesRequest& changes) {
+                   // A watcher would take a stale `complete` for a fresh one.
+                   changes.bounds.stale_if_error.reset();
+                   pass(changes);
+                 },
+                 [&](protocol::ReadRequest& read) { pass(read); },
+                 [&](protocol::MembersRequest& members) { pass(members); },
+                 [&](protocol::WriteRequest& write) {
+                   const bool administers =
+                       std::holds_alternative<protocol::ChangeMember>(write.operation) ||
+                       std::holds_alternative<protocol::SetLimit>(write.operation);
+                   administers ? refuse(write) : pass(write);
+                 },
+                 [&](protocol::TransferRequest& transfer) { refuse(transfer); },
+                 [&](protocol::BackupRequest& backup) { refuse(backup); },
+                 [&](protocol::StatusRequest& status) {
+                   clients_.Reply(std::move(from), Status(status.meta));
+                 },
+                 [&](protocol::EchoRequest& echo) {
+                   clients_.Reply(std::move(from), protocol::EchoOk{std::move(echo.echo)});
+                 },
+                 [&](protocol::FeedRequest& feed) { Subscribe(std::move(from), std::move(feed)); }},
+      request.body);
+}
+
+void Replica::Pass(ClientRequest& request) {
+  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
+  const size_t watches = reads_.watches() + forwards_.watches();
+  const size_t held = reads_.bytes() + forwards_.bytes();
+  const bool has_too_many =
+      changes != nullptr ? watches >= options_.max_waiting_changes
+                         : reads_.size() + forwards_.size() - watches >= options_.max_open_requests;
+  if (has_too_many || (held > 0 && held + server::HeldBytes(request) > options_.max_open_bytes)) {
+    const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
+    Error error{
+        .code = ErrorCode::kUnavailable,
+        .text = Concat(options_.name, " has too many open requests; nothing was done: try later"),
+        .reason = protocol::Reason::kOverloaded,
+        .retry_after_ms = options_.follower_wait.ToMillis()};
+    return clients_.Reply(std::move(request.from),
+                          server::OfThisTry(std::move(error), write != nullptr && write->once));
+  }
+  Time expires = store_.now() + options_.request_timeout;
+  if (changes != nullptr) expires = expires + std::min(changes->max_wait, kMaxWaitForChanges);
+  reads_.Add({std::move(request), expires});
+}
+
+void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
+  if (options_.prefix.empty() || protocol::HasKeyPrefix(feed.prefix, options_.prefix)) {
+    return feeds_.Add(std::move(from), std::move(feed));
+  }
+  clients_.Reply(
+      std::move(from),
+      Error{.code = ErrorCode::kNotSupported,
+            .text = Concat(options_.name, " only has the keys with the prefix ", options_.prefix,
+                           ": give its subscribers a --prefix that begins with that")});
+}
+
+void Replica::RefuseAdministration(ClientRef&& from) {
+  clients_.Reply(std::move(from),
+                 Error{.code = ErrorCode::kNotSupported,
+                       .text = Concat(options_.name,
+                                      " is a read replica, and does not forward administrative "
+                                      "requests; nothing was done: ask a node of the cluster")});
+}
+
+protocol::StatusOk Replica::Status(bool meta) const {
+  const protocol::Session position = store_.session().value_or(protocol::Session());
+  protocol::StatusOk status{.node = self_,
+                            .cluster = ClusterId(position.cluster),
+                            .role = protocol::Role::kReplica,
+                            .term = Term(position.term),
+                            .leader = freshness_.leader(),
+                            .last_index = store_.applied(),
+                            .commit_index = store_.applied(),
+                            .applied_index = store_.applied(),
+                            .uptime_ms = (store_.now() - started_).ToMillis(),
+                            .learner = true};
+  if (!meta) return status;
+  status.level = freshness_.level();
+  status.knows_level = kKnownLevel;
+  status.data_bytes = store_.keyspace().data_bytes();
+  return status;
+}
+
+std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& bounds,
+                                                Time now) const {
+  const std::string& problem = upstreams_.problem();
+  const std::string because = problem.empty() ? "" : Concat(": ", problem);
+  if (copy() == nullptr) {
+    return Concat(options_.name, subscription_.receives() ? " is loading its copy" : " has no copy",
+                  because);
+  }
+  const Duration bound = bounds.max_staleness.value_or(Duration());
+  const bool in_outage = now >= freshness_.outage_at();
+  const bool is_fresh =
+      bound == Duration() ? !in_outage : freshness_.IsFreshAsOf(now - server::OnOwnClock(bound));
+  // Between the end of the bound and the outage, a read with stale_if_error waits and is answered.
+  if (is_fresh || server::StaleBounds(bounds, freshness_.FreshAsOf(), now)) return std::nullopt;
+  return Concat(options_.name, " cannot show that its copy is fresh", because);
+}
+
+Statistics Replica::statistics(Time now) const {
+  Statistics all{.reads = reads_.counters(),
+                 .forwarded_reads = forwards_.reads(),
+                 .forwarded_writes = forwards_.writes(),
+                 .loads = subscription_.loads_completed(),
+                 .upstream_changes = upstreams_.attempts(),
+                 .loading = subscription_.loads(),
+                 .upstream = subscription_.receives() ? upstreams_.name() : "",
+                 .subscribers = feeds_.subscribers(),
+                 .open_requests = reads_.size() + forwards_.size()};
+  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf()) all.age = now - *fresh_as_of;
+  all.lag =
+      freshness_.upstream_index() - std::min(freshness_.upstream_index(), store_.applied().value());
+  return all;
+}
+
+}  // namespace tidemark::replica

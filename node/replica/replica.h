@@ -1,0 +1,110 @@
+// A read replica (docs/internals/replicas.md): a client of the cluster that keeps a copy of the
+// keys, and answers its own clients from that. Like server::Server, it turns inputs into an Output,
+// does no I/O, and has no clock and no random numbers of its own.
+#ifndef TIDEMARK_NODE_REPLICA_REPLICA_H_
+#define TIDEMARK_NODE_REPLICA_REPLICA_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "common/base/random.h"
+#include "node/replica/copy.h"
+#include "node/replica/forwards.h"
+#include "node/replica/freshness.h"
+#include "node/replica/io.h"
+#include "node/replica/options.h"
+#include "node/replica/reads.h"
+#include "node/replica/subscription.h"
+#include "node/replica/upstreams.h"
+#include "node/server/answer_budget.h"
+#include "node/server/feeds/feeds.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/reply_port.h"
+#include "node/server/store_view.h"
+
+namespace tidemark::replica {
+
+// For metrics.
+struct Statistics {
+  server::ReadCounters reads;
+  uint64_t forwarded_reads = 0;  // all requests that are no writes
+  uint64_t forwarded_writes = 0;
+  uint64_t loads = 0;  // of a whole copy; all but the first are reloads
+  uint64_t upstream_changes = 0;
+  bool loading = false;
+  std::string upstream;         // that feeds this replica; empty if none does
+  std::optional<Duration> age;  // of the copy, at most; nullopt if it is not known
+  uint64_t lag = 0;             // the entries that the upstream last had beyond the copy
+  size_t subscribers = 0;
+  size_t open_requests = 0;  // of clients, without those of subscribers
+};
+
+class Replica final : private Subscription::Listener {
+ public:
+  // `seed` must differ from that of any other replica, and of this one's earlier starts.
+  Replica(Options options, uint64_t seed, Time now);
+  Replica(const Replica&) = delete;
+  Replica& operator=(const Replica&) = delete;
+  ~Replica() override;
+
+  // Handles `inputs` in order, then everything that is due at `now`, which must never decrease.
+  // The Output is valid until the next call, and its parts may be moved out of it.
+  Output& Step(Time now, std::span<Input> inputs);
+
+  // The copy that it serves, or null.
+  const Copy* copy() const { return subscription_.copy(); }
+  // Returns why a read with these bounds could not be answered from the copy at `now`, or nullopt
+  // if it could. A max_staleness of zero asks whether an upstream renews the freshness.
+  std::optional<std::string> WhyNotReady(const protocol::ReadBounds& bounds, Time now) const;
+  Statistics statistics(Time now) const;
+  // Those of subscribers included.
+  size_t open_requests() const { return reads_.size() + forwards_.size() + feeds_.open_requests(); }
+
+ private:
+  void Handle(protocol::ClientRequest& request);
+  void Handle(UpstreamReply& reply);
+  void Handle(ConnectionLost& lost);
+  void Handle(Draining& draining);
+  void Handle(Stopping& stopping);
+  void Pass(protocol::ClientRequest& request);
+  void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& feed);
+  void RefuseAdministration(protocol::ClientRef&& from);
+  protocol::StatusOk Status(bool meta) const;
+  // Tells the parts if there is another upstream.
+  void UpdateUpstream();
+  void Advance();
+
+  // Subscription::Listener
+  void CopyAdvanced(const protocol::FeedOk& page) override { reads_.CopyAdvanced(page); }
+  void CopyReplaced() override;
+
+  const Options options_;
+  const Time started_;
+  Random random_;
+  const Member self_;
+  Output out_;
+  OutputPort port_{&out_};
+  const kv::Keyspace nothing_{};
+  server::StoreView store_;
+  server::ChangeHistory changes_;
+  server::AnswerBudget budget_;
+  server::ReplyPort clients_{&budget_, server::RequestClass::kRead, &out_.replies};
+
+  Upstreams upstreams_{&options_, &store_, self_, &random_, &port_};
+  Freshness freshness_{&options_, &store_, self_.incarnation, &port_};
+  Subscription subscription_{&options_, &store_, &changes_, &upstreams_, &freshness_, &port_, this};
+  Forwards forwards_{&options_, &store_, clients_, &port_};
+  Reads reads_{&options_, &store_, &changes_, clients_, &freshness_, &forwards_};
+  server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
+
+  ConnectionId connection_ = 0;  // the one of `upstreams_` that the other parts know
+  uint64_t taken_ = 0;           // requests of clients
+  uint64_t answered_ = 0;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_REPLICA_H_

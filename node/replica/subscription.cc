@@ -1,0 +1,243 @@
+#include "node/replica/subscription.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "protocol/reply_names.h"
+
+namespace tidemark::replica {
+
+using protocol::FeedRequest;
+using protocol::Reason;
+
+namespace {
+
+constexpr Duration kProbeTimeout = Duration::Millis(3'000);
+// An upstream that cannot renew its freshness is left, but only after it has had time to say so.
+constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
+// Beside those that are under way for a round trip.
+constexpr uint64_t kSpareCredits = 16;
+// Any access token may read this key.
+constexpr char kProbedKey[] = R"("")";
+
+bool IsVerdict(const protocol::Error& error) {
+  return error.reason == Reason::kTokenOtherCluster || error.reason == Reason::kTokenLostHistory ||
+         error.reason == Reason::kTokenFromFuture;
+}
+
+}  // namespace
+
+Subscription::Subscription(const Options* options, server::StoreView* store,
+                           server::ChangeHistory* changes, Upstreams* upstreams,
+                           Freshness* freshness, OutputPort* port, Listener* listener)
+    : options_(*options),
+      store_(*store),
+      changes_(*changes),
+      upstreams_(*upstreams),
+      freshness_(*freshness),
+      port_(*port),
+      listener_(*listener),
+      nothing_(store->keyspace()) {}
+
+void Subscription::UpstreamChanged() {
+  port_.Close(&feed_);
+  freshness_.Use(0);
+  probe_ = 0;
+  credits_ = received_ = 0;
+  if (loading_ != nullptr && !loading_->position()) loading_.reset();
+  if (upstreams_.connection() != 0) Probe();
+}
+
+// The position goes to any upstream, however far behind that seems. A replica forwards it, and a
+// node asks the leader, so that a lost history gets its verdict.
+void Subscription::Probe() {
+  progress_at_ = store_.now();
+  protocol::ClientRequest probe{.from = {.in_session = true}};
+  if (Target() != nullptr) {
+    probe.body = protocol::RywReadRequest{.key = kProbedKey, .prefer_follower = true};
+    probe.session = Target()->position();
+  } else if (after_verdict_) {
+    // The next copy must have what this read sees. Otherwise it could come from a replica that
+    // still has the lost history.
+    probe.body = protocol::ReadRequest{kProbedKey};
+  } else {
+    return Subscribe(std::nullopt);
+  }
+  probe_ = port_.Send(upstreams_.connection(), std::move(probe));
+}
+
+void Subscription::Probed(const protocol::Reply& reply) {
+  probe_ = 0;
+  const auto* const error = std::get_if<protocol::Error>(&reply.body);
+  if (error != nullptr && IsVerdict(*error) && Target() != nullptr) {
+    Drop(Concat("the upstream ", upstreams_.name(), " has another history (",
+                protocol::EnumName(*error->reason), ")"));
+    return Probe();
+  }
+  if (error != nullptr && error->code != protocol::ErrorCode::kKeyMissing) return Take(*error);
+  if (!reply.session)
+    return upstreams_.Leave(Event::Kind::kUpstreamLost, "has sent no session token");
+  Subscribe(Target() != nullptr ? Target()->position() : reply.session);
+}
+
+void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
+  // Another upstream may still have the changes.
+  const bool reloads =
+      compacted_at_ && upstreams_.attempts() - *compacted_at_ >= options_.upstreams.size();
+  if (Target() == nullptr || reloads)
+    port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
+  const Copy& target = *Target();
+  feed_ = port_.Open(upstreams_.chosen());
+  port_.Send(feed_, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
+                                         .prefix = options_.prefix,
+                                         .since = at_least,
+                                         .resumes = target.position().has_value(),
+                                         .loads = !target.loaded(),
+                                         .after = target.loaded() ? "" : target.loaded_to()}});
+  credits_ = 1;
+  progress_at_ = store_.now();
+  freshness_.Use(feed_);
+}
+
+bool Subscription::Handle(UpstreamReply& input) {
+  protocol::Reply& reply = input.reply;
+  if (input.connection == upstreams_.connection() && probe_ != 0 && reply.to.request == probe_) {
+    Probed(reply);
+    return true;
+  }
+  if (input.connection != feed_) return false;
+  auto* const answer = std::get_if<protocol::FreshnessOk>(&reply.body);
+  if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
+    Take(*page);
+  } else if (const auto* const error = std::get_if<protocol::Error>(&reply.body)) {
+    Take(*error);
+  } else if (answer != nullptr && freshness_.Asked(reply.to.request)) {
+    Take(reply.to.request, std::move(*answer));
+  } else {
+    upstreams_.Leave(Event::Kind::kUpstreamLost, "has sent a reply that nobody has asked for");
+  }
+  return true;
+}
+
+bool Subscription::Handle(const ConnectionLost& lost) {
+  if (lost.connection != feed_ && lost.connection != upstreams_.connection()) return false;
+  if (lost.access_denied) {
+    upstreams_.Denied(lost.why);
+  } else {
+    upstreams_.Leave(Event::Kind::kUpstreamLost, Concat("was lost: ", lost.why));
+  }
+  return true;
+}
+
+void Subscription::Take(const protocol::FeedOk& page) {
+  const absl::Status status = Target()->Apply(page, loads() ? nullptr : &changes_);
+  if (!status.ok()) {
+    return upstreams_.Leave(Event::Kind::kUpstreamLost, Concat("has sent a page that is refused: ",
+                                                               std::string(status.message())));
+  }
+  if (++received_ == 1) port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
+  compacted_at_.reset();
+  // On a slow link, the answers about freshness wait for the pages before them.
+  if (!page.complete) progress_at_ = store_.now();
+  if (loads()) return loading_->loaded() ? FinishLoad() : void();
+  Publish();
+  listener_.CopyAdvanced(page);
+  changes_.Trim();
+}
+
+void Subscription::FinishLoad() {
+  port_.Discard(std::exchange(copy_, std::move(loading_)));
+  changes_.BeginAfter(copy_->position()->index);
+  after_verdict_ = false;
+  ++loads_completed_;
+  Publish();
+  port_.Report(Event::Kind::kLoaded, Concat("has loaded ", copy_->data().size(), " keys at index ",
+                                            copy_->position()->index));
+  listener_.CopyReplaced();
+}
+
+void Subscription::Publish() {
+  store_.set_keyspace(copy_ != nullptr ? copy_.get() : &nothing_);
+  store_.set_applied(Index(copy_ != nullptr ? copy_->position()->index : 0));
+  if (copy_ != nullptr) freshness_.Confirm(*copy_);
+}
+
+void Subscription::Take(int64_t request, protocol::FreshnessOk&& answer) {
+  // The feed of such an upstream waits until it has reached the position, which it may never do.
+  const std::optional<protocol::Session>& position = Target()->position();
+  if (position && answer.position.index <= position->index && !Target()->Covers(answer.position)) {
+    return upstreams_.Leave(Event::Kind::kUpstreamLost, "has another history");
+  }
+  switch (freshness_.Answered(request, std::move(answer))) {
+    case Freshness::Finding::kRenewed:
+      if (receives()) upstreams_.Succeeded();
+      break;
+    case Freshness::Finding::kTooOld:
+      break;
+    case Freshness::Finding::kCycle:
+      return upstreams_.Leave(Event::Kind::kUpstreamLost, "is itself fed by this replica");
+  }
+  Publish();
+}
+
+void Subscription::Take(const protocol::Error& error) {
+  if (error.reason == Reason::kAccessDenied) return upstreams_.Denied(error.text);
+  const bool compacted = error.reason == Reason::kCompacted;
+  if (compacted && !compacted_at_) compacted_at_ = upstreams_.attempts();
+  const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||
+                              error.code == protocol::ErrorCode::kMalformed;
+  upstreams_.Leave(needs_operator ? Event::Kind::kMisconfigured : Event::Kind::kUpstreamLost,
+                   Concat("does not feed this replica: ", error.text), /*spread=*/compacted);
+}
+
+void Subscription::Drop(const std::string& why) {
+  if (Target() == nullptr) return;
+  port_.Report(Event::Kind::kCopyDropped, Concat("has dropped its copy, because ", why));
+  port_.Discard(std::move(loading_));
+  port_.Discard(std::move(copy_));
+  after_verdict_ = true;
+  compacted_at_.reset();
+  freshness_.Forget();
+  changes_.BeginAfter(0);
+  Publish();
+  listener_.CopyReplaced();
+}
+
+void Subscription::Advance() {
+  if (copy_ != nullptr && copy_->untidy()) copy_->Defragment();
+  if (store_.now() >= GiveUpAt()) {
+    const char* const why =
+        probe_ != 0 ? "does not answer"
+                    : "does not answer, or has no contact with a majority of the cluster";
+    return upstreams_.Leave(Event::Kind::kUpstreamLost, why);
+  }
+  if (feed_ != 0) SendCredits();
+}
+
+// With a credit for each page that can be pushed in a round trip, no change waits for one.
+void Subscription::SendCredits() {
+  const auto under_way =
+      static_cast<uint64_t>(freshness_.round_trip().us / protocol::kFeedInterval.us);
+  const uint64_t window = std::min(under_way + kSpareCredits, protocol::kMaxFeedCredits);
+  for (; credits_ < received_ + window; ++credits_) {
+    port_.Send(feed_, {.body = FeedRequest{.kind = FeedRequest::Kind::kCredit,
+                                           .prefix = options_.prefix,
+                                           .received = received_}});
+  }
+}
+
+Time Subscription::GiveUpAt() const {
+  if (probe_ != 0) return progress_at_ + kProbeTimeout;
+  if (feed_ == 0) return Time::Never();
+  return std::max(freshness_.unrenewed_since(), progress_at_) + kRenewalTimeout +
+         freshness_.round_trip() * 4;
+}
+
+Time Subscription::deadline() const {
+  const bool has_work = copy_ != nullptr && copy_->untidy();
+  return has_work ? store_.now() + Duration::Millis(1) : GiveUpAt();
+}
+
+}  // namespace tidemark::replica

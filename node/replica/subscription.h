@@ -1,0 +1,93 @@
+// Keeps a read replica's copy up to date. At each new upstream it has its position judged, and then
+// resumes the feed or loads another copy (docs/internals/replicas.md).
+#ifndef TIDEMARK_NODE_REPLICA_SUBSCRIPTION_H_
+#define TIDEMARK_NODE_REPLICA_SUBSCRIPTION_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/replica/copy.h"
+#include "node/replica/freshness.h"
+#include "node/replica/io.h"
+#include "node/replica/options.h"
+#include "node/replica/upstreams.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/store_view.h"
+
+namespace tidemark::replica {
+
+class Subscription {
+ public:
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    // `page` was applied to the copy.
+    virtual void CopyAdvanced(const protocol::FeedOk& page) = 0;
+    // There is another copy now, or none.
+    virtual void CopyReplaced() = 0;
+  };
+
+  // All must outlive this object. It keeps `store` and `changes` those of the copy.
+  Subscription(const Options* options, server::StoreView* store, server::ChangeHistory* changes,
+               Upstreams* upstreams, Freshness* freshness, OutputPort* port, Listener* listener);
+
+  // Upstreams::connection() is another one.
+  void UpstreamChanged();
+  // These return false if the input is not for this object.
+  bool Handle(UpstreamReply& input);
+  bool Handle(const ConnectionLost& lost);
+  void Advance();
+  void Drop(const std::string& why);
+
+  // The copy that may be served, or null.
+  const Copy* copy() const { return copy_.get(); }
+  bool loads() const { return loading_ != nullptr; }
+  // Whether pages come from the present upstream.
+  bool receives() const { return received_ > 0; }
+  uint64_t loads_completed() const { return loads_completed_; }
+  Time deadline() const;
+
+ private:
+  // The copy that the feed is for, or null.
+  Copy* Target() const { return loading_ != nullptr ? loading_.get() : copy_.get(); }
+  void Probe();
+  void Probed(const protocol::Reply& reply);
+  void Subscribe(const std::optional<protocol::Session>& at_least);
+  void Take(const protocol::FeedOk& page);
+  void Take(int64_t request, protocol::FreshnessOk&& answer);
+  void Take(const protocol::Error& error);
+  void FinishLoad();
+  void SendCredits();
+  void Publish();
+  Time GiveUpAt() const;
+
+  const Options& options_;
+  server::StoreView& store_;
+  server::ChangeHistory& changes_;
+  Upstreams& upstreams_;
+  Freshness& freshness_;
+  OutputPort& port_;
+  Listener& listener_;
+  const kv::Keyspace& nothing_;  // what `store` shows without a copy
+
+  std::shared_ptr<Copy> copy_;
+  std::shared_ptr<Copy> loading_;  // has a position, unless its subscription is open
+  // A history was lost, and no copy has been loaded since.
+  bool after_verdict_ = false;
+  // Upstreams::attempts() when an upstream first lacked the changes since the position.
+  std::optional<uint64_t> compacted_at_;
+  uint64_t loads_completed_ = 0;
+
+  // Of the present upstream.
+  int64_t probe_ = 0;  // the request, while it is open
+  ConnectionId feed_ = 0;
+  uint64_t credits_ = 0;  // that were sent
+  uint64_t received_ = 0;
+  Time progress_at_;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_SUBSCRIPTION_H_
