@@ -113,7 +113,7 @@ void Describe(CLI::App* app, Flags* flags) {
       "--stock-replies", flags->stock_replies,
       "omit the fields of replies that Maelstrom's own workloads do not know (commit_index)");
   flags::DescribeLimits(app, &flags->node);
-  flags::DescribeLog(app, &flags->node);
+  flags::DescribeLog(app, &flags->node.log);
   flags::DescribeRecording(app, &flags->node);
 }
 

@@ -186,19 +186,19 @@ void DescribeLimits(CLI::App* app, NodeFlags* flags) {
       ->check(RangeOf(Limit::kAnswer));
 }
 
-void DescribeLog(CLI::App* app, NodeFlags* flags) {
+void DescribeLog(CLI::App* app, logging::Options* log) {
   const std::map<std::string, logging::Level> levels = {{"debug", logging::Level::kDebug},
                                                         {"info", logging::Level::kInfo},
                                                         {"warning", logging::Level::kWarning},
                                                         {"error", logging::Level::kError}};
   AddChoice(
-      app, "--log-level", &flags->log.min_level, levels,
+      app, "--log-level", &log->min_level, levels,
       "the lowest level that is logged on stderr: debug, info, warning or error (default info)")
       ->type_name("LEVEL");
   const std::map<std::string, logging::Format> formats = {{"text", logging::Format::kText},
                                                           {"json", logging::Format::kJson}};
   AddChoice(
-      app, "--log-format", &flags->log.format, formats,
+      app, "--log-format", &log->format, formats,
       "the format of the log on stderr: text (time, level, message) or json, one object on each "
       "line (default text). Times are in UTC; those of the virtual clock begin in 1970")
       ->type_name("text|json");

@@ -52,7 +52,7 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags);
 void DescribeMembers(CLI::App* app, NodeFlags* flags);
 void DescribeTimes(CLI::App* app, NodeFlags* flags);
 void DescribeLimits(CLI::App* app, NodeFlags* flags);
-void DescribeLog(CLI::App* app, NodeFlags* flags);
+void DescribeLog(CLI::App* app, logging::Options* log);
 void DescribeRecording(CLI::App* app, NodeFlags* flags);
 
 // Returns what is wrong with the combination of flags, and what to do, or an empty string.

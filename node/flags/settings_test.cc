@@ -84,7 +84,7 @@ TEST_F(SettingsTest, AnOptionWithSeveralValuesHasWordsForThemInTheEnvironment) {
 TEST_F(SettingsTest, ShowTheWordsThatWereGiven) {
   NodeFlags flags;
   CLI::App app;
-  DescribeLog(&app, &flags);
+  DescribeLog(&app, &flags.log);
   Settings settings(&app);
   settings.Parse({"--log-level=Warning", "--log-format=json"});
   EXPECT_EQ(flags.log.min_level, logging::Level::kWarning);

@@ -143,6 +143,10 @@ cc_library(
 bundled_library(
     name = "serve",
     srcs = [
+        "command/client_flags.cc",
+        "command/open_files.cc",
+        "command/serve_flags.cc",
+        "command/usage.cc",
         "network_driver.cc",
         "ports.cc",
         "serve_command.cc",
@@ -150,6 +154,10 @@ bundled_library(
         "step_scheduler.cc",
     ],
     hdrs = [
+        "command/client_flags.h",
+        "command/open_files.h",
+        "command/serve_flags.h",
+        "command/usage.h",
         "network_driver.h",
         "ports.h",
         "serve_command.h",
@@ -168,6 +176,7 @@ bundled_library(
         "//common/net:connection",
         "//common/net:doorbell",
         "//common/net:sockets",
+        "//common/process:cli_app",
         "//common/process:names",
         "//common/process:processors",
         "//common/process:standard_streams",

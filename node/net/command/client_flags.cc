@@ -1,0 +1,139 @@
+#include "node/net/command/client_flags.h"
+
+#include <utility>
+
+#include "CLI/CLI.hpp"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "common/text/trimmed.h"
+
+namespace tidemark::net {
+namespace {
+
+Problem ProblemWithClientSecurity(const SecurityOptions& security) {
+  if (security.clients.certificate.empty() != security.clients.key.empty()) {
+    return "--client-cert and --client-key belong together: give both or none";
+  }
+  const bool uses_tls = !security.clients.certificate.empty();
+  // Without TLS nobody shows a certificate, and every client would be allowed everything.
+  if (!security.clients.ca.empty() && !uses_tls) {
+    return "--client-ca needs --client-cert and --client-key: clients show certificates with TLS "
+           "only";
+  }
+  if (!security.tokens.empty() && !uses_tls && !security.insecure_network) {
+    return "clients cannot authenticate without TLS: --tokens needs --client-cert and --client-key";
+  }
+  if (!uses_tls && !security.clients.key_password.empty()) {
+    return "--client-key-password-file needs --client-cert and --client-key";
+  }
+  return "";
+}
+
+// REQUIRES: `side->client_listen` is set.
+Problem ParseHttp(const ClientFlags& flags, ClientSide* side) {
+  if (flags.http_listen.empty()) return "";
+  Problem problem =
+      ParseListen("--http-listen", flags.http_listen, kHttpPort, &side->http_listen.emplace());
+  if (!problem.empty()) return problem;
+  http::Site& site = side->http;
+  site.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
+  site.checks_host = flags.security.clients.certificate.empty();
+  site.hosts.push_back(side->http_listen->host);
+  site.hosts.push_back(side->client_listen.host);
+  for (const std::string& text : flags.http_hosts) {
+    const std::string name(Trimmed(text));
+    Address address;
+    if (name == "*") {
+      site.checks_host = false;
+    } else if (name.find_first_of("*/") != std::string::npos) {
+      return Concat("--http-hosts: \"", OneLine(name, 100), "\" is neither a host's name nor *");
+    } else if (problem = ParseListen("--http-hosts", name, kHttpPort, &address); problem.empty()) {
+      site.hosts.push_back(address.host);
+    } else {
+      return problem;
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+void DescribeClientPorts(CLI::App* app, ClientFlags* flags) {
+  app->add_option("--client-listen", flags->client_listen,
+                  Concat("where to listen for clients; the port is ", kClientPort, " unless named"))
+      ->type_name("HOST:PORT")
+      ->capture_default_str();
+  app->add_option("--http-listen", flags->http_listen,
+                  Concat("where to listen for HTTP, with the TLS and access of clients; the port "
+                         "is ",
+                         kHttpPort, " unless named. Without this the node speaks no HTTP"))
+      ->type_name("HOST:PORT");
+}
+
+void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
+  app->add_option("--http-hosts", flags->http_hosts,
+                  "further names by which clients may call this node over HTTP without TLS, such "
+                  "as that of a load balancer; * allows all. Other names are refused, so that no "
+                  "web page can reach the node under a name of its own")
+      ->delimiter(',')
+      ->type_name("NAME,…");
+  app->add_option("--http-max-staleness-ms", flags->http_max_staleness_ms,
+                  "the staleness bound of a read over HTTP that has a session token and names no "
+                  "bound; 0 makes these reads linearizable")
+      ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
+      ->capture_default_str();
+  app->add_option("--io-threads", flags->io_threads,
+                  "how many threads serve the connections; usually one for two processors that "
+                  "the affinity and the CPU quota allow")
+      ->check(CLI::Range(size_t{1}, size_t{256}))
+      ->capture_default_str();
+  app->add_option("--max-connections", flags->max_connections,
+                  "how many clients may be connected; further ones are refused with error 11")
+      ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
+      ->capture_default_str();
+}
+
+void DescribeClientSecurity(CLI::App* app, ClientFlags* flags) {
+  SecurityOptions* const security = &flags->security;
+  const auto file = [app](const char* name, std::string* path, const char* description) {
+    app->add_option(name, *path, description)->type_name("FILE");
+  };
+  file("--client-cert", &security->clients.certificate,
+       "this node's certificate for clients, which must then use TLS. All these files are in PEM "
+       "format, and are read again when they change and on SIGHUP");
+  file("--client-key", &security->clients.key, "the key of --client-cert");
+  file("--client-key-password-file", &security->clients.key_password,
+       "its first line is the password of --client-key, if that is encrypted");
+  file("--client-ca", &security->clients.ca,
+       "the CA of the clients' certificates. These contain what a client may do: "
+       "URI:tidemark:access/read, write or admin");
+  file("--tokens", &security->tokens,
+       "tokens with which clients can authenticate (the command `token` creates them)");
+  app->add_flag("--insecure-network", security->insecure_network,
+                "allow connections from other machines without TLS");
+}
+
+Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
+                     const std::vector<std::string>& own_hosts, ClientSide* side) {
+  side->http.node = name;
+  side->http.hosts = own_hosts;
+  side->io_threads = flags.io_threads;
+  side->clients.node = name;
+  side->clients.max_connections = flags.max_connections;
+  side->security = flags.security;
+  Problem problem = ProblemWithClientSecurity(flags.security);
+  if (problem.empty()) {
+    problem =
+        ParseListen("--client-listen", flags.client_listen, kClientPort, &side->client_listen);
+  }
+  return problem.empty() ? ParseHttp(flags, side) : problem;
+}
+
+Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address) {
+  absl::StatusOr<Address> parsed = ParseAddress(text, port);
+  if (!parsed.ok()) return Concat(flag, ": ", std::string(parsed.status().message()));
+  *address = *std::move(parsed);
+  return "";
+}
+
+}  // namespace tidemark::net

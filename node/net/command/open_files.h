@@ -1,0 +1,20 @@
+// Shares the limit of open files among the connections of clients and peers.
+#ifndef TIDEMARK_NODE_NET_COMMAND_OPEN_FILES_H_
+#define TIDEMARK_NODE_NET_COMMAND_OPEN_FILES_H_
+
+#include <cstddef>
+
+#include "node/logging/log.h"
+#include "node/net/clients/client_options.h"
+
+namespace tidemark::net {
+
+// Raises the limit of open files as far as this process may. If that is too low for
+// `clients->max_connections`, lowers this number and logs a warning. Returns how many connections
+// peers may make.
+size_t FitConnectionsToOpenFiles(size_t io_threads, bool serves_http, ClientOptions* clients,
+                                 logging::Log* log);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_COMMAND_OPEN_FILES_H_

@@ -1,0 +1,246 @@
+#include "node/net/command/serve_flags.h"
+
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "CLI/CLI.hpp"
+#include "common/base/concat.h"
+#include "common/net/address.h"
+#include "common/text/one_line.h"
+#include "common/text/trimmed.h"
+#include "node/host/node_start.h"
+#include "node/net/peers/hello.h"
+#include "protocol/membership.h"
+
+namespace tidemark::net {
+namespace {
+
+// A leader gives up a peer that has written no further piece of a snapshot for some seconds.
+constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
+// This takes a few milliseconds, and the shortest election timeout is 150 ms.
+constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
+
+void DescribeEssentials(CLI::App* app, ServeFlags* flags) {
+  app->add_option("--id", flags->id, "this node's name, one of those in --cluster")
+      ->type_name("NAME");
+  app->add_option("--cluster", flags->cluster,
+                  "the nodes of the cluster, including this one, and where each listens for the "
+                  "others: n1=host:port,n2=host:port,n3=host:port. With --bootstrap, name all "
+                  "nodes, and give all of them the same value. Once the cluster exists, it knows "
+                  "its members: this node and one of them are enough")
+      ->delimiter(',')
+      ->type_name("NAME=HOST:PORT,…");
+  app->add_option("--data-dir", flags->node.data_dir,
+                  "keep this node's data in DIR/<id>: everything that it has acknowledged survives "
+                  "any crash")
+      ->type_name("DIR");
+  app->add_flag(
+      "--bootstrap", flags->bootstrap,
+      "bootstrap a new cluster as soon as all nodes in --cluster run and were started with "
+      "this flag. Without it, a node that has no data waits for the leader of an existing "
+      "cluster. Use it for the first start only: if the nodes lose their data, or do not find it, "
+      "they would create a new cluster that is empty. A node that has data or --join ignores it");
+  DescribeClientPorts(app, &flags->clients);
+  app->add_option(
+         "--peer-listen", flags->peer_listen,
+         Concat("where to listen for the other nodes; the port is ", kPeerPort, " unless named"))
+      ->type_name("HOST:PORT")
+      ->capture_default_str();
+}
+
+void DescribeAdvertised(CLI::App* app, ServeFlags* flags) {
+  app->add_option(
+         "--advertise-client", flags->advertise_client,
+         "the address at which clients reach this node, if it differs from --client-listen")
+      ->type_name("HOST:PORT");
+  app->add_option("--advertise-peer", flags->advertise_peer,
+                  "the address at which other nodes reach this one, if it differs from --cluster")
+      ->type_name("HOST:PORT");
+}
+
+void DescribePeerSecurity(CLI::App* app, SecurityOptions* security) {
+  const auto file = [app](const char* name, std::string* path, const char* description) {
+    app->add_option(name, *path, description)->type_name("FILE");
+  };
+  file("--peer-cert", &security->peers.certificate,
+       "this node's certificate for the other nodes. It must contain URI:tidemark:node/<id>");
+  file("--peer-key", &security->peers.key, "the key of --peer-cert");
+  file("--peer-key-password-file", &security->peers.key_password,
+       "its first line is the password of --peer-key, if that is encrypted");
+  file("--peer-ca", &security->peers.ca, "the CA of the nodes' certificates");
+  app->add_option("--peer-cert-name", security->peer_name,
+                  "lets the nodes share a certificate: one of --peer-ca with this host name or URI "
+                  "may be that of any node")
+      ->type_name("NAME");
+}
+
+Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster) {
+  for (const std::string& node : flags.cluster) {
+    const size_t equals = node.find('=');
+    if (equals == 0 || equals == std::string::npos) {
+      return Concat("--cluster: \"", OneLine(node, 100), "\" is no NAME=HOST:PORT");
+    }
+    // People write a space after a comma.
+    const std::string_view at = std::string_view(node).substr(equals + 1);
+    absl::StatusOr<Address> address = ParseAddress(Trimmed(at), kPeerPort);
+    if (!address.ok()) return Concat("--cluster: ", std::string(address.status().message()));
+    const std::string name(Trimmed(std::string_view(node).substr(0, equals)));
+    if (const Problem problem = ProblemWithName(name); !problem.empty()) {
+      return Concat("--cluster: the name \"", OneLine(name, 100), "\" ", problem);
+    }
+    if (!cluster->emplace(name, *std::move(address)).second) {
+      return Concat("--cluster names ", name, " twice: give each node one address");
+    }
+  }
+  if (cluster->size() > kMaxMembers) {
+    return Concat("--cluster names ", cluster->size(), " nodes, and a cluster has ", kMaxMembers,
+                  " at most");
+  }
+  if (cluster->contains(flags.id)) return "";
+  return Concat("--cluster does not name this node, ", flags.id, ": add ", flags.id,
+                "=HOST:PORT, where the others reach it");
+}
+
+// Only a new cluster has these learners.
+Problem ProblemWithLearners(const NetworkOptions& options) {
+  if (!options.server.raft.may_bootstrap) return "";
+  std::vector<NodeId> nodes;
+  for (const auto& [name, address] : options.cluster) nodes.push_back(name);
+  return host::ProblemWithLearners(options.server.raft.learners, nodes);
+}
+
+Problem ProblemWithPeerSecurity(const SecurityOptions& security) {
+  const int peers = !security.peers.certificate.empty() + !security.peers.key.empty() +
+                    !security.peers.ca.empty();
+  if (peers != 0 && peers != 3) {
+    return "--peer-cert, --peer-key and --peer-ca belong together: give all of them or none";
+  }
+  if (peers == 0 && !(security.peer_name.empty() && security.peers.key_password.empty())) {
+    return "--peer-cert-name and --peer-key-password-file need --peer-cert, --peer-key and "
+           "--peer-ca";
+  }
+  return "";
+}
+
+Problem Contradiction(const ServeFlags& flags) {
+  if (flags.id.empty()) return "--id is missing: name this node, as in --id n1";
+  if (flags.cluster.empty()) {
+    return Concat("--cluster is missing: name all nodes, as in --cluster ", flags.id,
+                  "=127.0.0.1:", kPeerPort);
+  }
+  if (flags.in_memory && !flags.node.data_dir.empty()) {
+    return "--in-memory and --data-dir contradict each other: leave one of them out";
+  }
+  if (!flags.in_memory && flags.node.data_dir.empty()) {
+    return "--data-dir is missing: name a directory for this node's data, or use --in-memory to "
+           "keep it only in memory";
+  }
+  const uint64_t rate = flags.snapshot_send_bytes_per_s;
+  if (rate > 0 && rate < kSlowestSnapshot) {
+    return Concat("--snapshot-send-bytes-per-s ", rate, " is too slow: give at least ",
+                  kSlowestSnapshot, ", or 0 for no limit");
+  }
+  const Problem problem = ProblemWithPeerSecurity(flags.clients.security);
+  return problem.empty() ? flags::Contradiction(flags.node) : problem;
+}
+
+Problem CheckAdvertised(const char* flag, const std::string& text) {
+  Address address;
+  return text.empty() ? "" : ParseListen(flag, text, kPeerPort, &address);
+}
+
+// REQUIRES: `options->cluster` is set.
+Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
+  std::vector<std::string> hosts = {options->cluster.at(flags.id).host};
+  for (const std::string& text : {flags.advertise_client, flags.advertise_peer}) {
+    if (const auto address = ParseAddress(text, kHttpPort); address.ok()) {
+      hosts.push_back(address->host);
+    }
+  }
+  ClientSide side;
+  Problem problem = ToClientSide(flags.clients, flags.id, hosts, &side);
+  options->client_listen = side.client_listen;
+  options->http_listen = side.http_listen;
+  options->http = side.http;
+  options->io_threads = side.io_threads;
+  options->clients = side.clients;
+  options->security = side.security;
+  return problem;
+}
+
+}  // namespace
+
+void DescribeServe(CLI::App* app, ServeFlags* flags) {
+  DescribeEssentials(app, flags);
+  DescribeClientSecurity(app, &flags->clients);
+  DescribePeerSecurity(app, &flags->clients.security);
+  DescribeAdvertised(app, flags);
+  DescribeClientConnections(app, &flags->clients);
+  app->add_option("--snapshot-send-bytes-per-s", flags->snapshot_send_bytes_per_s,
+                  "how fast this node sends a snapshot to another node that is too far behind; 0 "
+                  "means as fast as possible")
+      ->type_name("BYTES")
+      ->capture_default_str();
+  app->add_flag("--in-memory", flags->in_memory,
+                "keep all data in memory: it is lost when the process ends, and after the next "
+                "start the node counts in no majority until it has caught up");
+  flags::DescribeStorage(app, &flags->node);
+  flags::DescribeMembers(app, &flags->node);
+  flags::DescribeTimes(app, &flags->node);
+  flags::DescribeLimits(app, &flags->node);
+  flags::DescribeLog(app, &flags->node.log);
+  flags::DescribeRecording(app, &flags->node);
+}
+
+Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
+  Problem problem = Contradiction(flags);
+  if (problem.empty()) problem = ParseCluster(flags, &options->cluster);
+  if (problem.empty()) problem = SetClientSide(flags, options);
+  if (problem.empty()) {
+    problem = ParseListen("--peer-listen", flags.peer_listen, kPeerPort, &options->peer_listen);
+  }
+  if (problem.empty()) problem = CheckAdvertised("--advertise-client", flags.advertise_client);
+  if (problem.empty()) problem = CheckAdvertised("--advertise-peer", flags.advertise_peer);
+  if (!problem.empty()) return problem;
+  options->id = flags.id;
+  options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
+  options->server = flags::ServerOptionsOf(flags.node);
+  options->server.applied_bytes_per_step = kAppliedBytesPerStep;
+  // A new cluster would have another id than the one that the node is to join.
+  options->server.raft.may_bootstrap = flags.bootstrap && flags.node.join.empty();
+  if (options->server.raft.may_bootstrap) options->server.bootstrap_after = Duration();
+  options->start = flags::StartOptionsOf(flags.node);
+  options->start.compares_backups = true;
+  return ProblemWithLearners(*options);
+}
+
+std::string Advertise(const ServeFlags& flags, NetworkOptions* options) {
+  std::string& peer = options->server.raft.peer_address;
+  std::string& client = options->server.raft.client_address;
+  std::string ignored;
+  const auto choose = [&ignored](std::string* chosen, const char* flag, const std::string& text) {
+    if (!chosen->empty()) return;
+    if (ProblemWithMemberAddress(text).empty()) {
+      *chosen = text;
+    } else if (flag != nullptr) {
+      ConcatTo(&ignored, ignored.empty() ? "" : " or ", text, " (", flag, ")");
+    }
+  };
+  const Address& own = options->cluster.at(flags.id);
+  choose(&peer, "--advertise-peer", flags.advertise_peer);
+  choose(&peer, "--cluster", ToString(own));
+  choose(&peer, nullptr, ToString(Address{options->peer_listen.host, own.port}));
+  choose(&client, "--advertise-client", flags.advertise_client);
+  choose(&client, nullptr, ToString(ReachableAddress(options->client_listen, own.host)));
+  if (const absl::StatusOr<Address> at = ParseAddress(peer, kPeerPort); at.ok()) {
+    choose(&client, nullptr, ToString(Address{at->host, options->client_listen.port}));
+  }
+  if (ignored.empty()) return "";
+  const auto named = [](const std::string& text) { return text.empty() ? "no address" : text; };
+  return Concat("other machines cannot reach ", flags.id, " at ", ignored,
+                ": name an address of this machine there. For now ", flags.id, " names ",
+                named(peer), " for nodes and ", named(client), " for clients");
+}
+
+}  // namespace tidemark::net

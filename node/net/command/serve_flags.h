@@ -1,0 +1,43 @@
+// The flags of `node serve`, and the options that they become.
+#ifndef TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_
+#define TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/process/cli_app.h"
+#include "node/flags/node_flags.h"
+#include "node/net/command/client_flags.h"
+#include "node/net/command/usage.h"
+#include "node/net/network_driver.h"
+
+namespace tidemark::net {
+
+struct ServeFlags {
+  // Three heartbeats fit into the shortest election timeout, and at this rate entries can replace
+  // every second one.
+  flags::NodeFlags node = {.heartbeat_ms = 30, .election_timeout_ms = {150, 300}};
+  ClientFlags clients;
+  std::string id;
+  std::string peer_listen = "127.0.0.1";
+  std::string advertise_client;
+  std::string advertise_peer;
+  std::vector<std::string> cluster;
+  bool in_memory = false;
+  bool bootstrap = false;
+  uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
+};
+
+// `flags` must outlive `app`.
+void DescribeServe(CLI::App* app, ServeFlags* flags);
+
+Problem ToOptions(const ServeFlags& flags, NetworkOptions* options);
+
+// Sets the addresses that the cluster stores for this node: the first of those that could be meant
+// which is no wildcard. Returns a warning, or an empty string.
+std::string Advertise(const ServeFlags& flags, NetworkOptions* options);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_

@@ -1,0 +1,49 @@
+#include "node/net/command/usage.h"
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <iostream>
+#include <sstream>
+#include <utility>
+
+#include "CLI/CLI.hpp"
+#include "common/base/concat.h"
+#include "common/base/fatal_message.h"
+#include "common/process/names.h"
+#include "common/process/standard_streams.h"
+#include "common/text/one_line.h"
+#include "node/logging/journal.h"
+
+namespace tidemark::net {
+namespace {
+
+void PrintError(std::string lines) {
+  PrintFatalMessage(
+      logging::WithJournalPriority(STDERR_FILENO, logging::Level::kError, std::move(lines)));
+}
+
+}  // namespace
+
+std::optional<int> ParseFlags(CLI::App* app, flags::Settings* settings,
+                              std::vector<std::string> arguments) {
+  try {
+    settings->Parse(std::move(arguments));
+  } catch (const CLI::ParseError& error) {
+    const bool asked = error.get_exit_code() == 0;  // --help
+    std::ostringstream message;
+    app->exit(error, std::cout, message);
+    PrintError(message.str());
+    return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
+  }
+  if (!settings->prints()) return std::nullopt;
+  std::fputs(settings->Text().c_str(), stdout);
+  return FinishStdout(NodePrefix(), host::kExitOk);
+}
+
+int FailToStart(const Problem& problem, host::ExitStatus status) {
+  PrintError(Concat(NodePrefix(), " error: ", OneLine(problem), "\n"));
+  return status;
+}
+
+}  // namespace tidemark::net
