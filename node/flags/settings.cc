@@ -199,6 +199,11 @@ std::string Settings::SourceOf(const CLI::Option& option) const {
   return option.count() > 0 ? app_->get_config_ptr()->as<std::string>() : "default";
 }
 
+std::optional<std::string> Settings::SourceOf(const std::string& flag) const {
+  const CLI::Option& option = *app_->get_option(flag);
+  return option.count() > 0 ? std::optional(SourceOf(option)) : std::nullopt;
+}
+
 std::string Settings::Text() const {
   std::string text;
   for (const CLI::Option* option : std::as_const(*app_).get_options()) {

@@ -4,6 +4,7 @@
 #define TIDEMARK_NODE_FLAGS_SETTINGS_H_
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ class Settings {
   bool prints() const { return prints_; }
   // Each option with its value and where that comes from, in the form of a file for --config.
   std::string Text() const;
+  // Where `flag`, such as "--id", was set: "the command line", a variable, or the file's path.
+  // Returns nullopt if it has its default.
+  std::optional<std::string> SourceOf(const std::string& flag) const;
 
  private:
   void ParseInOurWords(std::vector<std::string> arguments);

@@ -144,6 +144,7 @@ bundled_library(
     name = "serve",
     srcs = [
         "command/client_flags.cc",
+        "command/dev_cluster.cc",
         "command/open_files.cc",
         "command/serve_flags.cc",
         "command/usage.cc",
@@ -155,6 +156,7 @@ bundled_library(
     ],
     hdrs = [
         "command/client_flags.h",
+        "command/dev_cluster.h",
         "command/open_files.h",
         "command/serve_flags.h",
         "command/usage.h",
@@ -180,6 +182,7 @@ bundled_library(
         "//common/process:names",
         "//common/process:processors",
         "//common/process:standard_streams",
+        "//common/process:workspace_path",
         "//common/text",
         "//node/flags",
         "//node/host:local_node",
@@ -188,6 +191,7 @@ bundled_library(
         "//node/logging",
         "//node/logging:notice",
         "//node/monitoring",
+        "//node/net/dev",
         "//node/net/http",
         "//node/net/http:connection",
         "//node/net/peers/links",

@@ -13,6 +13,7 @@
 #include "node/flags/settings.h"
 #include "node/host/node_start.h"
 #include "node/logging/log.h"
+#include "node/net/command/dev_cluster.h"
 #include "node/net/command/open_files.h"
 #include "node/net/command/serve_flags.h"
 #include "node/net/command/usage.h"
@@ -50,7 +51,8 @@ int RunNode(const ServeFlags& flags) {
   if (std::string warning = Advertise(flags, &options); !warning.empty()) {
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
-  ForbidSecondBootstrap(&options, &log);
+  // The nodes of --dev share their directory and start together, so no volume can be missing.
+  if (!flags.dev) ForbidSecondBootstrap(&options, &log);
   options.peers.max_incoming = FitConnectionsToOpenFiles(
       options.io_threads, options.http_listen.has_value(), &options.clients, &log);
   return NetworkDriver(std::move(options), &signals, &log).Run();
@@ -66,7 +68,7 @@ int RunServe(std::vector<std::string> arguments) {
   flags::Settings settings(&app, &flags.node.log);
   if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
     return *status;
-  return RunNode(flags);
+  return flags.dev ? RunDevCluster(flags, settings, RunNode) : RunNode(flags);
 }
 
 }  // namespace tidemark::net

@@ -7,9 +7,11 @@
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
 #include "common/net/address.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
 #include "node/host/node_start.h"
+#include "node/net/dev/dev_directory.h"
 #include "node/net/peers/hello.h"
 #include "protocol/membership.h"
 
@@ -20,6 +22,18 @@ namespace {
 constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
 // This takes a few milliseconds, and the shortest election timeout is 150 ms.
 constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
+
+void DescribeDev(CLI::App* app, ServeFlags* flags) {
+  app->add_flag(
+      "--dev", flags->dev,
+      "run a cluster for this machine only, with HTTP, and print how to connect. It needs "
+      "no other flag. The data stays in --data-dir, by default ./tidemark-dev");
+  app->add_option(
+         "--nodes", flags->nodes,
+         "how many nodes --dev runs; by default one. With 3, the nodes have the ports 7411, "
+         "7421 and 7431, and the default directory is ./tidemark-dev-3")
+      ->check(CLI::Range(size_t{1}, kMaxDevNodes));
+}
 
 void DescribeEssentials(CLI::App* app, ServeFlags* flags) {
   app->add_option("--id", flags->id, "this node's name, one of those in --cluster")
@@ -124,6 +138,13 @@ Problem ProblemWithPeerSecurity(const SecurityOptions& security) {
 }
 
 Problem Contradiction(const ServeFlags& flags) {
+  if (flags.nodes > 0 && !flags.dev) {
+    return "--nodes is only for --dev: add that flag, or leave --nodes out";
+  }
+  if (flags.id.empty() && flags.cluster.empty()) {
+    return Concat("--id is missing. To try Tidemark on this machine, use `", NameOf(Program::kNode),
+                  " serve --dev`, which needs no other flag");
+  }
   if (flags.id.empty()) return "--id is missing: name this node, as in --id n1";
   if (flags.cluster.empty()) {
     return Concat("--cluster is missing: name all nodes, as in --cluster ", flags.id,
@@ -135,6 +156,10 @@ Problem Contradiction(const ServeFlags& flags) {
   if (!flags.in_memory && flags.node.data_dir.empty()) {
     return "--data-dir is missing: name a directory for this node's data, or use --in-memory to "
            "keep it only in memory";
+  }
+  if (!flags.dev && !flags.in_memory && IsDevDirectory(flags.node.data_dir)) {
+    return Concat(flags.node.data_dir,
+                  " was created by --dev, and is not for a real cluster: name another --data-dir");
   }
   const uint64_t rate = flags.snapshot_send_bytes_per_s;
   if (rate > 0 && rate < kSlowestSnapshot) {
@@ -172,6 +197,7 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 }  // namespace
 
 void DescribeServe(CLI::App* app, ServeFlags* flags) {
+  DescribeDev(app, flags);
   DescribeEssentials(app, flags);
   DescribeClientSecurity(app, &flags->clients);
   DescribePeerSecurity(app, &flags->clients.security);

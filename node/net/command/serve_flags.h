@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_
 #define TIDEMARK_NODE_NET_COMMAND_SERVE_FLAGS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -19,6 +20,8 @@ struct ServeFlags {
   // every second one.
   flags::NodeFlags node = {.heartbeat_ms = 30, .election_timeout_ms = {150, 300}};
   ClientFlags clients;
+  bool dev = false;
+  size_t nodes = 0;  // of --dev; zero if the flag is not given
   std::string id;
   std::string peer_listen = "127.0.0.1";
   std::string advertise_client;

@@ -1,0 +1,167 @@
+#include "node/net/command/dev_cluster.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "absl/strings/str_format.h"
+#include "common/base/concat.h"
+#include "common/process/names.h"
+#include "common/process/workspace_path.h"
+#include "common/text/one_line.h"
+#include "common/text/shell_word.h"
+#include "node/net/command/usage.h"
+#include "node/net/dev/dev_directory.h"
+#include "node/net/dev/dev_ports.h"
+#include "node/net/dev/node_processes.h"
+
+namespace tidemark::net {
+namespace {
+
+// These describe one node's place in a real cluster. They may come from a real node's variables or
+// configuration file.
+constexpr const char* kFlagsOfRealNodes[] = {"--id",
+                                             "--cluster",
+                                             "--join",
+                                             "--force-new-cluster",
+                                             "--peer-cert",
+                                             "--peer-key",
+                                             "--peer-ca",
+                                             "--peer-key-password-file",
+                                             "--peer-cert-name",
+                                             "--advertise-client",
+                                             "--advertise-peer"};
+
+Problem ProblemWithDevFlags(const ServeFlags& flags, const flags::Settings& settings) {
+  for (const char* flag : kFlagsOfRealNodes) {
+    if (const std::optional<std::string> source = settings.SourceOf(flag)) {
+      return Concat(
+          flag, " is for a node of a real cluster, not for --dev: remove it from ",
+          source->starts_with("TIDEMARK_") ? Concat("the environment (", *source, ")") : *source);
+    }
+  }
+  if (flags.node.data_dir.empty() && settings.SourceOf("--data-dir")) {
+    return "--data-dir is empty: name a directory, or leave the flag out";
+  }
+  return "";
+}
+
+Problem ParseLoopback(const char* flag, const std::string& text, uint16_t port, Address* address) {
+  Problem problem = ParseListen(flag, text, port, address);
+  if (!problem.empty() || IsLoopbackOnly(*address)) return problem;
+  return Concat(flag, " ", text,
+                " is no loopback address, and --dev serves only this machine: ", "use 127.0.0.1");
+}
+
+Problem ParseFirstAddresses(const ServeFlags& flags, DevAddresses* first) {
+  const ClientFlags& clients = flags.clients;
+  Problem problem =
+      ParseLoopback("--client-listen", clients.client_listen, kClientPort, &first->clients);
+  if (problem.empty()) {
+    problem = ParseLoopback("--peer-listen", flags.peer_listen, kPeerPort, &first->peers);
+  }
+  if (!problem.empty()) return problem;
+  const std::string http = clients.http_listen.empty() ? "127.0.0.1" : clients.http_listen;
+  return ParseLoopback("--http-listen", http, kHttpPort, &first->http);
+}
+
+// Each size has its own default, so that a user can go from one node to three without another flag.
+std::string DevDataDirectory(const ServeFlags& flags) {
+  std::string path = flags.node.data_dir;
+  if (path.empty()) path = flags.nodes > 1 ? Concat("tidemark-dev-", flags.nodes) : "tidemark-dev";
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  if (error) return "";
+  // The checks must see the directory that "missing/../real" becomes.
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, error);
+  return error ? absolute.lexically_normal() : resolved;
+}
+
+std::vector<ServeFlags> FlagsOfNodes(ServeFlags flags, const std::vector<DevAddresses>& addresses) {
+  flags.bootstrap = true;
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    flags.cluster.push_back(Concat("n", i + 1, "=", ToString(addresses[i].peers)));
+  }
+  std::vector<ServeFlags> nodes(addresses.size(), flags);
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    nodes[i].id = Concat("n", i + 1);
+    nodes[i].clients.client_listen = ToString(addresses[i].clients);
+    nodes[i].peer_listen = ToString(addresses[i].peers);
+    nodes[i].clients.http_listen = ToString(addresses[i].http);
+  }
+  return nodes;
+}
+
+std::string HowToConnect(const std::vector<ServeFlags>& nodes, const std::vector<pid_t>& pids) {
+  const ServeFlags& first = nodes.front();
+  const SecurityOptions& security = first.clients.security;
+  const std::string scheme = security.clients.certificate.empty() ? "http://" : "https://";
+  std::string text =
+      Concat("\nTidemark is ready for development, on this machine only. Ctrl-C stops it.\n",
+             first.in_memory ? "The data is in memory, and is lost then."
+                             : Concat("The data stays in ", OneLine(first.node.data_dir)),
+             "\n\n");
+  constexpr char kRow[] = "  %-5s %-22s %-29s %s\n";
+  text += absl::StrFormat(kRow, "node", "command line, C++", "HTTP, Python, JavaScript", "process");
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    text += absl::StrFormat(kRow, nodes[i].id, nodes[i].clients.client_listen,
+                            scheme + nodes[i].clients.http_listen, Concat(pids[i]));
+  }
+  const bool is_guarded = !security.clients.certificate.empty() || !security.tokens.empty();
+  const std::string url = Concat(scheme, nodes.back().clients.http_listen, "/v1/keys/greeting");
+  return Concat(text, "\nTry it in another terminal",
+                is_guarded ? ", with the options for your CA and credentials" : "", ":\n  ",
+                NameOf(Program::kClient), " --connect ", ShellWord(first.clients.client_listen),
+                " write greeting hello\n  curl ", ShellWord(url), "\n\n");
+}
+
+int FailWith(const absl::Status& status) {
+  return FailToStart(std::string(status.message()), host::ExitStatusOf(status));
+}
+
+}  // namespace
+
+int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
+                  const std::function<int(const ServeFlags&)>& run_node) {
+  DevAddresses first;
+  Problem problem = ProblemWithDevFlags(flags, settings);
+  if (problem.empty()) problem = ParseFirstAddresses(flags, &first);
+  if (!problem.empty()) return FailToStart(problem);
+  std::optional<DevDirectory> directory;
+  if (!flags.in_memory) {
+    ReturnToTypingFolder();
+    flags.node.data_dir = DevDataDirectory(flags);
+    if (flags.node.data_dir.empty()) {
+      return FailToStart("the current directory no longer exists: change to another one",
+                         host::kExitStorage);
+    }
+    const absl::Status opened = directory.emplace(flags.node.data_dir).Open();
+    if (!opened.ok()) return FailWith(opened);
+    if (flags.nodes == 0) flags.nodes = directory->nodes();
+  }
+  const auto addresses = ChooseDevAddresses(first, std::max<size_t>(flags.nodes, 1));
+  if (!addresses.ok()) return FailWith(addresses.status());
+  const std::vector<ServeFlags> nodes = FlagsOfNodes(flags, *addresses);
+  // Wrong flags are reported once, and leave no directory.
+  NetworkOptions checked;
+  if (problem = ToOptions(nodes.front(), &checked); !problem.empty()) return FailToStart(problem);
+  if (directory) {
+    if (const absl::Status used = directory->UseFor(nodes.size()); !used.ok())
+      return FailWith(used);
+  }
+  std::vector<NodeProcess> processes;
+  processes.reserve(nodes.size());
+  for (const ServeFlags& node : nodes) {
+    processes.push_back({node.id, [&run_node, &node] { return run_node(node); }});
+  }
+  return RunNodeProcesses(processes, flags.node.log, [&nodes](const std::vector<pid_t>& pids) {
+    std::fputs(HowToConnect(nodes, pids).c_str(), stdout);
+    std::fflush(stdout);
+  });
+}
+
+}  // namespace tidemark::net

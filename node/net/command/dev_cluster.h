@@ -1,0 +1,18 @@
+// `node serve --dev`: a whole cluster on loopback that needs no other flag.
+#ifndef TIDEMARK_NODE_NET_COMMAND_DEV_CLUSTER_H_
+#define TIDEMARK_NODE_NET_COMMAND_DEV_CLUSTER_H_
+
+#include <functional>
+
+#include "node/flags/settings.h"
+#include "node/net/command/serve_flags.h"
+
+namespace tidemark::net {
+
+// `run_node` is called in each node's process with the flags of that node. Returns the exit status.
+int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
+                  const std::function<int(const ServeFlags&)>& run_node);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_COMMAND_DEV_CLUSTER_H_

@@ -1,0 +1,48 @@
+// The data directory of `serve --dev`. A marker file tells it from that of a real cluster, so that
+// neither kind of node opens the other's data.
+#ifndef TIDEMARK_NODE_NET_DEV_DEV_DIRECTORY_H_
+#define TIDEMARK_NODE_NET_DEV_DEV_DIRECTORY_H_
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+
+namespace tidemark::net {
+
+inline constexpr size_t kMaxDevNodes = 9;
+
+bool IsDevDirectory(const std::string& path);
+
+class DevDirectory {
+ public:
+  // `path` is absolute.
+  explicit DevDirectory(std::string path) : path_(std::move(path)) {}
+  ~DevDirectory();
+  DevDirectory(const DevDirectory&) = delete;
+  DevDirectory& operator=(const DevDirectory&) = delete;
+
+  // Locks the directory if it has the marker. Otherwise checks that it may get one. Changes
+  // nothing. Errors say what to do.
+  absl::Status Open();
+  // The size of its cluster; zero if it has none yet.
+  size_t nodes() const { return nodes_; }
+  // Creates and locks the directory if necessary. Fails if its cluster has another size.
+  // REQUIRES: Open has succeeded.
+  absl::Status UseFor(size_t nodes);
+
+ private:
+  absl::Status Lock(int open_flags);
+  absl::Status WriteMarker(size_t nodes);
+  void AwaitFormerNodes();
+
+  const std::string path_;
+  int marker_fd_ = -1;
+  int directory_fd_ = -1;
+  size_t nodes_ = 0;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_DEV_DEV_DIRECTORY_H_

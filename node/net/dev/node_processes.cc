@@ -1,0 +1,166 @@
+#include "node/net/dev/node_processes.h"
+
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstddef>
+#include <cstdlib>
+#include <map>
+#include <string_view>
+#include <system_error>
+
+#include "common/base/concat.h"
+#include "common/net/clock.h"
+#include "node/host/exit_status.h"
+#include "node/monitoring/service_manager.h"
+
+namespace tidemark::net {
+namespace {
+
+int OrThrow(int result, const char* what) {
+  if (result < 0) throw std::system_error(errno, std::generic_category(), what);
+  return result;
+}
+
+// The children inherit the mask, so a signal waits until their node reads it.
+int OpenSignalDescriptor() {
+  std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, there are no exit statuses
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGCHLD}) sigaddset(&signals, signal);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  return OrThrow(signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC), "no descriptor for signals");
+}
+
+// A node reports that it is ready as it does to systemd. Sets `*name` to the value for
+// NOTIFY_SOCKET.
+int OpenNotifySocket(std::string* name) {
+  constexpr char kProblem[] = "no socket for the nodes' reports";
+  const int fd = OrThrow(socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), kProblem);
+  sockaddr_un address = {.sun_family = AF_UNIX};
+  socklen_t size = sizeof address;
+  // Without a path, the system chooses an abstract name.
+  OrThrow(bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address.sun_family), kProblem);
+  OrThrow(getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size), kProblem);
+  name->assign(address.sun_path, size - offsetof(sockaddr_un, sun_path));
+  name->front() = '@';
+  return fd;
+}
+
+class Supervisor {
+ public:
+  Supervisor() : signal_fd_(OpenSignalDescriptor()), notify_fd_(OpenNotifySocket(&notify_name_)) {}
+  ~Supervisor() { CloseDescriptors(); }
+  Supervisor(const Supervisor&) = delete;
+  Supervisor& operator=(const Supervisor&) = delete;
+
+  pid_t Start(const NodeProcess& node) {
+    const pid_t parent = getpid();
+    const pid_t pid = OrThrow(fork(), "no process for a node");
+    if (pid == 0) {
+      prctl(PR_SET_PDEATHSIG, SIGKILL);
+      if (getppid() != parent) _exit(EXIT_FAILURE);
+      CloseDescriptors();
+      setenv("NOTIFY_SOCKET", notify_name_.c_str(), /*replace=*/1);
+      _exit(node.run());
+    }
+    running_[pid] = node.name;
+    ++starting_;
+    return pid;
+  }
+
+  int Supervise(logging::Log* log, const std::function<void()>& on_ready) {
+    while (!running_.empty()) {
+      pollfd events[] = {{signal_fd_, POLLIN, 0}, {notify_fd_, POLLIN, 0}};
+      poll(events, 2, -1);
+      PassOnSignals();
+      Reap(log);
+      char report[32];
+      for (ssize_t size = 0; (size = recv(notify_fd_, report, sizeof report, 0)) >= 0;) {
+        const bool is_ready = std::string_view(report, static_cast<size_t>(size)) == "READY=1";
+        if (is_ready && starting_ > 0 && !stopping_ && --starting_ == 0) on_ready();
+      }
+    }
+    return status_;
+  }
+
+ private:
+  void CloseDescriptors() const {
+    close(signal_fd_);
+    close(notify_fd_);
+  }
+
+  void SendToAll(int signal) const {
+    for (const auto& [pid, name] : running_) kill(pid, signal);
+  }
+
+  void Stop() {
+    stopping_ = true;
+    SendToAll(SIGTERM);
+    SendToAll(SIGCONT);  // the user may have paused one
+  }
+
+  void PassOnSignals() {
+    for (signalfd_siginfo signal; read(signal_fd_, &signal, sizeof signal) == sizeof signal;) {
+      if (signal.ssi_signo == SIGHUP) SendToAll(SIGHUP);
+      if (signal.ssi_signo == SIGINT || signal.ssi_signo == SIGTERM) Stop();
+    }
+  }
+
+  void Reap(logging::Log* log) {
+    constexpr int kBySignal = 128;  // as shells report it
+    int how = 0;
+    for (pid_t pid = 0; (pid = waitpid(-1, &how, WNOHANG)) > 0;) {
+      const auto ended = running_.extract(pid);
+      if (ended.empty()) continue;  // a child of the shell that has become this process
+      const bool exited = WIFEXITED(how);
+      const int status = exited ? WEXITSTATUS(how) : kBySignal + WTERMSIG(how);
+      const bool goes_on = !stopping_ && starting_ == 0 && !running_.empty();
+      if (!goes_on && status_ == host::kExitOk) status_ = status;
+      if (!goes_on && !stopping_) Stop();
+      if (!goes_on && exited) continue;  // it has logged why
+      log->Emit(
+          Now(),
+          {logging::Level::kWarning,
+           Concat(ended.mapped(), exited ? " has ended with status " : " was killed by signal ",
+                  exited ? status : WTERMSIG(how),
+                  goes_on ? ". The other nodes go on: to bring it back, restart --dev" : "")});
+    }
+  }
+
+  std::string notify_name_;
+  const int signal_fd_;
+  const int notify_fd_;
+  std::map<pid_t, std::string> running_;
+  size_t starting_ = 0;
+  bool stopping_ = false;
+  int status_ = host::kExitOk;
+};
+
+}  // namespace
+
+int RunNodeProcesses(const std::vector<NodeProcess>& nodes, const logging::Options& log_options,
+                     const std::function<void(const std::vector<pid_t>&)>& on_ready) {
+  std::signal(SIGPIPE, SIG_IGN);
+  Supervisor supervisor;
+  std::vector<pid_t> pids;
+  pids.reserve(nodes.size());
+  for (const NodeProcess& node : nodes) pids.push_back(supervisor.Start(node));
+  logging::Log log(STDERR_FILENO, log_options);  // not before the forks: it has a thread
+  const int status = supervisor.Supervise(&log, [&] {
+    on_ready(pids);
+    const absl::Status sent = monitoring::NotifyServiceManager("READY=1");
+    if (!sent.ok()) log.Emit(Now(), {logging::Level::kWarning, std::string(sent.message())});
+  });
+  log.Finish(Now());
+  return status;
+}
+
+}  // namespace tidemark::net
